@@ -20,6 +20,7 @@ module.exports = {
   projects: [
     '<rootDir>/apps/*/jest.config.cjs',
     '<rootDir>/libs/*/jest.config.cjs',
-    '<rootDir>/tools/*/jest.config.cjs',
+    '<rootDir>/apps/cli/demo/jest.config.cjs',
+    '<rootDir>/tools/*/*/jest.config.cjs',
   ],
 };

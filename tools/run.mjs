@@ -7,7 +7,7 @@ import { spawn } from 'node:child_process';
 import { existsSync, readdirSync, statSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { buildKernels } from './build-kernels.mjs';
+import { buildKernels } from './build/build-kernels.mjs';
 
 const root = dirname(dirname(fileURLToPath(import.meta.url)));
 const apps = ['coordinator', 'router-node'];
@@ -24,7 +24,8 @@ const tool = (project, needs = []) => ({
 /** These specs take minutes each. Run them with `npm run adversary` or `npm test -- slow`. */
 const slowSpecs = '\\.slow\\.spec\\.ts$';
 /** These specs start services as separate processes. */
-const serviceSpecs = '/(apps/[^/]+|tools/(cli|crash-test|demo|deploy|fuzz|packages|second-auditor|simulate))/test/';
+const serviceSpecs =
+  '/(apps/[^/]+|cli/demo|tools/[^/]+/(crash-test|deploy|fuzz|packages|second-auditor|simulate))/test/';
 const serviceBuilds = [...programs, 'simulator'];
 
 /** Returns whether the Jest arguments select specific specs. */
@@ -47,10 +48,10 @@ const tasks = {
   bench: tool('bench', [...apps, 'simulate']),
   load: { ...tool('bench', apps), command: (args) => ['dist/tools/bench/main.js', 'load', ...args] },
   fuzz: tool('fuzz', apps),
-  settings: { build: [...apps, 'parent', 'cli'], command: (args) => ['tools/settings-table.mjs', ...args] },
-  metrics: { command: (args) => ['tools/metrics-table.mjs', ...args] },
+  settings: { build: [...apps, 'parent', 'cli'], command: (args) => ['tools/build/settings-table.mjs', ...args] },
+  metrics: { command: (args) => ['tools/build/metrics-table.mjs', ...args] },
   'task-weights': tool('task-weights'),
-  'replica-test': { command: (args) => ['tools/replica-test.mjs', ...args], whereCalled: true },
+  'replica-test': { command: (args) => ['tools/testing/replica-test.mjs', ...args], whereCalled: true },
   'crash-test': tool('crash-test', [...apps, 'cli']),
   simulator: tool('simulator'),
   soak: { ...tool('simulator'), command: (args) => ['dist/tools/simulator/main.js', '--soak', ...args] },
@@ -81,8 +82,8 @@ const tasks = {
       const checks = [
         ['node_modules/prettier/bin/prettier.cjs', '--check', '--log-level=warn', '.'],
         ['node_modules/knip/bin/knip.js', '--no-progress'],
-        ['tools/api-report.mjs'],
-        ['tools/check-python.mjs'],
+        ['tools/build/api-report.mjs'],
+        ['tools/build/check-python.mjs'],
       ];
       // Run every check, so that one failure does not hide the others.
       let status = 0;
@@ -96,10 +97,10 @@ const tasks = {
       ...(args.length > 0 ? args : ['.']),
     ],
   },
-  api: { command: (args) => ['tools/api-report.mjs', '--update', ...args] },
-  release: { command: (args) => ['tools/release.mjs', ...args] },
-  docs: { command: (args) => ['tools/build-docs.mjs', ...args] },
-  pack: { build: programs, command: (args) => ['tools/packages/src/main.mjs', ...args], whereCalled: true },
+  api: { command: (args) => ['tools/build/api-report.mjs', '--update', ...args] },
+  release: { command: (args) => ['tools/build/release.mjs', ...args] },
+  docs: { command: (args) => ['tools/build/build-docs.mjs', ...args] },
+  pack: { build: programs, command: (args) => ['tools/build/packages/src/main.mjs', ...args], whereCalled: true },
   programs: { build: programs },
   build: { build: [...serviceBuilds, 'simulate', 'bench', 'fuzz', 'crash-test', 'task-weights', 'vectors'] },
 };
@@ -165,16 +166,18 @@ function newestSource(directory) {
 }
 
 const getProjectDirectory = (project) =>
-  existsSync(join(root, 'apps', project)) ? `apps/${project}` : `tools/${project}`;
+  ['apps', 'apps/cli', 'tools/testing', 'tools/studies']
+    .map((parent) => `${parent}/${project}`)
+    .find((directory) => existsSync(join(root, directory)));
 
 /** Builds the projects whose output is older than any of their sources. */
 async function build(projects) {
   const shared = Math.max(
     newestSource(join(root, 'libs')),
-    newestSource(join(root, 'tools/testbed')),
+    newestSource(join(root, 'tools/testing/testbed')),
     ...['package-lock.json', 'tsconfig.base.json'].map((file) => getModifiedTime(join(root, file))),
     ...['bundle.mjs', 'service-bundle.cjs', 'split-bundle.cjs'].map((file) =>
-      getModifiedTime(join(root, 'tools', file)),
+      getModifiedTime(join(root, 'tools/build', file)),
     ),
   );
   // Both apps embed the dashboard.
@@ -182,12 +185,16 @@ async function build(projects) {
   const stale = projects.filter((project) => {
     const own = newestSource(join(root, getProjectDirectory(project)));
     const sources = Math.max(shared, own, apps.includes(project) ? page : 0);
-    return getModifiedTime(join(root, 'dist', getProjectDirectory(project), 'main.js')) <= sources;
+    return (
+      getModifiedTime(
+        join(root, 'dist', [...apps, 'parent'].includes(project) ? 'apps' : 'tools', project, 'main.js'),
+      ) <= sources
+    );
   });
   if (stale.length === 0) return;
   console.error(`Building ${stale.join(', ')} ...`);
   // Import lazily, because esbuild may have only just been installed.
-  const { bundlePrograms } = await import('./bundle.mjs');
+  const { bundlePrograms } = await import('./build/bundle.mjs');
   await bundlePrograms(stale.map(getProjectDirectory));
 }
 

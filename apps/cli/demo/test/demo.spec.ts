@@ -1,0 +1,269 @@
+/** Runs the demo as a user would, with real processes over HTTP, and checks its output files with independent code. */
+import { execFile } from 'node:child_process';
+import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join, resolve } from 'node:path';
+import { auditFiles } from '@secagg/protocol';
+import { SecaggError } from '@secagg/schema';
+
+const workspace = resolve(__dirname, '../../../..');
+const dist = join(workspace, 'dist');
+const demo = join(dist, 'tools/demo/main.js');
+const secagg = join(dist, 'tools/cli/main.js');
+const run = (script: string, ...args: string[]): Promise<{ status: number; output: string }> =>
+  new Promise((done) => {
+    execFile(process.execPath, [script, ...args], { maxBuffer: 1e8 }, (error, stdout, stderr) =>
+      done({ status: error ? Number(error.code ?? 1) : 0, output: stdout + stderr }),
+    );
+  });
+
+/** Runs a shell command in the checkout. */
+const shell = (command: string): Promise<{ status: number; stdout: string; stderr: string }> =>
+  new Promise((done) => {
+    execFile('sh', ['-c', command], { cwd: workspace, maxBuffer: 1e8 }, (error, stdout, stderr) =>
+      done({ status: error ? Number(error.code ?? 1) : 0, stdout, stderr }),
+    );
+  });
+
+const models = ['m1', 'm2', 'm3'];
+const rows = Array.from({ length: 600 }, (_, i) => ({
+  model: models[i % 3],
+  task: i % 5 === 0 ? 'code' : 'chat',
+  success: i % 7 < 5,
+  latency_s: 0.1 + (i % 11) / 10,
+  cost_usd: (i % 13) / 1000,
+  tokens: 50 + (i % 17),
+}));
+
+/** Computes exact sums over the participants' rows. */
+function sums(routers: number, participants: string[]) {
+  const totals = new Map<string, { n: number; successes: number; latency: number; cost: number }>();
+  rows.forEach((row, i) => {
+    if (!participants.includes(`router-${i % routers}`)) return;
+    const key = `${row.model}:${row.task}`;
+    const total = totals.get(key) ?? { n: 0, successes: 0, latency: 0, cost: 0 };
+    totals.set(key, {
+      n: total.n + 1,
+      successes: total.successes + Number(row.success),
+      latency: total.latency + row.latency_s,
+      cost: total.cost + row.cost_usd / row.tokens,
+    });
+  });
+  return totals;
+}
+
+interface Out {
+  signal: {
+    reward_signals: Record<
+      string,
+      { total_samples: number; success_rate: number; avg_latency: number; cost_efficiency: number }
+    >;
+    participant_count: number;
+  };
+  truth: Out['signal'];
+  participants: string[];
+  dropped: string[];
+  rounds: { outcome: string; reason?: string }[];
+  resolution: Record<string, number>;
+  audit: { verified: boolean };
+}
+
+let folder: string;
+beforeAll(() => {
+  if (!existsSync(demo) || !existsSync(secagg)) throw new Error('build the demo and the CLI first, or run npm test');
+  folder = mkdtempSync(join(tmpdir(), 'secagg-demo-test-'));
+  writeFileSync(join(folder, 'rows.jsonl'), rows.map((row) => JSON.stringify(row)).join('\n'));
+});
+afterAll(() => rmSync(folder, { recursive: true, force: true }));
+
+it("publishes the survivors' exact sums with a tamper-evident transcript", async () => {
+  const out = join(folder, 'r.json');
+  const transcript = join(folder, 'transcript');
+  const { status, output } = await run(
+    demo,
+    '--routers',
+    '6',
+    '--drop',
+    '1',
+    '--drop-committee',
+    '1',
+    '--unsafe-no-noise',
+    '--input',
+    join(folder, 'rows.jsonl'),
+    '--out',
+    out,
+    '--transcript',
+    transcript,
+  );
+  if (status !== 0) throw new Error(output);
+  const result = JSON.parse(readFileSync(out, 'utf8')) as Out;
+  expect(result.dropped).toEqual(['router-3', 'router-5']);
+  expect(result.participants).toEqual(['router-0', 'router-1', 'router-2', 'router-4']);
+  expect(result.audit.verified).toBe(true);
+  // The row shows the choice made alone, the choice made with the fleet, and the best model.
+  expect(output).toContain('what router-0 chooses for each task');
+  expect(output).toMatch(/^chat( +m\d 0\.\d\d ±0\.\d\d \(0\.7\d\)){2} +m\d \(0\.7\d\)$/m);
+  const expected = sums(6, result.participants);
+  expect(Object.keys(result.signal.reward_signals).sort()).toEqual([...expected.keys()].sort());
+  for (const [key, { n, successes, latency, cost }] of expected) {
+    for (const published of [result.signal, result.truth]) {
+      const entry = published.reward_signals[key];
+      expect(entry.total_samples).toBe(n);
+      expect(Math.abs(entry.success_rate - successes / n)).toBeLessThanOrEqual(result.resolution.success_rate);
+      expect(Math.abs(entry.avg_latency - latency / n)).toBeLessThanOrEqual(result.resolution.avg_latency);
+      expect(Math.abs(entry.cost_efficiency - cost / n)).toBeLessThanOrEqual(result.resolution.cost_efficiency);
+    }
+  }
+
+  expect(await run(secagg, 'audit', transcript)).toMatchObject({ status: 0 });
+  for (const file of ['signal.json', 'decision.cbor', 'contributions/router-4.ciphertext']) {
+    const bytes = readFileSync(join(transcript, file));
+    const flipped = Buffer.from(bytes);
+    flipped[Math.floor(bytes.length / 2)] ^= 4;
+    writeFileSync(join(transcript, file), flipped);
+    const audit = await run(secagg, 'audit', transcript);
+    expect(audit.status).toBe(1);
+    expect(audit.output).toContain(file);
+    writeFileSync(join(transcript, file), bytes);
+  }
+  expect(await run(secagg, 'audit', transcript)).toMatchObject({ status: 0 });
+
+  // Flip sample bits in every file, and call the command's audit function directly.
+  const files = new Map(
+    readdirSync(transcript, { recursive: true, encoding: 'utf8' })
+      .filter((name) => statSync(join(transcript, name)).isFile())
+      .map((name) => [name, new Uint8Array(readFileSync(join(transcript, name)))]),
+  );
+  expect(files.size).toBeGreaterThan(20);
+  for (const [name, bytes] of files) {
+    for (let sample = 0; sample < 2; sample++) {
+      const flipped = bytes.slice();
+      const bit = Math.floor((8 * bytes.length * (sample + Math.random())) / 2);
+      flipped[bit >> 3] ^= 1 << (bit & 7);
+      expect({ name, bit, named: fileNamedBy(new Map([...files, [name, flipped]])) }).toEqual({
+        name,
+        bit,
+        named: name,
+      });
+    }
+  }
+  expect(fileNamedBy(files)).toBeUndefined();
+});
+
+/** Returns the file that the audit reports as invalid, or undefined if the audit passes. */
+function fileNamedBy(files: ReadonlyMap<string, Uint8Array>): unknown {
+  try {
+    auditFiles(files);
+    return undefined;
+  } catch (error) {
+    if (error instanceof SecaggError) return error.details.file;
+    throw error;
+  }
+}
+
+it('completes noisy rounds when a member crashes after voting', async () => {
+  const out = join(folder, 'noise.json');
+  const { status, output } = await run(
+    demo,
+    '--routers',
+    '4',
+    '--drop-committee',
+    '1',
+    '--drop-committee-at',
+    'answer',
+    '--rounds',
+    '2',
+    '--input',
+    join(folder, 'rows.jsonl'),
+    '--out',
+    out,
+  );
+  if (status !== 0) throw new Error(output);
+  // Three of the four members decide a round, so the slowest may not be asked to vote.
+  expect(output).toMatch(/router-\d (crashed between its vote and its answer|was not asked for a vote)/);
+  const { rounds, participants } = JSON.parse(readFileSync(out, 'utf8')) as Out;
+  expect(rounds.map(({ outcome }) => outcome)).toEqual(['published', 'published']);
+  expect(participants).toHaveLength(4);
+});
+
+it('aborts without decrypting if too few routers remain', async () => {
+  const out = join(folder, 'aborted.json');
+  const { status, output } = await run(
+    demo,
+    '--routers',
+    '4',
+    '--drop',
+    '1',
+    '--min-participants',
+    '4',
+    '--input',
+    join(folder, 'rows.jsonl'),
+    '--out',
+    out,
+  );
+  if (status !== 0) throw new Error(output);
+  const result = JSON.parse(readFileSync(out, 'utf8')) as Out;
+  expect(result.rounds).toMatchObject([{ outcome: 'aborted', reason: 'insufficient_participants' }]);
+  expect(result.signal).toBeNull();
+});
+
+it.each([
+  ['more members than routers', ['--routers', '3', '--committee', '4']],
+  ['a committee that is too small for its threshold', ['--committee', '4', '--threshold', '3']],
+  ['dropping every router', ['--routers', '4', '--drop', '4']],
+  ['an unknown option', ['--fast']],
+])('rejects %s before starting anything', async (_name, args) => {
+  const { status } = await run(demo, ...args);
+  expect(status).toBe(2);
+});
+
+it('runs as the README describes and leaves a working fleet', async () => {
+  const readme = readFileSync(join(workspace, 'README.md'), 'utf8');
+  const [, command, promise] = /^```\n(npm run demo) +# (.+)\n```$/m.exec(readme) ?? [];
+  expect(promise).toMatch(/^starts a coordinator and seven nodes locally, runs one round and audits it$/);
+  const out = join(folder, 'kept.json');
+  const { status, stdout: output } = await shell(`${command} -- --keep --out ${out}`);
+  const { running } = JSON.parse(readFileSync(out, 'utf8')) as { running: { pid: number; role: string }[] };
+  const after = (label: string): string => new RegExp(`^${label}: (.+)$`, 'm').exec(output)?.[1] ?? '';
+  try {
+    expect(status).toBe(0);
+    expect(running.map(({ role }) => role)).toEqual(['coordinator', ...Array<string>(7).fill('router-node')]);
+    expect(after('audit')).toContain('VERIFIED, the round');
+    const page = after('dashboard');
+    for (const url of [page, after('node dashboard')])
+      expect(await (await fetch(url)).text()).toContain('<title>Secagg</title>');
+    const answer = await fetch(new URL('/v1/session', page), {
+      method: 'POST',
+      headers: { 'content-type': 'application/json' },
+      body: JSON.stringify({ token: after('log in with') }),
+    });
+    expect(await answer.json()).toMatchObject({ login: { name: 'demo', role: 'operator' } });
+
+    const commands = output.split('try next:\n')[1].trim().split('\n');
+    expect(commands).toHaveLength(3);
+    for (const next of commands) {
+      const tried = await shell(next);
+      expect({ next, ...tried }).toMatchObject({ status: 0 });
+      expect(tried.stdout).not.toBe('');
+    }
+  } finally {
+    for (const { pid } of running) process.kill(pid, 'SIGKILL');
+    const left = /configuration, keys and logs are in (.+)$/m.exec(output)?.[1];
+    if (left !== undefined) rmSync(left, { recursive: true, force: true });
+  }
+});
+
+it('suggests commands that work if a task contains an apostrophe', async () => {
+  const [input, out] = [join(folder, 'apostrophe.csv'), join(folder, 'apostrophe.json')];
+  writeFileSync(input, `model,task,success,latency_s\n${"a,user's question,1,1.5\n".repeat(10)}`);
+  const { output } = await run(demo, '--input', input, '--keep', '--out', out);
+  const { running } = JSON.parse(readFileSync(out, 'utf8')) as { running: { pid: number }[] };
+  try {
+    const ranked = await shell(/^ +(curl .+)$/m.exec(output)?.[1] ?? 'false');
+    expect(ranked).toMatchObject({ status: 0, stdout: expect.stringContaining('"best":"a"') as unknown });
+  } finally {
+    for (const { pid } of running) process.kill(pid, 'SIGKILL');
+    const left = /configuration, keys and logs are in (.+)$/m.exec(output)?.[1];
+    if (left !== undefined) rmSync(left, { recursive: true, force: true });
+  }
+});

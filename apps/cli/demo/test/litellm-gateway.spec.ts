@@ -1,0 +1,105 @@
+/** Tests the hook end to end: a real node behind a real LiteLLM proxy with two workers. */
+import { resolve } from 'node:path';
+import { callLitellm, type Litellm, litellmProgram } from '@secagg/testbed/litellm';
+import { eventually } from '@secagg/testbed/wait';
+import { GATEWAY_HEADERS, LitellmGateway } from '../src/litellm-gateway';
+import { formatIncident, simulateIncident } from '../src/litellm-incident';
+
+if (litellmProgram === undefined) process.stderr.write('SKIPPED: LiteLLM is not installed (.ci/install-programs)\n');
+const describeWithLitellm = litellmProgram === undefined ? describe.skip : describe;
+const inWorkspace = (path: string) => resolve(__dirname, '../../../..', path);
+
+describeWithLitellm('a gateway with two workers', () => {
+  let gateway: LitellmGateway;
+  let proxy: Litellm;
+  beforeAll(async () => {
+    gateway = new LitellmGateway({
+      coordinator: inWorkspace('dist/apps/coordinator/main.js'),
+      routerNode: inWorkspace('dist/apps/router-node/main.js'),
+    });
+    await gateway.start();
+    proxy = await gateway.startProxy({ callback: inWorkspace('deploy/litellm/secagg_router.py'), workers: 2 });
+    // Equal histories make the ranking change from call to call.
+    await gateway.seedHistory('chat', [0.9, 0.9, 0.9]);
+  });
+  afterAll(() => gateway?.stop());
+
+  const call = (path: string, body: object, task = 'chat') =>
+    callLitellm(
+      proxy,
+      path,
+      { model: 'best', ...body },
+      { ...GATEWAY_HEADERS, 'x-litellm-tags': `task:${task}`, connection: 'close' },
+    );
+  const user = (content: string) => ({ role: 'user', content });
+
+  it('spreads unrelated calls over equally good models', async () => {
+    const models = new Set();
+    for (let i = 0; i < 30; i++) models.add((await call('/v1/chat/completions', { messages: [user(`${i}`)] })).model);
+    expect(models.size).toBeGreaterThan(1);
+  });
+
+  it('keeps a tool loop without a session id on one model', async () => {
+    const tools = [{ type: 'function', function: { name: 'read', parameters: { type: 'object', properties: {} } } }];
+    const messages: object[] = [user('Fix the failing test.')];
+    const models = new Set();
+    for (let step = 0; step < 20; step++) {
+      const { model, text } = await call('/v1/chat/completions', { messages, tools });
+      const [{ message }] = (JSON.parse(text) as { choices: { message: { tool_calls: { id: string }[] } }[] }).choices;
+      messages.push(message, { role: 'tool', tool_call_id: message.tool_calls[0].id, content: 'ok' });
+      models.add(model);
+    }
+    expect(models.size).toBe(1);
+  });
+
+  it.each(['previous_response_id', 'encrypted reasoning'])(
+    'sends a follow-up with %s to the same model',
+    async (kind) => {
+      for (let i = 0; i < 10; i++) {
+        const question = user(`Write poem ${i} for ${kind}.`);
+        const first = await call('/v1/responses', { input: [question], include: ['reasoning.encrypted_content'] });
+        const { id, output } = JSON.parse(first.text) as { id: string; output: object[] };
+        const followUp =
+          kind === 'previous_response_id'
+            ? { input: 'Shorter.', previous_response_id: id }
+            : { input: [question, ...output, user('Shorter.')] };
+        const second = await call('/v1/responses', followUp);
+        expect(second).toMatchObject({
+          status: 200,
+          model: first.model,
+          reason: expect.not.stringMatching('fallback'),
+        });
+      }
+    },
+  );
+
+  it('joins scores by the response id that the caller received', async () => {
+    const requests = {
+      '/v1/chat/completions': { messages: [user('Hello')] },
+      '/v1/completions': { prompt: 'Hello' },
+      '/v1/messages': { messages: [user('Hello')], max_tokens: 50 },
+      '/v1/responses': { input: 'Hello' },
+    };
+    const tasks: string[] = [];
+    for (const [path, body] of Object.entries(requests))
+      for (const stream of [false, true]) {
+        const task = `scored-${tasks.length}`;
+        const { text } = await call(path, { ...body, stream }, task);
+        await gateway.post('/v1/scores', { id: /"id": ?"([^"]+)"/.exec(text)?.[1], quality: 0.1 });
+        tasks.push(task);
+      }
+    await eventually('every task to have a quality estimate', async () => {
+      const priors = (await gateway.node.priors())?.pack.priors ?? [];
+      return tasks.every((task) => priors.some((prior) => prior.task === task && prior.quality));
+    });
+  });
+
+  it('hides an outage from callers of best, and then recovers', async () => {
+    const incident = await simulateIncident(gateway, proxy);
+    const [before, outage, after] = incident.phases;
+    expect([before, outage, after].map(({ bestFailures }) => bestFailures)).toEqual([0, 0, 0]);
+    expect([before.fixedFailures, outage.fixedFailures]).toEqual([0, outage.calls]);
+    expect(outage.primaryAttempts).toBeLessThan(outage.calls / 2);
+    expect(formatIncident(incident).at(-1)).toMatch(/^Traffic was back on primary/);
+  });
+});

@@ -1,0 +1,1 @@
+module.exports = { displayName: 'cli', preset: '../../jest.preset.cjs', roots: ['<rootDir>/src', '<rootDir>/test'] };

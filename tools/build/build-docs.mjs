@@ -1,0 +1,24 @@
+/** Builds the documentation as a static site in dist/docs. Run it with `npm run docs`. */
+import { spawnSync } from 'node:child_process';
+import { cpSync, existsSync, rmSync, statSync } from 'node:fs';
+import { join } from 'node:path';
+import { fileURLToPath } from 'node:url';
+
+const root = fileURLToPath(new URL('../..', import.meta.url));
+const site = join(root, 'tools/build/site');
+const run = (program, ...args) => {
+  const { status } = spawnSync(program, args, { cwd: site, stdio: 'inherit' });
+  if (status !== 0) process.exit(status ?? 1);
+};
+
+// The site has its own dependencies, which nothing else needs.
+const installed = join(site, 'node_modules/.package-lock.json');
+if (!existsSync(installed) || statSync(installed).mtimeMs < statSync(join(site, 'package-lock.json')).mtimeMs)
+  run('npm', 'ci', '--prefer-offline', '--no-audit', '--no-fund', '--loglevel=error');
+
+// Copy the pages into the site directory so that those dependencies resolve.
+const pages = join(site, 'pages');
+rmSync(pages, { recursive: true, force: true });
+for (const name of ['README.md', 'CHANGELOG.md', 'CONTRIBUTING.md', 'SECURITY.md', 'docs'])
+  cpSync(join(root, name), join(pages, name), { recursive: true });
+run(process.execPath, 'node_modules/vitepress/bin/vitepress.js', 'build', '.');

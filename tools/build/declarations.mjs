@@ -1,0 +1,33 @@
+/** Emits the libraries' type declarations in the same layout as the sources, for API reports and packages. */
+import { execFileSync } from 'node:child_process';
+import { mkdirSync, rmSync, writeFileSync } from 'node:fs';
+import { dirname, join, relative } from 'node:path';
+import { fileURLToPath } from 'node:url';
+
+export const root = fileURLToPath(new URL('../..', import.meta.url));
+
+/** @returns a function that maps a library name to its declaration entry point */
+export function declare(directory, libraries) {
+  rmSync(directory, { recursive: true, force: true });
+  mkdirSync(directory, { recursive: true });
+  const up = relative(directory, root);
+  const tsconfig = join(directory, 'tsconfig.json');
+  writeFileSync(
+    tsconfig,
+    JSON.stringify({
+      extends: `${up}/tsconfig.base.json`,
+      compilerOptions: {
+        declaration: true,
+        emitDeclarationOnly: true,
+        noEmit: false,
+        outDir: '.',
+        rootDir: up,
+        typeRoots: [`${up}/node_modules/@types`],
+      },
+      include: libraries.map((name) => `${up}/libs/${name}/src`),
+      exclude: [`${up}/libs/*/src/**/*.spec.ts`, `${up}/libs/*/test`],
+    }),
+  );
+  execFileSync(process.execPath, [join(root, 'node_modules/typescript/bin/tsc'), '-p', tsconfig], { stdio: 'inherit' });
+  return (name) => join(directory, 'libs', name, 'src/index.d.ts');
+}

@@ -1,0 +1,47 @@
+/**
+ * Updates a generated section of a document. The section lies between two marker comments, and the rest is left
+ * unchanged.
+ */
+import { readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { fileURLToPath } from 'node:url';
+import { Command } from 'commander';
+
+const root = fileURLToPath(new URL('../..', import.meta.url));
+
+/** Groups entries by their `of` field and renders each non-empty group under its title, in the order of `titles`. */
+export const sections = (titles, entries, render) =>
+  Object.entries(titles)
+    .map(([of, title]) => [title, entries.filter((entry) => entry.of === of)])
+    .filter(([, own]) => own.length > 0)
+    .map(([title, own]) => `### ${title}\n\n${render(own)}`)
+    .join('\n\n');
+
+/**
+ * Implements `npm run <name> [-- --check]`. By default it rewrites the section. With --check it only compares, and
+ * exits with status 1 if the section is out of date.
+ *
+ * @param text returns the section as Markdown
+ */
+export async function writePart({ name, what, page, text }) {
+  const { check } = new Command(name)
+    .description(`Writes the list of ${what} in ${page}.`)
+    .option('--check', 'do not write; exit with status 1 if the list is out of date', false)
+    .allowExcessArguments(false)
+    .showHelpAfterError('(run with --help for usage)')
+    .exitOverride(({ exitCode }) => process.exit(exitCode === 0 ? 0 : 2))
+    .parse()
+    .opts();
+  const begin = `<!-- ${name}: written by npm run ${name} -->`;
+  const end = `<!-- end of ${name} -->`;
+  const document = join(root, page);
+  const present = readFileSync(document, 'utf8');
+  const [from, to] = [present.indexOf(begin), present.indexOf(end)];
+  if (from < 0 || to < from) throw new Error(`cannot find the markers ${begin} and ${end} in ${document}`);
+  const wanted = `${present.slice(0, from + begin.length)}\n\n${await text()}\n\n${present.slice(to)}`;
+  if (!check) writeFileSync(document, wanted);
+  else if (wanted !== present) {
+    console.error(`The list of ${what} in ${page} is out of date. Run npm run ${name} to update it.`);
+    process.exitCode = 1;
+  }
+}

@@ -1,0 +1,82 @@
+/** Acts as a new user: installs the tarballs into a separate project and runs each library's README example. */
+import { execFileSync } from 'node:child_process';
+import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { ModuleKind, ScriptTarget, transpile } from 'typescript';
+import { readExample, wrapInFunction, libraries, workspace } from './examples';
+
+const directory = mkdtempSync(join(tmpdir(), 'secagg-packages-'));
+const tarballs = join(directory, 'tarballs');
+const run = (cwd: string, command: string, ...args: string[]): string =>
+  execFileSync(command, args, { cwd, encoding: 'utf8', stdio: ['ignore', 'pipe', 'pipe'] });
+const node = (cwd: string, ...args: string[]): string => run(cwd, process.execPath, ...args);
+const read = (file: string) => JSON.parse(readFileSync(join(workspace, file), 'utf8'));
+
+/**
+ * Creates an empty project and installs every package. It starts from the workspace's lock file, so that dependencies
+ * resolve to versions already in npm's cache. Unneeded entries are dropped.
+ */
+function project(name: string, type: 'module' | 'commonjs'): string {
+  const home = join(directory, name);
+  mkdirSync(home);
+  const packed = readdirSync(tarballs).map((file) => [
+    file.replace(/^secagg-(?=\D)/, '@secagg/').replace(/-\d.*$/, ''),
+    `file:${join(tarballs, file)}`,
+  ]);
+  const devDependencies = { '@types/node': read('package.json').devDependencies['@types/node'] };
+  const manifest = { name, type, dependencies: Object.fromEntries(packed), devDependencies };
+  const { lockfileVersion, packages } = read('package-lock.json');
+  writeFileSync(join(home, 'package.json'), JSON.stringify(manifest));
+  writeFileSync(
+    join(home, 'package-lock.json'),
+    JSON.stringify({ name, lockfileVersion, packages: { ...packages, '': { name, devDependencies } } }),
+  );
+  run(home, 'npm', 'install', '--prefer-offline', '--no-audit', '--no-fund', '--loglevel=error');
+  return home;
+}
+
+beforeAll(() => node(workspace, 'tools/build/packages/src/main.mjs', '--out', tarballs), 600_000);
+afterAll(() => rmSync(directory, { recursive: true, force: true }));
+
+it.each([
+  ['ES modules', 'module', ModuleKind.ESNext, (code: string) => code],
+  ['CommonJS', 'commonjs', ModuleKind.CommonJS, wrapInFunction],
+] as const)(
+  'runs every example in an empty project that uses %s',
+  (_, type, module, shape) => {
+    const home = project(type, type);
+    for (const library of libraries) {
+      const { code, prints } = readExample(library);
+      const script = join(home, `${library}.js`);
+      writeFileSync(script, transpile(shape(code), { module, target: ScriptTarget.ES2022 }));
+      expect([library, node(home, script)]).toEqual([library, `${prints}\n`]);
+    }
+    expect(run(home, 'npx', 'secagg', '--help')).toContain('Usage: secagg');
+  },
+  600_000,
+);
+
+it('compiles every example under strict TypeScript as ESM and CommonJS', () => {
+  const home = project('typescript', 'module');
+  for (const library of libraries) {
+    const { code } = readExample(library);
+    writeFileSync(join(home, `${library}.ts`), code);
+    writeFileSync(join(home, `${library}-common.cts`), wrapInFunction(code));
+  }
+  const compilerOptions = {
+    strict: true,
+    noUncheckedIndexedAccess: true,
+    exactOptionalPropertyTypes: true,
+    skipLibCheck: false,
+    module: 'nodenext',
+    target: 'es2022',
+    types: ['node'],
+    outDir: 'out',
+  };
+  writeFileSync(join(home, 'tsconfig.json'), JSON.stringify({ compilerOptions }));
+  node(home, join(workspace, 'node_modules/typescript/bin/tsc'), '-p', home);
+  const { prints } = readExample('protocol');
+  expect(node(home, 'out/protocol.js')).toBe(`${prints}\n`);
+  expect(node(home, 'out/protocol-common.cjs')).toBe(`${prints}\n`);
+}, 600_000);

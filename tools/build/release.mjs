@@ -1,0 +1,53 @@
+/**
+ * Prepares a release in the working tree, for example `npm run release -- 0.2.0`. It sets the version of every package
+ * with `nx release` and moves the Unreleased changelog entries under the new version. It does not commit, tag or
+ * publish.
+ */
+import { readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { fileURLToPath } from 'node:url';
+import { Command } from 'commander';
+
+const root = fileURLToPath(new URL('../..', import.meta.url));
+
+const command = new Command('release')
+  .description('Sets the version of every package and dates the changelog. Does not commit or publish.')
+  .argument('<version>', 'a version such as 0.2.0, or major, minor or patch')
+  .option('--dry-run', 'print the changes without applying them', false)
+  .allowExcessArguments(false)
+  .showHelpAfterError('(run with --help for usage)')
+  .exitOverride(({ exitCode }) => process.exit(exitCode === 0 ? 0 : 2))
+  .parse();
+const [specifier] = command.args;
+const { dryRun } = command.opts();
+
+// Import lazily, because loading this module starts Nx.
+const { releaseVersion } = await import('nx/release/index.js');
+const { workspaceVersion: version } = await releaseVersion({
+  specifier,
+  dryRun,
+  firstRelease: true,
+  gitCommit: false,
+  gitTag: false,
+  stageChanges: false,
+});
+if (!version) throw new Error(`cannot determine a version from ${specifier}`);
+
+const changelog = read('CHANGELOG.md');
+const [, entries] = /^## Unreleased\n+([^]*?)\n+(?=## |$(?![^]))/m.exec(changelog) ?? [];
+if (!entries) throw new Error('CHANGELOG.md has no entries under Unreleased');
+const title = `## ${version} (${new Date().toISOString().slice(0, 10)})`;
+write('CHANGELOG.md', changelog.replace('## Unreleased\n', `## Unreleased\n\n${title}\n`));
+write('package.json', read('package.json').replace(/^( {2}"version": ").*"/m, `$1${version}"`));
+const chart = 'deploy/helm/secagg/Chart.yaml';
+write(chart, read(chart).replace(/^(version|appVersion): .*$/gm, `$1: ${version}`));
+console.log(`\n${title}\n\n${entries}`);
+
+function read(path) {
+  return readFileSync(join(root, path), 'utf8');
+}
+
+function write(path, text) {
+  console.log(`${dryRun ? 'would change' : 'changed'} ${path}`);
+  if (!dryRun) writeFileSync(join(root, path), text);
+}

@@ -1,0 +1,84 @@
+/**
+ * Generates the list of settings in docs/operations/configuration.md from the programs. Run it with `npm run settings`.
+ */
+import { spawnSync } from 'node:child_process';
+import { fileURLToPath } from 'node:url';
+import { sections, writePart } from './document-table.mjs';
+
+const programs = [
+  { name: 'coordinator', command: ['dist/apps/coordinator/main.js', '--settings'] },
+  { name: 'router-node', command: ['dist/apps/router-node/main.js', '--settings'] },
+  { name: 'parent', command: ['dist/apps/parent/main.js', '--settings'] },
+  { name: 'secagg', command: ['dist/tools/cli/main.js', 'settings'] },
+];
+
+function readSettings({ name, command }) {
+  const { status, stdout, stderr } = spawnSync(process.execPath, command, {
+    cwd: fileURLToPath(new URL('../..', import.meta.url)),
+    env: { PATH: process.env.PATH ?? '' },
+    encoding: 'utf8',
+  });
+  if (status !== 0) throw new Error(`${name}: ${stderr}`);
+  return JSON.parse(stdout).map((row) => ({ ...row, program: name }));
+}
+
+/** Merges rows that differ only in their program and default value. */
+function mergeRows(rows) {
+  const found = new Map();
+  for (const { program, default: own, ...row } of rows) {
+    const key = JSON.stringify(row);
+    if (!found.has(key)) found.set(key, { ...row, defaults: new Map() });
+    found.get(key).defaults.set(program, own);
+  }
+  return [...found.values()];
+}
+
+const ALL = 'all services';
+const TITLES = {
+  [ALL]: 'Every service',
+  coordinator: 'Coordinator',
+  'router-node': 'Router-node',
+  parent: 'Parent',
+  secagg: 'Command line',
+};
+
+/** Lists a setting once if all services use it, and otherwise under each program that does. */
+function toEntries({ defaults, ...row }) {
+  const isShared = ['coordinator', 'router-node', 'parent'].every((service) => defaults.has(service));
+  return (isShared ? [ALL] : [...defaults.keys()]).map((of) => ({ ...row, of, default: formatDefault(defaults, of) }));
+}
+
+/** Formats the default value. If the services differ, the most common value comes first. */
+function formatDefault(defaults, of) {
+  if (of !== ALL) return defaults.get(of);
+  const own = [...defaults].filter(([program]) => program !== 'secagg');
+  const shared = own.find(([program, value]) => own.some(([other, same]) => other !== program && same === value))?.[1];
+  const others = own.filter(([, value]) => value !== shared).map(([program, value]) => `${program} ${value}`);
+  return [...(shared === undefined ? [] : [shared]), ...others].join(', ');
+}
+
+/** These value types are omitted, because they are evident from the name and the default. */
+const PLAIN = ['', 'path', 'text', 'secret', 'JSON', 'true, false', 'names, separated by commas'];
+const formatValues = ({ default: own, values }) =>
+  PLAIN.includes(values)
+    ? own
+    : `${own} (${values.replace(/^integer, /, '').replace(/^(\d+) to (\d+)$/, '$1–$2')})`.trim();
+
+const asList = (text) => text.replace(/\["?(.*?)"?\]/g, (_, names) => names.replaceAll('","', ', ') || 'none');
+
+async function text() {
+  const settings = mergeRows(programs.flatMap(readSettings))
+    .flatMap(toEntries)
+    // `secagg` reads only environment variables.
+    .map((row) => ({ ...row, name: (row.of === 'secagg' && row.variable) || row.field || row.variable }))
+    .sort((a, b) => a.name.localeCompare(b.name));
+  return sections(TITLES, settings, (own) => own.map(formatItem).join('\n'));
+}
+
+function formatItem(row) {
+  const value = asList(formatValues(row));
+  const shown = value === 'required' ? ', required' : value && ` ${value}`;
+  return `- \`${row.name}\`${shown}: ${row.description}`;
+}
+
+await writePart({ name: 'settings', what: 'all settings', page: 'docs/operations/configuration.md', text });

@@ -1,0 +1,1 @@
+module.exports = { displayName: 'task-weights', preset: '../../../jest.preset.cjs' };

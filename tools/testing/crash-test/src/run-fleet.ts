@@ -1,0 +1,273 @@
+/** Runs one fleet from its first start to the final checks. */
+import { readFileSync, rmSync } from 'node:fs';
+import { setTimeout as pause } from 'node:timers/promises';
+import { execFile } from 'node:child_process';
+import { join } from 'node:path';
+import { UnsafeDraw } from '@secagg/testbed/random';
+import { pollUntil } from '@secagg/testbed/wait';
+import { finalChecks } from '@secagg/testbed/crashes/final-checks';
+import { CrashFleet } from '@secagg/testbed/crashes/crash-fleet';
+import { type FleetKind } from '@secagg/testbed/crashes/terms';
+import { playRound, type RoundKind } from '@secagg/testbed/crashes/play-round';
+import { retryUntil, subject, type World } from '@secagg/testbed/crashes/world';
+import { renewEpoch, renewFleet } from '@secagg/testbed/crashes/operator';
+import { probe } from '@secagg/testbed/crashes/probe';
+import { type KillOrder, type Orders } from './kills/order';
+import { type Tally } from './kills/tally';
+import { type CrashPoint, type Need, unknownPoints } from './points';
+import { type CrashWorld, createWorld, getProcessesByRole, type Scripts } from './create-world';
+
+export interface FleetRun {
+  readonly kind: FleetKind;
+  readonly seed: string;
+  readonly folder: string;
+  readonly scripts: Scripts;
+  readonly orders: Orders;
+  /** Crash points that are reached only on the first start. They are tested first, one at a time. */
+  readonly births: readonly CrashPoint[];
+  /** Replaces the default workload, which runs rounds until all kills are done. */
+  readonly course?: Course;
+  readonly tally: Tally;
+  /** Whether processes that crash at a named point lose their unsynced writes. */
+  readonly powerLoss: boolean;
+  /** Whether to keep databases and logs even if the run passes. */
+  readonly keep: boolean;
+  readonly say: (text: string) => void;
+  /** Receives a function that kills all processes, for use when the test exits. */
+  readonly onStarted: (killAll: () => void) => void;
+}
+
+export interface Course {
+  readonly routers: number;
+  /** Configuration overrides for the coordinator and the nodes. */
+  readonly coordinator: object;
+  readonly nodes: object;
+  readonly play: (world: CrashWorld) => Promise<void>;
+}
+
+export interface FleetReport {
+  readonly problems: readonly string[];
+  /** Round counts by outcome. */
+  readonly outcomes: Readonly<Record<string, number>>;
+  readonly contributions: number;
+  readonly receipts: number;
+  readonly batches: number;
+}
+
+const EPOCH_LIMIT_MS = 90_000;
+/** Maximum number of kill-free rounds needed to publish all acknowledged observations. */
+const DRAIN_ROUNDS = 8;
+
+export async function runFleet(run: FleetRun): Promise<FleetReport> {
+  const { kind, seed, folder, scripts, say, course } = run;
+  const fleet = new CrashFleet(folder, kind, course?.routers);
+  const world = await createWorld(fleet, new UnsafeDraw(seed), scripts, say, course);
+  const { subjects, problems, rounds, witness, backlog } = world;
+  run.onStarted(() => {
+    for (const child of subjects.values()) child.killNow();
+  });
+  let killer: Killer | undefined;
+  try {
+    await firstStarts(world, run);
+    killer = new Killer(world, run);
+    await retryUntil('an epoch', EPOCH_LIMIT_MS, () => world.coordinator.currentEpoch());
+    await (course ? course.play(world) : driveRounds(world, killer));
+    await killer.end();
+    for (let left = DRAIN_ROUNDS; left > 0 && problems.length === 0 && isWaiting(world); left--)
+      await playRound(world, 'drain');
+    if (problems.length === 0) {
+      await finalChecks(world);
+      await auditByCommand(world);
+    }
+    checkTrace(world);
+    await Promise.all([...subjects.values()].map((child) => child.stop()));
+  } catch (error) {
+    world.fail(error instanceof Error ? (error.stack ?? error.message) : String(error));
+  } finally {
+    await killer?.end();
+    await world.end();
+  }
+  if (problems.length === 0 && !run.keep) rmSync(folder, { recursive: true, force: true });
+  const outcomes: Record<string, number> = {};
+  for (const { outcome } of rounds.values()) outcomes[outcome] = (outcomes[outcome] ?? 0) + 1;
+  const contributions = [...witness.contributions.values()].reduce((sum, { size }) => sum + size, 0);
+  return { problems, outcomes, contributions, receipts: witness.receipts.size, batches: backlog.batches.length };
+}
+
+const isWaiting = ({ backlog, rounds }: World): boolean =>
+  backlog.waiting().length > 0 && ![...rounds.values()].some(({ outcome }) => outcome === 'undecided');
+
+/** Starts the fleet. Beforehand, one process of the matching role is killed at each first-start crash point. */
+async function firstStarts(world: CrashWorld, { births, tally, powerLoss }: FleetRun): Promise<void> {
+  for (const point of births) {
+    const name = getProcessesByRole(world)[point.role][0];
+    const child = subject(world, name);
+    await child.start(point.name, { powerLoss });
+    await Promise.race([child.ended, pause(100)]);
+    if (child.isRunning) {
+      tally.unreached.push(`${point.role} ${point.name}`);
+      await child.kill();
+      continue;
+    }
+    tally.atPoint(point, `${name} at ${point.name}`);
+  }
+  await subject(world, 'coordinator').start();
+  await Promise.all(world.fleet.routers.map((id) => subject(world, id).start()));
+}
+
+function checkTrace({ traceFile, fail }: CrashWorld): void {
+  const unknown = unknownPoints(readFileSync(traceFile, 'utf8').split('\n').filter(Boolean));
+  if (unknown.length > 0)
+    fail(`unknown crash points (add them to tools/testing/crash-test/src/points): ${unknown.join(', ')}`);
+}
+
+/** Verifies the last round with the `secagg audit` command, as a third party would. */
+async function auditByCommand({ scripts, fleet, proxy, rounds, fail }: CrashWorld): Promise<void> {
+  for (const { round, outcome } of [...rounds.values()].slice(-1)) {
+    if (outcome === 'undecided') continue;
+    const args = [
+      scripts.cli,
+      'audit',
+      proxy.origin,
+      '--cluster',
+      fleet.cluster,
+      '--round',
+      String(round),
+      '--authority',
+      join(fleet.folder, 'authority.pub'),
+    ];
+    const stderr = await new Promise<string | undefined>((resolve) => {
+      execFile(process.execPath, args, (error, _out, text) => resolve(error ? text : undefined));
+    });
+    if (stderr !== undefined) fail(`secagg audit failed for round ${round}: ${stderr}`);
+  }
+}
+
+/** The kind of round that triggers each type of crash point. */
+const roundFor: Partial<Record<Need, RoundKind>> = {
+  abort: 'abort',
+  transfer: 'transfer',
+  observe: 'observe',
+  signal: 'signal',
+  undecided: 'undecided',
+};
+/** Probability of running a special round even though no pending crash point needs one. */
+const VARIETY = 0.15;
+
+async function driveRounds(world: World, killer: Killer): Promise<void> {
+  while (!killer.isDone && world.problems.length === 0) {
+    const wanted = killer.wanted();
+    if (wanted.has('probe') || world.draw.chance(VARIETY)) await probe(world);
+    if (wanted.has('epoch') || world.draw.chance(VARIETY / 3)) await renewEpoch(world);
+    if (wanted.has('fleet') || world.draw.chance(VARIETY / 3)) await renewFleet(world);
+    await playRound(world, chooseRound(world, wanted));
+  }
+}
+
+function chooseRound({ fleet, draw }: World, wanted: ReadonlySet<Need>): RoundKind {
+  const kinds = [...wanted].flatMap((need) => roundFor[need] ?? []);
+  if (kinds.length > 0 && (draw.chance(0.7) || !wanted.has('round'))) return draw.pick(kinds);
+  // Prefer ordinary rounds, because a crash in an aborted round puts less data at risk.
+  if (wanted.has('round') || !draw.chance(VARIETY)) return 'ordinary';
+  return draw.pick<RoundKind>(['abort', 'transfer', 'observe', fleet.kind === 'noisy' ? 'ordinary' : 'signal']);
+}
+
+/** Number of kill orders that are carried out concurrently. */
+const CONCURRENCY = 3;
+/** Time that a process has to reach its crash point. */
+const CRASH_TIMEOUT_MS = 40_000;
+
+/** Kills and restarts several processes concurrently while rounds are running. */
+class Killer {
+  private readonly busy = new Set<string>();
+  /** The trigger that each waiting process needs to reach its crash point. */
+  private readonly needs = new Map<string, Need>();
+  private readonly slots: Promise<void>[];
+  private isOver = false;
+
+  constructor(
+    private readonly world: CrashWorld,
+    private readonly given: Pick<FleetRun, 'orders' | 'tally' | 'powerLoss'>,
+  ) {
+    this.slots = Array.from({ length: CONCURRENCY }, () => this.run());
+  }
+
+  /** Returns the triggers that the test should produce next. */
+  wanted(): Set<Need> {
+    return new Set(this.needs.values());
+  }
+
+  /** Killing stops after the first failure, to preserve the state for debugging. */
+  private get hasEnded(): boolean {
+    return this.isOver || this.world.problems.length > 0;
+  }
+
+  get isDone(): boolean {
+    return this.isOver || (this.given.orders.isDone && this.busy.size === 0);
+  }
+
+  /** Stops issuing orders, and resolves once every process is running with no crash pending. */
+  async end(): Promise<void> {
+    this.isOver = true;
+    await Promise.all(this.slots);
+  }
+
+  private async run(): Promise<void> {
+    const { orders } = this.given;
+    while (!this.hasEnded && !orders.isDone) {
+      const order = orders.next(this.world, this.busy);
+      if (!order) {
+        await pause(50);
+        continue;
+      }
+      const names = [order.name, ...order.others];
+      for (const name of names) this.busy.add(name);
+      try {
+        await this.carryOut(order);
+      } catch (error) {
+        this.world.fail(error instanceof Error ? error.message : String(error));
+        this.isOver = true;
+      } finally {
+        for (const name of names) this.busy.delete(name);
+      }
+    }
+  }
+
+  private async carryOut(order: KillOrder): Promise<void> {
+    const { orders, tally, powerLoss } = this.given;
+    const { name, others, at, afterMs, occurrence } = order;
+    if (afterMs > 0) await pause(afterMs);
+    await Promise.all([name, ...others].map((victim) => this.takeDown(victim, order)));
+    await Promise.all(others.map((other) => subject(this.world, other).start()));
+    const process = subject(this.world, name);
+    if (!at) return process.start();
+    const point = occurrence === 1 ? at.name : `${at.name}#${occurrence}`;
+    this.needs.set(name, at.need);
+    try {
+      await process.start(point, { powerLoss });
+      await pollUntil(() => !process.isRunning || this.hasEnded, CRASH_TIMEOUT_MS);
+      if (!process.isRunning) {
+        await process.ended;
+        tally.atPoint(at, `${name} at ${point}`);
+      } else {
+        orders.missed(order);
+        await process.kill();
+        tally.atInstant(`${name}, which did not reach ${point}`);
+      }
+    } finally {
+      this.needs.delete(name);
+    }
+    await process.start();
+  }
+
+  private async takeDown(name: string, { gently, afterMs }: KillOrder): Promise<void> {
+    const process = subject(this.world, name);
+    if (gently) {
+      await process.stop();
+      this.given.tally.stops += 1;
+      return;
+    }
+    await process.kill();
+    this.given.tally.atInstant(`${name} after ${afterMs} ms`);
+  }
+}

@@ -1,0 +1,22 @@
+/** Helpers to read the files in deploy/ and to run the tools that validate them. */
+import { spawnSync } from 'node:child_process';
+import { existsSync, readFileSync } from 'node:fs';
+import { homedir } from 'node:os';
+import { join } from 'node:path';
+import { parse } from 'yaml';
+
+export const workspace = join(__dirname, '../../../..');
+export const deployPath = (...names: string[]): string => join(workspace, 'deploy', ...names);
+export const readDeployText = (...names: string[]): string => readFileSync(deployPath(...names), 'utf8');
+export const readDeployYaml = (...names: string[]): unknown => parse(readDeployText(...names), { merge: true });
+
+/** Returns the full path of a command, or undefined if it is not installed, so that tests can be skipped. */
+export const findExecutable = (name: string): string | undefined =>
+  [...(process.env.PATH ?? '').split(':'), '/usr/sbin', join(homedir(), '.cache/secagg-tools/bin')]
+    .map((directory) => join(directory, name))
+    .find((path) => existsSync(path));
+
+export function run(program: string, args: readonly string[], input = ''): { status: number | null; output: string } {
+  const { status, stdout, stderr } = spawnSync(program, args, { input, encoding: 'utf8' });
+  return { status, output: `${stdout}${stderr}` };
+}

@@ -1,0 +1,358 @@
+/** Tests how deploy/litellm routes and reports calls in a real LiteLLM proxy. */
+import { execFile } from 'node:child_process';
+import { randomUUID } from 'node:crypto';
+import { readFileSync } from 'node:fs';
+import { resolve } from 'node:path';
+import { promisify } from 'node:util';
+import { deployment, HOOK_CALLBACK } from '@secagg/testbed/litellm';
+import { eventually } from '@secagg/testbed/wait';
+import { describeWithLitellm, LitellmRig, MASTER_KEY, promptFor, type Route, ROUTES } from './support/litellm-rig';
+
+const [CHAT, , MESSAGES, RESPONSES] = ROUTES;
+const CAPABLE = { supports_vision: true, supports_function_calling: true, supports_response_schema: true };
+const LIMITED = { supports_vision: false, max_input_tokens: 2000, max_output_tokens: 500 };
+const CANDIDATES = ['small', 'large', 'limited', 'spare', 'claude', 'gpt', 'chained', 'free', 'cooling'];
+
+const configure = (url: string) => ({
+  model_list: [
+    deployment('small', url),
+    deployment('large', url, CAPABLE),
+    deployment('limited', url, LIMITED),
+    deployment('spare', url),
+    deployment('claude', url, {}, { model: 'anthropic/claude', api_base: url }),
+    deployment('gpt', url, {}, { model: 'openai/gpt' }),
+    deployment('chained', url),
+    deployment('free', url, { input_cost_per_token: 0, output_cost_per_token: 0 }),
+    deployment('cooling', url, {}, { cooldown_time: 3600 }),
+    deployment('embedder', url, { mode: 'embedding' }),
+    deployment('unknown', url, { mode: undefined }),
+    deployment('wild/*', url, {}, { model: 'openai/*' }),
+  ],
+  general_settings: { master_key: MASTER_KEY },
+  litellm_settings: { callbacks: [HOOK_CALLBACK] },
+  router_settings: {
+    model_group_alias: { best: 'small', nickname: 'large' },
+    fallbacks: [{ best: ['spare'] }, { chained: ['large'] }],
+    num_retries: 0,
+    // Only a rejected provider key starts a cooldown.
+    allowed_fails: 1e6,
+    allowed_fails_policy: { AuthenticationErrorAllowedFails: 1 },
+  },
+});
+
+describeWithLitellm('the LiteLLM hook', () => {
+  const rig = new LitellmRig(configure);
+  const messages = [{ role: 'user', content: 'Write a poem.' }];
+  /** Identifies the reports of the current test. */
+  let tag: string;
+  beforeEach(() => void (tag = randomUUID()));
+  const call = (route: Route, body: object = {}, content: string | object[] = 'Write a poem.') =>
+    rig.call(route, { ...promptFor(route, content), ...body }, { 'x-litellm-tags': tag });
+  const findLines = (pattern: RegExp) => rig.litellm.lines.filter((line) => pattern.test(line));
+  const waitForRanking = () => eventually('a ranked call', async () => (await rig.chat()).reason === 'ranked');
+
+  describe.each(ROUTES.flatMap((route) => [false, true].map((stream) => ({ route, stream }))))(
+    'on $route with stream=$stream',
+    ({ route, stream }) => {
+      it('sends a call for best to the top-ranked model', async () => {
+        const response = await call(route, { stream });
+        expect(response).toMatchObject({ status: 200, model: 'large', text: expect.stringContaining('I am large') });
+        expect(rig.calledModels).toEqual(['large']);
+        expect(rig.rankRequests).toMatchObject([{ candidates: CANDIDATES, default_model: 'small', messages }]);
+        const rows = await rig.waitForRows(tag);
+        const { caller } = rig.rankRequests[0];
+        expect(rows).toMatchObject([
+          { status: 'success', model_group: 'large', found_task: 'writing', metadata: { user_api_key_hash: caller } },
+        ]);
+        expect(rows[0].secagg.outcome).toBeUndefined();
+        expect(JSON.stringify([rows, caller])).not.toMatch(/poem|I am|sk-master/);
+      });
+
+      it('falls back if the model fails, and reports both attempts', async () => {
+        rig.behaviours = { large: 503 };
+        expect(await call(route, { stream })).toMatchObject({ status: 200, model: 'spare', reason: 'fallback' });
+        expect(await rig.waitForRows(tag, 2)).toMatchObject([
+          { status: 'failure', model_group: 'large' },
+          { status: 'success', model_group: 'spare' },
+        ]);
+      });
+
+      it.each(['gpt', 'claude'])('reports the response id that the caller of %s received', async (model) => {
+        const { text } = await call(route, { model, stream });
+        const id = stream ? /"id": ?"([^"]+)"/.exec(text)?.[1] : (JSON.parse(text) as { id: string }).id;
+        const [{ secagg }] = await rig.waitForRows(tag);
+        expect([secagg.returned_ids, secagg.outcome]).toEqual([expect.arrayContaining([id]), undefined]);
+      });
+    },
+  );
+
+  describe('when a model cannot handle the request', () => {
+    beforeEach(() => void (rig.node.preferred = ['limited', 'large']));
+    const url = 'data:image/png;base64,AAAA';
+    const tool = { name: 'search', parameters: { type: 'object', properties: {} } };
+    const schema = { name: 'result', schema: { type: 'object' } };
+
+    it.each<[string, Route, object, (string | object[])?]>([
+      ['an image', CHAT, {}, [{ type: 'image_url', image_url: { url } }]],
+      [
+        'an image',
+        MESSAGES,
+        {},
+        [{ type: 'image', source: { type: 'base64', media_type: 'image/png', data: 'AAAA' } }],
+      ],
+      ['an image', RESPONSES, {}, [{ type: 'input_image', image_url: url }]],
+      ...ROUTES.map((route): [string, Route, object, string] => ['a long prompt', route, {}, 'word '.repeat(2500)]),
+      ['a long system prompt', MESSAGES, { system: 'word '.repeat(2500) }],
+      ['a long output', CHAT, { max_tokens: 600 }],
+      ['a long output', RESPONSES, { max_output_tokens: 600 }],
+      ['tools', CHAT, { tools: [{ type: 'function', function: tool }] }],
+      ['tools', MESSAGES, { tools: [{ name: tool.name, input_schema: tool.parameters }] }],
+      ['tools', RESPONSES, { tools: [{ type: 'function', ...tool }] }],
+      ['a JSON schema', CHAT, { response_format: { type: 'json_schema', json_schema: schema } }],
+      ['a JSON schema', RESPONSES, { text: { format: { type: 'json_schema', ...schema } } }],
+    ])('skips it for %s on %s', async (...[, route, body, content]) => {
+      expect((await call(route, body, content)).status).toBe(200);
+      expect(rig.calledModels).toEqual(['large']);
+    });
+
+    it('measures the prompt in tokens, not characters', async () => {
+      expect((await call(CHAT, {}, 'word '.repeat(1500))).model).toBe('limited');
+    });
+
+    it('logs how to make a model of unknown mode a candidate', () => {
+      expect(findLines(/is not a candidate/)).toEqual([expect.stringMatching(/model unknown .* `mode: chat`/)]);
+    });
+  });
+
+  describe('when models fail', () => {
+    it('tries the fallbacks for best, then the ranking', async () => {
+      rig.node.preferred = ['large', 'gpt'];
+      rig.behaviours = { large: 500, spare: 404 };
+      expect((await call(CHAT)).model).toBe('gpt');
+      expect(rig.calledModels).toEqual(['large', 'spare', 'gpt']);
+    });
+
+    it('returns the first error after three failures', async () => {
+      rig.behaviours = { large: 503, spare: 500, small: 500 };
+      expect(await call(CHAT)).toMatchObject({ status: 503, text: expect.stringContaining('large failed') });
+      expect(rig.calledModels).toHaveLength(3);
+    });
+
+    it('honours disable_fallbacks', async () => {
+      rig.behaviours = { large: 503 };
+      expect((await call(CHAT, { disable_fallbacks: true })).status).toBe(503);
+    });
+
+    it.each(ROUTES)("credits the model that answered after LiteLLM's own fallback on %s", async (route) => {
+      rig.node.preferred = ['chained'];
+      rig.behaviours = { chained: 500 };
+      expect(await call(route)).toMatchObject({ status: 200, model: 'large', reason: 'fallback' });
+      expect(await rig.waitForRows(tag, 2)).toMatchObject([
+        { status: 'failure', model_group: 'chained' },
+        { status: 'success', model_group: 'large' },
+      ]);
+    });
+
+    it("marks LiteLLM's cooldown responses, and falls back from them", async () => {
+      rig.node.preferred = ['cooling'];
+      rig.behaviours = { cooling: 401 };
+      await eventually('a cooldown', async () => (await rig.chat({ model: 'cooling' })).status === 429);
+      expect((await call(CHAT)).model).toBe('spare');
+      expect((await rig.waitForRows(tag, 2))[0]).toMatchObject({
+        model_group: 'cooling',
+        secagg: { outcome: 'cooldown' },
+      });
+    });
+
+    describe.each(ROUTES.flatMap((route) => ['gpt', 'claude', 'large'].map((model) => ({ route, model }))))(
+      'in a stream from $model on $route',
+      ({ route, model }) => {
+        it.each(['disconnect', 'error_event'] as const)('reports one failure for the fault %s', async (fault) => {
+          rig.behaviours = { [model]: { fault } };
+          await call(route, { model, stream: true });
+          await rig.waitForRows(tag);
+          // The report of a later call shows that reporting continues, and that no second row follows.
+          await call(CHAT, { model: 'small' });
+          const rows = await rig.waitForRows(tag, 2);
+          const results = rows.map((row) => [row.model_group, row.status === 'failure' || 'outcome' in row.secagg]);
+          expect(results).toEqual([
+            [model, true],
+            ['small', false],
+          ]);
+        });
+      },
+    );
+
+    it.each([CHAT, RESPONSES])('reports a truncated empty response on %s as empty', async (route) => {
+      rig.behaviours = { gpt: { fault: 'truncated' } };
+      await call(route, { model: 'gpt' });
+      await call(route, { model: 'gpt', [route === CHAT ? 'max_tokens' : 'max_output_tokens']: 16 });
+      expect((await rig.waitForRows(tag, 2)).map((row) => row.secagg.outcome)).toEqual(['empty', undefined]);
+    });
+
+    it.each(ROUTES)('does not blame the model if the caller leaves %s', async (route) => {
+      rig.behaviours = { large: { fault: 'stall' } };
+      const response = await fetch(`${rig.litellm.url}${route}`, {
+        method: 'POST',
+        headers: { authorization: `Bearer ${MASTER_KEY}`, 'x-litellm-tags': tag },
+        body: JSON.stringify({ model: 'best', stream: true, ...promptFor(route, 'Hello') }),
+      });
+      await response.body?.cancel();
+      await call(CHAT, { model: 'small' });
+      expect(await rig.waitForRows(tag)).toMatchObject([{ model_group: 'small' }]);
+    });
+
+    it.each([{ mock_response: 'litellm.InternalServerError' }, { timeout: 0.2 }])(
+      'does not report a failure that the caller causes with %j',
+      async (body) => {
+        rig.behaviours = { large: { fault: 'stall' } };
+        expect((await call(CHAT, { model: 'large', ...body })).status).toBeGreaterThan(400);
+        await call(CHAT, { model: 'small' });
+        expect(await rig.waitForRows(tag)).toMatchObject([{ model_group: 'small' }]);
+      },
+    );
+  });
+
+  describe('in a conversation', () => {
+    it('sends the same opening and the earlier reply in every turn', async () => {
+      await call(CHAT);
+      const history = [
+        ...messages,
+        { role: 'assistant', content: 'I am large' },
+        { role: 'user', content: 'Shorter.' },
+      ];
+      await rig.chat({ messages: [{ role: 'system', content: 'It is 10:05.' }, ...history], litellm_session_id: 's' });
+      const [first, second] = rig.rankRequests.map(({ conversation }) => conversation);
+      const [{ secagg }] = await rig.waitForRows(tag);
+      expect(first).toEqual({ opening: expect.stringMatching(/^[0-9a-f]{64}$/), first_turn: true });
+      expect(second).toEqual({ ...first, first_turn: false, session: 's', continues: [secagg.response_ids?.[0]] });
+    });
+
+    it('sends previous_response_id to its model even without the node', async () => {
+      const { id } = JSON.parse((await call(RESPONSES)).text) as { id: string };
+      rig.node.rankStatus = 422;
+      expect(await call(RESPONSES, { previous_response_id: id })).toMatchObject({ status: 200, model: 'large' });
+    });
+
+    it('sends excerpts of the first three and last eight user messages', async () => {
+      await rig.chat({
+        messages: Array.from({ length: 20 }, (_, i) => ({ role: 'user', content: `${i}`.repeat(3000) })),
+      });
+      const sent = (rig.rankRequests[0].messages as { content: string }[]).map(({ content }) => content);
+      expect(sent.map((text) => text.slice(0, 2)).join(' ')).toBe('00 11 22 12 13 14 15 16 17 18 19');
+      expect(sent.at(-1)).toHaveLength(4001);
+    });
+  });
+
+  describe('with unusual input', () => {
+    it.each<[string, object, string]>([
+      ['tags that are not a list', { tags: 7 }, 'writing'],
+      ['log metadata that is not an object', { spend_logs_metadata: 'x' }, 'writing'],
+      ['a task in another script', { tags: ['task:翻译'] }, encodeURIComponent('翻译')],
+      ['spaces around the task', { tags: ['task: code '] }, 'code'],
+      ['a line break in the task', { tags: ['task:a\r\nb'] }, 'a%0D%0Ab'],
+    ])('answers a call with %s', async (_, metadata, task) => {
+      const { status, model, headers } = await rig.chat({ metadata });
+      expect([status, model, headers.get('x-secagg-task')]).toEqual([200, 'large', task]);
+    });
+
+    it('answers a call with a lone surrogate', async () => {
+      const direct = await call(CHAT, { model: 'large' }, 'half \ud83d');
+      expect((await call(CHAT, {}, 'half \ud83d')).status).toBe(direct.status);
+    });
+
+    it('keeps ranking after one caller names an invalid task', async () => {
+      expect((await rig.chat({ metadata: { tags: ['task:code:review'] } })).reason).toBe('default');
+      expect((await rig.chat()).reason).toBe('ranked');
+      expect(await rig.waitForRows('task:code:review')).toMatchObject([{ messages }]);
+    });
+  });
+
+  describe('for calls that name a model', () => {
+    it('reports the call without ranking it', async () => {
+      expect([(await call(CHAT, { model: 'small' })).model, rig.rankRequests]).toEqual([null, []]);
+      expect(await rig.waitForRows(tag)).toMatchObject([{ status: 'success', model_group: 'small', messages }]);
+    });
+
+    it.each([
+      ['nickname', 'large'],
+      ['wild/card', 'wild/card'],
+    ])('counts %s under %s', async (model, group) => {
+      await call(CHAT, { model });
+      expect(await rig.waitForRows(tag)).toMatchObject([{ model_group: group }]);
+    });
+
+    it('reports the price of a free model', async () => {
+      await call(CHAT, { model: 'free' });
+      const price = { input_cost_per_token: 0, output_cost_per_token: 0, mode: 'chat' };
+      expect(await rig.waitForRows(tag)).toMatchObject([{ model_map_information: { model_map_value: price } }]);
+    });
+
+    it('does not report an unknown price as free', async () => {
+      await call(CHAT, { model: 'small' });
+      const [row] = await rig.waitForRows(tag);
+      const price = { input_cost_per_token: 0, output_cost_per_token: 0, mode: expect.any(String) };
+      expect(row).not.toMatchObject({ model_map_information: { model_map_value: price } });
+    });
+  });
+
+  it('prints the headers shown in docs/connect-your-router.md', async () => {
+    const page = readFileSync(resolve(__dirname, '../../../../docs/connect-your-router.md'), 'utf8');
+    const [, example] = /^```bash litellm\n([\s\S]*?)^```$/m.exec(page) ?? [];
+    const script = `LITELLM_KEY=${MASTER_KEY}\n${example.replace('http://127.0.0.1:4000', rig.litellm.url)}`;
+    const { stdout } = await promisify(execFile)('bash', ['-c', script]);
+    expect(stdout).toBe('x-secagg-model: large\r\nx-secagg-task: writing\r\nx-secagg-reason: ranked\r\n');
+  });
+
+  describe('when the node has problems', () => {
+    it('loses no report while ingestion fails', async () => {
+      Object.assign(rig.node, { ingestDelayMs: 300, ingestStatus: 503 });
+      await Promise.all(Array.from({ length: 100 }, () => call(CHAT, { model: 'small' })));
+      await eventually('a warning', () => findLines(/not accepting reports/).length > 0);
+      rig.node.ingestStatus = 202;
+      const rows = await rig.waitForRows(tag, 100);
+      expect([rows.length, new Set(rows.map((row) => row.litellm_call_id)).size]).toEqual([100, 100]);
+    });
+
+    it('uses the default model after a timeout, and warns once', async () => {
+      rig.node.rankDelayMs = 60_000;
+      for (const response of await Promise.all([rig.chat(), rig.chat(), rig.chat()]))
+        expect(response).toMatchObject({ status: 200, model: 'small', reason: 'default' });
+      rig.node.rankDelayMs = 0;
+      await waitForRanking();
+      expect(findLines(/ROUTER_NODE_TIMEOUT_MS/)).toEqual([expect.stringContaining('calls for best go to small')]);
+    });
+
+    it.each([
+      [401, 'ROUTER_NODE_TOKEN'],
+      [403, 'allowedHosts'],
+      [404, 'ROUTER_NODE_URL'],
+    ])('logs the fix for status %d', async (status, advice) => {
+      rig.node.rankStatus = status;
+      expect((await rig.chat()).reason).toBe('default');
+      rig.node.rankStatus = 200;
+      await waitForRanking();
+      expect(findLines(new RegExp(`status ${status}: `))).toEqual([expect.stringContaining(advice)]);
+    });
+
+    it('reports a guess and warns once if the node lacks evidence', async () => {
+      rig.node.state = 'no_evidence';
+      expect([(await rig.chat()).reason, (await rig.chat()).reason]).toEqual(['guess', 'guess']);
+      expect(findLines(/is guessing/)).toEqual([expect.stringMatching(/secagg names http:\/\/127\.0\.0\.1:\d+/)]);
+    });
+
+    it('still ranks with a node of an earlier release', async () => {
+      rig.node.isOldRelease = true;
+      expect(await rig.chat()).toMatchObject({ model: 'large', reason: 'ranked' });
+    });
+  });
+
+  // This test stops the proxy, so it has to be the last one.
+  it('delivers all reports before the proxy exits', async () => {
+    rig.node.ingestDelayMs = 500;
+    await Promise.all(Array.from({ length: 20 }, () => call(CHAT, { model: 'small' })));
+    await rig.litellm.process.stop();
+    expect(rig.rows.filter((row) => row.request_tags?.includes(tag))).toHaveLength(20);
+    expect(findLines(/secagg_router cannot/)).toEqual([]);
+  });
+});

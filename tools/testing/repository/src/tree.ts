@@ -1,0 +1,36 @@
+/** Helpers for tests that inspect the repository's files. */
+import { execFileSync } from 'node:child_process';
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+
+export const root = join(__dirname, '../../../..');
+
+/** Returns the tracked files that match any of the patterns, relative to the repository root. */
+export function trackedFiles(...patterns: string[]): string[] {
+  return execFileSync('git', ['ls-files', '-z', ...patterns], { cwd: root, encoding: 'utf8' })
+    .split('\0')
+    .filter((path) => path !== '');
+}
+
+export function readText(path: string): string {
+  return readFileSync(join(root, path), 'utf8');
+}
+
+/**
+ * Returns the headings of a Markdown file without their numbers, so `## 2.1 CBOR` becomes `CBOR`. Ignores fenced code.
+ */
+export function listHeadings(markdown: string): string[] {
+  return markdown
+    .replace(/^```[\s\S]*?^```/gm, '')
+    .split('\n')
+    .filter((line) => /^#+ /.test(line))
+    .map((line) => line.replace(/^#+ (\d+(\.\d+)*\.? )?/, '').trim());
+}
+
+/** Returns the anchor that Markdown renderers generate for a heading. */
+export function toAnchor(heading: string): string {
+  return heading
+    .toLowerCase()
+    .replace(/[^\p{Letter}\p{Number} _-]/gu, '')
+    .replaceAll(' ', '-');
+}

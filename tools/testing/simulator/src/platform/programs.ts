@@ -1,0 +1,89 @@
+/** Bundles the real services and loads them with every impure module and global supplied by the simulator. */
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { compileFunction } from 'node:vm';
+import { build, type Plugin, stop } from 'esbuild';
+import { hooks } from './doubles';
+import { type Service } from './machine';
+import { type ThreadProgram } from './threads';
+
+/** The code that runs inside the simulation. */
+export interface Programs<Scenario> {
+  readonly coordinator: ServiceProgram;
+  readonly 'router-node': ServiceProgram;
+  /** Phase transition tables, by role and then by state machine. */
+  readonly phases: Readonly<Record<string, Readonly<Record<string, Phases>>>>;
+  /** The worker thread of a node's observation store. */
+  readonly observations: ThreadProgram;
+  readonly scenario: Scenario;
+}
+
+/** Maps each phase to the phases that may follow it. */
+export type Phases = Readonly<Record<string, readonly string[]>>;
+
+export interface ServiceProgram {
+  readConfig(environment: Record<string, string>): object;
+  start(config: object, surroundings: object, threadProgram: string): Promise<Service>;
+}
+
+const SOURCE = `
+  import { readConfig as coordinatorConfig } from './apps/coordinator/src/config';
+  import { startService } from './apps/coordinator/src/service';
+  import { readConfig as nodeConfig } from './apps/router-node/src/config';
+  import { ObservationService } from './apps/router-node/src/observations/observation-service';
+  import { serve } from './apps/router-node/src/observations/thread';
+  import { startNode } from './apps/router-node/src/start';
+  import { coordinatorRole, memberRole, routerRole } from '@secagg/protocol';
+
+  export const coordinator = { readConfig: coordinatorConfig, start: startService };
+  export const routerNode = { readConfig: nodeConfig, start: startNode };
+  export { routerNode as 'router-node' };
+  export const observations = (port, data) => serve(port, () => ObservationService.open(data));
+  const nobody = new Uint8Array(32);
+  export const phases = {
+    coordinator: coordinatorRole(nobody).transitions,
+    member: memberRole(nobody).transitions,
+    router: routerRole(nobody).transitions,
+  };
+  export * as scenario from './tools/testing/simulator/src/scenario';
+`;
+
+/** @param plugins esbuild plugins that patch the services, for example to inject a bug */
+export async function bundlePrograms(
+  workspace: string,
+  outfile: string,
+  plugins: readonly Plugin[] = [],
+): Promise<void> {
+  await build({
+    stdin: { contents: SOURCE, resolveDir: workspace },
+    absWorkingDir: workspace,
+    outfile,
+    bundle: true,
+    platform: 'node',
+    format: 'cjs',
+    target: 'node20',
+    packages: 'external',
+    tsconfig: join(workspace, 'tsconfig.base.json'),
+    sourcemap: 'inline',
+    logLevel: 'error',
+    plugins: [...plugins, hooks],
+  }).finally(stop);
+}
+
+/**
+ * @param require resolves the bundle's imports
+ * @param globals values that shadow the globals of the same name
+ */
+export function loadPrograms<Scenario>(
+  bundle: string,
+  require: (name: string) => unknown,
+  globals: Readonly<Record<string, unknown>>,
+): Programs<Scenario> {
+  const module = { exports: {} };
+  const names = ['require', 'module', 'exports', ...Object.keys(globals)];
+  const run = compileFunction(readFileSync(bundle, 'utf8'), names, { filename: bundle }) as (
+    ...given: unknown[]
+  ) => void;
+  run(require, module, module.exports, ...Object.values(globals));
+  return module.exports as Programs<Scenario>;
+}

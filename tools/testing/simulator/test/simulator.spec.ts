@@ -1,0 +1,65 @@
+import { execFile } from 'node:child_process';
+import { existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { homedir, tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { type Report } from '../src/commands/run-seeds';
+
+const script = join(__dirname, '../../../../dist/tools/simulator/main.js');
+/** Other Node.js versions, installed by .ci/install-programs. */
+const others = [22, 24, 26]
+  .map((version) => join(homedir(), `.cache/secagg-tools/node-${version}/bin/node`))
+  .filter((node) => existsSync(node));
+
+describe('the simulator', () => {
+  let directory: string;
+  beforeAll(() => {
+    directory = mkdtempSync(join(tmpdir(), 'simulator-test-'));
+  });
+  afterAll(() => rmSync(directory, { recursive: true, force: true }));
+
+  const run = (...args: string[]) => runOn(process.execPath, ...args);
+  /** @returns the report, with the simulator's output if it failed */
+  const runOn = (node: string, ...args: string[]): Promise<Report & { readonly output: string }> =>
+    new Promise((resolve, reject) => {
+      const file = join(directory, 'report.json');
+      rmSync(file, { force: true });
+      execFile(node, [script, ...args, '--json', file], { maxBuffer: 2 ** 26 }, (error, stdout) =>
+        existsSync(file)
+          ? resolve({ ...JSON.parse(readFileSync(file, 'utf8')), output: error ? stdout : '' })
+          : reject(error ?? new Error('the simulator did not write a report')),
+      );
+    });
+
+  /** The digest of the first seed. */
+  let digest: string | undefined;
+
+  it('produces a distinct, reproducible event log for each seed', async () => {
+    const first = await run('--seeds', '2', '--workers', '2');
+    expect(first).toMatchObject({ failures: 0, output: '' });
+    expect(first.crashes).toBeGreaterThan(20);
+    expect(new Set(Object.values(first.digests)).size).toBe(2);
+    digest = first.digests[1];
+    expect((await run('--seed', '1')).digests).toEqual({ 1: digest });
+  }, 600_000);
+
+  (others.length > 0 ? it : it.skip)(
+    `produces the same log on other Node.js versions (${others.length} installed)`,
+    async () => {
+      digest ??= (await run('--seed', '1')).digests[1];
+      for (const node of others)
+        expect([node, await runOn(node, '--seed', '1')]).toMatchObject([
+          node,
+          { failures: 0, output: '', digests: { 1: digest } },
+        ]);
+    },
+    600_000,
+  );
+
+  it('recovers from downtime long enough for nodes to abandon a round', async () => {
+    expect(await run('--seed', '110', '--scene', 'days-off')).toMatchObject({ failures: 0, output: '' });
+  }, 600_000);
+
+  it('passes when the fleet changes in every round', async () => {
+    expect(await run('--seed', '3', '--changes', '4')).toMatchObject({ failures: 0, output: '' });
+  }, 600_000);
+});

@@ -1,0 +1,105 @@
+/** Bundles the services and the CLI from the current sources, so that tests never run a stale build. */
+import { spawnSync } from 'node:child_process';
+import { existsSync, readdirSync, renameSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import { basename, dirname, join } from 'node:path';
+import { build, type Plugin, stop } from 'esbuild';
+
+const workspace = join(__dirname, '../../../..');
+/** The cache is inside the workspace so that native packages resolve. */
+const cache = join(workspace, 'node_modules/.cache/secagg-tests');
+const directories = {
+  coordinator: 'apps/coordinator',
+  'router-node': 'apps/router-node',
+  parent: 'apps/parent',
+  cli: 'apps/cli',
+} as const;
+const bundles = new Map<string, Promise<string>>();
+/** Old bundles are retained for this long, because another test run may still be using them. */
+const KEPT_MS = 3_600_000;
+
+/**
+ * Loads the bundle, which includes its packages, with a V8 code cache. This halves the startup time, and the tests
+ * start about a thousand processes.
+ */
+const LAUNCHER = `
+  const { existsSync, readFileSync, writeFileSync } = require('node:fs');
+  const { Script } = require('node:vm');
+  const program = __filename.replace(/js$/, 'cjs');
+  const compiled = program + '.compiled';
+  const cachedData = existsSync(compiled) ? readFileSync(compiled) : undefined;
+  const code = readFileSync(program, 'utf8').replace(/^#!/, '//');
+  const source = '(function (require, module, exports, __filename, __dirname) {' + code + '\\n})';
+  const script = new Script(source, { filename: program, cachedData });
+  if (process.env.WRITE_COMPILED) process.on('exit', () => writeFileSync(compiled, script.createCachedData()));
+  script.runInThisContext()(require, module, exports, program, __dirname);
+`;
+
+/**
+ * Bundles an app on first use and caches the result.
+ * @param kind names the variant; use a different name for each set of plugins
+ * @returns the path of the main script, with the worker scripts in the same directory
+ */
+export function bundled(app: keyof typeof directories, kind = 'as-shipped', plugins: readonly Plugin[] = []) {
+  const name = `${app}/${kind}`;
+  const made = bundles.get(name) ?? last.then(() => bundle(app, kind, plugins));
+  bundles.set(name, made);
+  last = made.catch(() => undefined);
+  return made;
+}
+
+/** Builds run one at a time, because each stops the esbuild process so that tests need no cleanup. */
+let last: Promise<unknown> = Promise.resolve();
+
+/** Returns the latest modification time in a directory tree, in milliseconds. */
+function lastChange(path: string): number {
+  const status = statSync(path);
+  if (basename(path) === 'node_modules' || !status.isDirectory()) return status.mtimeMs;
+  return Math.max(status.mtimeMs, ...readdirSync(path).map((name) => lastChange(join(path, name))));
+}
+
+async function bundle(app: keyof typeof directories, kind: string, plugins: readonly Plugin[]): Promise<string> {
+  const sources = new Set(['libs', 'apps', 'tools/testing/testbed/src', 'package-lock.json', directories[app]]);
+  const newest = Math.max(...[...sources].map((path) => lastChange(join(workspace, path))));
+  const directory = join(cache, app, `${kind}-${newest}`);
+  const main = join(directory, 'main.js');
+  if (existsSync(directory)) return main;
+  const source = join(workspace, directories[app], 'src');
+  const making = `${directory}-${process.pid}`;
+  const programs = readdirSync(source).filter((name) => name === 'main.ts' || name.endsWith('-worker.ts'));
+  await build({
+    entryPoints: programs.map((name) => join(source, name)),
+    outdir: making,
+    outExtension: { '.js': '.cjs' },
+    bundle: true,
+    platform: 'node',
+    format: 'cjs',
+    target: 'node20',
+    external: ['libsql', 'pg-native', '@opentelemetry/*'],
+    // Code loaded from the V8 cache cannot use dynamic `import()`.
+    supported: { 'dynamic-import': false },
+    define: { 'import.meta.url': 'moduleUrl' },
+    banner: { js: "const moduleUrl = require('node:url').pathToFileURL(__filename).href;" },
+    tsconfig: join(workspace, 'tsconfig.base.json'),
+    plugins: [...plugins],
+  }).finally(stop);
+  writeFileSync(join(making, 'package.json'), '{ "type": "commonjs" }');
+  for (const name of programs) {
+    const launcher = join(making, name.replace(/ts$/, 'js'));
+    writeFileSync(launcher, LAUNCHER);
+    // Fill the code cache. Without a configuration or worker data, the script exits right after loading.
+    spawnSync(process.execPath, [launcher, '--check-config'], { env: { WRITE_COMPILED: '1' } });
+  }
+  try {
+    renameSync(making, directory);
+  } catch {
+    // Another process finished the same bundle first.
+    rmSync(making, { recursive: true, force: true });
+  }
+  removeOld(dirname(directory));
+  return main;
+}
+
+function removeOld(directory: string): void {
+  for (const path of readdirSync(directory).map((name) => join(directory, name)))
+    if (Date.now() - statSync(path).mtimeMs > KEPT_MS) rmSync(path, { recursive: true, force: true });
+}
