@@ -27,7 +27,7 @@ export function routingMetrics(instruments: Instruments) {
   );
   const decisions = instruments.counter(
     'router_routing_decisions_total',
-    'Routing decisions by reason: ranked, affinity, probe or least_bad',
+    'Routing decisions by reason: ranked, default, explore, affinity, probe or least_bad',
     ['reason'],
   );
   const switches = instruments.counter(

@@ -10,7 +10,14 @@ type Details = Pick<
 
 /** Counts routing decisions and retains the latest in a ring buffer. */
 export class DecisionLog {
-  readonly byReason: Record<RouteReason, number> = { ranked: 0, affinity: 0, probe: 0, least_bad: 0 };
+  readonly byReason: Record<RouteReason, number> = {
+    ranked: 0,
+    default: 0,
+    explore: 0,
+    affinity: 0,
+    probe: 0,
+    least_bad: 0,
+  };
   conversationSwitches = 0;
   private readonly ring: { readonly id: number; readonly timeMs: number; readonly details: Details }[] = [];
   private total = 0;

@@ -1,14 +1,16 @@
 /** The routing pipeline: score the candidates, apply affinity and health, and record the decision. */
-import { type Random, rank, type RankAnswer } from '@secagg/priors';
+import { type Random } from '@secagg/priors';
 import { joinKey } from '@secagg/schema';
-import { type z } from 'zod';
 import { AffinityTable, type AnsweredTurn, type KeyedHash } from './affinity';
 import { DecisionLog, MAX_DECISIONS } from './decision-log';
 import { HealthTracker, type Priors } from './health';
 import { type CallOutcome, type OutageFailures } from './outcomes';
-import { type RouteAnswer, type routeRequestSchema, type RoutingDecision, type RoutingStatus } from './schemas';
+import { type RouteAnswer, type RoutingDecision, type RoutingStatus } from './schemas';
+import { type ParsedRequest, scoreCandidates } from './scoring';
 import { type Candidate, selectCandidate } from './selection';
 
+/** The share of requests with `can_score` whose answer the gateway is asked to score. */
+export const SCORED_SHARE = 0.05;
 export const DEFAULT_AFFINITY_TTL_HOURS = 24;
 export const DEFAULT_AFFINITY_ENTRIES = 200_000;
 
@@ -30,11 +32,9 @@ export interface RoutingContext {
   /** Priors by `model:task`, with model names as returned by `resolveModel`. */
   readonly priors: Priors;
   readonly nowMs: number;
-  /** Used only by requests with `exploration: 'thompson'`. */
+  /** Selects the requests to score, and the models to explore. Callers must not be able to predict it. */
   readonly random: Random;
 }
-
-type ParsedRequest = z.output<typeof routeRequestSchema>;
 
 /**
  * Chooses a model for each request. All state is in memory and bounded. The pipeline reads no clock and does no I/O.
@@ -69,16 +69,20 @@ export class RoutingPipeline {
     const shadow = taken !== undefined;
     const caller = request.caller === undefined ? undefined : this.hash(request.caller);
 
-    const candidates = this.score(request, context).map((entry) => this.checkHealth(entry, caller, nowMs));
+    const isScored = request.can_score === true && !shadow && context.random() < SCORED_SHARE;
+    const findPrior = (model: string) => context.priors.get(joinKey(this.resolveModel(model), task));
+    const scored = scoreCandidates(request, findPrior, context.random);
+    const candidates = scored.ranking.map((entry) => this.checkHealth(entry, caller, nowMs));
     const lookup = conversation && this.affinity.lookUp(request.caller, conversation, nowMs);
     const current = this.findCandidate(candidates, lookup?.model);
-    const { order, reason } = selectCandidate(
+    const { order, reason: selected } = selectCandidate(
       candidates,
       current,
       (breaker) => !shadow && breaker.claimProbe(caller, nowMs),
     );
+    const reason = selected === 'ranked' && order[0] === candidates[0] ? scored.reason : selected;
 
-    // `score` created these entries for this request, so modifying them is safe. Copying them is much slower.
+    // `scoreCandidates` created these entries for this request, so modifying them is safe. Copying them is much slower.
     const ranking = order.map(({ entry, breaker }) =>
       Object.assign(entry, { health: breaker?.getHealth(nowMs) ?? 'healthy' }),
     );
@@ -99,7 +103,7 @@ export class RoutingPipeline {
       },
       nowMs,
     );
-    return { ranking, best, reason, fallbacks, ...(shadow && { agrees: taken === best }) };
+    return { ranking, best, reason, score_requested: isScored, fallbacks, ...(shadow && { agrees: taken === best }) };
   }
 
   /** Updates model health. Pass large or unordered batches through `condenseOutcomes` first. */
@@ -125,21 +129,6 @@ export class RoutingPipeline {
   /** Returns up to 200 of the latest decisions, newest first. */
   listDecisions(limit = MAX_DECISIONS): RoutingDecision[] {
     return this.decisions.list(limit);
-  }
-
-  /** Returns the candidates in order of preference, regardless of affinity and health. */
-  private score(request: ParsedRequest, { priors, random }: RoutingContext): RankAnswer['ranking'] {
-    const { task, default_model: defaultModel } = request;
-    const get = (key: string) => {
-      const candidate = key.slice(0, key.lastIndexOf(':'));
-      const model = this.resolveModel(candidate);
-      return priors.get(model === candidate ? key : joinKey(model, task));
-    };
-    const { ranking } = rank({ get }, request, random);
-    const preferred = ranking.find(({ model }) => model === defaultModel);
-    if (!preferred) return ranking;
-    const isFirst = preferred.score === ranking[0].score || ranking.every(({ state }) => state === 'no_evidence');
-    return isFirst ? [preferred, ...ranking.filter((entry) => entry !== preferred)] : ranking;
   }
 
   private checkHealth(entry: Candidate['entry'], caller: string | undefined, nowMs: number): Candidate {

@@ -24,12 +24,37 @@ export const conversationSchema = z.strictObject({
 });
 export type Conversation = z.infer<typeof conversationSchema>;
 
-/** A ranking request with the additional fields that affinity and health use. */
+/** How much a better answer may cost: `quality` pays the most for it, and `cost` the least. */
+export const preferenceSchema = z.enum(['quality', 'balanced', 'cost']);
+export type Preference = z.infer<typeof preferenceSchema>;
+
+const usdPerToken = z.number().min(0).max(1000);
+const tokens = z.int().min(0).max(1e9);
+
+/** What the gateway pays for a model. A price of 0 means that the model is free. Omit a price that is unknown. */
+export const priceSchema = z.strictObject({ input_usd_per_token: usdPerToken, output_usd_per_token: usdPerToken });
+export type Price = z.infer<typeof priceSchema>;
+
+/** A ranking request with the additional fields that utility, exploration, affinity and health use. */
 export const routeRequestSchema = rankRequestSchema.extend({
+  /** If `weights` or `worth` is set, it defines the score, and `prefer` has no effect. */
+  weights: rankRequestSchema.shape.weights.unwrap().optional(),
+  /** The trade-off between quality and cost. The default is `balanced`. */
+  prefer: preferenceSchema.optional(),
+  /** An alternative to `prefer`: the value of a correct answer to this request, in US dollars. */
+  answer_usd: z.number().min(1e-9).max(1_000_000).optional(),
+  /** Prices by candidate. A candidate without a price is assumed to cost what the node has observed. */
+  prices: z.record(z.string(), priceSchema).optional(),
+  /** The size of the prompt, including instructions, history and tools. */
+  input_tokens: tokens.optional(),
+  /** The request's limit on output tokens, which caps the expected cost. */
+  max_output_tokens: tokens.optional(),
+  /** True if the gateway will have the answer scored when the response sets `score_requested`. */
+  can_score: z.boolean().optional(),
   /** An opaque caller id, such as the hash of an API key. It scopes affinity and caller-specific failures. */
   caller: id.optional(),
   conversation: conversationSchema.optional(),
-  /** The operator's default model. It is preferred while there is no evidence about any candidate, and wins ties. */
+  /** The operator's default model. It is chosen unless the evidence shows that another candidate is better. */
   default_model: modelSchema.optional(),
 });
 export type RouteRequest = z.input<typeof routeRequestSchema>;
@@ -41,17 +66,32 @@ export type Health = z.infer<typeof healthSchema>;
 /**
  * Why a model was chosen:
  * - `ranked`: it has the highest score among the healthy candidates.
+ * - `default`: it is the default model, and no evidence justifies leaving it.
+ * - `explore`: the answer will be scored, and the request is used to learn about this model.
  * - `affinity`: the conversation is already using it.
  * - `probe`: the request tests whether the model has recovered.
  * - `least_bad`: no candidate is healthy.
  */
-export const routeReasonSchema = z.enum(['ranked', 'affinity', 'probe', 'least_bad']);
+export const routeReasonSchema = z.enum(['ranked', 'default', 'explore', 'affinity', 'probe', 'least_bad']);
 export type RouteReason = z.infer<typeof routeReasonSchema>;
+
+/** One candidate in a response. The `expected_` fields are posterior means, even if the request explores. */
+export const routeEntrySchema = rankAnswerSchema.shape.ranking.element.extend({
+  health: healthSchema,
+  /** The expected cost of this request, or null if the model's price is neither given nor observed. */
+  expected_cost_usd: z.number().nullable(),
+  /** The expected score of an answer and its standard deviation, or null if no candidate has been scored. */
+  expected_quality: z.number().nullable(),
+  expected_quality_sd: z.number().nullable(),
+});
+export type RouteEntry = z.infer<typeof routeEntrySchema>;
 
 export const routeAnswerSchema = rankAnswerSchema.extend({
   /** All candidates in the order in which to try them. The first entry is `best`. */
-  ranking: z.array(rankAnswerSchema.shape.ranking.element.extend({ health: healthSchema })),
+  ranking: z.array(routeEntrySchema),
   reason: routeReasonSchema,
+  /** True if the gateway should have this answer scored. It is only set if the request has `can_score`. */
+  score_requested: z.boolean(),
   /** The other candidates in the order in which to try them, healthy models first. */
   fallbacks: z.array(modelSchema),
 });

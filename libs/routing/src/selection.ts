@@ -1,11 +1,10 @@
 /** Selects one of the ranked candidates by applying affinity and health. */
-import { type RankAnswer } from '@secagg/priors';
 import { type Breaker } from './breaker';
-import { type RouteReason } from './schemas';
+import { type RouteEntry, type RouteReason } from './schemas';
 
 /** A ranked candidate and its health for the caller of the request. */
 export interface Candidate {
-  readonly entry: RankAnswer['ranking'][number];
+  readonly entry: RouteEntry;
   /** The open breaker that applies to the caller, or undefined if the model is healthy. */
   readonly breaker: Breaker | undefined;
   /** True if the model received routed traffic before its breaker opened. */

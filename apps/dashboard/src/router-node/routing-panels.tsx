@@ -122,6 +122,8 @@ export const DecisionsPanel = ({ decisions }: { decisions: Polled<RoutingDecisio
 
 function explainDecision({ reason, top_ranked: topRanked, unhealthy, switched_from: previous }: Decision): string {
   if (reason === 'affinity') return 'continues a conversation';
+  if (reason === 'default') return 'no evidence justifies leaving the default model';
+  if (reason === 'explore') return 'explores, because the answer will be scored';
   if (reason === 'probe') return 'tests whether the model has recovered';
   if (reason === 'least_bad') return 'no candidate is healthy';
   if (previous !== null) return `the conversation had to leave ${previous}`;

@@ -51,7 +51,15 @@ export type RequestRank = z.input<typeof requestRankSchema>;
 
 export const requestRankAnswerSchema = routeAnswerSchema.extend({
   // Nodes of earlier releases omit the optional fields.
-  ranking: z.array(routeAnswerSchema.shape.ranking.element.partial({ health: true })),
+  ranking: z.array(
+    routeAnswerSchema.shape.ranking.element.partial({
+      health: true,
+      expected_cost_usd: true,
+      expected_quality: true,
+      expected_quality_sd: true,
+    }),
+  ),
+  score_requested: routeAnswerSchema.shape.score_requested.optional(),
   reason: routeAnswerSchema.shape.reason.optional(),
   fallbacks: routeAnswerSchema.shape.fallbacks.optional(),
   task: taskSchema.optional(),
