@@ -31,7 +31,14 @@ const testBoundaries = boundaries.map(({ sourceTag, onlyDependOnLibsWithTags }) 
 const moduleBoundaries = (depConstraints, allow = []) => [
   'error',
   // Cycles through the testbed involve only tests, because production code cannot import it.
-  { enforceBuildableLibDependency: false, allow, depConstraints, ignoredCircularDependencies: [['*', 'testbed']] },
+  {
+    enforceBuildableLibDependency: false,
+    allow,
+    depConstraints,
+    ignoredCircularDependencies: [['*', 'testbed']],
+    // A service's main.ts imports this library dynamically, after it has installed the signal handlers.
+    checkDynamicDependenciesExceptions: ['@secagg/host'],
+  },
 ];
 
 /**
@@ -67,6 +74,41 @@ const protocolZones = [
     ),
   })),
 ];
+
+/** The layers of apps/router-node/src, from the lowest to the highest. No module may import from a higher layer. */
+const nodeLayers = [
+  ['aliases', 'config', 'failpoint', 'key-files'],
+  ['connection', 'store'],
+  ['node'],
+  ['beliefs', 'observations', 'routing'],
+  ['fleet'],
+  ['committee', 'rounds'],
+  ['gauges', 'open-stores', 'readiness'],
+  ['routes'],
+  ['service'],
+  ['main', 'observations-worker'],
+];
+const nodeZones = nodeLayers.slice(0, -1).flatMap((layer, index) => {
+  const higher = nodeLayers.slice(index + 1).flat();
+  const zone = (pattern, prefix) => ({
+    files: layer.map((name) => `apps/router-node/src/${name}${pattern}`),
+    ignores: ['**/*.spec.ts'],
+    rules: {
+      '@typescript-eslint/no-restricted-imports': [
+        'error',
+        {
+          patterns: [
+            {
+              regex: `^${prefix}(${higher.join('|')})(/|$)`,
+              message: 'this module is in a higher layer of the node; move the shared code down (docs/architecture.md)',
+            },
+          ],
+        },
+      ],
+    },
+  });
+  return [zone('.ts', '\\./'), zone('/**/*.ts', '(\\.\\./)+')];
+});
 
 const pureLibraries = [
   'libs/schema',
@@ -216,4 +258,5 @@ export default tseslint.config(
     },
   },
   ...protocolZones,
+  ...nodeZones,
 );

@@ -34,9 +34,9 @@ import { RoundTriggers } from './rounds/start-rounds';
 import { createOperations } from './routes';
 import { certifiedLogin } from './routes/operator-requests';
 
-export type Service = Awaited<ReturnType<typeof startService>>;
+export type Service = Awaited<ReturnType<typeof startCoordinator>>;
 
-export async function startService(config: Config, surroundings: ServiceEnvironment, files: Files = {}) {
+export async function startCoordinator(config: Config, surroundings: ServiceEnvironment, files: Files = {}) {
   const clusters = new LiveClusters(config.clusters);
   const logger = surroundings.logger.child(
     {},
@@ -82,7 +82,7 @@ export async function startService(config: Config, surroundings: ServiceEnvironm
     /** Deletes expired rounds now, without waiting for the periodic job. */
     release: parts.retention.release,
     /** Ends long polls, gives requests in progress the grace period to finish, and closes the store. */
-    stop: async () => {
+    close: async () => {
       await stop();
       logger.info('coordinator has stopped');
     },

@@ -9,7 +9,7 @@ import { pino } from 'pino';
 import { readConfig } from '../src/config';
 import { checkStart } from '../src/key-files';
 import { toPermanentFault } from '../src/replicas/connect';
-import { startService } from '../src/service';
+import { startCoordinator } from '../src/service';
 import { TestFleet } from './support/fleet';
 import { checkConfig, CoordinatorProcess } from './support/process';
 
@@ -24,14 +24,14 @@ type Environment = Record<string, string>;
 async function startedHere(fleet: TestFleet, config: object = {}, environment: Environment = {}): Promise<string> {
   try {
     const settings = { SECAGG_CONFIG: fleet.writeConfig(fleet.config(config)), ...environment };
-    const service = await startService(readConfig(settings), {
+    const service = await startCoordinator(readConfig(settings), {
       logger: pino({ level: 'silent' }),
       onFailure: (error) => {
         throw error;
       },
       environment: settings,
     });
-    await service.stop();
+    await service.close();
     return 'it has started';
   } catch (error) {
     const { exitCode, message } = toStartupFault(error);

@@ -69,7 +69,7 @@ async function start(config: Config, log: Logger, onFailure: (error: unknown) =>
   ]);
   const address = face.address();
   log.info({ ...address, cohorts: cohorts.length }, 'parent is listening');
-  return { stop };
+  return { close: stop };
 }
 
 /** Runs the parent as a process. */

@@ -20,7 +20,7 @@ import {
 import { type FleetView, type Identity, ownKey } from '@secagg/protocol';
 import { type PartyId, SecaggError, withoutNulls } from '@secagg/schema';
 import { type Config, named } from './config';
-import { type AliasRules, NO_ALIASES, parseAliases } from './observations/names';
+import { type AliasRules, NO_ALIASES, parseAliases } from './aliases';
 
 export interface StartFiles {
   readonly identity: IdentityFile;

@@ -8,10 +8,10 @@ import { type Identity, type RouterContext } from '@secagg/protocol';
 import { type RandomBytes } from '@secagg/schema';
 import { type Logger } from 'pino';
 import { type Config } from './config';
-import { CoordinatorContact } from './fleet/coordinator-contact';
-import { FleetTracker } from './fleet/fleet-tracker';
+import { CoordinatorContact } from './connection/coordinator-contact';
+import { FleetTracker } from './connection/fleet-tracker';
 import { OwnIdentity, type StartFiles } from './key-files';
-import { type Aliases, createAliases } from './observations/names';
+import { type Aliases, createAliases } from './aliases';
 
 export interface Node {
   readonly config: Config;

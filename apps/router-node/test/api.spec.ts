@@ -6,7 +6,7 @@ import { freePort } from '@secagg/testbed/ports';
 import { pino } from 'pino';
 import { request } from 'undici';
 import { readConfig } from '../src/config';
-import { type RunningNode, startNode } from '../src/start';
+import { type RunningNode, startRouterNode } from '../src/service';
 import { DatabaseInUse } from '@secagg/journal/sqlite';
 import { TestFleet } from './support/fleet';
 import { lockedBy } from '@secagg/testbed/lock';
@@ -19,7 +19,7 @@ beforeEach(() => {
   fleet = new TestFleet({ routers: 1, committee: { size: 1, threshold: 1 } });
 });
 afterEach(async () => {
-  await node?.stop();
+  await node?.close();
   node = undefined;
   fleet.remove();
 });
@@ -27,16 +27,13 @@ afterEach(async () => {
 const environment = (overrides: Record<string, string> = {}) =>
   fleet.environment('router-0', 9, { SECAGG_LOG_LEVEL: 'silent', ...overrides });
 const boot = async (overrides?: Record<string, string>) =>
-  startNode(
-    readConfig(environment(overrides)),
-    {
-      logger: pino({ level: 'silent' }),
-      onFailure: (error) => {
-        throw error;
-      },
+  startRouterNode(readConfig(environment(overrides)), {
+    logger: pino({ level: 'silent' }),
+    onFailure: (error) => {
+      throw error;
     },
-    await observationProgram(),
-  );
+    workerScript: await observationProgram(),
+  });
 const start = async (overrides?: Record<string, string>): Promise<void> => {
   node = await boot(overrides);
 };
@@ -89,7 +86,7 @@ it('accepts observations in every format and retains them across a restart', asy
       'content-type': 'application/x-ndjson',
     }),
   ).toMatchObject({ json: { accepted: 2 } });
-  await node?.stop();
+  await node?.close();
   await start();
   expect(await waiting()).toBe(5);
   expect((await call('GET', '/readyz/store')).json).toEqual({ status: 'ready' });
@@ -213,7 +210,7 @@ it('counts a batch once per idempotency key and rejects conflicts', async () => 
 it('accepts a precomputed signal only with privacy unit router', async () => {
   await start();
   expect(await call('PUT', '/v1/signal', signal())).toMatchObject({ status: 403, json: { code: 'policy' } });
-  await node?.stop();
+  await node?.close();
   await start({ SECAGG_PRIVACY_UNIT: 'router' });
   expect((await call('PUT', '/v1/signal', signal())).status).toBe(204);
   expect(await call('PUT', '/v1/signal', signal({ cluster_hash: 'abcdef0123456789' }))).toMatchObject({
@@ -338,7 +335,7 @@ describe('access control', () => {
       status: 403,
       json: { code: 'foreign_request', detail: expect.stringContaining('SECAGG_ALLOWED_HOSTS') as unknown },
     });
-    await node?.stop();
+    await node?.close();
     await start({ SECAGG_HOST: '0.0.0.0', SECAGG_ALLOWED_HOSTS: 'router-node' });
     expect((await at('/v1/observations', { host: 'router-node:8500' }, 'POST')).status).toBe(202);
   });
@@ -374,7 +371,7 @@ describe('access control', () => {
     await client.postObservations([row]);
     expect((await client.status()).observations.waiting).toBe(1);
     await client.close();
-    await node?.stop();
+    await node?.close();
     node = undefined;
     expect(existsSync(socket)).toBe(false);
   });

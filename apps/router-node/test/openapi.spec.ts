@@ -5,7 +5,7 @@ import { eventually } from '@secagg/testbed/wait';
 import { RouterNodeClient } from '@secagg/client';
 import { pino } from 'pino';
 import { readConfig } from '../src/config';
-import { type RunningNode, startNode } from '../src/start';
+import { type RunningNode, startRouterNode } from '../src/service';
 import { CoordinatorDouble } from './support/coordinator-double';
 import { TestFleet } from './support/fleet';
 import { observationProgram } from './support/node-process';
@@ -26,10 +26,15 @@ describe('the OpenAPI document of a router-node', () => {
 
   beforeAll(async () => {
     await coordinator.listen();
-    const program = await observationProgram();
+    const workerScript = await observationProgram();
     const limits = { SECAGG_PREPARE_MS: '5000', SECAGG_TOKEN_FILE: fleet.write('token', token, 0o600) };
     for (const { id } of fleet.routers)
-      nodes.push(await startNode(readConfig(fleet.environment(id, coordinator.port, limits)), surroundings, program));
+      nodes.push(
+        await startRouterNode(readConfig(fleet.environment(id, coordinator.port, limits)), {
+          ...surroundings,
+          workerScript,
+        }),
+      );
     const [url] = nodes.map(({ port }) => `http://127.0.0.1:${port}`);
     const client = new RouterNodeClient({ url, token });
     await client.postObservations([{ model: 'm1', task: 't1', success: true, latency_s: 1 }]);
@@ -49,7 +54,7 @@ describe('the OpenAPI document of a router-node', () => {
   });
   afterAll(async () => {
     await api?.close();
-    await Promise.all(nodes.map((node) => node.stop()));
+    await Promise.all(nodes.map((node) => node.close()));
     await coordinator.close();
     fleet.remove();
   });

@@ -120,7 +120,7 @@ it('bundles no code that reads observations into the main thread', async () => {
     'store/observation-tables.ts',
     'store/observations.ts',
     'store/claims.ts',
-    'rounds/choose-data.ts',
+    'observations/choose-data.ts',
     'observations/observation-service.ts',
     'observations/intake.ts',
     'observations/open-batch.ts',

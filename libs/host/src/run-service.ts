@@ -19,7 +19,7 @@ export interface Program<Config> extends Service {
    */
   check(config: Config, environment: NodeJS.ProcessEnv): Promise<unknown>;
   /** @param fail exits the process immediately; call it if in-memory state can no longer be persisted */
-  start(config: Config, log: Logger, fail: (error: unknown) => void): Promise<{ stop(): Promise<void> }>;
+  start(config: Config, log: Logger, fail: (error: unknown) => void): Promise<{ close(): Promise<void> }>;
   /** How long a shutdown waits for requests in progress. */
   graceMs(config: Config): number;
 }
@@ -75,7 +75,7 @@ async function start<Config extends { id: string; logLevel: string }>(
   onSignal((signal) => {
     log.info({ signal }, 'stopping');
     setTimeout(() => fail(new Error('the shutdown timed out')), program.graceMs(config) + STOP_LIMIT_MS).unref();
-    service.stop().then(() => process.exit(0), fail);
+    service.close().then(() => process.exit(0), fail);
   });
 }
 

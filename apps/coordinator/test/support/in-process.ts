@@ -4,7 +4,7 @@ import { type ServiceEnvironment } from '@secagg/host';
 import { until } from '@secagg/testbed/wait';
 import { pino } from 'pino';
 import { readConfig } from '../../src/config';
-import { type Files, type Service, startService } from '../../src/service';
+import { type Files, type Service, startCoordinator } from '../../src/service';
 import { type TestFleet } from './fleet';
 import { HttpMember, type UnsafeHost } from './parties';
 
@@ -30,7 +30,7 @@ export class InProcessCoordinator {
       },
       ...surroundings,
     };
-    const service = await startService(readConfig({ SECAGG_CONFIG: fleet.writeConfig(config) }), given, files);
+    const service = await startCoordinator(readConfig({ SECAGG_CONFIG: fleet.writeConfig(config) }), given, files);
     return new InProcessCoordinator(
       fleet,
       service,
@@ -63,6 +63,6 @@ export class InProcessCoordinator {
     for (const { member } of this.members) member.stop();
     await Promise.all(this.members.map(({ serving }) => serving));
     await this.client.close();
-    await this.service.stop();
+    await this.service.close();
   }
 }

@@ -6,12 +6,17 @@ import { failureFields } from '@secagg/host';
 import { cellOf, TOTALS } from '@secagg/priors';
 import { noiseOf, openTotal } from '@secagg/protocol';
 import { SecaggError, type Total } from '@secagg/schema';
-import { type Router } from '../rounds/router';
+import { type Node } from '../node';
 import { type KnownRound } from '../store/round-history';
+import { type RouterStore } from '../store/router-store';
+import { type PriorCache } from './prior-cache';
 
 const BACKOFF = { firstMs: 1_000, mostMs: 300_000 };
 
-type Follower = Pick<Router, 'fleet' | 'store' | 'priors' | 'config' | 'now' | 'log' | 'metrics'>;
+interface Follower extends Pick<Node, 'fleet' | 'config' | 'now' | 'log' | 'metrics'> {
+  readonly store: RouterStore;
+  readonly priors: PriorCache;
+}
 
 /** Polls the parent for totals until the signal is aborted. Returns immediately if no parent is configured. */
 export async function followTotals(router: Follower, signal: AbortSignal): Promise<void> {

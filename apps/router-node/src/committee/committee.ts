@@ -30,7 +30,7 @@ import {
   type Work,
   type WorkItem,
 } from '@secagg/schema';
-import { assertSecaggError, isTransient } from '../fleet/coordinator-contact';
+import { assertSecaggError, isTransient } from '../connection/coordinator-contact';
 import { untilOnRoster } from '../fleet/enrolment';
 import { EpochManager, type Item, seat, sign } from './epochs';
 import { type Member, memberState } from './member';

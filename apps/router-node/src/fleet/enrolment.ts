@@ -5,8 +5,8 @@ import { identityPublicKey } from '@secagg/crypto';
 import { askToRenew, certificateProblem, type FleetView, ownKey, renewsAt, sameBytes } from '@secagg/protocol';
 import { type EnrolmentRequest, enrolmentRequestMessage } from '@secagg/schema';
 import { type Node } from '../node';
-import { assertSecaggError } from './coordinator-contact';
-import { describe } from './fleet-tracker';
+import { assertSecaggError } from '../connection/coordinator-contact';
+import { describe } from '../connection/fleet-tracker';
 
 const CHECK_INTERVAL_MS = 60_000;
 const RESEND_INTERVAL_MS = 3_600_000;

@@ -7,7 +7,7 @@ import { freshnessProblem, type FreshnessStatus } from '@secagg/protocol';
 import { freshnessProofMessage, SecaggError, signedMessage } from '@secagg/schema';
 import { type Logger } from 'pino';
 import { type Node } from '../node';
-import { describe, type FleetTracker } from './fleet-tracker';
+import { describe, type FleetTracker } from '../connection/fleet-tracker';
 
 const CHECK_INTERVAL_MS = 1000;
 /** How many times the node polls the coordinator within the maximum age that the policy allows. */

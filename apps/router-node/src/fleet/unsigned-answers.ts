@@ -5,7 +5,7 @@
 import { pause } from '@secagg/client';
 import { type RoundStatus } from '@secagg/schema';
 import { type Node } from '../node';
-import { assertSecaggError } from './coordinator-contact';
+import { assertSecaggError } from '../connection/coordinator-contact';
 
 /** Tracks the round number above which the node polls for open rounds. */
 export class RoundCursor {

@@ -2,7 +2,8 @@
 import { createHash } from 'node:crypto';
 import { joinKey, parseObservation, signalKeySchema } from '@secagg/schema';
 import { type Names } from './names';
-import { type CallTimes, type ObservationRow, type OptionalValue, type RequestIds } from './rows';
+import { type RequestIds } from '../store/request-ids';
+import { type CallTimes, type ObservationRow, type OptionalValue } from './rows';
 
 export type JsonObject = Readonly<Record<string, unknown>>;
 

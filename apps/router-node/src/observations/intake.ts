@@ -4,7 +4,7 @@ import { FeedbackCollector } from '../routing/feedback';
 import { type ObservationTables } from '../store/observation-tables';
 import { AnswerBuilder } from './answer';
 import { type ParsedRow, readJsonRows } from './json-rows';
-import { type Aliases } from './names';
+import { type Aliases } from '../aliases';
 import { type BatchOutcome, MAX_BATCH, type RawBatch } from './messages';
 import { type IntakeLimits, type IntakeTables, RowAdder } from './row-adder';
 import { idsOfPlain, type IncomingRow, type RowOutcome } from './rows';

@@ -1,6 +1,7 @@
 import { parseObservation, SecaggError } from '@secagg/schema';
 import * as fc from 'fast-check';
-import { createAliases, createNames, NO_ALIASES } from './names';
+import { createAliases, NO_ALIASES } from '../aliases';
+import { createNames } from './names';
 import { idsOfLitellm } from './rows';
 import { epochSeconds, mapPayload } from './litellm';
 

@@ -8,7 +8,7 @@ import { type Config } from '../config';
 import { type RoutingFeedback } from '../routing/feedback';
 import { type Claim } from '../store/claims';
 import { type Sampling } from '../store/reservoir';
-import { type AliasRules } from './names';
+import { type AliasRules } from '../aliases';
 import { type ValueBounds, type ValueNotes } from './values';
 
 /** The maximum number of observations in one request to `/v1/observations`. */

@@ -1,4 +1,5 @@
-import { createAliases, createNames, NO_ALIASES, TaskCounts } from './names';
+import { createAliases, NO_ALIASES } from '../aliases';
+import { createNames, TaskCounts } from './names';
 
 const settings = { defaultTask: 'general', foundTasks: ['writing', 'code_generation'] as const };
 const catalogue = new Set(['large:writing', 'large:general']);

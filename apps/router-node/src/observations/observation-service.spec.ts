@@ -10,7 +10,7 @@ import {
   type RewardObservation,
 } from '@secagg/schema';
 import { useTestFolder } from '../../test/support/test-folder';
-import { NO_ALIASES } from './names';
+import { NO_ALIASES } from '../aliases';
 import { DEFAULT_BOUNDS } from './values';
 import { ObservationService } from './observation-service';
 import { type ObservationSettings } from './messages';

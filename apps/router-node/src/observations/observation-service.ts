@@ -18,7 +18,7 @@ import {
   type ProvisionalRequest,
   type RoundsChange,
 } from '../beliefs/prior-maker';
-import { chooseData } from '../rounds/choose-data';
+import { chooseData } from './choose-data';
 import { removeOutageFailures } from '../routing/outage-removal';
 import { type Release } from '../store/claims';
 import { type ObservationTables, openObservationTables } from '../store/observation-tables';
@@ -28,7 +28,8 @@ import { requesterHash } from '../store/row-seal';
 import { Intake } from './intake';
 import { Jobs, type Urgency } from './jobs';
 import { decodeText, parseJson } from './json-text';
-import { createAliases, createNames, isEmpty } from './names';
+import { createAliases, isEmpty } from '../aliases';
+import { createNames } from './names';
 import {
   type BatchOutcome,
   type IngestProgress,

@@ -1,5 +1,5 @@
 import { SecaggError } from '@secagg/schema';
-import { createAliases } from './names';
+import { createAliases } from '../aliases';
 import { requireAllValid, parseBatch } from './intake';
 
 const good = { model: 'm', task: 't', success: true, latency_s: 0.5 };

@@ -5,7 +5,7 @@ import { claim, readWaiting, release } from '../../test/support/stored-observati
 import { useTestFolder } from '../../test/support/test-folder';
 import { dropSomeExpired } from '../store/expiry';
 import { type ObservationTables, openObservationTables } from '../store/observation-tables';
-import { parseAliases } from './names';
+import { parseAliases } from '../aliases';
 import { RowAdder } from './row-adder';
 import { idsOfPlain, type IncomingRow, scoredRequest } from './rows';
 

@@ -1,5 +1,6 @@
 import { mapPayload } from './litellm';
-import { createAliases, createNames, NO_ALIASES } from './names';
+import { createAliases, NO_ALIASES } from '../aliases';
+import { createNames } from './names';
 import { Evaluations } from './otlp/evaluations';
 import { mapSpan } from './otlp/gen-ai';
 

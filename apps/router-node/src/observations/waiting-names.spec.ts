@@ -1,4 +1,4 @@
-import { type Aliases, createAliases, NO_ALIASES } from './names';
+import { type Aliases, createAliases, NO_ALIASES } from '../aliases';
 import { NameExplainer } from './waiting-names';
 
 const explainNames = (

@@ -4,7 +4,7 @@ import { compareKeys, joinKey, signalKeySchema, splitSignalKey, withoutNulls } f
 import { type ObservationTables } from '../store/observation-tables';
 import { type Step } from './jobs';
 import { decodeText, parseJson } from './json-text';
-import { type Aliases, createAliases, NO_ALIASES, parseAliases } from './names';
+import { type Aliases, createAliases, NO_ALIASES, parseAliases } from '../aliases';
 import { type NameCounts } from './messages';
 
 const KEYS_SHOWN = 10_000;

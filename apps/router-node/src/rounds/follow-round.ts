@@ -17,7 +17,7 @@ import {
   verifyInclusionProof,
 } from '@secagg/protocol';
 import { type InclusionProof, type RoundStatus, type SecaggError, type Signed } from '@secagg/schema';
-import { assertSecaggError, isTransient } from '../fleet/coordinator-contact';
+import { assertSecaggError, isTransient } from '../connection/coordinator-contact';
 import { pollRoundStatus, isReportedFinished, ElapsedBackoff, type ReportedStatus } from '../fleet/unsigned-answers';
 import { type Router, getRouterState } from './router';
 import {

@@ -14,7 +14,7 @@ import {
   receiveReceipt,
 } from '@secagg/protocol';
 import { type OpenRound, roundConfigMessage, SecaggError } from '@secagg/schema';
-import { assertSecaggError, isTransient } from '../fleet/coordinator-contact';
+import { assertSecaggError, isTransient } from '../connection/coordinator-contact';
 import { untilOnRoster } from '../fleet/enrolment';
 import { getRejectionDelayMs, isRejectionFinal, RoundCursor } from '../fleet/unsigned-answers';
 import { showBudget } from './budget';

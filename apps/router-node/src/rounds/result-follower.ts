@@ -14,7 +14,7 @@ import {
 } from '@secagg/protocol';
 import { type DecisionProof, roundConfigMessage, type Signed } from '@secagg/schema';
 import { audit } from '../fleet/audit';
-import { assertSecaggError, isTransient } from '../fleet/coordinator-contact';
+import { assertSecaggError, isTransient } from '../connection/coordinator-contact';
 import { pollRoundStatus, isReportedFinished, ElapsedBackoff } from '../fleet/unsigned-answers';
 import { announceResult, storeResult, needsRecord, type Result, buildResult, tryAttested } from './results';
 import { type Router, getRouterState } from './router';

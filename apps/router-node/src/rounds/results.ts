@@ -3,7 +3,7 @@ import { type PublishedSignal } from '@secagg/client';
 import { failureFields } from '@secagg/host';
 import { ofRoundKey, type OpenedSums, publishedResult, roundEvidence } from '@secagg/protocol';
 import { type AttestedOutcome } from '@secagg/schema';
-import { assertSecaggError } from '../fleet/coordinator-contact';
+import { assertSecaggError } from '../connection/coordinator-contact';
 import { type KnownRound } from '../store/round-history';
 import { showBudget } from './budget';
 import { type Router } from './router';

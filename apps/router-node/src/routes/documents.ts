@@ -1,7 +1,7 @@
 /** Accepts fleet documents from sources other than the coordinator. The documents' signatures authenticate them. */
 import { cbor, defineOperation, noContent, type Operation, readMessage } from '@secagg/http';
 import { fleetDocumentsMessage, freshnessProofMessage } from '@secagg/schema';
-import { type FleetTracker } from '../fleet/fleet-tracker';
+import { type FleetTracker } from '../connection/fleet-tracker';
 
 export const putFleet = (fleet: Pick<FleetTracker, 'take' | 'unlocked'>): Operation =>
   defineOperation({

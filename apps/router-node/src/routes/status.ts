@@ -5,7 +5,7 @@ import { documentsReport, isRenewalDue, type Participation, quarantinedUntil } f
 import { voteBodyMessage } from '@secagg/schema';
 import { z } from 'zod';
 import { type Member, memberState } from '../committee/member';
-import { type Readiness } from '../fleet/readiness';
+import { type Readiness } from '../readiness';
 import { type StoreStatus } from '../observations/messages';
 import { routerPrivacy } from '../rounds/budget';
 import { type Participant } from '../rounds/participant';

@@ -1,7 +1,8 @@
 import { addStatistics, noOwnStatistics, statisticsOf } from '@secagg/priors';
 import { useTestFolder } from '../../test/support/test-folder';
 import { type ObservationStoreOptions } from '../observations/messages';
-import { createAliases, createNames, NO_ALIASES } from '../observations/names';
+import { createAliases, NO_ALIASES } from '../aliases';
+import { createNames } from '../observations/names';
 import { OpenBatches } from '../observations/open-batch';
 import { DEFAULT_BOUNDS } from '../observations/values';
 import { openObservationTables } from '../store/observation-tables';

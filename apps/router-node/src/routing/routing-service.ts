@@ -12,7 +12,7 @@ import {
 import { joinKey } from '@secagg/schema';
 import { type PriorCache } from '../beliefs/prior-cache';
 import { type Node } from '../node';
-import { aliasedKey } from '../observations/names';
+import { aliasedKey } from '../aliases';
 import { type ObservationStore } from '../observations/observation-service';
 import { type RoutingFeedback } from './feedback';
 

@@ -5,7 +5,8 @@ import { sumsIn } from '../../test/support/own-sums';
 import { readWaiting } from '../../test/support/stored-observations';
 import { useTestFolder } from '../../test/support/test-folder';
 import { RowAdder } from '../observations/row-adder';
-import { idsOfLitellm, idsOfSpan, type IncomingRow, type RequestIds, scoredRequest } from '../observations/rows';
+import { idsOfLitellm, idsOfSpan, type IncomingRow, scoredRequest } from '../observations/rows';
+import { type RequestIds } from './request-ids';
 import { observationMigrations, OBSERVATIONS_FILE } from './observation-migrations';
 import { type ObservationTables, openObservationTables } from './observation-tables';
 

@@ -2,7 +2,7 @@
 import { join } from 'node:path';
 import { Database } from '@secagg/journal/sqlite';
 import { splitSignalKey } from '@secagg/schema';
-import { aliasedKey, type Aliases, type AliasRules, createAliases } from '../observations/names';
+import { aliasedKey, type Aliases, type AliasRules, createAliases } from '../aliases';
 import { Claims, LocalSignalTable } from './claims';
 import { observationMigrations, OBSERVATIONS_FILE } from './observation-migrations';
 import { ObservationTable } from './observations';

@@ -6,7 +6,7 @@ import { claim, release } from '../../test/support/stored-observations';
 import { useTestFolder } from '../../test/support/test-folder';
 import { Database, type SqlValue } from '@secagg/journal/sqlite';
 import { defaultFields, type RoundConfig } from '@secagg/schema';
-import { chooseData } from '../rounds/choose-data';
+import { chooseData } from '../observations/choose-data';
 import { OBSERVATIONS_FILE } from './observation-migrations';
 import { type ObservationTables, openObservationTables } from './observation-tables';
 

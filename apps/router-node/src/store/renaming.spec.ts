@@ -1,7 +1,7 @@
 import { statisticsOf } from '@secagg/priors';
 import { claim } from '../../test/support/stored-observations';
 import { useTestFolder } from '../../test/support/test-folder';
-import { parseAliases } from '../observations/names';
+import { parseAliases } from '../aliases';
 import { idsOfPlain, scoredRequest } from '../observations/rows';
 import { type ObservationTables, openObservationTables } from './observation-tables';
 

@@ -3,9 +3,9 @@ import { createHash, hash as digestOf } from 'node:crypto';
 import { type Database } from '@secagg/journal/sqlite';
 import { addStatistics, noOwnStatistics, scored, statisticsOf } from '@secagg/priors';
 import { SecaggError } from '@secagg/schema';
-import { type RequestIds } from '../observations/rows';
 import { type ObservationRow, type ObservationTable } from './observations';
 import { type OwnRequests } from './own-requests';
+import { type RequestIds } from './request-ids';
 import { nextId, type RequesterHash, type RowSeal } from './row-seal';
 
 /** A score waits for its request until this many later scores have had to wait. */

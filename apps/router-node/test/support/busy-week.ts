@@ -6,7 +6,7 @@ import { LocalFleet, type RoundState } from '@secagg/protocol';
 import { defaultFields } from '@secagg/schema';
 import { configSchema } from '../../src/config';
 import { observationSettings } from '../../src/observations/messages';
-import { NO_ALIASES } from '../../src/observations/names';
+import { NO_ALIASES } from '../../src/aliases';
 import { ObservationService } from '../../src/observations/observation-service';
 import { DEFAULT_BOUNDS } from '../../src/observations/values';
 import { type ObservationTables } from '../../src/store/observation-tables';

@@ -6,7 +6,7 @@ import { type Ending } from '@secagg/testbed/processes';
 import { pino } from 'pino';
 import { request } from 'undici';
 import { readConfig } from '../../src/config';
-import { type RunningNode, startNode } from '../../src/start';
+import { type RunningNode, startRouterNode } from '../../src/service';
 import { TestFleet } from './fleet';
 import { type LogLine, type NodeProcess, observationProgram } from './node-process';
 
@@ -25,20 +25,17 @@ export class LocalNode {
   static async start(environment: Record<string, string>, observations?: string): Promise<LocalNode> {
     const log: LogLine[] = [];
     const config = readConfig(environment);
-    const node = await startNode(
-      config,
-      {
-        logger: pino(
-          { level: config.logLevel, serializers: { error: pino.stdSerializers.err } },
-          { write: (line: string) => void log.push(JSON.parse(line) as LogLine) },
-        ),
-        onFailure: (error) => {
-          throw error;
-        },
-        environment,
+    const node = await startRouterNode(config, {
+      logger: pino(
+        { level: config.logLevel, serializers: { error: pino.stdSerializers.err } },
+        { write: (line: string) => void log.push(JSON.parse(line) as LogLine) },
+      ),
+      onFailure: (error) => {
+        throw error;
       },
-      observations ?? (await observationProgram()),
-    );
+      environment,
+      workerScript: observations ?? (await observationProgram()),
+    });
     return new LocalNode(node, new RouterNodeClient({ url: `http://127.0.0.1:${node.port}` }), log);
   }
 
@@ -48,7 +45,7 @@ export class LocalNode {
 
   /** Always stops gracefully, regardless of the signal. */
   async stop(_signal?: NodeJS.Signals): Promise<void> {
-    this.stopped ??= Promise.all([this.client.close(), this.node.stop()]);
+    this.stopped ??= Promise.all([this.client.close(), this.node.close()]);
     await this.stopped;
     this.exit = { code: 0, signal: null };
   }

@@ -154,7 +154,7 @@ export const mutations: readonly Mutation[] = [
   },
   {
     name: 'observations are dropped by a clock that nobody has confirmed',
-    file: 'apps/router-node/src/observations/retention.ts',
+    file: 'apps/router-node/src/rounds/retention.ts',
     find: 'return Math.min(systemMs, this.originMs + monotonicMs);',
     replace: 'return systemMs;',
   },

@@ -260,7 +260,7 @@ class Simulation {
         clockMs: () => this.chaos.getClockOffset(name),
         program: (dataDir, surroundings) => {
           const config = { ...readConfig({ SECAGG_CONFIG: configFile }), host: address, port: PORT, dataDir };
-          return start(config, surroundings, 'observations');
+          return start(config, { ...surroundings, workerScript: 'observations' });
         },
       },
       scheduler,

@@ -1,6 +1,7 @@
 import { SecaggError } from '@secagg/schema';
 import * as fc from 'fast-check';
-import { createAliases, createNames, NO_ALIASES } from '../names';
+import { createAliases, NO_ALIASES } from '../../aliases';
+import { createNames } from '../names';
 import { idsOfSpan } from '../rows';
 import { Evaluations } from './evaluations';
 import { type GenAiSettings, mapLogRecord, mapSpan } from './gen-ai';

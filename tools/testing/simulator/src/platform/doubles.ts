@@ -36,7 +36,7 @@ const SHORT_LIFE: readonly (readonly [file: string, find: string, replace: strin
   ['apps/coordinator/src/routes/operator-requests.ts', 'TOLERANCE_MS = 86_400_000;', 'TOLERANCE_MS = 600_000;'],
   ['apps/coordinator/src/rounds/release-rounds.ts', 'TRUST_MS = 600_000;', 'TRUST_MS = 20_000;'],
   ['apps/coordinator/src/store/journal-log.ts', 'KEPT_RELEASES = 1000;', 'KEPT_RELEASES = 30;'],
-  ['apps/router-node/src/observations/retention.ts', 'INTERVAL_MS = 600_000;', 'INTERVAL_MS = 60_000;'],
+  ['apps/router-node/src/rounds/retention.ts', 'INTERVAL_MS = 600_000;', 'INTERVAL_MS = 60_000;'],
   ['apps/router-node/src/store/expiry.ts', 'HOUR_MS = 3_600_000;', 'HOUR_MS = 2500;'],
   ['apps/router-node/src/observations/observation-service.ts', 'HOUR_MS = 3_600_000;', 'HOUR_MS = 2500;'],
   ['apps/router-node/src/store/own-requests.ts', 'MAX_PARTS = 512;', 'MAX_PARTS = 30;'],

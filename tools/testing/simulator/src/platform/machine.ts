@@ -7,7 +7,7 @@ import { Party } from './party';
 import { type Scheduler } from './scheduler';
 
 export interface Service {
-  stop(): Promise<void>;
+  close(): Promise<void>;
 }
 
 export interface MachineOptions {
@@ -107,7 +107,7 @@ export class Machine {
 
   async stop(): Promise<void> {
     this.isWanted = false;
-    await this.service?.stop();
+    await this.service?.close();
     this.die('stopped');
   }
 

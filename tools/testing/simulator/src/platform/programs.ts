@@ -23,20 +23,20 @@ export type Phases = Readonly<Record<string, readonly string[]>>;
 
 export interface ServiceProgram {
   readConfig(environment: Record<string, string>): object;
-  start(config: object, surroundings: object, threadProgram: string): Promise<Service>;
+  start(config: object, options: object): Promise<Service>;
 }
 
 const SOURCE = `
   import { readConfig as coordinatorConfig } from './apps/coordinator/src/config';
-  import { startService } from './apps/coordinator/src/service';
+  import { startCoordinator } from './apps/coordinator/src/service';
   import { readConfig as nodeConfig } from './apps/router-node/src/config';
   import { ObservationService } from './apps/router-node/src/observations/observation-service';
   import { serve } from './apps/router-node/src/observations/thread';
-  import { startNode } from './apps/router-node/src/start';
+  import { startRouterNode } from './apps/router-node/src/service';
   import { coordinatorRole, memberRole, routerRole } from '@secagg/protocol';
 
-  export const coordinator = { readConfig: coordinatorConfig, start: startService };
-  export const routerNode = { readConfig: nodeConfig, start: startNode };
+  export const coordinator = { readConfig: coordinatorConfig, start: startCoordinator };
+  export const routerNode = { readConfig: nodeConfig, start: startRouterNode };
   export { routerNode as 'router-node' };
   export const observations = (port, data) => serve(port, () => ObservationService.open(data));
   const nobody = new Uint8Array(32);

@@ -1,27 +1,28 @@
-/** Wires the node's components together without starting them. */
-import { pause, type PublishedSignal, signalSummary } from '@secagg/client';
-import { collectRegularly, hashToken, loops } from '@secagg/host';
+/** Assembles the node. Its parts start in order and stop in reverse order. */
+import { parseServiceUrl, pause } from '@secagg/client';
+import { collectRegularly, hashToken, loops, type ServiceEnvironment, startParts, startTraces } from '@secagg/host';
 import { httpServers, Logins } from '@secagg/http';
-import { authorityKeysOf, certificateProblem, secondsLeft } from '@secagg/protocol';
+import { authorityKeysOf, certificateProblem } from '@secagg/protocol';
 import { fleetDocumentsMessage, SecaggError } from '@secagg/schema';
 import { PriorCache } from './beliefs/prior-cache';
 import { followTotals } from './beliefs/totals';
 import { Committee } from './committee/committee';
 import { type Member } from './committee/member';
-import { named } from './config';
-import { isTransient } from './fleet/coordinator-contact';
+import { type Config, named } from './config';
+import { isTransient } from './connection/coordinator-contact';
 import { Enrolment } from './fleet/enrolment';
 import { DocumentsDirectory, FreshnessWatch } from './fleet/freshness-watch';
-import { Readiness } from './fleet/readiness';
+import { Readiness } from './readiness';
 import { Standing } from './fleet/standing';
-import { type StartFiles } from './key-files';
-import { type Node } from './node';
+import { Gauges } from './gauges';
+import { readStartFiles, type StartFiles } from './key-files';
+import { createNode, type Node } from './node';
 import { createNames } from './observations/names';
 import { type ObservationStore } from './observations/observation-service';
 import { Reports } from './observations/reports';
-import { enforceRetention } from './observations/retention';
+import { enforceRetention } from './rounds/retention';
 import { ValueLog } from './observations/values';
-import { type Stores } from './open-stores';
+import { openStores, type Stores } from './open-stores';
 import { Participant } from './rounds/participant';
 import { type Router } from './rounds/router';
 import { createOperations } from './routes';
@@ -34,7 +35,45 @@ export const STOP_GRACE_MS = 5000;
 /** A plan changes only when the coordinator restarts with a new one, so it is polled rarely. */
 const PLAN_EVERY_MS = 3_600_000;
 
-export function wire(
+export interface RunningNode {
+  /** The listening port, or 0 on a Unix socket. */
+  readonly port: number;
+  close(): Promise<void>;
+}
+
+export interface NodeEnvironment extends ServiceEnvironment {
+  /** The bundle of observations-worker.ts. */
+  readonly workerScript: URL | string;
+  /** The directory of the built dashboard. If omitted, no dashboard is served. */
+  readonly page?: URL;
+}
+
+/** @throws HostFault if a file or key is invalid */
+export async function startRouterNode(config: Config, host: NodeEnvironment): Promise<RunningNode> {
+  const { logger, onFailure, now = Date.now, collectGarbage, environment = process.env } = host;
+  if (config.auditorsPerRound !== undefined)
+    logger.warn(`${named('auditorsPerRound')} has no effect; run \`secagg audit\` on a schedule instead`);
+  const files = await readStartFiles(config, environment, (problem) => logger.warn(problem));
+  const traces = await startTraces('router-node', config.id, logger, environment);
+  const node = createNode(config, files, logger, traces, now, collectGarbage);
+  const stores = await openStores(node, files, host.workerScript, onFailure);
+  const { face, monitors, loops } = wire(node, stores, files.token, host.page, onFailure);
+  const close = await startParts([
+    { name: 'traces', stop: () => traces.stop() },
+    { name: 'stores', stop: () => stores.close() },
+    { name: 'coordinator client', stop: () => node.client.close() },
+    { name: 'data releases', stop: () => stores.releases.stop() },
+    face,
+    monitors,
+    loops,
+  ]);
+  const address = face.address();
+  logger.info({ ...address, coordinator: parseServiceUrl(config.coordinatorUrl).shown }, 'router-node listening');
+  return { port: 'port' in address ? address.port : 0, close };
+}
+
+/** Creates and connects the node's components without starting them. */
+function wire(
   node: Node,
   stores: Stores,
   token: StartFiles['token'],
@@ -127,59 +166,6 @@ async function warnWithoutStoreKey({ fleet, context, now, log }: Node, signal: A
   const view = await fleet.untilKnown(signal).catch(() => undefined);
   if (view && !certificateProblem(view, context.identity, 'committee', now()))
     log.warn(`this node may serve on the committee, but cannot take a seat without ${named('storeKeyFile')}`);
-}
-
-/** Updates the metrics that no event drives, whenever they are scraped. */
-class Gauges {
-  /** The round of the signal that the metrics show, so that each signal is parsed only once. */
-  private round: number | undefined;
-
-  constructor(private readonly router: Router) {}
-
-  async refresh(): Promise<void> {
-    const { fleet, contact, metrics, context, now } = this.router;
-    const { known } = fleet;
-    if (known) metrics.expiresIn(secondsLeft(known, context.identity.id, now()));
-    metrics.coordinatorContact(contact.reachable, contact.clockOffsetSeconds);
-    this.showSignal();
-    this.showRouting();
-    await this.showObservations();
-  }
-
-  private showSignal(): void {
-    const { store, config, metrics } = this.router;
-    const latest = store.aggregates.latest(config.cluster);
-    if (!latest || latest.round === this.round) return;
-    this.round = latest.round;
-    metrics.signalServed(config.cluster, signalSummary(JSON.parse(latest.json) as PublishedSignal));
-  }
-
-  private showRouting(): void {
-    const { routing, values, metrics } = this.router;
-    const status = routing.getStatus();
-    const listed = values.listModels();
-    metrics.routingState({
-      models: status.models.map(({ model, cause, affected_callers: affectedCallers }) => ({
-        model: listed.has(model) ? model : undefined,
-        cause,
-        affectedCallers,
-      })),
-      decisions: status.decisions,
-      conversationSwitches: status.conversation_switches,
-      lateReports: status.late_reports,
-    });
-  }
-
-  private async showObservations(): Promise<void> {
-    const { observations, metrics } = this.router;
-    const { names, taken, unlistedSkipped, expired } = await observations.status();
-    const { catalogue, listed, unlisted } = names;
-    metrics.observationsHeld({
-      waiting: catalogue === null ? { unknown: listed + unlisted } : { listed, unlisted },
-      taken,
-      dropped: { unlisted: unlistedSkipped, expired },
-    });
-  }
 }
 
 /** Polls the planned catalogue, so that the operator can check the gateway's names before the first round. */

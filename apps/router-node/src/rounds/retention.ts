@@ -1,8 +1,8 @@
 /** Deletes data that is past its retention period, also while the coordinator is unreachable. */
 import { pause } from '@secagg/client';
-import { type CoordinatorContact } from '../fleet/coordinator-contact';
-import { bindingBudget } from '../rounds/budget';
-import { type Router } from '../rounds/router';
+import { type CoordinatorContact } from '../connection/coordinator-contact';
+import { bindingBudget } from './budget';
+import { type Router } from './router';
 
 const INTERVAL_MS = 600_000;
 /** How often the node checks whether its first request to the coordinator has finished. */

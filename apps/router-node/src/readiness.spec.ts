@@ -1,7 +1,7 @@
 /** Tests that the unauthenticated readiness check is cheap and does not reveal how busy the store is. */
 import { until } from '@secagg/testbed/wait';
 import { pino } from 'pino';
-import { type Router } from '../rounds/router';
+import { type Router } from './rounds/router';
 import { Readiness } from './readiness';
 
 /** Builds a node whose store checks finish only when the test settles them. */

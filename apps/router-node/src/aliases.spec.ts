@@ -1,5 +1,5 @@
 import * as fc from 'fast-check';
-import { createAliases, parseAliases } from './names';
+import { createAliases, parseAliases } from './aliases';
 
 const models = (rules: Record<string, string>) => createAliases(parseAliases({ models: rules })).model;
 

@@ -10,9 +10,9 @@ import {
   nameProblems,
 } from '@secagg/protocol';
 import { type NotReady, type RouterNodeReason } from '@secagg/schema';
-import { named } from '../config';
-import { type Participant } from '../rounds/participant';
-import { type Router } from '../rounds/router';
+import { named } from './config';
+import { type Participant } from './rounds/participant';
+import { type Router } from './rounds/router';
 
 const CHECK_INTERVAL_MS = 1000;
 /** How long to wait for a lock, because another process may hold one briefly. */

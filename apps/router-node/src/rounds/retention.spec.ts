@@ -1,5 +1,5 @@
 import { SecaggError } from '@secagg/schema';
-import { CoordinatorContact } from '../fleet/coordinator-contact';
+import { CoordinatorContact } from '../connection/coordinator-contact';
 import { RetentionClock } from './retention';
 
 const START_MS = 1_800_000_000_000;
