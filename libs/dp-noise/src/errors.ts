@@ -12,6 +12,8 @@ export type DpNoiseErrorCode =
   | 'tau_not_negligible'
   /** No contribution remains after subtracting the assumed colluders. */
   | 'no_honest_contribution'
+  /** A release costs more than remains of the privacy budget. */
+  | 'budget_exhausted'
   /** A ledger event is not valid in the current state. */
   | 'illegal_event';
 

@@ -24,3 +24,6 @@ export {
 } from './ledger/state';
 export * from './ledger/decide';
 export * from './ledger/window';
+export { ledgerFromJSON } from './ledger/from-json';
+
+export * from './budget/privacy-budget';

@@ -81,12 +81,21 @@ export interface LedgerState {
   readonly latestDay: number;
 }
 
-export const emptyLedger = (): LedgerState => ({
-  open: new Map(),
-  settled: new Map(),
-  latestRounds: new Map(),
-  latestDay: 0,
-});
+/**
+ * JSON has no maps, so this adds their contents as `entries`, which `ledgerFromJSON` reads. The maps stay in the result
+ * for callers that convert them with a replacer function.
+ */
+function toJSON(this: LedgerState): object {
+  const { open, settled, latestRounds } = this;
+  return { ...this, entries: { open: [...open.values()], settled: [...settled], latestRounds: [...latestRounds] } };
+}
+
+/** Makes `JSON.stringify` preserve the charges. The method is not enumerable, so other encoders do not see it. */
+export const withJson = (state: LedgerState): LedgerState => Object.defineProperty(state, 'toJSON', { value: toJSON });
+
+/** Returns a ledger without charges. To store a ledger, use `JSON.stringify` and `ledgerFromJSON`. */
+export const emptyLedger = (): LedgerState =>
+  withJson({ open: new Map(), settled: new Map(), latestRounds: new Map(), latestDay: 0 });
 
 export const DAY_MS = 86_400_000;
 
@@ -143,15 +152,16 @@ function closeCharge(state: LedgerState, event: LedgerEvent): { open: Map<string
  * duplicate. The log is then corrupt, and guessing could charge too little.
  */
 export function applyLedgerEvent(state: LedgerState, event: LedgerEvent): LedgerState {
-  if (event.kind === 'charged') return charge(state, event);
+  if (event.kind === 'charged') return withJson(charge(state, event));
   const { open, closed } = closeCharge(state, event);
-  if (event.kind === 'released') return { ...state, open };
+  if (event.kind === 'released') return withJson({ ...state, open });
   if (event.units > closed.units) illegal(event, 'the correction exceeds the charge');
   // A result is public from the time it is opened, so the cost counts from that day. The day is never before the
   // charge, even if the clock was set back, and never after the round's end.
   const day = Math.min(Math.max(Math.floor(event.atMs / DAY_MS), closed.day), getEndDay(closed));
   const requestUnits = (closed.carriedUnits ?? 0) + event.units;
-  return { ...state, open, settled: addSettled(state.settled, day, { units: event.units, rounds: 1, requestUnits }) };
+  const settled = addSettled(state.settled, day, { units: event.units, rounds: 1, requestUnits });
+  return withJson({ ...state, open, settled });
 }
 
 /**
@@ -162,7 +172,7 @@ export function endOpenCharges(state: LedgerState, longestDays: number): LedgerS
   const open = [...state.open].map(
     ([key, charge]) => [key, { ...charge, endDay: charge.endDay ?? charge.day + longestDays }] as const,
   );
-  return { ...state, open: new Map(open) };
+  return withJson({ ...state, open: new Map(open) });
 }
 
 /**
@@ -177,5 +187,5 @@ export function assumeSpent(state: LedgerState, units: number, atMs: number): Le
     throw new DpNoiseError('invalid', `invalid assumed cost: expected a non-negative integer, got ${units}`, { units });
   const day = Math.max(Math.floor(atMs / DAY_MS), state.latestDay);
   const settled = addSettled(state.settled, day, { units, rounds: 0, requestUnits: units });
-  return { ...state, settled, latestDay: day };
+  return withJson({ ...state, settled, latestDay: day });
 }

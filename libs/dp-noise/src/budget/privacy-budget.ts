@@ -1,0 +1,206 @@
+/** A privacy budget for a single data holder, built on the same ledger and accountant that the services use. */
+import { epsilonToRho, rhoToEpsilon } from '../accountant/conversion';
+import { rhoToBudgetUnits, UNITS_PER_RHO, unitsToRho } from '../accountant/round-cost';
+import { DpNoiseError } from '../errors';
+import { readCount, readList, readObject } from '../ledger/from-json';
+import { assumeSpent, DAY_MS, emptyLedger } from '../ledger/state';
+import { availableAt, type Budget, ledgerBalance } from '../ledger/window';
+import { addNoise, planNoise } from '../mechanism/plan-noise';
+import { type RandomBytes } from '../samplers/discrete-gaussian';
+
+/** The limit that a {@link PrivacyBudget} enforces. */
+export interface PrivacyLimit {
+  /** All releases together satisfy (epsilon, delta)-differential privacy. */
+  readonly epsilon: number;
+  /** Defaults to 1e-6. */
+  readonly delta?: number;
+  /**
+   * Applies the limit to every period of this many days, so that the budget refills. A cost counts on the UTC day of
+   * the release and for this many whole days afterwards. By default, the budget never refills.
+   */
+  readonly windowDays?: number;
+}
+
+/** Replacements for the clock and the source of randomness, mainly for tests. */
+export interface PrivacyBudgetOptions {
+  /** Returns the current time in Unix milliseconds. Defaults to `Date.now`. */
+  readonly clock?: () => number;
+  /** Defaults to `crypto.getRandomValues`. */
+  readonly random?: RandomBytes;
+}
+
+/**
+ * The cost of one release, as the `rho` of zero-concentrated differential privacy (zCDP), or as the `epsilon` of a
+ * Gaussian mechanism at the budget's delta. Costs add up in rho, so a budget of epsilon 1 covers 13 releases at epsilon
+ * 0.25. For a pure epsilon-DP mechanism, such as Laplace noise, you must pass `{ rho: epsilon ** 2 / 2 }`.
+ */
+export type PrivacyCost =
+  | { readonly epsilon: number; readonly rho?: undefined }
+  | { readonly rho: number; readonly epsilon?: undefined };
+
+/** An amount of privacy budget in both measures. */
+export interface PrivacyAmount {
+  readonly epsilon: number;
+  readonly rho: number;
+}
+
+/** The stored form of a {@link PrivacyBudget}. */
+export interface PrivacyBudgetJSON extends PrivacyLimit {
+  readonly version: 1;
+  /** The costs by UTC day (days since 1970), in units of 2^-40 rho. */
+  readonly spent: readonly { readonly day: number; readonly units: number }[];
+}
+
+// eslint-disable-next-line no-restricted-properties -- the high-level API has a default clock
+const systemClock = (): number => Date.now();
+const systemRandom: RandomBytes = (length) => crypto.getRandomValues(new Uint8Array(length));
+
+/**
+ * Tracks the privacy cost of releases and rejects any release that would exceed the limit. Store the budget after each
+ * release and before you publish the result, so that a crash cannot refund the cost.
+ * @example
+ * ```ts
+ * import { PrivacyBudget } from '@secagg/dp-noise';
+ *
+ * const budget = new PrivacyBudget({ epsilon: 1, windowDays: 30 });
+ * const { value, standardError } = budget.count(1234, { epsilon: 0.25 });
+ * const restored = PrivacyBudget.fromJSON(JSON.stringify(budget));
+ * console.log(value, standardError, restored.remaining().epsilon);
+ * ```
+ */
+export class PrivacyBudget {
+  private readonly limit: PrivacyLimit & { readonly delta: number };
+  private readonly budget: Budget;
+  private readonly clock: () => number;
+  private readonly random: RandomBytes;
+  private ledger = emptyLedger();
+
+  /** @throws DpNoiseError `invalid` if the limit is out of range or has an unknown field */
+  constructor(limit: PrivacyLimit, { clock = systemClock, random = systemRandom }: PrivacyBudgetOptions = {}) {
+    const { epsilon, delta = 1e-6, windowDays, ...unknown } = limit;
+    const [unknownField] = Object.keys(unknown);
+    if (unknownField !== undefined) throw invalid('field', 'epsilon, delta or windowDays', unknownField);
+    if (!isPositive(epsilon)) throw invalid('epsilon', 'a positive number', epsilon);
+    if (!isPositive(delta) || delta >= 1) throw invalid('delta', 'a number between 0 and 1', delta);
+    if (windowDays !== undefined && !(Number.isSafeInteger(windowDays) && windowDays >= 1))
+      throw invalid('windowDays', 'a positive integer', windowDays);
+    this.limit = { epsilon, delta, ...(windowDays === undefined ? {} : { windowDays }) };
+    this.budget = { units: this.toUnits({ epsilon }), window: windowDays ? { days: windowDays } : 'lifetime' };
+    this.clock = clock;
+    this.random = random;
+  }
+
+  /**
+   * Restores a budget that was stored with `JSON.stringify`.
+   * @param json the JSON text or its parsed value
+   * @throws DpNoiseError `invalid` if the stored budget is damaged
+   */
+  static fromJSON(json: unknown, options?: PrivacyBudgetOptions): PrivacyBudget {
+    const { version, spent, ...limit } = readObject(json, 'budget');
+    if (version !== 1) throw invalid('version', '1', version);
+    if (limit.delta === undefined) throw invalid('delta', 'a number between 0 and 1', limit.delta);
+    const restored = new PrivacyBudget(limit as unknown as PrivacyLimit, options);
+    const costs = readList(spent, 'budget.spent', (item, path) => {
+      const { day, units } = readObject(item, path);
+      return { day: readCount(day, `${path}.day`), units: readCount(units, `${path}.units`) };
+    });
+    for (const { day, units } of costs) restored.ledger = assumeSpent(restored.ledger, units, day * DAY_MS);
+    return restored;
+  }
+
+  /** Returns the highest cost that one release may have now. */
+  remaining(): PrivacyAmount {
+    const { remainingUnits } = ledgerBalance(this.ledger, this.budget, this.now());
+    const rho = unitsToRho(remainingUnits);
+    if (remainingUnits === this.budget.units) return { epsilon: this.limit.epsilon, rho };
+    let epsilon = rhoToEpsilon(rho, this.limit.delta);
+    // The conversion rounds up, but the caller must be able to spend the returned epsilon.
+    while (epsilon > 0 && this.toUnits({ epsilon }) > remainingUnits) epsilon *= 1 - 1e-12;
+    return { epsilon, rho };
+  }
+
+  /**
+   * Charges the cost of a release whose noise you add yourself.
+   * @returns the charged amount. Your mechanism must satisfy zCDP with this `rho`.
+   * @throws DpNoiseError `invalid`, or `budget_exhausted` with `details.availableAtMs`, which is the time at which the
+   * cost will fit, or null if it never will. Nothing is charged in either case.
+   */
+  spend(cost: PrivacyCost): PrivacyAmount {
+    const units = this.parseCost(cost);
+    this.charge(units);
+    const rho = unitsToRho(units);
+    return { epsilon: rhoToEpsilon(rho, this.limit.delta), rho };
+  }
+
+  /**
+   * Charges the cost and returns the count with exact discrete Gaussian noise. The result may be negative.
+   * @param cost `sensitivity` is the most that one person can change the count. It defaults to 1.
+   * @throws DpNoiseError as {@link PrivacyBudget.spend} does, or `variance_out_of_range` if the noise would have a
+   * standard deviation above 2^25
+   */
+  count(
+    trueCount: number,
+    cost: PrivacyCost & { readonly sensitivity?: number },
+  ): { readonly value: number; readonly standardError: number } {
+    // The message omits the value, because the true count is private.
+    if (!Number.isInteger(trueCount) || Math.abs(trueCount) > 2 ** 52)
+      throw new DpNoiseError('invalid', 'invalid count: expected an integer of magnitude at most 2^52');
+    const { sensitivity = 1 } = cost;
+    if (!Number.isSafeInteger(sensitivity) || sensitivity < 1)
+      throw invalid('sensitivity', 'a positive integer', sensitivity);
+    const units = this.parseCost(cost);
+    const { shareVariance } = planNoise({ units, sensitivity, honestQuorum: 1, dimension: 1 });
+    this.charge(units);
+    const noisy = Float64Array.of(trueCount);
+    addNoise(noisy, shareVariance, this.random);
+    return { value: noisy[0], standardError: Math.sqrt(shareVariance.numerator / shareVariance.denominator) };
+  }
+
+  /** Returns the limit and the spending, for `JSON.stringify`. */
+  toJSON(): PrivacyBudgetJSON {
+    return { version: 1, ...this.limit, spent: [...this.ledger.settled].map(([day, { units }]) => ({ day, units })) };
+  }
+
+  private now(): number {
+    const nowMs = this.clock();
+    if (!Number.isFinite(nowMs)) throw invalid('time', 'Unix milliseconds', nowMs);
+    return nowMs;
+  }
+
+  private toUnits({ epsilon, rho }: PrivacyCost): number {
+    if (rho !== undefined) return Math.ceil(rho * UNITS_PER_RHO);
+    return rhoToBudgetUnits(epsilonToRho(epsilon, this.limit.delta));
+  }
+
+  private parseCost(cost: PrivacyCost): number {
+    const given = [cost?.epsilon, cost?.rho].filter((value) => value !== undefined);
+    if (given.length !== 1 || !isPositive(given[0]))
+      throw invalid('cost', '{ epsilon } or { rho } with a positive number', cost);
+    return Math.max(1, this.toUnits(cost));
+  }
+
+  private charge(units: number): void {
+    const nowMs = this.now();
+    const availableAtMs = availableAt(this.ledger, this.budget, units, nowMs);
+    if (availableAtMs === nowMs) {
+      this.ledger = assumeSpent(this.ledger, units, nowMs);
+      return;
+    }
+    const remaining = this.remaining();
+    const needed = rhoToEpsilon(unitsToRho(units), this.limit.delta);
+    const retry = availableAtMs === null ? '' : `; retry at ${new Date(availableAtMs).toISOString()}`;
+    throw new DpNoiseError(
+      'budget_exhausted',
+      `privacy budget exhausted: the release costs epsilon ${needed.toPrecision(3)}, but ` +
+        `${remaining.epsilon.toPrecision(3)} remains${retry}`,
+      { remaining, availableAtMs },
+    );
+  }
+}
+
+const isPositive = (value: unknown): boolean => Number.isFinite(value) && (value as number) > 0;
+
+function invalid(name: string, expected: string, value: unknown): DpNoiseError {
+  const actual = typeof value === 'number' ? value : JSON.stringify(value);
+  return new DpNoiseError('invalid', `invalid ${name}: expected ${expected}, got ${actual}`, { [name]: value });
+}
