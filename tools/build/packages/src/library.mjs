@@ -39,7 +39,7 @@ const bundle = (name, options) =>
     ...options,
   });
 
-/** Writes the package directory, ready for `npm pack`. */
+/** Writes the package directory, ready for `npm pack`. Without `declarations`, it has no types, which is much faster. */
 export async function buildLibrary(name, directory, declarations) {
   rmSync(directory, { recursive: true, force: true });
   mkdirSync(directory, { recursive: true });
@@ -53,7 +53,7 @@ export async function buildLibrary(name, directory, declarations) {
   const exported = Object.values(face.metafile.outputs)[0].exports.sort();
   writeFileSync(join(directory, 'index.mjs'), `export {\n  ${exported.join(',\n  ')},\n} from './index.js';\n`);
 
-  rollUpTypes(declarations(name), join(directory, 'index.d.ts'));
+  if (declarations) rollUpTypes(declarations(name), join(directory, 'index.d.ts'));
   writeFileSync(join(directory, 'index.d.mts'), `export * from './index.js';\n`);
 
   const manifest = libraryManifest(readJson(`libs/${name}/package.json`), listImports(metafile));
