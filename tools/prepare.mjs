@@ -8,5 +8,5 @@ import { fileURLToPath } from 'node:url';
 
 if (process.env.npm_package_resolved) {
   const run = join(dirname(fileURLToPath(import.meta.url)), 'run.mjs');
-  process.exitCode = spawnSync(process.execPath, [run, 'programs'], { stdio: 'inherit' }).status ?? 1;
+  process.exitCode = spawnSync(process.execPath, [run, 'workspace:programs'], { stdio: 'inherit' }).status ?? 1;
 }

@@ -17,7 +17,7 @@ RUN npm ci --no-audit --no-fund
 COPY . .
 # Every image contains the whole `secagg` package. The main.js symlink selects the entry point.
 # Remove libsodium's prebuilt binaries for non-Linux platforms, which saves 20 MB.
-RUN node tools/run.mjs programs \
+RUN node tools/run.mjs workspace:programs \
   && npm ci --omit=dev --no-audit --no-fund \
   && rm -rf node_modules/sodium-native/prebuilds/[!l]* \
   && find dist -name '*.map' -delete \

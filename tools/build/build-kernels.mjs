@@ -1,39 +1,31 @@
 /**
- * Compiles libs/crypto/assembly to WebAssembly, with and without SIMD, and embeds both in a TypeScript module. Does
- * nothing if the module is up to date.
+ * Compiles libs/crypto/assembly to WebAssembly, with and without SIMD, and embeds both in a TypeScript module:
+ *
+ *   node tools/build/build-kernels.mjs [OUTPUT]
  */
-import { existsSync, mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
+import { mkdirSync, writeFileSync } from 'node:fs';
+import { dirname, join } from 'node:path';
+import { main } from 'assemblyscript/asc';
 
-const root = fileURLToPath(new URL('../..', import.meta.url));
-const sources = ['rlwe', 'pad'].map((name) => join(root, `libs/crypto/assembly/${name}.ts`));
-const target = join(root, 'libs/crypto/src/kernel.generated.ts');
+const library = join(import.meta.dirname, '../../libs/crypto');
+const sources = ['rlwe', 'pad'].map((name) => join(library, `assembly/${name}.ts`));
+const output = process.argv[2] ?? join(library, 'src/kernel.generated.ts');
 
-export async function buildKernels() {
-  if (existsSync(target) && sources.every((source) => statSync(target).mtimeMs > statSync(source).mtimeMs)) return;
-  const { main } = await import('assemblyscript/asc');
-  const directory = mkdtempSync(join(tmpdir(), 'secagg-kernels-'));
-  try {
-    const compiled = [];
-    for (const [name, simd] of [
-      ['simdModule', 'enable'],
-      ['scalarModule', 'disable'],
-    ]) {
-      const out = join(directory, `${name}.wasm`);
-      const options = ['-O3', '--runtime', 'stub', '--noAssert', `--${simd}`, 'simd', '--outFile', out];
-      const { error, stderr } = await main([...sources, ...options]);
-      if (error) throw new Error(`${error.message}\n${stderr.toString()}`);
-      compiled.push(`export const ${name} =\n  '${readFileSync(out).toString('base64')}';\n`);
-    }
-    writeFileSync(
-      target,
-      `/** Generated from libs/crypto/assembly by tools/build/build-kernels.mjs. */\n${compiled.join('')}`,
-    );
-  } finally {
-    rmSync(directory, { recursive: true, force: true });
-  }
+async function compile(...features) {
+  let binary;
+  const options = ['-O3', '--runtime', 'stub', '--noAssert', ...features, '--outFile', 'kernel.wasm'];
+  const { error, stderr } = await main([...sources, ...options], { writeFile: (_, bytes) => void (binary = bytes) });
+  if (error) throw new Error(`${error.message}\n${stderr.toString()}`);
+  return Buffer.from(binary).toString('base64');
 }
 
-if (process.argv[1] === fileURLToPath(import.meta.url)) await buildKernels();
+mkdirSync(dirname(output), { recursive: true });
+writeFileSync(
+  output,
+  `/** Generated from libs/crypto/assembly by tools/build/build-kernels.mjs. */
+export const simdModule =
+  '${await compile('--enable', 'simd')}';
+export const scalarModule =
+  '${await compile('--disable', 'simd')}';
+`,
+);

@@ -5,7 +5,7 @@ import { homedir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 
-const inWorkspace = (path) => fileURLToPath(new URL(`../${path}`, import.meta.url));
+const inWorkspace = (path) => fileURLToPath(new URL(`../../${path}`, import.meta.url));
 const installed = (path) => join(homedir(), '.cache/secagg-tools', path);
 const [ruff, mypy, python] = ['python-checks/bin/ruff', 'python-checks/bin/mypy', 'litellm/bin/python'].map(installed);
 const config = inWorkspace('deploy/litellm/pyproject.toml');

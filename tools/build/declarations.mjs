@@ -17,6 +17,7 @@ export function declare(directory, libraries) {
     JSON.stringify({
       extends: `${up}/tsconfig.base.json`,
       compilerOptions: {
+        types: ['node'],
         declaration: true,
         emitDeclarationOnly: true,
         noEmit: false,

@@ -89,11 +89,25 @@ const latin1 = {
   },
 };
 
+/**
+ * Bundles each additional entry point on its own, because shared chunks would load main-thread code into the workers.
+ */
+const separateEntryPoints = {
+  name: 'separate-entry-points',
+  setup(build) {
+    const [main, ...others] = build.initialOptions.entryPoints;
+    build.initialOptions.entryPoints = [main];
+    build.onEnd(async () => {
+      for (const other of others) await build.esbuild.build({ ...build.initialOptions, entryPoints: [other] });
+    });
+  },
+};
+
 module.exports = {
   ...split,
   // V8 keeps the source in memory, and removing comments and indentation shrinks it by a third.
   minifyWhitespace: true,
   lineLimit: 120,
   banner: { js: "const require = process.getBuiltinModule('node:module').createRequire(import.meta.url);" },
-  plugins: [withPage, partOfKysely, partOfUndici, required, partOfZod, latin1],
+  plugins: [separateEntryPoints, withPage, partOfKysely, partOfUndici, required, partOfZod, latin1],
 };
