@@ -1,7 +1,7 @@
 import { randomBytes } from 'node:crypto';
 import { accumulate, defaultFields, SecaggError } from '@secagg/schema';
 import { LocalFleet } from '../src/local/local-fleet';
-import { runCommittee } from '../src/local/local-parties';
+import { runCommittee } from '../src/local/local-member';
 import { auditTranscript } from '../src/auditor/audit-round';
 import { publishedResult } from '../src/core/result/published-result';
 import { auditFiles, joinTranscript, splitTranscript } from '../src/auditor/transcript-files';

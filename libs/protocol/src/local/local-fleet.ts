@@ -27,7 +27,9 @@ import { signFreshness, takeFreshness } from '../core/fleet/freshness';
 import { roundKey } from '../core/round/verified-round';
 import { type Identity } from '../core/wire/documents';
 import { type RouterLimits } from '../core/round/budget';
-import { LocalCoordinator, LocalMember, LocalRouter, runCommittee } from './local-parties';
+import { LocalCoordinator } from './local-coordinator';
+import { LocalMember, runCommittee } from './local-member';
+import { LocalRouter } from './local-router';
 
 export interface LocalFleetOptions {
   readonly routers: number;

@@ -15,7 +15,7 @@ import {
 } from '@secagg/schema';
 import { type RoundPlan } from '../core/coordinator/announce-round';
 import { LocalFleet } from './local-fleet';
-import { type LocalRouter } from './local-parties';
+import { type LocalRouter } from './local-router';
 
 export interface SecureAggregationOptions {
   /** The `model:task` pairs to aggregate, in any order. Data for any other pair never leaves the router. */

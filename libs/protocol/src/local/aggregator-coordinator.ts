@@ -1,16 +1,8 @@
-/** The high-level API. A node encrypts its signal for the open round and verifies the published result. */
+/** The coordinator's side of the high-level API. */
 import {
   type AbortReason,
   type Bytes,
-  contributionMessage,
-  encodeSignal,
-  type FederatedRewardSignal,
-  headerMessage,
-  openRoundMessage,
-  parseSignal,
   type ProblemCode,
-  receiptMessage,
-  roundConfigMessage,
   type ScreenedResult,
   SecaggError,
   signedMessage,
@@ -22,80 +14,10 @@ import { auditTranscript } from '../auditor/audit-round';
 import { roundOf } from '../core/coordinator/state';
 import { type PublishedResult, publishedResult } from '../core/result/published-result';
 import { roundKey } from '../core/round/verified-round';
-import { runCommittee } from './local-parties';
-import { type RouterKeys, type SecureAggregationKeys } from './secure-aggregation-keys';
-
-/** Tells a node which round is open. The node verifies everything that it receives from this source. */
-export interface RoundSource {
-  /** Returns the encoded announcement and epoch certificate (`openRoundMessage`). */
-  openRound(): Bytes;
-}
-
-export class SecureRewardAggregatorNode {
-  readonly routerId: string;
-  private missing: readonly string[] = [];
-
-  constructor(
-    private readonly keys: RouterKeys,
-    private readonly rounds: RoundSource,
-  ) {
-    this.routerId = keys.id;
-  }
-
-  /**
-   * The model–task pairs in the last signal that the catalogue lacks. They are for this router's operator and are never
-   * sent.
-   */
-  get missingKeys(): readonly string[] {
-    return this.missing;
-  }
-
-  /**
-   * Clips a local signal, adds this router's share of the noise and encrypts it for the open round. This charges the
-   * router's privacy budget. The signal must belong to the round's cluster. Its own round number and privacy fields are
-   * ignored.
-   * @throws SecaggError `invalid` if the signal is invalid or belongs to another cluster, `stale_round` if this router
-   * has already contributed to the round, or `policy` or `budget_exhausted` if it must not take part.
-   */
-  encryptRewardSignal(signal: FederatedRewardSignal): EncryptedRewardContribution {
-    const open = this.rounds.openRound();
-    const { layout, cluster } = roundConfigMessage.decode(openRoundMessage.decode(open).announcement.body);
-    const valid = parseSignal(signal);
-    if (valid.cluster_hash !== cluster)
-      throw new SecaggError('invalid', 'the signal belongs to a different cluster', { path: 'cluster_hash' });
-    const { party, clock } = this.keys;
-    const nowMs = clock();
-    const round = party.check(open, nowMs);
-    const { vector, missing } = encodeSignal(layout, valid);
-    this.missing = missing;
-    return toEncryptedContribution(party.build(round, vector, nowMs));
-  }
-
-  /**
-   * Stores the coordinator's signed receipt, which lets the router prove it if the contribution is dropped.
-   * @throws SecaggError `bad_signature`, `wrong_config` or `no_round`.
-   */
-  keepReceipt(receipt: Bytes): void {
-    const signed = signedMessage.decode(receipt);
-    const { cluster, round } = receiptMessage.decode(signed.body);
-    this.keys.party.keepReceipt(roundKey(cluster, round), signed);
-  }
-
-  /**
-   * Verifies a published round using only the fleet authority's key, and settles this router's charge. The charge is
-   * corrected to the actual cost, or refunded if the router was left out or the round was aborted.
-   * @returns The result, or undefined if the round was aborted.
-   * @throws SecaggError with the code of the check that fails.
-   */
-  receiveResult(published: Bytes): ScreenedResult<PublishedResult> | undefined {
-    const transcript = transcriptMessage.decode(published);
-    const { cluster, round } = roundConfigMessage.decode(transcript.announcement.body);
-    const settled = this.keys.party.settleBy(transcript, roundKey(cluster, round), this.keys.clock());
-    return settled?.audited.kind === 'opened' ? withholdNoisyValues(publishedResult(settled.audited)) : undefined;
-  }
-}
-
-// The coordinator's side of the high-level API. The committee runs in the same process.
+import { type RoundSource } from './aggregator-node';
+import { runCommittee } from './local-member';
+import { type SecureAggregationKeys } from './secure-aggregation-keys';
+import { type EncryptedRewardContribution, fromEncryptedContribution } from './contribution-json';
 
 /**
  * The coordinator's signed receipt if the contribution was accepted, or otherwise the stable error code of the check
@@ -232,61 +154,4 @@ function explainEmptySignal({ signal, noisy }: ScreenedResult<PublishedResult>):
       : `no model-task pair has enough requests relative to the noise (about ${Math.ceil(noise)} per count); send ` +
         'more requests, raise minParticipants, lower maxRequestsPerRouter or raise epsilon';
   return { reason: 'all_withheld', message };
-}
-
-// The JSON form of a contribution, and the checks that its fields match the signed header.
-
-/**
- * A contribution as plain JSON. Only `encrypted_signal` is authoritative. The other fields repeat its signed header for
- * routing and logging.
- */
-export interface EncryptedRewardContribution {
-  readonly router_id: string;
-  /** The signed, encrypted contribution in its wire format (docs/protocol.md), encoded as base64. */
-  readonly encrypted_signal: string;
-  /** The router's Ed25519 signature over the contribution's header, encoded as base64. */
-  readonly signature: string;
-  /** When the contribution was created, in ISO 8601 format. Advisory only. */
-  readonly timestamp: string;
-  readonly aggregation_round: number;
-}
-
-export function toEncryptedContribution(bytes: Bytes): EncryptedRewardContribution {
-  const { header } = contributionMessage.decode(bytes);
-  const { router, round, timestamp_ms } = headerMessage.decode(header.body);
-  return {
-    router_id: router,
-    encrypted_signal: Buffer.from(bytes).toString('base64'),
-    signature: Buffer.from(header.signature).toString('base64'),
-    timestamp: new Date(timestamp_ms).toISOString(),
-    aggregation_round: round,
-  };
-}
-
-/**
- * Extracts the wire bytes from the JSON form of a contribution. Signatures are not verified until the contribution is
- * collected.
- * @throws SecaggError `malformed` if `encrypted_signal` is missing or is not base64, `invalid` if another field
- * contradicts the header, or a decoding error.
- */
-export function fromEncryptedContribution(contribution: EncryptedRewardContribution): {
-  readonly bytes: Bytes;
-  readonly cluster: string;
-} {
-  const encoded: unknown = contribution?.encrypted_signal;
-  const bytes = typeof encoded === 'string' ? Buffer.from(encoded, 'base64') : undefined;
-  if (!bytes || bytes.toString('base64') !== encoded)
-    throw new SecaggError('malformed', 'encrypted_signal is not base64', { path: 'encrypted_signal' });
-  const expected = toEncryptedContribution(new Uint8Array(bytes));
-  for (const field of ['router_id', 'signature', 'timestamp', 'aggregation_round'] as const) {
-    if (contribution[field] === expected[field]) continue;
-    throw new SecaggError('invalid', `${field} differs from the signed header`, {
-      path: field,
-      party: expected.router_id,
-    });
-  }
-  return {
-    bytes: new Uint8Array(bytes),
-    cluster: headerMessage.decode(contributionMessage.decode(bytes).header.body).cluster,
-  };
 }

@@ -1,0 +1,91 @@
+/** A router that runs in memory, without network or disk. */
+import {
+  attestedOutcomeMessage,
+  type Bytes,
+  inclusionProofMessage,
+  openRoundMessage,
+  type RandomBytes,
+  type Signed,
+  type Transcript,
+  voteBodyMessage,
+} from '@secagg/schema';
+import { type Identity } from '../core/wire/documents';
+import { type FleetView } from '../core/fleet/fleet-view';
+import { type VerifiedRound } from '../core/round/verified-round';
+import { verifyInclusionProof } from '../accountability/proofs/inclusion-proof';
+import { type OpenedSums } from '../core/result/audited-round';
+import { emptyRouter, type RouterEvent, type RouterState } from '../core/router/state';
+import { routerRole } from '../core/router/role';
+import { type RouterLimits } from '../core/round/budget';
+import { LocalParty } from './local-party';
+import { checkRound } from '../core/router/check-round';
+import { contribute, receiveReceipt } from '../core/router/contribute';
+import {
+  answeredRound,
+  participationOf,
+  settleAborted,
+  settleAttested,
+  type SettledRound,
+  settlePublished,
+} from '../core/router/settle';
+import { type LocalCoordinator } from './local-coordinator';
+
+export class LocalRouter extends LocalParty<RouterState, RouterEvent> {
+  constructor(
+    view: FleetView,
+    readonly identity: Identity,
+    readonly limits: RouterLimits,
+    private readonly random: RandomBytes,
+  ) {
+    super(routerRole(view.authorityKey), emptyRouter(view));
+  }
+
+  /** Checks the open round and builds a contribution from a vector of clipped integers. */
+  contribution(coordinator: LocalCoordinator, key: string, vector: Float64Array, nowMs: number): Bytes {
+    return this.build(this.check(coordinator.open(key), nowMs), vector, nowMs);
+  }
+
+  check(open: Bytes, nowMs: number): VerifiedRound {
+    return checkRound(this.state, this, openRoundMessage.decode(open), nowMs);
+  }
+
+  /**
+   * Builds and records a contribution to a verified round.
+   * @param carriedUnits The most that any request in the vector has already been charged.
+   */
+  build(round: VerifiedRound, vector: Float64Array, nowMs: number, carriedUnits = 0): Bytes {
+    return this.commit(contribute(this.state, this, round, vector, this.random, nowMs, carriedUnits));
+  }
+
+  send(coordinator: LocalCoordinator, key: string, bytes: Bytes): void {
+    this.keepReceipt(key, coordinator.contribute(key, bytes));
+  }
+
+  keepReceipt(key: string, receipt: Signed): void {
+    this.commit(receiveReceipt(this.state, this, key, receipt));
+  }
+
+  forget(key: string): void {
+    this.state.participations.delete(key);
+  }
+
+  settle(coordinator: LocalCoordinator, key: string, nowMs: number): SettledRound | undefined {
+    return this.settleBy(coordinator.transcript(key), key, nowMs);
+  }
+
+  /** Settles a round from its attested outcome instead of its full transcript. */
+  settleAttested(outcome: Bytes, inclusion: Bytes, key: string, nowMs: number): OpenedSums {
+    const round = answeredRound(this.state.view, participationOf(this.state, key));
+    const place = verifyInclusionProof(round, this.identity.id, inclusionProofMessage.decode(inclusion));
+    return this.commit(settleAttested(this.state, key, attestedOutcomeMessage.decode(outcome), place, nowMs));
+  }
+
+  /** Verifies a transcript and settles this router's participation. Returns undefined if the round was aborted. */
+  settleBy(transcript: Transcript, key: string, nowMs: number): SettledRound | undefined {
+    if (voteBodyMessage.decode(transcript.decision.body).kind === 'abort') {
+      this.commit(settleAborted(this.state, key, transcript.decision, nowMs));
+      return undefined;
+    }
+    return this.commit(settlePublished(this.state, key, transcript, nowMs));
+  }
+}
