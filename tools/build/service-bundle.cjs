@@ -89,16 +89,15 @@ const latin1 = {
   },
 };
 
-/**
- * Bundles each additional entry point on its own, because shared chunks would load main-thread code into the workers.
- */
-const separateEntryPoints = {
-  name: 'separate-entry-points',
-  setup(build) {
-    const [main, ...others] = build.initialOptions.entryPoints;
-    build.initialOptions.entryPoints = [main];
-    build.onEnd(async () => {
-      for (const other of others) await build.esbuild.build({ ...build.initialOptions, entryPoints: [other] });
+/** Bundles each `*-worker.ts` entry point on its own, because shared chunks would load main-thread code into it. */
+const separateWorkers = {
+  name: 'separate-workers',
+  setup({ initialOptions: options, onEnd, esbuild }) {
+    const workers = options.entryPoints.filter((path) => path.endsWith('-worker.ts'));
+    if (workers.length === options.entryPoints.length) return;
+    options.entryPoints = options.entryPoints.filter((path) => !workers.includes(path));
+    onEnd(async () => {
+      for (const worker of workers) await esbuild.build({ ...options, entryPoints: [worker] });
     });
   },
 };
@@ -109,5 +108,5 @@ module.exports = {
   minifyWhitespace: true,
   lineLimit: 120,
   banner: { js: "const require = process.getBuiltinModule('node:module').createRequire(import.meta.url);" },
-  plugins: [separateEntryPoints, withPage, partOfKysely, partOfUndici, required, partOfZod, latin1],
+  plugins: [separateWorkers, withPage, partOfKysely, partOfUndici, required, partOfZod, latin1],
 };
