@@ -57,4 +57,13 @@ export * from './local/local-router';
 export * from './local/aggregator-node';
 export * from './local/aggregator-coordinator';
 export * from './local/contribution-json';
+export { type CoordinatorConnection } from './local/coordinator-link';
+export { type SaveKeys } from './local/json';
+export {
+  type CoordinatorKeys,
+  parseCoordinatorKeys,
+  type ParseKeysOptions,
+  parseRouterKeys,
+  type RouterKeys,
+} from './local/party-keys';
 export * from './local/secure-aggregation-keys';

@@ -11,17 +11,23 @@ import {
 } from '@secagg/schema';
 import { type ImplausibleGroup } from '../accountability/robust/plausibility';
 import { auditTranscript } from '../auditor/audit-round';
+import { announceRound } from '../core/coordinator/announce-round';
+import { epochInForce, releaseEpochs, startEpoch } from '../core/coordinator/epochs';
 import { roundOf } from '../core/coordinator/state';
 import { type PublishedResult, publishedResult } from '../core/result/published-result';
 import { roundKey } from '../core/round/verified-round';
 import { type RoundSource } from './aggregator-node';
+import { CoordinatorEndpoint } from './coordinator-endpoint';
+import { createSaver, type SaveKeys, withBase64Json } from './json';
+import { type LocalFleet } from './local-fleet';
 import { runCommittee } from './local-member';
+import { type CoordinatorKeys } from './party-keys';
 import { type SecureAggregationKeys } from './secure-aggregation-keys';
 import { type EncryptedRewardContribution, fromEncryptedContribution } from './contribution-json';
 
 /**
  * The coordinator's signed receipt if the contribution was accepted, or otherwise the stable error code of the check
- * that failed.
+ * that failed. `JSON.stringify` writes the receipt as base64, which `keepReceipt` accepts.
  */
 export type CollectOutcome =
   | { readonly accepted: true; readonly receipt: Bytes }
@@ -29,7 +35,7 @@ export type CollectOutcome =
 
 /**
  * The aggregated signal with its supporting details, or a null signal with the reason. `published` is the encoded
- * transcript, which anyone can audit.
+ * transcript, which anyone can audit. `JSON.stringify` writes it as base64, which `receiveResult` accepts.
  */
 export type AggregationOutcome =
   | (ScreenedResult<PublishedResult> & {
@@ -54,13 +60,109 @@ export type AggregationOutcome =
       readonly published: Bytes;
     };
 
-const DAY_MS = 86_400_000;
+/** Options for {@link SecureRewardAggregatorCoordinator.runRound}. */
+export interface RunRoundOptions {
+  /** The number of contributions required. It can raise the minimum of the keys but never lower it. */
+  readonly minParticipants?: number;
+  /** How long to wait for contributions. The round closes earlier if all routers contribute. Defaults to 30 seconds. */
+  readonly collectMs?: number;
+  /** How long to wait for the committee to form, and again for it to decrypt the sum. Defaults to 30 seconds. */
+  readonly committeeMs?: number;
+}
 
+const DAY_MS = 86_400_000;
+const MAX_TIMER_MS = 2 ** 31 - 1;
+
+/**
+ * Collects encrypted contributions and publishes their sum.
+ *
+ * If you pass the keys of the whole fleet, the committee runs in this process, and you call `collectContribution` and
+ * `performSecureAggregation`. If you pass only the coordinator's keys, the nodes run the committee, and this process
+ * cannot decrypt any contribution. Then pass each node's messages to `handle`, and call `runRound`.
+ * @example
+ * ```ts
+ * import { readFileSync, writeFileSync } from 'node:fs';
+ * import { createServer } from 'node:http';
+ * import { text } from 'node:stream/consumers';
+ * import { parseCoordinatorKeys, SecureRewardAggregatorCoordinator } from '@secagg/protocol';
+ *
+ * const keys = parseCoordinatorKeys(readFileSync('coordinator.json'));
+ * const save = (json: string) => writeFileSync('coordinator.json', json, { flush: true });
+ * const coordinator = new SecureRewardAggregatorCoordinator(keys, { save });
+ * createServer(async (request, response) => {
+ *   response.end(await coordinator.handle(await text(request).catch(() => '')));
+ * }).listen(8080, '127.0.0.1');
+ * console.log((await coordinator.runRound()).signal);
+ * ```
+ */
 export class SecureRewardAggregatorCoordinator implements RoundSource {
+  private readonly keys: CoordinatorKeys;
+  /** Present if the committee runs in this process. */
+  private readonly fleet: LocalFleet | undefined;
+  private readonly endpoint: CoordinatorEndpoint;
+  private readonly save: () => Promise<void>;
   private current: string | undefined;
   private finished: string | undefined;
+  private isRunning = false;
 
-  constructor(private readonly keys: SecureAggregationKeys) {}
+  /** Creates a coordinator whose committee runs in this process. */
+  constructor(keys: SecureAggregationKeys);
+  /**
+   * Creates a coordinator whose committee runs in the nodes.
+   * @param options `save` stores the coordinator's keys, so that it never reuses a round number after a restart.
+   */
+  constructor(keys: CoordinatorKeys, options: { readonly save: SaveKeys });
+  constructor(keys: SecureAggregationKeys | CoordinatorKeys, options?: { readonly save: SaveKeys }) {
+    if ('fleet' in keys) {
+      this.fleet = keys.fleet;
+      this.keys = { clusterHash: keys.clusterHash, party: keys.fleet.coordinator, plan: keys.plan, clock: keys.clock };
+    } else if (!keys.party) {
+      throw new SecaggError('invalid', 'invalid keys: pass stored keys to parseCoordinatorKeys first');
+    } else if (typeof options?.save !== 'function') {
+      throw new SecaggError('invalid', 'the coordinator needs a `save` function, or a restart would reuse rounds');
+    } else {
+      this.keys = keys;
+    }
+    this.endpoint = new CoordinatorEndpoint(this.keys);
+    this.save = createSaver(this.keys, options?.save ?? (() => undefined));
+  }
+
+  /**
+   * Responds to a message from a node's `send` function. An invalid message gets an error response and changes nothing.
+   * @param message The JSON message of at most 32 MiB, as text, bytes or a parsed value.
+   * @returns The JSON text to return to the node.
+   */
+  handle(message: unknown): Promise<string> {
+    return this.endpoint.handle(message);
+  }
+
+  /**
+   * Runs one round with the nodes that call `participate`. Keep serving `handle` afterwards, so that the nodes can
+   * fetch the result. Every committee member must be online when the committee forms, which happens in the first round
+   * and every six days. In other rounds, the default 2-of-4 committee tolerates one member that is down.
+   * @throws SecaggError `round_open` if a round is in progress, `invalid` for invalid options or if the committee runs
+   * in this process, or `budget_exhausted`.
+   */
+  async runRound(options: RunRoundOptions = {}): Promise<AggregationOutcome> {
+    const { minParticipants = 1, collectMs = 30_000, committeeMs = 30_000 } = options;
+    for (const [name, value] of Object.entries({ minParticipants, collectMs, committeeMs })) {
+      if (Number.isInteger(value) && value >= 1 && value <= MAX_TIMER_MS) continue;
+      throw new SecaggError('invalid', `${name} must be an integer from 1 to ${MAX_TIMER_MS}, got ${value}`);
+    }
+    if (this.fleet)
+      throw new SecaggError('invalid', 'runRound needs a coordinator that was created with `keys.coordinator`');
+    if (this.isRunning) throw new SecaggError('round_open', 'another call to runRound is in progress');
+    this.isRunning = true;
+    let outcome: AggregationOutcome = { signal: null, reason: 'committee_unavailable' };
+    try {
+      if (await this.formCommittee(committeeMs))
+        outcome = await this.collectAndOpen({ minParticipants, collectMs, committeeMs });
+      return outcome;
+    } finally {
+      this.endpoint.finishRound(outcome.published);
+      this.isRunning = false;
+    }
+  }
 
   /**
    * Returns the open round, encoded for routers, and announces a new one if none is open. The round stays open until
@@ -68,14 +170,14 @@ export class SecureRewardAggregatorCoordinator implements RoundSource {
    * @throws SecaggError `budget_exhausted` or `policy` if no round can be announced.
    */
   openRound(): Bytes {
-    const { fleet, plan, clock } = this.keys;
+    const { party, plan, clock } = this.keys;
     if (this.current === undefined) {
+      const fleet = this.requireFleet();
       const nowMs = clock();
-      const { epoch } = fleet.coordinator.state;
-      if (!epoch || epoch.body.not_after_ms < nowMs + DAY_MS) fleet.startEpoch(nowMs);
+      if (this.needsEpoch()) fleet.startEpoch(nowMs);
       this.current = fleet.announce(plan, nowMs).key;
     }
-    return fleet.coordinator.open(this.current);
+    return withBase64Json(party.open(this.current));
   }
 
   /**
@@ -85,8 +187,8 @@ export class SecureRewardAggregatorCoordinator implements RoundSource {
   collectContribution(contribution: EncryptedRewardContribution): CollectOutcome {
     try {
       const { bytes, cluster } = fromEncryptedContribution(contribution);
-      const receipt = this.keys.fleet.coordinator.contribute(roundKey(cluster, contribution.aggregation_round), bytes);
-      return { accepted: true, receipt: signedMessage.encode(receipt) };
+      const receipt = this.keys.party.contribute(roundKey(cluster, contribution.aggregation_round), bytes);
+      return { accepted: true, receipt: withBase64Json(signedMessage.encode(receipt)) };
     } catch (error) {
       if (error instanceof SecaggError) return { accepted: false, reason: error.code, message: error.message };
       throw error;
@@ -100,11 +202,71 @@ export class SecureRewardAggregatorCoordinator implements RoundSource {
    * @param minParticipants The number of contributions required. It can raise the announced minimum but never lower it.
    */
   performSecureAggregation({ minParticipants }: { readonly minParticipants: number }): AggregationOutcome {
+    const { coordinator, members } = this.requireFleet();
     const key = this.current;
     if (key === undefined) return { signal: null, reason: 'no_round' };
-    this.current = undefined;
-    const { coordinator, members, authority } = this.keys.fleet;
     const nowMs = this.keys.clock();
+    this.closeRound(key, minParticipants, nowMs);
+    runCommittee(coordinator, members, nowMs);
+    for (const member of members) member.forget(key);
+    return this.finishRound(key);
+  }
+
+  private requireFleet(): LocalFleet {
+    if (this.fleet) return this.fleet;
+    throw new SecaggError('invalid', 'the committee runs in the nodes, so you must use runRound');
+  }
+
+  private needsEpoch(): boolean {
+    const { epoch } = this.keys.party.state;
+    return !epoch || epoch.body.not_after_ms < this.keys.clock() + DAY_MS;
+  }
+
+  /** Renews the epoch if it expires soon, and returns whether any epoch is usable. */
+  private async formCommittee(timeoutMs: number): Promise<boolean> {
+    const { party, clock } = this.keys;
+    if (this.needsEpoch()) {
+      party.commit(releaseEpochs(party.state));
+      party.commit(startEpoch(party.state, Infinity, clock()));
+      await this.save();
+      this.endpoint.notify();
+      await this.endpoint.waitUntil(() => !this.needsEpoch(), timeoutMs);
+    }
+    return epochInForce(party.state, clock()) !== undefined;
+  }
+
+  private async collectAndOpen(options: Required<RunRoundOptions>): Promise<AggregationOutcome> {
+    const { party, plan, clusterHash: cluster, clock } = this.keys;
+    party.commit(announceRound(party.state, party.context, { ...plan, cluster }, clock(), true));
+    const key = roundKey(cluster, party.state.latestRound.get(cluster) as number);
+    try {
+      await this.save();
+    } catch (error) {
+      party.forget(key);
+      throw error;
+    }
+    const round = roundOf(party.state, key);
+    this.current = key;
+    this.endpoint.startRound(key);
+    await this.endpoint.waitUntil(() => round.accepted.size >= plan.maxParticipants, options.collectMs);
+
+    this.closeRound(key, options.minParticipants, clock());
+    this.endpoint.notify();
+    await this.endpoint.waitUntil(() => {
+      const { steps } = party;
+      party.tick(clock());
+      if (party.steps !== steps) this.endpoint.notify();
+      return ['published', 'aborted', 'undecided'].includes(round.phase);
+    }, options.committeeMs);
+    const outcome = this.finishRound(key);
+    // Stop requesting work for a round that timed out, because its result would never be delivered.
+    if (!outcome.published) party.forget(key);
+    return outcome;
+  }
+
+  private closeRound(key: string, minParticipants: number, nowMs: number): void {
+    const coordinator = this.keys.party;
+    this.current = undefined;
     const round = roundOf(coordinator.state, key);
     const enough = round.accepted.size >= Math.max(minParticipants, round.verified.config.min_participants_per_group);
     coordinator.commit({
@@ -114,16 +276,19 @@ export class SecureRewardAggregatorCoordinator implements RoundSource {
       ],
       reply: undefined,
     });
-    runCommittee(coordinator, members, nowMs);
-    for (const member of members) member.forget(key);
+  }
+
+  private finishRound(key: string): AggregationOutcome {
+    const coordinator = this.keys.party;
+    const round = roundOf(coordinator.state, key);
     // Retain the latest round, so that a resent contribution still gets its receipt.
     if (this.finished !== undefined) coordinator.forget(this.finished);
     this.finished = key;
     if (!round.decision || (round.phase !== 'published' && round.phase !== 'aborted'))
       return { signal: null, reason: 'committee_unavailable' };
     const transcript = coordinator.transcript(key);
-    const published = transcriptMessage.encode(transcript);
-    const audited = auditTranscript(authority.publicKey, transcript);
+    const published = withBase64Json(transcriptMessage.encode(transcript));
+    const audited = auditTranscript(coordinator.state.view.authorityKey, transcript);
     if (audited.kind === 'opened') {
       const result = withholdNoisyValues(publishedResult(audited));
       const { implausible } = result;

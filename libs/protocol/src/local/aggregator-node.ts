@@ -9,30 +9,59 @@ import {
   roundConfigMessage,
   type ScreenedResult,
   SecaggError,
+  type Signed,
   signedMessage,
   transcriptMessage,
   withholdNoisyValues,
 } from '@secagg/schema';
 import { type PublishedResult, publishedResult } from '../core/result/published-result';
 import { roundKey } from '../core/round/verified-round';
-import { type RouterKeys } from './secure-aggregation-keys';
+import { type CoordinatorConnection, CoordinatorLink } from './coordinator-link';
+import { readBytes, toBase64 } from './json';
+import { type RouterKeys } from './party-keys';
+import { sleep } from './system';
 import { type EncryptedRewardContribution, toEncryptedContribution } from './contribution-json';
 
 /** Tells a node which round is open. The node verifies everything that it receives from this source. */
 export interface RoundSource {
-  /** Returns the encoded announcement and epoch certificate (`openRoundMessage`). */
-  openRound(): Bytes;
+  /** Returns the encoded announcement and epoch certificate (`openRoundMessage`), as bytes or base64. */
+  openRound(): Bytes | string;
 }
 
+/** The time from learning of a round to sending. It hides how long the data and the noise took to prepare. */
+const SEND_DELAY_MS = 250;
+
+/**
+ * Encrypts one router's signals and verifies the published results.
+ *
+ * If you pass a coordinator in the same process, call `encryptRewardSignal`. If you pass a connection to a coordinator
+ * in another process, call `participate`, which also performs this router's committee work.
+ * @example
+ * ```ts
+ * import { readFileSync, writeFileSync } from 'node:fs';
+ * import { parseRouterKeys, SecureRewardAggregatorNode } from '@secagg/protocol';
+ *
+ * const node = new SecureRewardAggregatorNode(parseRouterKeys(readFileSync('router-0.json')), {
+ *   send: async (body) => (await fetch('http://127.0.0.1:8080', { method: 'POST', body })).text(),
+ *   save: (json) => writeFileSync('router-0.json', json, { flush: true }),
+ * });
+ * const reward_signals = { 'gpt-4:code': { success_rate: 0.9, avg_latency: 1.5, total_samples: 800 } };
+ * console.log((await node.participate({ reward_signals }))?.signal);
+ * ```
+ */
 export class SecureRewardAggregatorNode {
   readonly routerId: string;
+  private readonly coordinator: RoundSource | CoordinatorLink;
   private missing: readonly string[] = [];
+  private isParticipating = false;
 
   constructor(
     private readonly keys: RouterKeys,
-    private readonly rounds: RoundSource,
+    coordinator: RoundSource | CoordinatorConnection,
   ) {
+    if (!keys.party) throw new SecaggError('invalid', 'invalid keys: pass stored keys to parseRouterKeys first');
     this.routerId = keys.id;
+    this.coordinator = 'openRound' in coordinator ? coordinator : new CoordinatorLink(keys, coordinator);
   }
 
   /**
@@ -51,7 +80,97 @@ export class SecureRewardAggregatorNode {
    * has already contributed to the round, or `policy` or `budget_exhausted` if it must not take part.
    */
   encryptRewardSignal(signal: FederatedRewardSignal): EncryptedRewardContribution {
-    const open = this.rounds.openRound();
+    if (this.coordinator instanceof CoordinatorLink)
+      throw new SecaggError('invalid', 'this node has an asynchronous connection, so you must use participate');
+    return toEncryptedContribution(this.encrypt(signal, readBytes(this.coordinator.openRound(), 'open round')));
+  }
+
+  /**
+   * Waits for a round, contributes a signal to it, performs committee work and returns the verified result. If this
+   * router contributed to the open round before a restart, it resumes that contribution and ignores `signal`.
+   * @param signal The local signal. Only `reward_signals` is required.
+   * @returns The result, or undefined if the round was aborted or had no outcome.
+   * @throws SecaggError `invalid` for an invalid signal, or `unavailable` if the coordinator is unreachable. If this
+   * router or the coordinator rejects the contribution, as with `budget_exhausted`, the error is thrown when the round
+   * has finished, because the other routers may need this one's committee work.
+   */
+  async participate(
+    signal: Pick<FederatedRewardSignal, 'reward_signals'> & Partial<FederatedRewardSignal>,
+    { abortSignal }: { readonly abortSignal?: AbortSignal } = {},
+  ): Promise<ScreenedResult<PublishedResult> | undefined> {
+    const link = this.requireLink();
+    const valid = parseSignal({
+      schema_version: 1,
+      aggregation_round: 1,
+      participant_count: 1,
+      cluster_hash: this.keys.party.state.view.policy.clusters[0].cluster,
+      timestamp: new Date(this.keys.clock()).toISOString(),
+      ...signal,
+    });
+    if (this.isParticipating) throw new SecaggError('round_open', 'another call to participate is in progress');
+    this.isParticipating = true;
+    try {
+      return await this.runRound(link, valid, abortSignal);
+    } finally {
+      this.isParticipating = false;
+    }
+  }
+
+  /**
+   * Performs committee work without contributing, and resolves when `abortSignal` is aborted. Use it on a committee
+   * member that does not call `participate` in every round.
+   * @throws SecaggError `unavailable` if the coordinator is unreachable.
+   */
+  async serveCommittee({ abortSignal }: { readonly abortSignal: AbortSignal }): Promise<void> {
+    try {
+      await this.requireLink().pollUntil(() => undefined, undefined, abortSignal);
+    } catch (error) {
+      if (error !== abortSignal.reason) throw error;
+    }
+  }
+
+  private requireLink(): CoordinatorLink {
+    if (this.coordinator instanceof CoordinatorLink) return this.coordinator;
+    throw new SecaggError('invalid', 'this method needs a node that was created with `{ send, save }`');
+  }
+
+  private async runRound(
+    link: CoordinatorLink,
+    signal: FederatedRewardSignal,
+    abortSignal?: AbortSignal,
+  ): Promise<ScreenedResult<PublishedResult> | undefined> {
+    const open = readBytes(await link.pollUntil((response) => response.open, undefined, abortSignal), 'open round');
+    const key = getRoundKey(openRoundMessage.decode(open));
+    // A rejected contribution that was charged is still settled, which refunds the charge.
+    let isCharged = false;
+    let rejection: SecaggError | undefined;
+    try {
+      const sendTime = sleep(SEND_DELAY_MS);
+      const earlier = this.keys.party.state.participations.get(key);
+      const bytes = earlier && !earlier.outcome ? earlier.bytes : this.encrypt(signal, open);
+      isCharged = true;
+      await Promise.all([link.save(), sendTime]);
+      if (bytes) await this.send(link, key, bytes, abortSignal);
+    } catch (error) {
+      if (!(error instanceof SecaggError) || error.code === 'unavailable') throw error;
+      rejection = error;
+    }
+
+    const { transcript } = await link.pollUntil((response) => response.finished, key, abortSignal);
+    const result = isCharged && transcript !== undefined ? this.settle(transcript, key) : undefined;
+    await link.save();
+    if (rejection) throw rejection;
+    return result;
+  }
+
+  private async send(link: CoordinatorLink, round: string, bytes: Bytes, abortSignal?: AbortSignal): Promise<void> {
+    const { error, receipt } = await link.request({ type: 'contribution', round, body: toBase64(bytes) }, abortSignal);
+    if (error) throw new SecaggError(error.code, error.message);
+    this.keys.party.keepReceipt(round, signedMessage.decode(readBytes(receipt, 'receipt')));
+    await link.save();
+  }
+
+  private encrypt(signal: FederatedRewardSignal, open: Bytes): Bytes {
     const { layout, cluster } = roundConfigMessage.decode(openRoundMessage.decode(open).announcement.body);
     const valid = parseSignal(signal);
     if (valid.cluster_hash !== cluster)
@@ -61,15 +180,15 @@ export class SecureRewardAggregatorNode {
     const round = party.check(open, nowMs);
     const { vector, missing } = encodeSignal(layout, valid);
     this.missing = missing;
-    return toEncryptedContribution(party.build(round, vector, nowMs));
+    return party.build(round, vector, nowMs);
   }
 
   /**
    * Stores the coordinator's signed receipt, which lets the router prove it if the contribution is dropped.
    * @throws SecaggError `bad_signature`, `wrong_config` or `no_round`.
    */
-  keepReceipt(receipt: Bytes): void {
-    const signed = signedMessage.decode(receipt);
+  keepReceipt(receipt: Bytes | string): void {
+    const signed = signedMessage.decode(readBytes(receipt, 'receipt'));
     const { cluster, round } = receiptMessage.decode(signed.body);
     this.keys.party.keepReceipt(roundKey(cluster, round), signed);
   }
@@ -80,10 +199,20 @@ export class SecureRewardAggregatorNode {
    * @returns The result, or undefined if the round was aborted.
    * @throws SecaggError with the code of the check that fails.
    */
-  receiveResult(published: Bytes): ScreenedResult<PublishedResult> | undefined {
-    const transcript = transcriptMessage.decode(published);
-    const { cluster, round } = roundConfigMessage.decode(transcript.announcement.body);
-    const settled = this.keys.party.settleBy(transcript, roundKey(cluster, round), this.keys.clock());
+  receiveResult(published: Bytes | string): ScreenedResult<PublishedResult> | undefined {
+    return this.settle(published);
+  }
+
+  private settle(published: Bytes | string, expectedKey?: string): ScreenedResult<PublishedResult> | undefined {
+    const transcript = transcriptMessage.decode(readBytes(published, 'transcript'));
+    const key = getRoundKey(transcript);
+    if (key !== (expectedKey ?? key)) throw new SecaggError('wrong_config', 'the transcript is for a different round');
+    const settled = this.keys.party.settleBy(transcript, key, this.keys.clock());
     return settled?.audited.kind === 'opened' ? withholdNoisyValues(publishedResult(settled.audited)) : undefined;
   }
+}
+
+function getRoundKey({ announcement }: { readonly announcement: Signed }): string {
+  const { cluster, round } = roundConfigMessage.decode(announcement.body);
+  return roundKey(cluster, round);
 }

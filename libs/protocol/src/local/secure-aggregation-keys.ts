@@ -1,22 +1,20 @@
-/**
- * Options for {@link createSecureAggregationKeys}, which sets up an in-process fleet and the parameters of its rounds.
- */
-import { randomFillSync } from 'node:crypto';
+/** Sets up the keys of a whole fleet and the parameters of its rounds. */
 import { epsilonToRho, rhoToBudgetUnits } from '@secagg/dp-noise';
 import {
   type ClusterHash,
   createClusterHash,
   defaultFields,
   type FieldOptions,
-  type PartyId,
   type RandomBytes,
   requestNorm,
   SecaggError,
 } from '@secagg/schema';
 import { type RoundPlan } from '../core/coordinator/announce-round';
 import { LocalFleet } from './local-fleet';
-import { type LocalRouter } from './local-router';
+import { type CoordinatorKeys, createCoordinatorKeys, createRouterKeys, type RouterKeys } from './party-keys';
+import { systemClock, systemRandom } from './system';
 
+/** Options for {@link createSecureAggregationKeys}. */
 export interface SecureAggregationOptions {
   /** The `model:task` pairs to aggregate, in any order. Data for any other pair never leaves the router. */
   readonly catalogue: readonly string[];
@@ -57,19 +55,12 @@ export interface SecureAggregationOptions {
   readonly random?: RandomBytes;
 }
 
-/**
- * One router's identity, privacy ledger and participation history. Pass it to exactly one {@link
- * SecureRewardAggregatorNode}.
- */
-export interface RouterKeys {
-  readonly id: PartyId;
-  readonly party: LocalRouter;
-  readonly clock: () => number;
-}
-
+/** The keys of every party in a fleet. */
 export interface SecureAggregationKeys {
   readonly clusterHash: ClusterHash;
   readonly routers: readonly RouterKeys[];
+  /** The coordinator alone, for a fleet in which the nodes run the committee. */
+  readonly coordinator: CoordinatorKeys;
   /** The coordinator and committee. Use them with exactly one {@link SecureRewardAggregatorCoordinator}. */
   readonly fleet: LocalFleet;
   readonly plan: Omit<RoundPlan, 'round' | 'cluster'>;
@@ -77,21 +68,24 @@ export interface SecureAggregationKeys {
 }
 
 const DAY_MS = 86_400_000;
-const systemRandom: RandomBytes = (length) => randomFillSync(new Uint8Array(length));
-// The high-level API supplies a default clock and random source, so that callers do not have to.
-// eslint-disable-next-line no-restricted-properties
-const systemClock = (): number => Date.now();
 const defaultCommittee = (n: number) =>
   n >= 4 ? { size: 4, threshold: 2 } : n === 3 ? { size: 3, threshold: 2 } : { size: 1, threshold: 1 };
 
 /**
- * Creates an in-process fleet of `n` routers that uses the full cryptographic protocol. The coordinator's and the
- * committee's secrets share the same memory, so any code that holds the returned object is fully trusted. To separate
- * them across machines, run the services instead.
+ * Creates the keys of a coordinator and `n` routers. Any code that holds the returned object is fully trusted. To
+ * separate the parties, call this in a set-up step, give each party the JSON of its own keys and discard the rest.
+ * Committee members then generate their decryption keys in their own processes. The keys are valid for one year.
  *
  * The privacy unit is the router: everything that a router sends in a round is clipped and covered by the noise.
  * @param n The number of routers, at least 1.
  * @throws SecaggError `policy` or `invalid` if the options are inconsistent.
+ * @example
+ * ```ts
+ * import { createSecureAggregationKeys } from '@secagg/protocol';
+ *
+ * const keys = createSecureAggregationKeys(20, { catalogue: ['gpt-4:code'], minParticipants: 15 });
+ * const files = [keys.coordinator, ...keys.routers].map((party) => JSON.stringify(party));
+ * ```
  */
 export function createSecureAggregationKeys(n: number, options: SecureAggregationOptions): SecureAggregationKeys {
   const { clock = systemClock, random = systemRandom } = options;
@@ -163,7 +157,8 @@ export function createSecureAggregationKeys(n: number, options: SecureAggregatio
   };
   return {
     clusterHash: fleet.cluster,
-    routers: fleet.routers.map((party) => ({ id: party.identity.id, party, clock })),
+    routers: fleet.routers.map((party, i) => createRouterKeys(party, fleet.members[i], clock)),
+    coordinator: createCoordinatorKeys({ clusterHash: fleet.cluster, party: fleet.coordinator, plan, clock }),
     fleet,
     plan,
     clock,

@@ -1,0 +1,18 @@
+// The coordinator holds only its own signing key, so it cannot decrypt any contribution.
+import { readFileSync } from 'node:fs';
+import { createServer } from 'node:http';
+import { text } from 'node:stream/consumers';
+import { parseCoordinatorKeys, SecureRewardAggregatorCoordinator } from '@secagg/protocol';
+import { saveTo } from './save-file.mjs';
+
+const [file] = process.argv.slice(2);
+const keys = parseCoordinatorKeys(readFileSync(file));
+const coordinator = new SecureRewardAggregatorCoordinator(keys, { save: saveTo(file) });
+
+const server = createServer(async (request, response) => {
+  response.end(await coordinator.handle(await text(request).catch(() => '')));
+});
+server.listen(0, '127.0.0.1', () => process.send(`http://127.0.0.1:${server.address().port}`));
+
+const { signal, reason } = await coordinator.runRound({ minParticipants: 4 });
+console.log('coordinator:', signal ? `aggregated ${signal.participant_count} routers` : reason);

@@ -1,0 +1,128 @@
+/** Responds to the messages of nodes in other processes. */
+import {
+  type Bytes,
+  epochSignatureMessage,
+  type MemberIndex,
+  type PartyId,
+  SecaggError,
+  signedMessage,
+  voteMessage,
+  workMessage,
+} from '@secagg/schema';
+import { roundOf } from '../core/coordinator/state';
+import { roundKey } from '../core/round/verified-round';
+import { parseJson, readBytes, toBase64 } from './json';
+import { type CoordinatorKeys } from './party-keys';
+import { sleep } from './system';
+import { type PollRequest, requestSchema, type StatementRequest, type TransportResponse } from './transport-messages';
+
+/** The longest delay of a poll. Some committee work becomes due with time alone, so members must poll this often. */
+const MAX_POLL_MS = 1000;
+const CHECK_INTERVAL_MS = 20;
+const RETAINED_TRANSCRIPTS = 4;
+
+type Response = Omit<TransportResponse, 'revision'>;
+
+export class CoordinatorEndpoint {
+  /** The key of the round that nodes may learn about, from its announcement until its outcome. */
+  private activeRound: string | undefined;
+  private readonly transcripts = new Map<string, string>();
+  private readonly waitingPolls = new Set<AbortController>();
+  private revision = 0;
+
+  constructor(private readonly keys: CoordinatorKeys) {}
+
+  /** Returns the response to a message. A rejected message yields an error response and changes nothing. */
+  async handle(message: unknown): Promise<string> {
+    let response: Response;
+    try {
+      const request = parseJson(requestSchema, message, 'message');
+      if (request.type === 'poll' && request.after === this.revision) await this.waitForChange();
+      if (request.type === 'poll') response = this.poll(request);
+      else if (request.type === 'statement') response = this.receiveStatement(request);
+      else response = this.receiveContribution(request.round, readBytes(request.body, 'body'));
+    } catch (error) {
+      if (!(error instanceof SecaggError)) throw error;
+      response = { error: { code: error.code, message: error.message.slice(0, 2000) } };
+    }
+    return JSON.stringify({ revision: this.revision, ...response });
+  }
+
+  /** Offers a round to the nodes. */
+  startRound(key: string): void {
+    this.activeRound = key;
+    this.notify();
+  }
+
+  /** Reports the outcome of the active round to the nodes. */
+  finishRound(transcript: Bytes | undefined): void {
+    if (this.activeRound !== undefined && transcript) this.transcripts.set(this.activeRound, toBase64(transcript));
+    for (const key of [...this.transcripts.keys()].slice(0, -RETAINED_TRANSCRIPTS)) this.transcripts.delete(key);
+    this.activeRound = undefined;
+    this.notify();
+  }
+
+  /** Releases the waiting polls. Contributions do not call this, because they give other nodes nothing to do. */
+  notify(): void {
+    this.revision++;
+    for (const poll of this.waitingPolls) poll.abort();
+  }
+
+  /** Checks a condition repeatedly, until it is true or the time has elapsed. */
+  async waitUntil(condition: () => boolean, timeoutMs: number): Promise<void> {
+    const timeout = AbortSignal.timeout(timeoutMs);
+    while (!condition() && !timeout.aborted) await sleep(CHECK_INTERVAL_MS);
+  }
+
+  private async waitForChange(): Promise<void> {
+    const poll = new AbortController();
+    this.waitingPolls.add(poll);
+    await sleep(MAX_POLL_MS, poll.signal);
+    this.waitingPolls.delete(poll);
+  }
+
+  private poll({ party, round }: PollRequest): Response {
+    const { activeRound, keys } = this;
+    const work = this.findWork(party);
+    if (round !== undefined)
+      return round === activeRound ? { work } : { work, finished: { transcript: this.transcripts.get(round) } };
+    if (activeRound === undefined || roundOf(keys.party.state, activeRound).phase !== 'collecting') return { work };
+    return { work, open: toBase64(keys.party.open(activeRound)) };
+  }
+
+  private findWork(member: PartyId): Response['work'] {
+    const { party, clock } = this.keys;
+    const body = party.work(member, clock());
+    const { items } = workMessage.decode(body);
+    if (items.length === 0) return undefined;
+    const views: Record<string, string> = {};
+    for (const item of items) {
+      if (item.kind === 'seat' || item.kind === 'sign-epoch' || item.kind === 'abort') continue;
+      const key = roundKey(item.cluster, item.round);
+      const index = roundOf(party.state, key).verified.epoch.body.members.findIndex(({ id }) => id === member);
+      views[key] ??= toBase64(party.views(key, index as MemberIndex));
+    }
+    return { body: toBase64(body), views };
+  }
+
+  private receiveContribution(key: string, contribution: Bytes): Response {
+    return { receipt: toBase64(signedMessage.encode(this.keys.party.contribute(key, contribution))) };
+  }
+
+  private receiveStatement({ kind, round, body }: StatementRequest): Response {
+    const { party, clock } = this.keys;
+    const bytes = readBytes(body, 'body');
+    const steps = party.steps;
+    const receivers = {
+      seat: () => party.takeSeat(signedMessage.decode(bytes), clock()),
+      'epoch-signature': () => party.takeEpochSignature(epochSignatureMessage.decode(bytes), clock()),
+      report: () => party.takeReport(round, signedMessage.decode(bytes)),
+      vote: () => party.takeVote(round, voteMessage.decode(bytes), clock()),
+      transfer: () => party.takeTransfer(round, signedMessage.decode(bytes)),
+      answer: () => party.takeAnswer(round, bytes, clock()),
+    };
+    receivers[kind]();
+    if (party.steps !== steps) this.notify();
+    return {};
+  }
+}

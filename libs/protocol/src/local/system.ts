@@ -1,0 +1,22 @@
+/** The clock, timer and random source of the high-level API. The rest of the library receives them as arguments. */
+import { randomFillSync } from 'node:crypto';
+import { type RandomBytes } from '@secagg/schema';
+
+export const systemRandom: RandomBytes = (length) => randomFillSync(new Uint8Array(length));
+
+// eslint-disable-next-line no-restricted-properties
+export const systemClock = (): number => Date.now();
+
+/** Resolves after `ms`, or as soon as the signal is aborted. */
+export function sleep(ms: number, abortSignal?: AbortSignal): Promise<void> {
+  return new Promise((resolve) => {
+    const finish = (): void => {
+      clearTimeout(timer);
+      abortSignal?.removeEventListener('abort', finish);
+      resolve();
+    };
+    // eslint-disable-next-line no-restricted-globals
+    const timer = setTimeout(finish, abortSignal?.aborted ? 0 : ms);
+    abortSignal?.addEventListener('abort', finish);
+  });
+}

@@ -1,0 +1,44 @@
+/**
+ * The JSON messages between a node and a coordinator in different processes. The node always initiates. The envelopes
+ * are unsigned, because every protocol message inside them is signed and verified by its recipient.
+ */
+import { partyId, type ProblemCode, problems } from '@secagg/schema';
+import { z } from 'zod';
+
+/** The protocol message in its wire format, encoded as base64. */
+const encoded = z.string();
+const roundKey = z.string().max(100);
+
+export const statementKind = z.enum(['seat', 'epoch-signature', 'report', 'vote', 'transfer', 'answer']);
+export type StatementKind = z.infer<typeof statementKind>;
+
+export const requestSchema = z.discriminatedUnion('type', [
+  z.object({
+    type: z.literal('poll'),
+    party: partyId,
+    /** The revision of the previous response. The coordinator delays its response until the revision changes. */
+    after: z.int().optional(),
+    /** The round whose outcome the node is waiting for. */
+    round: roundKey.optional(),
+  }),
+  z.object({ type: z.literal('contribution'), body: encoded, round: roundKey }),
+  /** A committee member's signed statement. Seats and epoch signatures have an empty `round`. */
+  z.object({ type: z.literal('statement'), kind: statementKind, body: encoded, round: roundKey }),
+]);
+export type TransportRequest = z.infer<typeof requestSchema>;
+export type PollRequest = Extract<TransportRequest, { type: 'poll' }>;
+export type StatementRequest = Extract<TransportRequest, { type: 'statement' }>;
+
+export const responseSchema = z.object({
+  /** Always present, so that unrelated JSON is not mistaken for an empty response. */
+  revision: z.int(),
+  error: z.object({ code: z.enum(Object.keys(problems) as [ProblemCode]), message: z.string().max(2000) }).optional(),
+  /** The round that is collecting contributions, unless the node is waiting for an outcome. */
+  open: encoded.optional(),
+  /** The party's committee work, with its views of the contributions to each round in that work. */
+  work: z.object({ body: encoded, views: z.record(roundKey, encoded) }).optional(),
+  /** Present if the requested round has finished. The transcript is absent if the round had no outcome. */
+  finished: z.object({ transcript: encoded.optional() }).optional(),
+  receipt: encoded.optional(),
+});
+export type TransportResponse = z.infer<typeof responseSchema>;
