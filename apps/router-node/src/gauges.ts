@@ -16,6 +16,7 @@ export class Gauges {
     metrics.coordinatorContact(contact.reachable, contact.clockOffsetSeconds);
     this.showSignal();
     this.showRouting();
+    this.showUsage();
     await this.showObservations();
   }
 
@@ -40,6 +41,22 @@ export class Gauges {
       decisions: status.decisions,
       conversationSwitches: status.conversation_switches,
       lateReports: status.late_reports,
+    });
+  }
+
+  private showUsage(): void {
+    const { routing, values, aliases, metrics } = this.router;
+    const { requests, ...scores } = routing.usage.counters;
+    const { cost, quality } = routing.usage.report('day');
+    const listed = values.listModels();
+    metrics.routingUsage({
+      requests: [...requests].map(([candidate, count]) => {
+        const model = aliases.model(candidate);
+        return { model: listed.has(model) ? model : undefined, count };
+      }),
+      ...scores,
+      cost,
+      quality,
     });
   }
 

@@ -142,6 +142,7 @@ function wire(
         (signal) => readiness.run(signal),
         (signal) => watchPlan(router, signal),
         (signal) => priors.run(signal),
+        (signal) => routing.usage.run(signal),
         (signal) => followTotals(router, signal),
         (signal) => enforceRetention(router, signal),
         (signal) => collectRegularly(node.collectGarbage, signal),

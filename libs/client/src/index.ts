@@ -26,3 +26,4 @@ export {
   toLitellm,
   toSemanticRouter,
 } from '@secagg/priors';
+export { type UsagePeriod, type UsageReport } from '@secagg/routing';

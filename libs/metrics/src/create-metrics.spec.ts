@@ -56,6 +56,11 @@ const ROUTER_ONLY = {
   router_routing_decisions_total: 'counter',
   router_conversation_switches_total: 'counter',
   router_late_reports_total: 'counter',
+  router_routed_requests_total: 'counter',
+  router_scores_total: 'counter',
+  router_routing_cost_usd: 'gauge',
+  router_routing_quality: 'gauge',
+  router_routing_quality_difference: 'gauge',
 };
 const COORDINATOR_ONLY = {
   secure_agg_rounds_put_off: 'gauge',

@@ -13,6 +13,7 @@ import { Instruments } from './instruments';
 import { budgetMetric, lastRoundMetric, roundMetrics, signalMetric, waitMetrics } from './rounds';
 import { contactMetrics, ingestMetrics } from './router-node';
 import { routingMetrics } from './routing';
+import { routingUsageMetrics } from './routing-usage';
 import { version } from '../package.json';
 
 /*
@@ -90,6 +91,7 @@ export function routerNodeMetrics(includeProcess: boolean) {
     ...contactMetrics(instruments),
     ...ingestMetrics(instruments),
     ...routingMetrics(instruments),
+    ...routingUsageMetrics(instruments),
   };
 }
 

@@ -1,12 +1,22 @@
-import { type RouteReason, type RoutingDecision } from './schemas';
+import { type RouteEntry, type RouteReason, type RoutingDecision } from './schemas';
 
 /** The number of decisions that are retained. */
 export const MAX_DECISIONS = 200;
 
 type Details = Pick<
   RoutingDecision,
-  'task' | 'model' | 'reason' | 'top_ranked' | 'candidates' | 'unhealthy' | 'switched_from' | 'shadow'
+  'task' | 'model' | 'reason' | 'top_ranked' | 'candidates' | 'unhealthy' | 'switched_from' | 'compared' | 'shadow'
 >;
+
+/** Returns the estimates that explain a decision. The chosen model is first in `ranking`. */
+export function listCompared(ranking: readonly RouteEntry[], defaultModel: string | undefined): Details['compared'] {
+  const rival = ranking.find(({ model }, i) => i > 0 && model === defaultModel) ?? ranking.at(1);
+  return (rival ? [ranking[0], rival] : [ranking[0]]).map(({ model, expected_cost_usd, expected_quality }) => ({
+    model,
+    expected_cost_usd,
+    expected_quality,
+  }));
+}
 
 /** Counts routing decisions and retains the latest in a ring buffer. */
 export class DecisionLog {

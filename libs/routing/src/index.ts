@@ -4,3 +4,5 @@ export { type Priors } from './health';
 export * from './outcomes';
 export * from './pipeline';
 export * from './schemas';
+export * from './usage-ledger';
+export * from './usage-schemas';

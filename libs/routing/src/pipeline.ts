@@ -2,7 +2,7 @@
 import { type Random } from '@secagg/priors';
 import { joinKey } from '@secagg/schema';
 import { AffinityTable, type AnsweredTurn, type KeyedHash } from './affinity';
-import { DecisionLog, MAX_DECISIONS } from './decision-log';
+import { DecisionLog, listCompared, MAX_DECISIONS } from './decision-log';
 import { HealthTracker, type Priors } from './health';
 import { type CallOutcome, type OutageFailures } from './outcomes';
 import { type RouteAnswer, type RoutingDecision, type RoutingStatus } from './schemas';
@@ -99,6 +99,7 @@ export class RoutingPipeline {
         candidates: candidates.length,
         unhealthy: candidates.filter(({ breaker }) => breaker).map(({ entry }) => entry.model),
         switched_from: order[0] === current ? null : (lookup?.model ?? null),
+        compared: listCompared(ranking, request.default_model),
         shadow,
       },
       nowMs,

@@ -125,6 +125,9 @@ export const modelHealthSchema = z.looseObject({
 });
 export type ModelHealth = z.infer<typeof modelHealthSchema>;
 
+/** The node's estimates for one candidate at the time of a decision. */
+const decisionEstimateSchema = routeEntrySchema.pick({ model: true, expected_cost_usd: true, expected_quality: true });
+
 /** One routing decision. It contains no prompt text, caller id or conversation id. */
 export const routingDecisionSchema = z.looseObject({
   /** A sequence number that starts at 1. */
@@ -141,6 +144,8 @@ export const routingDecisionSchema = z.looseObject({
   unhealthy: z.array(modelSchema),
   /** The model that the conversation had to leave because it was unhealthy or no longer a candidate. */
   switched_from: z.string().nullable(),
+  /** The estimates for the chosen model, and then for the default model or, if that was chosen, the next fallback. */
+  compared: z.array(decisionEstimateSchema).optional(),
   /** True if the request only compared a choice that the gateway had already made (`taken`). */
   shadow: z.boolean(),
 });

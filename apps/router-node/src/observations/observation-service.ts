@@ -8,7 +8,7 @@ import { wipe } from '@secagg/crypto';
 import { createStoreKey } from '@secagg/host';
 import { type Prior } from '@secagg/priors';
 import { deriveEpoch, prepareContribution, readAnnouncement, roundKey } from '@secagg/protocol';
-import { type OutageFailures } from '@secagg/routing';
+import { type OutageFailures, type StoredUsage } from '@secagg/routing';
 import { MAX_LAYOUT_KEYS, parseSignal, SecaggError } from '@secagg/schema';
 import {
   type HistoryRequest,
@@ -198,6 +198,14 @@ export class ObservationService {
 
   removeOutageFailures(failures: readonly OutageFailures[]): Promise<void> {
     return this.once('other', () => this.tables.transaction(() => removeOutageFailures(this.tables.own, failures)));
+  }
+
+  loadUsage(): Promise<StoredUsage[]> {
+    return this.once('other', () => this.tables.usage.list());
+  }
+
+  saveUsage(hours: readonly StoredUsage[]): Promise<void> {
+    return this.once('other', () => this.tables.usage.put(hours));
   }
 
   learnRounds(change: RoundsChange): Promise<void> {

@@ -100,6 +100,8 @@ export async function observationThread(
     release: call('release'),
     keepClaims: call('keepClaims'),
     removeOutageFailures: call('removeOutageFailures'),
+    loadUsage: call('loadUsage'),
+    saveUsage: call('saveUsage'),
     learnRounds: call('learnRounds'),
     priors: call('priors'),
     provisionalPriors: call('provisionalPriors'),

@@ -17,7 +17,7 @@ import { getSignal, putSignal } from './signal';
 import { getNames, postNames } from './names';
 import { postLitellm, postObservations, postScores } from './ingest';
 import { postLogs, postTraces } from './telemetry';
-import { getRankDecisions, postRank } from './rank';
+import { getRankDecisions, getRankUsage, postRank } from './rank';
 import { putFleet, putFreshness } from './documents';
 
 export interface OwnerPage {
@@ -44,6 +44,7 @@ export function createOperations(sources: StatusSources, { logins, page }: Owner
     getPriorEvents(router),
     postRank(router),
     getRankDecisions(router),
+    getRankUsage(router),
     getChoices(router),
     getStatus(sources),
     putFleet(router.fleet),

@@ -1,6 +1,6 @@
 import { requestRankAnswerSchema, requestRankSchema, routingDecisionsSchema } from '@secagg/client';
 import { defineOperation, integerText, json, jsonReply, type Operation, describeReply } from '@secagg/http';
-import { MAX_DECISIONS } from '@secagg/routing';
+import { MAX_DECISIONS, usagePeriodSchema, usageReportSchema } from '@secagg/routing';
 import { sayWhatIsMissing, SecaggError, withoutNulls } from '@secagg/schema';
 import { decodeText, parseJson } from '../observations/json-text';
 import { type Router } from '../rounds/router';
@@ -56,4 +56,14 @@ export const getRankDecisions = ({ routing }: Pick<Router, 'routing'>): Operatio
     },
     replies: { 200: describeReply(json(routingDecisionsSchema), 'The decisions, newest first') },
     handle: async ({ query: { limit } }) => jsonReply({ decisions: routing.listDecisions(limit) }),
+  });
+
+export const getRankUsage = ({ routing }: Pick<Router, 'routing'>): Operation =>
+  defineOperation({
+    id: 'get-rank-usage',
+    path: '/v1/rank/usage',
+    summary: 'Reports where requests were routed, and their estimated cost and quality compared with the default model',
+    query: { period: usagePeriodSchema.default('day').describe('the last 24 hours, 7 days or 30 days') },
+    replies: { 200: describeReply(json(usageReportSchema), 'The totals, and the requests by model and interval') },
+    handle: async ({ query: { period } }) => jsonReply(routing.usage.report(period)),
   });

@@ -61,6 +61,7 @@ async function buildStatus({ router, participant, readiness, member }: StatusSou
     names: { ...held.names },
     tasks: router.reports.tasks.report,
     routing: router.routing.getStatus(),
+    scores: router.routing.usage.getScoreStatus(),
     reports: router.reports.status(),
     values: router.values.status(),
     receipts_not_honoured: store.evidence.list().map(({ roundKey, receipt, hasMessage }) => ({

@@ -8,11 +8,14 @@ import { type IncomingRow, type RowOutcome } from '../observations/rows';
 export interface RoutingFeedback {
   readonly outcomes: readonly CallOutcome[];
   readonly answers: readonly AnsweredTurn[];
+  /** The number of quality scores, whether they came with an observation or separately. */
+  readonly scores: number;
 }
 
 export class FeedbackCollector {
   private outcomes: CallOutcome[] = [];
   private answers: AnsweredTurn[] = [];
+  private scores = 0;
 
   /** Adds a failure that makes a model unusable at this gateway, but is not an observation for the fleet. */
   addLocalFailure(outcome: CallOutcome): void {
@@ -22,6 +25,8 @@ export class FeedbackCollector {
   /** Adds rows that the store has processed, except those that it recognised as duplicates. */
   addRows(rows: readonly IncomingRow[], results: readonly RowOutcome[]): void {
     rows.forEach((row, index) => {
+      const quality = row.kind === 'score' ? row.quality : row.observation.quality;
+      if (quality !== undefined && results[index] !== 'duplicate') this.scores += 1;
       if (row.kind !== 'observation') return;
       const { observation, call } = row;
       // A span of the same call may have been counted first, and spans do not identify conversations.
@@ -41,8 +46,8 @@ export class FeedbackCollector {
 
   /** Returns what has been collected since the last call, as a property to spread into the response. */
   drain(): { feedback?: RoutingFeedback } {
-    const feedback = { outcomes: condenseOutcomes(this.outcomes), answers: this.answers };
-    [this.outcomes, this.answers] = [[], []];
-    return feedback.outcomes.length + feedback.answers.length > 0 ? { feedback } : {};
+    const feedback = { outcomes: condenseOutcomes(this.outcomes), answers: this.answers, scores: this.scores };
+    [this.outcomes, this.answers, this.scores] = [[], [], 0];
+    return feedback.outcomes.length + feedback.answers.length + feedback.scores > 0 ? { feedback } : {};
   }
 }

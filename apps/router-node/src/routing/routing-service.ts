@@ -15,20 +15,23 @@ import { type Node } from '../node';
 import { aliasedKey } from '../aliases';
 import { type ObservationStore } from '../observations/observation-service';
 import { type RoutingFeedback } from './feedback';
+import { UsageService } from './usage-service';
 
 const NO_PRIORS: Priors = new Map();
 /** 96 bits make a collision within the affinity table negligible. */
 const HASH_BYTES = 12;
 
 export class RoutingService {
+  readonly usage: UsageService;
   private readonly pipeline: RoutingPipeline;
   private pendingRemovals: OutageFailures[] = [];
 
   constructor(
     private readonly node: Pick<Node, 'config' | 'aliases' | 'log' | 'now' | 'random'>,
     private readonly priors: Pick<PriorCache, 'current' | 'findPriors' | 'changed'>,
-    private readonly store: Pick<ObservationStore, 'removeOutageFailures'>,
+    private readonly store: Pick<ObservationStore, 'removeOutageFailures' | 'loadUsage' | 'saveUsage'>,
   ) {
+    this.usage = new UsageService(store, node.now, node.log);
     // The key is never persisted, because the tables that it protects exist only in memory.
     const key = createSecretKey(node.random(32));
     this.pipeline = new RoutingPipeline({
@@ -48,13 +51,16 @@ export class RoutingService {
       (await this.priors.findPriors(
         request.candidates.map((model) => aliasedKey(aliases, joinKey(model, request.task))),
       ));
-    return this.pipeline.route(request, { priors, nowMs: now(), random: drawUniform });
+    const answer = this.pipeline.route(request, { priors, nowMs: now(), random: drawUniform });
+    if (request.taken === undefined) this.usage.addDecision(answer, request.default_model);
+    return answer;
   }
 
-  learn({ outcomes, answers }: RoutingFeedback): void {
+  learn({ outcomes, answers, scores }: RoutingFeedback): void {
     const nowMs = this.node.now();
     this.pipeline.record(outcomes, { priors: this.priors.current?.index ?? NO_PRIORS, nowMs });
     for (const answer of answers) this.pipeline.recordAnswer(answer, nowMs);
+    this.usage.addScores(scores);
   }
 
   getStatus(): RoutingStatus {

@@ -18,13 +18,14 @@ export function dropSomeExpired(
   retention: Retention,
   nowMs: number,
 ): { readonly observations: number; readonly isDone: boolean } {
-  const { observations, reservoir, requests, batches, own, ownKeyLimit } = tables;
+  const { observations, reservoir, requests, batches, own, ownKeyLimit, usage } = tables;
   const observedBeforeMs = nowMs - retention.observationRetentionHours * HOUR_MS;
   const reportedBeforeMs = nowMs - retention.requestWindowHours * HOUR_MS;
   return tables.transaction(() => {
     const before = observations.counts();
     const oldestRememberedId = observations.nextId - retention.maxRememberedRequests;
     batches.dropOlder(observedBeforeMs);
+    usage.dropExpired(nowMs);
     // Statistics outlive the age limit, because priors fall back on them if no newer reports arrive.
     if (own.dropOlder(nowMs - 4 * retention.priorAgeLimitHours * HOUR_MS)) ownKeyLimit.reset();
     const isDone = [

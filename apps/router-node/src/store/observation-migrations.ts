@@ -144,4 +144,8 @@ export const observationMigrations: readonly Migration[] = [
       ALTER TABLE claim ADD COLUMN until_id INTEGER NOT NULL DEFAULT 0;
       ALTER TABLE claim ADD COLUMN unmarked_keys TEXT;
     `,
+  `
+      -- The totals of routing decisions in one hour. id: hours since the Unix epoch.
+      CREATE TABLE routing_usage (id INTEGER PRIMARY KEY, body TEXT NOT NULL);
+    `,
 ].map((sql, before) => ({ number: before + 1, sql }));

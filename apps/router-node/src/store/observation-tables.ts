@@ -10,6 +10,7 @@ import { OwnKeyLimit } from './own-key-limit';
 import { OwnRequests } from './own-requests';
 import { AcceptedBatches, ReportedRequests } from './reported-requests';
 import { Reservoir } from './reservoir';
+import { RoutingUsageTable } from './routing-usage';
 import { openRowSeal, type RequesterHash, type RowSealOptions } from './row-seal';
 
 export type ObservationTables = ReturnType<typeof openObservationTables>;
@@ -49,6 +50,7 @@ export function openObservationTables({ dataDir, cluster = '', hash, groupAccess
       ownKeyLimit: new OwnKeyLimit(database, own, catalogue),
       requests,
       own,
+      usage: new RoutingUsageTable(database, sealed),
       renaming: (rules: AliasRules) => new Renaming(database, observations, requests, own, rules),
       transaction: <T>(work: () => T): T => database.transaction(work),
       durably: <T>(name: string, work: () => T): T => database.durably(name, work),

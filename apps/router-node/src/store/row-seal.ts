@@ -19,6 +19,7 @@ const SEALED_TABLES = [
   'waiting_score',
   'own_requests',
   'own_part',
+  'routing_usage',
 ] as const;
 type SealedTable = (typeof SEALED_TABLES)[number];
 

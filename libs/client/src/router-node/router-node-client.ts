@@ -1,5 +1,6 @@
 /** Typed client for the HTTP API of a node, which a gateway calls on its own machine. */
 import { type PriorsPack, priorsPackSchema } from '@secagg/priors';
+import { type UsagePeriod, type UsageReport, usageReportSchema } from '@secagg/routing';
 import {
   decisionProofMessage,
   type FederatedRewardSignal,
@@ -130,6 +131,11 @@ export class RouterNodeClient extends PartyClient {
   /** Returns the latest routing decisions, newest first. `limit` is 1 to 200, and 50 by default. */
   rankDecisions(page: { limit?: number } = {}, call?: CallOptions): Promise<RoutingDecisions> {
     return this.getJson(routingDecisionsSchema, '/v1/rank/decisions', call, page);
+  }
+
+  /** Fetches where requests were routed, and their estimated cost and quality compared with the default model. */
+  rankUsage(query: { period?: UsagePeriod } = {}, call?: CallOptions): Promise<UsageReport> {
+    return this.getJson(usageReportSchema, '/v1/rank/usage', call, query);
   }
 
   /**

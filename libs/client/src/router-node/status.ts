@@ -1,5 +1,5 @@
 /** Schema of the status that a node reports to its operator. */
-import { routingStatusSchema } from '@secagg/routing';
+import { routingStatusSchema, scoreStatusSchema } from '@secagg/routing';
 import { z } from 'zod';
 import { nameReportSchema, taskCounts } from './replies';
 
@@ -147,6 +147,8 @@ export const routerNodeStatusSchema = z.looseObject({
   tasks: taskCounts.optional(),
   /** Model health and routing counters since the node started. Nodes of earlier releases omit this field. */
   routing: routingStatusSchema.optional(),
+  /** Whether quality scores are arriving. Nodes of earlier releases omit this field. */
+  scores: scoreStatusSchema.optional(),
   /** Counts of accepted, skipped and rejected rows since the node started. */
   reports: z
     .looseObject({

@@ -71,6 +71,15 @@ const series: Readonly<Record<string, string>> = {
   [`router_ingest_rows_total{${router('r')}, outcome="skipped", reason="health_check"}`]: perMinute(1),
   [`router_ingest_rows_total{${router('r')}, outcome="skipped", reason="cache_hit"}`]: perMinute(1),
   [`secure_agg_clock_offset_seconds{${router('r')}}`]: always(-2),
+  [`router_routing_cost_usd{${router('r')}, choice="chosen"}`]: always(3),
+  [`router_routing_cost_usd{${router('s')}, choice="chosen"}`]: always(4),
+  [`router_routing_quality_difference{${router('r')}, estimate="mean"}`]: always(0.25),
+  [`router_scores_total{${router('r')}, event="received"}`]: perMinute(1),
+  [`router_routed_requests_total{${router('r')}, model="small"}`]: perMinute(1),
+  [`router_routed_requests_total{${router('s')}, model="small"}`]: perMinute(2),
+  [`router_routing_decisions_total{${router('r')}, reason="ranked"}`]: perMinute(3),
+  [`router_models_unhealthy{${router('r')}, model="small", cause="error"}`]: always(1),
+  [`router_models_unhealthy{${router('s')}, model="small", cause="error"}`]: always(1),
 };
 
 /** The expected results for each panel, in the order of its queries. */
@@ -116,6 +125,14 @@ const expected: Readonly<Record<string, readonly (readonly Sample[])[]>> = {
     ],
   ],
   'Clock offset': [[[`secure_agg_clock_offset_seconds{${router('r')}}`, -2]]],
+  'Estimated cost of the last 24 hours': [[['{choice="chosen"}', 7]]],
+  'Estimated quality against the default model': [
+    [[`router_routing_quality_difference{${router('r')}, estimate="mean"}`, 0.25]],
+  ],
+  'Scores per hour': [[['{event="received"}', 60]]],
+  'Routed requests per hour': [[['{model="small"}', 180]]],
+  'Routing reasons per hour': [[['{reason="ranked"}', 180]]],
+  'Unhealthy models': [[['{model="small", cause="error"}', 2]]],
 };
 
 /** @param counts Cumulative observations per minute, by upper bound. */

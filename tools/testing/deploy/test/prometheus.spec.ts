@@ -7,6 +7,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
+import { RouterNodeClient } from '@secagg/client';
 import { operatorRequestMessage, type PartyId, signedMessage } from '@secagg/schema';
 import { freePort } from '@secagg/testbed/ports';
 import { eventually } from '@secagg/testbed/wait';
@@ -31,7 +32,7 @@ const WATCHED = [
   'SecaggObservationsLost',
 ];
 /** Panels that have no data for a healthy fleet that has only just started. */
-const EMPTY_PANELS = ['Services not ready', 'Rejections and failures per hour'];
+const EMPTY_PANELS = ['Services not ready', 'Rejections and failures per hour', 'Unhealthy models'];
 
 let directory: string;
 let services: Service[];
@@ -49,6 +50,22 @@ async function startFleet(): Promise<Service[]> {
 }
 
 const findServices = (role: string): Service[] => services.filter((service) => service.role === role);
+
+/** Routes a request with a price and a scored model, so that the routing panels have data. */
+async function routeScoredRequest({ url }: Service): Promise<void> {
+  const client = new RouterNodeClient({ url });
+  const [model, task] = ['scored', 'general'];
+  await client.postObservations(
+    Array.from({ length: 50 }, () => ({ model, task, success: true, latency_s: 1, quality: 0.8 })),
+  );
+  const prices = { [model]: { input_usd_per_token: 1e-6, output_usd_per_token: 1e-6 } };
+  await eventually('the node estimates quality', async () => {
+    await client.rank({ task, candidates: [model], default_model: model, prices });
+    return (await client.rankUsage()).quality !== null;
+  });
+  await client.close();
+}
+
 const killService = ({ pid }: Service): void => {
   try {
     process.kill(pid, 'SIGKILL');
@@ -87,6 +104,7 @@ const killService = ({ pid }: Service): void => {
   });
 
   it('returns data for every Grafana query', async () => {
+    await routeScoredRequest(findServices('router-node')[0]);
     const board = JSON.parse(readDeployText('grafana/secagg.json')) as {
       panels: { title: string; targets?: { expr: string }[] }[];
     };

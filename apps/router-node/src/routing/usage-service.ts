@@ -1,0 +1,70 @@
+/** Tracks what routing has cost and whether scores are arriving, and saves the totals regularly. */
+import { pause } from '@secagg/client';
+import { type RouteAnswer, type ScoreStatus, UsageLedger, type UsagePeriod, type UsageReport } from '@secagg/routing';
+import { type Logger } from 'pino';
+import { type ObservationStore } from '../observations/observation-service';
+
+/** A crash loses the totals of at most this interval. Saving each decision would add a disk write to every request. */
+const SAVE_INTERVAL_MS = 60_000;
+/** The maximum number of models with a request counter of their own. */
+const MAX_COUNTED_MODELS = 1000;
+
+const SCORE_ADVICE =
+  'Set ROUTER_NODE_JUDGE to a model in the LiteLLM proxy, or send scores to POST /v1/scores. ' +
+  "Until then, this node learns about quality only from the fleet's other gateways.";
+
+export class UsageService {
+  /** Counters since the node started, for metrics. Models beyond the limit share the empty name. */
+  readonly counters = { requests: new Map<string, number>(), scoresRequested: 0, scoresReceived: 0 };
+  private readonly ledger = new UsageLedger();
+  private isRestored = false;
+
+  constructor(
+    private readonly store: Pick<ObservationStore, 'loadUsage' | 'saveUsage'>,
+    private readonly now: () => number,
+    private readonly log: Logger,
+  ) {}
+
+  addDecision(answer: RouteAnswer, defaultModel: string | undefined): void {
+    this.ledger.addDecision(answer, defaultModel, this.now());
+    const { requests } = this.counters;
+    const model = requests.has(answer.best) || requests.size < MAX_COUNTED_MODELS ? answer.best : '';
+    requests.set(model, (requests.get(model) ?? 0) + 1);
+    if (answer.score_requested === true) this.counters.scoresRequested += 1;
+  }
+
+  addScores(count: number): void {
+    this.ledger.addScores(count, this.now());
+    this.counters.scoresReceived += count;
+  }
+
+  report(period: UsagePeriod): UsageReport {
+    return this.ledger.report(period, this.now());
+  }
+
+  getScoreStatus(): ScoreStatus {
+    const { requests, scores } = this.report('day');
+    const arriving = scores.received > 0;
+    return { arriving, routed_requests: requests, ...scores, advice: arriving ? null : SCORE_ADVICE };
+  }
+
+  /** Loads the stored totals, and then saves them regularly and once more when the signal aborts. */
+  async run(signal: AbortSignal): Promise<void> {
+    await this.synchronize();
+    do {
+      await pause(SAVE_INTERVAL_MS, signal).catch(() => undefined);
+      await this.synchronize();
+    } while (!signal.aborted);
+  }
+
+  private async synchronize(): Promise<void> {
+    try {
+      // Saving before restoring would overwrite the stored totals of the current hour.
+      if (!this.isRestored) this.ledger.restore(await this.store.loadUsage());
+      this.isRestored = true;
+      await this.ledger.save((hours) => this.store.saveUsage(hours));
+    } catch (error) {
+      this.log.warn({ error }, 'failed to load or save the routing usage totals; retrying later');
+    }
+  }
+}

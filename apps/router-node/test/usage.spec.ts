@@ -1,0 +1,95 @@
+/** Tests the savings report, the score status and their metrics on a real node. */
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { eventually } from '@secagg/testbed/wait';
+import { useTestNode } from './support/running-node';
+
+const node = useTestNode();
+const post = (path: string, body: unknown) => node.call('POST', path, JSON.stringify(body));
+const get = async (path: string) => (await node.call('GET', path)).json as Record<string, unknown>;
+
+const price = (usd: number) => ({ input_usd_per_token: usd, output_usd_per_token: 0 });
+const request = {
+  task: 'writing',
+  candidates: ['costly-model', 'cheap-model'],
+  default_model: 'costly-model',
+  input_tokens: 1000,
+  prices: { 'costly-model': price(1e-5), 'cheap-model': price(1e-6) },
+};
+const observation = { model: 'cheap-model', task: 'writing', success: true, latency_s: 1 };
+
+beforeEach(() => node.start());
+
+describe('after scores show that a cheap model is better', () => {
+  beforeEach(async () => {
+    const rows = Object.entries({ 'cheap-model': 0.9, 'costly-model': 0.6 }).flatMap(([model, quality]) =>
+      Array.from({ length: 300 }, () => ({ ...observation, model, quality })),
+    );
+    await post('/v1/observations', rows);
+    await eventually('the priors are updated', async () =>
+      JSON.stringify(await get('/v1/priors')).includes('cheap-model'),
+    );
+    await post('/v1/rank', { ...request, taken: 'costly-model' });
+    for (let i = 0; i < 4; i++) await post('/v1/rank', request);
+  });
+
+  it('reports the saving without counting shadow requests', async () => {
+    expect(await get('/v1/rank/usage')).toMatchObject({
+      requests: 4,
+      cost: { requests: 4, chosen_usd: expect.closeTo(0.004, 9), default_usd: expect.closeTo(0.04, 9) },
+      quality: { chosen: expect.closeTo(0.9, 1), default: expect.closeTo(0.6, 1) },
+      models: [{ model: 'cheap-model', requests: 4 }],
+      scores: { received: 600 },
+    });
+  });
+
+  it('exports the same numbers as metrics', async () => {
+    const { cost } = (await get('/v1/rank/usage')) as { cost: { default_usd: number } };
+    const { text } = await node.call('GET', '/metrics');
+    expect(text).toContain(`router_routing_cost_usd{choice="default"} ${cost.default_usd}\n`);
+    expect(text).toContain('router_routed_requests_total{model="unlisted"} 4\n');
+    expect(text).toContain('router_scores_total{event="received"} 600\n');
+  });
+
+  it('explains each decision with both estimates', async () => {
+    expect(await get('/v1/rank/decisions?limit=1')).toMatchObject({
+      decisions: [{ compared: [{ model: 'cheap-model' }, { model: 'costly-model', expected_cost_usd: 0.01 }] }],
+    });
+  });
+});
+
+it('retains the totals across a restart', async () => {
+  await post('/v1/rank', request);
+  await node.stop();
+  await node.start();
+  await post('/v1/rank', request);
+  await eventually(
+    'the stored totals are loaded',
+    async () => (await get('/v1/rank/usage?period=week')).requests === 2,
+  );
+});
+
+it('seals the stored totals', async () => {
+  await post('/v1/rank', request);
+  await node.stop();
+  const file = readFileSync(join(node.fleet.environment('router-0', 9).SECAGG_DATA_DIR, 'observations.db'));
+  expect(file.includes('costly-model')).toBe(false);
+});
+
+describe('the score status', () => {
+  it('gives advice while no scores arrive', async () => {
+    await post('/v1/rank', request);
+    await post('/v1/observations', [observation]);
+    expect((await get('/v1/status')).scores).toMatchObject({
+      arriving: false,
+      routed_requests: 1,
+      advice: expect.stringContaining('ROUTER_NODE_JUDGE'),
+    });
+  });
+
+  it('counts a score that is reported separately', async () => {
+    await post('/v1/observations', [{ ...observation, id: 'request-1' }]);
+    await post('/v1/scores', { id: 'request-1', quality: 0 });
+    expect((await get('/v1/status')).scores).toMatchObject({ arriving: true, received: 1, advice: null });
+  });
+});

@@ -1,0 +1,161 @@
+/** Records by hour where requests were routed, and compares the result with always using the default model. */
+import { type UsagePeriod, type UsageReport } from './usage-schemas';
+import {
+  addDecision,
+  type CandidateEstimate,
+  computeDifferenceSd,
+  createTotals,
+  mergeTotals,
+  OTHER_MODELS,
+  parseTotals,
+  serializeTotals,
+  type UsageTotals,
+} from './usage-totals';
+
+const HOUR_MS = 3_600_000;
+/** The number of hours that a ledger retains. */
+export const USAGE_RETENTION_HOURS = 30 * 24;
+
+const PERIODS: Record<UsagePeriod, { readonly intervals: number; readonly hours: number }> = {
+  day: { intervals: 24, hours: 1 },
+  week: { intervals: 7, hours: 24 },
+  month: { intervals: 30, hours: 24 },
+};
+
+/** The totals of one hour in serialised form. */
+export interface StoredUsage {
+  /** Hours since the Unix epoch. */
+  readonly hour: number;
+  readonly body: string;
+}
+
+/** The parts of a routing answer that the ledger reads. */
+interface RoutedAnswer {
+  /** The chosen model is first. */
+  readonly ranking: readonly CandidateEstimate[];
+  readonly score_requested?: boolean | undefined;
+}
+
+/**
+ * Accumulates the estimated cost and quality of routing decisions. Memory use is bounded.
+ *
+ * @example
+ * ```ts
+ * const usage = new UsageLedger();
+ * usage.addDecision({ ranking: [{ model: 'small', expected_cost_usd: 0.001 }] }, 'small', Date.now());
+ * console.log(usage.report('day', Date.now()).cost);
+ * ```
+ */
+export class UsageLedger {
+  private readonly hours = new Map<number, UsageTotals>();
+  private readonly changed = new Set<number>();
+
+  addDecision({ ranking, score_requested }: RoutedAnswer, defaultModel: string | undefined, nowMs: number): void {
+    const totals = this.change(nowMs);
+    addDecision(
+      totals,
+      ranking[0],
+      ranking.find(({ model }) => model === defaultModel),
+    );
+    if (score_requested === true) totals.scoresRequested += 1;
+  }
+
+  addScores(count: number, nowMs: number): void {
+    if (count > 0) this.change(nowMs).scoresReceived += count;
+  }
+
+  report(period: UsagePeriod, nowMs: number): UsageReport {
+    const { intervals, hours } = PERIODS[period];
+    const first = Math.floor(nowMs / HOUR_MS / hours) - intervals + 1;
+    const all = createTotals();
+    const series = new Map<string, number[]>();
+    for (const [hour, totals] of this.hours) {
+      const index = Math.floor(hour / hours) - first;
+      if (index < 0 || index >= intervals) continue;
+      mergeTotals(all, totals);
+      for (const [model, { requests }] of totals.models) {
+        if (requests === 0) continue;
+        const counts = series.get(model) ?? new Array<number>(intervals).fill(0);
+        counts[index] += requests;
+        series.set(model, counts);
+      }
+    }
+    const models = [...series]
+      .map(([model, counts]) => ({
+        model: model === OTHER_MODELS ? null : model,
+        requests: sum(counts),
+        by_interval: counts,
+      }))
+      .sort((a, b) => b.requests - a.requests);
+    return {
+      period,
+      requests: sum(models.map(({ requests }) => requests)),
+      ...compareWithDefault(all),
+      scores: { requested: all.scoresRequested, received: all.scoresReceived },
+      intervals: Array.from({ length: intervals }, (_, i) => new Date((first + i) * hours * HOUR_MS).toISOString()),
+      models,
+    };
+  }
+
+  /** Adds totals that an earlier process saved. Call this method once, before the first `save`. */
+  restore(stored: readonly StoredUsage[]): void {
+    for (const { hour, body } of stored) mergeTotals(this.useHour(hour), parseTotals(body));
+  }
+
+  /** Passes the hours that have changed to `write`. If `write` fails, the next call passes them again. */
+  async save(write: (stored: StoredUsage[]) => Promise<void>): Promise<void> {
+    const stored = [...this.changed].flatMap((hour) => {
+      const totals = this.hours.get(hour);
+      return totals ? [{ hour, body: serializeTotals(totals) }] : [];
+    });
+    this.changed.clear();
+    try {
+      if (stored.length > 0) await write(stored);
+    } catch (error) {
+      for (const { hour } of stored) this.changed.add(hour);
+      throw error;
+    }
+  }
+
+  private change(nowMs: number): UsageTotals {
+    const hour = Math.floor(nowMs / HOUR_MS);
+    const totals = this.useHour(hour);
+    this.changed.add(hour);
+    return totals;
+  }
+
+  private useHour(hour: number): UsageTotals {
+    let totals = this.hours.get(hour);
+    if (totals) return totals;
+    // Evict by count instead of by age, so that a clock that briefly jumps ahead does not erase the history.
+    if (this.hours.size > USAGE_RETENTION_HOURS) {
+      const oldest = Math.min(...this.hours.keys());
+      this.hours.delete(oldest);
+      this.changed.delete(oldest);
+    }
+    this.hours.set(hour, (totals = createTotals()));
+    return totals;
+  }
+}
+
+const sum = (values: readonly number[]): number => values.reduce((total, value) => total + value, 0);
+
+function compareWithDefault(totals: UsageTotals): Pick<UsageReport, 'with_default' | 'cost' | 'quality'> {
+  const { costRequests, qualityRequests } = totals;
+  return {
+    with_default: totals.withDefault,
+    cost:
+      costRequests > 0
+        ? { requests: costRequests, chosen_usd: totals.chosenUsd, default_usd: totals.defaultUsd }
+        : null,
+    quality:
+      qualityRequests > 0
+        ? {
+            requests: qualityRequests,
+            chosen: totals.chosenQuality / qualityRequests,
+            default: totals.defaultQuality / qualityRequests,
+            difference_sd: computeDifferenceSd(totals),
+          }
+        : null,
+  };
+}

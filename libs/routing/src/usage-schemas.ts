@@ -1,0 +1,46 @@
+/** The format of the usage report, which compares routing with always using the default model. */
+import { z } from 'zod';
+
+const count = z.int().min(0);
+
+/** The last 24 hours, 7 days or 30 days, including the current hour or day. Days begin at midnight UTC. */
+export const usagePeriodSchema = z.enum(['day', 'week', 'month']);
+export type UsagePeriod = z.infer<typeof usagePeriodSchema>;
+
+export const usageReportSchema = z.looseObject({
+  period: usagePeriodSchema,
+  /** The number of routed requests, excluding shadow requests. */
+  requests: count,
+  /** The number of requests whose `default_model` was a candidate. Only these can be compared. */
+  with_default: count,
+  /** The estimated cost of the requests for which both models had a price, or null if there were none. */
+  cost: z.looseObject({ requests: count, chosen_usd: z.number(), default_usd: z.number() }).nullable(),
+  /** The estimated mean quality of the requests for which both models had an estimate, or null if there were none. */
+  quality: z
+    .looseObject({
+      requests: count,
+      chosen: z.number(),
+      default: z.number(),
+      /** The standard deviation of `chosen - default`. */
+      difference_sd: z.number().min(0),
+    })
+    .nullable(),
+  /** The number of requests that the node marked for scoring, and the number of scores that it received. */
+  scores: z.looseObject({ requested: count, received: count }),
+  /** The start of each hour (for `day`) or day of the period, oldest first. */
+  intervals: z.array(z.iso.datetime()),
+  /** The chosen models, most used first. `model` is null for the models beyond the first 50 in an hour. */
+  models: z.array(z.looseObject({ model: z.string().nullable(), requests: count, by_interval: z.array(count) })),
+});
+export type UsageReport = z.infer<typeof usageReportSchema>;
+
+/** Whether quality scores are arriving. Counts cover the last 24 hours. */
+export const scoreStatusSchema = z.looseObject({
+  arriving: z.boolean(),
+  routed_requests: count,
+  requested: count,
+  received: count,
+  /** What to do if no scores are arriving, or null if they are. */
+  advice: z.string().nullable(),
+});
+export type ScoreStatus = z.infer<typeof scoreStatusSchema>;
