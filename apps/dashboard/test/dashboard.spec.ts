@@ -4,7 +4,7 @@
  */
 import { type Browser, type BrowserContext, type Page } from 'playwright-core';
 import { DAY_MS } from '@secagg/testbed/fleet';
-import { stubResponses, firstChoices, troubledCoordinator } from './support/responses';
+import { stubResponses, troubledCoordinator } from './support/responses';
 import { findPageProblems, findChromium, launchBrowser, type OpenedPage, openPage } from './support/browser';
 import { DashboardFleet, ROUND_MS } from './support/fleet';
 
@@ -15,6 +15,7 @@ if (chromium === undefined)
 
 /** Number of rounds to publish, at one per day. */
 const PUBLISHED = 3;
+const HOUR_MS = 3_600_000;
 
 withBrowser('the dashboard', () => {
   let browser: Browser;
@@ -84,7 +85,7 @@ withBrowser('the dashboard', () => {
     routerUrls.push(await fleet.startRouter('router-0'));
     router = await openPage(context, `${routerUrls[0]}/dashboard/`);
     await logIn(router.page);
-    await expectText(router.page, 'It has not participated in a round yet.', 'No charges yet', 'No models yet');
+    await expectText(router.page, 'It has not participated in a round yet.', 'No charges yet', 'No data yet');
     expect(await findPageProblems(router.page, 'router-empty')).toEqual([]);
   });
 
@@ -144,7 +145,7 @@ withBrowser('the dashboard', () => {
     const elsewhere = await browser.newContext();
     await stubResponses(elsewhere, troubledCoordinator);
     const { page } = await openPage(elsewhere, coordinator.page.url());
-    const row = page.getByRole('row', { name: 'open-8b' });
+    const row = page.getByRole('region', { name: 'Latest round' }).getByRole('row', { name: 'open-8b' });
     await row.waitFor();
     expect(await row.getByRole('cell').allTextContents()).toEqual([
       'not known yet',
@@ -153,16 +154,6 @@ withBrowser('the dashboard', () => {
       'under 49',
     ]);
     await elsewhere.close();
-
-    await stubResponses(context, { '/v1/choices': firstChoices });
-    await expectText(router.page, 'from 4 own requests');
-    const choices = await router.page.getByRole('row').filter({ hasText: 'not known yet' }).allTextContents();
-    expect(choices).toEqual([
-      'summariesnot known yetatlas-pro not known yetfrom its other tasks',
-      'writingnot known yetnot known yet',
-    ]);
-    expect(await findPageProblems(router.page, 'router-first')).toEqual([]);
-    await context.unrouteAll();
   });
 
   it('shows the results and privacy cost of a healthy system', async () => {
@@ -195,10 +186,40 @@ withBrowser('the dashboard', () => {
       'open-70b',
       'europe',
       'no totals yet',
-      'Best model per task',
-      'With fleet data',
+      'Models by task',
     );
     expect(await findPageProblems(router.page, 'router')).toEqual([]);
+  });
+
+  it('shows no estimate for a task without requests', async () => {
+    await fleet.reportRareTask(routerUrls[0]);
+    const map = router.page.getByRole('region', { name: 'Models by task' });
+    await map.getByText('poetry').waitFor();
+    expect(await map.getByRole('row', { name: 'atlas-pro' }).getByRole('cell').allTextContents()).toEqual([
+      expect.stringContaining('±'),
+      'no data',
+      expect.stringContaining('±'),
+    ]);
+  });
+
+  it('warns that no scores are arriving', async () => {
+    await fleet.route(routerUrls[1], 5);
+    const { page } = await openPage(await browser.newContext(), `${routerUrls[1]}/dashboard/`);
+    await logIn(page);
+    await expectText(page, 'No quality scores have arrived', 'ROUTER_NODE_JUDGE');
+    await page.context().close();
+  });
+
+  it('compares routing with the default model', async () => {
+    await fleet.reportScores(routerUrls[0]);
+    for (const requests of [40, 90, 60]) {
+      await fleet.route(routerUrls[0], requests);
+      fleet.advanceClock(HOUR_MS);
+    }
+    const panel = router.page.getByRole('region', { name: 'Compared with your default model' });
+    await panel.getByText(/\d+% less/).waitFor();
+    await panel.getByText(/± [\d.]+ points/).waitFor();
+    expect(await findPageProblems(router.page, 'router-savings')).toEqual([]);
   });
 
   it('reports failures and the suggested fixes', async () => {

@@ -17,6 +17,8 @@ import { type Polled, useNow, usePolled } from '../api/request';
 import { PageHeader } from '../parts/page-header';
 import { type DueItem, Verdict } from '../parts/verdict';
 import { Aggregate } from '../parts/aggregate';
+import { hasQuality } from '../parts/signal-rows';
+import { EstimatesPanel } from './estimates-panel';
 import { isRunning, describeOutcome, RoundPanel } from './round-panel';
 import { RoutersPanel } from './routers-panel';
 import { TrendsPanel } from './trends-panel';
@@ -101,6 +103,13 @@ export function CoordinatorPage({ session, onLogOut, onExpired }: Props) {
         <div class="grid">
           <RoundPanel progress={progress} newest={latestRound} cluster={cluster} now={now} />
           <History rounds={rounds} now={now} />
+          {path && published && signal.data ? (
+            <EstimatesPanel
+              path={path}
+              latest={published.round}
+              defaultMeasure={hasQuality(signal.data) ? 'quality_score' : 'success_rate'}
+            />
+          ) : null}
           <Aggregate signal={signal} isEmpty={rounds.data !== undefined && !published} />
           <TrendsPanel path={path} latest={published?.round} />
           <BudgetPanel budget={budget} isPlanned={cluster?.planned ?? false} />
@@ -272,6 +281,7 @@ function BurnDown({ outlook: { past, ahead } }: { outlook: BudgetOutlook }) {
       ]}
       from={0}
       to={1}
+      max={1}
       xText={(day) => formatDate(new Date(day * DAY_MS).toISOString().slice(0, 10), 'short')}
       yText={formatPercent}
     />

@@ -3,30 +3,38 @@ import { type TrendMeasure, type Trends } from '@secagg/client';
 import { useState } from 'preact/hooks';
 import { usePolled } from '../api/request';
 import { Chart, type ChartLine } from '../parts/chart';
-import { type Estimate, formatEstimate, formatNumber, isKnown, RATE_LIMIT } from '../parts/format';
+import {
+  type Estimate,
+  formatDate,
+  formatEstimate,
+  formatHour,
+  formatNumber,
+  formatTime,
+  isKnown,
+  RATE_LIMIT,
+} from '../parts/format';
+import { isRate, MEASURE_LABELS, toEstimate } from '../parts/measures';
 import { Empty, Loaded, Panel } from '../parts/panel';
-import { getErrorLimit, splitPair, rateError } from '../parts/signal-rows';
+import { Select } from '../parts/select';
+import { getErrorLimit, splitPair } from '../parts/signal-rows';
 
 const SLOW_POLL_MS = 60_000;
 /** Maximum number of lines, limited by the distinguishable colours in the style sheet. */
 const MAX_LINES = 6;
 
-const measures: Readonly<Record<TrendMeasure, string>> = {
-  success_rate: 'Success',
-  avg_latency: 'Latency (s)',
-  quality_score: 'Quality',
-  cost_efficiency: 'USD per 1M tokens',
-};
+const [MINUTE_S, HOUR_S, DAY_S] = [60, 3600, 86_400];
+const TIME_STEPS = [
+  ...[1, 5, 15].flatMap((step) => [step, step * MINUTE_S]),
+  ...[1, 3, 6, 12].map((step) => step * HOUR_S),
+  ...[1, 2, 7, 14, 28, 91, 365].map((step) => step * DAY_S),
+].sort((a, b) => a - b);
 
-/** Converts a value and its error to match the fleet results table. */
-function toEstimate(
-  measure: TrendMeasure,
-  [value, error]: readonly [number, number],
-  requests: number | null,
-): Estimate {
-  if (measure === 'success_rate')
-    return { value, error: requests === null ? error : rateError(value, error, requests) };
-  return measure === 'cost_efficiency' ? { value: 1e6 * value, error: 1e6 * error } : { value, error };
+/** Labels a time in seconds as precisely as the distance between the labels requires. */
+function formatTick(seconds: number, step: number): string {
+  const ms = 1000 * seconds;
+  if (step >= DAY_S) return formatDate(new Date(ms).toISOString().slice(0, 10), 'short');
+  if (step >= 6 * HOUR_S) return `${formatDate(ms, 'short')} ${formatHour(ms)}`;
+  return step >= MINUTE_S ? formatHour(ms) : formatTime(ms);
 }
 
 /** @param latest The latest published round. The trends are fetched again when it changes. */
@@ -47,18 +55,13 @@ export function TrendsPanel({ path, latest }: { path: string | undefined; latest
       aside={
         latest === undefined ? undefined : (
           <>
-            <Choice
-              name="Metric"
-              value={measure}
-              options={measures}
-              onChoice={(name) => setMeasure(name as TrendMeasure)}
-            />
+            <Select name="Metric" value={measure} options={MEASURE_LABELS} onChange={setMeasure} />
             {tasks.length > 1 ? (
-              <Choice
+              <Select
                 name="Task"
                 value={task}
                 options={Object.fromEntries(tasks.map((entry) => [entry, entry]))}
-                onChoice={setChosen}
+                onChange={setChosen}
               />
             ) : null}
           </>
@@ -74,24 +77,6 @@ export function TrendsPanel({ path, latest }: { path: string | undefined; latest
   );
 }
 
-interface ChoiceProps {
-  readonly name: string;
-  readonly value: string | undefined;
-  /** Maps each option's value to its label. */
-  readonly options: Readonly<Record<string, string>>;
-  readonly onChoice: (value: string) => void;
-}
-
-const Choice = ({ name, value, options, onChoice }: ChoiceProps) => (
-  <select aria-label={name} value={value} onChange={(event) => onChoice(event.currentTarget.value)}>
-    {Object.entries(options).map(([option, text]) => (
-      <option key={option} value={option}>
-        {text}
-      </option>
-    ))}
-  </select>
-);
-
 interface Model extends ChartLine {
   readonly model: string;
   readonly last: Estimate;
@@ -104,8 +89,10 @@ function Lines({ trends: { measure, rounds, keys, requests }, task }: { trends: 
       model: splitPair(key).model,
       series: published.map((at, i) => at && toEstimate(measure, at, requests?.[key]?.[i] ?? null)),
     }));
-  const isRate = measure === 'success_rate' || measure === 'quality_score';
-  const limit = isRate ? RATE_LIMIT : getErrorLimit(found.flatMap(({ series }) => series.map((at) => at ?? undefined)));
+  const max = isRate(measure) ? 1 : Infinity;
+  const limit = isRate(measure)
+    ? RATE_LIMIT
+    : getErrorLimit(found.flatMap(({ series }) => series.map((at) => at ?? undefined)));
   const models = found.flatMap(({ model, series }): Omit<Model, 'colour'>[] => {
     const last = series.findLast((point) => point !== null);
     const shown = series.map((at) => (at && isKnown(at, limit) ? at : null));
@@ -123,16 +110,18 @@ function Lines({ trends: { measure, rounds, keys, requests }, task }: { trends: 
   return (
     <>
       <Chart
-        label={`${measures[measure]} by model for ${task}, from round ${first.round} to ${lastRound.round}`}
-        positions={rounds.map(({ round }) => round)}
+        label={`${MEASURE_LABELS[measure]} by model for ${task}, from round ${first.round} to ${lastRound.round}`}
+        positions={rounds.map(({ at }) => Date.parse(at) / 1000)}
         lines={coloured}
-        xText={(round) => (Number.isInteger(round) ? String(round) : '')}
+        max={max}
+        xSteps={TIME_STEPS}
+        xText={formatTick}
         yText={formatNumber}
       />
       <ul class="legend">
         {coloured.map(({ model, colour, last }) => (
           <li key={model} class={`series-${colour}`}>
-            {model} <span>{formatEstimate(last, limit)}</span>
+            {model} <span>{formatEstimate(last, limit, max)}</span>
           </li>
         ))}
       </ul>

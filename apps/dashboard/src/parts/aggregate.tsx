@@ -9,7 +9,7 @@ import { getErrorLimit, toSignalRows, type SignalRow } from './signal-rows';
 export const Aggregate = ({ signal, isEmpty }: { signal: Polled<PublishedSignal>; isEmpty: boolean }) => (
   <Panel
     id="aggregate"
-    title="Fleet results"
+    title="Latest round"
     aside={signal.data ? `round ${signal.data.signal.aggregation_round}, ± 2 standard errors` : undefined}
   >
     {isEmpty ? emptyState : <Loaded from={signal}>{(published) => <Models signal={published} />}</Loaded>}
@@ -36,7 +36,7 @@ const buildMetricColumn = (title: string, of: (row: SignalRow) => Estimate | und
     kind: 'number',
     cell: (row: SignalRow) => {
       const figure = of(row);
-      return figure ? formatEstimate(figure, limit) : '–';
+      return figure ? formatEstimate(figure, limit, title === 'Quality' ? 1 : Infinity) : '–';
     },
   } as const;
 };
@@ -93,7 +93,7 @@ function ErrorBar({ value, error, from, to }: ErrorBarProps) {
   const at = (x: number): number => 100 * Math.min(1, Math.max(0, (x - from) / (to - from)));
   return (
     <span class="error-bar">
-      <span>{formatEstimate({ value, error }, RATE_LIMIT)}</span>
+      <span>{formatEstimate({ value, error }, RATE_LIMIT, 1)}</span>
       {isKnown({ value, error }, RATE_LIMIT) ? (
         <svg viewBox="0 0 100 10" preserveAspectRatio="none" aria-hidden="true">
           <line class="track" x1="0" x2="100" y1="5" y2="5" />

@@ -20,11 +20,16 @@ interface Props {
   readonly lines: readonly ChartLine[];
   readonly from?: number;
   readonly to?: number;
-  readonly xText: (position: number) => string;
+  /** The largest possible value, such as 1 for a rate. Error bands and the axis end there. */
+  readonly max?: number;
+  /** The possible distances between labels on the x axis. */
+  readonly xSteps?: readonly number[];
+  readonly xText: (position: number, step: number) => string;
   readonly yText: (value: number) => string;
 }
 
 const HEIGHT = 200;
+const DEFAULT_STEPS = [1, 2, 5, 10, 20, 50, 100];
 
 export function Chart(props: Props) {
   const container = useRef<HTMLDivElement>(null);
@@ -56,16 +61,21 @@ function useDarkMode(): boolean {
 }
 
 /** Converts each line to three uPlot series: the values, and the upper and lower edges of the error band. */
-const buildData = ({ positions, lines }: Props): UPlot.AlignedData => [
+const buildData = ({ positions, lines, max = Infinity }: Props): UPlot.AlignedData => [
   [...positions],
   ...lines.flatMap(({ values, errors }) => {
     const side = (sign: number) =>
-      values.map((value, i) => (value === null || !errors ? null : value + 2 * sign * (errors[i] ?? 0)));
+      values.map((value, i) =>
+        value === null || !errors ? null : Math.min(max, Math.max(0, value + 2 * sign * (errors[i] ?? 0))),
+      );
     return [[...values], side(1), side(-1)];
   }),
 ];
 
-function buildOptions({ lines, from, to, xText, yText }: Props, element: HTMLElement): UPlot.Options {
+function buildOptions(
+  { lines, from, to, max = Infinity, xSteps = DEFAULT_STEPS, xText, yText }: Props,
+  element: HTMLElement,
+): UPlot.Options {
   const style = getComputedStyle(element);
   const colour = (name: string): string => style.getPropertyValue(`--${name}`).trim();
   const axis: UPlot.Axis = {
@@ -82,16 +92,16 @@ function buildOptions({ lines, from, to, xText, yText }: Props, element: HTMLEle
     padding: [8, 24, 0, 0],
     scales: {
       x: { time: false },
-      y: { range: (_plot, min, max) => padRange(from ?? min, to ?? max) },
+      y: { range: (_plot, lowest, highest) => padRange(from ?? lowest, to ?? highest, max) },
     },
     axes: [
       {
         ...axis,
         grid: { show: false },
         size: 28,
-        incrs: [1, 2, 5, 10, 20, 50, 100],
-        space: 70,
-        values: (_plot, at) => at.map(xText),
+        incrs: [...xSteps],
+        space: 90,
+        values: (_plot, at, _axis, _space, step) => at.map((position) => xText(position, step)),
       },
       { ...axis, size: 52, space: 36, values: (_plot, at) => at.map(yText) },
     ],
@@ -113,7 +123,7 @@ function buildOptions({ lines, from, to, xText, yText }: Props, element: HTMLEle
 }
 
 /** Pads the range of the y axis, so that a flat line is centred. */
-const padRange = (min: number, max: number): [number, number] => {
+const padRange = (min: number, max: number, limit: number): [number, number] => {
   const margin = (max - min) * 0.05 || Math.abs(max) * 0.1 || 1;
-  return [min === 0 ? 0 : min - margin, max + margin];
+  return [Math.max(0, min - margin), Math.min(limit, max + margin)];
 };

@@ -21,3 +21,9 @@ it('formats plain dates unchanged and timestamps as local dates', () => {
   const noon = new Date(2031, 0, 15, 12);
   expect(formatDate(noon.toISOString())).toBe('15 Jan 2031');
 });
+
+it('never shows an interval above the largest possible value', () => {
+  expect(formatEstimate({ value: 0.99, error: 0.02 }, 0.5, 1)).toBe('over 0.95');
+  expect(formatEstimate({ value: 1.03, error: 0.02 }, 0.5, 1)).toBe('over 0.96');
+  expect(formatEstimate({ value: 0.9, error: 0.02 }, 0.5, 1)).toBe('0.90 ± 0.04');
+});

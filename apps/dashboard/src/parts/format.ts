@@ -14,6 +14,14 @@ export const formatNumber = (value: number): string =>
 
 export const formatPercent = (share: number): string => `${Math.round(100 * share)}%`;
 
+/** Formats an amount in cents, or to two significant digits if it is less than ten cents. */
+export const formatUsd = (usd: number): string =>
+  usd.toLocaleString('en', {
+    style: 'currency',
+    currency: 'USD',
+    ...(usd > 0 && usd < 0.1 ? { maximumSignificantDigits: 2 } : {}),
+  });
+
 export interface Estimate {
   readonly value: number;
   /** One standard error. */
@@ -29,18 +37,22 @@ export const RATE_LIMIT = 0.5;
  */
 export const isKnown = ({ error }: Estimate, limit: number): boolean => 2 * error <= limit;
 
-/** Formats a non-negative estimate as value ± two standard errors, rounded to the precision of the error. */
-export function formatEstimate({ value, error }: Estimate, limit: number): string {
+/**
+ * Formats a non-negative estimate as value ± two standard errors, rounded to the precision of the error.
+ * @param max The largest possible value, such as 1 for a rate.
+ */
+export function formatEstimate({ value, error }: Estimate, limit: number, max = Infinity): string {
   if (!isKnown({ value, error }, limit)) return 'not known yet';
   const spread = 2 * error;
   const decimals = error > 0 ? Math.min(12, Math.max(0, -Math.floor(Math.log10(error)))) : 3;
   const text = (part: number): string =>
     part.toLocaleString('en', { minimumFractionDigits: error > 0 ? decimals : 0, maximumFractionDigits: decimals });
   if (error === 0) return text(value);
+  if (value + spread > max && value > spread) return `over ${text(Math.min(max, value) - spread)}`;
   // Compare the rounded values, to avoid displaying "4 ± 4".
   return Number(value.toFixed(decimals)) > Number(spread.toFixed(decimals))
     ? `${text(value)} ± ${text(spread)}`
-    : `under ${text(Math.max(0, value) + spread)}`;
+    : `under ${text(Math.min(max, Math.max(0, value) + spread))}`;
 }
 
 /** Formats a duration, such as `4 s`, `12 min`, `3 h` or `5 days`. */
@@ -77,6 +89,7 @@ export const formatDate = (at: string | number, length?: 'short'): string => {
   return new Date(at).toLocaleDateString('en-GB', { ...format, ...zone });
 };
 export const formatTime = (at: string | number): string => timeFormat.format(new Date(at));
+export const formatHour = (at: string | number): string => formatTime(at).slice(0, 5);
 
 /** Truncates a long hash for display. */
 export const truncateId = (id: string): string => (id.length > 16 ? `${id.slice(0, 10)}…` : id);

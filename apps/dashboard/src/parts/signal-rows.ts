@@ -41,6 +41,10 @@ export function splitPair(key: string): { model: string; task: string } {
 /** Sort key that places rows with an unknown success rate last. */
 const getSortKey = ({ success }: SignalRow): number => (isKnown(success, RATE_LIMIT) ? success.value : -Infinity);
 
+/** Returns whether a result contains a quality estimate for any model–task pair. */
+export const hasQuality = (published: PublishedSignal | undefined): boolean =>
+  Object.values(published?.signal.reward_signals ?? {}).some((entry) => entry.quality_score !== undefined);
+
 export function toSignalRows({ signal, details, robust }: PublishedSignal): SignalRow[] {
   const rows = Object.entries(signal.reward_signals).map(([key, entry]): SignalRow => {
     const { model, task } = splitPair(key);

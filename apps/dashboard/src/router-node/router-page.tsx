@@ -1,30 +1,26 @@
-/** The node's dashboard page: its contributions, their privacy cost and the fleet's results. */
+/** The node's dashboard page: what routing saves, the node's contributions and the fleet's results. */
 import {
   type BudgetHistoryPage,
-  type Choices,
   type PublishedSignal,
   type RouterNodeStatus,
   type RoutingDecisions,
+  type UsagePeriod,
+  type UsageReport,
 } from '@secagg/client';
 import { type Session } from '@secagg/http';
-import { useEffect } from 'preact/hooks';
-import { type Polled, useNow, usePolled } from '../api/request';
+import { useEffect, useState } from 'preact/hooks';
+import { useNow, usePolled } from '../api/request';
 import { Aggregate } from '../parts/aggregate';
-import {
-  formatCount,
-  formatDate,
-  formatDuration,
-  formatEstimate,
-  RATE_LIMIT,
-  formatRelativeTime,
-  truncateId,
-} from '../parts/format';
+import { formatCount, formatDate, formatDuration, formatRelativeTime, truncateId } from '../parts/format';
 import { PageHeader } from '../parts/page-header';
 import { type DueItem, Verdict } from '../parts/verdict';
+import { hasQuality } from '../parts/signal-rows';
+import { EstimatesPanel } from './estimates-panel';
+import { listScoreWarnings, SavingsPanel } from './savings-panel';
+import { TrafficPanel } from './traffic-panel';
 import { LedgerPanel } from './ledger-panel';
 import { DecisionsPanel, HealthPanel, listHealthWarnings } from './routing-panels';
-import { Empty, Loaded, Panel, Status, type Tone } from '../parts/panel';
-import { Table } from '../parts/table';
+import { Empty, Panel, Status, type Tone } from '../parts/panel';
 
 const STATUS_POLL_MS = 3000;
 const SLOW_POLL_MS = 60_000;
@@ -50,7 +46,8 @@ export function RouterPage({ session, onLogOut, onExpired }: Props) {
   }, [problem, onExpired]);
   const latest = status?.signal_round ?? undefined;
   const signal = usePolled<PublishedSignal>(latest === undefined ? undefined : '/v1/signal', SLOW_POLL_MS, latest);
-  const choices = usePolled<Choices>('/v1/choices', STATUS_POLL_MS, latest);
+  const [period, setPeriod] = useState<UsagePeriod>('day');
+  const usage = usePolled<UsageReport>(`/v1/rank/usage?period=${period}`, STATUS_POLL_MS);
   const decisions = usePolled<RoutingDecisions>('/v1/rank/decisions?limit=5', STATUS_POLL_MS);
   const [lastParticipation] = status?.participations ?? [];
   const ledger = usePolled<BudgetHistoryPage>(
@@ -66,7 +63,7 @@ export function RouterPage({ session, onLogOut, onExpired }: Props) {
           <>
             <Verdict
               words={lastParticipation ? summaries : { ...summaries, good: 'This router is ready for its first round' }}
-              due={listDueItems(status, !session.needs_login)}
+              due={listDueItems(status, !session.needs_login, hasQuality(signal.data))}
               isAway={problem !== undefined}
             >
               {lastParticipation
@@ -78,9 +75,11 @@ export function RouterPage({ session, onLogOut, onExpired }: Props) {
                 : ''}
             </Verdict>
             <div class="grid">
-              <ChoicesPanel choices={choices} />
+              <SavingsPanel usage={usage} period={period} onPeriod={setPeriod} />
+              <TrafficPanel usage={usage} />
               <HealthPanel models={status.routing?.models ?? []} now={now} />
               <DecisionsPanel decisions={decisions} />
+              <EstimatesPanel latest={latest} />
               <ContributionsPanel status={status} />
               <LedgerPanel privacy={status.privacy} history={ledger} now={now} />
               <Aggregate signal={signal} isEmpty={latest === undefined} />
@@ -192,67 +191,11 @@ const CertificatePanel = ({ status, now }: { status: RouterNodeStatus; now: numb
   );
 };
 
-/** The best model for one task, with and without the fleet's data. */
-type TaskChoice = Choices['choices'][number];
-type Choice = NonNullable<TaskChoice['now']>;
-
-const ChoicesPanel = ({ choices }: { choices: Polled<Choices> }) => (
-  <Panel id="choices" title="Best model per task" aside="success probability ± 2 standard deviations">
-    <Loaded from={choices}>{({ choices: tasks }) => <Tasks tasks={tasks} />}</Loaded>
-  </Panel>
-);
-
-function Tasks({ tasks }: { tasks: readonly TaskChoice[] }) {
-  if (tasks.every(({ now }) => now === null))
-    return (
-      <Empty title="No models yet">
-        Report requests to this node or wait for the first round to see the best model for each task.
-      </Empty>
-    );
-  return (
-    <Table
-      panel="choices"
-      rows={tasks}
-      keyOf={({ task }) => task}
-      columns={[
-        { title: 'Task', kind: 'head', cell: ({ task }) => task },
-        {
-          title: 'Local data only',
-          kind: 'lead',
-          cell: ({ alone, now }) => (
-            <>
-              {alone ? <ModelChoice {...alone} /> : 'not known yet'}
-              {alone && alone.model !== now?.model ? (
-                <small>with fleet data: {formatProbability(alone.success_now)}</small>
-              ) : null}
-            </>
-          ),
-        },
-        {
-          title: 'With fleet data',
-          kind: 'lead',
-          cell: ({ now }) => (now ? <ModelChoice {...now} /> : 'not known yet'),
-        },
-      ]}
-    />
-  );
-}
-
-const formatProbability = ({ mean, standard_deviation: error }: Choice['success']): string =>
-  formatEstimate({ value: mean, error }, RATE_LIMIT);
-
-const ModelChoice = ({ model, success, from }: Choice) => (
-  <>
-    <strong>{model}</strong> {formatProbability(success)}
-    <small>from {from}</small>
-  </>
-);
-
 /**
  * Lists the actions required from the node's operator, most urgent first.
  * @param isOpen Whether the node accepts requests without authentication.
  */
-function listDueItems(status: RouterNodeStatus, isOpen: boolean): DueItem[] {
+function listDueItems(status: RouterNodeStatus, isOpen: boolean, fleetHasScores: boolean): DueItem[] {
   const { privacy, quarantine, last_refusal: refusal, participations, certificate, names } = status;
   const unhonouredReceipts = status.receipts_not_honoured.length;
   const due: DueItem[] = [];
@@ -299,6 +242,7 @@ function listDueItems(status: RouterNodeStatus, isOpen: boolean): DueItem[] {
     ...(status.not_ready ?? []).map(({ detail, action }) => ({ severity: 'broken' as const, detail, action })),
     ...listHealthWarnings(status.routing?.models),
     ...due,
+    ...listScoreWarnings(status.scores, fleetHasScores),
     ...(isOpen ? [unauthenticatedNote] : []),
   ];
 }

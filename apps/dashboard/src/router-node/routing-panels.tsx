@@ -1,7 +1,7 @@
 /** Shows which models the node is avoiding, and why the latest requests got their models. */
 import { type RouterNodeStatus, type RoutingDecisions } from '@secagg/client';
 import { type Polled } from '../api/request';
-import { formatTime, formatCount, formatDuration } from '../parts/format';
+import { formatTime, formatCount, formatDuration, formatUsd } from '../parts/format';
 import { Empty, Loaded, Panel, Status, type Tone } from '../parts/panel';
 import { Table } from '../parts/table';
 import { type DueItem } from '../parts/verdict';
@@ -109,6 +109,9 @@ export const DecisionsPanel = ({ decisions }: { decisions: Polled<RoutingDecisio
                       {explainDecision(decision)}
                       {decision.shadow ? ' (shadow request)' : ''}
                     </small>
+                    {describeEstimates(decision).map((line) => (
+                      <small key={line}>{line}</small>
+                    ))}
                   </>
                 ),
               },
@@ -119,6 +122,16 @@ export const DecisionsPanel = ({ decisions }: { decisions: Polled<RoutingDecisio
     </Loaded>
   </Panel>
 );
+
+/** Describes the estimated quality and cost of the chosen model and of the model that it is compared with. */
+const describeEstimates = ({ compared = [] }: Decision): string[] =>
+  compared.flatMap(({ model, expected_quality: quality, expected_cost_usd: cost }) => {
+    const parts = [
+      ...(quality === null ? [] : [`quality ${quality.toFixed(2)}`]),
+      ...(cost === null ? [] : [formatUsd(cost)]),
+    ];
+    return parts.length > 0 ? [`${model}: ${parts.join(', ')}`] : [];
+  });
 
 function explainDecision({ reason, top_ranked: topRanked, unhealthy, switched_from: previous }: Decision): string {
   if (reason === 'affinity') return 'continues a conversation';

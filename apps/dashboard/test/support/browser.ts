@@ -41,17 +41,20 @@ const axe = readFileSync(require.resolve('axe-core/axe.min.js'), 'utf8');
 const VIEWPORTS = [
   { name: 'light', colorScheme: 'light', viewport: { width: 1280, height: 900 } },
   { name: 'phone-dark', colorScheme: 'dark', viewport: { width: 375, height: 800 } },
+  { name: 'dark', colorScheme: 'dark', viewport: { width: 1280, height: 900 } },
+  { name: 'phone-light', colorScheme: 'light', viewport: { width: 375, height: 800 } },
 ] as const;
 
 /**
  * Checks the page in a desktop light theme and a mobile dark theme. Returns the accessibility violations that axe
- * finds, with their elements, and any content or tables that overflow.
+ * finds, with their elements, and any content or tables that overflow. If screenshots are enabled, it also checks
+ * the other two combinations.
  * @param name File name prefix for screenshots, if they are enabled.
  */
 export async function findPageProblems(page: Page, name: string): Promise<string[]> {
   const directory = process.env.SCREENSHOTS;
   const problems: string[] = [];
-  for (const { name: sight, colorScheme, viewport } of VIEWPORTS) {
+  for (const { name: sight, colorScheme, viewport } of VIEWPORTS.slice(0, directory ? undefined : 2)) {
     await page.emulateMedia({ colorScheme, reducedMotion: 'reduce' });
     await page.setViewportSize(viewport);
     if (directory !== undefined)

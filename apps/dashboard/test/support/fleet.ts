@@ -16,6 +16,7 @@ const apps = resolve(__dirname, '../../../../dist/apps');
 export const CALL_OPTIONS = { timeoutMs: 60_000 };
 
 const MODELS = { 'atlas-mini': 0.78, 'atlas-pro': 0.93, 'open-70b': 0.84 };
+const USD_PER_TOKEN = { 'atlas-mini': 0.15e-6, 'atlas-pro': 2.5e-6, 'open-70b': 0.6e-6 };
 const TASKS = { general: 0, writing: 0.06 };
 const REQUESTS = 600;
 const GOLDEN_RATIO = 0.618034;
@@ -116,6 +117,50 @@ export class DashboardFleet extends FleetFolder {
   async report(url: string, day: number): Promise<void> {
     const client = new RouterNodeClient({ url, token: this.token });
     await client.postObservations(generateTraffic(day), CALL_OPTIONS);
+    await client.close();
+  }
+
+  /** Reports a task that only one model has served. */
+  async reportRareTask(url: string): Promise<void> {
+    const client = new RouterNodeClient({ url, token: this.token });
+    const row = { model: 'atlas-mini', task: 'poetry', success: true, latency_s: 1 };
+    await client.postObservations(
+      Array.from({ length: 30 }, () => row),
+      CALL_OPTIONS,
+    );
+    await client.close();
+  }
+
+  /** Reports scored requests, in which a cheap model is good at one task, and waits until the priors include them. */
+  async reportScores(url: string): Promise<void> {
+    const client = new RouterNodeClient({ url, token: this.token });
+    const scored = generateTraffic(0).map((row, i) => {
+      const rate = row.model === 'atlas-pro' ? 0.86 : row.model === 'open-70b' && row.task === 'general' ? 0.93 : 0.6;
+      return { ...row, success: true, quality: (i * GOLDEN_RATIO) % 1 < rate ? 1 : 0 };
+    });
+    await client.postObservations(scored, CALL_OPTIONS);
+    await eventually('the scores are in the priors', async () => {
+      const { ranking } = await client.rank(
+        { task: 'general', candidates: ['atlas-pro'], taken: 'atlas-pro' },
+        CALL_OPTIONS,
+      );
+      return ranking[0].quality !== null;
+    });
+    await client.close();
+  }
+
+  /** Routes requests with prices, and with the most expensive model as the default. */
+  async route(url: string, count: number): Promise<void> {
+    const client = new RouterNodeClient({ url, token: this.token });
+    const prices = Object.fromEntries(
+      Object.entries(USD_PER_TOKEN).map(([model, usd]) => [
+        model,
+        { input_usd_per_token: usd, output_usd_per_token: 4 * usd },
+      ]),
+    );
+    const request = { candidates: Object.keys(MODELS), default_model: 'atlas-pro', prices, can_score: true };
+    for (let i = 0; i < count; i++)
+      await client.rank({ ...request, task: i % 3 === 0 ? 'writing' : 'general' }, CALL_OPTIONS);
     await client.close();
   }
 

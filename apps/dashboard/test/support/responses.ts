@@ -4,7 +4,6 @@
  */
 import { type BrowserContext } from 'playwright-core';
 import {
-  type Choices,
   type ClusterBudget,
   type ClusterRouters,
   type ListedRound,
@@ -205,24 +204,10 @@ export const troubledCoordinator = {
   '/rounds?limit=50': { cluster: north, rounds: [published, aborted], next_before: null } satisfies RoundList,
   '/signal': signal,
   '/trends?measure=success_rate': trends,
+  '/trends?rounds=100&measure=success_rate': trends,
   [`/v1/clusters/${north}/routers`]: makeRouters(north, 'oslo', 12),
   [`/v1/clusters/${south}/routers`]: makeRouters(south, 'rome', 3),
   [`/v1/clusters/${north}/suspicion`]: suspicion,
   [`/v1/clusters/${south}/suspicion`]: { ...suspicion, cluster: south, suspects: [], routers: [] },
   '/budget': makeBudget(south),
-};
-
-const makeChoice = (model: string, mean: number, deviation: number, from: string) => ({
-  model,
-  success: { mean, standard_deviation: deviation },
-  from,
-});
-const four = makeChoice('atlas-pro', 0.7, 0.19, '4 own requests');
-/** Choices of a router that has seen only four requests, all for the same task. */
-export const firstChoices: Choices = {
-  choices: [
-    { task: 'general', alone: { ...four, success_now: four.success }, now: four },
-    { task: 'summaries', alone: null, now: makeChoice('atlas-pro', 0.6, 0.28, 'its other tasks') },
-    { task: 'writing', alone: null, now: null },
-  ],
 };
