@@ -11,16 +11,19 @@ import { describeWithLitellm, LitellmRig, MASTER_KEY, promptFor, type Route, ROU
 const [CHAT, , MESSAGES, RESPONSES] = ROUTES;
 const CAPABLE = { supports_vision: true, supports_function_calling: true, supports_response_schema: true };
 const LIMITED = { supports_vision: false, max_input_tokens: 2000, max_output_tokens: 500 };
-const CANDIDATES = ['small', 'large', 'limited', 'spare', 'claude', 'gpt', 'chained', 'free', 'cooling'];
+const CANDIDATES = ['small', 'large', 'limited', 'spare', 'claude', 'gpt', 'listed', 'chained', 'free', 'cooling'];
 
 const configure = (url: string) => ({
   model_list: [
     deployment('small', url),
-    deployment('large', url, CAPABLE),
+    // YAML reads a number such as 1e-6 as a string.
+    deployment('large', url, { ...CAPABLE, input_cost_per_token: '1e-6', output_cost_per_token: 4e-6 }),
     deployment('limited', url, LIMITED),
-    deployment('spare', url),
+    deployment('spare', url, {}, { input_cost_per_token: 2e-6, output_cost_per_token: 3e-6 }),
+    deployment('spare', url, {}, { input_cost_per_token: 1e-6, output_cost_per_token: 5e-6 }),
     deployment('claude', url, {}, { model: 'anthropic/claude', api_base: url }),
     deployment('gpt', url, {}, { model: 'openai/gpt' }),
+    deployment('listed', url, {}, { model: 'openai/gpt-4o' }),
     deployment('chained', url),
     deployment('free', url, { input_cost_per_token: 0, output_cost_per_token: 0 }),
     deployment('cooling', url, {}, { cooldown_time: 3600 }),
@@ -85,6 +88,43 @@ describeWithLitellm('the LiteLLM hook', () => {
       });
     },
   );
+
+  describe('when it requests a ranking', () => {
+    it('sends the known prices and omits the unknown ones', async () => {
+      await call(CHAT);
+      expect(rig.rankRequests[0].prices).toEqual({
+        large: { input_usd_per_token: 1e-6, output_usd_per_token: 4e-6 },
+        spare: { input_usd_per_token: 2e-6, output_usd_per_token: 5e-6 },
+        listed: { input_usd_per_token: 2.5e-6, output_usd_per_token: 1e-5 },
+        free: { input_usd_per_token: 0, output_usd_per_token: 0 },
+      });
+    });
+
+    it('sends the size of the request, and does not explore', async () => {
+      await call(CHAT, { max_tokens: 70 }, 'word'.repeat(1000));
+      const [request] = rig.rankRequests;
+      expect(request).toMatchObject({ prefer: 'balanced', input_tokens: 1002, max_output_tokens: 70 });
+      expect([request.exploration, request.can_score]).toEqual([undefined, undefined]);
+    });
+
+    it('accepts a preference in a header', async () => {
+      await rig.chat({}, { 'x-secagg-prefer': 'Cost' });
+      expect(rig.rankRequests).toMatchObject([{ prefer: 'cost' }]);
+    });
+
+    it.each(['x-secagg-prefer', 'x-secagg-can-score'])('rejects an invalid %s header', async (name) => {
+      expect(await rig.chat({}, { [name]: 'maybe' })).toMatchObject({
+        status: 400,
+        text: expect.stringContaining(name),
+      });
+    });
+
+    it.each([true, false])('passes score_requested=%s to an application that scores', async (wantsScore) => {
+      rig.node.wantsScore = wantsScore;
+      const { headers } = await rig.chat({}, { 'x-secagg-can-score': 'true' });
+      expect(headers.get('x-secagg-score-requested')).toBe(wantsScore ? 'true' : null);
+    });
+  });
 
   describe('when a model cannot handle the request', () => {
     beforeEach(() => void (rig.node.preferred = ['limited', 'large']));
@@ -342,8 +382,9 @@ describeWithLitellm('the LiteLLM hook', () => {
     });
 
     it('still ranks with a node of an earlier release', async () => {
-      rig.node.isOldRelease = true;
+      rig.node.unknownFields = ['prefer', 'prices', 'input_tokens', 'caller', 'conversation', 'default_model'];
       expect(await rig.chat()).toMatchObject({ model: 'large', reason: 'ranked' });
+      expect(rig.rankRequests.at(-1)).toEqual({ candidates: CANDIDATES, messages, exploration: 'thompson' });
     });
   });
 

@@ -10,7 +10,7 @@ export interface ProviderCall {
   readonly model: string;
   readonly messages?: readonly { readonly role: string; readonly content: unknown }[];
   readonly stream?: boolean;
-  readonly tools?: readonly { readonly function?: { readonly name: string } }[];
+  readonly tools?: readonly { readonly name?: string; readonly function?: { readonly name: string } }[];
   readonly previous_response_id?: string;
   readonly include?: readonly string[];
 }
@@ -99,7 +99,7 @@ async function sendStream(response: ServerResponse, reply: Reply, fault: Fault |
   response.end(reply.start[0].type === undefined && fault !== 'error_event' ? 'data: [DONE]\n\n' : '');
 }
 
-/** If the request offers tools, the model calls the first one. */
+/** In every API, the model calls the first tool if the request offers any. */
 function buildChat({ model, tools }: ProviderCall, content: string, isTruncated: boolean): Reply {
   const head = { id: `chatcmpl-${randomUUID()}`, created: 1_800_000_000, model };
   const name = tools?.[0]?.function?.name;
@@ -119,16 +119,23 @@ function buildChat({ model, tools }: ProviderCall, content: string, isTruncated:
       choices: [{ index: 0, message, text: content, finish_reason: finish }],
       usage: { prompt_tokens: 20, completion_tokens: 10, total_tokens: 30 },
     },
-    start: [chunk(message, null, content)],
+    start: [chunk(message, null, name === undefined ? content : '')],
     end: [chunk({}, finish, '')],
     error: { error: { message: 'Overloaded', type: 'server_error', code: 503 } },
   };
 }
 
-function buildResponse({ model, include }: ProviderCall, text: string, isTruncated: boolean): Reply {
+function buildResponse({ model, include, tools }: ProviderCall, text: string, isTruncated: boolean): Reply {
   const owner = `owner-${model}-end`;
   const content = [{ type: 'output_text', text, annotations: [] }];
-  const item = { id: `msg_${randomUUID()}`, type: 'message', role: 'assistant', status: 'completed', content };
+  const name = tools?.[0]?.name;
+  const toolCall = { type: 'function_call', call_id: `call_${randomUUID()}`, name, arguments: '{}' };
+  const item = {
+    id: `msg_${randomUUID()}`,
+    status: 'completed',
+    ...(name === undefined ? { type: 'message', role: 'assistant', content } : toolCall),
+  };
+  const position = { item_id: item.id, output_index: 0 };
   const reasoning = { id: `rs_${randomUUID()}`, type: 'reasoning', summary: [], encrypted_content: owner };
   const whole = {
     id: `resp_${owner}-${randomUUID()}`,
@@ -148,23 +155,28 @@ function buildResponse({ model, include }: ProviderCall, text: string, isTruncat
     start: [
       { type: 'response.created', response: { ...whole, status: 'in_progress', output: [] } },
       { type: 'response.output_item.added', output_index: 0, item: { ...item, content: [] } },
-      { type: 'response.output_text.delta', item_id: item.id, output_index: 0, content_index: 0, delta: text },
+      name === undefined
+        ? { type: 'response.output_text.delta', ...position, content_index: 0, delta: text }
+        : { type: 'response.function_call_arguments.delta', ...position, delta: '{}' },
     ],
     end: [{ type: `response.${whole.status}`, response: whole }],
     error: { type: 'response.failed', response: failure },
   };
 }
 
-function buildMessage({ model }: ProviderCall, text: string, isTruncated: boolean): Reply {
+function buildMessage({ model, tools }: ProviderCall, text: string, isTruncated: boolean): Reply {
   const stop = isTruncated ? 'max_tokens' : 'end_turn';
   const usage = { input_tokens: 20, output_tokens: 10 };
   const head = { id: `msg_${randomUUID()}`, type: 'message', role: 'assistant', model, usage };
+  const name = tools?.[0]?.name;
+  const toolUse = name && { type: 'tool_use', id: `toolu_${randomUUID()}`, name, input: {} };
+  const delta = toolUse ? { type: 'input_json_delta', partial_json: '{}' } : { type: 'text_delta', text };
   return {
-    whole: { ...head, content: [{ type: 'text', text }], stop_reason: stop },
+    whole: { ...head, content: [toolUse || { type: 'text', text }], stop_reason: stop },
     start: [
       { type: 'message_start', message: { ...head, content: [], stop_reason: null } },
-      { type: 'content_block_start', index: 0, content_block: { type: 'text', text: '' } },
-      { type: 'content_block_delta', index: 0, delta: { type: 'text_delta', text } },
+      { type: 'content_block_start', index: 0, content_block: toolUse || { type: 'text', text: '' } },
+      { type: 'content_block_delta', index: 0, delta },
     ],
     end: [
       { type: 'content_block_stop', index: 0 },

@@ -48,7 +48,10 @@ const defaultNode = () => ({
   /** The node ranks these models first, and the other candidates in the order of the request. */
   preferred: ['large'],
   state: 'usable',
-  isOldRelease: false,
+  /** The request fields that the node rejects, as a node of an earlier release does. */
+  unknownFields: [] as string[],
+  /** Whether the node requests a score if the gateway offers one. */
+  wantsScore: true,
   rankDelayMs: 0,
   rankStatus: 200,
   ingestDelayMs: 0,
@@ -63,6 +66,9 @@ export class LitellmRig {
   behaviours: Record<string, Behaviour> = {};
   rankRequests: RankRequest[] = [];
   readonly rows: Row[] = [];
+  readonly scores: { id: string; quality: number }[] = [];
+  /** Starts another proxy with the same files, which replaces `litellm`. */
+  start!: (workers?: number) => Promise<void>;
 
   /** Registers the hooks that start the proxy once, and reset the mocks before each test. */
   constructor(configure: (providerUrl: string) => object, environment: Readonly<Record<string, string>> = {}) {
@@ -72,24 +78,30 @@ export class LitellmRig {
         const [status, answer] =
           request.headers.authorization !== `Bearer ${NODE_TOKEN}`
             ? [401, {}]
-            : await (request.url === '/v1/rank' ? this.rank(body as RankRequest) : this.ingest(body as Row[]));
+            : await (request.url === '/v1/rank' ? this.rank(body as RankRequest) : this.ingest(request.url, body));
         response.writeHead(status, { 'content-type': 'application/json' }).end(JSON.stringify(answer));
       });
     });
     beforeAll(async () => {
       this.provider = await startProvider(({ model }) => this.behaviours[model] ?? `I am ${model}`);
-      this.litellm = await startLitellm({
-        folder,
-        config: configure(this.provider.url),
-        modules: [deployPath('litellm', 'secagg_router.py'), join(__dirname, 'litellm_fixtures.py')],
-        environment: {
-          ROUTER_NODE_URL: await listen(server),
-          ROUTER_NODE_TOKEN: NODE_TOKEN,
-          // The default of 50 ms would make the tests depend on the speed of the machine.
-          ROUTER_NODE_TIMEOUT_MS: '5000',
-          ...environment,
-        },
-      });
+      const nodeUrl = await listen(server);
+      this.start = async (workers) => {
+        this.litellm = await startLitellm({
+          workers,
+          folder,
+          config: configure(this.provider.url),
+          modules: [deployPath('litellm', 'secagg_router.py'), join(__dirname, 'litellm_fixtures.py')],
+          environment: {
+            ROUTER_NODE_URL: nodeUrl,
+            ROUTER_NODE_TOKEN: NODE_TOKEN,
+            // The default of 50 ms would make the tests depend on the speed of the machine.
+            ROUTER_NODE_TIMEOUT_MS: '5000',
+            ...environment,
+          },
+        });
+      };
+      await this.start();
+      this.node.wantsScore = false;
       await eventually('the first ranking', async () => (await this.chat()).reason === 'ranked');
     });
     beforeEach(() => {
@@ -134,20 +146,22 @@ export class LitellmRig {
   }
 
   private async rank(request: RankRequest): Promise<[number, object]> {
-    const { preferred, state, isOldRelease, rankDelayMs, rankStatus } = this.node;
+    const { preferred, state, unknownFields, wantsScore, rankDelayMs, rankStatus } = this.node;
     await pause(rankDelayMs, undefined, { ref: false });
     this.rankRequests.push(request);
     const { candidates, task = 'writing' } = request;
     if (task.includes(':')) return [422, {}];
-    if (isOldRelease && request.conversation) return [422, { message: 'Unrecognized keys: "conversation", "caller"' }];
+    const unknown = unknownFields.filter((field) => field in request);
+    if (unknown.length > 0) return [422, { detail: `the body: Unrecognized keys: "${unknown.join('", "')}"` }];
     const order = [...new Set([...preferred.filter((model) => candidates.includes(model)), ...candidates])];
     const ranking = order.map((model) => ({ model, state }));
-    return [rankStatus, { best: order[0], task, task_origin: request.task ? 'given' : 'found', ranking }];
+    const answer = { best: order[0], task, task_origin: request.task ? 'given' : 'found', ranking };
+    return [rankStatus, { ...answer, score_requested: wantsScore && request.can_score === true }];
   }
 
-  private async ingest(rows: Row[]): Promise<[number, object]> {
+  private async ingest(path: string | undefined, body: unknown): Promise<[number, object]> {
     await pause(this.node.ingestDelayMs);
-    if (this.node.ingestStatus < 300) this.rows.push(...rows);
+    if (this.node.ingestStatus < 300) (path === '/v1/scores' ? this.scores : this.rows).push(...(body as never[]));
     return [this.node.ingestStatus, {}];
   }
 }

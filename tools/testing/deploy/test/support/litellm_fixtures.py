@@ -31,6 +31,15 @@ class Redact(CustomGuardrail):
         return data
 
 
+class Restore(CustomGuardrail):
+    """Restores a masked value in the answer, as Presidio's `output_parse_pii` does."""
+
+    async def async_post_call_success_hook(self, data: Any, user_api_key_dict: Any, response: Any) -> Any:
+        message = response.choices[0].message
+        message.content = message.content.replace("[redacted]", "S-E-C-R-E-T")
+        return response
+
+
 class Block(CustomGuardrail):
     async def async_pre_call_hook(self, user_api_key_dict: Any, cache: Any, data: Any, call_type: str) -> Any:
         if "FORBIDDEN" in json.dumps([data.get(field) for field in ("messages", "input", "prompt")]):
