@@ -14,6 +14,7 @@ const boundaries = [
   { sourceTag: 'lib:routing', onlyDependOnLibsWithTags: ['lib:schema', 'lib:priors'] },
   { sourceTag: 'lib:tasks', onlyDependOnLibsWithTags: [] },
   { sourceTag: 'lib:client', onlyDependOnLibsWithTags: ['lib:schema', 'lib:priors', 'lib:routing'] },
+  { sourceTag: 'lib:ai-sdk', onlyDependOnLibsWithTags: [] },
   { sourceTag: 'lib:host', onlyDependOnLibsWithTags: ['lib:schema', 'lib:crypto'] },
   { sourceTag: 'lib:journal', onlyDependOnLibsWithTags: ['lib:schema', 'lib:host'] },
   { sourceTag: 'lib:http', onlyDependOnLibsWithTags: ['lib:schema', 'lib:host'] },

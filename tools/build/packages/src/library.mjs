@@ -10,7 +10,17 @@ import { rollUpTypes } from './types.mjs';
 import { listImports, libraryManifest, readJson } from './manifest.mjs';
 
 /** The published libraries, in dependency order. */
-export const libraries = ['schema', 'dp-noise', 'crypto', 'protocol', 'metrics', 'priors', 'routing', 'client'];
+export const libraries = [
+  'schema',
+  'dp-noise',
+  'crypto',
+  'protocol',
+  'metrics',
+  'priors',
+  'routing',
+  'client',
+  'ai-sdk',
+];
 
 /** ESM-only dependencies are bundled, because Jest and older bundlers cannot load them from CommonJS. */
 const esModulesOnly = /^@noble\//;

@@ -42,6 +42,8 @@ const common = ({ name, version, description, keywords, dependencies, optionalDe
 
 export const libraryManifest = (source, imported) => ({
   ...common(source, imported),
+  peerDependencies: source.peerDependencies,
+  peerDependenciesMeta: source.peerDependenciesMeta,
   type: 'commonjs',
   main: './index.js',
   types: './index.d.ts',

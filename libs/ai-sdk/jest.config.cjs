@@ -1,0 +1,1 @@
+module.exports = { displayName: 'ai-sdk', preset: '../../jest.preset.cjs' };

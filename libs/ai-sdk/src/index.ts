@@ -1,0 +1,10 @@
+export { createRoutedModel, type RoutedModel, type RoutingControls } from './routed-model';
+export type {
+  ModelEntry,
+  NodeHandle,
+  Preference,
+  RoutedModelOptions,
+  RoutingCallOptions,
+  RoutingMetadata,
+  WrappableModel,
+} from './options';

@@ -1,0 +1,91 @@
+/** Requests rankings, and stops waiting for a node that is down or slow. */
+import { type NodeConnection, NodeError } from './node-connection';
+
+export interface RankRequest {
+  readonly [field: string]: unknown;
+  readonly candidates: readonly string[];
+}
+
+/** Nodes of earlier releases omit the optional fields. */
+export interface Ranking {
+  readonly best: string;
+  readonly ranking: readonly { readonly model: string }[];
+  readonly reason?: string;
+  readonly task?: string;
+  readonly task_origin?: string;
+  readonly score_requested?: boolean;
+}
+
+/** After a failed request, calls use the default model for this long without waiting for the node. */
+const PAUSE_MS = 1000;
+/** The first request may take longer, because neither the connection nor the node is warm. */
+const FIRST_TIMEOUT_MS = 1000;
+/** Fields that nodes of earlier releases reject, and how long to omit them after such a rejection. */
+const NEWER_FIELDS = 'caller conversation default_model prefer prices input_tokens max_output_tokens can_score'.split(
+  ' ',
+);
+const OLD_NODE_RETRY_MS = 60_000;
+
+export class Ranker {
+  private pausedUntilMs = 0;
+  private isWarm = false;
+  private isUnreachable = false;
+  private rejectionWarnedUntilMs = 0;
+  private readonly omittedUntilMs = new Map<string, number>();
+
+  constructor(
+    private readonly node: NodeConnection,
+    private readonly timeoutMs: number,
+  ) {}
+
+  /** Resolves to undefined if the node does not return a valid ranking in time. */
+  async rank(request: RankRequest): Promise<Ranking | undefined> {
+    if (performance.now() < this.pausedUntilMs) return undefined;
+    try {
+      const answer = (await this.send(request)) as Ranking;
+      if (!request.candidates.includes(answer.best) || !Array.isArray(answer.ranking))
+        throw new Error('the response is not a ranking of the candidates');
+      this.isUnreachable = false;
+      return answer;
+    } catch (error) {
+      this.recordFailure(error);
+      return undefined;
+    } finally {
+      this.isWarm = true;
+    }
+  }
+
+  private recordFailure(error: unknown): void {
+    const nowMs = performance.now();
+    if (error instanceof NodeError && error.isInvalidRequest) {
+      // One call's invalid task name must not pause ranking for the other calls.
+      if (nowMs < this.rejectionWarnedUntilMs) return;
+      this.rejectionWarnedUntilMs = nowMs + OLD_NODE_RETRY_MS;
+      return this.node.warn('the node rejected a ranking request, so the call uses the default model', error);
+    }
+    this.pausedUntilMs = nowMs + PAUSE_MS;
+    if (!this.isUnreachable) this.node.warn('the node is not ranking, so calls use the default model', error);
+    this.isUnreachable = true;
+  }
+
+  private async send(request: RankRequest): Promise<unknown> {
+    const nowMs = performance.now();
+    const fields = Object.entries(request).filter(
+      ([name, value]) => value !== undefined && value !== null && (this.omittedUntilMs.get(name) ?? 0) <= nowMs,
+    );
+    const timeoutMs = this.isWarm ? this.timeoutMs : Math.max(this.timeoutMs, FIRST_TIMEOUT_MS);
+    try {
+      return await this.node.post('/v1/rank', JSON.stringify(Object.fromEntries(fields)), timeoutMs);
+    } catch (error) {
+      const named = error instanceof NodeError ? /Unrecognized key.*/.exec(error.detail)?.[0] : undefined;
+      const unknown = fields
+        .map(([name]) => name)
+        .filter((name) => NEWER_FIELDS.includes(name) && named?.includes(`"${name}"`));
+      if (unknown.length === 0) throw error;
+      if (this.omittedUntilMs.size === 0)
+        this.node.warn(`the node is too old to use ${unknown.join(', ')}: upgrade it`);
+      for (const name of unknown) this.omittedUntilMs.set(name, nowMs + OLD_NODE_RETRY_MS);
+      return this.send(request);
+    }
+  }
+}

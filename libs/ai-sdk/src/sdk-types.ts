@@ -1,0 +1,62 @@
+/**
+ * The parts of the AI SDK's language model specification that routing reads. They are the same in v3 (`ai` 6) and v4
+ * (`ai` 7). All other fields pass through unchanged.
+ */
+
+/** A part of a message or of a generated result. */
+export interface Part {
+  readonly type: string;
+  readonly text?: string;
+  readonly mediaType?: string;
+  readonly toolCallId?: string;
+  readonly toolName?: string;
+  readonly input?: unknown;
+  readonly output?: { readonly type: string; readonly value?: unknown };
+  readonly providerExecuted?: boolean;
+}
+
+export interface Message {
+  readonly role: string;
+  readonly content: string | readonly Part[];
+}
+
+type ByProvider = Readonly<Record<string, Readonly<Record<string, unknown>> | undefined>>;
+
+export interface CallOptions {
+  readonly prompt: readonly Message[];
+  readonly maxOutputTokens?: number;
+  readonly responseFormat?: { readonly type: string; readonly schema?: unknown };
+  readonly tools?: readonly { readonly name: string }[];
+  readonly abortSignal?: AbortSignal;
+  readonly providerOptions?: ByProvider;
+}
+
+export interface Ending {
+  readonly finishReason?: { readonly unified: string; readonly raw?: string };
+  readonly usage?: Readonly<Record<'inputTokens' | 'outputTokens', { readonly total?: number }>>;
+  readonly providerMetadata?: ByProvider;
+}
+
+export interface GenerateResult extends Ending {
+  readonly content: readonly Part[];
+  readonly response?: { readonly id?: string };
+}
+
+export interface StreamPart extends Part, Ending {
+  readonly id?: string;
+  readonly delta?: string;
+  readonly error?: unknown;
+}
+
+export interface StreamResult {
+  readonly stream: ReadableStream<StreamPart>;
+}
+
+export type SupportedUrls = Record<string, RegExp[]>;
+
+export interface SdkModel {
+  readonly specificationVersion: string;
+  readonly supportedUrls: SupportedUrls | PromiseLike<SupportedUrls>;
+  doGenerate(options: CallOptions): PromiseLike<GenerateResult>;
+  doStream(options: CallOptions): PromiseLike<StreamResult>;
+}
