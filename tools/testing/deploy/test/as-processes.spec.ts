@@ -13,7 +13,7 @@ import { freePort } from '@secagg/testbed/ports';
 import { ServiceProcess } from '@secagg/testbed/processes';
 import { helm, renderChart, values } from '../src/chart';
 import { run, readDeployText, workspace } from '../src/files';
-import { readImage } from '../src/compose';
+import { getImageEnvironment, type ServiceImage } from '../src/image-environment';
 
 const NODES = ['router-0', 'router-1', 'router-2', 'router-3'];
 const units = (epsilon: number): number => rhoToBudgetUnits(epsilonToRho(epsilon, 1e-6));
@@ -98,7 +98,7 @@ describe('with the settings from the systemd unit', () => {
 });
 
 interface Container {
-  readonly name: string;
+  readonly name: ServiceImage;
   readonly env: readonly { readonly name: string; readonly value?: string }[];
 }
 
@@ -125,7 +125,7 @@ interface Container {
         variable,
         value,
       ]);
-      const variables = [...Object.entries(readImage(name).environment), ...given].map(
+      const variables = [...Object.entries(getImageEnvironment(name)), ...given].map(
         ([variable, value]) => `${variable}=${relocatePath(value)}`,
       );
       const script = join(workspace, 'dist/apps', name, 'main.js');

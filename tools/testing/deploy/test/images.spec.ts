@@ -1,0 +1,99 @@
+/** Builds every image in deploy/docker/Dockerfile, and runs the fleet in deploy/compose until it publishes a round. */
+import { rmSync } from 'node:fs';
+import { createClusterHash } from '@secagg/schema';
+import { type ServiceProcess } from '@secagg/testbed/processes';
+import { findExecutable } from '../src/files';
+import { getImageEnvironment } from '../src/image-environment';
+import { createBaseImage } from './support/base-image';
+import { Buildah } from './support/buildah';
+import { ComposeProject } from './support/compose-project';
+
+const missing = [
+  ...['buildah', 'debootstrap', 'ip'].filter((name) => findExecutable(name) === undefined),
+  ...(process.getuid?.() === 0 ? [] : ['root privileges']),
+];
+if (missing.length > 0) process.stderr.write(`SKIPPED: building the container images needs ${missing.join(', ')}\n`);
+
+const SERVICE_IMAGES = ['coordinator', 'router-node', 'parent'] as const;
+const NODES = ['router-0', 'router-1', 'router-2', 'router-3'];
+
+jest.setTimeout(1_500_000);
+
+(missing.length > 0 ? describe.skip : describe)('the container images', () => {
+  let buildah: Buildah;
+  beforeAll(async () => {
+    buildah = new Buildah();
+    await buildah.buildImages(await createBaseImage(buildah), [...SERVICE_IMAGES, 'secagg']);
+  });
+  afterAll(() => rmSync(buildah.directory, { recursive: true, force: true }));
+
+  it.each(SERVICE_IMAGES)('sets the user, environment and health check of the %s', async (name) => {
+    const variables = Object.entries(getImageEnvironment(name)).map((entry) => entry.join('='));
+    const { User, Env, Healthcheck } = await buildah.inspect(`secagg/${name}`);
+    expect(User).toBe('10001:10001');
+    expect(Env.filter((variable) => !variable.startsWith('PATH=')).sort()).toEqual(variables.sort());
+    expect(Healthcheck?.Test.join(' ')).toContain('/healthz');
+  });
+
+  it.each([
+    ['parent', ['--help'], 'Usage: parent'],
+    ['secagg', ['litellm', 'init', '/tmp'], 'Wrote /tmp/secagg_router.py'],
+  ])('runs the entry point of the %s image', async (name, args, output) => {
+    const { Entrypoint } = await buildah.inspect(`secagg/${name}`);
+    const { container } = await buildah.createContainer(`secagg/${name}`);
+    expect(await buildah.run('run', '--isolation', 'chroot', container, '--', ...Entrypoint, ...args)).toContain(
+      output,
+    );
+  });
+
+  describe('in the Compose fleet', () => {
+    let project: ComposeProject;
+    let coordinator: ServiceProcess;
+    beforeAll(async () => {
+      project = new ComposeProject(buildah);
+      await project.create(['fleet', ...NODES, 'traffic', 'coordinator']);
+      // Start the services in the order of `depends_on`.
+      const fleet = project.start('fleet');
+      if ((await fleet.ended).code !== 0) throw new Error(`the fleet service failed:\n${fleet.lastWords()}`);
+      await Promise.all(NODES.map((name) => project.start(name).port));
+      project.start('traffic');
+      coordinator = project.start('coordinator');
+      await coordinator.port;
+    });
+    afterAll(() => project.remove());
+
+    it.each(['coordinator', 'router-0'])('passes the health check of %s', async (name) => {
+      await expect(project.checkHealth(name)).resolves.toBe('');
+    });
+
+    it('lets a service write only to its data directory', async () => {
+      const script = 'id -u; find / /var/lib/secagg /fleet -xdev -type d -writable -prune 2>/dev/null | sort -u';
+      expect((await project.exec('router-0', 'sh', '-c', script)).split('\n')).toEqual(['10001', '/var/lib/secagg']);
+    });
+
+    it('loads native libsodium', async () => {
+      await expect(project.exec('router-0', 'node', '-e', 'require("sodium-native")')).resolves.toBe('');
+    });
+
+    it('serves the dashboard', async () => {
+      const script = 'fetch("http://coordinator:8400/dashboard/").then(({ status }) => console.log(status))';
+      expect(await project.exec('fleet', 'node', '-e', script)).toBe('200');
+    });
+
+    it('publishes a round that the CLI image verifies', async () => {
+      const result = await project.exec(
+        'fleet',
+        ...['node', '/app/main.js', 'round', 'result', 'http://coordinator:8400', '--wait-s', '600'],
+        ...['--cluster', createClusterHash('trial', 'trial'), '--authority', '/var/lib/secagg/authority.pub'],
+      );
+      const { participants, signal } = JSON.parse(result) as { participants: string[]; signal: object };
+      expect(participants).toEqual(NODES);
+      expect(signal).toHaveProperty(['reward_signals', 'large:writing']);
+    });
+
+    it('fails the health check once the coordinator has stopped', async () => {
+      await coordinator.stop();
+      await expect(project.checkHealth('coordinator')).rejects.toThrow('exit status 1');
+    });
+  });
+});
