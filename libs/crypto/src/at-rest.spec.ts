@@ -3,6 +3,7 @@ import fc from 'fast-check';
 import sodium from 'libsodium-wrappers';
 import released from '../vectors/at-rest.json';
 import { libsodium } from './libsodium';
+import { loadWasmCipher } from './libsodium-wasm';
 import { unsafeReplayRandom } from './sealing';
 import { aeadOverLibsodium, aeadOverNoble, atRest, atRestOverhead } from './at-rest';
 
@@ -35,9 +36,9 @@ describe('atRest', () => {
     },
   );
 
-  it('produces the same bytes with and without native libsodium', () => {
+  it('produces and opens the same bytes with every back end', async () => {
     const native = libsodium();
-    const libraries = [aeadOverNoble, ...(native ? [aeadOverLibsodium(native)] : [])];
+    const libraries = [aeadOverNoble, await loadWasmCipher(), ...(native ? [aeadOverLibsodium(native)] : [])];
     const any = (length: number) => fc.uint8Array({ minLength: length, maxLength: length });
     fc.assert(
       fc.property(any(32), any(24), fc.uint8Array(), fc.uint8Array({ maxLength: 200 }), (k, nonce, about, text) => {

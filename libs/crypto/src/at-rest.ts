@@ -1,8 +1,8 @@
 import { xchacha20poly1305 } from '@noble/ciphers/chacha.js';
 import { type PartyId, type RandomBytes, SecaggError } from '@secagg/schema';
 import { domainMessage } from './transcript/hashing';
-import { type Aead } from './sealing/hpke';
 import { preferLibsodium, type Libsodium } from './libsodium';
+import { loadWasmCipher, type XChaCha20Poly1305 } from './libsodium-wasm';
 import { copySecret, secretBytes, wipe } from './wipe';
 
 /**
@@ -76,9 +76,6 @@ function associatedData(context: string): Uint8Array {
   return domainMessage('at-rest', Uint8Array.of(version), context);
 }
 
-/** XChaCha20-Poly1305 (draft-irtf-cfrg-xchacha-03), with the tag appended to the ciphertext. */
-type XChaCha20Poly1305 = Pick<Aead, 'seal' | 'open'>;
-
 export function aeadOverLibsodium(sodium: Libsodium): XChaCha20Poly1305 {
   // Reused by every call and wiped after each, because allocating outside the heap costs more than the cipher.
   const keyCopy = secretBytes(keyLength);
@@ -111,7 +108,7 @@ export function aeadOverLibsodium(sodium: Libsodium): XChaCha20Poly1305 {
   };
 }
 
-/** The fallback implementation. It uses @noble/ciphers because OpenSSL lacks XChaCha20-Poly1305. */
+/** The slowest implementation, which needs no loading. It uses @noble/ciphers because OpenSSL lacks this cipher. */
 export const aeadOverNoble: XChaCha20Poly1305 = {
   seal: (key, nonce, associatedData, plaintext) => xchacha20poly1305(key, nonce, associatedData).encrypt(plaintext),
   open(key, nonce, associatedData, ciphertext) {
@@ -124,7 +121,20 @@ export const aeadOverNoble: XChaCha20Poly1305 = {
   },
 };
 
-const xChaCha20Poly1305 = preferLibsodium(aeadOverLibsodium, () => aeadOverNoble);
+/**
+ * Uses libsodium's WebAssembly build as soon as it has loaded. Loading is asynchronous and {@link AtRest} is not, so
+ * @noble/ciphers handles the calls until then, and all calls if loading fails.
+ */
+function createPortableCipher(): XChaCha20Poly1305 {
+  let cipher = aeadOverNoble;
+  loadWasmCipher().then(
+    (loaded) => (cipher = loaded),
+    () => undefined,
+  );
+  return { seal: (...args) => cipher.seal(...args), open: (...args) => cipher.open(...args) };
+}
+
+const xChaCha20Poly1305 = preferLibsodium(aeadOverLibsodium, createPortableCipher);
 
 const seedLength = 32;
 
