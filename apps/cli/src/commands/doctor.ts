@@ -14,6 +14,7 @@ import {
   readIdentityFile,
   readPublicKey,
   readSettings,
+  readTokenFile,
   settingName,
   takeStoreKey,
 } from '@secagg/host';
@@ -30,24 +31,20 @@ import { type PartyId, partyId, SecaggError } from '@secagg/schema';
 import { z } from 'zod';
 import { version } from '../../package.json';
 import { command } from '../command';
+import { fault, type Finding, ok } from '../doctor/finding';
+import { checkLitellm, type NodeAddress } from '../doctor/litellm';
+import { MAX_OUTPUT_TOKENS, parseProxyUrl, readProxyKey } from '../doctor/litellm-proxy';
 import { describeFailure } from '../failure';
-import { CommandResult, ExitWithStatus } from '../output';
-import { serviceUrl } from '../parse';
-import { withClient } from '../services';
+import { CommandResult, ExitWithStatus, UsageError } from '../output';
+import { positiveCount, serviceUrl } from '../parse';
+import { readToken, tokenFile, withClient } from '../services';
 
-/** The result of one check. */
-interface Finding {
-  /** A stable code that identifies the problem or the check. */
-  readonly check: string;
-  readonly state: 'ok' | 'fault';
-  readonly detail: string;
-  /** The suggested fix. */
-  readonly action?: string;
-}
-const ok = (check: string, detail: string): Finding => ({ check, state: 'ok', detail });
-const fault = (check: string, detail: string, action: string): Finding => ({ check, state: 'fault', detail, action });
 const problemToFinding = ({ reason, detail, action }: { reason: string; detail: string; action: string }): Finding =>
   fault(reason, detail, action);
+
+const DEFAULT_NODE_URL = 'http://127.0.0.1:8500';
+/** The hook waits up to 10 seconds between attempts to deliver a report. */
+const REPORT_WAIT_S = 15;
 
 export const doctorCommand = () =>
   command(
@@ -57,8 +54,28 @@ export const doctorCommand = () =>
   )
     .argument('[command...]', 'command that starts the service, after --; it is run with --check-config')
     .option('--coordinator <url>', 'coordinator URL to use instead of the configured one', serviceUrl)
-    .action(async (start, { coordinator }) => {
-      const findings = await examine(start, coordinator);
+    .option(
+      '--litellm <url>',
+      `also check this LiteLLM proxy, with one paid call of at most ${MAX_OUTPUT_TOKENS} output tokens`,
+      parseProxyUrl,
+    )
+    .option('--litellm-key-file <file>', 'file with a key for the proxy (mode 0600 or 0400; default: $LITELLM_KEY)')
+    .option('--litellm-model <name>', 'name of the virtual model (default: best)')
+    .option(
+      '--node <url>',
+      `URL of the proxy's node (default: the configured node, $ROUTER_NODE_URL or ${DEFAULT_NODE_URL})`,
+      serviceUrl,
+    )
+    .addOption(tokenFile())
+    .option('--wait-s <n>', `seconds to wait for the call's report (default: ${REPORT_WAIT_S})`, positiveCount)
+    .action(async (start, { coordinator, litellm, litellmKeyFile, litellmModel, node, tokenFile, waitS }) => {
+      if (litellm === undefined && (litellmKeyFile ?? litellmModel ?? node ?? tokenFile ?? waitS) !== undefined)
+        throw new UsageError('--litellm-key-file, --litellm-model, --node, --token-file and --wait-s need --litellm');
+      const findings = await examine(start, coordinator, litellm !== undefined);
+      if (litellm !== undefined) {
+        const proxy = { url: litellm, key: readProxyKey(litellmKeyFile), model: litellmModel ?? 'best' };
+        findings.push(...(await checkLitellm(proxy, findNode(node, tokenFile), waitS ?? REPORT_WAIT_S)));
+      }
       const isHealthy = findings.every(({ state }) => state === 'ok');
       const lines = findings.flatMap(({ check, state, detail, action }) => [
         `${state === 'fault' ? 'FAULT' : action ? 'note ' : 'ok   '}  ${check}: ${detail}`,
@@ -71,7 +88,11 @@ export const doctorCommand = () =>
       );
     });
 
-async function examine(start: readonly string[], coordinator: string | undefined): Promise<Finding[]> {
+async function examine(
+  start: readonly string[],
+  coordinator: string | undefined,
+  hasProxy: boolean,
+): Promise<Finding[]> {
   const { setUp, found: settings } = readSetUp();
   const { keys, found } = await checkKeys(setUp);
   const port = await checkPort(setUp);
@@ -82,13 +103,28 @@ async function examine(start: readonly string[], coordinator: string | undefined
     ok('versions', `secagg ${version}, Node ${process.versions.node}`),
     ...(start.length > 0 ? checkSettings(start) : []),
     ...settings,
-    ...(settings.length > 0 || url !== undefined || isConfigured(setUp) ? [] : [nothingSet]),
+    ...(settings.length > 0 || url !== undefined || hasProxy || isConfigured(setUp) ? [] : [nothingSet]),
     ...found,
     ...checkDataDirectory(setUp),
     ...port.found,
     ...(url === undefined ? [] : await checkCoordinator(url, setUp, keys)),
   ];
 }
+
+/** Locates the proxy's node. A token from the environment is used only with the URL from the same source. */
+function findNode(url: string | undefined, file: string | undefined): NodeAddress {
+  const token = file === undefined ? undefined : readToken(file);
+  if (url !== undefined) return { url, token };
+  const { setUp } = readSetUp();
+  if (setUp.cluster !== undefined && setUp.port) {
+    return { url: getServiceUrl(setUp), token: token ?? readOwnToken(setUp) };
+  }
+  const { ROUTER_NODE_URL: hookUrl, ROUTER_NODE_TOKEN: hookToken } = process.env;
+  return { url: serviceUrl(hookUrl || DEFAULT_NODE_URL), token: token ?? (hookToken?.trim() || undefined) };
+}
+
+const readOwnToken = ({ tokenFile: file, groupAccess }: SetUp): string | undefined =>
+  file === undefined ? undefined : readTokenFile(settingName('tokenFile'), file, groupAccess);
 
 // Local checks
 
@@ -105,6 +141,7 @@ const schema = z.looseObject({
   identityKeyFile: path(),
   authorityKeyFile: path(),
   storeKeyFile: path(),
+  tokenFile: path(),
   groupAccess: z.boolean().default(false),
 });
 type SetUp = z.output<typeof schema>;
@@ -133,7 +170,7 @@ const isConfigured = ({ cluster, coordinatorUrl, dataDir, identityKeyFile, autho
 const nothingSet = fault(
   'settings',
   'no service is configured in this environment',
-  "run the command with the service's settings, such as SECAGG_CONFIG=FILE, or pass --coordinator",
+  "run the command with the service's settings, such as SECAGG_CONFIG=FILE, or pass --coordinator or --litellm",
 );
 
 /** Runs the service's start command with `--check-config`. */
@@ -236,7 +273,10 @@ function isServiceListening(setUp: SetUp): Promise<boolean> {
   const answers =
     setUp.cluster === undefined
       ? withClient(new CoordinatorClient({ url }), async (client) => (await client.service(once)).title === TITLE)
-      : withClient(new RouterNodeClient({ url }), async (client) => (await client.status(once)).id === setUp.id);
+      : withClient(
+          new RouterNodeClient({ url, token: readOwnToken(setUp) }),
+          async (client) => (await client.status(once)).id === setUp.id,
+        );
   return answers.catch(() => false);
 }
 
