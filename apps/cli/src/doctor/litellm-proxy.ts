@@ -59,10 +59,17 @@ export async function checkLiveness({ url }: Proxy): Promise<Finding> {
   }
 }
 
+export interface Choice {
+  readonly model: string;
+  readonly reason: string;
+  /** True if the hook received a ranking. The reason does not show this, because the node can select `default` too. */
+  readonly isRanked: boolean;
+}
+
 export interface TestCall {
   readonly findings: Finding[];
   /** The hook's response headers, if the call succeeded. */
-  readonly choice?: { readonly model: string; readonly reason: string };
+  readonly choice?: Choice;
 }
 
 /** Makes one paid call to the virtual model. */
@@ -85,10 +92,10 @@ export async function makeTestCall(proxy: Proxy): Promise<TestCall> {
     const detail = `the call to ${model} did not finish: ${describeNetworkError(error)}`;
     return { findings: [fault('litellm_call_failed', detail, "see the proxy's log for the cause")] };
   }
-  const [selected, reason] = ['model', 'reason'].map((name) => response.headers.get(`x-secagg-${name}`));
+  const [selected, reason, task] = ['model', 'reason', 'task'].map((name) => response.headers.get(`x-secagg-${name}`));
   if (selected === null || reason === null) return { findings: [explainUnroutedCall(proxy, response.status, body)] };
   const loaded = ok('litellm_hook', `the hook handles calls to ${model}`);
-  if (response.ok) return { findings: [loaded], choice: { model: selected, reason } };
+  if (response.ok) return { findings: [loaded], choice: { model: selected, reason, isRanked: Boolean(task) } };
   const detail = `the call to ${model} went to ${selected} and failed with status ${response.status}`;
   const action = `check that this key can call ${selected} by name; the proxy's log has the error`;
   return { findings: [loaded, fault('litellm_call_failed', detail, action)] };

@@ -3,7 +3,7 @@ import { parseServiceUrl, pause, RouterNodeClient, type RouterNodeStatus } from 
 import { SecaggError } from '@secagg/schema';
 import { withClient } from '../services';
 import { fault, type Finding, ok } from './finding';
-import { checkLiveness, makeTestCall, type Proxy } from './litellm-proxy';
+import { checkLiveness, type Choice, makeTestCall, type Proxy } from './litellm-proxy';
 
 const POLL_MS = 250;
 
@@ -51,8 +51,8 @@ const countDecisions = ({ routing }: RouterNodeStatus): number =>
   Object.values(routing?.decisions ?? {}).reduce((sum, count) => sum + count, 0);
 
 /** @param hasRanked whether the node made a routing decision during the call */
-function checkRouting({ model, reason }: { model: string; reason: string }, hasRanked: boolean, url: string): Finding {
-  if (reason === 'default' && hasRanked)
+function checkRouting({ model, reason, isRanked }: Choice, hasRanked: boolean, url: string): Finding {
+  if (hasRanked && !isRanked)
     return fault(
       'litellm_ranking_late',
       `the node ranked the call too late, so it went to the default model, ${model}`,
