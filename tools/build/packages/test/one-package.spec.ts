@@ -3,7 +3,9 @@ import { execFile } from 'node:child_process';
 import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { litellmProgram } from '@secagg/testbed/litellm';
 import { workspace } from './examples';
+import { followLitellmGuide } from './litellm-guide';
 
 jest.setTimeout(600_000);
 
@@ -32,12 +34,17 @@ const listPrograms = (project: string): string[] =>
     .filter((path) => path.endsWith('/main.js'))
     .sort();
 
-it('installs all programs from git or a tarball and runs a round', async () => {
+const projects = { tarball: '', git: '' };
+beforeAll(async () => {
   const [tarball] = JSON.parse(
     (await run(workspace, 'npm', 'pack', '--json', '--silent', '--pack-destination', directory)).replace(/^[^[]*/, ''),
   ) as { filename: string }[];
-  const packed = await projectWith('packed', join(directory, tarball.filename));
-  const cloned = await projectWith('cloned', `git+file://${workspace}`);
+  projects.tarball = await projectWith('packed', join(directory, tarball.filename));
+  projects.git = await projectWith('cloned', `git+file://${workspace}`);
+});
+
+it('installs all programs from git or a tarball and runs a round', async () => {
+  const { tarball: packed, git: cloned } = projects;
   expect(listPrograms(packed)).toEqual([
     'dist/apps/coordinator/main.js',
     'dist/apps/parent/main.js',
@@ -55,4 +62,10 @@ it('installs all programs from git or a tarball and runs a round', async () => {
   }
   const demo = ['--routers', '3', '--committee', '3', '--min-participants', '3'];
   expect(await run(cloned, 'npx', 'secagg', 'demo', ...demo)).toContain('audit: VERIFIED');
+});
+
+(litellmProgram === undefined ? describe.skip : describe)('the LiteLLM guide', () => {
+  it.each(['tarball', 'git'] as const)('leads from a %s install to a routed call', async (source) => {
+    expect(await followLitellmGuide(projects[source], environment)).toMatch(/litellm_routing.*litellm_report/s);
+  });
 });
