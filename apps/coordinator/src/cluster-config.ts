@@ -13,7 +13,10 @@ import {
   type FieldSpec,
   isStrictlyIncreasing,
   joinKey,
+  MAX_L2_BOUND,
   MAX_LAYOUT_KEYS,
+  MAX_VECTOR_LENGTH,
+  MIN_L2_BOUND,
   modelSchema,
   SecaggError,
   signalKeySchema,
@@ -88,10 +91,11 @@ const allocation = z.discriminatedUnion('kind', [
 
 const privacy = z
   .strictObject({
-    unit: z.enum(['router', 'request']).default('request'),
+    /** Defaults to `request`, or to `router` in a vector cluster. */
+    unit: z.enum(['router', 'request']).optional(),
     /**
      * The L2 bound on a router's entire vector, in integer units. Required if `unit` is `router`, and not applicable if
-     * it is `request`.
+     * it is `request`. In a vector cluster, it is the optional number of integer units that represent `l2Bound`.
      */
     routerClipNorm: count(1, 2 ** 47).optional(),
     /**
@@ -110,10 +114,7 @@ const privacy = z
     ({ epsilon, rho, allocation: allocated }) =>
       [epsilon, rho, allocated].filter((value) => value !== undefined).length === 1,
     { error: 'set exactly one of epsilon, rho and allocation' },
-  )
-  .refine(({ unit, routerClipNorm }) => (unit === 'router') === (routerClipNorm !== undefined), {
-    error: 'routerClipNorm is required if unit is `router`, and not allowed otherwise',
-  });
+  );
 
 const trigger = z.discriminatedUnion('kind', [
   z.strictObject({ kind: z.literal('manual') }),
@@ -153,6 +154,10 @@ export const cluster = z
     /** An alternative to `keys`: the catalogue is every combination of `models` and `tasks`. */
     models: z.array(modelSchema).min(1).max(MAX_LAYOUT_KEYS).optional(),
     tasks: z.array(taskSchema).min(1).max(MAX_LAYOUT_KEYS).optional(),
+    /** An alternative to a catalogue: the cluster sums arbitrary vectors, which are clipped to this L2 norm. */
+    vector: z
+      .strictObject({ length: count(1, MAX_VECTOR_LENGTH), l2Bound: z.number().min(MIN_L2_BOUND).max(MAX_L2_BOUND) })
+      .optional(),
     fields: fieldOptions.default({}),
     maxRequestsPerRouter: count(1, 2 ** 30).default(10_000),
     minParticipantsPerGroup: count(1, 1_000_000),
@@ -189,8 +194,17 @@ export const cluster = z
       );
     if (plan.sendDelayMs >= plan.durationMs)
       reject(['sendDelayMs'], `must be less than durationMs (${plan.durationMs})`);
+    if (plan.vector) {
+      if ((plan.keys ?? plan.models ?? plan.tasks) || Object.keys(plan.fields).length > 0)
+        reject(['vector'], 'a vector cluster cannot have keys, models, tasks or fields');
+      if (terms.unit === 'request') reject(['privacy', 'unit'], 'must be `router` in a vector cluster');
+      if (groups !== 1) reject(['groups'], `must be 1 in a vector cluster, got ${groups}`);
+    } else if ((terms.unit === 'router') !== (terms.routerClipNorm !== undefined))
+      reject(['privacy'], 'routerClipNorm is required if unit is `router`, and not allowed otherwise');
   })
   .transform(({ trigger: when, keys, models, tasks, fields, privacy: terms, ...plan }, context): TriggeredCluster => {
+    const planned = normalisePrivacy(terms, plan.vector ? 'router' : 'request');
+    if (plan.vector) return { trigger: when, plan: { ...plan, keys: [], fields: [], privacy: planned } };
     const catalogue = buildCatalogue({ keys, models, tasks }, context);
     for (const message of findConfusableKeys(catalogue))
       context.addIssue({ code: 'custom', message, path: [keys ? 'keys' : 'models'] });
@@ -199,8 +213,8 @@ export const cluster = z
       plan: {
         ...plan,
         keys: catalogue,
-        fields: buildFields(catalogue.length, terms.unit, fields, context),
-        privacy: normalisePrivacy(terms),
+        fields: buildFields(catalogue.length, planned.unit, fields, context),
+        privacy: planned,
       },
     };
   })
@@ -236,7 +250,7 @@ function buildCatalogue(
   if (keys !== undefined && (models ?? tasks) !== undefined)
     return wrong('keys', 'set either keys, or models and tasks, but not both');
   if (keys !== undefined) return [...keys].sort();
-  if (models === undefined) return wrong('keys', 'either keys or models is required');
+  if (models === undefined) return wrong('keys', 'either keys or models is required, unless the cluster has a vector');
   const all = models.flatMap((model) => (tasks ?? DEFAULT_TASKS).map((task) => joinKey(model, task)));
   if (all.length > MAX_LAYOUT_KEYS)
     return wrong('models', `models and tasks produce ${all.length} keys (limit: ${MAX_LAYOUT_KEYS})`);
@@ -260,12 +274,11 @@ function findConfusableKeys(keys: readonly string[]): string[] {
 }
 
 /** Normalises the privacy settings so that the cost of a round is always expressed in rho. */
-function normalisePrivacy({
-  epsilon,
-  rho,
-  allocation: given,
-  ...terms
-}: z.output<typeof privacy>): ClusterPlan['privacy'] {
+function normalisePrivacy(
+  { epsilon, rho, allocation: given, unit, ...others }: z.output<typeof privacy>,
+  defaultUnit: ClusterPlan['privacy']['unit'],
+): ClusterPlan['privacy'] {
+  const terms = { unit: unit ?? defaultUnit, ...others };
   const toRho = (options: { epsilon?: number; rho?: number }) =>
     options.rho ?? epsilonToRho(options.epsilon as number, 1 / terms.deltaInverse);
   if (rho === 'unsafe-none') return { ...terms, rho };

@@ -25,6 +25,7 @@ import { ValueLog } from './observations/values';
 import { openStores, type Stores } from './open-stores';
 import { Participant } from './rounds/participant';
 import { type Router } from './rounds/router';
+import { VectorService } from './rounds/vector-service';
 import { createOperations } from './routes';
 import { MAX_PAYLOADS_BYTES } from './routes/ingest';
 import { type RoutingFeedback } from './routing/feedback';
@@ -34,6 +35,8 @@ import { RoutingService } from './routing/routing-service';
 export const STOP_GRACE_MS = 5000;
 /** A plan changes only when the coordinator restarts with a new one, so it is polled rarely. */
 const PLAN_EVERY_MS = 3_600_000;
+/** A node that may accept vectors validates them against the plan, so it must notice a change sooner. */
+const VECTOR_PLAN_EVERY_MS = 30_000;
 
 export interface RunningNode {
   /** The listening port, or 0 on a Unix socket. */
@@ -102,6 +105,7 @@ function wire(
     reports: new Reports(metrics),
     priors,
     routing,
+    vectors: new VectorService(config, store, observations, () => participant.progress),
   };
   const member: Member | undefined = seats && { ...node, store: seats, standing };
   node.fleet.add(store.journal);
@@ -109,7 +113,7 @@ function wire(
     config.documentsDir === undefined ? undefined : new DocumentsDirectory(config.documentsDir, node.fleet, log);
   directory?.check();
   const freshness = new FreshnessWatch(node, directory);
-  const participant = new Participant(router);
+  const participant: Participant = new Participant(router);
   const readiness = new Readiness(router, member !== undefined, participant);
   const committee = member && new Committee(member);
 
@@ -171,20 +175,22 @@ async function warnWithoutStoreKey({ fleet, context, now, log }: Node, signal: A
 
 /** Polls the planned catalogue, so that the operator can check the gateway's names before the first round. */
 async function watchPlan(router: Router, signal: AbortSignal): Promise<void> {
-  const { client, config, contact, observations, values } = router;
+  const { client, config, contact, observations, values, vectors } = router;
+  const everyMs = config.privacyUnit === 'router' ? VECTOR_PLAN_EVERY_MS : PLAN_EVERY_MS;
   for (let failures = 0; !signal.aborted; ) {
     try {
       const plan = await client.catalogue(config.cluster, { signal, attempts: 1 });
       // Ignore errors, because the plan is used only for display and a failing store reports its own error.
       if (plan) observations.plan(plan.keys).catch(() => undefined);
-      if (plan) values.learn(plan, 'planned');
+      if (plan && !plan.vector) values.learn(plan, 'planned');
+      vectors.learn(plan?.vector);
       failures = 0;
     } catch (error) {
       if (signal.aborted) return;
       if (!(error instanceof SecaggError)) throw error;
       failures = isTransient(error) ? failures + 1 : 0;
     }
-    const paused = failures > 0 ? contact.backOff(failures, signal) : pause(PLAN_EVERY_MS, signal);
+    const paused = failures > 0 ? contact.backOff(failures, signal) : pause(everyMs, signal);
     await paused.catch(() => undefined);
   }
 }

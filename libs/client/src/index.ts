@@ -10,6 +10,7 @@ export * from './parent/parent-client';
 export * from './router-node/router-node-client';
 export * from './router-node/replies';
 export * from './router-node/status';
+export * from './router-node/vectors';
 export {
   type CataloguedRound,
   checkPack,

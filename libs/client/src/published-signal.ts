@@ -73,6 +73,16 @@ export const publishedSignalSchema = z.looseObject({
   signal: createSignalSchema(MAX_LAYOUT_KEYS),
   details: z.custom<Record<string, KeyDetails>>((value) => typeof value === 'object' && value !== null),
   withheld: z.custom<Withheld[]>((value) => Array.isArray(value)),
+  /** Only present for a vector round, whose signal is empty. A node's `vectorResult` returns the elements. */
+  vector: z
+    .looseObject({
+      length: z.int().min(1),
+      l2_bound: z.number(),
+      resolution: z.number(),
+      norm: z.number(),
+      standard_error: z.number(),
+    })
+    .optional(),
   /** With unit `router`: the estimates of the model–task pairs whose values were withheld as mostly noise. */
   noisy: z.custom<Record<string, KeyDetails>>((value) => typeof value === 'object' && value !== null).optional(),
   /**
@@ -96,6 +106,12 @@ export const publishedSignalSchema = z.looseObject({
 
 export type PublishedSignal = z.infer<typeof publishedSignalSchema>;
 
+/** Counts the model–task pairs that a result reports. A vector counts as one. */
+export const countPublished = (published: {
+  readonly signal: PublishedSignal['signal'];
+  readonly vector?: object;
+}): number => (published.vector ? 1 : Object.keys(published.signal.reward_signals).length);
+
 /** Counts the model–task pairs that were withheld entirely, ignoring pairs with only individual means withheld. */
 export const withheldKeys = ({ withheld }: Pick<PublishedSignal, 'withheld'>): number =>
   withheld.filter(({ measure }) => measure === undefined).length;
@@ -110,6 +126,6 @@ export const signalSummary = (
   knownMs = published.verified_at === undefined ? Infinity : Date.parse(published.verified_at),
 ) => ({
   atMs: Math.min(Date.parse(published.signal.timestamp), knownMs),
-  published: Object.keys(published.signal.reward_signals).length,
+  published: countPublished(published),
   withheld: withheldKeys(published),
 });

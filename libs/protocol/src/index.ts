@@ -33,6 +33,8 @@ export { type Role, type Step, type Transitions } from './core/role';
 export * from './accountability/robust';
 export * from './core/result/audited-round';
 export * from './core/result/published-result';
+export { decodeVectorSum, type VectorSummary } from './core/result/vector-result';
+export * from './core/round/planned-layout';
 export {
   breaksPromise,
   checkLimits,
@@ -51,6 +53,7 @@ export * from './core/round/choose-suite';
 export * from './core/router';
 export * from './core/wire/documents';
 export * from './local/local-fleet';
+export * from './local/local-vector-fleet';
 export * from './local/local-coordinator';
 export * from './local/local-member';
 export * from './local/local-router';

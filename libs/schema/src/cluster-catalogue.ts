@@ -10,5 +10,7 @@ export const clusterCatalogueSchema = z.looseObject({
   cluster: clusterHash,
   keys: roundLayoutSchema.shape.keys,
   fields: roundLayoutSchema.shape.fields,
+  /** Present only for a vector cluster, which has no keys and no fields. */
+  vector: roundLayoutSchema.shape.vector,
 });
 export type ClusterCatalogue = z.infer<typeof clusterCatalogueSchema>;

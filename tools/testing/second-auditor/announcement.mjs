@@ -72,6 +72,11 @@ export function checkAnnouncement(documents, epoch, config) {
     privacy.unit !== 'request' || BigInt(privacy.clip_norm) ** 2n >= squaredRequestNorm(layout),
     'clip_norm is below the norm of a single request',
   );
+  checkPolicy(
+    !layout.vector || (privacy.unit === 'router' && privacy.clip_norm === layout.vector.bound_units),
+    'a vector round requires the unit router and a clip_norm equal to bound_units',
+  );
+  checkPolicy(!layout.vector || config.groups === 1, 'a vector round requires exactly one group');
   if (privacy.noise_variance_numerator === 0) {
     checkPolicy(rules.unsafe_no_noise, 'the policy does not allow rounds without noise');
   } else {
@@ -102,8 +107,8 @@ const squaredRequestNorm = (layout) => layout.fields.reduce((sum, spec) => sum +
 function minWordBits(config) {
   const { layout, privacy } = config;
   const participants = BigInt(layout.max_participants);
-  const values =
-    participants * BigInt(layout.max_requests_per_router) * BigInt(Math.max(...layout.fields.map(magnitude)));
+  const largestValue = layout.vector?.bound_units ?? Math.max(...layout.fields.map(magnitude));
+  const values = participants * BigInt(layout.max_requests_per_router) * BigInt(largestValue);
   const numerator = participants * BigInt(privacy.noise_variance_numerator);
   const largest = values + 12n * ceilRoot(numerator, BigInt(privacy.noise_variance_denominator));
   return largest.toString(2).length + 2;

@@ -1,8 +1,7 @@
 // Adds and decrypts the ciphertexts of a round, for each suite (docs/protocol.md, "Suites").
+import { getDimension } from './messages.mjs';
 import { addInto, subtractFrom, unpack } from './packing.mjs';
 import { latticeCipher } from './rlwe.mjs';
-
-const getDimension = ({ layout }) => layout.keys.length * layout.fields.length;
 
 // Returns the cipher for the round's suite:
 // - `key` is the dimension and word size of the piece sums.

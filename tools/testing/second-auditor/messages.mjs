@@ -143,6 +143,23 @@ function layoutFields(value, path) {
   }
 }
 
+const layoutLimits = { max_participants: f.uint(1, MILLION), word_bits: f.uint(4, 48) };
+
+const catalogueLayout = f.map({
+  keys: f.sorted(1, 65_536, layoutKey),
+  fields: layoutFields,
+  max_requests_per_router: f.uint(1, 2 ** 30),
+  ...layoutLimits,
+});
+
+const vectorLayout = f.map({
+  keys: f.array(0, 0),
+  fields: f.array(0, 0),
+  vector: f.map({ length: f.uint(1, 100_000), bound_nanos: f.counter, bound_units: f.uint(1, 2 ** 44) }),
+  max_requests_per_router: f.uint(1, 1),
+  ...layoutLimits,
+});
+
 const announcement = message(2 * MIB, {
   v: f.version,
   fleet: f.name,
@@ -157,13 +174,7 @@ const announcement = message(2 * MIB, {
   policy_version: f.counter,
   roster_version: f.counter,
   suite: f.suite,
-  layout: f.map({
-    keys: f.sorted(1, 65_536, layoutKey),
-    fields: layoutFields,
-    max_requests_per_router: f.uint(1, 2 ** 30),
-    max_participants: f.uint(1, MILLION),
-    word_bits: f.uint(4, 48),
-  }),
+  layout: (value, path) => (value?.vector === undefined ? catalogueLayout : vectorLayout)(value, path),
   privacy: f.map({
     unit: f.unit,
     clip_norm: f.uint(1, 2 ** 47),
@@ -268,3 +279,5 @@ export function parse(shape, bytes, what) {
   SHAPES[shape].kind(value, what);
   return value;
 }
+
+export const getDimension = ({ layout }) => layout.vector?.length ?? layout.keys.length * layout.fields.length;

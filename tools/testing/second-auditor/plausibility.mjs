@@ -10,12 +10,19 @@ export function implausibleGroups(config, groups, values) {
   });
 }
 
+export const computeNorm = (values) => Math.sqrt(values.reduce((sum, value) => sum + value * value, 0));
+
 function findViolation({ suite, layout, privacy }, size, values) {
   if (suite !== 'pad' && values.every((value) => value === -(2 ** (layout.word_bits - 1))))
     return { reason: 'spoiled' };
   const { keys, fields } = layout;
   const deviation = Math.sqrt((size * privacy.noise_variance_numerator) / privacy.noise_variance_denominator);
   const noise = 12 * deviation;
+  if (layout.vector) {
+    const variance = (size * privacy.noise_variance_numerator) / privacy.noise_variance_denominator;
+    const longest = size * privacy.clip_norm + Math.sqrt(variance * layout.vector.length) + noise;
+    return computeNorm(values) > longest * (1 + 1e-9) ? { reason: 'out_of_range' } : undefined;
+  }
   const rounding = privacy.unit === 'router' ? 2 * size : 0;
   const maxSum = (units) => {
     const requests = size * layout.max_requests_per_router * units;

@@ -1,5 +1,6 @@
 // Computes the privacy cost of a round (docs/protocol.md, "Privacy cost and ledger"). Costs are exact integers in units
 // of 2^-40 rho, while tau and epsilon are doubles.
+import { getDimension } from './messages.mjs';
 import { check } from './errors.mjs';
 
 const UNITS_PER_RHO = 2 ** 40;
@@ -11,7 +12,7 @@ function unitsFor(config, counted) {
     noise_variance_numerator: numerator,
     noise_variance_denominator: denominator,
   } = config.privacy;
-  const dimension = config.layout.keys.length * config.layout.fields.length;
+  const dimension = getDimension(config);
   check(
     4 * numerator >= denominator,
     'policy',

@@ -7,10 +7,8 @@ import { checkSignature, domainHash, merkleRoot } from './crypto.mjs';
 import { check, fail } from './errors.mjs';
 import { checkIncreasing } from './fields.mjs';
 import { partyInRole } from './fleet.mjs';
-import { parse } from './messages.mjs';
+import { getDimension, parse } from './messages.mjs';
 import { unpack } from './packing.mjs';
-
-export const getDimension = (config) => config.layout.keys.length * config.layout.fields.length;
 
 function checkInRound(context, body, what) {
   const { config, epoch } = context;

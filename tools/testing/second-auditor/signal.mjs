@@ -1,7 +1,7 @@
 // Computes the published signal from the sums (docs/protocol.md, "The signal").
 import { fail } from './errors.mjs';
 import { centred } from './packing.mjs';
-import { implausibleGroups } from './plausibility.mjs';
+import { computeNorm, implausibleGroups } from './plausibility.mjs';
 
 const TOLERANCE = 1e-13;
 
@@ -26,8 +26,11 @@ export function buildResult(config, groups, leftOut, sums, cost) {
   const decoded =
     implausible.length > 0
       ? { signals: {}, details: {}, withheld: layout.keys.map((key) => ({ key, reason: 'implausible' })) }
-      : decodeKeys(config, addGroups(config, values), sigma);
-  const noise = cost && { privacy_budget_used: cost.epsilon, noise_scale: sigma / layout.fields[0].scale };
+      : decodeKeys(config, layout.vector ? [] : addGroups(config, values), sigma);
+  const noise = cost && {
+    privacy_budget_used: cost.epsilon,
+    ...(!layout.vector && { noise_scale: sigma / layout.fields[0].scale }),
+  };
   return {
     signal: {
       schema_version: 1,
@@ -40,6 +43,8 @@ export function buildResult(config, groups, leftOut, sums, cost) {
     },
     details: decoded.details,
     withheld: decoded.withheld,
+    ...(layout.vector &&
+      implausible.length === 0 && { vector: describeVector(config, participants.length, values[0]) }),
     participants,
     left_out: leftOut,
     ...(implausible.length > 0 && { implausible }),
@@ -49,6 +54,19 @@ export function buildResult(config, groups, leftOut, sums, cost) {
       epsilon: cost ? cost.epsilon : null,
       delta: 1 / privacy.delta_inverse,
     },
+  };
+}
+
+function describeVector({ layout: { vector }, privacy }, size, values) {
+  const bound = vector.bound_nanos / 1e9;
+  const resolution = bound / vector.bound_units;
+  const sigma = Math.sqrt((size * privacy.noise_variance_numerator) / privacy.noise_variance_denominator);
+  return {
+    length: vector.length,
+    l2_bound: bound,
+    resolution,
+    norm: computeNorm(values) * resolution,
+    standard_error: sigma * resolution,
   };
 }
 

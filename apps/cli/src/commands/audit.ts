@@ -114,17 +114,18 @@ function buildVerdict({ audited, result }: Verified, isKeyFromDirectory: boolean
   ];
   const about = { fleet, cluster, round, outcome: audited.kind, reason, authority, committee, decided_by: decidedBy };
   if (!result) return { json: about, text: lines.join('\n') };
-  const { participants, left_out, implausible, privacy } = result;
+  const { participants, left_out, implausible, privacy, vector } = result;
   const keys = Object.keys(result.signal.reward_signals).length;
   lines.push(`  included   ${participants.length}: ${participants.join(', ')}`);
   if (left_out.length > 0)
     lines.push(`  left out   ${left_out.map(({ router, reason: why }) => `${router} (${why})`).join(', ')}`);
-  lines.push(`  signal     ${keys} keys, recomputed from ciphertexts and signed piece sums`);
+  const content = vector ? `a vector of ${vector.length} elements` : `${keys} keys`;
+  lines.push(`  signal     ${content}, recomputed from ciphertexts and signed piece sums`);
   for (const group of implausible ?? []) lines.push(`  IMPLAUSIBLE ${describeImplausible(group)}`);
   lines.push(
     privacy.epsilon === null
       ? '  privacy    none: the round has no noise'
       : `  privacy    epsilon ${privacy.epsilon.toPrecision(4)} at delta ${privacy.delta} for one ${privacy.unit}`,
   );
-  return { json: { ...about, participants, left_out, keys, implausible, privacy }, text: lines.join('\n') };
+  return { json: { ...about, participants, left_out, keys, vector, implausible, privacy }, text: lines.join('\n') };
 }

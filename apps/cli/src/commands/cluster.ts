@@ -5,7 +5,7 @@
 import { existsSync, readFileSync, rmSync } from 'node:fs';
 import { isDeepStrictEqual } from 'node:util';
 import { lookAlike, formatSuggestion, replaceKeyFile, type OptionsOf } from '@secagg/host';
-import { type ClusterHash, SecaggError } from '@secagg/schema';
+import { type ClusterHash, SecaggError, type VectorShape } from '@secagg/schema';
 import { type Command, command, group } from '../command';
 import { describeFailure, isOutcomeUnknown } from '../failure';
 import { jsonText, readJson, withFileLock } from '../files';
@@ -23,12 +23,15 @@ import { CommandError, UsageError } from '../output';
 import { list } from '../parse';
 import { withCoordinator } from '../services';
 import { signRequest } from './operator';
+import { addVectorOptions, createVectorSettings, type VectorOptions } from './vector-options';
 
 /** A cluster in the configuration file. The coordinator validates the remaining fields. */
 interface ConfiguredCluster {
   readonly cluster: string;
   readonly models?: readonly string[];
   readonly keys?: readonly string[];
+  readonly vector?: VectorShape;
+  readonly privacy?: object;
 }
 
 type Change = (before: readonly ConfiguredCluster[]) => readonly ConfiguredCluster[];
@@ -74,6 +77,11 @@ export const clusterCommand = () =>
         return before.filter((model) => !removed.includes(model));
       }),
     ),
+    addVectorOptions(
+      addConfigOptions(command('set-vector', 'make a cluster sum arbitrary vectors, or change its vector or schedule')),
+    )
+      .option('--cluster <name>', "cluster to change (default: the fleet's only cluster)", cluster)
+      .action(setVector),
     addConfigOptions(
       command(
         'apply',
@@ -97,6 +105,7 @@ async function changeModels(
   const after = await apply(options, (before) =>
     before.map((entry) => {
       if (entry.cluster !== wanted) return entry;
+      if (entry.vector) throw new UsageError('the cluster sums vectors, so it has no models');
       if (!entry.models)
         throw new UsageError('the cluster is configured with keys instead of models; use secagg cluster apply <file>');
       return { ...entry, models: change(entry.models, named) };
@@ -105,6 +114,34 @@ async function changeModels(
   const found = after.find((entry) => entry.cluster === wanted);
   return { cluster: clusterName(wanted, directory), models: found?.models };
 }
+
+/** The fields that only a cluster with a catalogue has. */
+const CATALOGUE_FIELDS = ['keys', 'models', 'tasks', 'fields', 'maxRequestsPerRouter', 'trigger'];
+
+async function setVector(
+  options: ClusterOptions & VectorOptions & { readonly cluster?: ClusterHash },
+): Promise<object> {
+  const { dir: directory, cluster: wanted = onlyCluster(directory) } = options;
+  const name = clusterName(wanted, directory);
+  const convert = (entry: ConfiguredCluster): ConfiguredCluster => ({
+    ...omit(entry, CATALOGUE_FIELDS),
+    cluster: entry.cluster,
+    privacy: omit(entry.privacy ?? {}, ['unit', 'routerClipNorm']),
+  });
+  const after = await apply(options, (before) => {
+    if (!before.some((entry) => entry.cluster === wanted))
+      throw new CommandError(`the coordinator has no cluster ${name}; add it with secagg cluster apply <file>`);
+    return before.map((entry) =>
+      entry.cluster === wanted
+        ? { ...(entry.vector ? entry : convert(entry)), ...createVectorSettings(options, entry.vector) }
+        : entry,
+    );
+  });
+  return { cluster: name, vector: after.find((entry) => entry.cluster === wanted)?.vector };
+}
+
+const omit = (value: object, names: readonly string[]): object =>
+  Object.fromEntries(Object.entries(value).filter(([name]) => !names.includes(name)));
 
 function readClusters(path: string): { clusters: ConfiguredCluster[] } {
   const value = readJson(path) as { clusters?: unknown } | null;

@@ -28,30 +28,33 @@ import { fleetHandOverCommand } from './fleet-hand-over';
 import { fleetShowCommand } from './fleet-show';
 import { freshnessCommand } from './freshness';
 import { addPolicyOptions, nextPolicy, type PolicyOptions, policyWarnings } from './policy-options';
+import { addVectorOptions, checkMaxParticipants, chooseFirstContent } from './vector-options';
 
 export const fleetCommand = () =>
   group(
     'fleet',
     "manage the fleet's certificates, roster and policy as its authority",
     addPolicyOptions(
-      command('init', 'create a fleet authority and sign its first policy')
-        .argument('<name>', 'a-z 0-9 . _ -')
-        .option(
-          '--coordinator <url>',
-          'also create an operator and a configured coordinator for this URL, so that you can invite routers',
-          serviceUrl,
-        )
-        .option('--models <names>', 'models to aggregate signals for; requires --coordinator', list)
-        .addOption(fleetDir()),
+      addVectorOptions(
+        command('init', 'create a fleet authority and sign its first policy')
+          .argument('<name>', 'a-z 0-9 . _ -')
+          .option(
+            '--coordinator <url>',
+            'also create an operator and a configured coordinator for this URL, so that you can invite routers',
+            serviceUrl,
+          )
+          .option('--models <names>', 'models to aggregate signals for; requires --coordinator', list)
+          .addOption(fleetDir()),
+      ),
       'first',
     ).action((name, options) => {
-      const { coordinator: url, models = [] } = options;
-      if ((url === undefined) !== (models.length === 0))
-        throw new UsageError('--coordinator and --models must be used together');
-      const { dir: directory } = options;
+      const { coordinator: url, dir: directory } = options;
+      const content = chooseFirstContent(options);
+      const unit = 'vector' in content ? 'router' : options.unit;
       const authority = createAuthority(name, random);
       // Validate the policy first, so that nothing is written if it is rejected.
-      const next = preparePolicy(authority, {}, undefined, options);
+      const next = preparePolicy(authority, {}, undefined, { ...options, unit });
+      checkMaxParticipants(options, next.terms.clusters[0].min_participants_per_group);
       if (options.dryRun) return describePolicy(next);
       makeDirectory(directory.path);
       return directory.withLock(() => {
@@ -60,7 +63,7 @@ export const fleetCommand = () =>
         if (url === undefined) return saved;
         return {
           ...saved,
-          coordinator: addCoordinator(directory, authority, next.terms, url, models, options.epsilon),
+          coordinator: addCoordinator(directory, authority, next.terms, url, content, options.epsilon),
         };
       });
     }),

@@ -1,7 +1,7 @@
 import { type CoordinatorClient, pause } from '@secagg/client';
 import { epsilonToRho, rhoToBudgetUnits } from '@secagg/dp-noise';
 import { auditTranscript, publishedResult } from '@secagg/protocol';
-import { type ClusterHash, roundConfigMessage, SecaggError, voteBodyMessage } from '@secagg/schema';
+import { type ClusterHash, getVectorShape, roundConfigMessage, SecaggError, voteBodyMessage } from '@secagg/schema';
 import { command, group } from '../command';
 import { readAuthorityKey } from '../fleet-directory';
 import {
@@ -52,7 +52,14 @@ export const roundCommand = () =>
           client.startRound(cluster, await signRequest(findOperatorDirectory(operator), start)),
         );
         const { round, deadline_ms, epoch, layout } = roundConfigMessage.decode(opened.announcement.body);
-        return { cluster, round, deadline: new Date(deadline_ms).toISOString(), epoch, keys: layout.keys.length };
+        return {
+          cluster,
+          round,
+          deadline: new Date(deadline_ms).toISOString(),
+          epoch,
+          keys: layout.keys.length,
+          vector: layout.vector && getVectorShape(layout.vector),
+        };
       }),
     command('status', 'show the status of a round')
       .argument(...urlArgument)

@@ -3,9 +3,10 @@ import { copyFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { type Authority, type PolicyTerms } from '@secagg/protocol';
 import { certify, signNextRoster } from '../authority';
+import { type VectorSettings } from '../commands/vector-options';
 import { jsonText, writeSecret } from '../files';
 import { type FleetDirectory } from '../fleet-directory';
-import { createFirstPlan } from './first-plan';
+import { createFirstPlan, createFirstVectorPlan } from './first-plan';
 
 const DAYS = 365;
 const DOCUMENTS = ['policy.cbor', 'roster.cbor', 'freshness.cbor'] as const;
@@ -19,7 +20,7 @@ export function addCoordinator(
   authority: Authority,
   { clusters: [cluster], suites }: PolicyTerms,
   url: string,
-  models: readonly string[],
+  content: { readonly models: readonly string[] } | VectorSettings,
   epsilon = 1,
 ): string {
   for (const id of ['coordinator', 'operator'] as const) {
@@ -43,8 +44,9 @@ export function addCoordinator(
       {
         cluster: cluster.cluster,
         name: Object.keys(directory.record().clusters)[0],
-        models,
-        ...createFirstPlan(cluster, suites, epsilon),
+        ...('vector' in content
+          ? { ...createFirstVectorPlan(cluster, epsilon), ...content }
+          : { ...content, ...createFirstPlan(cluster, suites, epsilon) }),
       },
     ],
   };

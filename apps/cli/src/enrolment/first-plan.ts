@@ -18,11 +18,7 @@ const MAX_NOISE_UNITS = 2 ** 24;
  * @param maxEpsilon the value of `--epsilon`, which may refer to another delta
  */
 export function createFirstPlan(policy: ClusterPolicy, suites: FleetPolicy['suites'], maxEpsilon: number): object {
-  const epsilon = Math.min(maxEpsilon, MAX_EPSILON);
-  const wantedUnits = rhoToBudgetUnits(epsilonToRho(epsilon, DELTA));
-  const units = Math.min(wantedUnits, policy.max_round_rho_units, policy.budget_rho_units);
-  const rho = unitsToRho(units);
-  const cost = policy.unsafe_no_noise ? { rho: 'unsafe-none' } : units === wantedUnits ? { epsilon } : { rho };
+  const { rho, cost } = planCost(policy, Math.min(maxEpsilon, MAX_EPSILON));
   return {
     minParticipantsPerGroup: policy.min_participants_per_group,
     maxParticipants: Math.max(MAX_PARTICIPANTS, policy.min_participants_per_group),
@@ -31,6 +27,28 @@ export function createFirstPlan(policy: ClusterPolicy, suites: FleetPolicy['suit
     durationMs: 30_000,
     trigger: { kind: 'interval', everyMs: 6 * 3_600_000 },
   };
+}
+
+/**
+ * Returns the same fields for a vector cluster. Its rounds cost the policy's maximum and start only on request, because
+ * a round spends budget even if no node has a vector.
+ */
+export function createFirstVectorPlan(policy: ClusterPolicy, maxEpsilon: number): object {
+  return {
+    minParticipantsPerGroup: policy.min_participants_per_group,
+    maxParticipants: Math.max(MAX_PARTICIPANTS, policy.min_participants_per_group),
+    privacy: planCost(policy, maxEpsilon).cost,
+    durationMs: 30_000,
+    trigger: { kind: 'manual' },
+  };
+}
+
+/** Limits the cost of a round to what the policy allows. */
+function planCost(policy: ClusterPolicy, epsilon: number): { readonly rho: number; readonly cost: object } {
+  const wantedUnits = rhoToBudgetUnits(epsilonToRho(epsilon, DELTA));
+  const units = Math.min(wantedUnits, policy.max_round_rho_units, policy.budget_rho_units);
+  const rho = unitsToRho(units);
+  return { rho, cost: policy.unsafe_no_noise ? { rho: 'unsafe-none' } : units === wantedUnits ? { epsilon } : { rho } };
 }
 
 /** Chooses the clip norm, and a resolution that is coarse enough for the noise to stay within the sampler's range. */

@@ -22,6 +22,7 @@ import {
   allocatedRho,
   breaksPromise,
   checkRoom,
+  planLayout,
   clusterBudget,
   clusterLedger,
   clusterPolicy,
@@ -34,7 +35,7 @@ import {
   type RoundPlan,
   withPrivacyErrors,
 } from '@secagg/protocol';
-import { type ClusterPolicy, type FleetPolicy, requestNorm, SecaggError } from '@secagg/schema';
+import { type ClusterPolicy, type FleetPolicy, SecaggError } from '@secagg/schema';
 import { type ClusterPlan, type TriggeredCluster } from '../cluster-config';
 import { requireCluster } from '../fleet/routers';
 
@@ -158,13 +159,9 @@ export function plannedCost(
 /**
  * Plans the noise for a target cost, including its worst-case cost. Throws a SecaggError if the target is infeasible.
  */
-export function planRoundNoise(
-  { privacy, keys, fields, minParticipantsPerGroup }: ClusterPlan,
-  units: number,
-  colluders: number,
-) {
-  const sensitivity = privacy.unit === 'request' ? requestNorm({ fields: [...fields] }) : (privacy.routerClipNorm ?? 1);
-  const dimension = keys.length * fields.length;
+export function planRoundNoise(plan: ClusterPlan, units: number, colluders: number) {
+  const { clipNorm: sensitivity, dimension } = planLayout(plan);
+  const { minParticipantsPerGroup } = plan;
   return withPrivacyErrors(() => ({
     sensitivity,
     dimension,

@@ -14,6 +14,7 @@ import {
   type FleetView,
   leastColluders,
   noiseStdDevUnits,
+  planLayout,
   scheduleAdvice,
 } from '@secagg/protocol';
 import { type ClusterPolicy, type FleetPolicy, requiredWordBits, SecaggError } from '@secagg/schema';
@@ -80,7 +81,7 @@ function noiseProblems(
   assumed: number,
   asks: string,
 ): PlanProblem[] {
-  const { privacy, keys, fields, maxParticipants } = plan;
+  const { privacy, maxParticipants } = plan;
   const field = `privacy.${privacy.givenAs ?? 'rho'}`;
   try {
     const units = targetUnits(privacy);
@@ -92,15 +93,14 @@ function noiseProblems(
       const text = `a round would cost ${cost}, but ${asks} allows at most ${most}`;
       return [{ field, text, check: 'policy.noise_floor' }];
     }
+    const { shape, dimension } = planLayout(plan);
     const bits = requiredWordBits({
-      fields: [...fields],
-      max_requests_per_router: plan.maxRequestsPerRouter,
-      max_participants: maxParticipants,
+      ...shape,
       noiseStdDevUnits: noiseStdDevUnits(maxParticipants, noise?.shareVariance ?? { numerator: 0, denominator: 1 }),
     });
     const { size, threshold } = fleet.committee;
     chooseSuite(plan.suite === undefined ? fleet.suites : [plan.suite], {
-      dimension: keys.length * fields.length,
+      dimension,
       bits,
       maxParticipants,
       groups: plan.groups,

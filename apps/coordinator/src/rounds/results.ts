@@ -1,5 +1,6 @@
 /** Builds the operator's view of a cluster: its list of rounds, a round's progress, and the result being served. */
 import {
+  countPublished,
   type ListedRound,
   type PublishedSignal,
   type RoundProgress,
@@ -80,13 +81,13 @@ async function summariseSignal(store: Pick<RoundStore, 'signal'>, key: string): 
   const signal = await store.signal(key);
   if (signal === undefined) return null;
   const published = JSON.parse(signal) as PublishedSignal;
-  const { participant_count: count, reward_signals: keys } = published.signal;
+  const { participant_count: count } = published.signal;
   return {
     participants: published.participants?.length ?? count,
     left_out: published.left_out?.length ?? 0,
     epsilon: published.privacy.epsilon,
     rho: published.privacy.rho,
-    keys: Object.keys(keys).length,
+    keys: countPublished(published),
     withheld: withheldKeys(published),
     implausible: published.implausible !== undefined,
   };

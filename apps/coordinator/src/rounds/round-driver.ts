@@ -3,6 +3,7 @@
  * record when it finishes.
  */
 import { setTimeout as pause } from 'node:timers/promises';
+import { countPublished } from '@secagg/client';
 import { type CiphertextSum, WordSum } from '@secagg/crypto';
 import { getErrorMessage, type Traces, Watch } from '@secagg/host';
 import {
@@ -305,7 +306,7 @@ export class RoundFinisher {
       output: {
         transcript,
         signal: JSON.stringify(result),
-        isEmpty: Object.keys(result.signal.reward_signals).length === 0,
+        isEmpty: countPublished(result) === 0,
       },
       scored: suspicionEvent(opened, opened.set.groups.length > 1 ? result.robust?.scores : []),
       result,

@@ -24,7 +24,7 @@ import {
   type Operation,
   describeReply,
 } from '@secagg/http';
-import { documentsReport, epochInForce, isRenewalDue } from '@secagg/protocol';
+import { documentsReport, epochInForce, isRenewalDue, planLayout } from '@secagg/protocol';
 import { clusterCatalogueSchema, suspicionReportSchema } from '@secagg/schema';
 import { z } from 'zod';
 import { type Engine } from '../engine';
@@ -165,8 +165,9 @@ export function reportRoutes(engine: Engine, parts: RouteParts): Operation[] {
         404: 'No rounds are configured for the cluster',
       },
       async handle(call) {
-        const { cluster, keys, fields } = plannedCluster(clusters, call.params.cluster).plan;
-        return jsonReply({ cluster, keys, fields });
+        const { plan } = plannedCluster(clusters, call.params.cluster);
+        const { keys, fields, vector } = planLayout(plan).shape;
+        return jsonReply({ cluster: plan.cluster, keys, fields, vector });
       },
     }),
     defineOperation({

@@ -1,12 +1,13 @@
 /** Selects the data that a node contributes to a round (docs/protocol.md, "Layout: from observations to integers"). */
 import { clipToL2Ball } from '@secagg/dp-noise';
 import { type AnnouncedRound } from '@secagg/protocol';
-import { encodeObservation, encodeSignal, type RoundConfig } from '@secagg/schema';
+import { encodeObservation, encodeSignal, encodeVector, type RoundConfig, type VectorLayout } from '@secagg/schema';
 import { type ObservationTables } from '../store/observation-tables';
 
 interface ChosenData {
   /** One integer for each coordinate, in the units of the layout. All zeros if there is no data. */
   readonly vector: Float64Array;
+  /** The number of observations. In a vector round, 1 if a submitted vector is used and otherwise 0. */
   readonly observations: number;
   /** Claims the data for the round, in the caller's transaction. */
   take(roundKey: string): void;
@@ -17,10 +18,12 @@ export interface TakingRules {
   readonly maxRequests: number;
   /** The highest draw that the round may select, if the store is nearly full. */
   readonly maxDraw?: number | undefined;
+  /** The lowest `after` of a submitted vector that a vector round may use. */
+  readonly minVectorAfter?: number | undefined;
   readonly nowMs: number;
 }
 
-type Tables = Pick<ObservationTables, 'observations' | 'localSignal' | 'claims' | 'own'>;
+type Tables = Pick<ObservationTables, 'observations' | 'localSignal' | 'localVector' | 'claims' | 'own'>;
 
 /**
  * Selects a uniform random sample of the waiting observations whose keys the round lists. The selection depends on the
@@ -29,6 +32,7 @@ type Tables = Pick<ObservationTables, 'observations' | 'localSignal' | 'claims' 
  */
 export function chooseData(tables: Tables, { config }: Pick<AnnouncedRound, 'config'>, rules: TakingRules): ChosenData {
   const { cluster, layout, privacy } = config;
+  if (layout.vector) return chooseVector(tables, layout.vector, config.round, rules);
   const signal = privacy.unit === 'router' ? tables.localSignal.waiting() : undefined;
   // The node may have moved to another cluster after it received the signal.
   if (signal && signal.cluster_hash === cluster) {
@@ -54,6 +58,21 @@ export function chooseData(tables: Tables, { config }: Pick<AnnouncedRound, 'con
     take: (roundKey) => {
       tables.claims.put({ roundKey, observations: ids.length }, { ...period, keys: layout.keys });
       tables.own.putPart(roundKey, own, rules.nowMs);
+    },
+  };
+}
+
+/** Without a suitable vector, the node contributes zeros, so that its participation does not reveal whether it has one. */
+function chooseVector(tables: Tables, layout: VectorLayout, round: number, rules: TakingRules): ChosenData {
+  const waiting = tables.localVector.waiting(rules.minVectorAfter ?? 0, round);
+  // The cluster's length may have changed since the vector was submitted.
+  const values = waiting?.length === layout.length ? waiting : undefined;
+  return {
+    vector: values ? encodeVector(layout, values) : new Float64Array(layout.length),
+    observations: values ? 1 : 0,
+    take: (roundKey) => {
+      tables.claims.put({ roundKey, observations: 0 });
+      if (values) tables.localVector.take(roundKey);
     },
   };
 }

@@ -21,6 +21,8 @@ export interface Preparation {
   readonly secretKey: Uint8Array;
   /** When the round was announced to this router. The contribution's header contains this time. */
   readonly seenAtMs: number;
+  /** The lowest `after` of a submitted vector that a vector round may use. */
+  readonly minVectorAfter?: number | undefined;
 }
 
 export interface Prepared extends BuiltContribution {

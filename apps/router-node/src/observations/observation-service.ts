@@ -23,6 +23,7 @@ import { removeOutageFailures } from '../routing/outage-removal';
 import { type Release } from '../store/claims';
 import { type ObservationTables, openObservationTables } from '../store/observation-tables';
 import { dropSomeExpired } from '../store/expiry';
+import { type LocalVector, type StoredVectorStatus } from '../store/local-vector';
 import { countRetainedRows } from '../store/reservoir';
 import { requesterHash } from '../store/row-seal';
 import { Intake } from './intake';
@@ -167,6 +168,11 @@ export class ObservationService {
     });
   }
 
+  /** Stores a validated vector for the next vector round. */
+  putVector(vector: LocalVector): Promise<StoredVectorStatus> {
+    return this.once('other', () => this.tables.localVector.put(vector, this.now()));
+  }
+
   /** Atomically claims the data for a round and builds the contribution. */
   async prepare(preparation: Preparation): Promise<Prepared> {
     const built = await this.once('round', () => this.take(preparation));
@@ -233,6 +239,7 @@ export class ObservationService {
       this.tables.transaction(() => {
         this.tables.observations.clear();
         this.tables.localSignal.clear();
+        this.tables.localVector.clear();
         this.tables.claims.clear();
         this.tables.own.clear();
         this.tables.reservoir.countOmitted(-this.tables.reservoir.omitted);
@@ -295,11 +302,12 @@ export class ObservationService {
     const signer = { id: identity.id, secretKey: preparation.secretKey };
     return this.tables.durably('observations-taken', () => {
       const maxRequests = getRequestLimit(round.config, config);
-      this.tables.reservoir.setRoundLimit(maxRequests);
+      if (!round.config.layout.vector) this.tables.reservoir.setRoundLimit(maxRequests);
       const data = chooseData(this.tables, round, {
         requestsPerRequester: config.requestsPerRequester ?? Number.MAX_SAFE_INTEGER,
         maxRequests,
         maxDraw: this.tables.reservoir.findMaxDraw(this.maxObservations),
+        minVectorAfter: preparation.minVectorAfter,
         nowMs: this.now(),
       });
       const contribution = prepareContribution(round, signer, data.vector, random, preparation.seenAtMs);

@@ -96,6 +96,7 @@ export async function observationThread(
     names: call('names'),
     plan: call('plan'),
     putSignal: call('putSignal'),
+    putVector: call('putVector'),
     prepare: call('prepare'),
     release: call('release'),
     keepClaims: call('keepClaims'),

@@ -9,6 +9,7 @@ import { type OpenRound, roundConfigMessage, SecaggError } from '@secagg/schema'
 import { showBudget } from './budget';
 import { type Router, getRouterState } from './router';
 import { chooseSlot, readyBySlot, type Slot } from './slot';
+import { findMinVectorAfter } from './vector-rounds';
 
 /** The delay between an announcement and the start of preparation, which lets the next poll go out first. */
 const POLL_FIRST_MS = 50;
@@ -30,7 +31,9 @@ export async function enterRound(
   await router.fleet.catchUp(getRouterState(router).view, roundConfigMessage.decode(open.announcement.body), signal);
   await router.fleet.freshen(signal);
   const checked = check(router, open);
-  router.values.learn(checked.config.layout);
+  const { layout, round } = checked.config;
+  if (layout.vector) router.vectors.learn(layout.vector, round);
+  else router.values.learn(layout);
   const slot = chooseSlot(checked.config, router.config, seenAtMs);
   begun(prepareRound(router, checked, open, slot, signal), slot);
 }
@@ -60,7 +63,8 @@ async function prepareRound(router: Router, round: VerifiedRound, open: OpenRoun
   await pause(POLL_FIRST_MS, signal);
   const { seenAtMs } = slot;
   const secretKey = ownKey(round.view, context.identity);
-  const preparing = router.observations.prepare({ open, secretKey, seenAtMs });
+  const minVectorAfter = round.config.layout.vector && findMinVectorAfter(router);
+  const preparing = router.observations.prepare({ open, secretKey, seenAtMs, minVectorAfter });
   const release = (): Promise<void> => releaseWithRetry(router, key, signal);
   const built = await readyBySlot(preparing, slot, RECORD_MS, router.now(), signal).catch((error: unknown) => {
     throw isDiskFault(error) ? new SecaggError('unavailable', 'the disk is not writable') : error;

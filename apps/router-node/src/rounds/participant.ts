@@ -23,6 +23,7 @@ import { enterRound } from './join-round';
 import { ResultFollower } from './result-follower';
 import { type Router, getRouterState } from './router';
 import { type Slot, chooseResumedSlot, untilSlot } from './slot';
+import { type RoundProgress } from './vector-service';
 
 /** The reason why the node did not join a round. `check` names the check that failed. */
 type Rejection = {
@@ -53,6 +54,11 @@ export class Participant {
 
   constructor(private readonly router: Router) {
     this.resultFollower = new ResultFollower(router, this.undecided, this.preparing);
+  }
+
+  get progress(): RoundProgress {
+    const { latest, isIncomplete } = this.resultFollower;
+    return { reportedRound: latest, isCatchingUp: isIncomplete, undecided: this.undecided };
   }
 
   /** Runs until the signal is aborted, and then waits for all tasks to stop. */

@@ -32,7 +32,8 @@ export class ResultFollower {
   private readonly watched = new Set<number>();
   private isPolling = false;
   private nextPollAtMs = 0;
-  private latest = 0;
+  /** The latest round that the coordinator has reported: 0 if there is none, and undefined before the first poll. */
+  latest: number | undefined;
   /** Whether the node was out of contact and may have missed rounds before the latest one. */
   private isBehind = false;
   private isCatchingUp = false;
@@ -50,6 +51,11 @@ export class ResultFollower {
     private readonly preparing: ReadonlySet<number>,
   ) {
     this.reminder = new Reminder(router, undecided);
+  }
+
+  /** Whether results may be missing because the first attempt to fetch missed rounds has not finished. */
+  get isIncomplete(): boolean {
+    return this.attempts === 0 && (this.isCatchingUp || (this.isBehind && this.latest !== 0));
   }
 
   /** Watches an announced round for its result. Stops if the node joins the round in the meantime. */
@@ -83,7 +89,7 @@ export class ResultFollower {
       this.isPolling = false;
     }
     if (isDue) this.attempts = this.catchUpAtMs = 0;
-    if (this.isCatchingUp || !this.isBehind || this.latest === 0 || performance.now() < this.catchUpAtMs) return;
+    if (this.isCatchingUp || !this.isBehind || !this.latest || performance.now() < this.catchUpAtMs) return;
     this.isCatchingUp = true;
     this.isBehind = false;
     try {

@@ -5,40 +5,48 @@ import { ofRoundKey, type OpenedSums, publishedResult, roundEvidence } from '@se
 import { type AttestedOutcome } from '@secagg/schema';
 import { assertSecaggError } from '../connection/coordinator-contact';
 import { type KnownRound } from '../store/round-history';
+import { type StoredVectorResult } from '../store/vector-results';
 import { showBudget } from './budget';
 import { type Router } from './router';
+import { buildVectorResult } from './vector-rounds';
 
 export interface Result {
   readonly opened: OpenedSums;
   readonly published: PublishedSignal;
   /** The evidence that this round provides for priors. */
   readonly known: KnownRound | undefined;
+  /** Present for a vector round. */
+  readonly vector: StoredVectorResult | undefined;
 }
 
 /** @param isOurs whether the sums include this node's contribution */
-export function buildResult({ now }: Router, opened: OpenedSums, isOurs: boolean): Result {
+export function buildResult(router: Router, opened: OpenedSums, isOurs: boolean): Result {
   const { withheld, participants, left_out, ...rest } = publishedResult(opened);
   const published = {
     ...rest,
+    vector: rest.vector && { ...rest.vector },
     withheld: [...withheld],
     participants: participants && [...participants],
     left_out: left_out && [...left_out],
-    verified_at: new Date(now()).toISOString(),
+    verified_at: new Date(router.now()).toISOString(),
   };
   const evidence = roundEvidence(opened, published);
-  return { opened, published, known: evidence && { ...evidence, isOurs } };
+  const vector = buildVectorResult(router, opened, rest, isOurs);
+  return { opened, published, known: evidence && { ...evidence, isOurs }, vector };
 }
 
 /** Stores a result. Call this inside the transaction that settles the round. */
-export function storeResult({ store, now }: Router, { opened, published, known }: Result): void {
+export function storeResult({ store, now }: Router, { opened, published, known, vector }: Result): void {
   const { config } = opened.round;
   store.aggregates.put(config.cluster, config, published);
   if (known) store.history.put(known, now());
+  if (vector) store.vectorResults.put(config.cluster, vector);
 }
 
-export function announceResult(router: Router, { opened, published: { implausible }, known }: Result): void {
+export function announceResult(router: Router, { opened, published: { implausible }, known, vector }: Result): void {
   const { cluster, round, round_time_ms: announcedMs } = opened.round.config;
   if (known) router.priors.learn(known);
+  if (vector) router.vectors.notify();
   if (implausible) {
     router.metrics.roundImplausible(cluster);
     router.log.error(

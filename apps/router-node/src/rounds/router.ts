@@ -10,6 +10,7 @@ import { type ValueLog } from '../observations/values';
 import { type RoutingService } from '../routing/routing-service';
 import { type DataReleases } from '../store/data-releases';
 import { type RouterStore } from '../store/router-store';
+import { type VectorService } from './vector-service';
 
 export interface Router extends Node {
   readonly store: RouterStore;
@@ -21,6 +22,7 @@ export interface Router extends Node {
   readonly reports: Reports;
   readonly priors: PriorCache;
   readonly routing: RoutingService;
+  readonly vectors: VectorService;
 }
 
 /** @throws SecaggError `unavailable` until the fleet documents are known */

@@ -4,7 +4,7 @@
  */
 import { pause } from '@secagg/client';
 import { ensure } from '@secagg/protocol';
-import { type RoundConfig } from '@secagg/schema';
+import { layoutDimension, type RoundConfig } from '@secagg/schema';
 import { type Config } from '../config';
 import { getRequestLimit } from '../observations/messages';
 
@@ -25,7 +25,7 @@ const MS_PER_COORDINATE = 0.01;
 export const preparationMs = (config: RoundConfig, limits: SlotConfig): number =>
   limits.prepareMs +
   MS_PER_REQUEST * getRequestLimit(config, limits) +
-  MS_PER_COORDINATE * config.layout.keys.length * config.layout.fields.length;
+  MS_PER_COORDINATE * layoutDimension(config.layout);
 
 /**
  * Chooses a send time that is no earlier than the announced time and leaves enough time for preparation. Random jitter

@@ -18,6 +18,7 @@ import { getNames, postNames } from './names';
 import { postLitellm, postObservations, postScores } from './ingest';
 import { postLogs, postTraces } from './telemetry';
 import { getRankDecisions, getRankUsage, postRank } from './rank';
+import { getVectorResult, getVectorSum, putVector } from './vector';
 import { putFleet, putFreshness } from './documents';
 
 export interface OwnerPage {
@@ -39,6 +40,9 @@ export function createOperations(sources: StatusSources, { logins, page }: Owner
     postNames(router),
     putSignal(router),
     getSignal(router),
+    putVector(router),
+    getVectorResult(router),
+    getVectorSum(router),
     getHistory(router),
     getPriors(router),
     getPriorEvents(router),

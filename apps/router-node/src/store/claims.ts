@@ -34,7 +34,8 @@ export class Claims {
     private readonly database: Database,
     private readonly observations: ObservationTable,
     private readonly reservoir: Reservoir,
-    private readonly localSignal: Pick<LocalSignalTable, 'remove' | 'requeue'>,
+    /** The tables of precomputed data, which a round claims instead of observations. */
+    private readonly precomputed: readonly Pick<LocalSignalTable, 'remove' | 'requeue'>[],
     private readonly own: Pick<OwnRequests, 'removePart'>,
   ) {}
 
@@ -103,9 +104,9 @@ export class Claims {
         if (release === 'unused') {
           const omitted = this.database.get('SELECT omitted FROM claim WHERE round_key = ?', roundKey)?.[0] ?? 0;
           this.reservoir.countOmitted(omitted as number);
-          this.localSignal.requeue(roundKey);
+          for (const table of this.precomputed) table.requeue(roundKey);
           this.own.removePart(roundKey);
-        } else this.localSignal.remove(roundKey);
+        } else for (const table of this.precomputed) table.remove(roundKey);
         this.database.run('DELETE FROM claim WHERE round_key = ?', roundKey);
       }
       return done;

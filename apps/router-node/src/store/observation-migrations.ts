@@ -148,4 +148,10 @@ export const observationMigrations: readonly Migration[] = [
       -- The totals of routing decisions in one hour. id: hours since the Unix epoch.
       CREATE TABLE routing_usage (id INTEGER PRIMARY KEY, body TEXT NOT NULL);
     `,
+  `
+      -- Submitted vectors. At most one waits (taken_by NULL). body: little-endian float64 in base64.
+      CREATE TABLE local_vector (
+        id INTEGER PRIMARY KEY AUTOINCREMENT, cluster TEXT NOT NULL, after_round INTEGER NOT NULL, received_at_ms INTEGER NOT NULL, taken_by TEXT, body TEXT NOT NULL
+      );
+    `,
 ].map((sql, before) => ({ number: before + 1, sql }));

@@ -4,6 +4,7 @@ import { Database } from '@secagg/journal/sqlite';
 import { splitSignalKey } from '@secagg/schema';
 import { aliasedKey, type Aliases, type AliasRules, createAliases } from '../aliases';
 import { Claims, LocalSignalTable } from './claims';
+import { LocalVectorTable } from './local-vector';
 import { observationMigrations, OBSERVATIONS_FILE } from './observation-migrations';
 import { ObservationTable } from './observations';
 import { OwnKeyLimit } from './own-key-limit';
@@ -39,13 +40,15 @@ export function openObservationTables({ dataDir, cluster = '', hash, groupAccess
     const reservoir = new Reservoir(database, observations, catalogue, options.requestsPerRequester);
     const own = new OwnRequests(database, sealed, options.ownSpanMs);
     const localSignal = new LocalSignalTable(database, sealed);
+    const localVector = new LocalVectorTable(database, sealed, cluster);
     const requests = new ReportedRequests(database, observations, hash, sealed, own);
     return {
       observations,
       localSignal,
+      localVector,
       batches: new AcceptedBatches(database, sealed),
       reservoir,
-      claims: new Claims(database, observations, reservoir, localSignal, own),
+      claims: new Claims(database, observations, reservoir, [localSignal, localVector], own),
       catalogue,
       ownKeyLimit: new OwnKeyLimit(database, own, catalogue),
       requests,

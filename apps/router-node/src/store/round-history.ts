@@ -1,7 +1,7 @@
 /**
  * Stores verified rounds for priors. They are limited by age, count and size, but the latest usable round is retained.
  */
-import { type PublishedSignal } from '@secagg/client';
+import { countPublished, type PublishedSignal } from '@secagg/client';
 import { type Database } from '@secagg/journal/sqlite';
 import { type CataloguedRound, type ResultRound, type SummedRound, TOTALS } from '@secagg/priors';
 import { type CountedRound, type RoundConfig, SecaggError } from '@secagg/schema';
@@ -162,7 +162,7 @@ export class AggregateTable {
       this.putImplausible(cluster, { round, round_time_ms }, { round, groups: implausible, verified_at });
       return;
     }
-    const isOfUse = Object.keys(aggregate.signal.reward_signals).length > 0;
+    const isOfUse = countPublished(aggregate) > 0;
     const row = { cluster, round, round_time_ms, of_use: Number(isOfUse), body: JSON.stringify(aggregate) };
     this.database.insert(
       'aggregate',

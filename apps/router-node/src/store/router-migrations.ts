@@ -117,4 +117,8 @@ export const routerMigrations: readonly Migration[] = [
       DROP TABLE IF EXISTS local_signal;
       DROP TABLE IF EXISTS digest_key;
     `,
+  `
+      -- Verified vector rounds. sum: little-endian float64. body (JSON) and sum are NULL if the sum is implausible.
+      CREATE TABLE vector_result (cluster TEXT NOT NULL, round INTEGER NOT NULL, body TEXT, sum BLOB, PRIMARY KEY (cluster, round));
+    `,
 ].map((sql, before) => ({ number: before + 1, sql }));

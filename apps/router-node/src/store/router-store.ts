@@ -9,6 +9,7 @@ import { DecidedRoundTable } from './decided-rounds';
 import { EvidenceTable, MisbehaviourTable } from './evidence';
 import { AggregateTable, CountedRounds, RoundHistory } from './round-history';
 import { routerMigrations } from './router-migrations';
+import { VectorResultTable } from './vector-results';
 
 export type RouterStore = ReturnType<typeof openRouterStore>;
 
@@ -35,6 +36,7 @@ const createStore = (database: Database, journal: RouterJournal) => ({
   releases: new DataReleaseTable(database),
   aggregates: new AggregateTable(database),
   history: new RoundHistory(database),
+  vectorResults: new VectorResultTable(database),
   counted: new CountedRounds(database),
   evidence: new EvidenceTable(database),
   misbehaviour: new MisbehaviourTable(database),

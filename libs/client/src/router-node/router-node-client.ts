@@ -4,9 +4,16 @@ import { type UsagePeriod, type UsageReport, usageReportSchema } from '@secagg/r
 import {
   decisionProofMessage,
   type FederatedRewardSignal,
+  MAX_VECTOR_LENGTH,
+  parseVector,
   receiptEvidenceMessage,
   type RewardObservation,
+  SecaggError,
+  vectorFromBytes,
+  vectorToBytes,
+  type VectorValues,
 } from '@secagg/schema';
+import { pause } from '../http/backoff';
 import { ifFound, json, MAX_JSON_BYTES, parseJson, PartyClient } from '../http/service-client';
 import { type CallOptions, type Request, type TransportOptions } from '../http/transport';
 import { type PublishedSignal, publishedSignalSchema } from '../published-signal';
@@ -33,6 +40,19 @@ import {
   routingDecisionsSchema,
 } from './replies';
 import { type RouterNodeStatus, routerNodeStatusSchema } from './status';
+import {
+  createVectorResult,
+  type VectorAggregate,
+  type VectorOptions,
+  type VectorResult,
+  vectorRoundSchema,
+  type VectorSubmission,
+  vectorSubmissionSchema,
+} from './vectors';
+
+/** Many proxies time out a request after 30 seconds. */
+const VECTOR_POLL_MS = 25_000;
+const VECTOR_RETRY_MS = 1000;
 
 export type RouterNodeClientOptions = Omit<TransportOptions, 'name'>;
 
@@ -91,6 +111,74 @@ export class RouterNodeClient extends PartyClient {
    */
   async putSignal(signal: FederatedRewardSignal, call?: CallOptions): Promise<void> {
     await this.sendJson('/v1/signal', signal, call, { method: 'PUT' });
+  }
+
+  /**
+   * Submits a vector and waits for the verified result of its round, for as long as that takes. Once the node has
+   * stored the vector, the wait continues through aborted rounds and restarts of the node.
+   * @throws SecaggError as {@link submitVector} and {@link vectorResult} do.
+   * @example
+   * ```ts
+   * import { RouterNodeClient } from '@secagg/client';
+   *
+   * const node = new RouterNodeClient({ url: 'http://127.0.0.1:8500' });
+   * const { mean, standard_error, submission } = await node.aggregateVector(new Float32Array(10_000).fill(0.001));
+   * console.log(mean[0], standard_error.mean, submission.clipped);
+   * ```
+   */
+  async aggregateVector(values: VectorValues, options: VectorOptions = {}): Promise<VectorAggregate> {
+    const { signal } = options;
+    const submission = await this.submitVector(values, options);
+    for (;;) {
+      try {
+        const result = await this.vectorResult({ after: submission.after, waitMs: VECTOR_POLL_MS, signal });
+        if (result) return { ...result, submission };
+      } catch (error) {
+        if (!(error instanceof SecaggError) || !['unavailable', 'overloaded'].includes(error.code)) throw error;
+        await pause(VECTOR_RETRY_MS, signal);
+      }
+    }
+  }
+
+  /**
+   * Stores a vector durably for the next round, in place of any vector that is still waiting. The request is only
+   * retried if `after` is set, which ensures that the vector counts once.
+   * @throws SecaggError `invalid` for a wrong length, NaN or an infinity, or `policy` if the node or its cluster does
+   * not accept vectors.
+   */
+  async submitVector(values: VectorValues, { after, signal }: VectorOptions = {}): Promise<VectorSubmission> {
+    const { body } = await this.transport.send(
+      {
+        method: 'PUT',
+        path: '/v1/vector',
+        query: { after, format: 'float64' },
+        headers: { 'content-type': 'application/octet-stream' },
+        body: vectorToBytes(parseVector(values)),
+        maxBytes: MAX_JSON_BYTES,
+        idempotent: after !== undefined,
+      },
+      { signal },
+    );
+    return parseJson(vectorSubmissionSchema, body);
+  }
+
+  /**
+   * Fetches the first result above round `after`, or the latest result if `after` is omitted.
+   * @param options Set `waitMs` (at most 55,000) to wait for the result.
+   * @returns undefined if there is no such result yet.
+   * @throws SecaggError `policy` if honest nodes could not have produced the sum. `details.round` names the round.
+   */
+  async vectorResult(options: VectorOptions & { waitMs?: number } = {}): Promise<VectorResult | undefined> {
+    const { after, waitMs = 0, signal } = options;
+    const query = { after, values: 'none', wait_ms: waitMs };
+    const { status, body } = await this.transport.send(
+      { method: 'GET', path: '/v1/vector/result', query, maxBytes: MAX_JSON_BYTES, idempotent: true },
+      { signal, timeoutMs: waitMs + 10_000 },
+    );
+    if (status === 204) return undefined;
+    const round = parseJson(vectorRoundSchema, body);
+    const sum = await this.getBytes(`/v1/vector/rounds/${round.round}/sum`, 8 * MAX_VECTOR_LENGTH, { signal });
+    return createVectorResult(round, vectorFromBytes(sum));
   }
 
   /** Fetches the latest aggregate that the node has verified, or undefined if there is none yet. */

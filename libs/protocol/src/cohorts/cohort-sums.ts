@@ -24,6 +24,7 @@ import { type Identity, openDocument, sameBytes, signDocument } from '../core/wi
 export function sumsOfRound(opened: OpenedSums): CohortSums {
   const { view, config } = opened.round;
   const { cluster, round, layout, privacy } = config;
+  if (layout.vector) throw new SecaggError('policy', 'the sums of vector rounds cannot be added to a total', { round });
   const evidence = roundEvidence(opened, publishedResult(opened));
   if (!evidence)
     throw new SecaggError('policy', 'the sums are implausible: no honest fleet could have produced them', { round });

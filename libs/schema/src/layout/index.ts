@@ -4,3 +4,4 @@ export * from './default-fields';
 export * from './fields';
 export * from './layout';
 export * from './noisy-values';
+export * from './vector';

@@ -2,6 +2,7 @@ import { z } from 'zod';
 import { SecaggError } from '../problems';
 import { compareKeys, signalKeySchema } from '../signal/key';
 import { FIELD_NAMES, fieldListProblem, fieldMagnitude, type FieldSpec, fieldSpecSchema } from './fields';
+import { type VectorLayout, vectorLayoutSchema } from './vector';
 
 /** The maximum width of a word (a vector element). It needs six bytes of keystream, and sums stay exact in float64. */
 export const MAX_WORD_BITS = 48;
@@ -14,18 +15,19 @@ const isStrictlyIncreasing = (keys: readonly string[]): boolean =>
 
 /**
  * A round's catalogue, and the mapping from observations to its vector. With F fields, field f of key k is coordinate k
- * * F + f, so each key's coordinates are contiguous.
+ * * F + f, so each key's coordinates are contiguous. A layout with `vector` has no keys and no fields.
  */
 export const roundLayoutSchema = z
   .strictObject({
     /** From 1 to 65536 `model:task` keys, strictly increasing by UTF-16 code unit. */
     keys: z
       .array(signalKeySchema)
-      .min(1)
       .max(MAX_LAYOUT_KEYS)
       .refine(isStrictlyIncreasing, { error: 'keys must be strictly increasing' }),
     /** The fields, in the order of `FIELD_NAMES`. Quality and cost, each paired with its count, are optional. */
-    fields: z.array(fieldSpecSchema).min(3).max(FIELD_NAMES.length),
+    fields: z.array(fieldSpecSchema).max(FIELD_NAMES.length),
+    /** Present only if the round sums arbitrary vectors. */
+    vector: vectorLayoutSchema.optional(),
     /** The maximum number of requests that a router reports per round across all keys, from 1 to 2^30. */
     max_requests_per_router: z
       .int()
@@ -39,10 +41,10 @@ export const roundLayoutSchema = z
     word_bits: z.int().min(4).max(MAX_WORD_BITS),
   })
   .superRefine((layout, context) => {
-    const problem = fieldListProblem(layout.fields.map((field) => field.name));
+    const problem = findShapeProblem(layout);
     // This refinement also runs on lists of invalid length, and only a valid list has a maximum magnitude.
     if (problem !== undefined) {
-      context.addIssue({ code: 'custom', path: ['fields'], message: problem, input: undefined });
+      context.addIssue({ code: 'custom', path: [problem.path], message: problem.message, input: undefined });
       return;
     }
     const needed = wordBitsFor({ ...layout, noiseStdDevUnits: 0 });
@@ -50,10 +52,27 @@ export const roundLayoutSchema = z
     if (layout.word_bits < needed) context.addIssue({ code: 'custom', path: ['word_bits'], message, input: undefined });
   });
 
+function findShapeProblem(layout: {
+  readonly keys: readonly string[];
+  readonly fields: readonly FieldSpec[];
+  readonly vector?: VectorLayout;
+  readonly max_requests_per_router: number;
+}): { readonly path: string; readonly message: string } | undefined {
+  const { keys, fields, vector } = layout;
+  if (vector)
+    return keys.length === 0 && fields.length === 0 && layout.max_requests_per_router === 1
+      ? undefined
+      : { path: 'vector', message: 'requires empty keys and fields, and a max_requests_per_router of 1' };
+  if (keys.length === 0) return { path: 'keys', message: 'must contain at least one key' };
+  const message = fieldListProblem(fields.map((field) => field.name));
+  return message === undefined ? undefined : { path: 'fields', message };
+}
+
 export type RoundLayout = z.infer<typeof roundLayoutSchema>;
 
-/** Returns the vector length d, which is the number of keys times the number of fields. */
-export const layoutDimension = (layout: RoundLayout): number => layout.keys.length * layout.fields.length;
+/** Returns the vector length d: the declared length, or else the number of keys times the number of fields. */
+export const layoutDimension = (layout: Pick<RoundLayout, 'keys' | 'fields' | 'vector'>): number =>
+  layout.vector?.length ?? layout.keys.length * layout.fields.length;
 
 /** Returns a key's index in the catalogue by binary search, or -1 if it is absent. */
 export function keyIndex(layout: RoundLayout, key: string): number {
@@ -77,6 +96,7 @@ export const NOISE_TAIL_STD_DEVS = 12;
 
 export interface WordBitsInput {
   readonly fields: readonly FieldSpec[];
+  readonly vector?: VectorLayout | undefined;
   readonly max_requests_per_router: number;
   readonly max_participants: number;
   /**
@@ -91,7 +111,7 @@ export interface WordBitsInput {
  * layout.
  */
 export function wordBitsFor(input: WordBitsInput): number {
-  const magnitude = Math.max(...input.fields.map(fieldMagnitude));
+  const magnitude = input.vector?.bound_units ?? Math.max(...input.fields.map(fieldMagnitude));
   const signal = BigInt(input.max_participants) * BigInt(input.max_requests_per_router) * BigInt(magnitude);
   const largest = signal + BigInt(NOISE_TAIL_STD_DEVS) * BigInt(input.noiseStdDevUnits);
   return largest.toString(2).length + 2;

@@ -23,11 +23,13 @@ const countedRoundSchema = z.strictObject({
 export type CountedRound = z.infer<typeof countedRoundSchema>;
 
 const cohortSumsShape = {
-  keys,
-  fields: fields.refine(
-    (list) => fieldListProblem(list.map(({ name }) => name)) === undefined,
-    'must be a valid field list in canonical order',
-  ),
+  keys: keys.min(1),
+  fields: fields
+    .min(3)
+    .refine(
+      (list) => fieldListProblem(list.map(({ name }) => name)) === undefined,
+      'must be a valid field list in canonical order',
+    ),
   /** The included rounds, sorted by fleet, cluster and round. */
   rounds: z.array(countedRoundSchema).min(1).max(10_000),
   /**

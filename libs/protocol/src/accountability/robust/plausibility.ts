@@ -1,5 +1,12 @@
 /** Detects groups whose sums could not have come from honest routers (docs/protocol.md, "The signal"). */
-import { DENOMINATOR, type FieldName, type FieldSpec, NOISE_TAIL_STD_DEVS, type RoundConfig } from '@secagg/schema';
+import {
+  computeUnitNorm,
+  DENOMINATOR,
+  type FieldName,
+  type FieldSpec,
+  NOISE_TAIL_STD_DEVS,
+  type RoundConfig,
+} from '@secagg/schema';
 import { noiseVariance } from '../../core/round/privacy';
 
 /** The opened sum of a group of `size` contributions, as d signed integers. */
@@ -11,7 +18,8 @@ export interface GroupSums {
 
 /**
  * The reason why a group's sums are impossible:
- * - `out_of_range`: a coordinate is outside the range that `size` routers can send.
+ * - `out_of_range`: a coordinate is outside the range that `size` routers can send, or the sum of a vector round is
+ *   longer than their bounds allow.
  * - `too_many_requests`: the total over all model–task pairs exceeds the request limit.
  * - `inconsistent`: a sum contradicts its count, such as more successes than samples.
  * - `spoiled`: the ciphertexts do not decrypt under the keys sent with them, so the sum is unknown.
@@ -50,6 +58,11 @@ export function implausibility(config: RoundConfig, { size, values }: GroupSums)
   if (config.suite !== 'pad' && values.every((value) => value === -(2 ** (layout.word_bits - 1))))
     return { reason: 'spoiled' };
   const noise = NOISE_TAIL_STD_DEVS * Math.sqrt(noiseVariance(config, size));
+  if (layout.vector) {
+    // The norm of the noise is concentrated around sigma * sqrt(d). The last factor allows for floating-point error.
+    const longest = size * privacy.clip_norm + Math.sqrt(noiseVariance(config, size) * values.length) + noise;
+    return computeUnitNorm(values) > longest * (1 + 1e-9) ? { reason: 'out_of_range' } : undefined;
+  }
   const width = layout.fields.length;
   // With unit `router`, the whole signal is encoded and clipped, and both steps round. With unit `request`, each
   // request is encoded separately and stays exactly within its range.

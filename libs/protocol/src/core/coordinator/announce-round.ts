@@ -2,8 +2,6 @@ import { honestQuorum, planNoise, rhoToBudgetUnits, type Variance } from '@secag
 import {
   type ClusterHash,
   type Combination,
-  type FieldSpec,
-  requestNorm,
   requiredWordBits,
   type RoundConfig,
   roundConfigMessage,
@@ -16,6 +14,7 @@ import { clusterPolicy, type FleetView, leastColluders, ownKey } from '../fleet/
 import { checkFresh } from '../fleet/freshness';
 import { type Step } from '../role';
 import { chooseSuite } from '../round/choose-suite';
+import { type LayoutPlan, planLayout } from '../round/planned-layout';
 import { noiseStdDevUnits, withPrivacyErrors } from '../round/privacy';
 import { type VerifiedRound, verifyAnnouncement } from '../round/verified-round';
 import { type Identity, signDocument } from '../wire/documents';
@@ -75,15 +74,10 @@ function checkNoneOpen({ rounds }: CoordinatorState, cluster: string): void {
   throw new SecaggError('round_open', problem, { round, deadline });
 }
 
-export interface RoundPlan {
+export interface RoundPlan extends LayoutPlan {
   readonly cluster: ClusterHash;
   readonly round: RoundNumber;
-  /** The catalogue of model–task pairs, sorted and without duplicates. */
-  readonly keys: readonly string[];
-  readonly fields: readonly FieldSpec[];
-  readonly maxRequestsPerRouter: number;
   readonly minParticipantsPerGroup: number;
-  readonly maxParticipants: number;
   readonly groups: number;
   /**
    * How the groups are combined into one result. Defaults to `sum`. The robust combinations need at least 3 groups and
@@ -96,7 +90,7 @@ export interface RoundPlan {
     readonly unit: 'router' | 'request';
     /**
      * The L2 bound on a router's whole vector, for unit `router`. For unit `request`, the bound is derived from the
-     * layout.
+     * layout. In a vector round, it is the number of integer units that represent the L2 bound, and is optional.
      */
     readonly routerClipNorm?: number;
     /** The target privacy cost of the round. `unsafe-none` disables noise and gives no privacy guarantee. */
@@ -120,17 +114,8 @@ export function planRound(
   plan: RoundPlan,
   nowMs: number,
 ): VerifiedRound {
-  const shape = {
-    keys: [...plan.keys],
-    fields: [...plan.fields],
-    max_requests_per_router: plan.maxRequestsPerRouter,
-    max_participants: plan.maxParticipants,
-  };
-  const dimension = plan.keys.length * plan.fields.length;
+  const { shape, dimension, clipNorm } = planLayout(plan);
   const { unit, rho } = plan.privacy;
-  const clipNorm = unit === 'request' ? requestNorm(shape) : plan.privacy.routerClipNorm;
-  if (clipNorm === undefined)
-    throw new SecaggError('invalid', 'privacy unit `router` requires a clip norm', { path: 'privacy.routerClipNorm' });
   const policy = clusterPolicy(view, plan.cluster);
   const assumedColluders =
     plan.privacy.assumedColluders ??

@@ -61,7 +61,8 @@ function getFruitlessReason(round: RoundState): Fruitless | undefined {
  * Implausible groups are skipped for robust combinations, which publish without them.
  */
 function isAllWithheld({ verified: { config, dimension }, result = [], proposal }: RoundState): boolean {
-  const { keys, fields, word_bits } = config.layout;
+  const { keys, fields, word_bits, vector } = config.layout;
+  if (vector) return false;
   const samples = fields.findIndex(({ name }) => name === 'samples');
   const counts = new Float64Array(keys.length);
   const isRobust = config.combination !== 'sum';

@@ -13,9 +13,12 @@ import { examineGroups, type GroupScore } from '../../accountability/robust/exam
 import { implausibility, type ImplausibleGroup } from '../../accountability/robust/plausibility';
 import { noiseVariance, withNoise } from '../round/privacy';
 import { type OpenedRound, type OpenedSums } from './audited-round';
+import { summariseVector, type VectorSummary } from './vector-result';
 import { type SuspicionEvent } from '../../accountability/robust/cluster-record';
 
 export interface OpenedResult extends DecodedSums {
+  /** Present for a plausible vector round, whose signal has no model–task pairs. */
+  readonly vector?: VectorSummary;
   /** The ids of the included routers, sorted. This field and `left_out` are absent if only the sums are known. */
   readonly participants?: readonly string[];
   readonly left_out?: readonly { readonly router: PartyId; readonly reason: 'unusable' | 'group_too_small' }[];
@@ -54,12 +57,13 @@ export function publishedResult(opened: OpenedSums): OpenedResult;
 export function publishedResult(audited: OpenedSums): OpenedResult {
   const { round, set, cost } = audited;
   const { combination } = round.config;
-  const { groups, robust, implausible, signal, details, withheld } =
+  const { groups, robust, implausible, signal, details, withheld, vector } =
     combination === 'sum' ? plainSum(audited) : robustSum(audited, combination);
   return {
     signal,
     details,
     withheld,
+    ...(vector ? { vector } : {}),
     ...(set ? { participants: listRouters(set, groups), left_out: set.excluded } : {}),
     ...(robust ? { robust } : {}),
     ...(implausible ? { implausible } : {}),
@@ -69,7 +73,7 @@ export function publishedResult(audited: OpenedSums): OpenedResult {
 
 const finiteOrNull = (value: number): number | null => (Number.isFinite(value) ? value : null);
 
-interface Combined extends DecodedSums, Pick<OpenedResult, 'robust' | 'implausible'> {
+interface Combined extends DecodedSums, Pick<OpenedResult, 'robust' | 'implausible' | 'vector'> {
   /** The groups included in the result. Absent if all groups are included. */
   readonly groups?: ReadonlySet<number>;
 }
@@ -87,6 +91,13 @@ function plainSum(audited: OpenedSums): Combined {
       details: {},
       withheld: config.layout.keys.map((key) => ({ key, reason: 'implausible' })),
       implausible,
+    };
+  if (config.layout.vector)
+    return {
+      signal: { schema_version: 1, ...header, reward_signals: {} },
+      details: {},
+      withheld: [],
+      vector: summariseVector(config.layout.vector, audited),
     };
   return decodeSums(config.layout, sumGroups(audited.sums, dimension), {
     noiseVariance: noiseVariance(config, participants),
@@ -132,7 +143,7 @@ const listRouters = (set: NonNullable<OpenedSums['set']>, groups?: ReadonlySet<n
     .sort();
 
 function buildHeader({ round: { config }, cost }: OpenedSums, participants: number) {
-  const samplesScale = config.layout.fields.find((field) => field.name === 'samples')?.scale as number;
+  const samplesScale = config.layout.fields.find((field) => field.name === 'samples')?.scale;
   return {
     aggregation_round: config.round,
     cluster_hash: config.cluster,
@@ -141,7 +152,8 @@ function buildHeader({ round: { config }, cost }: OpenedSums, participants: numb
     ...(withNoise(config)
       ? {
           privacy_budget_used: cost.epsilon,
-          noise_scale: Math.sqrt(noiseVariance(config, participants)) / samplesScale,
+          // A vector round has no sample counts.
+          ...(samplesScale && { noise_scale: Math.sqrt(noiseVariance(config, participants)) / samplesScale }),
         }
       : {}),
   };
@@ -242,13 +254,13 @@ function roundScore(score: GroupScore): GroupScore {
 
 /**
  * Extracts the evidence for priors from a verified round.
- * @returns undefined if the round is implausible.
+ * @returns undefined if the round is implausible or is a vector round.
  */
 export function roundEvidence(
   audited: OpenedSums,
   result: Pick<OpenedResult, 'signal' | 'details' | 'withheld' | 'privacy'> & { readonly implausible?: unknown },
 ) {
-  if (result.implausible) return undefined;
+  if (result.implausible || audited.round.config.layout.vector) return undefined;
   const { signal, details, withheld, privacy } = result;
   const { config, dimension } = audited.round;
   const layout = { keys: config.layout.keys, fields: config.layout.fields };

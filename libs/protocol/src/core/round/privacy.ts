@@ -3,7 +3,7 @@
  * formulas are in libs/dp-noise.
  */
 import { costOfRound, costOfSum, DpNoiseError, type Release, rhoToEpsilon, unitsToRho } from '@secagg/dp-noise';
-import { type Epoch, requestNorm, type RoundConfig, SecaggError } from '@secagg/schema';
+import { type Epoch, layoutDimension, requestNorm, type RoundConfig, SecaggError } from '@secagg/schema';
 import { ensure } from '../checks/check';
 import { type CheckName } from '../checks/names';
 
@@ -21,16 +21,22 @@ const toRelease = (config: RoundConfig): Release => ({
     denominator: config.privacy.noise_variance_denominator,
   },
   sensitivity: config.privacy.clip_norm,
-  dimension: config.layout.keys.length * config.layout.fields.length,
+  dimension: layoutDimension(config.layout),
 });
 
 /**
  * Checks that the announced clip norm bounds the L2 norm of one privacy unit. With unit `router` it always does,
  * because routers clip to it. With unit `request` the layout determines the largest norm, and a smaller announced bound
- * would understate the privacy cost.
+ * would understate the privacy cost. A vector round requires the unit `router`, and its word size relies on the layout's
+ * bound.
  * @throws SecaggError `policy` if the announced bound is too small.
  */
 export function checkClipNorm({ layout, privacy, round }: RoundConfig): void {
+  if (layout.vector) {
+    const isClipped = privacy.unit === 'router' && privacy.clip_norm === layout.vector.bound_units;
+    const required = `a vector round requires the privacy unit router and a clip norm of ${layout.vector.bound_units}`;
+    ensure('policy.clip_norm', isClipped, 'policy', required, { round });
+  }
   if (privacy.unit !== 'request') return;
   const norm = requestNorm(layout);
   const problem = `a request can have norm ${norm}, which exceeds the announced clip norm ${privacy.clip_norm}`;

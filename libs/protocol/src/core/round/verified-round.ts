@@ -7,6 +7,7 @@ import {
   type Bytes,
   type ClusterHash,
   type ClusterPolicy,
+  layoutDimension,
   type PartyId,
   type RoundConfig,
   roundConfigMessage,
@@ -39,7 +40,7 @@ export interface AnnouncedRound {
   /** The details that identify the round in errors. */
   readonly at: { readonly round: number };
   readonly epoch: VerifiedEpoch;
-  /** The number of words in a vector: model–task pairs times fields. */
+  /** The number of words in a vector: model–task pairs times fields, or the declared length. */
   readonly dimension: number;
   /**
    * Returns the cipher that encrypts and adds the round's vectors. Throws `unsupported_suite` if the vectors exceed the
@@ -137,7 +138,7 @@ export function deriveRound(known: FleetView, epoch: VerifiedEpoch, announcement
 export function readAnnouncement(epoch: VerifiedEpoch, announcement: Signed): AnnouncedRound {
   const config = roundConfigMessage.decode(announcement.body);
   const hash = configHash(announcement.body);
-  const dimension = config.layout.keys.length * config.layout.fields.length;
+  const dimension = layoutDimension(config.layout);
   let cipher: VectorCipher | undefined;
   return {
     announcement,
@@ -185,6 +186,7 @@ function checkPolicy(view: FleetView, policy: ClusterPolicy, config: RoundConfig
   const withstands = config.combination === 'sum' || groups >= MIN_ROBUST_GROUPS;
   const robust = `a ${config.combination} needs at least ${MIN_ROBUST_GROUPS} groups to tolerate a malicious router`;
   allow('policy.groups', withstands, robust);
+  allow('policy.groups', !layout.vector || groups === 1, 'a vector round must have exactly one group');
   const required = policy.min_assumed_colluders;
   const few = `the policy requires at least ${required} assumed colluders per group, got ${colluders}`;
   allow('policy.colluders', colluders >= required, few);
@@ -202,7 +204,7 @@ function checkPolicy(view: FleetView, policy: ClusterPolicy, config: RoundConfig
   });
   const wide = layout.word_bits >= wordBitsFor({ ...layout, noiseStdDevUnits: noise });
   allow('policy.word_width', wide, 'the word size is too small for the noise, so sums could wrap around');
-  const dimension = layout.keys.length * layout.fields.length;
+  const dimension = layoutDimension(layout);
   const fitsSuite = suiteHasRoom(config.suite, dimension, layout.word_bits, most);
   allow(
     'policy.word_width',

@@ -52,6 +52,8 @@ const USUAL: Readonly<Record<string, readonly string[]>> = {
   kind: ['published', 'receipt-not-honoured', 'two-announcements'],
   model: ['m'],
   task: ['t'],
+  format: ['float32', 'float64'],
+  values: ['sum', 'none'],
   wait_ms: ['0'],
 };
 
@@ -83,6 +85,7 @@ export const BODIES: Readonly<Record<string, readonly string[]>> = {
   signed: ['operator-request', 'signed'],
   traces: ['traces'],
   transfers: ['seed-transfer', 'signed'],
+  vector: ['vector'],
   votes: ['vote-envelope'],
 };
 
@@ -247,6 +250,7 @@ const jsonBodies: Readonly<Record<string, (subjects: Subjects) => object>> = {
   rank: () => rankRequest,
   signal: ({ cluster }) => createSignal(cluster),
   session: ({ token }) => ({ token }),
+  vector: () => [0.5, -0.25, 0],
 };
 
 function generateBody(types: readonly string[], subjects: Subjects, draw: UnsafeDraw): Bytes {

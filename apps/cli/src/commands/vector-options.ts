@@ -1,0 +1,87 @@
+/** The options that declare a vector cluster, shared by `fleet init` and `cluster set-vector`. */
+import { type OptionsOf } from '@secagg/host';
+import { MAX_L2_BOUND, MAX_VECTOR_LENGTH, MIN_L2_BOUND, type VectorShape } from '@secagg/schema';
+import { type Command } from '../command';
+import { UsageError } from '../output';
+import { positive, positiveCount } from '../parse';
+
+const MAX_PARTICIPANTS = 1_000_000;
+const MAX_ROUND_SECONDS = 7 * 86_400;
+const MAX_INTERVAL_SECONDS = 30 * 86_400;
+
+export const addVectorOptions = <Arguments extends unknown[], Options>(command: Command<Arguments, Options>) =>
+  command
+    .option(
+      '--vector-length <n>',
+      'sum vectors with this many elements (up to 100000) instead of signals',
+      positiveCount,
+    )
+    .option('--l2-bound <b>', "maximum L2 norm of one router's vector; a longer vector is scaled down", positive)
+    .option('--max-participants <n>', 'close a vector round as soon as it has this many contributions', positiveCount)
+    .option('--round-s <n>', 'seconds for which a vector round collects contributions (initially 30)', positiveCount)
+    .option(
+      '--every-s <n>',
+      'start a vector round at this interval in seconds (initially, only `secagg round start` starts one)',
+      positiveCount,
+    );
+export type VectorOptions = OptionsOf<typeof addVectorOptions>;
+
+/** The fields of a cluster's configuration that the vector options set. */
+export interface VectorSettings {
+  readonly vector: VectorShape;
+  readonly maxParticipants?: number;
+  readonly durationMs?: number;
+  readonly trigger?: object;
+}
+
+const hasVectorOptions = ({ vectorLength, l2Bound, maxParticipants, roundS, everyS }: VectorOptions): boolean =>
+  [vectorLength, l2Bound, maxParticipants, roundS, everyS].some((value) => value !== undefined);
+
+/**
+ * Converts the options to settings.
+ * @param before the cluster's current vector, which supplies the length or bound if its option is omitted
+ */
+export function createVectorSettings(options: VectorOptions, before?: VectorShape): VectorSettings {
+  const { vectorLength: length = before?.length, l2Bound = before?.l2Bound, maxParticipants, roundS, everyS } = options;
+  if (length === undefined || l2Bound === undefined)
+    throw new UsageError('a vector cluster requires both --vector-length and --l2-bound');
+  checkRange('--vector-length', length, 1, MAX_VECTOR_LENGTH);
+  checkRange('--l2-bound', l2Bound, MIN_L2_BOUND, MAX_L2_BOUND);
+  checkRange('--max-participants', maxParticipants, 1, MAX_PARTICIPANTS);
+  checkRange('--round-s', roundS, 1, MAX_ROUND_SECONDS);
+  checkRange('--every-s', everyS, 1, MAX_INTERVAL_SECONDS);
+  return {
+    vector: { length, l2Bound },
+    ...(maxParticipants !== undefined && { maxParticipants }),
+    ...(roundS !== undefined && { durationMs: roundS * 1000 }),
+    // A training run spends its budget in one session, so do not spread its rounds over the budget window.
+    ...(everyS !== undefined && { trigger: { kind: 'interval', everyMs: everyS * 1000, spreadBudget: false } }),
+  };
+}
+
+/** Returns what the first cluster of a new fleet aggregates: the signals of some models, or a vector. */
+export function chooseFirstContent(
+  options: VectorOptions & { readonly coordinator?: string; readonly models?: string[]; readonly unit?: string },
+): { readonly models: readonly string[] } | VectorSettings {
+  const { coordinator, models = [], unit = 'router' } = options;
+  if (!hasVectorOptions(options)) {
+    if ((coordinator === undefined) !== (models.length === 0))
+      throw new UsageError(
+        '--coordinator and --models must be used together; for vectors, use --vector-length instead of --models',
+      );
+    return { models };
+  }
+  const settings = createVectorSettings(options);
+  if (coordinator === undefined) throw new UsageError('--vector-length requires --coordinator');
+  if (models.length > 0) throw new UsageError('--vector-length and --models are mutually exclusive');
+  if (unit !== 'router') throw new UsageError(`a vector cluster requires --unit router, got ${unit}`);
+  return settings;
+}
+
+export const checkMaxParticipants = ({ maxParticipants }: VectorOptions, minParticipants: number): void =>
+  checkRange('--max-participants', maxParticipants, minParticipants, MAX_PARTICIPANTS);
+
+function checkRange(option: string, value: number | undefined, min: number, max: number): void {
+  if (value !== undefined && (value < min || value > max))
+    throw new UsageError(`${option} must be from ${min} to ${max}, got ${value}`);
+}

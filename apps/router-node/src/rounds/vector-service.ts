@@ -1,0 +1,200 @@
+/**
+ * Accepts vectors and returns the results of vector rounds (docs/vectors.md). No method contacts the coordinator or
+ * affects whether the node joins a round, so other parties cannot tell whether or when a vector was submitted.
+ */
+import {
+  createVectorResult,
+  type VectorAggregate,
+  type VectorOptions,
+  type VectorResult,
+  type VectorSubmission,
+} from '@secagg/client';
+import { Changes } from '@secagg/http';
+import { roundKey } from '@secagg/protocol';
+import {
+  getVectorShape,
+  measureVector,
+  parseVector,
+  SecaggError,
+  type VectorLayout,
+  type VectorShape,
+  voteBodyMessage,
+} from '@secagg/schema';
+import { type Node } from '../node';
+import { type ObservationStore } from '../observations/observation-service';
+import { type RouterStore } from '../store/router-store';
+
+/** How long a submission waits for the first responses from the coordinator after the node has started. */
+const START_WAIT_MS = 5000;
+/** How often a waiting call checks the conditions that do not notify it. */
+const RECHECK_MS = 250;
+/** Round numbers jump after a coordinator is restored, so only this many rounds of a gap are looked up. */
+const MAX_GAP_LOOKUPS = 100;
+
+/** What the node has learned about the progress of the cluster's rounds. */
+export interface RoundProgress {
+  /** The latest round that the coordinator has reported, or undefined before its first response. */
+  readonly reportedRound: number | undefined;
+  /** Whether the node is still fetching the results that it missed while it was out of contact. */
+  readonly isCatchingUp: boolean;
+  /** The keys of rounds that the coordinator reports as finished without an outcome. */
+  readonly undecided: ReadonlySet<string>;
+}
+
+export class VectorService {
+  private readonly changes = new Changes();
+  private readonly closing = new AbortController();
+  /** Undefined until the cluster's plan is known, and null if the cluster does not sum vectors. */
+  private shape: VectorShape | null | undefined;
+  private announcedRound = 0;
+
+  constructor(
+    private readonly config: Pick<Node['config'], 'cluster' | 'privacyUnit'>,
+    private readonly store: Pick<RouterStore, 'journal' | 'decided' | 'vectorResults'>,
+    private readonly observations: Pick<ObservationStore, 'putVector'>,
+    private readonly getProgress: () => RoundProgress,
+  ) {}
+
+  /** Records the layout of the cluster's plan or, with `round`, of a verified announcement. */
+  learn(layout: VectorLayout | undefined, round = 0): void {
+    this.shape = layout ? getVectorShape(layout) : null;
+    this.announcedRound = Math.max(this.announcedRound, round);
+    this.changes.notify();
+  }
+
+  /** Wakes the waiting calls. Call this after a result has been stored. */
+  notify(): void {
+    this.changes.notify();
+  }
+
+  /** Makes every waiting call fail with `unavailable`. */
+  close(): void {
+    this.closing.abort(new SecaggError('unavailable', 'the node is shutting down'));
+  }
+
+  /**
+   * Validates a vector and stores it durably for the next round.
+   * @throws SecaggError `invalid` for a bad vector or `after`, `policy` if the node or its cluster does not accept
+   * vectors, or `unavailable` if the node has not reached the coordinator since it started
+   */
+  async submit(values: unknown, options: VectorOptions = {}): Promise<VectorSubmission> {
+    // Copy the vector before the first wait, because the caller may reuse its array.
+    const vector = parseVector(values);
+    checkAfter(options.after);
+    const { length, l2Bound } = await this.waitForShape(options.signal);
+    if (vector.length !== length) parseVector(vector, length);
+    const latest = this.getLatestRound();
+    const { after = latest } = options;
+    if (after > latest)
+      throw new SecaggError(
+        'invalid',
+        `invalid after: the latest round that this node knows is ${latest}, got ${after}`,
+        {
+          path: 'after',
+        },
+      );
+    const isLate = this.store.vectorResults.latestRound(this.config.cluster) > after;
+    const status = isLate ? 'too_late' : await this.observations.putVector({ after, values: vector });
+    return { status, after, l2_bound: l2Bound, ...measureVector(vector, l2Bound) };
+  }
+
+  /**
+   * Returns the first result above round `after`, or the latest result if `after` is omitted.
+   * @returns undefined if there is no such result within `waitMs`
+   * @throws SecaggError `policy` if the sum of that round is implausible
+   */
+  async result({ after, signal, waitMs = 0 }: VectorOptions & { waitMs?: number } = {}): Promise<
+    VectorResult | undefined
+  > {
+    checkAfter(after);
+    const round = await this.waitFor(() => this.findRound(after), waitMs, signal);
+    if (round === undefined) return undefined;
+    const { description, sum } = this.read(round);
+    return createVectorResult({ ...description, skipped_rounds: this.countSkipped(after ?? round - 1, round) }, sum);
+  }
+
+  /** Submits a vector and waits for the result of its round. */
+  async aggregate(values: unknown, options: VectorOptions = {}): Promise<VectorAggregate> {
+    const submission = await this.submit(values, options);
+    const result = await this.result({ ...options, after: submission.after, waitMs: Infinity });
+    return { ...(result as VectorResult), submission };
+  }
+
+  /** @throws SecaggError `not_found` if the round has no stored result, or `policy` if its sum is implausible */
+  read(round: number) {
+    const stored = this.store.vectorResults.get(this.config.cluster, round);
+    if (!stored) throw new SecaggError('not_found', `this node has no vector result for round ${round}`, { round });
+    if (stored.usable) return stored.usable;
+    const problem = `the sum of round ${round} is impossible for honest nodes, so it is withheld`;
+    throw new SecaggError('policy', `${problem}; continue with after=${round}`, { round });
+  }
+
+  private async waitForShape(signal: AbortSignal | undefined): Promise<VectorShape> {
+    if (this.config.privacyUnit !== 'router')
+      throw new SecaggError('policy', 'vectors require the privacy unit router; set SECAGG_PRIVACY_UNIT=router');
+    const getShape = () => (this.getProgress().reportedRound === undefined ? undefined : this.shape);
+    const shape = await this.waitFor(getShape, START_WAIT_MS, signal);
+    if (shape === undefined)
+      throw new SecaggError(
+        'unavailable',
+        "the node has not yet received its cluster's plan from the coordinator; retry later",
+      );
+    if (shape === null)
+      throw new SecaggError(
+        'policy',
+        "this node's cluster does not sum vectors; declare one with `secagg cluster set-vector`",
+      );
+    return shape;
+  }
+
+  private getLatestRound(): number {
+    const { journal, vectorResults } = this.store;
+    const { cluster } = this.config;
+    const answered = journal.hasBegun ? (journal.state.highestRound.get(cluster) ?? 0) : 0;
+    const { reportedRound = 0 } = this.getProgress();
+    return Math.max(this.announcedRound, answered, reportedRound, vectorResults.latestRound(cluster));
+  }
+
+  /** Holds a result back while an earlier round may still produce one, so that callers receive results in order. */
+  private findRound(after: number | undefined): number | undefined {
+    const { journal, vectorResults } = this.store;
+    const { cluster } = this.config;
+    if (after === undefined) return vectorResults.latestRound(cluster) || undefined;
+    const next = vectorResults.nextRound(cluster, after);
+    if (next === undefined || this.countSkipped(after, next) === 0) return next;
+    const { isCatchingUp, undecided } = this.getProgress();
+    const isUnsettled = [...journal.state.participations].some(
+      ([key, { round, outcome }]) =>
+        key === roundKey(cluster, round) && round > after && round < next && !outcome && !undecided.has(key),
+    );
+    return isCatchingUp || isUnsettled ? undefined : next;
+  }
+
+  /** Counts the rounds strictly between two numbers that are not known to be aborted. */
+  private countSkipped(after: number, round: number): number {
+    let aborted = 0;
+    for (let other = Math.max(after + 1, round - MAX_GAP_LOOKUPS); other < round; other++) {
+      const body = this.store.decided.decisionBody(roundKey(this.config.cluster, other));
+      if (body && voteBodyMessage.decode(body).kind === 'abort') aborted++;
+    }
+    return round - after - 1 - aborted;
+  }
+
+  private async waitFor<T>(find: () => T | undefined, waitMs: number, signal?: AbortSignal): Promise<T | undefined> {
+    const stopped = signal ? AbortSignal.any([signal, this.closing.signal]) : this.closing.signal;
+    for (const untilMs = performance.now() + waitMs; ; ) {
+      stopped.throwIfAborted();
+      const found = find();
+      const leftMs = untilMs - performance.now();
+      if (found !== undefined || leftMs <= 0) return found;
+      await this.changes.next(Math.min(leftMs, RECHECK_MS), stopped);
+    }
+  }
+}
+
+function checkAfter(after: number | undefined): void {
+  if (after !== undefined && !(Number.isSafeInteger(after) && after >= 0))
+    throw new SecaggError('invalid', `invalid after: expected a round number or 0, got ${String(after)}`, {
+      path: 'after',
+    });
+}

@@ -1,0 +1,106 @@
+/** The operations of a node whose cluster sums arbitrary vectors (docs/vectors.md). */
+import { vectorRoundSchema, vectorSubmissionSchema } from '@secagg/client';
+import {
+  defineOperation,
+  describeReply,
+  integerText,
+  json,
+  JSON_TYPE,
+  jsonReply,
+  noContent,
+  type Operation,
+  waitParameter,
+} from '@secagg/http';
+import { MAX_VECTOR_LENGTH, SecaggError, type VectorFormat, vectorFromBytes, vectorToBytes } from '@secagg/schema';
+import { z } from 'zod';
+import { decodeText, parseJson } from '../observations/json-text';
+import { type Router } from '../rounds/router';
+
+const BINARY_TYPE = 'application/octet-stream';
+const binary = { type: BINARY_TYPE };
+/** A double needs at most 25 characters in JSON. The rest allows for indentation. */
+const MAX_BODY_BYTES = MAX_VECTOR_LENGTH * 40;
+
+const after = integerText(0, Number.MAX_SAFE_INTEGER).optional();
+const elements = z.array(z.number()).max(MAX_VECTOR_LENGTH);
+
+export const putVector = ({ vectors }: Pick<Router, 'vectors'>): Operation =>
+  defineOperation({
+    id: 'put-vector',
+    method: 'put',
+    path: '/v1/vector',
+    summary: 'Stores the vector for the next round, as a JSON array or as little-endian binary numbers',
+    query: {
+      after: after.describe('the last round whose result you have used; defaults to the latest round that has started'),
+      format: z
+        .enum(['float32', 'float64'])
+        .optional()
+        .describe('the type of the elements; required for a binary body'),
+    },
+    request: [json(elements), binary],
+    replies: {
+      200: describeReply(json(vectorSubmissionSchema), 'Whether the vector was stored, and whether it is clipped'),
+    },
+    async handle(call) {
+      const body = await call.body(MAX_BODY_BYTES);
+      const values =
+        call.contentType === JSON_TYPE ? parseJsonVector(body) : parseBinaryVector(body, call.query.format);
+      return jsonReply(await vectors.submit(values, { after: call.query.after }));
+    },
+  });
+
+function parseJsonVector(body: Uint8Array): unknown {
+  const text = decodeText(body);
+  // Python's json module writes these literals, which are not JSON.
+  const literal = /NaN|Infinity/.exec(text);
+  if (literal)
+    throw new SecaggError('invalid', `invalid vector: expected finite numbers, got ${literal[0]}`, { path: 'vector' });
+  return parseJson(text, 'the body');
+}
+
+function parseBinaryVector(body: Uint8Array, format: VectorFormat | undefined): Float64Array {
+  // The size cannot determine the format, because twice as many float32 elements would pass as float64.
+  if (format === undefined)
+    throw new SecaggError('invalid', 'a binary vector requires ?format=float32 or ?format=float64', { path: 'format' });
+  return vectorFromBytes(body, format);
+}
+
+export const getVectorResult = ({ vectors }: Pick<Router, 'vectors'>): Operation =>
+  defineOperation({
+    id: 'get-vector-result',
+    path: '/v1/vector/result',
+    summary: 'Returns the verified result of a vector round, and optionally waits for it',
+    query: {
+      after: after.describe('return the first result above this round; without it, return the latest result'),
+      values: z.enum(['mean', 'sum', 'none']).default('mean').describe('the elements to include in the response'),
+      wait_ms: waitParameter(0),
+    },
+    waits: null,
+    replies: {
+      200: describeReply(
+        json(vectorRoundSchema.extend({ mean: elements.optional(), sum: elements.optional() })),
+        'The result',
+      ),
+      204: 'there was no such result before the wait expired',
+    },
+    async handle({ query: { after, values, wait_ms: waitMs }, signal }) {
+      const result = await vectors.result({ after, waitMs, signal }).catch((error: unknown) => {
+        if (!signal.aborted) throw error;
+      });
+      if (!result) return noContent;
+      const { sum, mean, ...round } = result;
+      return jsonReply(values === 'none' ? round : { ...round, [values]: Array.from(values === 'sum' ? sum : mean) });
+    },
+  });
+
+export const getVectorSum = ({ vectors }: Pick<Router, 'vectors'>): Operation =>
+  defineOperation({
+    id: 'get-vector-sum',
+    path: '/v1/vector/rounds/:round/sum',
+    summary: 'Returns the verified sum of a vector round as little-endian float64 numbers',
+    params: { round: integerText(1, Number.MAX_SAFE_INTEGER) },
+    replies: { 200: describeReply(binary, 'The sum'), 404: 'the node has no result for this round' },
+    async handle({ params: { round } }) {
+      return { status: 200, type: BINARY_TYPE, body: vectorToBytes(vectors.read(round).sum) };
+    },
+  });

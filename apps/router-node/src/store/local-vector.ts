@@ -1,0 +1,67 @@
+/** Stores the vectors that were submitted to this node. At most one waits for a round; the others are claimed. */
+import { type Database } from '@secagg/journal/sqlite';
+import { vectorFromBytes, vectorToBytes } from '@secagg/schema';
+import { nextId, type RowSeal } from './row-seal';
+
+export interface LocalVector {
+  /** The vector is meant for the first round above this number that has a result. */
+  readonly after: number;
+  readonly values: Float64Array;
+}
+
+export type StoredVectorStatus = 'queued' | 'replaced' | 'already_sent';
+
+export class LocalVectorTable {
+  constructor(
+    private readonly database: Database,
+    private readonly sealed: RowSeal,
+    private readonly cluster: string,
+  ) {}
+
+  /** Durably replaces the waiting vector, unless a round has already claimed a vector with the same `after`. */
+  put({ after, values }: LocalVector, nowMs: number): StoredVectorStatus {
+    const { database, cluster } = this;
+    return database.transaction(() => {
+      const claimed = 'SELECT 1 FROM local_vector WHERE cluster = ? AND after_round = ? AND taken_by IS NOT NULL';
+      if (database.get(claimed, cluster, after)) return 'already_sent';
+      const replaced = database.run('DELETE FROM local_vector WHERE taken_by IS NULL');
+      const id = nextId(database, 'local_vector');
+      const body = this.sealed.seal(Buffer.from(vectorToBytes(values)).toString('base64'), 'local_vector', id);
+      database.insert('local_vector', { id, cluster, after_round: after, received_at_ms: nowMs, body });
+      return replaced > 0 ? 'replaced' : 'queued';
+    });
+  }
+
+  /** Returns the waiting vector if its `after` is at least `minAfter` and below `round`. */
+  waiting(minAfter: number, round: number): Float64Array | undefined {
+    const row = this.database.get(
+      'SELECT id, body FROM local_vector WHERE taken_by IS NULL AND cluster = ? AND after_round >= ? AND after_round < ?',
+      this.cluster,
+      minAfter,
+      round,
+    );
+    return row && vectorFromBytes(Buffer.from(this.sealed.open(row[1], 'local_vector', row[0] as number), 'base64'));
+  }
+
+  take(roundKey: string): void {
+    this.database.run('UPDATE local_vector SET taken_by = ? WHERE taken_by IS NULL', roundKey);
+  }
+
+  /** Returns a round's vector to the waiting state, or deletes it if a newer vector is already waiting. */
+  requeue(roundKey: string): void {
+    if (this.database.get('SELECT 1 FROM local_vector WHERE taken_by IS NULL')) this.remove(roundKey);
+    else this.database.run('UPDATE local_vector SET taken_by = NULL WHERE taken_by = ?', roundKey);
+  }
+
+  remove(roundKey: string): void {
+    this.database.run('DELETE FROM local_vector WHERE taken_by = ?', roundKey);
+  }
+
+  dropOlder(beforeMs: number): void {
+    this.database.run('DELETE FROM local_vector WHERE taken_by IS NULL AND received_at_ms < ?', beforeMs);
+  }
+
+  clear(): void {
+    this.database.run('DELETE FROM local_vector');
+  }
+}
