@@ -46,7 +46,7 @@ const kill = (id: string) => (processes.get(id) as ServiceProcess).kill();
 
 async function startRound(): Promise<number> {
   let out = '';
-  await eventually('a round starts', async () => ({ out } = await secagg('round', 'start', ...dir)).status === 0);
+  await eventually('a round starts', async () => ({ out } = await secagg('round', 'start')).status === 0);
   return (JSON.parse(out) as { round: number }).round;
 }
 
@@ -87,6 +87,7 @@ async function put(id: string, query: string, type: string, body: string | Uint8
 }
 
 beforeAll(async () => {
+  process.env.SECAGG_FLEET_DIR = dir[1];
   const url = `http://127.0.0.1:${await freePort()}`;
   const made = await json('fleet', 'init', 'vectors', '--json', '--coordinator', url, ...dir, ...INIT.split(' '));
   cluster = String(made.cluster);
@@ -105,6 +106,7 @@ beforeAll(async () => {
 });
 
 afterAll(async () => {
+  delete process.env.SECAGG_FLEET_DIR;
   await Promise.all([...processes.values()].map((service) => service.kill()));
   await Promise.all([coordinator, ...Object.values(nodes)].map((client) => client.close()));
   rmSync(directory, { recursive: true, force: true });
@@ -163,7 +165,7 @@ describe('in the first round, for which node c has no vector', () => {
   });
 
   it('shows the operator a usable result that passes the audit', async () => {
-    expect(await json('round', 'result', ...dir)).toMatchObject({ vector: { length: LENGTH, l2_bound: 1 } });
+    expect(await json('round', 'result')).toMatchObject({ vector: { length: LENGTH, l2_bound: 1 } });
   });
 
   it('returns the stored result to a caller that repeats the step', async () => {

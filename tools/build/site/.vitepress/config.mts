@@ -74,6 +74,7 @@ export default defineConfig({
         ...['troubleshooting', 'backups'].map((name) => `docs/operations/${name}`),
         'docs/scaling',
         'docs/cohorts',
+        'docs/vectors',
         'docs/cli',
       ),
       group(
