@@ -44,6 +44,16 @@ export interface AtRest {
  * Creates an {@link AtRest} cipher.
  * @param key 32 uniformly random bytes. The array is retained and not copied.
  * @throws SecaggError `invalid` if the key is not 32 bytes.
+ * @example
+ * ```ts
+ * import { randomBytes } from 'node:crypto';
+ * import { atRest, hkdf } from '@secagg/crypto';
+ *
+ * const masterKey = randomBytes(32);
+ * const cipher = atRest(hkdf(new Uint8Array(), masterKey, Buffer.from('token store'), 32), randomBytes);
+ * const stored = cipher.seal(Buffer.from('a secret'), 'tokens/alice');
+ * console.log(new TextDecoder().decode(cipher.open(stored, 'tokens/alice'))); // a secret
+ * ```
  */
 export function atRest(key: Uint8Array, random: RandomBytes): AtRest {
   if (key.length !== keyLength)

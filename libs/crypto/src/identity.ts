@@ -22,6 +22,17 @@ export interface IdentityKey {
 /**
  * Generates an Ed25519 key pair, for an identity or for voting in one epoch. The array that `random` returns becomes
  * the secret key.
+ * @example
+ * ```ts
+ * import { randomBytes } from 'node:crypto';
+ * import { generateIdentityKey, signMessage, verifyMessage, wipe } from '@secagg/crypto';
+ *
+ * const { publicKey, secretKey } = generateIdentityKey(randomBytes);
+ * const domain = { type: 'greeting', fleet: 'my-fleet' };
+ * const signature = signMessage(secretKey, domain, Buffer.from('hello'));
+ * wipe(secretKey);
+ * console.log(verifyMessage(publicKey, domain, signature, Buffer.from('hello'))); // true
+ * ```
  */
 export function generateIdentityKey(random: RandomBytes): IdentityKey {
   const secretKey = random(ed25519Lengths.secretKey);

@@ -1,3 +1,11 @@
+export { type Hpke, type Sealed, type SealingSuite, sealingSuite } from './sealing';
+export { generateIdentityKey, type IdentityKey, type MessageDomain, signMessage, verifyMessage } from './identity';
+export { type MerkleTree, merkleTree, verifyInclusion } from './transcript/merkle';
+export { type AtRest, atRest } from './at-rest';
+export { hkdf } from './hkdf';
+export { wipe } from './wipe';
+
+// @internal The exports below serve Secagg's own packages. They stay importable, but the API reference omits them.
 export * from './hkdf';
 export * from './transcript/hashing';
 export * from './transcript/merkle';
@@ -10,13 +18,6 @@ export * from './suites/suite';
 export * from './suites/vector-cipher';
 export * from './rlwe/lattice-kernel';
 export * from './sealing';
-export {
-  generateIdentityKey,
-  type IdentityKey,
-  identityPublicKey,
-  type MessageDomain,
-  signMessage,
-  verifyMessage,
-} from './identity';
-export { copySecret, secretBytes, wipe } from './wipe';
-export { type AtRest, atRest, atRestOverhead, openIdentityKey, sealedIdentityLength, sealIdentityKey } from './at-rest';
+export { identityPublicKey } from './identity';
+export { copySecret, secretBytes } from './wipe';
+export { atRestOverhead, openIdentityKey, sealedIdentityLength, sealIdentityKey } from './at-rest';

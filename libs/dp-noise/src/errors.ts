@@ -17,7 +17,19 @@ export type DpNoiseErrorCode =
   /** A ledger event is not valid in the current state. */
   | 'illegal_event';
 
-/** The error type of this library. The `code` is stable, but the message may change. */
+/**
+ * The error type of this library. The `code` is stable, but the message may change.
+ * @example
+ * ```ts
+ * import { DpNoiseError, PrivacyBudget } from '@secagg/dp-noise';
+ *
+ * try {
+ *   new PrivacyBudget({ epsilon: 1 }).spend({ epsilon: 2 });
+ * } catch (error) {
+ *   if (error instanceof DpNoiseError) console.log(error.code); // budget_exhausted
+ * }
+ * ```
+ */
 export class DpNoiseError extends Error {
   override readonly name = 'DpNoiseError';
 

@@ -50,6 +50,15 @@ export const cellOf = ({ source }: RoundEvidence, key: string): CellEvidence | u
 /**
  * Computes the prior for one model–task pair.
  * @throws If `key` is not a valid `model:task`.
+ * @example
+ * ```ts
+ * import { addStatistics, noOwnStatistics, priorOf, priorOptionsSchema, statisticsOf } from '@secagg/priors';
+ *
+ * const nowMs = Date.now();
+ * const statistics = addStatistics(noOwnStatistics, statisticsOf({ success: true, latency_s: 1.2 }));
+ * const evidence = { rounds: [], own: [{ timeMs: nowMs, statistics }], nowMs, isListed: true };
+ * console.log(priorOf('gpt-4o:code', evidence, priorOptionsSchema.parse({})).success);
+ * ```
  */
 export function priorOf(key: string, evidence: KeyEvidence, options: PriorOptions): Prior {
   const { nowMs, isListed, catalogue, exploration = EXPLORATION } = evidence;

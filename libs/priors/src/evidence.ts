@@ -98,6 +98,7 @@ export interface OwnBucket {
 }
 
 const EMPTY: Summary = { count: 0, sum: 0, squares: 0 };
+/** The statistics of zero requests, for use as the initial value of a sum. */
 export const noOwnStatistics: OwnStatistics = { count: 0, successes: 0, latency: EMPTY, quality: EMPTY, cost: EMPTY };
 
 const summariseValue = (value: number | undefined): Summary =>
@@ -105,6 +106,7 @@ const summariseValue = (value: number | undefined): Summary =>
 
 type Outcome = Pick<RewardObservation, 'success' | 'latency_s' | 'quality' | 'cost_usd' | 'tokens'>;
 
+/** Returns the statistics of one request, which {@link addStatistics} can add up. */
 export const statisticsOf = (observation: Outcome): OwnStatistics => ({
   count: 1,
   successes: Number(observation.success),

@@ -214,7 +214,16 @@ export interface Exported<T> {
   readonly left: readonly Left[];
 }
 
-/** Exports priors for LiteLLM's adaptive router. Tasks that map to the same request type are summed. */
+/**
+ * Exports priors for LiteLLM's adaptive router. Tasks that map to the same request type are summed.
+ * @example
+ * ```ts
+ * import { type Prior, toLitellm, toSemanticRouter } from '@secagg/priors';
+ *
+ * const priors: Prior[] = []; // from priorOf, or from a node's GET /v1/priors
+ * console.log(toLitellm({ priors }, { code: 'code_generation' }).file, toSemanticRouter({ priors }).file);
+ * ```
+ */
 export function toLitellm(
   { priors }: Pick<PriorsPack, 'priors'>,
   mapping: TaskMapping = {},

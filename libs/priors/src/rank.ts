@@ -8,6 +8,7 @@ import { groupBy } from './catalogue';
 const weight = z.number().min(0).max(1000);
 const usd = z.number().min(0).max(1_000_000).default(0);
 
+/** Validates a request for {@link rank} and fills in its defaults. */
 export const rankRequestSchema = z.strictObject({
   task: taskSchema,
   /** Models to choose from. */
@@ -83,6 +84,7 @@ export type RankAnswer = z.infer<typeof rankAnswerSchema>;
 
 /** Priors indexed by `model:task`. */
 export type PriorIndex = ReadonlyMap<string, Prior>;
+/** Indexes priors by model–task pair, for {@link rank}. */
 export const indexPriors = (priors: readonly Prior[]): PriorIndex =>
   new Map(priors.map((prior) => [joinKey(prior.model, prior.task), prior]));
 
@@ -99,6 +101,14 @@ type Checked = z.output<typeof rankRequestSchema>;
 /**
  * Scores the candidates for a task and sorts them, best first.
  * @param random The source of randomness, only used for `thompson`.
+ * @example
+ * ```ts
+ * import { indexPriors, type Prior, rank, rankRequestSchema } from '@secagg/priors';
+ *
+ * const priors: Prior[] = []; // from priorOf, or from a node's GET /v1/priors
+ * const request = rankRequestSchema.parse({ task: 'code', candidates: ['small', 'large'], exploration: 'thompson' });
+ * console.log(rank(indexPriors(priors), request, Math.random).best);
+ * ```
  */
 export function rank(priors: Pick<PriorIndex, 'get'>, request: Checked, random: Random): RankAnswer {
   const { task, candidates, weights, worth } = request;

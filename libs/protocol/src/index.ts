@@ -1,3 +1,30 @@
+export {
+  createSecureAggregationKeys,
+  type SecureAggregationKeys,
+  type SecureAggregationOptions,
+} from './local/secure-aggregation-keys';
+export {
+  type CoordinatorKeys,
+  parseCoordinatorKeys,
+  type ParseKeysOptions,
+  parseRouterKeys,
+  type RouterKeys,
+} from './local/party-keys';
+export { type RoundSource, SecureRewardAggregatorNode } from './local/aggregator-node';
+export {
+  type AggregationOutcome,
+  type CollectOutcome,
+  type RunRoundOptions,
+  SecureRewardAggregatorCoordinator,
+} from './local/aggregator-coordinator';
+export { type EncryptedRewardContribution } from './local/contribution-json';
+export { type CoordinatorConnection } from './local/coordinator-link';
+export { type SaveKeys } from './local/json';
+export { type PublishedResult } from './core/result/published-result';
+export { auditTranscript } from './auditor/audit-round';
+export { decodeAuthorityKey } from './auditor/transcript-files';
+
+// @internal The exports below serve Secagg's own packages. They stay importable, but the API reference omits them.
 export * from './auditor/audit-round';
 export * from './auditor/transcript-files';
 export * from './cohorts/cohort-sums';
@@ -57,16 +84,4 @@ export * from './local/local-vector-fleet';
 export * from './local/local-coordinator';
 export * from './local/local-member';
 export * from './local/local-router';
-export * from './local/aggregator-node';
-export * from './local/aggregator-coordinator';
 export * from './local/contribution-json';
-export { type CoordinatorConnection } from './local/coordinator-link';
-export { type SaveKeys } from './local/json';
-export {
-  type CoordinatorKeys,
-  parseCoordinatorKeys,
-  type ParseKeysOptions,
-  parseRouterKeys,
-  type RouterKeys,
-} from './local/party-keys';
-export * from './local/secure-aggregation-keys';

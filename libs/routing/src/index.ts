@@ -1,4 +1,17 @@
+export { type RoutingContext, type RoutingOptions, RoutingPipeline } from './pipeline';
+export {
+  type RouteAnswer,
+  type RouteRequest,
+  routeRequestSchema,
+  type RoutingDecision,
+  type RoutingStatus,
+} from './schemas';
+export { type CallOutcome } from './outcomes';
 export { type AnsweredTurn, type KeyedHash } from './affinity';
+export { UsageLedger } from './usage-ledger';
+export { type UsagePeriod, type UsageReport } from './usage-schemas';
+
+// @internal The exports below serve Secagg's own packages. They stay importable, but the API reference omits them.
 export { MAX_DECISIONS } from './decision-log';
 export { type Priors } from './health';
 export * from './outcomes';

@@ -41,8 +41,12 @@ export interface RoutingContext {
  *
  * @example
  * ```ts
- * const pipeline = new RoutingPipeline({ hash });
- * const context = { priors, nowMs: Date.now(), random: Math.random };
+ * import { createHmac, randomBytes } from 'node:crypto';
+ * import { routeRequestSchema, RoutingPipeline } from '@secagg/routing';
+ *
+ * const key = randomBytes(32);
+ * const pipeline = new RoutingPipeline({ hash: (text) => createHmac('sha256', key).update(text).digest('base64') });
+ * const context = { priors: new Map(), nowMs: Date.now(), random: Math.random };
  * const { best } = pipeline.route(routeRequestSchema.parse({ task: 'code', candidates: ['small', 'large'] }), context);
  * pipeline.record([{ model: best, task: 'code', latencyMs: 800, endedAtMs: context.nowMs }], context);
  * ```

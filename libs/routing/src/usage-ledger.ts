@@ -41,6 +41,8 @@ interface RoutedAnswer {
  *
  * @example
  * ```ts
+ * import { UsageLedger } from '@secagg/routing';
+ *
  * const usage = new UsageLedger();
  * usage.addDecision({ ranking: [{ model: 'small', expected_cost_usd: 0.001 }] }, 'small', Date.now());
  * console.log(usage.report('day', Date.now()).cost);

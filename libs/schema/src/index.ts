@@ -1,3 +1,19 @@
+export {
+  aggregateRewardSignals,
+  createClusterHash,
+  FederatedRewardSignal,
+  parseObservation,
+  parseSignal,
+  RewardObservation,
+  RewardSignal,
+  signalFromObservations,
+  type SignalHeader,
+  signalKey,
+  splitSignalKey,
+} from './signal';
+export { type ProblemCode, SecaggError } from './problems';
+
+// @internal The exports below serve Secagg's own packages. They stay importable, but the API reference omits them.
 export * from './ids';
 export * from './problems';
 export * from './readiness';

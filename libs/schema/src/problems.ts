@@ -92,7 +92,19 @@ export const problems = {
 
 export type ProblemCode = keyof typeof problems;
 
-/** An error with a stable code. `details` must never contain a secret or a value from a contribution. */
+/**
+ * An error with a stable code. `details` must never contain a secret or a value from a contribution.
+ * @example
+ * ```ts
+ * import { parseSignal, SecaggError } from '@secagg/schema';
+ *
+ * try {
+ *   parseSignal({ schema_version: 1 });
+ * } catch (error) {
+ *   if (error instanceof SecaggError) console.log(error.code, error.details.path);
+ * }
+ * ```
+ */
 export class SecaggError extends Error {
   override readonly name = 'SecaggError';
   /** A copy of the details passed to the constructor, so later additions affect only this error. */

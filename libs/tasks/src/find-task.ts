@@ -72,10 +72,16 @@ let weights: Weights | undefined;
  * @param wanted The tasks that may be returned.
  * @returns The task, or `undefined` if the model is uncertain or the task is not in `wanted`.
  * @example
- * findTask([
+ * ```ts
+ * import { findTask, TASKS } from '@secagg/tasks';
+ *
+ * const messages = [
  *   { role: 'user', content: 'Write a poem about the sea.' },
  *   { role: 'user', content: 'Shorter, please.' },
- * ]); // 'writing'
+ * ];
+ * console.log(findTask(messages)); // writing
+ * console.log(findTask('Translate this sentence into French: Good morning.', TASKS));
+ * ```
  */
 export function findTask(request: unknown, wanted: readonly Task[] = SAFE_TASKS): Task | undefined {
   if (wanted.length === 0) return undefined;

@@ -121,6 +121,17 @@ const longMessage = { timeoutMs: 60_000, silenceMs: 20_000 };
 const clusterPath = (cluster: string): string => `/v1/clusters/${encodeURIComponent(cluster)}`;
 const roundPath = (cluster: string, round: number): string => `${clusterPath(cluster)}/rounds/${round}`;
 
+/**
+ * Calls a coordinator's HTTP API. To verify a round, pass its `transcript` to `auditTranscript` in `@secagg/protocol`.
+ * @example
+ * ```ts
+ * import { CoordinatorClient } from '@secagg/client';
+ *
+ * const coordinator = new CoordinatorClient({ url: 'https://coordinator.example.com' });
+ * console.log(await coordinator.overview());
+ * await coordinator.close();
+ * ```
+ */
 export class CoordinatorClient extends PartyClient {
   constructor(options: CoordinatorClientOptions) {
     super({ ...options, name: 'coordinator' });

@@ -19,6 +19,17 @@ export const parentCohortsSchema = z.looseObject({
 });
 export type ParentCohorts = z.infer<typeof parentCohortsSchema>;
 
+/**
+ * Calls the HTTP API of a parent, the service that adds up the sums of cohorts. It does not verify responses.
+ * @example
+ * ```ts
+ * import { ParentClient } from '@secagg/client';
+ *
+ * const parent = new ParentClient({ url: 'https://parent.example.com' });
+ * console.log(await parent.cohorts());
+ * await parent.close();
+ * ```
+ */
 export class ParentClient extends ServiceClient {
   constructor(options: Omit<TransportOptions, 'name'>) {
     super({ ...options, name: 'parent' });

@@ -18,6 +18,19 @@ const RETRY_MS = 2_000;
 
 const uniform = (): number => randomBytes(6).readUIntBE(0, 6) / 2 ** 48;
 
+/**
+ * Caches a node's priors, so that a gateway can rank models without a network request.
+ * @example
+ * ```ts
+ * import { LocalPriors, RouterNodeClient } from '@secagg/client';
+ *
+ * const node = new RouterNodeClient({ url: 'http://127.0.0.1:8500' });
+ * const priors = new LocalPriors(node);
+ * await priors.refresh();
+ * console.log(priors.rank({ task: 'code', candidates: ['gpt-4o', 'gpt-4o-mini'] }).best);
+ * await node.close();
+ * ```
+ */
 export class LocalPriors {
   private cached: { readonly pack: PriorsPack; readonly index: PriorIndex; readonly etag: string } | undefined;
 

@@ -56,6 +56,19 @@ const VECTOR_RETRY_MS = 1000;
 
 export type RouterNodeClientOptions = Omit<TransportOptions, 'name'>;
 
+/**
+ * Reports requests to a node and asks it which model to use. Failed calls throw a `SecaggError` with a stable code.
+ * @example
+ * ```ts
+ * import { RouterNodeClient } from '@secagg/client';
+ *
+ * const node = new RouterNodeClient({ url: 'http://127.0.0.1:8500' });
+ * const { best } = await node.rank({ task: 'code', candidates: ['gpt-4o', 'gpt-4o-mini'] });
+ * await node.postObservations([{ model: best, task: 'code', success: true, latency_s: 1.2, id: 'call-1' }]);
+ * await node.postScores([{ id: 'call-1', quality: 0.9 }]);
+ * await node.close();
+ * ```
+ */
 export class RouterNodeClient extends PartyClient {
   constructor(options: RouterNodeClientOptions) {
     super({ ...options, name: 'router-node' });

@@ -125,6 +125,17 @@ export const sealingSuiteIds: readonly SealingSuiteId[] = [...suites.values()].m
 /**
  * Looks up a sealing suite by name.
  * @throws SecaggError `unsupported_suite` if the name is not in {@link sealingSuiteIds}.
+ * @example
+ * ```ts
+ * import { randomBytes } from 'node:crypto';
+ * import { sealingSuite } from '@secagg/crypto';
+ *
+ * const hpke = sealingSuite('hpke-xwing-sha256-aes256gcm');
+ * const { publicKey, secretKey } = hpke.generateKeyPair(randomBytes);
+ * const [info, metadata] = [Buffer.from('my application'), Buffer.from('message 1')];
+ * const box = hpke.seal(hpke.recipient(publicKey), info, metadata, Buffer.from('a secret'), randomBytes);
+ * console.log(hpke.open(hpke.opener(secretKey), box.encapsulation, info, metadata, box.ciphertext));
+ * ```
  */
 export function sealingSuite(id: string): SealingSuite {
   const suite = suites.get(id);

@@ -28,7 +28,16 @@ const HASH_BYTES = 32;
 /** The root of the empty tree. */
 const emptyRoot = hash('sha256', '', 'buffer');
 
-/** Builds a Merkle tree with O(n) hashes, after which each proof is only a lookup. */
+/**
+ * Builds a Merkle tree with O(n) hashes, after which each proof is only a lookup.
+ * @example
+ * ```ts
+ * import { merkleTree, verifyInclusion } from '@secagg/crypto';
+ *
+ * const tree = merkleTree(['a', 'b', 'c'].map((leaf) => Buffer.from(leaf)));
+ * console.log(verifyInclusion(Buffer.from('b'), 1, tree.size, tree.proof(1), tree.root)); // true
+ * ```
+ */
 export function merkleTree(leaves: readonly Uint8Array[]): MerkleTree {
   // The recursive definition splits at a power of two. That gives the same tree as pairing neighbours level by level
   // and promoting an unpaired last node unchanged.

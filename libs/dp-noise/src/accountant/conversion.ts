@@ -45,6 +45,13 @@ function bisect(from: number, to: number, holds: (value: number) => boolean): [n
  * @param rho at least 0
  * @param delta in (0, 1)
  * @throws DpNoiseError `invalid` if an argument is out of range
+ * @example
+ * ```ts
+ * import { epsilonToRho, rhoToEpsilon } from '@secagg/dp-noise';
+ *
+ * // Costs add up in rho. This is the total cost of 13 releases at epsilon 0.25.
+ * console.log(rhoToEpsilon(13 * epsilonToRho(0.25, 1e-6), 1e-6) < 1); // true
+ * ```
  */
 export function rhoToEpsilon(rho: number, delta: number): number {
   assertIn('rho', rho, rho >= 0 && Number.isFinite(rho));

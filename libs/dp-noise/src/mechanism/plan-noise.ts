@@ -75,6 +75,18 @@ function assertRequest({ units, sensitivity, honestQuorum: h, dimension }: Noise
  * the variance until the charge fits, including tau and rounding.
  * @throws DpNoiseError `invalid`, `variance_out_of_range` if the budget requires more noise than the sampler supports,
  * or `tau_not_negligible` if the noise is too narrow for the integer grid (use a larger scale)
+ * @example
+ * ```ts
+ * import { randomBytes } from 'node:crypto';
+ * import { addNoise, clipToL2Ball, epsilonToRho, planNoise, rhoToBudgetUnits } from '@secagg/dp-noise';
+ *
+ * // Plan for epsilon 1 with at least three honest parties. Each party adds a third of the variance.
+ * const units = rhoToBudgetUnits(epsilonToRho(1, 1e-6));
+ * const { shareVariance } = planNoise({ units, sensitivity: 100, honestQuorum: 3, dimension: 3 });
+ * const vector = Float64Array.of(300, -20, 7);
+ * clipToL2Ball(vector, 100);
+ * addNoise(vector, shareVariance, randomBytes);
+ * ```
  */
 export function planNoise(request: NoiseRequest): NoisePlan {
   assertRequest(request);

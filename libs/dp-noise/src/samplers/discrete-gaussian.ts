@@ -173,6 +173,13 @@ function multiplyShift(square: number, factor: number): number {
  * The function buffers bytes from `random`, and wipes the buffer before it returns or throws. If it throws, it also
  * wipes `out`.
  * @throws DpNoiseError `variance_out_of_range`, or `noise_out_of_range` (with a probability below 2^-2900 per sample)
+ * @example
+ * ```ts
+ * import { randomBytes } from 'node:crypto';
+ * import { sampleDiscreteGaussian } from '@secagg/dp-noise';
+ *
+ * console.log(sampleDiscreteGaussian({ numerator: 100, denominator: 1 }, new Int32Array(5), randomBytes));
+ * ```
  */
 export function sampleDiscreteGaussian(variance: Variance, out: Int32Array, random: RandomBytes): Int32Array {
   // For most vectors, one buffer of this size covers all samples.

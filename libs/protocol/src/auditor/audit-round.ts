@@ -37,6 +37,15 @@ type OpenedSum = OpenedRound['sums'][number];
  * @param authorityKey The fleet authority's Ed25519 public key, which is the only trusted input.
  * @throws SecaggError if any check fails. If the failure is specific to one part of the transcript, `details.part`
  * names it, for example `reports[2]` or `authority_key`.
+ * @example
+ * ```ts
+ * import { readFileSync } from 'node:fs';
+ * import { auditTranscript, decodeAuthorityKey } from '@secagg/protocol';
+ * import { transcriptMessage } from '@secagg/schema';
+ *
+ * const authorityKey = decodeAuthorityKey(readFileSync('authority.pub'));
+ * console.log(auditTranscript(authorityKey, transcriptMessage.decode(readFileSync('transcript.cbor'))).kind);
+ * ```
  */
 export function auditTranscript(authorityKey: Bytes, transcript: Transcript): AuditedRound {
   const steps = auditInSteps(authorityKey, transcript);

@@ -16,6 +16,16 @@ export type SignalHeader = Pick<FederatedRewardSignal, 'aggregation_round' | 'cl
  * Computes the exact signal of valid observations, using compensated float64 sums. A router uses it for its own data,
  * and tests use it as ground truth. `cost_efficiency` is the mean of each request's USD per token, so every request has
  * the same weight regardless of its length. Without observations, the signal has no entries.
+ * @example
+ * ```ts
+ * import { aggregateRewardSignals, createClusterHash, parseObservation, signalFromObservations } from '@secagg/schema';
+ *
+ * const cluster_hash = createClusterHash('eu-west', 'the secret salt of the cluster');
+ * const header = { aggregation_round: 1, cluster_hash, timestamp: new Date().toISOString() };
+ * const observation = parseObservation({ model: 'gpt-4', task: 'code', success: true, latency_s: 2 });
+ * const signal = signalFromObservations([observation], header);
+ * console.log(aggregateRewardSignals([signal, signal]).participant_count); // 2
+ * ```
  */
 export function signalFromObservations(
   observations: Iterable<RewardObservation>,

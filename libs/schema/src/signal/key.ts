@@ -61,6 +61,12 @@ export const taskSchema = z
 /**
  * Joins a model and a task into a key.
  * @throws `invalid` if the result is not a valid key.
+ * @example
+ * ```ts
+ * import { signalKey, splitSignalKey } from '@secagg/schema';
+ *
+ * console.log(splitSignalKey(signalKey('llama3:70b', 'code')).model); // llama3:70b
+ * ```
  */
 export function signalKey(model: string, task: string): string {
   const key = joinKey(model, task);

@@ -45,6 +45,12 @@ export type RewardObservation = z.infer<typeof RewardObservation>;
 /**
  * Validates an untrusted observation, treating null fields as absent.
  * @throws `invalid`, with the offending field in `details.path`.
+ * @example
+ * ```ts
+ * import { parseObservation, type RewardObservation } from '@secagg/schema';
+ *
+ * const row: RewardObservation = parseObservation({ model: 'gpt-4', task: 'code', success: true, latency_s: 2 });
+ * ```
  */
 export const parseObservation = (value: unknown): RewardObservation =>
   parseOrRefuse(RewardObservation, withoutNulls(value), 'observation');

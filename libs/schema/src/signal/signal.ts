@@ -68,6 +68,20 @@ export type FederatedRewardSignal = z.infer<typeof FederatedRewardSignal>;
 /**
  * Validates an untrusted signal, treating null fields as absent. Set `maxKeys` for rounds with a larger catalogue.
  * @throws `invalid`, with the offending field in `details.path` (`''` if the value is not an object).
+ * @example
+ * ```ts
+ * import { type FederatedRewardSignal, parseSignal, type RewardSignal } from '@secagg/schema';
+ *
+ * const code: RewardSignal = { success_rate: 0.9, avg_latency: 1.5, total_samples: 800 }; // latency in seconds
+ * const signal: FederatedRewardSignal = parseSignal({
+ *   schema_version: 1,
+ *   aggregation_round: 1,
+ *   cluster_hash: 'ab'.repeat(32),
+ *   participant_count: 1,
+ *   timestamp: '2026-01-01T00:00:00Z',
+ *   reward_signals: { 'gpt-4:code': code },
+ * });
+ * ```
  */
 export function parseSignal(value: unknown, options: { maxKeys?: number } = {}): FederatedRewardSignal {
   const { maxKeys } = options;
