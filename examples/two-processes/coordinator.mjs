@@ -14,5 +14,6 @@ const server = createServer(async (request, response) => {
 });
 server.listen(0, '127.0.0.1', () => process.send(`http://127.0.0.1:${server.address().port}`));
 
-const { signal, reason } = await coordinator.runRound({ minParticipants: 4 });
+// The time limits are generous for a slow machine. The round finishes as soon as every router has responded.
+const { signal, reason } = await coordinator.runRound({ minParticipants: 4, collectMs: 100_000, committeeMs: 100_000 });
 console.log('coordinator:', signal ? `aggregated ${signal.participant_count} routers` : reason);

@@ -1,15 +1,20 @@
 /** Runs every program in examples/ with the packed packages. */
+import { execFile } from 'node:child_process';
 import { cpSync, existsSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { promisify } from 'node:util';
 import { workspace } from './examples';
 import { runScript, usePackedProject } from './packed-project';
+import { useStandaloneNode } from './standalone-node';
 
 const MAX_LINES = 59;
+/** These examples use no package and call a running node. */
+const NEEDS_NODE = ['http-gateway.mjs', 'reward-signal.py'];
 const directory = join(workspace, 'examples');
 const read = (file: string): string => readFileSync(join(directory, file), 'utf8');
 
 const examples = readdirSync(directory, { withFileTypes: true })
-  .filter((entry) => entry.isDirectory() || entry.name.endsWith('.mjs'))
+  .filter((entry) => entry.isDirectory() || /\.(mjs|py)$/.test(entry.name))
   .map((entry) => ({ name: entry.name, main: entry.isDirectory() ? join(entry.name, 'main.mjs') : entry.name }));
 const sources = readdirSync(directory, { recursive: true, encoding: 'utf8' }).filter((file) =>
   /\.(mjs|py)$/.test(file),
@@ -28,7 +33,36 @@ describe('with the packed packages', () => {
   const project = usePackedProject();
   beforeAll(() => cpSync(directory, join(project.directory, 'examples'), { recursive: true }));
 
-  it.each(examples)('$name prints a result and exits with status 0', async ({ main }) => {
+  const selfContained = examples.filter(({ name }) => !NEEDS_NODE.includes(name));
+  it.each(selfContained)('$name prints a result and exits with status 0', async ({ main }) => {
     expect(await runScript(project.directory, join('examples', main))).not.toBe('');
+  });
+});
+
+describe('with a running node', () => {
+  const node = useStandaloneNode();
+  const run = (command: string, file: string, token = node.token) =>
+    promisify(execFile)(command, [join(directory, file)], {
+      env: { PATH: process.env.PATH, ROUTER_NODE_URL: node.url, ROUTER_NODE_TOKEN: token },
+    });
+
+  it('http-gateway.mjs follows the ranking and reports every attempt', async () => {
+    const { stdout, stderr } = await run(process.execPath, 'http-gateway.mjs');
+    expect(stderr).toBe('');
+    expect(stdout.match(/^example-large \(\w+\): Paris\.$/gm)).toHaveLength(10);
+    expect(stdout).toMatch(/^the node accepted (1\d|20) of \1 reports$/m);
+  });
+
+  it('http-gateway.mjs serves requests even if the node rejects its calls', async () => {
+    await expect(run(process.execPath, 'http-gateway.mjs', 'wrong')).rejects.toMatchObject({
+      stdout: expect.stringContaining('example-large (no ranking): Paris.'),
+      stderr: expect.stringContaining('status 401'),
+    });
+  });
+
+  it('reward-signal.py submits a signal with the latency in seconds', async () => {
+    const { stdout } = await run('python3', 'reward-signal.py');
+    expect(stdout).toContain('"avg_latency": 1.25,');
+    expect(stdout).toContain('no round has finished yet');
   });
 });
