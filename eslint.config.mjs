@@ -78,14 +78,14 @@ const protocolZones = [
 
 /** The layers of apps/router-node/src, from the lowest to the highest. No module may import from a higher layer. */
 const nodeLayers = [
-  ['aliases', 'config', 'failpoint', 'key-files'],
+  ['aliases', 'config', 'failpoint', 'handle', 'key-files'],
   ['connection', 'store'],
   ['node'],
   ['beliefs', 'observations', 'routing'],
   ['fleet'],
   ['committee', 'rounds'],
   ['gauges', 'open-stores', 'readiness'],
-  ['routes'],
+  ['direct-calls', 'routes'],
   ['service'],
   ['main', 'observations-worker'],
 ];

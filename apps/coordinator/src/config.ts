@@ -134,6 +134,8 @@ export const configSchema = z
     }
   });
 export type Config = z.infer<typeof configSchema>;
+/** The settings as they appear in a configuration file. */
+export type CoordinatorSettings = z.input<typeof configSchema>;
 
 /**
  * Reads the configuration. Throws a {@link ConfigError} that lists every missing, unknown or invalid setting with its

@@ -10,13 +10,13 @@ let reload = (): void => void (isReloadPending = true);
 process.on('SIGHUP', () => reload());
 
 async function main(): Promise<void> {
-  const [{ statSync }, host, { configSchema, readConfig }, { checkStart }, { startCoordinator }] = await Promise.all([
-    import('node:fs'),
+  const [host, { configSchema }, { checkStart }, { startCoordinator }] = await Promise.all([
     import('@secagg/host'),
     import('./config'),
     import('./key-files'),
     import('./service'),
   ]);
+  void host.collectRegularly(host.collectGarbage);
   // The configuration is read after this point, so an earlier signal needs no reload.
   isReloadPending = false;
   await host.runService(
@@ -26,20 +26,23 @@ async function main(): Promise<void> {
       schema: configSchema,
       handlesSighup: true,
       check: checkStart,
-      start: async (config, logger, onFailure) => {
-        const coordinator = await startCoordinator(
-          config,
-          { logger, onFailure },
-          {
-            read: () => readConfig(process.env),
-            page: new URL('./dashboard/', import.meta.url),
-            changedMs: statSync(process.env.SECAGG_CONFIG ?? '', { throwIfNoEntry: false })?.mtimeMs,
-          },
-        );
-        reload = () => coordinator.reload();
+      start: async (owner) => {
+        const coordinator = await startCoordinator(owner);
+        reload = () =>
+          void coordinator.reload().catch((error: unknown) => {
+            if (!(error instanceof host.ConfigError)) return owner.exit(error);
+            owner.logger.error(
+              { detail: error.message },
+              'the configuration was rejected; the previous configuration remains active',
+            );
+          });
         if (isReloadPending) reload();
-        void host.collectRegularly(host.collectGarbage);
-        return coordinator;
+        return {
+          close: () => {
+            reload = () => undefined;
+            return coordinator.close();
+          },
+        };
       },
       graceMs: ({ shutdownGraceMs }) => shutdownGraceMs,
     },

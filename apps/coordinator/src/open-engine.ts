@@ -5,7 +5,7 @@ import {
   failureFields,
   createDataDirectory,
   readStoredState,
-  type ServiceEnvironment,
+  type ServiceContext,
   checkStoredAuthority,
   wipeStoreKey,
 } from '@secagg/host';
@@ -25,10 +25,7 @@ import { openSqlite, sqliteLog } from './store/sqlite';
 export type Opened = Awaited<ReturnType<typeof openEngine>>;
 
 /** Throws if the files, configuration or database are unusable. Nothing is left open in that case. */
-export async function openEngine(
-  config: Config,
-  { logger, onFailure, now = Date.now, environment = process.env }: ServiceEnvironment,
-) {
+export async function openEngine({ config, logger, onFailure, now, environment, start }: ServiceContext<Config>) {
   const {
     identity: { sealed, ...keys },
     storeKey,
@@ -36,6 +33,8 @@ export async function openEngine(
     documents,
     freshness,
   } = await readStartFiles(config, environment, (problem) => logger.warn(problem));
+  // Also erase the key if the start fails before the key is normally erased below.
+  await start({ name: 'store key', stop: () => wipeStoreKey(storeKey) });
   if (!sealed)
     logger.warn('the identity key is stored unencrypted; run `secagg identity seal` to seal it under a store key');
   const changes = new Changes();
@@ -89,7 +88,7 @@ async function openEmbedded(needs: BackendOptions): Promise<Backend> {
   const opened = await openSqlite(path, config.groupAccess);
   const { db, close } = opened;
   try {
-    // A locked database recovers on its own. Any other write failure needs an operator, so the process exits.
+    // A locked database recovers on its own. Any other write failure needs an operator, so the service stops.
     const onTrouble = (error: unknown): void => {
       if (!(error instanceof SecaggError && error.code === 'unavailable')) onFailure(error);
     };

@@ -1,24 +1,33 @@
 /** Assembles the coordinator service. Its parts start in order and stop in reverse order. */
+import { statSync } from 'node:fs';
 import {
-  ConfigError,
   every,
   FreshnessLog,
-  startParts,
+  type HostOptions,
+  type OpenedService,
+  readServiceSettings,
+  registration,
+  type ServiceContext,
+  ServiceProcess,
+  type Settings,
+  splitSettings,
+  startService,
   startTraces,
-  type ServiceEnvironment,
   watchedLogins,
 } from '@secagg/host';
 import { httpServers, Logins } from '@secagg/http';
 import { createMetrics } from '@secagg/metrics';
 import { epochInForce, freshnessOf, freshnessProblem, secondsLeft, waitingEnrolments } from '@secagg/protocol';
+import { SecaggError } from '@secagg/schema';
 import { type Logger } from 'pino';
-import { type Config, formatSetting } from './config';
+import { type Config, configSchema, type CoordinatorSettings, formatSetting } from './config';
 import { type Engine } from './engine';
 import { AutoEpochs } from './fleet/epochs';
 import { MemberLiveness } from './fleet/member-liveness';
 import { EvidenceRecorder } from './fleet/misbehaviour';
 import { Readiness } from './fleet/readiness';
 import { RouterActivity, WaitingRouters } from './fleet/routers';
+import { type Coordinator } from './handle';
 import { observe } from './observe';
 import { type Opened, openEngine } from './open-engine';
 import { budgetFigures } from './rounds/budget';
@@ -34,22 +43,47 @@ import { RoundTriggers } from './rounds/start-rounds';
 import { createOperations } from './routes';
 import { certifiedLogin } from './routes/operator-requests';
 
-export type Service = Awaited<ReturnType<typeof startCoordinator>>;
+interface Methods extends Pick<Coordinator, 'reload'> {
+  /** Deletes expired rounds now, without waiting for the periodic job. */
+  release(): Promise<unknown>;
+}
 
-export async function startCoordinator(config: Config, surroundings: ServiceEnvironment, files: Files = {}) {
+export type Service = Coordinator & Methods;
+
+/**
+ * Starts a coordinator in this process. apps/library/src/index.ts has the public documentation.
+ * @throws HostFault if a setting, file, key or database is unusable
+ */
+export function startCoordinator(
+  settings: Settings<CoordinatorSettings> | ServiceProcess<Config>,
+  options: HostOptions = {},
+): Promise<Service> {
+  // The executable's settings come entirely from its environment.
+  const source = settings instanceof ServiceProcess ? {} : settings;
+  const open = (context: ServiceContext<Config>) => openCoordinator(context, source);
+  return startService({ name: 'coordinator', schema: configSchema, open }, settings, options);
+}
+
+async function openCoordinator(
+  context: ServiceContext<Config>,
+  settings: Settings<object>,
+): Promise<OpenedService<Methods>> {
+  const { config, environment, start } = context;
   const clusters = new LiveClusters(config.clusters);
-  const logger = surroundings.logger.child(
-    {},
-    { serializers: { cluster: clusters.getName, next_rounds: clusters.named } },
-  );
-  const opened = await openEngine(config, { ...surroundings, logger });
-  const { backend, engine } = opened;
-  const parts = wire(config, opened, clusters, logger, files);
-  const traces = await startTraces('coordinator', config.id, logger, surroundings.environment);
-  traceRounds(engine, traces);
-  const stop = await startParts([
+  const logger = context.logger.child({}, { serializers: { cluster: clusters.getName, next_rounds: clusters.named } });
+  const traces = await startTraces('coordinator', config.id, logger, environment);
+  let hasStarted = false;
+  await start(
+    { name: 'log', stop: () => hasStarted && logger.info('coordinator has stopped') },
     { name: 'traces', stop: () => traces.stop() },
-    { name: 'database', stop: () => backend.close() },
+  );
+  const opened = await openEngine({ ...context, logger });
+  const { backend, engine } = opened;
+  await start({ name: 'database', stop: () => backend.close() });
+  const parts = wire({ ...context, logger }, opened, clusters, settings);
+  traceRounds(engine, traces);
+  await start(
+    parts.metrics,
     parts.replica?.clusters,
     parts.finisher,
     parts.replica?.tasks,
@@ -62,7 +96,8 @@ export async function startCoordinator(config: Config, surroundings: ServiceEnvi
     parts.epochs,
     parts.triggers,
     parts.retention,
-  ]);
+  );
+  hasStarted = true;
   const { journal, now } = engine;
   const address = parts.face.address();
   logger.info(
@@ -75,41 +110,22 @@ export async function startCoordinator(config: Config, surroundings: ServiceEnvi
     'coordinator is listening',
   );
   return {
-    /** The listening port, or 0 for a Unix socket. */
-    port: 'port' in address ? address.port : 0,
-    /** Reloads the clusters. If the configuration is invalid, logs the error and changes nothing. */
-    reload: parts.reload,
-    /** Deletes expired rounds now, without waiting for the periodic job. */
-    release: parts.retention.release,
-    /** Ends long polls, gives requests in progress the grace period to finish, and closes the store. */
-    close: async () => {
-      await stop();
-      logger.info('coordinator has stopped');
-    },
+    address,
+    checkReadiness: () => parts.readiness.checkStore().then(() => parts.readiness.problems()),
+    methods: { reload: parts.reload, release: parts.retention.release },
   };
-}
-
-/** File-based resources that are available when the service runs as a process. */
-export interface Files {
-  /** Rereads the configuration. If omitted, the initial configuration never changes. */
-  readonly read?: () => Config;
-  /** The directory that contains the built dashboard. If omitted, no dashboard is served. */
-  readonly page?: URL;
-  /** The modification time of the configuration file, in milliseconds since the Unix epoch. */
-  readonly changedMs?: number;
 }
 
 /** Creates and connects the coordinator's parts without starting them. */
 function wire(
-  config: Config,
+  { config, logger, environment, registry, ownsProcess }: ServiceContext<Config>,
   { backend, engine, scores }: Opened,
   clusters: LiveClusters,
-  logger: Logger,
-  { read, page, changedMs }: Files,
+  settings: Settings<object>,
 ) {
   const { journal, store, now } = engine;
   const closing = new AbortController();
-  const metrics = createMetrics({ app: 'coordinator' });
+  const metrics = createMetrics({ app: 'coordinator', processMetrics: ownsProcess });
   const waiting = new WaitingRouters();
   const routerActivity = new RouterActivity();
   const activeRouters = (cluster?: string) => routerActivity.countActive(now(), cluster);
@@ -165,9 +181,12 @@ function wire(
     metrics.clustersKnown(known);
     metrics.routersSuspected(new Map(known.map((cluster) => [cluster, scores.count(view, cluster)])));
   };
+  let activeSettings = settings;
+  const readConfig = (from: Settings<object>) => readServiceSettings(configSchema, from, environment).config;
+  const configFile = splitSettings(settings).configFile ?? environment.SECAGG_CONFIG ?? '';
   const reloading: Reloading = {
     config,
-    read: read ?? (() => config),
+    read: () => readConfig(activeSettings),
     journal,
     clusters,
     onChanged: () => {
@@ -181,7 +200,7 @@ function wire(
     ...parts,
     engine,
     take: (next) => applyClusters(reloading, next, 'another replica'),
-    changedMs,
+    changedMs: statSync(configFile, { throwIfNoEntry: false })?.mtimeMs,
     roundFailed,
     unexpected,
   });
@@ -206,7 +225,7 @@ function wire(
     readiness,
     served,
     logins,
-    page,
+    page: new URL('./dashboard/', import.meta.url),
   });
   const faces = httpServers(operations, config, {
     fresh: () => journal.fresh(),
@@ -226,15 +245,12 @@ function wire(
     setupTimeoutMs: config.epochSetupTimeoutMs,
   };
   return {
-    // Used for SIGHUP. There is no caller to return an error to, so it is logged.
-    reload: () =>
-      void reload(reloading).catch((error: unknown) => {
-        if (!(error instanceof ConfigError)) throw error;
-        logger.error(
-          { detail: error.message },
-          'the configuration was rejected; the previous configuration remains active',
-        );
-      }),
+    reload: async (next: Settings<object> = activeSettings) => {
+      if (closing.signal.aborted) throw new SecaggError('unavailable', 'the service has been closed');
+      await reload({ ...reloading, read: () => readConfig(next) });
+      activeSettings = next;
+    },
+    metrics: registry && registration('shared metrics', () => metrics.addTo(registry, refreshGauges)),
     replica,
     /** On replicas, the task runner invokes the finisher, so it does not watch the journal itself. */
     finisher: {

@@ -1,9 +1,8 @@
 /** Drops HTTP responses to check that retried requests are idempotent. */
+import { writeFileSync } from 'node:fs';
 import { CoordinatorClient } from '@secagg/client';
-import { ConfigError } from '@secagg/host';
 import { epochMessage, roundConfigMessage } from '@secagg/schema';
 import { forwardRequest, TestProxy } from '@secagg/testbed/proxy';
-import { readConfig } from '../src/config';
 import { TestFleet } from './support/fleet';
 import { InProcessCoordinator } from './support/in-process';
 import { HttpRouter, operatorRequest } from './support/parties';
@@ -15,15 +14,10 @@ let client: CoordinatorClient;
 /** The number of upcoming responses to drop. */
 let losing = 0;
 let forwarded = 0;
-let isConfigurationWrong = false;
+const config = fleet.config({ autoEpochs: false });
 
 beforeAll(async () => {
-  const config = fleet.config({ autoEpochs: false });
-  const read = () => {
-    if (isConfigurationWrong) throw new ConfigError('clusters: wrong');
-    return readConfig({ SECAGG_CONFIG: fleet.writeConfig(config) });
-  };
-  running = await InProcessCoordinator.start(fleet, config, {}, { read });
+  running = await InProcessCoordinator.start(fleet, config);
   running.startCommittee(1);
   proxy = await TestProxy.start(async (request) => {
     const answer = await forwardRequest(request, running.origin);
@@ -75,11 +69,11 @@ it('starts a round once and returns the lost receipts', async () => {
 
 it('rejects a retried reload of an invalid configuration again', async () => {
   const reload = () => client.reload(operatorRequest(fleet, fleet.operator, { action: 'reload' }));
-  isConfigurationWrong = true;
+  writeFileSync(running.configFile, JSON.stringify({ ...config, clusters: 'wrong' }));
   lose(2);
   await expect(reload()).rejects.toMatchObject({ code: 'policy' });
   expect(forwarded).toBe(3);
-  isConfigurationWrong = false;
+  writeFileSync(running.configFile, JSON.stringify(config));
   lose(2);
   await reload();
   expect(forwarded).toBe(3);

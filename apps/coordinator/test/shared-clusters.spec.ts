@@ -1,7 +1,6 @@
 /** Tests reloading the configuration on one of several replicas, as `secagg cluster add-model` does. */
 import { TestPostgres } from '@secagg/testbed/postgres';
 import { until } from '@secagg/testbed/wait';
-import { readConfig } from '../src/config';
 import { keys, TestFleet, useDatabases } from './support/fleet';
 import { InProcessCoordinator } from './support/in-process';
 
@@ -16,10 +15,8 @@ afterAll(() => server?.stop());
   const before = fleet.config({ autoEpochs: false });
   const other = fleet.config({ autoEpochs: false }, { keys: ['m9:t1'] });
   const after = fleet.config({ autoEpochs: false }, { keys: more });
-  // Simulate an edited file, which the replica sees when it reloads.
-  const read = () => readConfig({ SECAGG_CONFIG: fleet.writeConfig(after) });
   const running = [
-    await InProcessCoordinator.start(fleet, before, {}, { read }),
+    await InProcessCoordinator.start(fleet, before),
     await InProcessCoordinator.start(fleet, before),
     await InProcessCoordinator.start(fleet, other),
   ];
@@ -27,18 +24,18 @@ afterAll(() => server?.stop());
     const reply = await fetch(`${origin}/v1/clusters/${fleet.cluster}/catalogue`);
     return ((await reply.json()) as { keys: string[] }).keys;
   };
-  running[0].service.reload();
+  await running[0].service.reload(fleet.writeConfig(after));
   await until(async () => (await keysAt(running[1])).length === more.length);
   // A replica that starts with the previous configuration adopts the new one.
   running.push(await InProcessCoordinator.start(fleet, before));
   expect(await Promise.all(running.map(keysAt))).toEqual([more, more, ['m9:t1'], more]);
 
   // Reloading an outdated local file does not undo the propagated change.
-  running[1].service.reload();
+  await expect(running[1].service.reload()).rejects.toMatchObject({ exitCode: 78 });
   expect(await keysAt(running[1])).toEqual(more);
 
   // A file that was reverted after the change is a deliberate rollback.
-  running.push(await InProcessCoordinator.start(fleet, before, {}, { changedMs: Date.now() + 60_000 }));
+  running.push(await InProcessCoordinator.start(fleet, before, { changedMs: Date.now() + 60_000 }));
   expect(await keysAt(running[4])).toEqual(keys);
   await until(async () => (await keysAt(running[0])).length === keys.length);
   await Promise.all(running.map((each) => each.stop()));

@@ -24,13 +24,7 @@ type Environment = Record<string, string>;
 async function startedHere(fleet: TestFleet, config: object = {}, environment: Environment = {}): Promise<string> {
   try {
     const settings = { SECAGG_CONFIG: fleet.writeConfig(fleet.config(config)), ...environment };
-    const service = await startCoordinator(readConfig(settings), {
-      logger: pino({ level: 'silent' }),
-      onFailure: (error) => {
-        throw error;
-      },
-      environment: settings,
-    });
+    const service = await startCoordinator({}, { logger: pino({ level: 'silent' }), environment: settings });
     await service.close();
     return 'it has started';
   } catch (error) {

@@ -9,13 +9,13 @@ import {
   readIdentityFile,
   readStoredState,
   runService,
+  type ServiceProcess,
   settingName,
   startParts,
 } from '@secagg/host';
 import { httpServers } from '@secagg/http';
 import { createParentMetrics } from '@secagg/metrics';
 import { SecaggError } from '@secagg/schema';
-import { type Logger } from 'pino';
 import { Cohort } from './cohort';
 import { type Config, configSchema } from './config';
 import { createOperations } from './operations';
@@ -24,7 +24,7 @@ import { ParentStore } from './store';
 /** How long shutdown waits for requests in progress. */
 const STOP_GRACE_MS = 5000;
 
-async function start(config: Config, log: Logger, onFailure: (error: unknown) => void) {
+async function start({ config, logger: log, exit: onFailure }: ServiceProcess<Config>) {
   const { id, identityKeyFile, dataDir, groupAccess, totalEveryMs, totalRetentionMs } = config;
   const { secretKey } = readIdentityFile(settingName('identityKeyFile'), identityKeyFile, id, undefined, groupAccess);
   createDataDirectory(settingName('dataDir'), dataDir);

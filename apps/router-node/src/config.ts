@@ -257,6 +257,8 @@ export const configSchema = settings
     error: 'must be set if and only if parentUrl is set',
   });
 export type Config = z.infer<typeof configSchema>;
+/** The settings as they appear in a configuration file. */
+export type RouterNodeSettings = z.input<typeof configSchema>;
 
 /** @throws {@link ConfigError} listing every setting, with its variable, that is missing, unknown or out of range */
 export const readConfig = (environment: Environment): Config => readSettings(configSchema, environment).config;

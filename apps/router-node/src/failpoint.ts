@@ -14,9 +14,9 @@
  * - received:, before-reply: and after-reply:<operation>, for every operation of the node's own API.
  */
 import { subscribe } from 'node:diagnostics_channel';
-import { type Failpoint, failpoint, hasCrashPoints } from '@secagg/host';
+import { type Failpoint, failpoint } from '@secagg/host';
 
-export { type Failpoint, failpoint, hasCrashPoints };
+export { type Failpoint, failpoint };
 
 /** Maps the last path segment of each POST request to the coordinator to its failpoint name. */
 const posted: Readonly<Record<string, string>> = {
@@ -30,7 +30,9 @@ const posted: Readonly<Record<string, string>> = {
   outcomes: 'outcome',
 };
 
-if (hasCrashPoints) {
+/** Adds the `in-send` failpoints in a crash test. The subscription applies to the whole process. */
+export function enableSendFailpoints({ SECAGG_UNSAFE_CRASH_AT, SECAGG_UNSAFE_CRASH_TRACE }: NodeJS.ProcessEnv): void {
+  if (!SECAGG_UNSAFE_CRASH_AT && !SECAGG_UNSAFE_CRASH_TRACE) return;
   subscribe('undici:request:bodySent', (message) => {
     const { path } = (message as { request: { path: string } }).request;
     const what = posted[path.slice(path.lastIndexOf('/') + 1)];

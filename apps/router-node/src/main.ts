@@ -8,22 +8,23 @@ for (const signal of ['SIGTERM', 'SIGINT'] as const) process.once(signal, () => 
 process.on('SIGHUP', () => undefined);
 
 async function main(): Promise<void> {
-  const [{ collectGarbage, runService }, { configSchema }, { readStartFiles }, { startRouterNode, STOP_GRACE_MS }] =
-    await Promise.all([import('@secagg/host'), import('./config'), import('./key-files'), import('./service')]);
-  await runService(
+  const [host, { configSchema }, { enableSendFailpoints }, { readStartFiles }, { startRouterNode, STOP_GRACE_MS }] =
+    await Promise.all([
+      import('@secagg/host'),
+      import('./config'),
+      import('./failpoint'),
+      import('./key-files'),
+      import('./service'),
+    ]);
+  enableSendFailpoints(process.env);
+  void host.collectRegularly(host.collectGarbage);
+  await host.runService(
     {
       name: 'router-node',
       description: 'Takes part in secure aggregation rounds on behalf of one gateway, and serves on the committee.',
       schema: configSchema,
       check: readStartFiles,
-      start: (config, logger, onFailure) =>
-        startRouterNode(config, {
-          logger,
-          onFailure,
-          collectGarbage,
-          workerScript: new URL('./observations-worker.js', import.meta.url),
-          page: new URL('./dashboard/', import.meta.url),
-        }),
+      start: (owner) => startRouterNode(owner, { collectGarbage: host.collectGarbage }),
       graceMs: () => STOP_GRACE_MS,
     },
     (handler) => void (stop = handler),

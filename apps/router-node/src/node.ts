@@ -2,7 +2,7 @@
 import { randomFillSync } from 'node:crypto';
 import { CoordinatorClient } from '@secagg/client';
 import { rhoToBudgetUnits } from '@secagg/dp-noise';
-import { type Traces } from '@secagg/host';
+import { type Environment, type ServiceContext, type Traces } from '@secagg/host';
 import { createMetrics, type RouterNodeMetrics } from '@secagg/metrics';
 import { type Identity, type RouterContext } from '@secagg/protocol';
 import { type RandomBytes } from '@secagg/schema';
@@ -15,6 +15,8 @@ import { type Aliases, createAliases } from './aliases';
 
 export interface Node {
   readonly config: Config;
+  /** Supplies the proxy variables for outgoing requests. */
+  readonly environment: Environment;
   readonly context: RouterContext;
   readonly identity: OwnIdentity;
   readonly client: CoordinatorClient;
@@ -34,12 +36,9 @@ export interface Node {
 const random = (length: number): Uint8Array => randomFillSync(new Uint8Array(length));
 
 export function createNode(
-  config: Config,
+  { config, logger: parent, environment, now, collectGarbage, ownsProcess }: ServiceContext<Config>,
   { authorityKey, identity: file, storeKey, ca, aliases }: StartFiles,
-  parent: Logger,
   traces: Traces,
-  now: () => number,
-  collectGarbage: () => void = () => undefined,
 ): Node {
   const formatCluster = (cluster: string) => (cluster === config.cluster ? (config.clusterName ?? cluster) : cluster);
   const log = parent.child({}, { serializers: { cluster: formatCluster } });
@@ -53,11 +52,13 @@ export function createNode(
     connections: 32,
     onDate: (atMs) => contact.recordResponseDate(atMs),
     ca,
+    environment,
   });
-  const metrics = createMetrics({ app: 'router-node' });
+  const metrics = createMetrics({ app: 'router-node', processMetrics: ownsProcess });
   metrics.clustersKnown([config.cluster]);
   return {
     config,
+    environment,
     context: createContext(config, identity),
     identity,
     client,

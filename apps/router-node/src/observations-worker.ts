@@ -1,7 +1,7 @@
 /** The worker thread that runs the observation store (docs/adr/0015). */
 import { getPriority, setPriority } from 'node:os';
 import { type MessagePort, parentPort, workerData } from 'node:worker_threads';
-import { collectGarbage, collectRegularly } from '@secagg/host';
+import { collectGarbage, collectRegularly, enableFailpoints } from '@secagg/host';
 import { ObservationService } from './observations/observation-service';
 import { type ObservationStoreOptions } from './observations/messages';
 import { serve } from './observations/thread';
@@ -18,6 +18,10 @@ function lowerPriority(): void {
   }
 }
 
+const options = workerData as ObservationStoreOptions;
 lowerPriority();
-void serve(parentPort as MessagePort, () => ObservationService.open(workerData as ObservationStoreOptions));
-void collectRegularly(collectGarbage);
+if (options.ownsProcess) {
+  enableFailpoints(process.env);
+  void collectRegularly(collectGarbage);
+}
+void serve(parentPort as MessagePort, () => ObservationService.open(options));

@@ -10,7 +10,6 @@ import {
   readStoredState,
   type StoreKey,
   checkStoredAuthority,
-  wipeStoreKey,
 } from '@secagg/host';
 import { type Participation } from '@secagg/protocol';
 import { SecaggError } from '@secagg/schema';
@@ -19,7 +18,7 @@ import { type StartFiles } from './key-files';
 import { type Node } from './node';
 import { type ObservationStore } from './observations/observation-service';
 import { observationSettings } from './observations/messages';
-import { observationThread } from './observations/thread';
+import { observationThread, type ThreadHost } from './observations/thread';
 import { DataReleases } from './store/data-releases';
 import { type CommitteeStore, openCommitteeStore, removeCommitteeStore } from './store/committee-store';
 import { openRouterStore, type RouterStore } from './store/router-store';
@@ -34,11 +33,12 @@ export async function openStores(
   node: Node,
   { authorityKey, storeKey, aliases }: StartFiles,
   observationProgram: URL | string,
-  onFailure: (error: unknown) => void,
+  host: ThreadHost,
 ) {
   const { config, log } = node;
+  const { onFailure } = host;
   /** Stores are closed in reverse order of opening. */
-  const closers: (() => unknown)[] = [() => wipeStoreKey(storeKey)];
+  const closers: (() => unknown)[] = [];
   const close = () => closeAll(closers);
   try {
     createDataDirectory(named('dataDir'), config.dataDir);
@@ -52,7 +52,7 @@ export async function openStores(
     closers.unshift(() => store.close());
     // Detect an unwritable database now, rather than at the first event.
     store.check();
-    const observations = await openObservations(node, { storeKey, aliases }, observationProgram, onFailure);
+    const observations = await openObservations(node, { storeKey, aliases }, observationProgram, host);
     closers.unshift(() => observations.close());
     endStoreKeyChange(storeKey, config, (text) => log.warn(text));
     if (store.mark && seats && storeKey) {
@@ -74,7 +74,7 @@ function openObservations(
   { config, context, log }: Node,
   { storeKey, aliases }: Pick<StartFiles, 'storeKey' | 'aliases'>,
   program: URL | string,
-  onFailure: (error: unknown) => void,
+  host: ThreadHost,
 ): Promise<ObservationStore> {
   if (!storeKey) log.warn(`observations are stored unencrypted because ${named('storeKeyFile')} is not set`);
   const { id, secretKey } = context.identity;
@@ -86,8 +86,9 @@ function openObservations(
       storeKey: storeKey?.bytes,
       previousStoreKey: storeKey?.previous?.bytes,
       aliases,
+      ownsProcess: host.ownsProcess,
     },
-    onFailure,
+    host,
   );
 }
 

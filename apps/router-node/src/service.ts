@@ -1,6 +1,18 @@
 /** Assembles the node. Its parts start in order and stop in reverse order. */
 import { parseServiceUrl, pause } from '@secagg/client';
-import { collectRegularly, hashToken, loops, type ServiceEnvironment, startParts, startTraces } from '@secagg/host';
+import {
+  hashToken,
+  type HostOptions,
+  loops,
+  type OpenedService,
+  registration,
+  type ServiceContext,
+  type ServiceProcess,
+  type Settings,
+  startService,
+  startTraces,
+  wipeStoreKey,
+} from '@secagg/host';
 import { httpServers, Logins } from '@secagg/http';
 import { authorityKeysOf, certificateProblem } from '@secagg/protocol';
 import { fleetDocumentsMessage, SecaggError } from '@secagg/schema';
@@ -8,13 +20,15 @@ import { PriorCache } from './beliefs/prior-cache';
 import { followTotals } from './beliefs/totals';
 import { Committee } from './committee/committee';
 import { type Member } from './committee/member';
-import { type Config, named } from './config';
+import { type Config, configSchema, named, type RouterNodeSettings } from './config';
 import { isTransient } from './connection/coordinator-contact';
+import { createDirectCalls, type DirectCalls } from './direct-calls';
 import { Enrolment } from './fleet/enrolment';
 import { DocumentsDirectory, FreshnessWatch } from './fleet/freshness-watch';
 import { Readiness } from './readiness';
 import { Standing } from './fleet/standing';
 import { Gauges } from './gauges';
+import { type RouterNode } from './handle';
 import { readStartFiles, type StartFiles } from './key-files';
 import { createNode, type Node } from './node';
 import { createNames } from './observations/names';
@@ -38,51 +52,51 @@ const PLAN_EVERY_MS = 3_600_000;
 /** A node that may accept vectors validates them against the plan, so it must notice a change sooner. */
 const VECTOR_PLAN_EVERY_MS = 30_000;
 
-export interface RunningNode {
-  /** The listening port, or 0 on a Unix socket. */
-  readonly port: number;
-  close(): Promise<void>;
+export interface RouterNodeOptions extends HostOptions {
+  /** The bundle of observations-worker.ts. By default, it is next to this module. */
+  readonly workerScript?: URL | string;
 }
 
-export interface NodeEnvironment extends ServiceEnvironment {
-  /** The bundle of observations-worker.ts. */
-  readonly workerScript: URL | string;
-  /** The directory of the built dashboard. If omitted, no dashboard is served. */
-  readonly page?: URL;
+/**
+ * Starts a node in this process. apps/library/src/index.ts has the public documentation.
+ * @throws HostFault if a setting, file or key is invalid
+ */
+export function startRouterNode(
+  settings: Settings<RouterNodeSettings> | ServiceProcess<Config>,
+  options: RouterNodeOptions = {},
+): Promise<RouterNode> {
+  const { workerScript = new URL('./observations-worker.js', import.meta.url) } = options;
+  const open = (context: ServiceContext<Config>) => openNode(context, workerScript);
+  return startService({ name: 'router-node', schema: configSchema, open }, settings, options);
 }
 
-/** @throws HostFault if a file or key is invalid */
-export async function startRouterNode(config: Config, host: NodeEnvironment): Promise<RunningNode> {
-  const { logger, onFailure, now = Date.now, collectGarbage, environment = process.env } = host;
+async function openNode(
+  context: ServiceContext<Config>,
+  workerScript: URL | string,
+): Promise<OpenedService<DirectCalls>> {
+  const { config, logger, environment, start } = context;
   if (config.auditorsPerRound !== undefined)
     logger.warn(`${named('auditorsPerRound')} has no effect; run \`secagg audit\` on a schedule instead`);
   const files = await readStartFiles(config, environment, (problem) => logger.warn(problem));
+  await start({ name: 'store key', stop: () => wipeStoreKey(files.storeKey) });
   const traces = await startTraces('router-node', config.id, logger, environment);
-  const node = createNode(config, files, logger, traces, now, collectGarbage);
-  const stores = await openStores(node, files, host.workerScript, onFailure);
-  const { face, monitors, loops } = wire(node, stores, files.token, host.page, onFailure);
-  const close = await startParts([
-    { name: 'traces', stop: () => traces.stop() },
+  await start({ name: 'traces', stop: () => traces.stop() });
+  const node = createNode(context, files, traces);
+  await start({ name: 'coordinator client', stop: () => node.client.close() });
+  const stores = await openStores(node, files, workerScript, context);
+  await start(
     { name: 'stores', stop: () => stores.close() },
-    { name: 'coordinator client', stop: () => node.client.close() },
     { name: 'data releases', stop: () => stores.releases.stop() },
-    face,
-    monitors,
-    loops,
-  ]);
+  );
+  const { metrics, direct, face, monitors, loops, checkReadiness } = wire(node, stores, files.token, context);
+  await start(metrics, direct, face, monitors, loops);
   const address = face.address();
   logger.info({ ...address, coordinator: parseServiceUrl(config.coordinatorUrl).shown }, 'router-node listening');
-  return { port: 'port' in address ? address.port : 0, close };
+  return { address, checkReadiness, methods: createDirectCalls(direct) };
 }
 
 /** Creates and connects the node's components without starting them. */
-function wire(
-  node: Node,
-  stores: Stores,
-  token: StartFiles['token'],
-  page: URL | undefined,
-  onFailure: (error: unknown) => void,
-) {
+function wire(node: Node, stores: Stores, token: StartFiles['token'], { registry, onFailure }: ServiceContext<Config>) {
   const { config, log, metrics } = node;
   const { store, observations, releases, seats } = stores;
   const standing = new Standing(store.misbehaviour, metrics, log, node.now);
@@ -123,12 +137,20 @@ function wire(
     token === undefined ? undefined : ({ name: config.id, role: 'operator', tokenHash: hashToken(token) } as const);
   const logins = owner && new Logins(() => [owner], node.context.identity.secretKey, node.now);
   const sources = { router, participant, readiness, member };
-  const operations = createOperations(sources, { logins, page }, () => {
+  const refreshGauges = () => {
     freshness.check();
     readiness.show();
     return gauges.refresh();
-  });
+  };
+  const page = new URL('./dashboard/', import.meta.url);
+  const operations = createOperations(sources, { logins, page }, refreshGauges);
   return {
+    metrics: registry && registration('shared metrics', () => metrics.addTo(registry, refreshGauges)),
+    checkReadiness: () => {
+      // Start a store check, as `/readyz` does. A later call reports its result.
+      readiness.storeProblems();
+      return readiness.problems();
+    },
     ...httpServers(operations, config, {
       logins,
       isPrivate: logins !== undefined,
@@ -149,7 +171,6 @@ function wire(
         (signal) => routing.usage.run(signal),
         (signal) => followTotals(router, signal),
         (signal) => enforceRetention(router, signal),
-        (signal) => collectRegularly(node.collectGarbage, signal),
         (signal) => (committee ? committee.run(signal) : warnWithoutStoreKey(node, signal)),
       ],
       onFailure,

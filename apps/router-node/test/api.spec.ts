@@ -3,17 +3,17 @@ import { join } from 'node:path';
 import { RouterNodeClient } from '@secagg/client';
 import { documentedOperations, listOperations } from '@secagg/testbed/operations';
 import { freePort } from '@secagg/testbed/ports';
-import { pino } from 'pino';
 import { request } from 'undici';
 import { readConfig } from '../src/config';
-import { type RunningNode, startRouterNode } from '../src/service';
+import { type RouterNode } from '../src/handle';
+import { startRouterNode } from '../src/service';
 import { DatabaseInUse } from '@secagg/journal/sqlite';
 import { TestFleet } from './support/fleet';
 import { lockedBy } from '@secagg/testbed/lock';
 import { observationProgram } from './support/node-process';
 
 let fleet: TestFleet;
-let node: RunningNode | undefined;
+let node: RouterNode | undefined;
 
 beforeEach(() => {
   fleet = new TestFleet({ routers: 1, committee: { size: 1, threshold: 1 } });
@@ -27,13 +27,7 @@ afterEach(async () => {
 const environment = (overrides: Record<string, string> = {}) =>
   fleet.environment('router-0', 9, { SECAGG_LOG_LEVEL: 'silent', ...overrides });
 const boot = async (overrides?: Record<string, string>) =>
-  startRouterNode(readConfig(environment(overrides)), {
-    logger: pino({ level: 'silent' }),
-    onFailure: (error) => {
-      throw error;
-    },
-    workerScript: await observationProgram(),
-  });
+  startRouterNode({}, { environment: environment(overrides), workerScript: await observationProgram() });
 const start = async (overrides?: Record<string, string>): Promise<void> => {
   node = await boot(overrides);
 };

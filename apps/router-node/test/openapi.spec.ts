@@ -3,25 +3,17 @@ import { Conformance } from '@secagg/testbed/api/conformance';
 import { databaseContent } from '@secagg/testbed/api/database-content';
 import { eventually } from '@secagg/testbed/wait';
 import { RouterNodeClient } from '@secagg/client';
-import { pino } from 'pino';
-import { readConfig } from '../src/config';
-import { type RunningNode, startRouterNode } from '../src/service';
+import { type RouterNode } from '../src/handle';
+import { startRouterNode } from '../src/service';
 import { CoordinatorDouble } from './support/coordinator-double';
 import { TestFleet } from './support/fleet';
 import { observationProgram } from './support/node-process';
-
-const surroundings = {
-  logger: pino({ level: 'silent' }),
-  onFailure: (error: unknown) => {
-    throw error;
-  },
-};
 
 describe('the OpenAPI document of a router-node', () => {
   const fleet = new TestFleet({ routers: 2, committee: { size: 1, threshold: 1 } });
   const coordinator = new CoordinatorDouble(fleet);
   const token = 'correct-horse-battery';
-  const nodes: RunningNode[] = [];
+  const nodes: RouterNode[] = [];
   let api: Conformance;
 
   beforeAll(async () => {
@@ -30,12 +22,12 @@ describe('the OpenAPI document of a router-node', () => {
     const limits = { SECAGG_PREPARE_MS: '5000', SECAGG_TOKEN_FILE: fleet.write('token', token, 0o600) };
     for (const { id } of fleet.routers)
       nodes.push(
-        await startRouterNode(readConfig(fleet.environment(id, coordinator.port, limits)), {
-          ...surroundings,
-          workerScript,
-        }),
+        await startRouterNode(
+          { logLevel: 'silent' },
+          { environment: fleet.environment(id, coordinator.port, limits), workerScript },
+        ),
       );
-    const [url] = nodes.map(({ port }) => `http://127.0.0.1:${port}`);
+    const [{ url }] = nodes;
     const client = new RouterNodeClient({ url, token });
     await client.postObservations([{ model: 'm1', task: 't1', success: true, latency_s: 1 }]);
     coordinator.startEpoch();

@@ -28,12 +28,17 @@ export function failpointFrom(
   };
 }
 
-const { SECAGG_UNSAFE_CRASH_AT: crashAt, SECAGG_UNSAFE_CRASH_TRACE: traceFile } = process.env;
-/** True if the process is running in a crash test. */
-export const hasCrashPoints = Boolean(crashAt || traceFile);
+let active: Failpoint | undefined;
 
-export const failpoint = failpointFrom(
-  crashAt,
-  () => process.kill(process.pid, 'SIGKILL'),
-  traceFile ? (name) => appendFileSync(traceFile, `${name}\n`) : undefined,
-);
+/** Does nothing until {@link enableFailpoints} is called, so an embedded service never kills its application. */
+export const failpoint: Failpoint = (name) => active?.(name);
+
+/** Enables the failpoints of this thread, if the variables select any. */
+export function enableFailpoints(environment: Readonly<Record<string, string | undefined>>): void {
+  const { SECAGG_UNSAFE_CRASH_AT: crashAt, SECAGG_UNSAFE_CRASH_TRACE: traceFile } = environment;
+  active = failpointFrom(
+    crashAt,
+    () => process.kill(process.pid, 'SIGKILL'),
+    traceFile ? (name) => appendFileSync(traceFile, `${name}\n`) : undefined,
+  );
+}

@@ -1,7 +1,10 @@
 export * from './collect-garbage';
+export * from './parts';
 export * from './run-service';
+export type * from './service-types';
+export * from './start-service';
 export * from './faults';
-export { type Failpoint, failpoint, hasCrashPoints } from './failpoint';
+export { enableFailpoints, type Failpoint, failpoint } from './failpoint';
 export * from './identity-file';
 export * from './key-file';
 export * from './logs';

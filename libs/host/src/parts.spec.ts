@@ -1,4 +1,4 @@
-import { every, type Part, startParts } from './run-service';
+import { every, type Part, startParts } from './parts';
 
 /** Creates parts that record when they are started and stopped. */
 function createRecordingParts(names: readonly string[], failing: readonly string[] = []) {

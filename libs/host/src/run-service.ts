@@ -2,13 +2,14 @@
  * Runs a service as a process: parses the command line, loads the configuration, sets up logging, starts the service,
  * and stops it on a signal or failure.
  */
-import { setMaxListeners } from 'node:events';
-import { type Logger, pino } from 'pino';
+import { pino } from 'pino';
 import { type z } from 'zod';
 import { Command, CommanderError } from 'commander';
+import { enableFailpoints } from './failpoint';
 import { exitCodes, toHostFault, HostFault, toStartupFault } from './faults';
 import { readSettings, settingRows } from './settings/read-settings';
 import { InvalidValueError, rejectLongDashes } from './settings/text-value';
+import { ServiceProcess } from './start-service';
 
 export interface Program<Config> extends Service {
   readonly schema: z.ZodType<Config>;
@@ -18,8 +19,7 @@ export interface Program<Config> extends Service {
    * Implements `--check-config`: throws any startup error that can be detected from the configuration and its files.
    */
   check(config: Config, environment: NodeJS.ProcessEnv): Promise<unknown>;
-  /** @param fail exits the process immediately; call it if in-memory state can no longer be persisted */
-  start(config: Config, log: Logger, fail: (error: unknown) => void): Promise<{ close(): Promise<void> }>;
+  start(process: ServiceProcess<Config>): Promise<{ close(): Promise<void> }>;
   /** How long a shutdown waits for requests in progress. */
   graceMs(config: Config): number;
 }
@@ -71,127 +71,15 @@ async function start<Config extends { id: string; logLevel: string }>(
   process.on('unhandledRejection', fail);
   if (!program.handlesSighup)
     process.on('SIGHUP', () => log.warn('ignoring SIGHUP; restart the service to apply configuration changes'));
-  const service = await program.start(config, log, fail);
+  enableFailpoints(process.env);
+  // A Unix socket briefly has the default mode, which must not allow other users to connect.
+  process.umask(process.umask(0o077) | 0o002);
+  const service = await program.start(new ServiceProcess(config, log, process.env, fail));
   onSignal((signal) => {
     log.info({ signal }, 'stopping');
     setTimeout(() => fail(new Error('the shutdown timed out')), program.graceMs(config) + STOP_LIMIT_MS).unref();
     service.close().then(() => process.exit(0), fail);
   });
-}
-
-/** A component of a service. Components start in order and stop in reverse order. */
-export interface Part {
-  readonly name: string;
-  start?(): unknown;
-  stop?(): unknown;
-}
-
-/**
- * Starts the parts sequentially, skipping undefined entries (parts disabled by the configuration). If a part fails to
- * start, stops those already started and rethrows the error.
- * @returns an idempotent function that stops all parts in reverse order, even if some fail, and then throws the first
- * failure
- */
-export async function startParts(parts: readonly (Part | undefined)[]): Promise<() => Promise<void>> {
-  const started: Part[] = [];
-  const stop = (): Promise<void> => closeAll([...started].reverse().map((part) => () => part.stop?.()));
-  for (const part of parts) {
-    try {
-      await part?.start?.();
-    } catch (error) {
-      // Report the startup error, not any later error from stopping.
-      await stop().catch(() => undefined);
-      throw error;
-    }
-    if (part) started.push(part);
-  }
-  let stopping: Promise<void> | undefined;
-  return () => (stopping ??= stop());
-}
-
-/**
- * Runs a task periodically, without overlapping runs. Stopping waits for the run in progress.
- * @param atOnce also run the task immediately on start
- */
-export function every(name: string, ms: number, run: () => unknown, atOnce = false): Part {
-  let timer: NodeJS.Timeout | undefined;
-  let running: Promise<unknown> | undefined;
-  const begin = (): void => {
-    running ??= Promise.resolve(run()).finally(() => {
-      running = undefined;
-    });
-  };
-  return {
-    name,
-    start: () => {
-      if (atOnce) begin();
-      timer = setInterval(begin, ms);
-    },
-    stop: () => {
-      clearInterval(timer);
-      return running;
-    },
-  };
-}
-
-/** A part that runs a check on start and then periodically. */
-export abstract class Watch implements Part {
-  private readonly looking: Part;
-
-  constructor(
-    readonly name: string,
-    everyMs: number,
-  ) {
-    this.looking = every(name, everyMs, () => this.look(), true);
-  }
-
-  abstract look(): unknown;
-
-  start(): unknown {
-    return this.looking.start?.();
-  }
-
-  stop(): unknown {
-    return this.looking.stop?.();
-  }
-}
-
-/** Calls the closers sequentially, even if some fail, and then throws the first failure. */
-export async function closeAll(closers: readonly (() => unknown)[]): Promise<void> {
-  const failures: unknown[] = [];
-  for (const close of closers) {
-    try {
-      await close();
-    } catch (error) {
-      failures.push(error);
-    }
-  }
-  if (failures.length > 0) throw failures[0];
-}
-
-/** @param onFailure called if a loop fails; errors thrown after the loops are stopped are ignored */
-export function loops(
-  runs: readonly ((signal: AbortSignal) => Promise<void>)[],
-  onFailure: (error: unknown) => void,
-): Part {
-  const stopping = new AbortController();
-  // Every timer and request in a loop adds a listener to this signal.
-  setMaxListeners(0, stopping.signal);
-  let running: Promise<void>[] = [];
-  return {
-    name: 'loops',
-    start: () => {
-      running = runs.map((run) =>
-        run(stopping.signal).catch((error: unknown) => {
-          if (!stopping.signal.aborted) onFailure(error);
-        }),
-      );
-    },
-    stop: async () => {
-      stopping.abort(new Error('the service is stopping'));
-      await Promise.all(running);
-    },
-  };
 }
 
 // The actions that the command line can select. Everything else is set through the configuration.
@@ -270,17 +158,4 @@ export function ignoreBrokenPipe(): void {
     stream.on('error', (error: NodeJS.ErrnoException) => {
       if (error.code !== 'EPIPE') throw error;
     });
-}
-
-/** The dependencies that a process provides to its service. */
-export interface ServiceEnvironment {
-  readonly logger: Logger;
-  /** Exits the process immediately. Called if in-memory state can no longer be persisted. */
-  readonly onFailure: (error: unknown) => void;
-  /** Returns the current Unix time in milliseconds. */
-  readonly now?: () => number;
-  /** Forces a garbage collection. Keys held by node:crypto stay in memory until they are collected. */
-  readonly collectGarbage?: () => void;
-  /** May contain the store key, which is deleted after it is read. */
-  readonly environment?: Record<string, string | undefined>;
 }

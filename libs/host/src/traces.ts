@@ -28,6 +28,14 @@ const isEnabled = (environment: Environment): boolean =>
   environment.OTEL_TRACES_EXPORTER !== 'none' &&
   Boolean(environment.OTEL_EXPORTER_OTLP_TRACES_ENDPOINT || environment.OTEL_EXPORTER_OTLP_ENDPOINT);
 
+/** Returns undefined for an invalid URL, which the exporter would reject by throwing. */
+function getTracesUrl(environment: Environment): string | undefined {
+  const url =
+    environment.OTEL_EXPORTER_OTLP_TRACES_ENDPOINT ||
+    `${environment.OTEL_EXPORTER_OTLP_ENDPOINT?.trim().replace(/\/$/, '')}/v1/traces`;
+  return URL.canParse(url) ? url : undefined;
+}
+
 /** Derives the ids of a round's trace and root span. */
 function deriveTraceIds(key: string): { traceId: string; spanId: string } {
   const digest = createHash('sha256').update(`secagg round ${key}`).digest('hex');
@@ -42,7 +50,7 @@ export async function startTraces(
   service: string,
   id: string,
   log: Pick<Logger, 'info' | 'warn'>,
-  environment: Environment = process.env,
+  environment: Environment,
 ): Promise<Traces> {
   if (!isEnabled(environment)) return noTraces;
   const protocol = environment.OTEL_EXPORTER_OTLP_TRACES_PROTOCOL || environment.OTEL_EXPORTER_OTLP_PROTOCOL;
@@ -54,7 +62,7 @@ export async function startTraces(
       ? import('@opentelemetry/exporter-trace-otlp-http')
       : import('@opentelemetry/exporter-trace-otlp-proto'),
   ]);
-  const exporter = new OTLPTraceExporter();
+  const exporter = new OTLPTraceExporter({ url: getTracesUrl(environment) });
   const send = exporter.export.bind(exporter);
   let isFailing = false;
   exporter.export = (spans, done) =>
@@ -110,6 +118,13 @@ export async function startTraces(
       span.end(new Date(toMs));
     },
     // Spans that are not sent within a second are dropped.
-    stop: () => Promise.race([provider.shutdown().catch(() => undefined), pause(1000)]),
+    async stop() {
+      const timer = new AbortController();
+      await Promise.race([
+        provider.shutdown().catch(() => undefined),
+        pause(1000, undefined, { signal: timer.signal }),
+      ]);
+      timer.abort();
+    },
   };
 }

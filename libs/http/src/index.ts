@@ -1,5 +1,6 @@
 export * from './changes';
 export * from './content';
+export type * from './direct-caller';
 export { httpServers } from './servers';
 export * from './limits';
 export * from './logins';

@@ -24,7 +24,7 @@ const leaveBehind = (path: string): void => {
   expect(() => execFileSync(process.execPath, ['-e', script], { stdio: 'ignore' })).toThrow();
 };
 
-it('creates the socket with mode 0660 and restores the umask', async () => {
+it('creates the socket with mode 0660 and leaves the umask unchanged', async () => {
   const path = join(directory, 'a.sock');
   const before = process.umask(0);
   try {

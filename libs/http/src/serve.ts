@@ -281,7 +281,7 @@ function createCall(
 /**
  * Returns whether an error only means that a resource does not exist yet or at all. That does not count as a failure.
  */
-const isAnswer = (method: string, { code }: SecaggError): boolean =>
+export const isAnswer = (method: string, { code }: SecaggError): boolean =>
   ['get', 'head'].includes(method) && [404, 409].includes(problems[code].status);
 
 function rejectRequest(

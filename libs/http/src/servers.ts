@@ -1,6 +1,6 @@
 /** Creates a service's HTTP servers, as parts that start and stop with it. */
 import { setMaxListeners } from 'node:events';
-import { lstatSync, rmSync } from 'node:fs';
+import { chmodSync, lstatSync, rmSync } from 'node:fs';
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
 import { type AddressInfo, connect, type ListenOptions, type Socket } from 'node:net';
 import { type Duplex } from 'node:stream';
@@ -9,6 +9,7 @@ import { SecaggError } from '@secagg/schema';
 import { type Logger } from 'pino';
 import { type Access, createAccess, withEarlyRejection } from './access';
 import { Admission, WorkQueue } from './admission';
+import { DirectCaller } from './direct-caller';
 import { type Limits } from './limits';
 import { type Operation } from './operation';
 import { problemReply, sendProblem } from './problem';
@@ -38,7 +39,10 @@ interface ServerSetOptions
   onRefused?(cause: unknown): void;
 }
 
-/** Creates the main server (`face`) and, if a monitor port is configured, the `monitors` server. */
+/**
+ * Creates the main server (`face`), the `monitors` server if a monitor port is configured, and a `direct` caller for
+ * code in the same process.
+ */
 export function httpServers(
   operations: readonly Operation[],
   config: Settings,
@@ -79,6 +83,7 @@ export function httpServers(
   const { monitorHost: host, monitorPort: port } = config;
   const settings = { host: settingName('monitorHost'), port: settingName('monitorPort') };
   return {
+    direct: new DirectCaller(operations, options),
     face: serving(operations, createAccess(config, { logins, isPrivate }), config),
     monitors:
       port === undefined
@@ -168,13 +173,15 @@ export async function listenOnSocket(server: Server, path: string, backlog: numb
   return { socket: path };
 }
 
-function listeningOn(server: Server, path: string, backlog: number): Promise<void> {
-  // The socket is created synchronously under this umask, so other users never have access to it.
-  const before = process.umask(0o117);
+async function listeningOn(server: Server, path: string, backlog: number): Promise<void> {
+  // Do not set the mode through the umask, which applies to the whole process. Connecting needs write permission, which
+  // the usual umasks already deny to other users.
+  await accepting(server, { path, backlog, exclusive: true });
   try {
-    return accepting(server, { path, backlog });
-  } finally {
-    process.umask(before);
+    if (process.platform !== 'win32') chmodSync(path, 0o660);
+  } catch (error) {
+    server.close();
+    throw error;
   }
 }
 

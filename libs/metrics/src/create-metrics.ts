@@ -14,6 +14,7 @@ import { budgetMetric, lastRoundMetric, roundMetrics, signalMetric, waitMetrics 
 import { contactMetrics, ingestMetrics } from './router-node';
 import { routingMetrics } from './routing';
 import { routingUsageMetrics } from './routing-usage';
+import { type ApplicationRegistry } from './share-metrics';
 import { version } from '../package.json';
 
 /*
@@ -24,14 +25,41 @@ import { version } from '../package.json';
 
 export interface MetricsOptions<App extends 'coordinator' | 'router-node'> {
   readonly app: App;
-  /** Whether to include the process's CPU, memory, event loop and garbage collection metrics. Defaults to true. */
+  /**
+   * Your application's prom-client registry, to which the metrics are added. Process metrics are never added, and
+   * `http_request_duration_seconds` gets the prefix `secure_agg_`, so that no name conflicts with yours.
+   */
+  readonly registry?: ApplicationRegistry;
+  /**
+   * Whether `exposition()` includes the process's CPU, memory, event loop and garbage collection metrics. Defaults to
+   * true unless `registry` is set.
+   */
   readonly processMetrics?: boolean;
 }
 
+/**
+ * Creates the Prometheus metrics of a coordinator or a node, with one function for each event.
+ * @throws SecaggError `invalid` if `registry` already contains the metrics of another service
+ * @example
+ * ```ts
+ * import { createMetrics } from '@secagg/metrics';
+ * import { register } from 'prom-client';
+ *
+ * const metrics = createMetrics({ app: 'coordinator', registry: register });
+ * metrics.messageRefused('bad_signature');
+ * console.log(await register.metrics());
+ * ```
+ */
 export function createMetrics(options: MetricsOptions<'coordinator'>): CoordinatorMetrics;
 export function createMetrics(options: MetricsOptions<'router-node'>): RouterNodeMetrics;
-export function createMetrics({ app, processMetrics = true }: MetricsOptions<'coordinator' | 'router-node'>) {
-  return app === 'coordinator' ? coordinatorMetrics(processMetrics) : routerNodeMetrics(processMetrics);
+export function createMetrics({
+  app,
+  registry,
+  processMetrics = registry === undefined,
+}: MetricsOptions<'coordinator' | 'router-node'>) {
+  const metrics = app === 'coordinator' ? coordinatorMetrics(processMetrics) : routerNodeMetrics(processMetrics);
+  if (registry) metrics.addTo(registry);
+  return metrics;
 }
 
 export type CoordinatorMetrics = ReturnType<typeof coordinatorMetrics>;
@@ -194,6 +222,11 @@ function serviceMetrics(
     contentType: instruments.registry.contentType as string,
     /** Returns all metrics of the process in the Prometheus text format. */
     exposition: () => instruments.registry.metrics(),
+    /**
+     * Adds the metrics to an application's registry, like the `registry` option. Returns a function that removes them.
+     * @param refresh Runs before each scrape of the registry.
+     */
+    addTo: (registry: ApplicationRegistry, refresh?: () => unknown) => instruments.share(registry, refresh),
     /** Lists the metrics, for the documentation. */
     describe: () => instruments.describe(),
     messageRefused: failureCounters(instruments),

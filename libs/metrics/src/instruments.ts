@@ -1,4 +1,5 @@
-import { Counter, Gauge, Histogram, Registry } from 'prom-client';
+import { Counter, Gauge, Histogram, type Metric, Registry } from 'prom-client';
+import { type ApplicationRegistry, shareMetrics } from './share-metrics';
 
 export interface MetricDescription {
   readonly name: string;
@@ -64,6 +65,13 @@ export class Instruments {
         for (const { labels, value } of (await counter.get()).values) this.set(labels as Record<Label, string>, value);
       },
     });
+  }
+
+  /** Adds the metrics to an application's registry, except the process metrics. See {@link shareMetrics}. */
+  share(registry: ApplicationRegistry, refresh?: () => unknown): () => void {
+    const names = this.describe().flatMap(({ name }) => (/^(process|nodejs)_/.test(name) ? [] : [name]));
+    const metrics = new Map(names.map((name) => [name, this.registry.getSingleMetric(name) as Metric]));
+    return shareMetrics(metrics, registry, refresh);
   }
 
   describe(): MetricDescription[] {

@@ -54,12 +54,12 @@ export class ClusterShare extends Watch implements OtherReplicas {
    * Synchronises the configuration before this replica starts any round. If the local file holds a superseded
    * configuration but was modified later, it is treated as a deliberate rollback and applied to all replicas.
    */
-  override async start(): Promise<void> {
+  override async start(onFailure?: (error: unknown) => void): Promise<void> {
     const shared = await this.store.sharedClusters().then(parseShared, () => undefined);
     if (shared?.replaced.includes(hashClusters(this.live.all)) && this.fileChangedMs > shared.atMs)
       this.unannounced.push(hashClusters(shared.clusters));
     await this.look();
-    super.start();
+    super.start(onFailure);
   }
 
   /** Throws a ConfigError if the local file is older than the configuration received from another replica. */
@@ -192,7 +192,7 @@ export function followScores(
   const again = every('scores of other replicas', SCORES_EVERY_MS, () => refreshAll().catch(failed));
   return {
     ...again,
-    start: () => {
+    start: (onFailure) => {
       journal.onEvent((event) => {
         if (event.type !== 'round-published') return;
         const cluster = journal.state.rounds.get(event.key)?.verified.config.cluster;
@@ -202,7 +202,7 @@ export function followScores(
             .then(() => refresh(cluster))
             .catch(failed);
       });
-      again.start?.();
+      again.start?.(onFailure);
     },
   };
 }

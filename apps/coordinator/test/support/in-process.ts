@@ -1,12 +1,14 @@
 /** Runs a coordinator inside the test process, on a free port. */
+import { utimesSync } from 'node:fs';
 import { CoordinatorClient } from '@secagg/client';
-import { type ServiceEnvironment } from '@secagg/host';
+import { type HostOptions } from '@secagg/host';
 import { until } from '@secagg/testbed/wait';
 import { pino } from 'pino';
-import { readConfig } from '../../src/config';
-import { type Files, type Service, startCoordinator } from '../../src/service';
+import { type Service, startCoordinator } from '../../src/service';
 import { type TestFleet } from './fleet';
 import { HttpMember, type UnsafeHost } from './parties';
+
+let files = 0;
 
 export class InProcessCoordinator {
   private readonly members: { member: HttpMember; serving: Promise<void> }[] = [];
@@ -15,31 +17,34 @@ export class InProcessCoordinator {
     readonly fleet: TestFleet,
     readonly service: Service,
     readonly client: CoordinatorClient,
+    readonly configFile: string,
   ) {}
 
+  /** `changedMs` is the modification time of the configuration file, which replicas compare. */
   static async start(
     fleet: TestFleet,
     config: object = fleet.config(),
-    surroundings: Partial<ServiceEnvironment> = {},
-    files: Files = {},
+    { changedMs = 0, ...options }: HostOptions & { readonly changedMs?: number } = {},
   ): Promise<InProcessCoordinator> {
-    const given = {
+    const configFile = fleet.write(`config-${(files += 1)}.json`, JSON.stringify(config));
+    utimesSync(configFile, new Date(), new Date(changedMs));
+    const service = await startCoordinator(configFile, {
       logger: pino({ level: process.env.TEST_LOG ?? 'silent' }),
-      onFailure: (error: unknown) => {
+      onFailure: (error) => {
         throw error;
       },
-      ...surroundings,
-    };
-    const service = await startCoordinator(readConfig({ SECAGG_CONFIG: fleet.writeConfig(config) }), given, files);
+      ...options,
+    });
     return new InProcessCoordinator(
       fleet,
       service,
-      new CoordinatorClient({ url: `http://127.0.0.1:${service.port}`, connections: 64 }),
+      new CoordinatorClient({ url: service.url, connections: 64 }),
+      configFile,
     );
   }
 
   get origin(): string {
-    return `http://127.0.0.1:${this.service.port}`;
+    return this.service.url;
   }
 
   /** Starts the first `count` candidates as members. They run until the coordinator is stopped. */

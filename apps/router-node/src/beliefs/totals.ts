@@ -13,7 +13,7 @@ import { type PriorCache } from './prior-cache';
 
 const BACKOFF = { firstMs: 1_000, mostMs: 300_000 };
 
-interface Follower extends Pick<Node, 'fleet' | 'config' | 'now' | 'log' | 'metrics'> {
+interface Follower extends Pick<Node, 'fleet' | 'config' | 'environment' | 'now' | 'log' | 'metrics'> {
   readonly store: RouterStore;
   readonly priors: PriorCache;
 }
@@ -22,7 +22,7 @@ interface Follower extends Pick<Node, 'fleet' | 'config' | 'now' | 'log' | 'metr
 export async function followTotals(router: Follower, signal: AbortSignal): Promise<void> {
   const { parentUrl: url, parentKey } = router.config;
   if (url === undefined || parentKey === undefined) return;
-  const client = new ParentClient({ url });
+  const client = new ParentClient({ url, environment: router.environment });
   try {
     await follow(router, client, Buffer.from(parentKey, 'hex'), signal);
   } finally {

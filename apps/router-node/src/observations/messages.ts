@@ -87,6 +87,8 @@ export interface ObservationStoreOptions {
   readonly identity: Identity;
   readonly storeKey?: Uint8Array | undefined;
   readonly previousStoreKey?: Uint8Array | undefined;
+  /** Whether the thread may force garbage collections, which needs a V8 flag that applies to the whole process. */
+  readonly ownsProcess?: boolean;
   readonly aliases: AliasRules;
 }
 

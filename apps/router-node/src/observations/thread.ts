@@ -2,6 +2,8 @@
  * Runs the observation store in a worker thread. This file contains both the worker's side and the main thread's proxy.
  */
 import { type MessagePort, Worker } from 'node:worker_threads';
+import { type ServiceContext } from '@secagg/host';
+import { SecaggError } from '@secagg/schema';
 import { type ObservationStore } from './observation-service';
 import { deserializeError, serializeError, type SerializedError, type ObservationStoreOptions } from './messages';
 
@@ -40,24 +42,30 @@ export async function serve(port: MessagePort, open: () => Promise<ObservationSt
   });
 }
 
+export type ThreadHost = Pick<ServiceContext<unknown>, 'onFailure' | 'failed' | 'ownsProcess'>;
+
 /**
- * Starts the worker thread and returns a proxy for the store. Throws if the store cannot be opened.
- * @param onFailure called if the thread exits unexpectedly
+ * Starts the worker thread and returns a proxy for the store. Throws if the store cannot be opened. If the thread exits
+ * unexpectedly, the service fails.
  */
 export async function observationThread(
   program: URL | string,
   options: ObservationStoreOptions,
-  onFailure: (error: unknown) => void,
+  host: ThreadHost,
 ): Promise<ObservationStore> {
-  const worker = new Worker(program, { workerData: options });
+  // An application's Node.js options and preloaded modules are not meant for this thread, and some prevent its start.
+  const worker = new Worker(program, { workerData: options, ...(host.ownsProcess ? {} : { execArgv: [], env: {} }) });
+  const exited = new Promise((resolve) => worker.once('exit', resolve));
   const waiting = new Map<number, { resolve: (value: unknown) => void; reject: (error: unknown) => void }>();
   let calls = OPEN;
   let isClosing = false;
+  let hasFailed = false;
 
   const failed = (error: unknown): void => {
+    hasFailed = true;
     for (const { reject } of waiting.values()) reject(error);
     waiting.clear();
-    if (!isClosing) onFailure(error);
+    if (!isClosing) host.onFailure(error);
   };
   const reply = (id: number): Promise<unknown> =>
     new Promise((resolve, reject) => waiting.set(id, { resolve, reject }));
@@ -76,7 +84,9 @@ export async function observationThread(
   const call =
     <N extends Name>(name: N, handedOver: (argument: Argument<N>) => readonly Uint8Array[] = () => []) =>
     async (argument?: Argument<N>): Promise<Awaited<ReturnType<ObservationStore[N]>>> => {
-      if (name === 'close') isClosing = true;
+      // After a fatal error, the journal's state is unknown, so the claims on observations must stay as they are.
+      if (name !== 'close' && (isClosing || host.failed.aborted))
+        throw new SecaggError('unavailable', 'the observation store has stopped');
       calls += 1;
       const answered = reply(calls);
       const parts = argument === undefined ? [] : handedOver(argument).map(({ buffer }) => buffer as ArrayBuffer);
@@ -111,6 +121,10 @@ export async function observationThread(
     dropOld: call('dropOld'),
     status: call('status'),
     check: call('check'),
-    close: call('close'),
+    async close() {
+      isClosing = true;
+      if (!hasFailed) await call('close')();
+      await exited;
+    },
   };
 }

@@ -7,6 +7,7 @@ const RETRY_MS = 1000;
 
 export class DataReleases {
   private isBusy = false;
+  private isStopped = false;
   private retry: NodeJS.Timeout | undefined;
 
   constructor(
@@ -32,16 +33,18 @@ export class DataReleases {
 
   stop(): void {
     clearTimeout(this.retry);
-    this.isBusy = true;
+    this.isStopped = true;
   }
 
   private async drain(): Promise<void> {
-    if (this.isBusy) return;
+    if (this.isBusy || this.isStopped) return;
     this.isBusy = true;
     try {
       await this.releaseAll();
       this.isBusy = false;
     } catch (error) {
+      // The release is stored, so the next start repeats it.
+      if (this.isStopped) return;
       this.log.error({ error }, "failed to release a round's data; retrying");
       this.retry = setTimeout(() => {
         this.isBusy = false;

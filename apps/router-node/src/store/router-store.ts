@@ -15,7 +15,7 @@ export type RouterStore = ReturnType<typeof openRouterStore>;
 
 export type StoreSettings = Pick<Config, 'dataDir'> & Partial<Pick<Config, 'eventsPerSnapshot' | 'groupAccess'>>;
 
-/** @param onFailure must exit the process, because the state in memory may be ahead of the disk */
+/** @param onFailure must stop the service, because the state in memory may be ahead of the disk */
 export function openRouterStore(
   { dataDir, eventsPerSnapshot = 512, groupAccess = false }: StoreSettings,
   authorityKey: Uint8Array,

@@ -5,8 +5,8 @@ import { RouterNodeClient } from '@secagg/client';
 import { type Ending } from '@secagg/testbed/processes';
 import { pino } from 'pino';
 import { request } from 'undici';
-import { readConfig } from '../../src/config';
-import { type RunningNode, startRouterNode } from '../../src/service';
+import { type RouterNode } from '../../src/handle';
+import { startRouterNode } from '../../src/service';
 import { TestFleet } from './fleet';
 import { type LogLine, type NodeProcess, observationProgram } from './node-process';
 
@@ -16,7 +16,7 @@ export class LocalNode {
   private stopped: Promise<unknown> | undefined;
 
   private constructor(
-    private readonly node: RunningNode,
+    private readonly node: RouterNode,
     readonly client: RouterNodeClient,
     readonly log: readonly LogLine[],
   ) {}
@@ -24,19 +24,21 @@ export class LocalNode {
   /** @param observations the path of the script for the observation store's thread */
   static async start(environment: Record<string, string>, observations?: string): Promise<LocalNode> {
     const log: LogLine[] = [];
-    const config = readConfig(environment);
-    const node = await startRouterNode(config, {
-      logger: pino(
-        { level: config.logLevel, serializers: { error: pino.stdSerializers.err } },
-        { write: (line: string) => void log.push(JSON.parse(line) as LogLine) },
-      ),
-      onFailure: (error) => {
-        throw error;
+    const node = await startRouterNode(
+      {},
+      {
+        logger: pino(
+          { level: environment.SECAGG_LOG_LEVEL ?? 'info' },
+          { write: (line: string) => void log.push(JSON.parse(line) as LogLine) },
+        ),
+        onFailure: (error) => {
+          throw error;
+        },
+        environment,
+        workerScript: observations ?? (await observationProgram()),
       },
-      environment,
-      workerScript: observations ?? (await observationProgram()),
-    });
-    return new LocalNode(node, new RouterNodeClient({ url: `http://127.0.0.1:${node.port}` }), log);
+    );
+    return new LocalNode(node, new RouterNodeClient({ url: node.url }), log);
   }
 
   get port(): number {

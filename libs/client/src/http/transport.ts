@@ -30,6 +30,8 @@ export interface TransportOptions {
    * changed value applies to new connections.
    */
   readonly ca?: string | (() => string);
+  /** Supplies HTTPS_PROXY, HTTP_PROXY and NO_PROXY. Defaults to `process.env`. */
+  readonly environment?: Readonly<Record<string, string | undefined>>;
   /**
    * Called with the `Date` header of each response, which has a resolution of one second. The header may have been set
    * by a proxy in front of the service.
@@ -141,7 +143,7 @@ export class Transport {
   private connect(): Dispatcher {
     const { connections = 8 } = this.options;
     this.trusted = this.readAuthorities();
-    return createDispatcher(this.service, { connections, ca: this.trusted });
+    return createDispatcher(this.service, { connections, ca: this.trusted }, this.options.environment);
   }
 
   private readAuthorities(): string | undefined {

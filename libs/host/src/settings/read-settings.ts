@@ -55,6 +55,10 @@ export interface ReadOptions {
   readonly shared?: boolean;
   /** Whether to read the configuration file. Defaults to true unless `shared` is set. */
   readonly file?: boolean;
+  /** The configuration file to read instead of SECAGG_CONFIG. */
+  readonly configFile?: string;
+  /** Settings that override both the file and the variables. */
+  readonly values?: object;
 }
 
 export interface ReadSettings<T> {
@@ -70,12 +74,13 @@ export interface ReadSettings<T> {
 export function readSettings<Schema extends z.ZodType>(
   schema: Schema,
   environment: Environment,
-  { others = commonVariables, shared = false, file = !shared }: ReadOptions = {},
+  { others = commonVariables, shared = false, file = !shared, configFile, values }: ReadOptions = {},
 ): ReadSettings<z.output<Schema>> {
   const settings = listSettings(schema);
   const reader = new SettingsReader(settings, environment);
-  if (file) reader.loadFile();
+  if (file) reader.loadFile(configFile);
   reader.loadVariables();
+  if (values) reader.loadValues(values);
   reader.rejectUnknown(
     others.map(({ variable }) => variable),
     shared,
@@ -97,10 +102,10 @@ class SettingsReader {
     private readonly environment: Environment,
   ) {}
 
-  loadFile(): void {
-    const file = this.environment.SECAGG_CONFIG;
+  loadFile(configFile: string | undefined): void {
+    const file = configFile ?? this.environment.SECAGG_CONFIG;
     if (!file) return;
-    Object.assign(this.values, readJsonObject(file));
+    Object.assign(this.values, readJsonObject(configFile === undefined ? 'SECAGG_CONFIG' : 'configFile', file));
     for (const setting of this.settings) {
       this.migrateFormerName(setting);
       const value = valueAt(this.values, setting.path);
@@ -109,6 +114,20 @@ class SettingsReader {
       const taken = valueAt(this.values, setting.path);
       if (setting.kind === 'path' && typeof taken === 'string')
         this.set(setting, this.resolvePath(taken, setting, dirname(resolve(file))));
+    }
+  }
+
+  loadValues(values: object): void {
+    const given = withoutNulls(values, CONFIG_DEPTH) as object;
+    Object.assign(this.values, merge(this.values, given));
+    for (const setting of this.settings) {
+      const formerValue = setting.formerly === undefined ? undefined : valueAt(given, [setting.formerly]);
+      const value = valueAt(given, setting.path) ?? formerValue;
+      this.migrateFormerName(setting);
+      if (typeof value !== 'string' || setting.type === 'json') continue;
+      this.setFromText(setting, value);
+      const parsed = valueAt(this.values, setting.path);
+      if (setting.kind === 'path' && typeof parsed === 'string' && parsed !== '') this.set(setting, resolve(parsed));
     }
   }
 
@@ -227,6 +246,16 @@ class SettingsReader {
   }
 }
 
+const isGroup = (value: unknown): value is Record<string, unknown> =>
+  Object.prototype.toString.call(value) === '[object Object]';
+
+/** Merges groups of settings recursively. A list replaces the previous list, and undefined leaves a value unchanged. */
+function merge(base: unknown, overrides: unknown): unknown {
+  if (!isGroup(base) || !isGroup(overrides)) return overrides ?? base;
+  const entries = Object.entries(overrides).map(([name, value]) => [name, merge(base[name], value)] as const);
+  return { ...base, ...Object.fromEntries(entries.filter(([, value]) => value !== undefined)) };
+}
+
 function valueAt(values: object, path: readonly string[]): unknown {
   return path.reduce<unknown>(
     (at, name) => (typeof at === 'object' && at !== null ? (at as Record<string, unknown>)[name] : undefined),
@@ -243,9 +272,9 @@ const schemaAt = (schema: JsonSchema, path: readonly string[]): JsonSchema | und
 /** The depth to which null fields are treated as absent. */
 const CONFIG_DEPTH = 32;
 
-function readJsonObject(file: string): object {
+function readJsonObject(source: string, file: string): object {
   const reject = (why: string): never => {
-    throw new ConfigError(`SECAGG_CONFIG: cannot read the configuration file ${file}: ${why}`);
+    throw new ConfigError(`${source}: cannot read the configuration file ${file}: ${why}`);
   };
   let value: unknown;
   try {

@@ -25,6 +25,7 @@ export class DatabaseInUse extends HostFault {
 export class Database {
   private readonly statements = new Map<string, Libsql.Statement>();
   private depth = 0;
+  private isHalted = false;
 
   private constructor(
     private readonly db: Libsql.Database,
@@ -162,6 +163,7 @@ export class Database {
    * @throws `unavailable` if another process has locked the database, as all query methods do. See {@link unlocked}.
    */
   transaction<T>(work: () => T): T {
+    this.assertRunning();
     if (this.depth > 0) return work();
     this.depth += 1;
     try {
@@ -200,6 +202,16 @@ export class Database {
     this.durably('check', () => this.db.exec(`PRAGMA user_version = ${version}`));
   }
 
+  /** Rejects all further statements, so that nothing more is written after a fatal error. You can still close it. */
+  halt(): void {
+    this.isHalted = true;
+  }
+
+  /** @throws `unavailable` after {@link halt} */
+  assertRunning(): void {
+    if (this.isHalted) throw new SecaggError('unavailable', 'the store has stopped after a fatal error');
+  }
+
   close(): void {
     if (!this.db.open) return;
     try {
@@ -210,6 +222,7 @@ export class Database {
   }
 
   private prepare(sql: string): Libsql.Statement {
+    this.assertRunning();
     const known = this.statements.get(sql);
     if (known) return known;
     const statement = this.db.prepare(sql) as Libsql.Statement;

@@ -8,7 +8,10 @@ interface StoredJournalOptions {
   readonly name: string;
   /** The number of events that triggers a snapshot. Defaults to 512. */
   readonly eventsPerSnapshot?: number;
-  /** Called on a fatal error. Must stop the process, because memory may be ahead of the disk or partly updated. */
+  /**
+   * Called on a fatal error. Memory may then be ahead of the disk or partly updated, so the journal and its database
+   * reject all further use.
+   */
   readonly onFailure: (error: unknown) => void;
 }
 
@@ -29,6 +32,12 @@ export class StoredJournal<State, Event extends { readonly type: string }> exten
     const events = database.all('SELECT body FROM event ORDER BY id');
     super.append(events.map(([body]) => decodeCanonical(body as Uint8Array) as Event));
     this.sinceSnapshot = events.length;
+  }
+
+  /** @throws `unavailable` before the first event, and after a fatal error */
+  override get state(): State {
+    this.database.assertRunning();
+    return super.state;
   }
 
   /**
@@ -54,7 +63,10 @@ export class StoredJournal<State, Event extends { readonly type: string }> exten
       this.sinceSnapshot += events.length;
       if (this.sinceSnapshot >= eventsPerSnapshot) this.compactUnlessLocked();
     } catch (error) {
-      if (isApplied || !(error instanceof SecaggError)) onFailure(error);
+      if (isApplied || !(error instanceof SecaggError)) {
+        this.database.halt();
+        onFailure(error);
+      }
       throw error;
     }
   }

@@ -248,7 +248,6 @@ class Simulation {
 
   private add(name: string, program: 'coordinator' | 'router-node', configFile: string): Machine {
     const { scheduler, programs } = this.platform;
-    const { readConfig, start } = programs[program];
     const address = this.getAddress(name);
     const machine = new Machine(
       {
@@ -258,10 +257,7 @@ class Simulation {
         folder: join(this.folder, 'disks', name),
         seed: `${this.seed}/${name}`,
         clockMs: () => this.chaos.getClockOffset(name),
-        program: (dataDir, surroundings) => {
-          const config = { ...readConfig({ SECAGG_CONFIG: configFile }), host: address, port: PORT, dataDir };
-          return start(config, { ...surroundings, workerScript: 'observations' });
-        },
+        program: (dataDir, options) => programs[program]({ configFile, host: address, port: PORT, dataDir }, options),
       },
       scheduler,
       this.log,

@@ -7,7 +7,7 @@ export const hooks: Plugin = {
   setup(build) {
     // Let the simulator kill the process at crash points.
     build.onLoad({ filter: /libs\/host\/src\/failpoint\.ts$/ }, () => ({
-      contents: `export { failpoint } from 'simulator/hooks'; export const hasCrashPoints = false;`,
+      contents: `export { failpoint } from 'simulator/hooks'; export const enableFailpoints = () => undefined;`,
       loader: 'ts',
     }));
     // Report phase transitions for coverage.

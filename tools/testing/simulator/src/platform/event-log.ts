@@ -12,6 +12,8 @@ const EXPECTED: ReadonlySet<unknown> = new Set(['stale_documents']);
 type Fields = Readonly<Record<string, unknown>>;
 type ServiceLogger = Readonly<Record<(typeof LEVELS)[number], (...given: unknown[]) => void>> & {
   readonly child: () => ServiceLogger;
+  /** Marks the logger as pino-compatible, so that the services call it directly. */
+  readonly bindings: () => object;
 };
 
 export class EventLog {
@@ -57,10 +59,10 @@ export class EventLog {
     };
     const levels = Object.fromEntries(LEVELS.map((level) => [level, createLogMethod(level)])) as Omit<
       ServiceLogger,
-      'child'
+      'child' | 'bindings'
     >;
     // Child loggers only improve readability, for example by replacing hashes with names, so reuse the parent.
-    const logger: ServiceLogger = { ...levels, child: () => logger };
+    const logger: ServiceLogger = { ...levels, child: () => logger, bindings: () => ({}) };
     return logger;
   }
 }

@@ -1,6 +1,7 @@
 /** Bundles the real services and loads them with every impure module and global supplied by the simulator. */
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { pathToFileURL } from 'node:url';
 import { compileFunction } from 'node:vm';
 import { build, type Plugin, stop } from 'esbuild';
 import { hooks } from './doubles';
@@ -21,23 +22,17 @@ export interface Programs<Scenario> {
 /** Maps each phase to the phases that may follow it. */
 export type Phases = Readonly<Record<string, readonly string[]>>;
 
-export interface ServiceProgram {
-  readConfig(environment: Record<string, string>): object;
-  start(config: object, options: object): Promise<Service>;
-}
+/** `startCoordinator` or `startRouterNode`. */
+export type ServiceProgram = (settings: object, options: object) => Promise<Service>;
 
 const SOURCE = `
-  import { readConfig as coordinatorConfig } from './apps/coordinator/src/config';
   import { startCoordinator } from './apps/coordinator/src/service';
-  import { readConfig as nodeConfig } from './apps/router-node/src/config';
   import { ObservationService } from './apps/router-node/src/observations/observation-service';
   import { serve } from './apps/router-node/src/observations/thread';
   import { startRouterNode } from './apps/router-node/src/service';
   import { coordinatorRole, memberRole, routerRole } from '@secagg/protocol';
 
-  export const coordinator = { readConfig: coordinatorConfig, start: startCoordinator };
-  export const routerNode = { readConfig: nodeConfig, start: startRouterNode };
-  export { routerNode as 'router-node' };
+  export { startCoordinator as coordinator, startRouterNode as 'router-node' };
   export const observations = (port, data) => serve(port, () => ObservationService.open(data));
   const nobody = new Uint8Array(32);
   export const phases = {
@@ -64,6 +59,8 @@ export async function bundlePrograms(
     target: 'node20',
     packages: 'external',
     tsconfig: join(workspace, 'tsconfig.base.json'),
+    // The services look for their worker script and dashboard next to this URL. The simulation needs neither file.
+    define: { 'import.meta.url': JSON.stringify(pathToFileURL(outfile).href) },
     sourcemap: 'inline',
     logLevel: 'error',
     plugins: [...plugins, hooks],

@@ -1,0 +1,226 @@
+/**
+ * Starts a service inside the current process and returns its handle. Nothing here affects the rest of the process.
+ * run-service.ts adds arguments, signals and exit codes for the executables.
+ */
+import { setTimeout as pause } from 'node:timers/promises';
+import { fileURLToPath } from 'node:url';
+import { type NotReady, SecaggError } from '@secagg/schema';
+import { type Logger } from 'pino';
+import { type z } from 'zod';
+import { toHostFault } from './faults';
+import { closeAll, type Part, startParts } from './parts';
+import { createServiceLogger } from './service-logger';
+import { type MetricsRegistry, type ServiceHandle, type ServiceOptions, type Settings } from './service-types';
+import { ConfigError, type Environment, readSettings } from './settings/read-settings';
+
+/**
+ * What an executable has already prepared. A service that receives this instead of settings has the process to itself.
+ */
+export class ServiceProcess<Config> {
+  /**
+   * @param environment the process's own variables, from which the service deletes the store key
+   * @param exit exits the process immediately
+   */
+  constructor(
+    readonly config: Config,
+    readonly logger: Logger,
+    readonly environment: Record<string, string | undefined>,
+    readonly exit: (error: unknown) => void,
+  ) {}
+}
+
+/** Adds the options that only the simulator and the tests use. */
+export interface HostOptions extends ServiceOptions {
+  /** Returns the current Unix time in milliseconds. */
+  readonly now?: () => number;
+  /** Called synchronously with the first fatal error, before the service closes. */
+  readonly onFailure?: (error: unknown) => void;
+}
+
+/** What a service receives while it opens. */
+export interface ServiceContext<Config> {
+  readonly config: Config;
+  readonly logger: Logger;
+  /** May contain the store key, which is deleted after it is read. */
+  readonly environment: Record<string, string | undefined>;
+  readonly registry: MetricsRegistry | undefined;
+  readonly now: () => number;
+  readonly collectGarbage: () => void;
+  /** Whether the service may collect process metrics and change V8 flags. */
+  readonly ownsProcess: boolean;
+  /** Stops the service. Call it if in-memory state can no longer be persisted. */
+  readonly onFailure: (error: unknown) => void;
+  /** Aborts as soon as the service fails. */
+  readonly failed: AbortSignal;
+  /** Starts parts in order. They stop in reverse order when the service closes or fails to start. */
+  readonly start: (...parts: (Part | undefined)[]) => Promise<void>;
+}
+
+export interface OpenedService<Methods> {
+  readonly address: { readonly host: string; readonly port: number } | { readonly socket: string };
+  /** Returns the reasons why the service is not ready. */
+  readonly checkReadiness: () => readonly NotReady[] | Promise<readonly NotReady[]>;
+  /** The methods to add to the handle. */
+  readonly methods: Methods;
+}
+
+export interface ServiceDefinition<Config, Methods> {
+  readonly name: string;
+  readonly schema: z.ZodType<Config>;
+  open(context: ServiceContext<Config>): Promise<OpenedService<Methods>>;
+}
+
+/** Separates the configuration file from the settings that override it. */
+export function splitSettings(settings: Settings<object>): { configFile?: string; values: object } {
+  if (typeof settings === 'string' || settings instanceof URL) return splitSettings({ configFile: settings });
+  if (typeof settings !== 'object' || settings === null || Array.isArray(settings))
+    throw new ConfigError('the settings must be an object or the path of a configuration file');
+  const { configFile, ...values } = settings as { configFile?: unknown };
+  if (configFile instanceof URL) return { configFile: fileURLToPath(configFile), values };
+  if (configFile === undefined || (typeof configFile === 'string' && configFile !== '')) return { configFile, values };
+  throw new ConfigError('configFile: must be a path or a file URL');
+}
+
+/** @throws ConfigError listing every missing, unknown or invalid setting */
+export const readServiceSettings = <Config>(
+  schema: z.ZodType<Config>,
+  settings: Settings<object>,
+  environment: Environment = {},
+) => readSettings(schema, environment, splitSettings(settings));
+
+/** @throws the error that prevented the start, after releasing everything that was opened */
+export async function startService<Config extends { id: string; logLevel: string }, Methods extends object>(
+  { name, schema, open }: ServiceDefinition<Config, Methods>,
+  settings: Settings<object> | ServiceProcess<Config>,
+  options: HostOptions,
+): Promise<ServiceHandle & Methods> {
+  const owned = settings instanceof ServiceProcess ? (settings as ServiceProcess<Config>) : undefined;
+  const { config, logger, environment } = owned ?? prepare(name, schema, settings, options);
+  const lifecycle = new Lifecycle(logger, owned?.exit ?? options.onFailure);
+  try {
+    const { address, checkReadiness, methods } = await open({
+      config,
+      logger,
+      environment,
+      registry: options.registry,
+      now: options.now ?? Date.now,
+      collectGarbage: options.collectGarbage ?? (() => undefined),
+      ownsProcess: owned !== undefined,
+      onFailure: lifecycle.fail,
+      failed: lifecycle.failed,
+      start: lifecycle.start,
+    });
+    lifecycle.finishStart();
+    return { ...createHandle(name, address, checkReadiness, lifecycle), ...methods };
+  } catch (error) {
+    // Report the startup error, not any later error from stopping.
+    await lifecycle.close().catch(() => undefined);
+    throw error;
+  }
+}
+
+function prepare<Config extends { id: string; logLevel: string }>(
+  service: string,
+  schema: z.ZodType<Config>,
+  settings: Settings<object>,
+  options: ServiceOptions,
+): Omit<ServiceProcess<Config>, 'exit'> {
+  const environment = { ...options.environment };
+  const { config, notices } = readServiceSettings(schema, settings, environment);
+  const logger = createServiceLogger(options.logger, { service, id: config.id }, config.logLevel);
+  for (const notice of notices) logger.warn(notice);
+  return { config, logger, environment };
+}
+
+/** Tracks the parts that have started, and stops them once: on request, on a fatal error or after a failed start. */
+class Lifecycle {
+  readonly closed: Promise<void>;
+  isClosing = false;
+  private readonly failure = new AbortController();
+  readonly failed = this.failure.signal;
+  private readonly stops: (() => Promise<void>)[] = [];
+  private hasStarted = false;
+  private closing: Promise<void> | undefined;
+  private settle!: (outcome: Promise<void>) => void;
+
+  constructor(
+    private readonly logger: Logger,
+    private readonly onFailure: ((error: unknown) => void) | undefined,
+  ) {
+    this.closed = new Promise((resolve) => (this.settle = resolve));
+    // The error has been logged, so an application that ignores this promise must not crash.
+    this.closed.catch(() => undefined);
+  }
+
+  start = async (...parts: (Part | undefined)[]): Promise<void> => {
+    this.failed.throwIfAborted();
+    this.stops.unshift(await startParts(parts, this.fail));
+  };
+
+  finishStart(): void {
+    this.failed.throwIfAborted();
+    this.hasStarted = true;
+  }
+
+  fail = (error: unknown): void => {
+    if (this.failed.aborted) return;
+    this.onFailure?.(error);
+    const fault = toHostFault(error);
+    this.failure.abort(fault);
+    this.logger.fatal({ error }, `cannot continue: ${fault.message}`);
+    // During startup, the next step throws instead, so that it cannot open anything after the service has closed.
+    if (this.hasStarted) this.close().catch(() => undefined);
+  };
+
+  close = (): Promise<void> => {
+    if (!this.isClosing) {
+      this.isClosing = true;
+      // After a fatal error, stopping usually fails for the same reason, which `closed` already reports.
+      this.closing = closeAll(this.stops).catch((error: unknown) => {
+        if (!this.failed.aborted) throw error;
+      });
+      this.settle(this.closing.then(() => this.failed.throwIfAborted()));
+    }
+    return this.closing ?? Promise.resolve();
+  };
+}
+
+const READY_TIMEOUT_MS = 30_000;
+const READY_POLL_MS = 50;
+
+function createHandle(
+  name: string,
+  address: OpenedService<object>['address'],
+  checkReadiness: OpenedService<object>['checkReadiness'],
+  lifecycle: Lifecycle,
+): ServiceHandle {
+  const readiness: ServiceHandle['readiness'] = async () => {
+    const reasons = lifecycle.isClosing
+      ? [{ reason: 'shutting_down', detail: `the ${name} has been closed`, action: 'start it again' }]
+      : await checkReadiness();
+    return { ready: reasons.length === 0, reasons };
+  };
+  return {
+    url: formatUrl(address),
+    port: 'port' in address ? address.port : 0,
+    readiness,
+    async waitUntilReady({ timeoutMs = READY_TIMEOUT_MS } = {}) {
+      for (const deadlineMs = performance.now() + timeoutMs; ; await pause(READY_POLL_MS)) {
+        const { ready, reasons } = await readiness();
+        if (ready) return;
+        if (!lifecycle.isClosing && performance.now() < deadlineMs) continue;
+        const details = reasons.map(({ detail, action }) => `${detail}: ${action}`).join('; ');
+        throw new SecaggError('unavailable', `the ${name} is not ready: ${details}`);
+      }
+    },
+    close: lifecycle.close,
+    closed: lifecycle.closed,
+  };
+}
+
+function formatUrl(address: OpenedService<object>['address']): string {
+  if ('socket' in address) return `unix:${address.socket}`;
+  // A client cannot connect to a wildcard address on every platform.
+  const host = ['::', '0.0.0.0'].includes(address.host) ? '127.0.0.1' : address.host;
+  return `http://${host.includes(':') ? `[${host}]` : host}:${address.port}`;
+}
