@@ -266,6 +266,15 @@ export default tseslint.config(
       ],
     },
   },
+  {
+    // The package's entry point is the only code that imports the services.
+    files: ['apps/library/src/**/*.ts'],
+    rules: {
+      '@nx/enforce-module-boundaries': moduleBoundaries(boundaries, [
+        '(coordinator|router-node)/src/(config|handle|service)$',
+      ]),
+    },
+  },
   ...protocolZones,
   ...nodeZones,
 );

@@ -166,6 +166,15 @@ describe('StoredJournal', () => {
     expect(failures).toHaveLength(1);
   });
 
+  it('rejects reads and writes after a fatal error', () => {
+    const { database, journal } = open();
+    journal.append([{ type: 'append', value: 1 }]);
+    expect(() => journal.append([{ type: 'append', value: -1 }])).toThrow('not an event');
+    expect(() => journal.state).toThrow('fatal error');
+    expect(() => journal.append([{ type: 'append', value: 1 }])).toThrow('fatal error');
+    expect(() => database.run('DELETE FROM event')).toThrow('fatal error');
+  });
+
   it('calls onFailure and gives no reply if a write fails', () => {
     const { journal } = open();
     journal.append([{ type: 'append', value: 1 }]);

@@ -1,0 +1,93 @@
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join, resolve } from 'node:path';
+import { z } from 'zod';
+import { every, type Part } from './parts';
+import { count, path } from './settings/setting';
+import { readServiceSettings, startService } from './start-service';
+
+const schema = z.strictObject({
+  id: z.string().default('test'),
+  logLevel: z.string().default('silent'),
+  dataDir: path('A directory').optional(),
+  limits: z.strictObject({ a: count(0, 9).default(0), b: count(0, 9).default(0) }).prefault({}),
+});
+
+/** Starts a service with two parts that record when they stop, followed by `last`. */
+function start(last?: Part) {
+  const stopped: string[] = [];
+  const part = (name: string): Part => ({ name, stop: () => stopped.push(name) });
+  const handle = startService(
+    {
+      name: 'test',
+      schema,
+      async open(context) {
+        await context.start(part('store'));
+        await context.start(part('server'), last);
+        return { address: { host: '::', port: 80 }, checkReadiness: () => [], methods: {} };
+      },
+    },
+    {},
+    {},
+  );
+  return { stopped, handle };
+}
+
+describe('startService', () => {
+  it('stops each part once, in reverse order', async () => {
+    const { stopped, handle } = start();
+    const service = await handle;
+    await Promise.all([service.close(), service.close(), service.closed]);
+    expect(stopped).toEqual(['server', 'store']);
+    expect((await service.readiness()).ready).toBe(false);
+  });
+
+  it('stops the started parts if the start fails', async () => {
+    const { stopped, handle } = start({ name: 'port', start: () => Promise.reject(new Error('no port')) });
+    await expect(handle).rejects.toThrow('no port');
+    expect(stopped).toEqual(['server', 'store']);
+  });
+
+  describe.each([
+    ['rejects', () => Promise.reject(new Error('disk full'))],
+    [
+      'throws',
+      () => {
+        throw new Error('disk full');
+      },
+    ],
+  ])('when a periodic task %s', (_name, task) => {
+    it('closes the service and reports the error through the handle', async () => {
+      const { stopped, handle } = start(every('task', 1, task));
+      const service = await handle;
+      await expect(service.closed).rejects.toThrow('disk full');
+      expect(stopped).toEqual(['server', 'store']);
+      await expect(service.close()).resolves.toBeUndefined();
+    });
+  });
+});
+
+describe('readServiceSettings', () => {
+  const directory = mkdtempSync(join(tmpdir(), 'secagg-settings-'));
+  const configFile = join(directory, 'config.json');
+  writeFileSync(configFile, JSON.stringify({ id: 'file', dataDir: 'data', limits: { a: 1, b: 1 } }));
+  afterAll(() => rmSync(directory, { recursive: true }));
+
+  it('overrides single fields of the file and the variables', () => {
+    const settings = { configFile, id: undefined, limits: { b: 3 } };
+    expect(readServiceSettings(schema, settings, { SECAGG_LIMITS_B: '2' }).config).toMatchObject({
+      id: 'file',
+      dataDir: join(directory, 'data'),
+      limits: { a: 1, b: 3 },
+    });
+  });
+
+  it("resolves an object's paths against the working directory", () => {
+    const settings = { configFile, dataDir: 'other' };
+    expect(readServiceSettings(schema, settings).config.dataDir).toBe(resolve('other'));
+  });
+
+  it('names configFile if the file is missing', () => {
+    expect(() => readServiceSettings(schema, join(directory, 'missing.json'))).toThrow(/^configFile: cannot read/);
+  });
+});
