@@ -94,7 +94,7 @@ export async function startService<Config extends { id: string; logLevel: string
   settings: Settings<object> | ServiceProcess<Config>,
   options: HostOptions,
 ): Promise<ServiceHandle & Methods> {
-  const owned = settings instanceof ServiceProcess ? (settings as ServiceProcess<Config>) : undefined;
+  const owned = settings instanceof ServiceProcess ? settings : undefined;
   const { config, logger, environment } = owned ?? prepare(name, schema, settings, options);
   const lifecycle = new Lifecycle(logger, owned?.exit ?? options.onFailure);
   try {
