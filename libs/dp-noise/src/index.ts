@@ -15,7 +15,7 @@ export { type RandomBytes, sampleDiscreteGaussian, type Variance } from './sampl
 
 // @internal The exports below serve Secagg's own packages. They stay importable, but the API reference omits them.
 export * from './mechanism/plan-noise';
-export { RequesterLimit, type RequestLimits, type RequestRefusal } from './mechanism/clip';
+export { RequesterLimit, type RequestLimits, type RequestRefusal } from './mechanism/requester-limit';
 
 export { costOfRound, costOfSum, unitsToRho, type Cost, type Release } from './accountant/round-cost';
 export { privacyOfSum, type SumOfShares, type SumPrivacy } from './accountant/sum-of-gaussians';

@@ -27,9 +27,16 @@ export interface Weights extends Omit<StoredWeights, 'features' | 'values'> {
 
 export function decodeWeights({ features, values, ...rest }: StoredWeights): Weights {
   const rowByFeature = new Int32Array(2 ** FEATURE_BITS).fill(-1);
-  const ids = Buffer.from(features, 'base64');
-  for (let row = 0; 4 * row < ids.length; row++) rowByFeature[ids.readUInt32LE(4 * row)] = row;
-  return { ...rest, rowByFeature, values: new Int8Array(Buffer.from(values, 'base64')) };
+  const ids = new DataView(decodeBase64(features).buffer);
+  for (let row = 0; 4 * row < ids.byteLength; row++) rowByFeature[ids.getUint32(4 * row, true)] = row;
+  return { ...rest, rowByFeature, values: decodeBase64(values) };
+}
+
+function decodeBase64(text: string): Int8Array {
+  const binary = atob(text);
+  const bytes = new Int8Array(binary.length);
+  for (let i = 0; i < bytes.length; i++) bytes[i] = binary.charCodeAt(i);
+  return bytes;
 }
 
 // Scratch buffers, reused across calls to avoid allocations.

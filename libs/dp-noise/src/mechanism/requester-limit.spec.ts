@@ -1,5 +1,7 @@
+import { createHmac } from 'node:crypto';
 import fc from 'fast-check';
-import { clipToL2Ball, RequesterLimit, type RequestLimits } from './clip';
+import { clipToL2Ball } from './clip';
+import { RequesterLimit, type RequestLimits } from './requester-limit';
 
 const hashKey = new Uint8Array(32).fill(7);
 const FIELDS = 3;
@@ -88,7 +90,7 @@ describe('RequesterLimit', () => {
     const limit = new RequesterLimit({ requestsPerRequester: 1, maxRequests: 9 }, hashKey);
     limit.take('alice@example.com');
     const held = JSON.stringify(limit, (_, value: unknown) => (value instanceof Map ? [...value] : value));
-    expect(held).toMatch(/[A-Za-z0-9+/]{43}=/);
+    expect(held).toContain(createHmac('sha256', new Uint8Array(32).fill(7)).update('alice@example.com').digest('hex'));
     expect(held).not.toContain('alice');
   });
 

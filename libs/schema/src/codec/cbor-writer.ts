@@ -12,6 +12,7 @@ const TRUE = 0xf5;
 const NULL = 0xf6;
 const MAX_HEAD_BYTES = 9;
 
+const utf8 = new TextEncoder();
 const loneSurrogate = /\p{Surrogate}/u;
 const nonAscii = /[^\0-\x7f]/;
 
@@ -69,7 +70,7 @@ export class CborWriter {
   private writeText(text: string): void {
     if (text.length < LONG_BYTES && this.writeAscii(text)) return;
     if (loneSurrogate.test(text)) throw new SecaggError('invalid', 'only well-formed Unicode can be encoded');
-    const bytes = Buffer.from(text);
+    const bytes = utf8.encode(text);
     this.writeHead(MAJOR.text, bytes.length);
     this.append(bytes);
   }
@@ -178,9 +179,9 @@ export class CborWriter {
 /** Sorts keys in place by their encoding. A head encodes the length, so that means by byte length and then bytewise. */
 function sortByEncoding(keys: string[]): void {
   if (keys.some((key) => nonAscii.test(key))) {
-    const encoded = new Map(keys.map((key) => [key, Buffer.from(key)]));
-    const getBytes = (key: string) => encoded.get(key) as Buffer;
-    keys.sort((a, b) => getBytes(a).length - getBytes(b).length || Buffer.compare(getBytes(a), getBytes(b)));
+    const encoded = new Map(keys.map((key) => [key, utf8.encode(key)]));
+    const getBytes = (key: string) => encoded.get(key) as Uint8Array;
+    keys.sort((a, b) => compareBytes(getBytes(a), getBytes(b)));
     return;
   }
   // Use insertion sort, because maps are small and previously decoded ones are already sorted.
@@ -190,6 +191,13 @@ function sortByEncoding(keys: string[]): void {
     for (; j > 0 && isAfter(keys[j - 1], key); j--) keys[j] = keys[j - 1];
     keys[j] = key;
   }
+}
+
+/** Orders byte strings by length and then bytewise. */
+function compareBytes(a: Uint8Array, b: Uint8Array): number {
+  let difference = a.length - b.length;
+  for (let i = 0; difference === 0 && i < a.length; i++) difference = a[i] - b[i];
+  return difference;
 }
 
 const isAfter = (a: string, b: string): boolean => (a.length === b.length ? a > b : a.length > b.length);

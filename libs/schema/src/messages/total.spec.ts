@@ -1,6 +1,6 @@
 import { encodeCanonical } from '../codec/canonical-cbor';
 import { defaultFields } from '../layout';
-import { createClusterHash } from '../signal/parse';
+import { createClusterHash } from '../signal/cluster-hash';
 import { totalMessage } from './total';
 
 const round = {

@@ -1,7 +1,7 @@
 import { createHash } from 'node:crypto';
 import * as fc from 'fast-check';
 import { SecaggError } from '../problems';
-import { createClusterHash } from './parse';
+import { createClusterHash } from './cluster-hash';
 
 const hex = (text: string): string => Buffer.from(text, 'utf8').toString('hex');
 const length = (text: string): string => Buffer.byteLength(text).toString(16).padStart(8, '0');

@@ -1,5 +1,5 @@
 export { aggregateRewardSignals, signalFromObservations, type SignalHeader } from './aggregate';
-export { createClusterHash } from './parse';
+export { createClusterHash } from './cluster-hash';
 export * from './key';
 export * from './observation';
 export * from './signal';
