@@ -1,6 +1,8 @@
+import { builtinModules } from 'node:module';
 import js from '@eslint/js';
 import nx from '@nx/eslint-plugin';
 import tseslint from 'typescript-eslint';
+import portableLibraries from './tools/build/packages/src/portable-libraries.cjs';
 
 /** The libraries that each project may import, listed from the lowest layer to the highest. */
 const boundaries = [
@@ -273,6 +275,26 @@ export default tseslint.config(
       '@nx/enforce-module-boundaries': moduleBoundaries(boundaries, [
         '(coordinator|router-node)/src/(config|handle|service)$',
       ]),
+    },
+  },
+  {
+    // These libraries also run in browsers and edge workers (docs/adr/0043).
+    files: portableLibraries.map((name) => `libs/${name}/src/**/*.ts`),
+    ignores: ['**/*.spec.ts'],
+    rules: {
+      '@typescript-eslint/no-restricted-imports': [
+        'error',
+        {
+          patterns: [
+            { regex: `^(node:.*|${builtinModules.join('|')})$`, message: 'Browsers have no Node.js modules.' },
+          ],
+        },
+      ],
+      'no-restricted-syntax': [
+        'error',
+        { selector: 'Identifier[name="Buffer"]', message: 'Browsers have no Buffer. Use Uint8Array and TextEncoder.' },
+        { selector: 'ImportExpression[source.value=/^node:/]', message: 'Browsers have no Node.js modules.' },
+      ],
     },
   },
   ...protocolZones,

@@ -1,11 +1,14 @@
 /**
  * Builds a library for publication (docs/adr/0043). Each package has a single CommonJS implementation, so that a
- * process never loads two copies of a class or cache, and an ES module that re-exports it.
+ * process never loads two copies of a class or cache, and an ES module that re-exports it. Portable libraries
+ * also have a separate build for browsers, which Node.js never loads.
  */
 import { copyFileSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { build } from 'esbuild';
 import { root } from '../../declarations.mjs';
+import { buildBrowserModules } from './browser.mjs';
+import portableLibraries from './portable-libraries.cjs';
 import { rollUpTypes } from './types.mjs';
 import { listImports, libraryManifest, readJson } from './manifest.mjs';
 
@@ -18,6 +21,7 @@ export const libraries = [
   'metrics',
   'priors',
   'routing',
+  'tasks',
   'client',
   'ai-sdk',
 ];
@@ -56,8 +60,9 @@ export async function buildLibrary(name, directory, declarations) {
   // `__filename` is undefined if a consumer bundles the package into an ES module.
   const define = { 'import.meta.url': 'moduleUrl' };
   const banner = { js: "const moduleUrl = typeof __filename === 'string' ? __filename : process.cwd() + '/';" };
-  const implementation = { outfile: join(directory, 'index.js'), format: 'cjs', sourcemap: true, define, banner };
-  const { metafile } = await bundle(name, implementation);
+  const isPortable = portableLibraries.includes(name);
+  const implementation = { outfile: join(directory, 'index.js'), format: 'cjs', sourcemap: true };
+  const { metafile } = await bundle(name, isPortable ? implementation : { ...implementation, define, banner });
   // Build an ES module as well, because esbuild lists exports only for that format.
   const face = await bundle(name, { outfile: join(directory, 'index.mjs'), format: 'esm', write: false });
   const exported = Object.values(face.metafile.outputs)[0].exports.sort();
@@ -66,7 +71,8 @@ export async function buildLibrary(name, directory, declarations) {
   if (declarations) rollUpTypes(declarations(name), join(directory, 'index.d.ts'));
   writeFileSync(join(directory, 'index.d.mts'), `export * from './index.js';\n`);
 
-  const manifest = libraryManifest(readJson(`libs/${name}/package.json`), listImports(metafile));
+  const builds = isPortable ? [metafile, await buildBrowserModules(name, directory)] : [metafile];
+  const manifest = libraryManifest(readJson(`libs/${name}/package.json`), listImports(builds), isPortable);
   writeFileSync(join(directory, 'package.json'), `${JSON.stringify(manifest, null, 2)}\n`);
   copyFileSync(join(root, `libs/${name}/README.md`), join(directory, 'README.md'));
   copyFileSync(join(root, 'LICENSE'), join(directory, 'LICENSE'));

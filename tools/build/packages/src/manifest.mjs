@@ -10,10 +10,13 @@ const workspace = readJson('package.json');
 /** Cryptographic dependencies are pinned exactly. All others also allow compatible versions. */
 const exact = /^@noble\//;
 
-/** Returns the names of the external packages that a bundle imports. */
-export function listImports({ outputs }) {
-  const paths = Object.values(outputs).flatMap(({ imports }) => imports.map(({ path }) => path));
-  const names = paths.filter((path) => !isBuiltin(path)).map((path) => /^(?:@[^/]+\/)?[^/]+/.exec(path)[0]);
+/** Returns the names of the external packages that the builds import, given esbuild's metafiles. */
+export function listImports(metafiles) {
+  const outputs = metafiles.flatMap((metafile) => Object.values(metafile.outputs));
+  const paths = outputs.flatMap(({ imports }) => imports.map(({ path }) => path));
+  const names = paths
+    .filter((path) => !isBuiltin(path) && !path.startsWith('.'))
+    .map((path) => /^(?:@[^/]+\/)?[^/]+/.exec(path)[0]);
   return [...new Set(names)].sort();
 }
 
@@ -40,7 +43,21 @@ const common = ({ name, version, description, keywords, dependencies, optionalDe
   publishConfig: { access: 'public', provenance: true },
 });
 
-export const libraryManifest = (source, imported) => ({
+const nodeEntryPoints = {
+  import: { types: './index.d.mts', default: './index.mjs' },
+  require: { types: './index.d.ts', default: './index.js' },
+};
+
+/**
+ * `node` comes first, so that Node.js always loads the CommonJS implementation. Only bundlers set `module`, which gives
+ * their `require` the same files as their `import`.
+ */
+const portableEntryPoints = {
+  import: { types: './index.d.mts', node: './index.mjs', default: './browser/index.mjs' },
+  require: { types: './index.d.ts', node: './index.js', module: './browser/index.mjs', default: './index.js' },
+};
+
+export const libraryManifest = (source, imported, isPortable) => ({
   ...common(source, imported),
   peerDependencies: source.peerDependencies,
   peerDependenciesMeta: source.peerDependenciesMeta,
@@ -48,10 +65,7 @@ export const libraryManifest = (source, imported) => ({
   main: './index.js',
   types: './index.d.ts',
   exports: {
-    '.': {
-      import: { types: './index.d.mts', default: './index.mjs' },
-      require: { types: './index.d.ts', default: './index.js' },
-    },
+    '.': isPortable ? portableEntryPoints : nodeEntryPoints,
     './package.json': './package.json',
   },
   sideEffects: false,

@@ -3,7 +3,17 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 
 export const workspace = join(__dirname, '../../../..');
-export const libraries = ['schema', 'dp-noise', 'crypto', 'protocol', 'metrics', 'priors', 'routing', 'client'];
+export const libraries = [
+  'schema',
+  'dp-noise',
+  'crypto',
+  'protocol',
+  'metrics',
+  'priors',
+  'routing',
+  'tasks',
+  'client',
+];
 
 export function readExample(library: string): { readonly code: string; readonly prints: string } {
   const readme = readFileSync(join(workspace, 'libs', library, 'README.md'), 'utf8');

@@ -1,0 +1,52 @@
+/**
+ * Builds a library for browsers and edge workers, with one ES module per source file. Separate files let a bundler drop
+ * every unused module, including the schemas that the module would construct when it loads.
+ */
+import { existsSync, readdirSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { build } from 'esbuild';
+import { root } from '../../declarations.mjs';
+
+/** Preserves every import, and adds the file name and extension that ES modules require in relative paths. */
+const keepImports = {
+  name: 'keep-imports',
+  setup: ({ onResolve }) =>
+    onResolve({ filter: /./ }, ({ path, kind, resolveDir }) => {
+      if (kind === 'entry-point') return undefined;
+      if (!path.startsWith('.')) return { path, external: true };
+      const isFile = existsSync(join(resolveDir, `${path}.ts`));
+      return { path: isFile ? `${path}.mjs` : `${path}/index.mjs`, external: true };
+    }),
+};
+
+/** Imports zod as a namespace, because esbuild retains all of zod, with 60 locales, if a module imports `z` by name. */
+const zodNamespace = {
+  name: 'zod-namespace',
+  setup: ({ onLoad }) =>
+    onLoad({ filter: /\.ts$/ }, ({ path }) => ({
+      contents: readFileSync(path, 'utf8').replace("import { z } from 'zod';", "import * as z from 'zod';"),
+      loader: 'ts',
+    })),
+};
+
+/** Writes the modules to `browser/` in the package directory, and returns esbuild's metafile. */
+export async function buildBrowserModules(name, directory) {
+  const sources = join(root, 'libs', name, 'src');
+  const files = readdirSync(sources, { recursive: true }).filter((file) => /(?<!\.spec|\.d)\.ts$/.test(file));
+  const { metafile } = await build({
+    absWorkingDir: root,
+    entryPoints: files.map((file) => join(sources, file)),
+    outbase: sources,
+    outdir: join(directory, 'browser'),
+    outExtension: { '.js': '.mjs' },
+    tsconfig: 'tsconfig.base.json',
+    bundle: true,
+    format: 'esm',
+    platform: 'neutral',
+    target: 'es2022',
+    plugins: [keepImports, zodNamespace],
+    metafile: true,
+    logLevel: 'warning',
+  });
+  return metafile;
+}
