@@ -3,17 +3,16 @@ import { randomInt } from 'node:crypto';
 import { pack, unpack, WordSum } from '@secagg/crypto';
 import { median } from '@secagg/testbed/measure';
 import { type Bench } from './bench';
-import { contributionFloor, type Floors, memberFloor, routerFloor, settleFloor } from './floors';
+import { contributionFloor, memberFloor, routerFloor, settleFloor } from './floors';
 import { longestBlockMs } from './http/large-store';
 import { rankP99Ms } from './http/ranking';
 import { batchCpuMs } from './http/reports';
 import { type SimulatorFigures } from './subprocess';
+import { type Floor, type Targets } from './targets';
 
-export interface Benchmark {
+export type Benchmark = Targets & {
   /** Ends with the unit, except for ratios. */
   readonly name: string;
-  readonly target: number;
-  readonly stretch: number;
   /** Whether larger values are better. */
   readonly rising?: true;
   /**
@@ -21,28 +20,17 @@ export interface Benchmark {
    * own process.
    */
   readonly alone?: true;
-  /** A lower bound from the cost of the unavoidable operations, in the benchmark's unit. */
-  readonly floor?: Floor | undefined;
   /** Throws if a sum is incorrect, so that no value is reported for a faulty run. */
   readonly measure: (bench: Bench) => number | Promise<number>;
-}
-
-type Floor = (floors: Floors) => number;
-
-export const getUnit = (name: string): string => {
-  const [, unit = ''] = /_(per_s|ms|s|bytes|mb)$/.exec(name) ?? [];
-  return { per_s: '1/s', mb: 'MB' }[unit] ?? unit;
 };
 
 /** Defines a benchmark that is read from a simulation. Benchmarks with the same arguments share one run. */
 const defineSimulated = (
   name: string,
-  target: number,
-  stretch: number,
+  targets: Targets,
   args: readonly string[],
   value: (figures: SimulatorFigures) => number,
-  floor?: Floor,
-): Benchmark => ({ name, target, stretch, floor, measure: (bench) => value(bench.simulate(args)) });
+): Benchmark => ({ name, ...targets, measure: (bench) => value(bench.simulate(args)) });
 
 /** Enough rounds to compute a median and to warm up the JIT compiler. */
 const n300 = ['--routers', '300', '--rounds', '7'];
@@ -58,22 +46,23 @@ const seconds =
 const floorOf300 = seconds((floors) => 300 * contributionFloor(10_000)(floors));
 
 export const figures: readonly Benchmark[] = [
-  defineSimulated('router_contribution_d1024_ms', 2, 1, n300, (metrics) => metrics.build_cpu_ms, routerFloor(1025)),
+  defineSimulated(
+    'router_contribution_d1024_ms',
+    { targetRatio: 3, stretchRatio: 1.5, floor: routerFloor(1025) },
+    n300,
+    (metrics) => metrics.build_cpu_ms,
+  ),
   defineSimulated(
     'router_contribution_nonoise_d1024_ms',
-    1.2,
-    0.7,
+    { targetRatio: 3, stretchRatio: 1.5, floor: routerFloor(1025) },
     [...n300, '--unsafe-no-noise'],
     (metrics) => metrics.build_cpu_ms,
-    routerFloor(1025),
   ),
   defineSimulated(
     'coordinator_contribution_d1024_ms',
-    0.3,
-    0.2,
+    { targetRatio: 2.1, stretchRatio: 1.25, floor: contributionFloor(10_000) },
     n300,
     (metrics) => metrics.coordinator_contribution_cpu_ms,
-    contributionFloor(10_000),
   ),
   // Invite more routers as the dropout rate rises, so that 300 contributions arrive in every case.
   ...[
@@ -83,20 +72,16 @@ export const figures: readonly Benchmark[] = [
   ].map(({ percent, args }) =>
     defineSimulated(
       `round_coordinator_cpu_n300_d1024_drop${percent}_s`,
-      0.15,
-      0.08,
+      { targetRatio: 3.1, stretchRatio: 1.5, floor: floorOf300 },
       args,
       (metrics) => metrics.coordinator_cpu_ms / 1000,
-      floorOf300,
     ),
   ),
   defineSimulated(
     'round_coordinator_cpu_n100_d100000_s',
-    0.4,
-    0.2,
+    { targetRatio: 5.5, stretchRatio: 2, floor: seconds((floors) => 100 * contributionFloor(330_000)(floors)) },
     long100,
     (metrics) => metrics.coordinator_cpu_ms / 1000,
-    seconds((floors) => 100 * contributionFloor(330_000)(floors)),
   ),
   {
     name: 'accumulation_d100000_ms',
@@ -109,19 +94,15 @@ export const figures: readonly Benchmark[] = [
   },
   defineSimulated(
     'committee_member_cpu_n300_s',
-    0.25,
-    0.15,
+    { targetRatio: 3, stretchRatio: 1.5, floor: seconds(memberFloor(300, 1025)) },
     n300,
     (metrics) => metrics.committee_cpu_ms / 1000,
-    seconds(memberFloor(300, 1025)),
   ),
   defineSimulated(
     'committee_member_cpu_n300_d100000_s',
-    0.25,
-    0.15,
+    { targetRatio: 1.8, stretchRatio: 1.2, floor: seconds(memberFloor(300, 4096)) },
     lattice300,
     (metrics) => metrics.committee_cpu_ms / 1000,
-    seconds(memberFloor(300, 4096)),
   ),
   {
     name: 'close_to_result_n300_s',
@@ -130,25 +111,37 @@ export const figures: readonly Benchmark[] = [
     alone: true,
     measure: (bench) => bench.closeToResult(300),
   },
-  defineSimulated('upload_d1024_bytes', 10_000, 10_000, n300, (metrics) => metrics.upload_bytes),
-  defineSimulated('upload_d100000_bytes', 450_000, 450_000, long100, (metrics) => metrics.upload_bytes),
+  defineSimulated('upload_d1024_bytes', { target: 10_000, stretch: 10_000 }, n300, (metrics) => metrics.upload_bytes),
+  defineSimulated(
+    'upload_d100000_bytes',
+    { target: 450_000, stretch: 450_000 },
+    long100,
+    (metrics) => metrics.upload_bytes,
+  ),
   defineSimulated(
     'router_contribution_rlwe_d100000_ms',
-    30,
-    20,
+    { target: 30, stretch: 20, floor: routerFloor(4096) },
     lattice300,
     (metrics) => metrics.build_cpu_ms,
-    routerFloor(4096),
   ),
-  defineSimulated('upload_rlwe_d100000_bytes', 450_000, 450_000, lattice300, (metrics) => metrics.upload_bytes),
+  defineSimulated(
+    'upload_rlwe_d100000_bytes',
+    { target: 450_000, stretch: 450_000 },
+    lattice300,
+    (metrics) => metrics.upload_bytes,
+  ),
   ...[300, 5000].flatMap((n) => {
     const settling = ['--routers', String(n), '--settle'];
     return [
-      defineSimulated(`router_settle_n${n}_ms`, 3.5, 3, settling, (metrics) => metrics.settle_cpu_ms, settleFloor),
+      defineSimulated(
+        `router_settle_n${n}_ms`,
+        { targetRatio: 2.6, stretchRatio: 1.5, floor: settleFloor },
+        settling,
+        (metrics) => metrics.settle_cpu_ms,
+      ),
       defineSimulated(
         `router_download_n${n}_bytes`,
-        100_000,
-        20_000,
+        { target: 100_000, stretch: 20_000 },
         settling,
         (metrics) => metrics.settle_download_bytes,
       ),
@@ -188,7 +181,12 @@ export const figures: readonly Benchmark[] = [
   },
   { name: 'rank_p99_ms', target: 1, stretch: 0.3, alone: true, measure: (bench) => bench.onNode(rankP99Ms) },
   { name: 'litellm_batch_cpu_ms', target: 50, stretch: 20, alone: true, measure: (bench) => bench.onNode(batchCpuMs) },
-  defineSimulated('simulate_n10000_s', 60, 20, ['--routers', '10000'], (metrics) => metrics.wall_s),
+  defineSimulated(
+    'simulate_n10000_s',
+    { target: 60, stretch: 20 },
+    ['--routers', '10000'],
+    (metrics) => metrics.wall_s,
+  ),
 ];
 
 const ADDITIONS = 301;

@@ -6,13 +6,14 @@ import { isMainThread, workerData } from 'node:worker_threads';
 import { outputFile, runTool, toolCommand } from '@secagg/testbed/command-line';
 import { machine, machineLine } from '@secagg/testbed/measure';
 import { Bench, type Note } from './bench';
-import { type Benchmark, figures, getUnit } from './figures';
+import { figures } from './figures';
 import { floors } from './floors';
 import { loadCommand } from './load/command';
 import { measureInSubprocess } from './subprocess';
 import { samplePace, watchPace } from './pace';
 import { describeProfiles } from './profile';
-import { header, isWorse, line, type Result } from './table';
+import { header, isWorse, line } from './table';
+import { createResult, getUnit, type Result } from './targets';
 
 const self = fileURLToPath(import.meta.url);
 const dist = join(dirname(self), '..', '..');
@@ -41,20 +42,6 @@ interface Measured {
   readonly notes: readonly Note[];
 }
 
-async function measure(figure: Benchmark, bench: Bench): Promise<Result> {
-  const { name, target, stretch, floor } = figure;
-  const value = await figure.measure(bench);
-  return {
-    name,
-    value,
-    unit: getUnit(name),
-    target,
-    stretch,
-    ...(floor ? { floor: floor(floors()) } : {}),
-    checked: true,
-  };
-}
-
 async function run({ json, only, compare, profile }: Options): Promise<number> {
   const before = readPreviousResults(compare);
   const chosen = figures.filter(({ name }) => only === undefined || name === only);
@@ -73,14 +60,14 @@ async function run({ json, only, compare, profile }: Options): Promise<number> {
     try {
       const isHere = only !== undefined || !figure.alone;
       const measured: Measured = isHere
-        ? { results: [await measure(figure, bench)], notes: [] }
+        ? { results: [createResult(figure, await figure.measure(bench), floors)], notes: [] }
         : measureInSubprocess(self, ['--only', name, ...(profile === undefined ? [] : ['--profile', profile])]);
       const [result] = measured.results;
       const { value } = result;
       results.push(result);
       bench.notes.push(...measured.notes);
       const then = before.get(name);
-      console.log(line(result, figure, then));
+      console.log(line(result, rising, then));
       if (then !== undefined && isWorse(value, then, rising))
         problems.push(`${name} regressed from ${then} to ${value}`);
     } catch (error) {

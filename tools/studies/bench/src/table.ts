@@ -1,22 +1,9 @@
 /** Formats benchmark results as a table. */
-import { type Benchmark } from './figures';
+import { judge, type Result } from './targets';
 
-export interface Result {
-  readonly name: string;
-  readonly value: number;
-  readonly unit: string;
-  readonly target: number;
-  readonly stretch: number;
-  /** The lower bound on this machine, measured in the same run. */
-  readonly floor?: number;
-  /** Always true, because results are reported only for runs whose sums were verified. */
-  readonly checked: true;
-}
-
-const reaches = (value: number, goal: number, rising = false): boolean => (rising ? value >= goal : value <= goal);
 const show = (value: number): string => String(+value.toPrecision(3));
 
-const columns = ['measured', 'target', 'stretch', 'floor', 'before'];
+const columns = ['measured', 'target', 'stretch', 'floor', 'ratio', 'before'];
 const width = 10;
 const cells = (name: string, values: readonly string[]): string =>
   name.padEnd(46) + values.map((value) => value.padStart(width)).join('');
@@ -30,13 +17,10 @@ const REGRESSION_FACTOR = 1.3;
 export const isWorse = (value: number, before: number, rising = false): boolean =>
   rising ? value * REGRESSION_FACTOR < before : value > before * REGRESSION_FACTOR;
 
-export function line(
-  { name, value, unit, floor }: Result,
-  { target, stretch, rising }: Pick<Benchmark, 'target' | 'stretch' | 'rising'>,
-  before?: number,
-): string {
-  const verdict = reaches(value, stretch, rising) ? 'stretch' : reaches(value, target, rising) ? 'target' : 'MISSED';
-  const shown = [value, target, stretch, floor, before].map((cell) => (cell === undefined ? '' : show(cell)));
+export function line(result: Result, rising?: boolean, before?: number): string {
+  const { name, value, unit, target, stretch, floor, ratio } = result;
+  const verdict = judge(result, rising);
+  const shown = [value, target, stretch, floor, ratio, before].map((cell) => (cell === undefined ? '' : show(cell)));
   const worse = before !== undefined && isWorse(value, before, rising) ? ', WORSE' : '';
   return `${cells(name, shown)}  ${unit.padEnd(6)}${verdict}${worse}`;
 }

@@ -1,0 +1,65 @@
+import { figures } from './figures';
+import { type Floors } from './floors';
+import { createResult, judge } from './targets';
+
+const createFloors = (slowdown: number): Floors => ({
+  sign: 0.03125 * slowdown,
+  verify: 0.0625 * slowdown,
+  exchange: 0.0625 * slowdown,
+  aes: 0.25 * slowdown,
+  hash: 0.5 * slowdown,
+  copy: 0.03125 * slowdown,
+});
+
+function measure(name: string, value: number, slowdown = 1) {
+  const benchmark = figures.find((figure) => figure.name === name);
+  if (!benchmark) throw new Error(`unknown benchmark ${name}`);
+  return createResult(benchmark, value, () => createFloors(slowdown));
+}
+
+describe.each([
+  ['router_contribution_d1024_ms', 3, 1.5],
+  ['router_contribution_nonoise_d1024_ms', 3, 1.5],
+  ['coordinator_contribution_d1024_ms', 2.1, 1.25],
+  ['round_coordinator_cpu_n300_d1024_drop0_s', 3.1, 1.5],
+  ['round_coordinator_cpu_n300_d1024_drop10_s', 3.1, 1.5],
+  ['round_coordinator_cpu_n300_d1024_drop30_s', 3.1, 1.5],
+  ['round_coordinator_cpu_n100_d100000_s', 5.5, 2],
+  ['committee_member_cpu_n300_s', 3, 1.5],
+  ['committee_member_cpu_n300_d100000_s', 1.8, 1.2],
+  ['router_settle_n300_ms', 2.6, 1.5],
+  ['router_settle_n5000_ms', 2.6, 1.5],
+])('%s', (name, limit, goal) => {
+  it.each([0.25, 1, 8])('has the same verdicts on a machine %d times as slow', (slowdown) => {
+    const floor = (measure(name, 0).floor as number) * slowdown;
+    const ratios = [goal - 0.01, goal + 0.01, limit - 0.01, limit + 0.01];
+    const verdicts = ratios.map((ratio) => judge(measure(name, ratio * floor, slowdown)));
+    expect(verdicts).toEqual(['stretch', 'target', 'target', 'MISSED']);
+  });
+});
+
+it('reports relative targets both in the unit and as ratios', () => {
+  expect(measure('router_settle_n300_ms', 1)).toEqual({
+    name: 'router_settle_n300_ms',
+    value: 1,
+    unit: 'ms',
+    target: 1.3,
+    stretch: 0.75,
+    floor: 0.5,
+    ratio: 2,
+    target_ratio: 2.6,
+    stretch_ratio: 1.5,
+    checked: true,
+  });
+});
+
+it('does not relax the memory target on a slow machine', () => {
+  const result = measure('memory_growth_n100_n1000_mb', 38, 8);
+  expect(result).toEqual({ name: result.name, value: 38, unit: 'MB', target: 30, stretch: 10, checked: true });
+  expect(judge(result)).toBe('MISSED');
+});
+
+it('prefers larger values for a rate', () => {
+  const verdicts = [999, 1000, 2000].map((rate) => judge(measure('ingest_http_per_s', rate), true));
+  expect(verdicts).toEqual(['MISSED', 'target', 'stretch']);
+});

@@ -1,0 +1,76 @@
+/** Turns a measurement into a result with the targets that apply on this machine, and judges the result. */
+import { type Floors } from './floors';
+
+/** A lower bound from the cost of the unavoidable operations, in the benchmark's unit. */
+export type Floor = (floors: Floors) => number;
+
+/** Targets in the benchmark's unit. The floor, if there is one, is only displayed. */
+interface AbsoluteTargets {
+  readonly target: number;
+  readonly stretch: number;
+  readonly floor?: Floor;
+}
+
+/** Targets as multiples of the floor, so that they do not depend on the speed of the machine. */
+interface RelativeTargets {
+  readonly targetRatio: number;
+  readonly stretchRatio: number;
+  readonly floor: Floor;
+}
+
+/** The target is a limit that guards against regressions, and the stretch is a goal. */
+export type Targets = AbsoluteTargets | RelativeTargets;
+
+export interface Result {
+  readonly name: string;
+  readonly value: number;
+  readonly unit: string;
+  /** `target` and `stretch` always have the same unit as `value`. */
+  readonly target: number;
+  readonly stretch: number;
+  /** The lower bound on this machine, measured in the same run. */
+  readonly floor?: number;
+  /** `value`, `target` and `stretch` divided by `floor`. Present if the benchmark is judged by this ratio. */
+  readonly ratio?: number;
+  readonly target_ratio?: number;
+  readonly stretch_ratio?: number;
+  /** Always true, because results are reported only for runs whose sums were verified. */
+  readonly checked: true;
+}
+
+export const getUnit = (name: string): string => {
+  const [, unit = ''] = /_(per_s|ms|s|bytes|mb)$/.exec(name) ?? [];
+  return { per_s: '1/s', mb: 'MB' }[unit] ?? unit;
+};
+
+/** @param getFloors called only if the benchmark has a floor, because measuring the floors takes time */
+export function createResult(
+  benchmark: Targets & { readonly name: string },
+  value: number,
+  getFloors: () => Floors,
+): Result {
+  const measured = { name: benchmark.name, value, unit: getUnit(benchmark.name) };
+  if ('target' in benchmark) {
+    const { target, stretch, floor } = benchmark;
+    return { ...measured, target, stretch, ...(floor && { floor: floor(getFloors()) }), checked: true };
+  }
+  const { targetRatio, stretchRatio } = benchmark;
+  const floor = benchmark.floor(getFloors());
+  return {
+    ...measured,
+    target: targetRatio * floor,
+    stretch: stretchRatio * floor,
+    floor,
+    ratio: value / floor,
+    target_ratio: targetRatio,
+    stretch_ratio: stretchRatio,
+    checked: true,
+  };
+}
+
+/** @param rising whether larger values are better */
+export function judge({ value, target, stretch }: Result, rising = false): 'stretch' | 'target' | 'MISSED' {
+  const reaches = (goal: number): boolean => (rising ? value >= goal : value <= goal);
+  if (reaches(stretch)) return 'stretch';
+  return reaches(target) ? 'target' : 'MISSED';
+}
