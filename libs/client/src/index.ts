@@ -2,6 +2,7 @@ export { RouterNodeClient, type RouterNodeClientOptions } from './router-node/ro
 export { LocalPriors } from './router-node/local-priors';
 export { type IngestAnswer, type RequestRank, type RequestRankAnswer } from './router-node/replies';
 export { type RouterNodeStatus } from './router-node/status';
+export type { VectorAggregate, VectorOptions, VectorResult, VectorSubmission } from './router-node/vectors';
 export { type PublishedSignal } from './published-signal';
 export { CoordinatorClient, type CoordinatorClientOptions } from './coordinator/coordinator-client';
 export { ParentClient } from './parent/parent-client';

@@ -21,6 +21,7 @@ export { type EncryptedRewardContribution } from './local/contribution-json';
 export { type CoordinatorConnection } from './local/coordinator-link';
 export { type SaveKeys } from './local/json';
 export { type PublishedResult } from './core/result/published-result';
+export { LocalVectorFleet, type LocalVectorFleetOptions, type LocalVectorResult } from './local/local-vector-fleet';
 export { auditTranscript } from './auditor/audit-round';
 export { decodeAuthorityKey } from './auditor/transcript-files';
 
@@ -80,7 +81,6 @@ export * from './core/round/choose-suite';
 export * from './core/router';
 export * from './core/wire/documents';
 export * from './local/local-fleet';
-export * from './local/local-vector-fleet';
 export * from './local/local-coordinator';
 export * from './local/local-member';
 export * from './local/local-router';
