@@ -1,0 +1,29 @@
+/**
+ * A TypeDoc plugin that applies `excludeInternal` to groups of re-exports, whose comments TypeDoc ignores. A library's
+ * index.ts names its public exports first. Everything after the `// @internal` line is internal.
+ */
+const { readFileSync } = require('node:fs');
+
+/**
+ * @param {string} indexFile
+ * @returns {string[]} the names of the public exports
+ */
+function listPublicExports(indexFile) {
+  const [publicPart] = readFileSync(indexFile, 'utf8').split(/^\/\/ @internal\b/m);
+  if (/^export (?!(type )?\{)/m.test(publicPart))
+    throw new Error(`${indexFile}: list each public export by name, or move the statement below "// @internal"`);
+  return [...publicPart.matchAll(/^export (?:type )?\{([^}]*)\}/gm)].flatMap(
+    ([, names]) => names.match(/\w+(?=\s*(,|$))/g) ?? [],
+  );
+}
+
+/** @param {import('typedoc').Application} app */
+function load(app) {
+  app.converter.on('resolveBegin', ({ project }) => {
+    if (!app.options.getValue('excludeInternal')) return;
+    const names = app.options.getValue('entryPoints').flatMap(listPublicExports);
+    for (const child of [...(project.children ?? [])]) if (!names.includes(child.name)) project.removeReflection(child);
+  });
+}
+
+module.exports = { listPublicExports, load };
