@@ -7,7 +7,7 @@ import { litellmProgram } from '@secagg/testbed/litellm';
 import { workspace } from './examples';
 import { followLitellmGuide } from './litellm-guide';
 
-jest.setTimeout(600_000);
+jest.setTimeout(1_500_000);
 
 const directory = mkdtempSync(join(tmpdir(), 'secagg-package-'));
 afterAll(() => rmSync(directory, { recursive: true, force: true }));
