@@ -8,6 +8,8 @@ import {
   requestRankAnswerSchema,
   requestRankSchema,
   routerNodeStatusSchema,
+  vectorRoundSchema,
+  vectorSubmissionSchema,
 } from '@secagg/client';
 import { RewardObservation } from '@secagg/schema';
 import { z } from 'zod';
@@ -24,6 +26,8 @@ const SCHEMAS: readonly (readonly [name: string, schema: z.ZodType, io: 'input' 
   ['IngestAnswer', ingestAnswerSchema, 'output'],
   ['PublishedSignal', publishedSignalSchema, 'output'],
   ['RouterNodeStatus', routerNodeStatusSchema, 'output'],
+  ['VectorRound', vectorRoundSchema, 'output'],
+  ['VectorSubmission', vectorSubmissionSchema, 'output'],
 ];
 
 type Schema = z.core.JSONSchema.JSONSchema;

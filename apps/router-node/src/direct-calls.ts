@@ -1,13 +1,13 @@
-/** Implements the methods of the node's handle. Each calls the operation that serves the same HTTP route. */
+/** Implements the methods of the node's handle. They share their code with the corresponding HTTP routes. */
 import { type PublishedSignal } from '@secagg/client';
 import { type ServiceHandle } from '@secagg/host';
 import { type DirectCaller } from '@secagg/http';
 import { SecaggError } from '@secagg/schema';
-import { type RouterNode } from './handle';
+import { type NodeVectors, type RouterNode } from './handle';
 
 export type DirectCalls = Omit<RouterNode, keyof ServiceHandle>;
 
-export const createDirectCalls = (caller: DirectCaller): DirectCalls => ({
+export const createDirectCalls = (caller: DirectCaller, vectors: NodeVectors): DirectCalls => ({
   observe: (observations, { atomic, idempotencyKey } = {}) =>
     caller.callJson('post-observations', {
       json: observations,
@@ -19,6 +19,12 @@ export const createDirectCalls = (caller: DirectCaller): DirectCalls => ({
   reportLitellm: (payloads) => caller.callJson('post-litellm', { json: payloads }),
   signal: () => caller.callJson<PublishedSignal>('get-signal').catch(ignoreNotFound),
   status: () => caller.callJson('get-status'),
+  // These bypass the routes, which would encode every vector and limit the wait.
+  vectors: {
+    aggregate: (values, options) => vectors.aggregate(values, options),
+    submit: (values, options) => vectors.submit(values, options),
+    result: (options) => vectors.result(options),
+  },
 });
 
 function ignoreNotFound(error: unknown): undefined {

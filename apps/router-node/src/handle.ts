@@ -5,6 +5,8 @@ import {
   type RequestRank,
   type RequestRankAnswer,
   type RouterNodeStatus,
+  type VectorRound,
+  type VectorSubmission,
 } from '@secagg/client';
 import { type ServiceHandle } from '@secagg/host';
 import { type RewardObservation } from '@secagg/schema';
@@ -22,6 +24,50 @@ export interface ObserveOptions {
   readonly atomic?: boolean;
   /** Identifies the batch, so that a repeated call counts it only once. */
   readonly idempotencyKey?: string;
+}
+
+export interface VectorOptions {
+  /** The last round whose result you have used. In a loop, pass the previous result's `round`. */
+  readonly after?: number | undefined;
+  /** Cancels the call. A vector that the node has already stored stays queued. */
+  readonly signal?: AbortSignal | undefined;
+}
+
+/** The verified, noisy result of a vector round. */
+export interface VectorResult extends VectorRound {
+  readonly sum: Float64Array;
+  /** The sum divided by `participants`. */
+  readonly mean: Float64Array;
+}
+
+export type VectorValues = Float32Array | Float64Array | readonly number[];
+
+/** Secure sums of vectors (docs/vectors.md). A call that is waiting when the node closes fails with `unavailable`. */
+export interface NodeVectors {
+  /**
+   * Submits a vector, and waits for the first result above `after` without a time limit.
+   * @throws the errors of {@link submit} and {@link result}
+   * @example
+   * ```ts
+   * const { mean, standard_error } = await node.vectors.aggregate(new Float32Array(10_000).fill(0.001));
+   * ```
+   */
+  aggregate(
+    values: VectorValues,
+    options?: VectorOptions,
+  ): Promise<VectorResult & { readonly submission: VectorSubmission }>;
+  /**
+   * Stores a vector durably for the next round. `after` defaults to the latest round that has started.
+   * @throws `invalid` for a wrong length, NaN or an infinity, `policy` if the node or its cluster does not accept
+   * vectors, or `unavailable` if the node has not reached the coordinator yet
+   */
+  submit(values: VectorValues, options?: VectorOptions): Promise<VectorSubmission>;
+  /**
+   * Returns the first result above round `after`, or the latest result if `after` is omitted.
+   * @returns undefined if there is no such result within `waitMs`, which defaults to 0 and may be `Infinity`
+   * @throws `policy` if honest nodes could not have produced the sum
+   */
+  result(options?: VectorOptions & { readonly waitMs?: number }): Promise<VectorResult | undefined>;
 }
 
 /**
@@ -65,4 +111,6 @@ export interface RouterNode extends ServiceHandle {
   signal(): Promise<PublishedSignal | undefined>;
   /** Returns the state of the node's observations, rounds and privacy budget (`GET /v1/status`). */
   status(): Promise<RouterNodeStatus>;
+  /** Submits vectors and returns their sums, if the node's cluster is a vector cluster. */
+  readonly vectors: NodeVectors;
 }

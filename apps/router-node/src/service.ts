@@ -88,11 +88,11 @@ async function openNode(
     { name: 'stores', stop: () => stores.close() },
     { name: 'data releases', stop: () => stores.releases.stop() },
   );
-  const { metrics, direct, face, monitors, loops, checkReadiness } = wire(node, stores, files.token, context);
-  await start(metrics, direct, face, monitors, loops);
+  const { metrics, direct, vectors, face, monitors, loops, checkReadiness } = wire(node, stores, files.token, context);
+  await start(metrics, direct, { name: 'vector calls', stop: () => vectors.close() }, face, monitors, loops);
   const address = face.address();
   logger.info({ ...address, coordinator: parseServiceUrl(config.coordinatorUrl).shown }, 'router-node listening');
-  return { address, checkReadiness, methods: createDirectCalls(direct) };
+  return { address, checkReadiness, methods: createDirectCalls(direct, vectors) };
 }
 
 /** Creates and connects the node's components without starting them. */
@@ -146,6 +146,7 @@ function wire(node: Node, stores: Stores, token: StartFiles['token'], { registry
   const operations = createOperations(sources, { logins, page }, refreshGauges);
   return {
     metrics: registry && registration('shared metrics', () => metrics.addTo(registry, refreshGauges)),
+    vectors: router.vectors,
     checkReadiness: () => {
       // Start a store check, as `/readyz` does. A later call reports its result.
       readiness.storeProblems();

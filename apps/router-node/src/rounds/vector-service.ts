@@ -107,6 +107,10 @@ export class VectorService {
     VectorResult | undefined
   > {
     checkAfter(after);
+    if (typeof waitMs !== 'number' || !(waitMs >= 0)) {
+      const problem = `invalid waitMs: expected a number of at least 0, got ${String(waitMs)}`;
+      throw new SecaggError('invalid', problem, { path: 'waitMs' });
+    }
     const round = await this.waitFor(() => this.findRound(after), waitMs, signal);
     if (round === undefined) return undefined;
     const { description, sum } = this.read(round);

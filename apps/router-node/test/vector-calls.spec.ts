@@ -1,0 +1,35 @@
+/** Tests `node.vectors` while the coordinator is unreachable. examples/federated-averaging runs complete rounds. */
+import { type RouterNode } from '../src/handle';
+import { startRouterNode } from '../src/service';
+import { TestFleet } from './support/fleet';
+import { observationProgram } from './support/node-process';
+
+let fleet: TestFleet;
+let node: RouterNode;
+
+beforeEach(async () => {
+  fleet = new TestFleet({ routers: 1, committee: { size: 1, threshold: 1 } });
+  const environment = fleet.environment('router-0', 9, { SECAGG_LOG_LEVEL: 'silent', SECAGG_PRIVACY_UNIT: 'router' });
+  node = await startRouterNode({}, { environment, workerScript: await observationProgram() });
+});
+afterEach(async () => {
+  await node.close();
+  fleet.remove();
+});
+
+it('returns no result before the first round', async () => {
+  expect(await node.vectors.result()).toBeUndefined();
+});
+
+it('rejects invalid arguments', async () => {
+  await expect(node.vectors.submit([1, NaN])).rejects.toThrow('at index 1, got NaN');
+  await expect(node.vectors.result({ waitMs: NaN })).rejects.toThrow('invalid waitMs');
+});
+
+it('fails waiting calls and later calls when the node closes', async () => {
+  const waiting = node.vectors.result({ after: 0, waitMs: Infinity }).catch((error: unknown) => error);
+  await node.close();
+  const closed = { code: 'unavailable', message: 'the node is shutting down' };
+  expect(await waiting).toMatchObject(closed);
+  await expect(node.vectors.aggregate([1])).rejects.toMatchObject(closed);
+});
