@@ -66,7 +66,8 @@ export function receiveAnswer(
 ): Step<CoordinatorEvent> {
   const round = roundOf(state, key);
   const decision = readyDecision(round);
-  const body = answerBodyMessage.decode(bytes);
+  // The piece sums are only checked here, so do not copy them.
+  const body = answerBodyMessage.view(bytes);
   const answer = openOnDecision('answer.signed', answerMessage, round.verified, decision, body.answer);
   const { member } = answer;
   const party = getMemberId(round, member);
