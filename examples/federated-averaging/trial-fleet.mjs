@@ -1,0 +1,51 @@
+// Creates a vector fleet in a temporary directory, using the same commands as a real fleet.
+import { execFile } from 'node:child_process';
+import { mkdtemp, rm } from 'node:fs/promises';
+import { createRequire } from 'node:module';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { setTimeout } from 'node:timers/promises';
+import { promisify } from 'node:util';
+import { CoordinatorClient } from '@secagg/client';
+import { startCoordinator } from 'secagg';
+
+const cli = createRequire(import.meta.url).resolve('secagg/dist/tools/cli/main.js');
+
+export async function startTrialFleet(ids, length) {
+  const cwd = await mkdtemp(join(tmpdir(), 'secagg-'));
+  const secagg = async (line) => {
+    const { stdout } = await promisify(execFile)(process.execPath, [cli, ...line.split(' '), '--json'], { cwd });
+    return JSON.parse(stdout);
+  };
+  // Five participants need a very large epsilon for a useful mean, so this noise gives no meaningful privacy.
+  // A real fleet has more participants and a smaller epsilon. The last participant is not on the committee.
+  const { cluster } = await secagg(
+    `fleet init trial --cluster eu --coordinator http://127.0.0.1:8400 --vector-length ${length} --l2-bound 1 ` +
+      `--min-participants ${ids.length - 1} --max-participants ${ids.length} --round-s 8 --epsilon 400 ` +
+      `--budget-epsilon 4000 --candidates ${ids.slice(0, 3).join(',')} --committee 3 --threshold 2`,
+  );
+  const configFile = join(cwd, 'fleet/parties/coordinator/coordinator.json');
+  const coordinator = await startCoordinator({ configFile, port: 0, logLevel: 'error' });
+  const operate = (line) => secagg(`${line} --coordinator ${coordinator.url}`);
+  const { invitations } = await operate(`routers invite ${ids.join(' ')}`);
+  const joined = await Promise.all(invitations.map((invitation) => secagg(invitation.join.replace('secagg ', ''))));
+  await operate('routers approve --all');
+  const client = new CoordinatorClient({ url: coordinator.url });
+  return {
+    configFiles: joined.map(({ config }) => config),
+    /** Retries, because the committee may still be forming, and a round aborts if too many nodes are late. */
+    async publishRound() {
+      let problem;
+      for (let attempt = 0; attempt < 20; attempt++) {
+        const started = await secagg(`round start ${coordinator.url}`).catch((error) => void (problem = error));
+        if (!started) await setTimeout(1000);
+        else if ((await client.roundStatus(cluster, started.round, { waitMs: 55_000 })).phase === 'published') return;
+      }
+      throw new Error('no round was published', { cause: problem });
+    },
+    async close() {
+      await Promise.all([client.close(), coordinator.close()]);
+      await rm(cwd, { recursive: true });
+    },
+  };
+}
