@@ -3,7 +3,7 @@ import { createOpenAI } from '@ai-sdk/openai';
 import { createRoutedModel, type RoutedModelOptions, type RoutingMetadata } from '@secagg/ai-sdk';
 import { type Behaviour, type Provider, startProvider } from '@secagg/testbed/provider';
 import { eventually } from '@secagg/testbed/wait';
-import { generateText, jsonSchema, type LanguageModel, streamText, tool } from 'ai';
+import { generateText, jsonSchema, type LanguageModel, Output, streamText, tool } from 'ai';
 import { useTestNode } from './support/running-node';
 
 const node = useTestNode();
@@ -21,8 +21,13 @@ beforeEach(async () => {
 function createModel(options: Pick<RoutedModelOptions, 'defaultModel'> = {}) {
   const openai = createOpenAI({ baseURL: `${provider.url}/v1`, apiKey: 'none' });
   const models = {
-    small: { model: openai.chat('small'), tools: false, contextTokens: 1000 },
-    large: { model: openai.chat('large'), tools: true, usdPerMillionTokens: { input: 2.5, output: 10 } },
+    small: { model: openai.chat('small'), tools: false, images: false, contextTokens: 2000 },
+    large: {
+      model: openai.chat('large'),
+      tools: true,
+      structuredOutput: true,
+      usdPerMillionTokens: { input: 2.5, output: 10 },
+    },
   };
   const onWarning = (message: string) => void warnings.push(message);
   return createRoutedModel({ node: node.url, models, timeoutMs: 30_000, onWarning, ...options });
@@ -52,7 +57,7 @@ describe.each(['generateText', 'streamText'])('with %s', (method) => {
     const model = createModel();
     const tools = { search: tool({ inputSchema: jsonSchema({ type: 'object' }) }) };
     expect((await call(model, { tools })).toolCalls).toMatchObject([{ toolName: 'search' }]);
-    await call(model, { prompt: 'word '.repeat(1000) });
+    await call(model, { prompt: 'word '.repeat(2000) });
     await model.flush(30_000);
     expect(listCalled()).toEqual(['large', 'large']);
   });
@@ -75,6 +80,25 @@ describe.each(['generateText', 'streamText'])('with %s', (method) => {
     await expect(call(model)).rejects.toThrow();
     await model.flush(30_000);
     expect([listCalled(), await node.waiting()]).toEqual([['small'], {}]);
+  });
+});
+
+describe('when the default model lacks a capability', () => {
+  const { providerOptions } = request;
+
+  it('sends an image to a model that may support images', async () => {
+    const model = createModel();
+    const content = [{ type: 'file' as const, data: new Uint8Array(8), mediaType: 'image/png' }];
+    await generateText({ model, providerOptions, messages: [{ role: 'user', content }] });
+    expect([listCalled(), await model.flush(30_000), warnings]).toEqual([['large'], true, []]);
+  });
+
+  it('sends a schema to the model that declares structured output', async () => {
+    const model = createModel();
+    behaviours = { large: '{"answer": 42}' };
+    const output = Output.object({ schema: jsonSchema({ type: 'object' }) });
+    expect((await generateText({ model, ...request, output })).output).toEqual({ answer: 42 });
+    expect([listCalled(), await model.flush(30_000), warnings]).toEqual([['large'], true, []]);
   });
 });
 

@@ -4,6 +4,8 @@ import { type NodeConnection, NodeError, type Path } from './node-connection';
 export const MAX_QUEUED_ROWS = 10_000;
 const MAX_QUEUED_CHARACTERS = 32_000_000;
 const ROWS_PER_BATCH = 200;
+/** A character needs up to three bytes, and the node accepts 16 MiB. */
+const CHARACTERS_PER_BATCH = 4_000_000;
 const REQUEST_TIMEOUT_MS = 10_000;
 const RETRY_DELAYS_MS = [250, 500, 1000, 2000, 5000];
 
@@ -72,7 +74,10 @@ export class ReportQueue {
   }
 
   private async sendBatch(): Promise<void> {
-    const batch = this.rows.slice(0, ROWS_PER_BATCH);
+    let characters = 0;
+    const batch = this.rows
+      .slice(0, ROWS_PER_BATCH)
+      .filter((row, index) => (characters += row.length) <= CHARACTERS_PER_BATCH || index === 0);
     try {
       const answer = await this.node.post(this.path, `[${batch.join(',')}]`, REQUEST_TIMEOUT_MS);
       const { rejected = [] } = answer as { rejected?: { message: string }[] };
