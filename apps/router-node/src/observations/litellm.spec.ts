@@ -145,6 +145,7 @@ it.each<[string, Record<string, unknown>]>([
   ['call_type', { call_type: 'aembedding' }],
   ['call_type', { call_type: 'pass_through_endpoint', completion_tokens: 0 }],
   ['call_type', { response: { status: 'queued', output: [] } }],
+  ['judge_call', { metadata: { spend_logs_metadata: { secagg_judge: true } } }],
   ['health_check', { request_tags: ['litellm-internal-health-check'] }],
 ])('skips a payload as %s', (reason, change) => expect(map(change)).toEqual({ kind: 'skip', reason }));
 

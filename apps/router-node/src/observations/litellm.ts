@@ -18,6 +18,8 @@ import { type CallTimes, idsOfLitellm, type Row } from './rows';
 
 /** The tag and key alias of the proxy's own health check calls. */
 export const PROBE = 'litellm-internal-health-check';
+/** The field of `spend_logs_metadata` with which deploy/litellm marks the calls to its judge. */
+export const JUDGE_MARK = 'secagg_judge';
 
 interface PayloadSettings extends Pick<Config, 'countRateLimits'> {
   readonly names: Names;
@@ -32,6 +34,7 @@ export function mapPayload(value: unknown, { names, countRateLimits }: PayloadSe
   if (!isTextCall(payload) || isUnfinished(payload)) return { kind: 'skip', reason: 'call_type' };
 
   const metadata = asObject(payload.metadata);
+  if (asObject(metadata?.spend_logs_metadata)?.[JUDGE_MARK] === true) return { kind: 'skip', reason: 'judge_call' };
   const hook = asObject(payload.secagg);
   const isAnswered = readSuccess(payload.status);
   const reason = isAnswered ? undefined : findSkipReason(readFailure(payload), { countRateLimits });

@@ -36,6 +36,8 @@ export type SkipReason =
   | 'client_gone'
   | 'duplicate'
   | 'health_check'
+  /** The LiteLLM hook made the call to grade an answer. */
+  | 'judge_call'
   /** The request failed before it reached a model. */
   | 'never_sent'
   | 'no_model_call'

@@ -169,6 +169,8 @@ describe('a span of a model call', () => {
     ['caller_failure', {}, { ...failed, events: [exception('litellm.exceptions.ContextWindowExceededError')] }],
     ['client_gone', { 'error.type': '499' }, failed],
     ['client_gone', {}, { ...failed, events: [exception('asyncio.exceptions.CancelledError')] }],
+    // LiteLLM formats this attribute with Python's `str`.
+    ['judge_call', { 'metadata.spend_logs_metadata': "{'secagg_judge': True, 'team': 'a'}" }, {}],
     ['health_check', { 'metadata.user_api_key_alias': 'litellm-internal-health-check' }, {}],
     ['cache_hit', { hidden_params: '{"cache_key":"4700"}' }, {}],
   ])('is skipped as %s with %j', (reason, values, change) =>

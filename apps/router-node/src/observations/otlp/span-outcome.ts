@@ -2,7 +2,7 @@
 import { type Config } from '../../config';
 import { isUseless, findSkipReason } from '../failures';
 import { asList, asNumber, asObject, asText, type JsonObject } from '../fields';
-import { PROBE } from '../litellm';
+import { JUDGE_MARK, PROBE } from '../litellm';
 import { type SkipReason } from '../rows';
 import { NAMES, type Usage } from './conventions';
 import { type Attributes, findScalar, readAttributes, readStructure } from './format';
@@ -22,6 +22,9 @@ export function judgeSpan(
   settings: Pick<Config, 'countRateLimits'>,
 ): SpanOutcome {
   if (attributes.get('metadata.user_api_key_alias') === PROBE) return { skip: 'health_check' };
+  // LiteLLM formats this attribute as a Python dictionary, not as JSON.
+  const spendLogs = asText(attributes.get('metadata.spend_logs_metadata'));
+  if (spendLogs?.includes(`'${JUDGE_MARK}': True`)) return { skip: 'judge_call' };
   if (asText(asObject(readStructure(attributes, 'hidden_params'))?.cache_key)) return { skip: 'cache_hit' };
   if (hasError(span, attributes)) {
     const skip = findSkipReason(readFailure(span, attributes), settings);
