@@ -1846,7 +1846,9 @@ class Judge:
         self._refresh_at = 0.0
         self._pending: set[asyncio.Task[None]] = set()
         self._slots: asyncio.Semaphore | None = None
+        # Consecutive failures of the judge itself, and failures that a key's texts may have caused.
         self._failures = 0
+        self._key_failures: dict[str, int] = {}
         self._paused_until = 0.0
         self._paused_keys: dict[str, float] = {}
 
@@ -1956,24 +1958,35 @@ class Judge:
             self._record_failure(grading, call)
         else:
             self._failures = 0
+            self._key_failures.pop(grading.caller.key.api_key, None)
             self.sender.add({"id": graded.score_id, "quality": score})
 
     def _record_failure(self, grading: Grading, call: Attempt) -> None:
-        now = time.monotonic()
+        key = grading.caller.key.api_key
         if call.status >= 400 and not call.has_provider_error:
             # A rejection by the proxy concerns this caller only.
             _warn_once(f"the proxy rejected a call to the judge {grading.model} with status {call.status}")
             if call.status != 400 or not call.was_authorised:
-                self._paused_keys = {key: until for key, until in self._paused_keys.items() if until > now}
-                self._paused_keys[grading.caller.key.api_key] = now + JUDGE_PAUSE_S
+                self._pause_key(key)
             return
         problem = {0: "timed out", 200: "returned no valid verdict"}.get(
             call.status, f"failed with status {call.status}"
         )
         _warn_once(f"the judge {grading.model} {problem}, so an answer has no score")
+        if call.status in (200, 400):
+            # The graded text can cause an invalid verdict or a content policy error. Other callers must not be paused.
+            self._key_failures[key] = self._key_failures.get(key, 0) + 1
+            if self._key_failures[key] >= MAX_JUDGE_FAILURES:
+                self._pause_key(key)
+            return
         self._failures += 1
         if self._failures >= MAX_JUDGE_FAILURES:
-            self._paused_until = now + JUDGE_PAUSE_S
+            self._paused_until = time.monotonic() + JUDGE_PAUSE_S
+
+    def _pause_key(self, key: str) -> None:
+        now = time.monotonic()
+        self._paused_keys = {other: until for other, until in self._paused_keys.items() if until > now}
+        self._paused_keys[key] = now + JUDGE_PAUSE_S
 
     async def flush(self) -> None:
         """Waits briefly for the gradings in progress, and delivers their scores."""
@@ -1991,6 +2004,8 @@ async def _call_judge(grading: Grading, messages: list[Json], graded: Attempt, o
         "messages": messages,
         "max_tokens": JUDGE_OUTPUT_TOKENS,
         "metadata": {"tags": grading.caller.tags, "spend_logs_metadata": {"secagg_judge": True}},
+        # A semantic cache would return the verdict on another answer, because all grading prompts are similar.
+        "cache": {"no-cache": True, "no-store": True},
         # The reservation covers one call to this model.
         "num_retries": 0,
         "disable_fallbacks": True,

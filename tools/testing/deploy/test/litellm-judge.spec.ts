@@ -48,6 +48,7 @@ const keys = {
   serial: { max_parallel_requests: 1 },
   redacted: { metadata: { logging: [{ callback_name: 'x', callback_vars: { turn_off_message_logging: true } }] } },
   'one-call': { rpm_limit: 1 },
+  ungradable: {},
 };
 
 describeWithLitellm('the judge', () => {
@@ -134,6 +135,32 @@ describeWithLitellm('the judge', () => {
   it('grades the answer of a fallback model', async () => {
     rig.behaviours.large = 503;
     expect(await grade(CHAT, 'Hello')).toContain('I am small');
+  });
+
+  it("never reuses a verdict from the proxy's cache", async () => {
+    await rig.chat({ model: 'small', user: 'cache-similar-prompts' });
+    try {
+      for (const [i, score] of [0.25, 0.5].entries()) {
+        rig.behaviours.judge = JSON.stringify({ score });
+        await rig.chat({ cache: { 'no-cache': true } });
+        await eventually('a score', () => rig.scores.length > i);
+      }
+    } finally {
+      await rig.chat({ model: 'small', user: 'restore-litellm' });
+    }
+    expect(rig.scores).toMatchObject([{ quality: 0.25 }, { quality: 0.5 }]);
+  });
+
+  it("does not let one caller's invalid verdicts pause the judge for others", async () => {
+    rig.behaviours.judge = 'I cannot grade this.';
+    await eventually('a pause', async () => {
+      await rig.chat({}, as('ungradable'));
+      return rig.rankRequests.at(-1)?.can_score === undefined;
+    });
+    rig.node.wantsScore = false;
+    await rig.chat();
+    expect(rig.rankRequests.at(-1)?.can_score).toBe(true);
+    await listEarlierJudgeCalls();
   });
 
   it('does not grade a broken stream', async () => {

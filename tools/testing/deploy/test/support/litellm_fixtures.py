@@ -9,6 +9,7 @@ import os
 from typing import Any
 from unittest.mock import AsyncMock, patch
 
+import litellm
 from fastapi import HTTPException
 from litellm.integrations.custom_guardrail import CustomGuardrail
 from litellm.integrations.custom_logger import CustomLogger
@@ -47,6 +48,13 @@ class Block(CustomGuardrail):
         return data
 
 
+class SimilarityCache(litellm.Cache):
+    """Treats all prompts for a model as similar, as a semantic cache may do with the judge's prompts."""
+
+    def get_cache_key(self, **request: Any) -> str:
+        return str(request["model"])
+
+
 class Fixtures(CustomLogger):
     """Executes the command in a request's `user` field."""
 
@@ -67,6 +75,9 @@ class Fixtures(CustomLogger):
             patch.object(litellm_pre_call_utils, "move_guardrails_to_metadata", move_guardrails_by_keyword).start()
         elif data.get("user") == "remove-policies":
             patch.object(get_policy_registry(), "_policies", {}).start()
+        elif data.get("user") == "cache-similar-prompts":
+            patch.object(litellm, "cache", SimilarityCache()).start()
+            patch.object(proxy.llm_router, "cache_responses", True).start()
         elif data.get("user") == "restore-litellm":
             patch.stopall()
 
