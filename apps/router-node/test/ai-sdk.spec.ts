@@ -4,6 +4,8 @@ import { createRoutedModel, type RoutedModelOptions, type RoutingMetadata } from
 import { type Behaviour, type Provider, startProvider } from '@secagg/testbed/provider';
 import { eventually } from '@secagg/testbed/wait';
 import { generateText, jsonSchema, type LanguageModel, Output, streamText, tool } from 'ai';
+import { startRouterNode } from '../src/service';
+import { observationProgram } from './support/node-process';
 import { useTestNode } from './support/running-node';
 
 const node = useTestNode();
@@ -18,7 +20,7 @@ beforeEach(async () => {
   await node.start();
 });
 
-function createModel(options: Pick<RoutedModelOptions, 'defaultModel'> = {}) {
+function createModel(options: Partial<Pick<RoutedModelOptions, 'defaultModel' | 'node'>> = {}) {
   const openai = createOpenAI({ baseURL: `${provider.url}/v1`, apiKey: 'none' });
   const models = {
     small: { model: openai.chat('small'), tools: false, images: false, contextTokens: 2000 },
@@ -126,6 +128,21 @@ it('uses the default model and queues the report if the node is down', async () 
   const { providerMetadata } = await generateText({ model, ...request });
   expect(providerMetadata?.secagg).toMatchObject({ model: 'large', reason: 'unranked' });
   expect([await model.flush(10), warnings[0]]).toEqual([false, expect.stringContaining('cannot connect')]);
+});
+
+it('ranks, reports and scores through an embedded node', async () => {
+  await node.stop();
+  const environment = node.fleet.environment('router-0', 9, { SECAGG_LOG_LEVEL: 'silent' });
+  const embedded = await startRouterNode({}, { environment, workerScript: await observationProgram() });
+  try {
+    const model = createModel({ node: embedded });
+    const metadata = (await generateText({ model, ...request })).providerMetadata?.secagg as RoutingMetadata;
+    model.score(metadata.id, 1);
+    expect([metadata.reason, await model.flush(30_000), warnings]).toEqual(['default', true, []]);
+    expect(await embedded.status()).toMatchObject({ observations: { waiting: 1 }, scores: { received: 1 } });
+  } finally {
+    await embedded.close();
+  }
 });
 
 it('rejects an unknown default model', () => {
