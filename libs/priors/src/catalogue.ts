@@ -15,10 +15,13 @@ import {
   weighRounds,
   weightAt,
 } from './likelihood';
+import { estimateOutputLengths } from './output-length';
 import { type FromOthers, type KeySums } from './pooling-types';
 import { type Beta, type PriorOptions } from './prior';
+import { poolQuality, type QualityEvidence } from './quality';
 import { refineRareFailures } from './rare-failures';
 import { type Evidence, solve } from './random-effects';
+import { gatherScores, listScoredRounds, weighScore } from './score-evidence';
 import { truncateAtZero } from './special';
 
 export interface CatalogueEvidence {
@@ -34,6 +37,10 @@ export interface Catalogue {
   readonly others: ReadonlyMap<string, FromOthers>;
   /** The rounds in which each key's model had a brief outage. */
   readonly dips?: Dips;
+  /** The evidence about each key's mean score. Empty if nothing has been scored. */
+  readonly quality?: ReadonlyMap<string, QualityEvidence>;
+  /** The expected length of each key's answers. Empty if the router has not reported any. */
+  readonly outputTokens?: ReadonlyMap<string, number>;
 }
 
 /**
@@ -67,8 +74,9 @@ export function catalogueOf(
       } else pair.noisy.add(ratio, use, weight);
     }
   }
+  const buckets = keys.map((key) => own?.(key) ?? []);
   for (const [number, pair] of known.entries())
-    for (const { timeMs, statistics } of own?.(keys[number]) ?? []) {
+    for (const { timeMs, statistics } of buckets[number]) {
       const weight = weightAt(nowMs - timeMs, options);
       pair.count += weight * statistics.count;
       pair.successes += weight * statistics.successes;
@@ -82,7 +90,28 @@ export function catalogueOf(
   }));
   const broad = predictFromOtherPairs(sums, { alpha: options.prior_alpha, beta: options.prior_beta });
   const found = refineRareFailures(sums, broad);
-  return { uses, dips, others: new Map(keys.map((key, number) => [key, found[number]])) };
+  const scoredRounds = listScoredRounds(rounds, nowMs, options);
+  const scored = known.map(({ model, task }, number) => {
+    return { model, task, scores: gatherScores(keys[number], scoredRounds, buckets[number], nowMs, options) };
+  });
+  const outputs = known.map(({ model, task }, number) => {
+    const output = { model, task, count: 0, sum: 0 };
+    for (const { timeMs, statistics } of buckets[number]) {
+      if (!statistics.output_tokens) continue;
+      const weight = weighScore(nowMs - timeMs, options);
+      output.count += weight * statistics.output_tokens.count;
+      output.sum += weight * statistics.output_tokens.sum;
+    }
+    return output;
+  });
+  const byKey = <T>(values: readonly T[] = []) => new Map(values.map((value, number) => [keys[number], value]));
+  return {
+    uses,
+    dips,
+    others: byKey(found),
+    quality: byKey(poolQuality(scored)),
+    outputTokens: byKey(estimateOutputLengths(outputs)),
+  };
 }
 
 function readSuccesses({ source }: RoundEvidence): [string, NoisyRatio][] {

@@ -24,6 +24,8 @@ import {
   type WeightedCell,
   weightAt,
 } from './likelihood';
+import { countScores, hasScores } from './quality';
+import { gatherScores, listScoredRounds } from './score-evidence';
 import { volumePosterior } from './volume';
 
 export interface KeyEvidence {
@@ -87,6 +89,7 @@ export function priorOf(key: string, evidence: KeyEvidence, options: PriorOption
   const measured = used.filter(isMeasured);
   const volume = volumePosterior(used);
   const latestMs = measured.reduce((latest, { round }) => Math.max(latest, round.timeMs), 0);
+  const outputTokens = catalogue?.outputTokens?.get(key);
   const { model, task } = splitSignalKey(key);
   return {
     model,
@@ -97,7 +100,8 @@ export function priorOf(key: string, evidence: KeyEvidence, options: PriorOption
     ...(others && { draw: drawnFrom(capMass(success, options.max_mass), exploration, others) }),
     latency_s: estimatePositiveMean(own, typical, 'latency', options),
     cost_usd_per_token: estimatePositiveMean(own, used, 'cost', options),
-    quality: quality(own, used, options),
+    ...estimateQuality(key, evidence, options),
+    ...(outputTokens !== undefined && { output_tokens: outputTokens }),
     mass: Math.max(0, mass),
     own_requests: own.count,
     rounds: measured.length,
@@ -165,7 +169,7 @@ function sumOwnStatistics(buckets: readonly OwnBucket[], nowMs: number, options:
 
 /**
  * Estimates the mean of a positive quantity whose standard deviation is proportional to its mean (docs/priors-model.md,
- * "Latency, cost and quality"). Returns null if no values were reported.
+ * "Latency and cost"). Returns null if no values were reported.
  */
 function estimatePositiveMean(
   own: OwnStatistics,
@@ -199,18 +203,21 @@ function getBound({ source }: RoundEvidence, measure: 'latency' | 'cost'): numbe
 
 /**
  * Estimates the mean of scores in [0, 1]. Their variance is at most that of a Bernoulli variable with the same mean.
+ * Scores lose weight slowly, and the age limit does not apply to them.
  */
-function quality(own: OwnStatistics, used: readonly WeightedCell[], options: PriorOptions): Prior['quality'] {
-  const rounds = poolRatios(used, 'quality');
-  if (rounds.length === 0 && own.quality.count === 0) return null;
-  const { count, sum: total, logNoise } = combineEvidence(own.quality, rounds);
-  const sum = Math.min(Math.max(0, total), count);
-  const posterior = computeMoments(
-    (mean) => sum * Math.log(mean) + (count - sum) * Math.log1p(-mean) + logNoise(mean, mean * (1 - mean)),
-    0,
-    1,
-  );
-  return { ...summarise(posterior), ...capMass(fitBeta(posterior), options.max_mass) };
+function estimateQuality(key: string, evidence: KeyEvidence, options: PriorOptions): Pick<Prior, 'quality' | 'scores'> {
+  const { rounds, own = [], nowMs, catalogue } = evidence;
+  const pooled = catalogue?.quality?.get(key);
+  if (!pooled && catalogue?.quality && catalogue.others.has(key)) return { quality: null };
+  const scores = pooled ?? gatherScores(key, listScoredRounds(rounds, nowMs, options), own, nowMs, options);
+  const ratios = [scores.noisy, scores.cohorts].filter((ratio) => ratio !== undefined);
+  if (!pooled && ratios.length === 0 && scores.exact.count === 0) return { quality: null };
+  const { alpha = 1, beta = 1 } = pooled?.predicted ?? {};
+  const posterior = successPosterior(scores.exact, ratios, { prior_alpha: alpha, prior_beta: beta });
+  return {
+    quality: { ...summariseBeta(posterior), ...capMass(posterior, options.max_mass) },
+    scores: pooled || hasScores([scores]) ? countScores(scores) : 0,
+  };
 }
 
 const summarise = ({ mean, variance }: Moments) => ({ mean, standard_deviation: Math.sqrt(variance) });
@@ -243,7 +250,7 @@ function squaredVariation({ count, sum, squares }: Summary, assumed: number): nu
 // Success probability (docs/priors-model.md, "Success").
 
 /**
- * The fraction of the posterior's standard deviation used for sampling. It was chosen by measurement (docs/value.md).
+ * The fraction of the posterior's standard deviation used for sampling. It was chosen by measurement.
  */
 export const EXPLORATION = 0.5;
 /** Lower bound for both Beta parameters. */

@@ -88,6 +88,8 @@ export const ownStatisticsSchema = z.strictObject({
   latency: summary,
   quality: summary,
   cost: summary,
+  /** The lengths of successful answers. */
+  output_tokens: summary.optional(),
 });
 export type OwnStatistics = z.infer<typeof ownStatisticsSchema>;
 
@@ -104,7 +106,7 @@ export const noOwnStatistics: OwnStatistics = { count: 0, successes: 0, latency:
 const summariseValue = (value: number | undefined): Summary =>
   value === undefined ? EMPTY : { count: 1, sum: value, squares: value * value };
 
-type Outcome = Pick<RewardObservation, 'success' | 'latency_s' | 'quality' | 'cost_usd' | 'tokens'>;
+type Outcome = Pick<RewardObservation, 'success' | 'latency_s' | 'quality' | 'cost_usd' | 'tokens' | 'output_tokens'>;
 
 /** Returns the statistics of one request, which {@link addStatistics} can add up. */
 export const statisticsOf = (observation: Outcome): OwnStatistics => ({
@@ -113,6 +115,7 @@ export const statisticsOf = (observation: Outcome): OwnStatistics => ({
   latency: summariseValue(observation.latency_s),
   quality: summariseValue(observation.quality),
   cost: summariseValue(costPerToken(observation)),
+  output_tokens: observation.success && observation.output_tokens ? summariseValue(observation.output_tokens) : undefined,
 });
 
 /** Returns the change in statistics when a late quality score replaces a request's previous score, if any. */
@@ -134,4 +137,5 @@ export const addStatistics = (a: OwnStatistics, b: OwnStatistics, weight = 1): O
   latency: addSummaries(a.latency, b.latency, weight),
   quality: addSummaries(a.quality, b.quality, weight),
   cost: addSummaries(a.cost, b.cost, weight),
+  output_tokens: b.output_tokens ? addSummaries(a.output_tokens ?? EMPTY, b.output_tokens, weight) : a.output_tokens,
 });

@@ -8,7 +8,8 @@ export { type Exported, type PriorsPack, type TaskMapping, toLitellm, toSemantic
 export * from './prior';
 export * from './evidence';
 export { type Catalogue, type CatalogueEvidence, catalogueOf } from './catalogue';
-export { cellOf, drawnFrom, EXPLORATION } from './combine';
+export { cellOf, drawnFrom, EXPLORATION, summariseBeta } from './combine';
 export { betaCdf, gammaCdf } from './special';
 export * from './pack';
+export { ASSUMED_QUALITY } from './quality';
 export * from './rank';

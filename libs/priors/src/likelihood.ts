@@ -338,7 +338,7 @@ export function poolRatios(cells: readonly WeightedCell[], measure: Measure): No
   return [...pools].map(([kind, { ratio }]) => (kind === TOTALS ? capCohortMass(ratio) : ratio));
 }
 
-function capCohortMass(ratio: NoisyRatio): NoisyRatio {
+export function capCohortMass(ratio: NoisyRatio): NoisyRatio {
   const worth = ratio.count > 0 ? ratio.count ** 2 / (ratio.count + ratio.countVariance) : 0;
   const share = worth > MAX_COHORT_MASS ? MAX_COHORT_MASS / worth : 1;
   return scaleRatio(ratio, share, share);

@@ -31,8 +31,12 @@ export const priorSchema = z.object({
   /** Gamma distribution of the mean latency, or null if none was reported. `cost_usd_per_token` has the same form. */
   latency_s: moments.extend({ shape: positive, rate: positive }).nullable(),
   cost_usd_per_token: moments.extend({ shape: positive, rate: positive }).nullable(),
-  /** Beta distribution of the mean score. */
+  /** Beta distribution of the mean score, or null if nothing has been scored. It also reflects other pairs' scores. */
   quality: moments.extend(betaSchema.shape).nullable(),
+  /** The effective number of scores of this pair itself. If it is 0, `quality` is only a prediction. */
+  scores: z.number().min(0).optional(),
+  /** The expected length of an answer, from the router's own requests. */
+  output_tokens: z.number().min(0).optional(),
   /** Effective sample size of the success posterior in requests, before `max_mass` is applied. */
   mass: z.number().min(0),
   /** The router's own request count, weighted by age. Always 0 in priors that are meant for sharing. */
@@ -78,7 +82,9 @@ export type PriorOptions = z.output<typeof priorOptionsSchema>;
 /** Returns a uniform random number in [0, 1). */
 export type Random = () => number;
 
-const gaussian = (random: Random): number => Math.sqrt(-2 * Math.log(1 - random())) * Math.cos(2 * Math.PI * random());
+/** Samples the standard normal distribution (Box–Muller). */
+export const sampleNormal = (random: Random): number =>
+  Math.sqrt(-2 * Math.log(1 - random())) * Math.cos(2 * Math.PI * random());
 
 /** Samples a Gamma distribution (G. Marsaglia and W. W. Tsang, ACM Transactions on Mathematical Software 26, 2000). */
 export function sampleGamma(shape: number, rate: number, random: Random): number {
@@ -87,7 +93,7 @@ export function sampleGamma(shape: number, rate: number, random: Random): number
   const d = shape - 1 / 3;
   const c = 1 / Math.sqrt(9 * d);
   for (;;) {
-    const x = gaussian(random);
+    const x = sampleNormal(random);
     const root = 1 + c * x;
     if (root <= 0) continue;
     const v = root * root * root;

@@ -17,8 +17,23 @@ export interface Grid {
   readonly tasks: readonly { readonly from: number; readonly to: number }[];
 }
 
+/** @param pairs sorted by task */
+export function buildGrid(pairs: readonly { readonly model: string; readonly task: string }[]): Grid {
+  const models = new Map<string, number>();
+  const modelOf = new Int32Array(pairs.length);
+  const tasks: { from: number; to: number }[] = [];
+  pairs.forEach(({ model, task }, i) => {
+    modelOf[i] = models.get(model) ?? models.size;
+    models.set(model, modelOf[i]);
+    if (i > 0 && pairs[i - 1].task === task) tasks[tasks.length - 1].to = i + 1;
+    else tasks.push({ from: i, to: i + 1 });
+  });
+  return { models: models.size, modelOf, tasks };
+}
+
 /** Candidate standard deviations of the effects. Results are averaged over all combinations, weighted by likelihood. */
-const SPREADS = { model: [0.05, 0.12, 0.25], task: [0.03, 0.12, 0.25], key: [0.1, 0.2, 0.3] };
+export type Spreads = Readonly<Record<'model' | 'task' | 'key', readonly number[]>>;
+const SUCCESS_SPREADS: Spreads = { model: [0.05, 0.12, 0.25], task: [0.03, 0.12, 0.25], key: [0.1, 0.2, 0.3] };
 /** Variance of the effect shared by all models. */
 const COMMON_VARIANCE = 0.04;
 /** Combinations with less than this share of the total weight are ignored. */
@@ -48,12 +63,12 @@ interface Reduced {
  * Returns each pair's mean and variance as predicted from all other pairs. Also returns, for each task, the correlation
  * between the errors of its models, which is at most 1.
  */
-export function solve(whole: Grid, modelEvidence: Evidence) {
+export function solve(whole: Grid, modelEvidence: Evidence, spreads = SUCCESS_SPREADS) {
   const { grid, evidence } = renumberModels(whole, modelEvidence);
-  const combinations = SPREADS.task.flatMap((task) =>
-    SPREADS.key.flatMap((key) => {
+  const combinations = spreads.task.flatMap((task) =>
+    spreads.key.flatMap((key) => {
       const reduced = reduce(grid, evidence, task * task, key * key);
-      return SPREADS.model.map((model) => combine(reduced, grid.models, model * model));
+      return spreads.model.map((model) => combine(reduced, grid.models, model * model));
     }),
   );
   const highest = Math.max(...combinations.map(({ logLikelihood }) => logLikelihood));

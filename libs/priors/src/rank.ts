@@ -88,9 +88,12 @@ export type PriorIndex = ReadonlyMap<string, Prior>;
 export const indexPriors = (priors: readonly Prior[]): PriorIndex =>
   new Map(priors.map((prior) => [joinKey(prior.model, prior.task), prior]));
 
+type Moments = ReturnType<typeof summariseBeta>;
+const UNIFORM: Beta = { alpha: 1, beta: 1 };
+const UNIFORM_MOMENTS = summariseBeta(UNIFORM);
 const UNKNOWN = {
   state: 'no_evidence',
-  success: { alpha: 1, beta: 1 },
+  success: UNIFORM,
   quality: null,
   latency_s: null,
   cost_usd_per_token: null,
@@ -115,6 +118,10 @@ export function rank(priors: Pick<PriorIndex, 'get'>, request: Checked, random: 
   const values = candidates.map((model) =>
     getScoreInputs(model, priors.get(joinKey(model, task)) ?? UNKNOWN, request, random),
   );
+  const isScored = values.some(({ quality }) => quality !== null);
+  // Exploration must also try a model without scores, so its quality is taken from a uniform prior.
+  if (isScored && request.exploration !== 'mean')
+    for (const entry of values) entry.quality ??= exploreRate(UNIFORM, UNIFORM_MOMENTS, request, random);
   const averages = {
     quality: average(values.map(({ quality }) => quality)) ?? 0.5,
     latency: average(values.map(({ latency_s }) => latency_s)),
@@ -136,10 +143,14 @@ export function rank(priors: Pick<PriorIndex, 'get'>, request: Checked, random: 
   return { ranking, best, ...(request.taken === undefined ? {} : { agrees: request.taken === best }) };
 }
 
-function getScoreInputs(model: string, prior: Known, { exploration, deviations }: Checked, random: Random) {
+function exploreRate(draw: Beta, moments: Moments, { exploration, deviations }: Checked, random: Random): number {
+  if (exploration === 'thompson') return sampleBeta(draw.alpha, draw.beta, random);
+  return moments.mean + (exploration === 'upper_bound' ? deviations : 0) * moments.standard_deviation;
+}
+
+function getScoreInputs(model: string, prior: Known, request: Checked, random: Random) {
+  const { exploration, deviations } = request;
   const optimism = exploration === 'upper_bound' ? deviations : 0;
-  const unit = (of: ReturnType<typeof summariseBeta>, draw: Beta): number =>
-    exploration === 'thompson' ? sampleBeta(draw.alpha, draw.beta, random) : of.mean + optimism * of.standard_deviation;
   const positive = (of: Known['latency_s']): number | null => {
     if (!of) return null;
     if (exploration === 'thompson') return sampleGamma(of.shape, of.rate, random);
@@ -148,8 +159,8 @@ function getScoreInputs(model: string, prior: Known, { exploration, deviations }
   return {
     model,
     state: prior.state,
-    success: unit(summariseBeta(prior.success), prior.draw ?? prior.success),
-    quality: prior.quality && unit(prior.quality, prior.quality),
+    success: exploreRate(prior.draw ?? prior.success, summariseBeta(prior.success), request, random),
+    quality: prior.quality && exploreRate(prior.quality, prior.quality, request, random),
     latency_s: positive(prior.latency_s),
     cost_usd_per_token: positive(prior.cost_usd_per_token),
     score: 0,

@@ -6,7 +6,7 @@
  * failure rates of the reliable pairs, with spreads in proportion to their average failure rate.
  */
 import { type FromOthers, type KeySums } from './pooling-types';
-import { type Grid, solve } from './random-effects';
+import { buildGrid, solve } from './random-effects';
 import { truncateAtZero } from './special';
 
 /** The highest failure rate at which a pair counts as reliable. */
@@ -84,18 +84,4 @@ function averageRate(counts: readonly FailureCount[]): number {
   const requests = counts.reduce((sum, count) => sum + count.requests, 0);
   const failures = counts.reduce((sum, count) => sum + count.failures, 0);
   return Math.min(MAX_FAILURE_RATE, truncateAtZero(failures, 1).mean / (requests + 1));
-}
-
-/** @param pairs sorted by task */
-function buildGrid(pairs: readonly KeySums[]): Grid {
-  const models = new Map<string, number>();
-  const modelOf = new Int32Array(pairs.length);
-  const tasks: { from: number; to: number }[] = [];
-  pairs.forEach(({ model, task }, i) => {
-    modelOf[i] = models.get(model) ?? models.size;
-    models.set(model, modelOf[i]);
-    if (i > 0 && pairs[i - 1].task === task) tasks[tasks.length - 1].to = i + 1;
-    else tasks.push({ from: i, to: i + 1 });
-  });
-  return { models: models.size, modelOf, tasks };
 }

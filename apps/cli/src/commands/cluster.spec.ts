@@ -81,3 +81,14 @@ it('reports unknown model names and rejects look-alike ones', async () => {
   expect((await cluster('remove-model', 'GPT-4o,gpt-5')).status).toBe(0);
   expect(models()).toEqual((before as string[]).filter((model) => model !== 'gpt-5'));
 });
+
+it('upgrades an earlier plan to the fields of a new fleet', async () => {
+  answer = (response) => response.writeHead(204).end();
+  const read = () => JSON.parse(readFileSync(path(), 'utf8')) as { clusters: { fields: object }[] };
+  const { clusters, ...rest } = read();
+  expect(clusters[0].fields).toMatchObject({ quality: true });
+  const earlier = { ...rest, clusters: [{ ...clusters[0], fields: { latencyBoundSeconds: 30 } }] };
+  writeFileSync(path(), JSON.stringify(earlier), { mode: 0o600 });
+  expect((await secagg('cluster', 'add-quality', '--dir', fleet())).status).toBe(0);
+  expect(read().clusters[0].fields).toEqual({ ...clusters[0].fields, latencyBoundSeconds: 30 });
+});

@@ -5,7 +5,7 @@
 import { existsSync, readFileSync, rmSync } from 'node:fs';
 import { isDeepStrictEqual } from 'node:util';
 import { lookAlike, formatSuggestion, replaceKeyFile, type OptionsOf } from '@secagg/host';
-import { type ClusterHash, SecaggError, type VectorShape } from '@secagg/schema';
+import { type ClusterHash, type FieldOptions, QUALITY_FIELD_OPTIONS, SecaggError, type VectorShape } from '@secagg/schema';
 import { type Command, command, group } from '../command';
 import { describeFailure, isOutcomeUnknown } from '../failure';
 import { jsonText, readJson, withFileLock } from '../files';
@@ -32,6 +32,7 @@ interface ConfiguredCluster {
   readonly keys?: readonly string[];
   readonly vector?: VectorShape;
   readonly privacy?: object;
+  readonly fields?: FieldOptions;
 }
 
 type Change = (before: readonly ConfiguredCluster[]) => readonly ConfiguredCluster[];
@@ -83,6 +84,20 @@ export const clusterCommand = () =>
       .option('--cluster <name>', "cluster to change (default: the fleet's only cluster)", cluster)
       .action(setVector),
     addConfigOptions(
+      command('add-quality', 'aggregate quality scores in future rounds, with most of the privacy budget'),
+    )
+      .option('--cluster <name>', "cluster to change (default: the fleet's only cluster)", cluster)
+      .action(async (options) => {
+        const { dir: directory, cluster: wanted = onlyCluster(directory) } = options;
+        const after = await apply(options, (before) => {
+          if (!before.some((entry) => entry.cluster === wanted))
+            throw new CommandError(`the coordinator has no plan for the cluster ${clusterName(wanted, directory)}`);
+          return before.map((entry) => (entry.cluster === wanted ? addQuality(entry) : entry));
+        });
+        const { fields } = after.find((entry) => entry.cluster === wanted) ?? {};
+        return { cluster: clusterName(wanted, directory), fields };
+      }),
+    addConfigOptions(
       command(
         'apply',
         "replace all clusters with those in a file, in the configuration's format; accepts names instead of " +
@@ -94,6 +109,14 @@ export const clusterCommand = () =>
       return { clusters: applied.map((entry) => clusterName(entry.cluster, options.dir)) };
     }),
   );
+
+/** Retains the bounds and the resolution. If the cluster aggregates costs, they get the same weight as latency. */
+function addQuality(entry: ConfiguredCluster): ConfiguredCluster {
+  if (entry.vector) throw new UsageError('the cluster sums arbitrary vectors, so it has no quality scores');
+  const { quality, weights } = QUALITY_FIELD_OPTIONS;
+  const costWeights = entry.fields?.cost ? { cost: weights.latency, cost_samples: weights.latency } : {};
+  return { ...entry, fields: { ...entry.fields, quality, weights: { ...weights, ...costWeights } } };
+}
 
 async function changeModels(
   models: readonly string[],

@@ -1,9 +1,8 @@
 /** The round plan that `secagg fleet init` writes into the coordinator's configuration. */
 import { epsilonToRho, rhoToBudgetUnits, unitsToRho } from '@secagg/dp-noise';
-import { type ClusterPolicy, defaultFields, type FleetPolicy, requestNorm } from '@secagg/schema';
+import { type ClusterPolicy, DEFAULT_ROUND_PLAN, defaultFields, type FleetPolicy, requestNorm } from '@secagg/schema';
 
 const MAX_PARTICIPANTS = 1000;
-const MAX_EPSILON = 0.5;
 /** The delta at which the coordinator interprets `epsilon` by default. */
 const DELTA = 1e-6;
 /** With unit `router`, the noise hides this many requests of each router. */
@@ -18,14 +17,17 @@ const MAX_NOISE_UNITS = 2 ** 24;
  * @param maxEpsilon the value of `--epsilon`, which may refer to another delta
  */
 export function createFirstPlan(policy: ClusterPolicy, suites: FleetPolicy['suites'], maxEpsilon: number): object {
-  const { rho, cost } = planCost(policy, Math.min(maxEpsilon, MAX_EPSILON));
+  const { rho, cost } = planCost(policy, Math.min(maxEpsilon, DEFAULT_ROUND_PLAN.epsilon));
   return {
     minParticipantsPerGroup: policy.min_participants_per_group,
     maxParticipants: Math.max(MAX_PARTICIPANTS, policy.min_participants_per_group),
-    ...(suites.every((suite) => suite === 'rlwe-2048') && { fields: { unitsPerRequest: COARSE_UNITS_PER_REQUEST } }),
+    fields: {
+      ...DEFAULT_ROUND_PLAN.fields,
+      ...(suites.every((suite) => suite === 'rlwe-2048') && { unitsPerRequest: COARSE_UNITS_PER_REQUEST }),
+    },
     ...(policy.privacy_units.includes('request') ? { privacy: cost } : planUnitRouter(policy, rho, cost)),
     durationMs: 30_000,
-    trigger: { kind: 'interval', everyMs: 6 * 3_600_000 },
+    trigger: { kind: 'interval', everyMs: DEFAULT_ROUND_PLAN.intervalMs },
   };
 }
 
@@ -56,7 +58,10 @@ function planUnitRouter(policy: ClusterPolicy, rho: number, cost: object): objec
   const honest = policy.min_participants_per_group - policy.min_assumed_colluders;
   // Each router's noise has the standard deviation norm / sqrt(2 rho honest). A request's norm is below 2 resolutions.
   const finest = Math.floor((MAX_NOISE_UNITS * Math.sqrt(2 * rho * honest)) / (2 * REQUESTS_PER_ROUTER));
-  const fields = { unitsPerRequest: Math.max(16, Math.min(COARSE_UNITS_PER_REQUEST, finest)) };
+  const fields = {
+    ...DEFAULT_ROUND_PLAN.fields,
+    unitsPerRequest: Math.max(16, Math.min(COARSE_UNITS_PER_REQUEST, finest)),
+  };
   const routerClipNorm = requestNorm({ fields: defaultFields(fields) }) * REQUESTS_PER_ROUTER;
   return { fields, maxRequestsPerRouter: REQUESTS_PER_ROUTER, privacy: { unit: 'router', routerClipNorm, ...cost } };
 }

@@ -88,3 +88,15 @@ export const DEFAULT_TASKS = [
   'factual_lookup',
   'general',
 ] as const;
+
+/**
+ * The fields that `secagg fleet init` configures. Only a few requests are scored, so the two quality fields get 78% of
+ * the privacy budget. A field's share is proportional to the square of its weight.
+ */
+export const QUALITY_FIELD_OPTIONS = {
+  quality: true,
+  weights: { samples: 0.5, successes: 0.375, latency: 0.25, quality: 1, quality_samples: 0.75 },
+} as const satisfies FieldOptions;
+
+/** The round plan that `secagg fleet init` configures, unless the policy requires a smaller epsilon. */
+export const DEFAULT_ROUND_PLAN = { epsilon: 0.5, intervalMs: 6 * 3_600_000, fields: QUALITY_FIELD_OPTIONS } as const;

@@ -25,6 +25,8 @@ export const RewardObservation = z
     cost_usd: quantity(1e6).optional(),
     /** The number of tokens that the cost covers, from 0 to 1e9. */
     tokens: wholeNumber(0, 1e9).optional(),
+    /** The length of the answer, including reasoning. It is used to predict costs, and never leaves the node. */
+    output_tokens: wholeNumber(0, 1e9).optional(),
     /**
      * Identifies the end user, in 1 to 256 characters. It is used only to limit each requester's requests per round.
      * The node hashes it on arrival, and never stores or sends the original.

@@ -1,0 +1,157 @@
+/** Adds up the quality scores of one model–task pair across rounds and local requests (docs/priors-model.md, "Quality"). */
+import { DEFAULT_WITHHOLD_BELOW, keyIndex, type RoundLayout } from '@secagg/schema';
+import { type NoisyRatio, type OwnBucket, type RoundEvidence, TOTALS } from './evidence';
+import { capCohortMass, createReader, isExact, Pool, readCellFromResult, weightAt } from './likelihood';
+import { type PriorOptions } from './prior';
+
+/**
+ * The half-life of a score, as a multiple of `half_life_hours`. It is longer because scores are scarce and a model's
+ * quality changes slowly. With the default options it is 15 days.
+ */
+export const QUALITY_HALF_LIFE_FACTOR = 5;
+
+/** The assumed mean and variance of a score. They only affect how rounds are weighted. */
+const TYPICAL_SCORE = 0.75;
+const TYPICAL_VARIANCE = TYPICAL_SCORE * (1 - TYPICAL_SCORE);
+/** When a round's count is predicted from its neighbours, their weight falls by this factor with each round. */
+const NEIGHBOUR_DECAY = 0.7;
+/** The weight, in scores, of the assumption that every score is 0 or 1. */
+const BINARY_SCORES = 10;
+const MIN_DISPERSION = 0.1;
+
+export interface ScoreEvidence {
+  /** Scores without noise, expressed as the number of 0-or-1 scores that would be equally precise. */
+  readonly exact: { readonly count: number; readonly sum: number };
+  /** The weighted sum of the noisy rounds. */
+  readonly noisy: NoisyRatio | undefined;
+  /** The totals of other cohorts. */
+  readonly cohorts: NoisyRatio | undefined;
+}
+
+/** A round that includes quality scores. */
+export interface ScoredRound {
+  readonly isTotal: boolean;
+  /** The weight that remains at the round's age. */
+  readonly weight: number;
+  read(key: string): NoisyRatio | undefined;
+}
+
+interface Sample {
+  readonly ratio: NoisyRatio;
+  readonly weight: number;
+}
+
+export const weighScore = (ageMs: number, options: PriorOptions): number =>
+  weightAt(ageMs / QUALITY_HALF_LIFE_FACTOR, options);
+
+/** Returns the rounds that include scores, oldest first. */
+export function listScoredRounds(
+  rounds: readonly RoundEvidence[],
+  nowMs: number,
+  options: PriorOptions,
+): ScoredRound[] {
+  return [...rounds]
+    .sort((a, b) => a.timeMs - b.timeMs || a.round - b.round)
+    .flatMap((round) => {
+      const read = createScoreReader(round);
+      return read
+        ? [{ isTotal: round.cluster === TOTALS, weight: weighScore(nowMs - round.timeMs, options), read }]
+        : [];
+    });
+}
+
+function createScoreReader({ source }: RoundEvidence): ScoredRound['read'] | undefined {
+  if (source.kind === 'result')
+    return (key) => {
+      const cell = readCellFromResult(source, key);
+      return cell?.kind === 'measured' ? cell.ratios.quality : undefined;
+    };
+  const read = createReader(source, 'quality');
+  if (!read) return undefined;
+  return (key) => {
+    const index = keyIndex(source.layout as RoundLayout, key);
+    return index < 0 ? undefined : read(index);
+  };
+}
+
+/** @param rounds oldest first */
+export function gatherScores(
+  key: string,
+  rounds: readonly ScoredRound[],
+  own: readonly OwnBucket[],
+  nowMs: number,
+  options: PriorOptions,
+): ScoreEvidence {
+  const exact = sumOwnScores(own, nowMs, options);
+  const [noisy, totals]: Sample[][] = [[], []];
+  for (const { isTotal, weight, read } of rounds) {
+    const ratio = read(key);
+    if (!ratio) continue;
+    if (isTotal) totals.push({ ratio, weight });
+    else if (!isExact(ratio)) noisy.push({ ratio, weight });
+    else {
+      exact.count += weight * Math.max(0, ratio.count);
+      exact.sum += weight * Math.min(Math.max(0, ratio.sum), Math.max(0, ratio.count));
+    }
+  }
+  const cohorts = poolRounds(totals);
+  return { exact, noisy: poolRounds(noisy), cohorts: cohorts && capCohortMass(cohorts) };
+}
+
+/** Graded scores vary less than scores of 0 or 1 with the same mean, so each of them counts for more. */
+function sumOwnScores(own: readonly OwnBucket[], nowMs: number, options: PriorOptions) {
+  let [count, sum, squares] = [0, 0, 0];
+  for (const { timeMs, statistics } of own) {
+    const weight = weighScore(nowMs - timeMs, options);
+    count += weight * statistics.quality.count;
+    sum += weight * statistics.quality.sum;
+    squares += weight * statistics.quality.squares;
+  }
+  if (!(count > 1e-9)) return { count: 0, sum: 0 };
+  const mean = Math.min(Math.max(0, sum / count), 1);
+  const binaryVariance = mean * (1 - mean);
+  const observed = binaryVariance > 1e-9 ? Math.max(0, squares / count - mean * mean) / binaryVariance : 1;
+  const dispersion = Math.max(
+    MIN_DISPERSION,
+    (count * Math.min(1, observed) + BINARY_SCORES) / (count + BINARY_SCORES),
+  );
+  return { count: count / dispersion, sum: (mean * count) / dispersion };
+}
+
+/**
+ * Adds up rounds, giving little weight to those in which the pair had few scores, because they add mostly noise.
+ *
+ * A weight that depended on the round's own noisy count would select positive noise and pull the mean towards one half.
+ * The count is therefore predicted from the neighbouring rounds, unless it is far above its noise.
+ */
+function poolRounds(samples: readonly Sample[]): NoisyRatio | undefined {
+  if (samples.length === 0) return undefined;
+  const predicted = predictCounts(samples);
+  const pool = new Pool();
+  samples.forEach(({ ratio, weight }, i) => {
+    const error = Math.sqrt(ratio.countVariance);
+    const requests =
+      ratio.count > DEFAULT_WITHHOLD_BELOW * error ? ratio.count : Math.max(predicted[i], error / 2, 1e-9);
+    const signal = requests * TYPICAL_VARIANCE;
+    pool.add(ratio, { requests, weight: signal / (signal + getNoiseVariance(ratio, TYPICAL_SCORE)) }, weight);
+  });
+  return pool.ratio;
+}
+
+/** Returns, for each round, an exponentially weighted mean of the counts of all other rounds. */
+function predictCounts(samples: readonly Sample[]): number[] {
+  const { length } = samples;
+  const [sums, weights] = [new Array<number>(length).fill(0), new Array<number>(length).fill(0)];
+  for (const step of [1, -1])
+    for (let i = step > 0 ? 0 : length - 1, sum = 0, weight = 0; i >= 0 && i < length; i += step) {
+      sums[i] += sum;
+      weights[i] += weight;
+      sum = NEIGHBOUR_DECAY * sum + samples[i].ratio.count;
+      weight = NEIGHBOUR_DECAY * weight + 1;
+    }
+  return sums.map((sum, i) => (weights[i] > 0 ? sum / weights[i] : 0));
+}
+
+/** Returns the variance of the noise on `sum - mean * count`. */
+export const getNoiseVariance = ({ sumVariance, countVariance, covariance }: NoisyRatio, mean: number): number =>
+  Math.max(0, sumVariance - 2 * mean * covariance + mean * mean * countVariance);
