@@ -13,7 +13,7 @@ import {
 } from '@secagg/host';
 import { limitsSchema } from '@secagg/http';
 import { EXPLORATION } from '@secagg/priors';
-import { DEFAULT_AFFINITY_ENTRIES, DEFAULT_AFFINITY_TTL_HOURS } from '@secagg/routing';
+import { DEFAULT_AFFINITY_ENTRIES, DEFAULT_AFFINITY_TTL_HOURS, SCORED_SHARE } from '@secagg/routing';
 import { clusterHash, partyId, taskSchema } from '@secagg/schema';
 import { SAFE_TASKS, TASKS } from '@secagg/tasks';
 import { z } from 'zod';
@@ -194,9 +194,15 @@ const settings = z.strictObject({
   affinityEntries: count(1000, 10_000_000)
     .default(DEFAULT_AFFINITY_ENTRIES)
     .describe('Maximum number of conversations and response ids that the node remembers for affinity.'),
+  scoredShare: z
+    .number()
+    .min(0)
+    .max(1)
+    .default(SCORED_SHARE)
+    .describe('Share of ranking requests with `can_score` whose answer the gateway is asked to score.'),
   priorHalfLifeHours: count(1, 87_600)
     .default(72)
-    .describe('Age in hours at which an observation has half its weight in priors.'),
+    .describe('Age in hours at which an observation has half its weight in priors. Scores last five times as long.'),
   priorAgeLimitHours: count(1, 87_600)
     .default(168)
     .describe('Age in hours after which observations count in priors only if there are no newer ones.'),

@@ -5,11 +5,17 @@ import { AffinityTable, type AnsweredTurn, type KeyedHash } from './affinity';
 import { DecisionLog, listCompared, MAX_DECISIONS } from './decision-log';
 import { HealthTracker, type Priors } from './health';
 import { type CallOutcome, type OutageFailures } from './outcomes';
-import { type RouteAnswer, type RoutingDecision, type RoutingStatus } from './schemas';
-import { type ParsedRequest, scoreCandidates } from './scoring';
+import {
+  type Conversation,
+  type ParsedRequest,
+  type RouteAnswer,
+  type RoutingDecision,
+  type RoutingStatus,
+} from './schemas';
+import { scoreCandidates } from './scoring';
 import { type Candidate, selectCandidate } from './selection';
 
-/** The share of requests with `can_score` whose answer the gateway is asked to score. */
+/** The default share of requests with `can_score` whose answer the gateway is asked to score. */
 export const SCORED_SHARE = 0.05;
 export const DEFAULT_AFFINITY_TTL_HOURS = 24;
 export const DEFAULT_AFFINITY_ENTRIES = 200_000;
@@ -23,6 +29,8 @@ export interface RoutingOptions {
   readonly affinityTtlHours?: number;
   /** The maximum size of the affinity table. The default is 200,000. */
   readonly affinityEntries?: number;
+  /** The share of requests with `can_score` whose answer the gateway is asked to score. The default is 0.05. */
+  readonly scoredShare?: number;
   /** Receives failures that were caused by an outage, so that you can remove them from your local statistics. */
   readonly onOutageFailures?: (failures: OutageFailures[]) => void;
 }
@@ -56,11 +64,13 @@ export class RoutingPipeline {
   private readonly health: HealthTracker;
   private readonly decisions = new DecisionLog();
   private readonly hash: KeyedHash;
+  private readonly scoredShare: number;
   private readonly resolveModel: (candidate: string) => string;
 
   constructor(options: RoutingOptions) {
     const { affinityTtlHours = DEFAULT_AFFINITY_TTL_HOURS, affinityEntries = DEFAULT_AFFINITY_ENTRIES } = options;
     this.hash = options.hash;
+    this.scoredShare = options.scoredShare ?? SCORED_SHARE;
     this.resolveModel = options.resolveModel ?? ((model) => model);
     this.affinity = new AffinityTable(this.hash, { ttlMs: affinityTtlHours * 3_600_000, maxEntries: affinityEntries });
     this.health = new HealthTracker(this.hash, options.onOutageFailures ?? (() => undefined));
@@ -73,18 +83,19 @@ export class RoutingPipeline {
     const shadow = taken !== undefined;
     const caller = request.caller === undefined ? undefined : this.hash(request.caller);
 
-    const isScored = request.can_score === true && !shadow && context.random() < SCORED_SHARE;
+    const isScored = request.can_score === true && !shadow && context.random() < this.scoredShare;
     const findPrior = (model: string) => context.priors.get(joinKey(this.resolveModel(model), task));
     const scored = scoreCandidates(request, findPrior, context.random);
     const candidates = scored.ranking.map((entry) => this.checkHealth(entry, caller, nowMs));
     const lookup = conversation && this.affinity.lookUp(request.caller, conversation, nowMs);
     const current = this.findCandidate(candidates, lookup?.model);
-    const { order, reason: selected } = selectCandidate(
-      candidates,
+    const mayExplore = isScored && lookup?.model === undefined && !isContinuation(conversation);
+    const { order, reason } = selectCandidate(candidates, {
       current,
-      (breaker) => !shadow && breaker.claimProbe(caller, nowMs),
-    );
-    const reason = selected === 'ranked' && order[0] === candidates[0] ? scored.reason : selected;
+      claimProbe: (breaker) => !shadow && breaker.claimProbe(caller, nowMs),
+      isDefault: scored.isDefault,
+      explore: mayExplore ? scored.explore : undefined,
+    });
 
     // `scoreCandidates` created these entries for this request, so modifying them is safe. Copying them is much slower.
     const ranking = order.map(({ entry, breaker }) =>
@@ -151,3 +162,7 @@ export class RoutingPipeline {
     );
   }
 }
+
+/** Returns true if the request continues a conversation, even one that the node has forgotten. */
+const isContinuation = ({ first_turn: isFirstTurn, continues = [] }: Conversation = {}): boolean =>
+  isFirstTurn === false || continues.length > 0;

@@ -58,6 +58,7 @@ export const routeRequestSchema = rankRequestSchema.extend({
   default_model: modelSchema.optional(),
 });
 export type RouteRequest = z.input<typeof routeRequestSchema>;
+export type ParsedRequest = z.output<typeof routeRequestSchema>;
 
 /** The state of a circuit breaker: closed (`healthy`), open (`unhealthy`) or half-open (`probing`). */
 export const healthSchema = z.enum(['healthy', 'unhealthy', 'probing']);

@@ -1,49 +1,134 @@
-/** Orders the candidates of a request by preference, regardless of affinity and health. */
-import { type Prior, type Random, rank, rankRequestSchema } from '@secagg/priors';
-import { type z } from 'zod';
-import { type RouteEntry, type routeRequestSchema } from './schemas';
+/** Orders the candidates of a request by preference, regardless of affinity and health (docs/routing.md, "Utility"). */
+import { type Prior, type Random, rank, rankRequestSchema, sampleNormal, summariseBeta } from '@secagg/priors';
+import { estimateCosts } from './cost';
+import { estimateQualities, type QualityBelief } from './quality-beliefs';
+import { type ParsedRequest, type RouteEntry } from './schemas';
 
-export type ParsedRequest = z.output<typeof routeRequestSchema>;
+const SUCCESS_ONLY = rankRequestSchema.shape.weights.parse(undefined);
 
-const DEFAULT_WEIGHTS = rankRequestSchema.shape.weights.parse(undefined);
-const ANSWER_USD = { quality: 0.5, balanced: 0.1, cost: 0.02 };
-const ASSUMED_TOKENS = 300;
+/** A candidate replaces the default model if its utility is higher by this many standard deviations. */
+const UTILITY_DEVIATIONS = 0.35;
+/** Without scores, its success rate must be higher by this margin plus this many standard deviations. */
+const SUCCESS_MARGIN = 0.02;
+const SUCCESS_DEVIATIONS = 2;
+/** A model is assumed to have this success rate unless its estimate is lower by this many standard deviations. */
+const NORMAL_SUCCESS_RATE = 0.99;
+const UNRELIABLE_DEVIATIONS = 3;
+/** Exploring draws are wider than the beliefs, because scoring the runners-up teaches more than scoring the leader. */
+const EXPLORATION_SPREAD = 1.5;
+
+export interface ScoredCandidates {
+  /** Best first. */
+  readonly ranking: RouteEntry[];
+  /** True if the default model is first only because the evidence against it is insufficient. */
+  readonly isDefault: boolean;
+  /** Draws the candidates in a random order of promise. Undefined if the request defines its own score or exploration. */
+  readonly explore: (() => RouteEntry[]) | undefined;
+}
+
+/** What is known about a candidate. */
+interface Assessment {
+  readonly entry: RouteEntry;
+  readonly success: ReturnType<typeof summariseBeta>;
+  readonly quality: QualityBelief;
+  /** Returns the expected gain of the request, in correct answers. */
+  getUtility(quality: number): number;
+  readonly reliability: number;
+}
 
 export function scoreCandidates(
   request: ParsedRequest,
   findPrior: (model: string) => Prior | undefined,
   random: Random,
-): { ranking: RouteEntry[]; reason: 'ranked' | 'default' } {
-  const get = (key: string) => findPrior(key.slice(0, key.lastIndexOf(':')));
-  const ranked = rank({ get }, { ...request, weights: request.weights ?? DEFAULT_WEIGHTS }, random).ranking;
-  const ranking = ranked.map((entry): RouteEntry => {
-    const prior = findPrior(entry.model);
-    return Object.assign(entry, {
-      health: 'healthy' as const,
-      expected_cost_usd: estimateCost(request, entry.model, prior),
-      expected_quality: prior?.quality?.mean ?? null,
-      expected_quality_sd: prior?.quality?.standard_deviation ?? null,
-    });
-  });
-  if (!request.weights && !request.worth && ranking.some(({ quality }) => quality !== null)) {
-    const value = request.answer_usd ?? ANSWER_USD[request.prefer ?? 'balanced'];
-    const highestCost = Math.max(...ranking.map((entry) => entry.expected_cost_usd ?? 0));
-    for (const entry of ranking)
-      entry.score = entry.success * (entry.quality ?? 0.5) - (entry.expected_cost_usd ?? highestCost) / value;
-    ranking.sort((a, b) => b.score - a.score);
-  }
-  const preferred = ranking.find(({ model }) => model === request.default_model);
-  if (!preferred) return { ranking, reason: 'ranked' };
-  const isUnknown = ranking.every(({ state }) => state === 'no_evidence');
-  if (!isUnknown && preferred.score < ranking[0].score) return { ranking, reason: 'ranked' };
-  const others = ranking.filter((entry) => entry !== preferred);
-  return { ranking: [preferred, ...others], reason: isUnknown ? 'default' : 'ranked' };
+): ScoredCandidates {
+  const { candidates, weights, worth, exploration } = request;
+  const priors = candidates.map(findPrior);
+  const hasScores = priors.some((prior) => prior?.quality);
+  const unsorted = assess(request, priors, hasScores, random);
+  const assessments = [...unsorted];
+  const preferred = assessments.find(({ entry }) => entry.model === request.default_model);
+  const isCustom = weights !== undefined || worth !== undefined;
+  // Without scores, cost alone would always select the cheapest model. Prices then count only if there is no default.
+  const usesUtility = !isCustom && (hasScores || (!preferred && Object.keys(request.prices ?? {}).length > 0));
+
+  const drawQuality = ({ mean, sd }: QualityBelief, spread: number): number =>
+    mean + spread * sd * sampleNormal(random);
+  if (usesUtility)
+    for (const { entry, quality, getUtility } of assessments) {
+      const optimism = exploration === 'upper_bound' ? request.deviations : 0;
+      entry.quality = exploration === 'thompson' ? drawQuality(quality, 1) : quality.mean + optimism * quality.sd;
+      entry.score = getUtility(entry.quality);
+    }
+  assessments.sort((a, b) => b.entry.score - a.entry.score);
+
+  const isAutomatic = !isCustom && exploration === 'mean';
+  const isUnknown = !hasScores && assessments.every(({ entry }) => entry.state === 'no_evidence');
+  const beatsDefault = (candidate: Assessment, current: Assessment): boolean => {
+    if (!isAutomatic) return !isUnknown && candidate.entry.score > current.entry.score;
+    return usesUtility ? hasClearlyHigherUtility(candidate, current) : isClearlyMoreReliable(candidate, current);
+  };
+  const better = preferred ? assessments.filter((candidate) => beatsDefault(candidate, preferred)) : [];
+  const order = preferred ? new Set([...better, preferred, ...assessments]) : assessments;
+  const isUnsupported =
+    isUnknown || (isAutomatic && !usesUtility) || assessments[0].entry.score > (preferred?.entry.score ?? 0);
+
+  const explore = (): RouteEntry[] => {
+    // The draw ignores the request's size. Otherwise some models would be scored mostly on long, difficult prompts.
+    const { prices, prefer, answer_usd: answerUsd } = request;
+    const costs = estimateCosts(answerUsd === undefined ? { candidates, prices, prefer } : request, priors);
+    return unsorted
+      .map(({ entry, quality, reliability }, index) => ({
+        entry,
+        draw: reliability * drawQuality(quality, EXPLORATION_SPREAD) - costs[index].relative,
+      }))
+      .sort((a, b) => b.draw - a.draw)
+      .map(({ entry }) => entry);
+  };
+  return {
+    ranking: Array.from(order, ({ entry }) => entry),
+    isDefault: preferred !== undefined && better.length === 0 && isUnsupported,
+    explore: isAutomatic ? explore : undefined,
+  };
 }
 
-function estimateCost(request: ParsedRequest, model: string, prior: Prior | undefined): number | null {
-  const input = request.input_tokens ?? ASSUMED_TOKENS;
-  const output = Math.min(ASSUMED_TOKENS, request.max_output_tokens ?? Infinity);
-  const price = request.prices && Object.hasOwn(request.prices, model) ? request.prices[model] : undefined;
-  if (price) return input * price.input_usd_per_token + output * price.output_usd_per_token;
-  return prior?.cost_usd_per_token ? (input + output) * prior.cost_usd_per_token.mean : null;
+/** Returns the candidates in the order of the request, scored by `weights` or `worth`, or else by success. */
+function assess(
+  request: ParsedRequest,
+  priors: readonly (Prior | undefined)[],
+  hasScores: boolean,
+  random: Random,
+): Assessment[] {
+  const { task, candidates, weights = SUCCESS_ONLY, worth, exploration, deviations } = request;
+  const positions = new Map(candidates.map((model, i) => [model, i]));
+  const get = (key: string) => priors[positions.get(key.slice(0, key.lastIndexOf(':'))) ?? -1];
+  const costs = estimateCosts(request, priors);
+  const qualities = estimateQualities(
+    priors,
+    costs.map(({ usdPerToken }) => usdPerToken),
+  );
+  const assessments = new Array<Assessment>(candidates.length);
+  for (const ranked of rank({ get }, { task, candidates, weights, worth, exploration, deviations }, random).ranking) {
+    const i = positions.get(ranked.model) as number;
+    const success = summariseBeta(priors[i]?.success ?? { alpha: 1, beta: 1 });
+    // A rarely used model has a wide prior for its success rate, which must not count against it.
+    const reliability = Math.min(
+      NORMAL_SUCCESS_RATE,
+      success.mean + UNRELIABLE_DEVIATIONS * success.standard_deviation,
+    );
+    // `rank` created the entry for this request, so modifying it is safe. Copying it is much slower.
+    const entry = ranked as RouteEntry;
+    entry.health = 'healthy';
+    entry.expected_cost_usd = costs[i].expectedUsd;
+    entry.expected_quality = hasScores ? qualities[i].mean : null;
+    entry.expected_quality_sd = hasScores ? qualities[i].sd : null;
+    const getUtility = (quality: number): number => reliability * quality - costs[i].relative;
+    assessments[i] = { entry, success, quality: qualities[i], getUtility, reliability };
+  }
+  return assessments;
 }
+
+const hasClearlyHigherUtility = (a: Assessment, b: Assessment): boolean =>
+  a.entry.score - b.entry.score > UTILITY_DEVIATIONS * Math.hypot(a.quality.sd, b.quality.sd);
+
+const isClearlyMoreReliable = ({ success: a }: Assessment, { success: b }: Assessment): boolean =>
+  a.mean - b.mean > SUCCESS_MARGIN + SUCCESS_DEVIATIONS * Math.hypot(a.standard_deviation, b.standard_deviation);

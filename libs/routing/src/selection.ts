@@ -1,4 +1,4 @@
-/** Selects one of the ranked candidates by applying affinity and health. */
+/** Selects one of the ranked candidates by applying affinity, health and exploration. */
 import { type Breaker } from './breaker';
 import { type RouteEntry, type RouteReason } from './schemas';
 
@@ -20,16 +20,20 @@ export interface Selection {
 /** The number of latest calls by which unhealthy models are compared. */
 const COMPARED_CALLS = 10;
 
-/**
- * @param candidates in order of score
- * @param current the candidate that the conversation already uses
- * @param claimProbe returns true if the request may probe the model behind a breaker
- */
-export function selectCandidate(
-  candidates: readonly Candidate[],
-  current: Candidate | undefined,
-  claimProbe: (breaker: Breaker) => boolean,
-): Selection {
+export interface SelectionRules {
+  /** The candidate that the conversation already uses. */
+  readonly current: Candidate | undefined;
+  /** Returns true if the request may probe the model behind a breaker. */
+  readonly claimProbe: (breaker: Breaker) => boolean;
+  /** True if the first candidate is the default model, and is first for lack of evidence. */
+  readonly isDefault: boolean;
+  /** Draws the order in which to explore the candidates. Undefined if the request must not explore. */
+  readonly explore: (() => readonly RouteEntry[]) | undefined;
+}
+
+/** @param candidates in order of preference */
+export function selectCandidate(candidates: readonly Candidate[], rules: SelectionRules): Selection {
+  const { current, claimProbe, isDefault, explore } = rules;
   const healthy = candidates.filter(({ breaker }) => !breaker);
   const unhealthy = candidates
     .filter(({ breaker }) => breaker)
@@ -49,7 +53,13 @@ export function selectCandidate(
     : candidates.filter(({ wasInUse }, index) => wasInUse || index < firstHealthy);
   const probe = probeTargets.find(({ breaker }) => breaker && claimProbe(breaker));
   if (probe) return select(probe, 'probe');
-  return { order, reason: healthy.length > 0 ? 'ranked' : 'least_bad' };
+  if (healthy.length === 0) return { order, reason: 'least_bad' };
+  const byEntry = explore && new Map(healthy.map((candidate) => [candidate.entry, candidate]));
+  const explored = explore?.()
+    .map((entry) => byEntry?.get(entry))
+    .find((candidate) => candidate !== undefined);
+  if (explored && explored !== healthy[0]) return select(explored, 'explore');
+  return { order, reason: isDefault && healthy[0] === candidates[0] ? 'default' : 'ranked' };
 }
 
 /**

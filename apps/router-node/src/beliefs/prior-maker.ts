@@ -99,7 +99,9 @@ export class PriorMaker {
       .filter((key) => signalKeySchema.safeParse(key).success)
       .map((key) => {
         const isListed = this.rounds[0]?.layout.keys.includes(key) ?? false;
-        return priorOf(key, { rounds, own: this.own.readBuckets(key), nowMs, isListed, exploration }, options);
+        const prior = priorOf(key, { rounds, own: this.own.readBuckets(key), nowMs, isListed, exploration }, options);
+        // Without the other keys, a pair that has no scores would show only the noise of the rounds.
+        return prior.scores === 0 ? { ...prior, quality: null } : prior;
       });
   }
 

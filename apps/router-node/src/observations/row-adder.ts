@@ -71,7 +71,9 @@ export class RowAdder {
       const earlyScore = ids && requests.takeScore(ids);
       const observation = earlyScore === undefined ? row.observation : { quality: earlyScore, ...row.observation };
       const key = signalKey(observation.model, observation.task);
-      statistics.set(key, addStatistics(statistics.get(key) ?? noOwnStatistics, statisticsOf(observation)));
+      const outputTokens = row.call?.outputTokens;
+      const added = statisticsOf(outputTokens ? { ...observation, output_tokens: outputTokens } : observation);
+      statistics.set(key, addStatistics(statistics.get(key) ?? noOwnStatistics, added));
 
       const draw = observations.draw();
       const isListed = catalogue.lists(key);

@@ -194,4 +194,6 @@ const responseLink = (name: string, partner: string, id: string, times: CallTime
 /** The details of a call that a report contains in addition to the observation. */
 export interface CallDetails extends Pick<CallOutcome, 'caller' | 'endedAtMs' | 'failure'> {
   readonly answer?: AnsweredTurn | undefined;
+  /** The length of a successful answer. It is added to the node's own statistics. */
+  readonly outputTokens?: number | undefined;
 }

@@ -5,6 +5,7 @@ import { sayWhatIsMissing, SecaggError, withoutNulls } from '@secagg/schema';
 import { decodeText, parseJson } from '../observations/json-text';
 import { type Router } from '../rounds/router';
 import { completeConversation } from '../routing/conversation';
+import { estimateInputTokens } from '../routing/input-tokens';
 
 /** Large enough for a long conversation, and small enough not to block the main thread for more than milliseconds. */
 const MAX_BODY_BYTES = 1024 * 1024;
@@ -40,6 +41,7 @@ export const postRank = ({ routing, names }: Pick<Router, 'routing' | 'names'>):
         });
       const { task, origin } = names.task(candidates, given, { messages: messages ?? prompt });
       const conversation = request.data.conversation && completeConversation(request.data.conversation, messages);
+      request.data.input_tokens ??= estimateInputTokens(messages ?? prompt);
       const answer = await routing.route(Object.assign(request.data, { task, conversation }));
       const headers = { 'server-timing': `rank;dur=${(performance.now() - startMs).toFixed(3)}` };
       return Object.assign(jsonReply({ task, task_origin: origin, ...answer }), { headers });

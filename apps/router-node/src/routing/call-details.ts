@@ -12,6 +12,7 @@ import {
 } from '../observations/fields';
 import { epochSeconds } from '../observations/litellm';
 import { type Names } from '../observations/names';
+import { readUsage } from '../observations/otlp/conventions';
 import { readAttributes } from '../observations/otlp/format';
 import { describeFailedSpan, type GenAiSettings } from '../observations/otlp/gen-ai';
 import { type Row, type SkipReason } from '../observations/rows';
@@ -32,8 +33,10 @@ export function annotatePayload(row: Row, value: unknown, names: Names): Row {
   const [start, end] = [epochSeconds(payload.startTime), epochSeconds(payload.endTime)];
   if (model === undefined || start === undefined || end === undefined) return row;
   const endedAtMs = end * 1000;
-  if (row.kind === 'observation' && row.observation.success)
-    return { ...row, call: { caller, endedAtMs, answer: readAnswer(payload, { model, caller, endedAtMs }) } };
+  if (row.kind === 'observation' && row.observation.success) {
+    const answer = readAnswer(payload, { model, caller, endedAtMs });
+    return { ...row, call: { caller, endedAtMs, answer, outputTokens: readTokenCount(payload.completion_tokens) } };
+  }
 
   const failure = isCooldown ? 'rate_limit' : classifyFailure(readError(payload));
   if (row.kind === 'observation') return { ...row, call: { caller, endedAtMs, failure } };
@@ -54,7 +57,10 @@ export function annotateSpan(row: Row, value: unknown, settings: GenAiSettings):
   const [startedAtMs, endedAtMs] = [span.startTimeUnixNano, span.endTimeUnixNano].map(
     (nanoseconds) => (asNumber(nanoseconds) ?? NaN) / 1e6,
   );
-  if (row.kind === 'observation' && row.observation.success) return { ...row, call: { caller, endedAtMs } };
+  if (row.kind === 'observation' && row.observation.success) {
+    const outputTokens = readTokenCount(readUsage(readAttributes(asList(span.attributes))).output);
+    return { ...row, call: { caller, endedAtMs, outputTokens } };
+  }
 
   const { model, requester, error } = describeFailedSpan(span, settings);
   const failure = classifyFailure(error);
@@ -85,6 +91,11 @@ function readAnswer(payload: JsonObject, call: AnsweredTurn): AnsweredTurn | und
     .slice(-MAX_RESPONSE_IDS)
     .flatMap((id) => readId(id) ?? []);
   return { ...call, session: readId(session), opening: readId(opening), responseIds };
+}
+
+function readTokenCount(value: unknown): number | undefined {
+  const tokens = asNumber(value) ?? 0;
+  return tokens > 0 && tokens <= 1e9 ? tokens : undefined;
 }
 
 /** Accepts exactly the ids that `/v1/rank` accepts. */

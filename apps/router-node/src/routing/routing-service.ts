@@ -39,6 +39,7 @@ export class RoutingService {
       resolveModel: (model) => node.aliases.model(model),
       affinityTtlHours: node.config.affinityTtlHours,
       affinityEntries: node.config.affinityEntries,
+      scoredShare: node.config.scoredShare,
       onOutageFailures: (failures) => this.scheduleRemoval(failures),
     });
   }

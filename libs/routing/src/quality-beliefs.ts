@@ -1,0 +1,63 @@
+/** Completes the quality priors of a request's candidates with what their prices suggest. */
+import { ASSUMED_QUALITY, type Prior } from '@secagg/priors';
+
+/** The standard deviation of the quality of a model about which only the price is known. */
+const UNSCORED_SD = 0.15;
+/** The expected gain in quality if the price is higher by a factor of e. Ten times the price gives 4.6 points. */
+const QUALITY_PER_LOG_PRICE = 0.02;
+/** Prices are clamped to this range, because a free or self-hosted model is not therefore a bad model. */
+const MIN_USD_PER_TOKEN = 2e-7;
+const MAX_USD_PER_TOKEN = 1e-4;
+
+export interface QualityBelief {
+  readonly mean: number;
+  readonly sd: number;
+}
+
+/**
+ * Returns a belief for every candidate. A candidate without a prior is assumed to resemble the others. The price shifts
+ * a belief in proportion to its remaining variance, so it has no effect on a model with many scores.
+ */
+export function estimateQualities(
+  priors: readonly (Prior | undefined)[],
+  usdPerToken: readonly (number | undefined)[],
+): QualityBelief[] {
+  const candidates = priors.map((prior, i) => {
+    const sd = prior?.quality?.standard_deviation ?? UNSCORED_SD;
+    const price = usdPerToken[i];
+    return {
+      mean: prior?.quality?.mean,
+      sd,
+      unexplained: Math.min(1, (sd / UNSCORED_SD) ** 2),
+      logPrice: price === undefined ? undefined : Math.log(clamp(MIN_USD_PER_TOKEN, MAX_USD_PER_TOKEN, price)),
+    };
+  });
+  // The predictions for unscored models are centred on the scored models, so prices are compared with theirs.
+  const weights = candidates.map(({ unexplained }) => 1.01 - unexplained);
+  const typicalMean =
+    average(
+      candidates.map(({ mean }) => mean),
+      weights,
+    ) ?? ASSUMED_QUALITY;
+  const typicalLogPrice =
+    average(
+      candidates.map(({ logPrice }) => logPrice),
+      weights,
+    ) ?? 0;
+  return candidates.map(({ mean = typicalMean, sd, unexplained, logPrice = typicalLogPrice }) => ({
+    mean: clamp(0, 1, mean + unexplained * QUALITY_PER_LOG_PRICE * (logPrice - typicalLogPrice)),
+    sd,
+  }));
+}
+
+const clamp = (low: number, high: number, value: number): number => Math.min(high, Math.max(low, value));
+
+function average(values: readonly (number | undefined)[], weights: readonly number[]): number | undefined {
+  let [sum, total] = [0, 0];
+  values.forEach((value, i) => {
+    if (value === undefined) return;
+    sum += weights[i] * value;
+    total += weights[i];
+  });
+  return total > 0 ? sum / total : undefined;
+}
