@@ -12,6 +12,7 @@ import { type DemoOptions } from './options';
 import { makePlan } from './plan';
 import { waitForChoices, formatChoices, computeTrueRates } from './report/choices';
 import { describePrivacy, privacyStatement } from './report/privacy';
+import { formatRoutingComparison } from './report/routing-comparison';
 import { accuracy, isFinished, table } from './report/table';
 import {
   pollUntil,
@@ -68,6 +69,7 @@ export async function runDemo(options: DemoOptions, { scripts, print }: ToolCont
       const truth = computeTrueRates(rows, options.input === undefined);
       for (const line of choices ? ['', ...formatChoices(router, choices, truth)] : []) print(line);
     }
+    if (options.input === undefined) for (const line of ['', ...formatRoutingComparison()]) print(line);
     for (const line of kept ? ['', ...describeKept(kept, fleet, round)] : []) print(line);
   } catch (error) {
     print(`FAILED: ${error instanceof Error ? error.message : String(error)}`);

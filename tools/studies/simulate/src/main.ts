@@ -5,6 +5,8 @@ import { runAccuracy } from './accuracy/command';
 import { isAccuracy, parseAccuracyOptions } from './accuracy/options';
 import { machine } from '@secagg/testbed/measure';
 import { type CommandLine, parseCommandLine } from './options';
+import { runQuality } from './quality/command';
+import { isQuality, parseQualityOptions } from './quality/options';
 import { runReplay } from './replay/command';
 import { isReplay, parseReplayCommand } from './replay/options';
 import { routingReport } from './routing/scenario';
@@ -27,6 +29,7 @@ function run({ json, scenario, simulation, routing }: CommandLine): void {
 
 async function main(args: readonly string[]): Promise<number | void> {
   if (isAccuracy(args)) return runTool(() => parseAccuracyOptions(args), runAccuracy);
+  if (isQuality(args)) return runTool(() => parseQualityOptions(args), runQuality);
   if (isReplay(args)) return runTool(() => parseReplayCommand(args), runReplay);
   return runTool(() => parseCommandLine(args), run);
 }

@@ -1,0 +1,43 @@
+/** Simulates routing on generated traffic, to show what a gateway gains from many rounds of a larger fleet. */
+import { SCORED_SHARE } from '@secagg/routing';
+import { DEFAULT_ROUND_PLAN } from '@secagg/schema';
+import { createDrawnRounds } from '@secagg/testbed/quality/drawn-rounds';
+import { generateWorkload } from '@secagg/testbed/quality/generated-workload';
+import { type FleetSettings, runFleet } from '@secagg/testbed/quality/run-fleet';
+import { measureModel, type PolicyResult } from '@secagg/testbed/quality/workload';
+import { uniform } from '@secagg/testbed/random';
+import { layOut } from './table';
+
+const SETTINGS: FleetSettings = {
+  routers: 40,
+  trackedRouters: 2,
+  rounds: 8,
+  requests: 500,
+  scoredShare: SCORED_SHARE,
+  wrongScores: 0,
+  defaultModel: 'small',
+  answerUsd: 0.1,
+};
+const NOISE = { epsilon: DEFAULT_ROUND_PLAN.epsilon, honestRouters: 34 };
+
+export function formatRoutingComparison(): string[] {
+  const { routers, rounds, requests, defaultModel, answerUsd } = SETTINGS;
+  const random = uniform(1);
+  const workload = generateWorkload(random, 1000);
+  const defaultIndex = workload.models.findIndex(({ name }) => name === defaultModel);
+  const formatRow = (name: string, { correct, usd_per_1000: usd }: PolicyResult): string[] => [
+    name,
+    `${correct.toFixed(1)}%`,
+    usd.toFixed(2),
+  ];
+  return [
+    `simulated on generated traffic with ${workload.models.length} invented models: ${routers} gateways, ` +
+      `${rounds} rounds of ${requests} requests each, ${100 * SCORED_SHARE}% scored`,
+    ...layOut([
+      ['routing', 'correct answers', 'USD per 1,000 requests'],
+      formatRow('default model', measureModel(workload, defaultIndex, answerUsd)),
+      formatRow('learning alone', runFleet(workload, SETTINGS, 'local', random)),
+      formatRow('with the fleet', runFleet(workload, SETTINGS, createDrawnRounds(NOISE, random), random)),
+    ]),
+  ];
+}

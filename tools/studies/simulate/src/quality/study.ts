@@ -1,0 +1,65 @@
+/** Compares single models with gateways that learn alone, through rounds, and from pooled plaintext (docs/value.md). */
+import { randomUUID } from 'node:crypto';
+import { createDrawnRounds } from '@secagg/testbed/quality/drawn-rounds';
+import { type FleetSettings, runFleet, type Sharing } from '@secagg/testbed/quality/run-fleet';
+import { measureModel, type StudyModel, type Workload } from '@secagg/testbed/quality/workload';
+import { hashSeed, uniform } from '@secagg/testbed/random';
+import { type QualityOptions } from './options';
+
+/** The default policy assumes that one router and one member of the 2-of-4 committee collude. */
+const ASSUMED_COLLUDERS = 2;
+/** The input plus the output price of gpt-4o-mini, per token. */
+const SMALL_MODEL_USD = 0.75e-6;
+/** What a judge reads in addition to the prompt and the answer, and what it writes. */
+const JUDGE_TOKENS = { instructions: 200, verdict: 10 };
+
+export function runStudy(workload: Workload, options: QualityOptions) {
+  const { routers, requests, rounds, minParticipants, epsilon, answerUsd, seed = randomUUID() } = options;
+  const defaultModel = findDefaultModel(workload.models, options.defaultModel);
+  const settings: FleetSettings = {
+    ...{ routers, requests, rounds, answerUsd, defaultModel, prefer: options.prefer },
+    trackedRouters: options.tracked,
+    scoredShare: options.scored,
+    wrongScores: options.wrongScores,
+  };
+  const createRandom = (purpose: string) => uniform(hashSeed(`${seed} ${purpose}`));
+  const run = (name: string, sharing: Sharing) => runFleet(workload, settings, sharing, createRandom(name));
+  const noise = { epsilon, honestRouters: minParticipants - ASSUMED_COLLUDERS };
+  const models = workload.models.map(({ name, price }, i) => ({
+    model: name,
+    ...measureModel(workload, i, answerUsd),
+    /** The cost of using this model to score the answers, per 1,000 requests of any kind. */
+    judging_usd_per_1000: 1000 * options.scored * estimateJudgingUsd(workload, price),
+  }));
+  return {
+    settings: { ...settings, minParticipants, epsilon, seed },
+    prompts: { traffic: workload.traffic.length, test: workload.test.length },
+    policies: {
+      default: models[workload.models.findIndex(({ name }) => name === defaultModel)],
+      best_single: models.reduce((best, model) => (model.net > best.net ? model : best)),
+      local: run('local', 'local'),
+      fleet: run('fleet', createDrawnRounds(noise, createRandom('noise'))),
+      pooled: run('pooled', 'pooled'),
+    },
+    models,
+  };
+}
+export type QualityReport = ReturnType<typeof runStudy>;
+
+function findDefaultModel(models: readonly StudyModel[], wanted: string | undefined): string {
+  const names = models.map(({ name }) => name);
+  if (wanted !== undefined && !names.includes(wanted))
+    throw new Error(`unknown default model ${wanted}; expected one of ${names.join(', ')}`);
+  const getDistance = ({ price }: StudyModel): number =>
+    Math.abs(price.input_usd_per_token + price.output_usd_per_token - SMALL_MODEL_USD);
+  return wanted ?? models.reduce((best, model) => (getDistance(model) < getDistance(best) ? model : best)).name;
+}
+
+function estimateJudgingUsd({ traffic, models }: Workload, price: StudyModel['price']): number {
+  const total = traffic.reduce(
+    (sum, { inputTokens, outputTokens }) => sum + inputTokens + outputTokens.reduce((a, b) => a + b) / models.length,
+    0,
+  );
+  const read = total / traffic.length + JUDGE_TOKENS.instructions;
+  return read * price.input_usd_per_token + JUDGE_TOKENS.verdict * price.output_usd_per_token;
+}

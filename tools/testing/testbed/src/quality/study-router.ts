@@ -1,0 +1,101 @@
+/** One simulated gateway and its node. It uses the node's priors and routing pipeline, without HTTP or storage. */
+import {
+  addStatistics,
+  catalogueOf,
+  noOwnStatistics,
+  type OwnBucket,
+  type OwnStatistics,
+  type Prior,
+  priorOf,
+  priorOptionsSchema,
+  type RoundEvidence,
+  statisticsOf,
+} from '@secagg/priors';
+import { type ParsedRequest, type Priors, RoutingPipeline } from '@secagg/routing';
+import { joinKey, type RewardObservation } from '@secagg/schema';
+import { type Uniform } from '../random';
+import { type Prompt } from './workload';
+
+const PRIOR_OPTIONS = priorOptionsSchema.parse({});
+
+/** Everything that a node has learned: exact statistics of its own requests, and the fleet's rounds. */
+export class Knowledge {
+  readonly rounds: RoundEvidence[] = [];
+  private readonly buckets = new Map<string, OwnBucket[]>();
+
+  addRequests(observations: readonly RewardObservation[], timeMs: number): void {
+    const sums = new Map<string, OwnStatistics>();
+    for (const observation of observations) {
+      const key = joinKey(observation.model, observation.task);
+      sums.set(key, addStatistics(sums.get(key) ?? noOwnStatistics, statisticsOf(observation)));
+    }
+    for (const [key, statistics] of sums) this.buckets.set(key, [...this.readBuckets(key), { timeMs, statistics }]);
+  }
+
+  /** Returns the private priors of the pairs in the rounds and in the requests. Each is computed when first used. */
+  computePriors(nowMs: number): Priors {
+    const { rounds, readBuckets } = this;
+    const listed = rounds.flatMap(({ source }) => (source.kind === 'sums' ? source.layout.keys : []));
+    const keys = [...new Set([...listed, ...this.buckets.keys()])].sort();
+    const catalogue = catalogueOf(keys, { rounds, own: readBuckets, nowMs }, PRIOR_OPTIONS);
+    const priors = new Map<string, Prior>();
+    return {
+      get: (key) => {
+        if (!priors.has(key) && catalogue.others.has(key))
+          priors.set(
+            key,
+            priorOf(key, { rounds, own: readBuckets(key), nowMs, isListed: true, catalogue }, PRIOR_OPTIONS),
+          );
+        return priors.get(key);
+      },
+    };
+  }
+
+  private readonly readBuckets = (key: string): readonly OwnBucket[] => this.buckets.get(key) ?? [];
+}
+
+/** Routes prompts with fixed priors. */
+export class StudyRouter {
+  /** The caller decides which requests are scored, so this pipeline scores every request that allows it. */
+  private readonly pipeline = new RoutingPipeline({ hash: (text) => text, scoredShare: 1 });
+
+  /** @param request the fields that all requests share */
+  constructor(
+    private readonly request: ParsedRequest,
+    private readonly priors: Priors,
+    private readonly random: Uniform,
+  ) {}
+
+  /** Returns the name of the model for one request. */
+  route({ task, inputTokens }: Prompt, isScored: boolean): string {
+    // Reusing the object is several times faster than copying it.
+    const request = Object.assign(this.request, { task, input_tokens: inputTokens, can_score: isScored });
+    return this.pipeline.route(request, { priors: this.priors, nowMs: 0, random: this.random }).best;
+  }
+
+  /**
+   * Returns the same models as `route` for unscored requests, with far fewer calls.
+   *
+   * Within a task, every candidate's utility is linear in 1 / (input tokens + typical output tokens), and the margin for
+   * leaving the default model is constant. If two sizes of prompt get the same ranking, all sizes between them therefore
+   * get it too.
+   */
+  routeUnscored(prompts: readonly Prompt[]): string[] {
+    const byTask = new Map<string, number[]>();
+    prompts.forEach(({ task }, i) => byTask.get(task)?.push(i) ?? byTask.set(task, [i]));
+    const chosen = new Array<string>(prompts.length);
+    for (const indices of byTask.values()) {
+      indices.sort((a, b) => prompts[a].inputTokens - prompts[b].inputTokens);
+      const choose = (at: number): string => (chosen[indices[at]] ??= this.route(prompts[indices[at]], false));
+      const fill = (low: number, high: number): void => {
+        if (choose(low) === choose(high)) for (let at = low + 1; at < high; at++) chosen[indices[at]] = choose(low);
+        else if (high - low > 1) {
+          fill(low, (low + high) >> 1);
+          fill((low + high) >> 1, high);
+        }
+      };
+      fill(0, indices.length - 1);
+    }
+    return chosen;
+  }
+}
