@@ -16,7 +16,12 @@ process.once('exit', () => rmSync(directory, { recursive: true, force: true }));
 module.exports = {
   // The timeout is meant to catch hangs, so it is long enough for slow tests on a busy machine.
   testTimeout: 300_000,
-  testSequencer: '<rootDir>/tools/jest-sequencer.cjs',
+  // A worker with a large heap can need more than the default 500 ms to exit on a busy machine.
+  workerGracefulExitTimeout: 10_000,
+  // V8's own counters leave the code unchanged, so coverage barely slows down the cryptographic specs.
+  coverageProvider: 'v8',
+  coverageReporters: ['text-summary', 'html', 'lcovonly'],
+  coverageDirectory: '<rootDir>/coverage',
   projects: [
     '<rootDir>/apps/*/jest.config.cjs',
     '<rootDir>/libs/*/jest.config.cjs',

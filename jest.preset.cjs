@@ -1,19 +1,18 @@
-// The preset for every project's jest.config.cjs. `@nx/jest/preset` depends on ts-jest, which does not support
-// TypeScript 6.
+// The preset for every project's jest.config.cjs.
 const { join } = require('node:path');
 
 module.exports = {
   testEnvironment: 'node',
-  resolver: join(__dirname, 'tools/jest-resolver.cjs'),
-  runtime: join(__dirname, 'tools/jest-runtime.cjs'),
   // Global lookups are slow in Jest's sandbox, so pass the globals that no spec replaces as module parameters.
+  // `Buffer` cannot be one of them, because Express and other packages declare a constant with that name.
   sandboxInjectedGlobals: [
-    ...['Array', 'BigInt', 'Boolean', 'Buffer', 'Error', 'Infinity', 'JSON', 'Map', 'Math', 'Number', 'Object'],
+    ...['Array', 'BigInt', 'Boolean', 'Error', 'Infinity', 'JSON', 'Map', 'Math', 'Number', 'Object'],
     ...['Promise', 'Reflect', 'RegExp', 'Set', 'String', 'Symbol', 'WeakMap'],
     ...['BigInt64Array', 'BigUint64Array', 'DataView', 'Float64Array', 'Int32Array', 'Uint8Array', 'Uint16Array'],
     'Uint32Array',
   ],
   testMatch: ['**/src/**/*.spec.ts', '**/test/**/*.spec.ts'],
+  coveragePathIgnorePatterns: ['/node_modules/', '/test/', '/tools/testing/', '\\.generated\\.ts$'],
   moduleFileExtensions: ['ts', 'js', 'mjs', 'json'],
   transform: {
     '^.+\\.(ts|m?js)$': [

@@ -8,7 +8,19 @@ import { Command } from 'commander';
 import { Extractor, ExtractorConfig, ExtractorLogLevel } from '@microsoft/api-extractor';
 import { declare, root } from './declarations.mjs';
 
-const libraries = ['schema', 'crypto', 'dp-noise', 'journal', 'protocol', 'metrics', 'routing', 'client', 'ai-sdk'];
+const libraries = [
+  'schema',
+  'crypto',
+  'dp-noise',
+  'journal',
+  'protocol',
+  'metrics',
+  'priors',
+  'routing',
+  'tasks',
+  'client',
+  'ai-sdk',
+];
 const types = join(root, 'tmp/api');
 
 /**

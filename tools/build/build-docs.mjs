@@ -22,3 +22,5 @@ rmSync(pages, { recursive: true, force: true });
 for (const name of ['README.md', 'CHANGELOG.md', 'CONTRIBUTING.md', 'SECURITY.md', 'docs'])
   cpSync(join(root, name), join(pages, name), { recursive: true });
 run(process.execPath, 'node_modules/vitepress/bin/vitepress.js', 'build', '.');
+// VitePress empties dist/docs, so the library reference must be generated afterwards.
+run(process.execPath, 'node_modules/typedoc/bin/typedoc');

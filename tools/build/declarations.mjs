@@ -29,6 +29,8 @@ export function declare(directory, libraries) {
       exclude: [`${up}/libs/*/src/**/*.spec.ts`, `${up}/libs/*/test`],
     }),
   );
-  execFileSync(process.execPath, [join(root, 'node_modules/typescript/bin/tsc'), '-p', tsconfig], { stdio: 'inherit' });
+  execFileSync(process.execPath, [join(root, 'node_modules/typescript-native/bin/tsc'), '-p', tsconfig], {
+    stdio: 'inherit',
+  });
   return (name) => join(directory, 'libs', name, 'src/index.d.ts');
 }

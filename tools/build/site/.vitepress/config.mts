@@ -26,6 +26,9 @@ const group = (text: string, ...pages: (string | ReturnType<typeof page>)[]) => 
   items: pages.map((item) => (typeof item === 'string' ? page(item) : item)),
 });
 
+/** TypeDoc generates these pages. The `target` makes the link bypass VitePress's client-side router. */
+const libraryReference = { text: 'Library reference', link: '/reference/index.html', target: '_self' };
+
 export default defineConfig({
   title: 'Secagg',
   description:
@@ -87,7 +90,7 @@ export default defineConfig({
         'docs/rlwe',
         'SECURITY',
       ),
-      group('API', 'docs/api', 'docs/protocol'),
+      group('API', 'docs/api', libraryReference, 'docs/protocol'),
       group('Contribute', 'CONTRIBUTING', 'docs/architecture', 'docs/data-model', 'docs/testing', 'CHANGELOG'),
       {
         text: 'Decisions',
