@@ -108,7 +108,8 @@ it('does not reveal the busy node through poll or contribution timing', async ()
     // A difference in two consecutive trials happens by chance only once in several thousand runs.
     if (trial === 2) expect({ busy: BUSY, gaps: [...gaps], contributions: [...contributions] }).toBe('alike');
   }
-});
+  // A second trial and missed slots can take six times as many rounds.
+}, 1_200_000);
 
 it('distinguishes samples that really differ', () => {
   expect(areDistinguishable([1, 2, 3, 4, 5, 6, 7, 8], [11, 12, 13, 14, 15, 16, 17, 18])).toBe(true);
