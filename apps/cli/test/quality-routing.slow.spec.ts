@@ -1,0 +1,266 @@
+/**
+ * A gateway that scores nothing learns from the fleet which model to use. The coordinator, five nodes and two LiteLLM
+ * proxies are real processes. The models and the judge are mocks.
+ *
+ * The fleet has the defaults of `secagg fleet init`, with these exceptions:
+ * - The test starts the rounds, instead of a six-hour schedule.
+ * - The first round has no noise, because LiteLLM is too slow to produce the hundreds of verdicts that would stand out
+ *   from it. That round contains no scores other than the judge's.
+ * - The second round has the default noise. Its scores are reported directly to the other nodes, and every request has
+ *   one, so that a single round is conclusive.
+ * - The timeouts allow for a busy machine.
+ */
+import { randomUUID } from 'node:crypto';
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { RouterNodeClient } from '@secagg/client';
+import { DEFAULT_ROUND_PLAN } from '@secagg/schema';
+import { bundled } from '@secagg/testbed/bundles';
+import {
+  callLitellm,
+  deployment,
+  HOOK_CALLBACK,
+  type Litellm,
+  litellmProgram,
+  startLitellm,
+} from '@secagg/testbed/litellm';
+import { freePort } from '@secagg/testbed/ports';
+import { ServiceProcess } from '@secagg/testbed/processes';
+import { type Provider, type ProviderCall, startProvider } from '@secagg/testbed/provider';
+import { eventually } from '@secagg/testbed/wait';
+import { json, secagg } from './support/secagg';
+
+const TIMEOUT_MS = 900_000;
+const ROUTERS = ['router-0', 'router-1', 'router-2', 'router-3', 'router-4'];
+/** The price of a million input tokens. Output costs four times as much. `small` is the default model. */
+const USD_PER_MILLION = { small: 0.15, medium: 0.6, large: 10 };
+/** The judge's verdict on every answer of a model. */
+const VERDICTS = { small: 0.125, medium: 0.875 };
+const VERDICTS_PER_MODEL = 8;
+const CONCURRENT_CALLS = 8;
+/** The scores of the second round. At `writing`, the lead of `large` is not worth its price. */
+const SCORES = {
+  analytical_reasoning: { small: 0.3, medium: 0.3, large: 0.9 },
+  writing: { small: 0.3, medium: 0.9, large: 0.92 },
+};
+const REPORTS_PER_NODE_AND_PAIR = 1000;
+const MAX_ROUND_ATTEMPTS = 4;
+
+interface RoundResult {
+  readonly signal: {
+    readonly aggregation_round: number;
+    readonly reward_signals: Record<string, { total_samples: number; quality_score: number }>;
+  };
+  readonly privacy: object;
+}
+
+const directory = mkdtempSync(join(tmpdir(), 'secagg-quality-routing-'));
+const fleet = join(directory, 'fleet');
+const processes: ServiceProcess[] = [];
+const nodes: RouterNodeClient[] = [];
+const verdictCounts = { small: 0, medium: 0 };
+let provider: Provider;
+let coordinatorUrl: string;
+let cluster: string;
+/** The gateway of `router-0`, which has neither a judge nor an application that scores. */
+let learner: Litellm;
+/** The gateway of `router-1`, which routes between `small` and `medium` and uses `large` as its judge. */
+let judged: Litellm;
+
+/** A model states its name, and the judge grades an answer by that name. */
+function respond({ model, messages }: ProviderCall): string {
+  const author = /BEGIN ANSWER.*I am (small|medium)/.exec(JSON.stringify(messages))?.[1] as keyof typeof VERDICTS;
+  if (author === undefined) return `I am ${model}`;
+  verdictCounts[author] += 1;
+  return JSON.stringify({ score: VERDICTS[author] });
+}
+
+async function startService(name: 'coordinator' | 'router-node', environment: Record<string, string>): Promise<string> {
+  const service = new ServiceProcess({ name, script: await bundled(name), cwd: directory, environment });
+  processes.push(service);
+  return service.url;
+}
+
+/** Follows docs/fleet.md, and returns the URLs of the nodes. */
+async function startFleet(): Promise<string[]> {
+  coordinatorUrl = `http://127.0.0.1:${await freePort()}`;
+  const created = await json(
+    ...['fleet', 'init', 'trial', '--cluster', 'eu', '--dir', fleet, '--coordinator', coordinatorUrl],
+    ...['--models', Object.keys(USD_PER_MILLION).join(), '--unsafe-no-noise'],
+  );
+  cluster = String(created.cluster);
+  const configFile = String(created.coordinator);
+  const config = JSON.parse(readFileSync(configFile, 'utf8')) as { clusters: { trigger?: object }[] };
+  delete config.clusters[0].trigger;
+  writeFileSync(configFile, JSON.stringify(config));
+  await startService('coordinator', { SECAGG_CONFIG: configFile });
+  const urls: string[] = [];
+  for (const id of ROUTERS) {
+    const { invitations } = await json('routers', 'invite', id, '--dir', fleet);
+    const invitation = (invitations as { join: string }[])[0].join.split(' ').at(-1) as string;
+    const joined = await json('join', coordinatorUrl, invitation, '--dir', join(directory, id));
+    const settings = { SECAGG_PORT: '0', SECAGG_UNSAFE_NO_NOISE: 'true', SECAGG_PREPARE_MS: '5000' };
+    urls.push(await startService('router-node', { SECAGG_CONFIG: String(joined.config), ...settings }));
+  }
+  await json('routers', 'approve', '--all', '--dir', fleet);
+  return urls;
+}
+
+async function startGateway(name: string, environment: Record<string, string>): Promise<Litellm> {
+  const models = Object.entries(USD_PER_MILLION).map(([model, usd]) => {
+    const price = { input_cost_per_token: usd / 1e6, output_cost_per_token: (4 * usd) / 1e6 };
+    // A tag restricts a call to one model. The judge inherits the caller's tags, so it has to accept all of them.
+    const tags = model === 'large' ? Object.keys(VERDICTS) : [model];
+    return deployment(model, provider.url, price, { tags });
+  });
+  const gateway = await startLitellm({
+    folder: join(directory, name),
+    modules: [join(__dirname, '../../../deploy/litellm/secagg_router.py')],
+    config: {
+      model_list: models,
+      litellm_settings: { callbacks: [HOOK_CALLBACK] },
+      router_settings: { model_group_alias: { best: 'small' }, enable_tag_filtering: true },
+    },
+    environment: { ROUTER_NODE_TIMEOUT_MS: '30000', ...environment },
+  });
+  processes.push(gateway.process);
+  return gateway;
+}
+
+/** Calls `best`. Every prompt is different, because a conversation would stay on its model. */
+async function callBest(gateway: Litellm, task: string, onlyModel?: string) {
+  const body = { model: 'best', messages: [{ role: 'user', content: `Question ${randomUUID()}` }] };
+  const response = await callLitellm(gateway, '/v1/chat/completions', body, {
+    'x-litellm-spend-logs-metadata': JSON.stringify({ task }),
+    ...(onlyModel && { 'x-litellm-tags': onlyModel }),
+  });
+  expect(response).toMatchObject({ status: 200, text: expect.stringContaining(`I am ${response.model}`) as string });
+  if (onlyModel) expect(response.model).toBe(onlyModel);
+  return response;
+}
+
+/** Returns the distinct choices that the learner makes in ten calls. */
+async function listChoices(task: string): Promise<string[]> {
+  const responses = await Promise.all(Array.from({ length: 10 }, () => callBest(learner, task)));
+  return [...new Set(responses.map(({ model, reason }) => `${model} (${reason})`))];
+}
+
+/** Sends calls until the judge has graded enough answers of both models, and returns the number of calls. */
+async function sendJudgedTraffic(): Promise<number> {
+  for (let calls = 0; calls < 2000; calls += CONCURRENT_CALLS) {
+    const lacking = Object.entries(verdictCounts).filter(([, count]) => count < VERDICTS_PER_MODEL);
+    if (lacking.length === 0) return calls;
+    // The node explores by itself, but it soon stops trying the worse model.
+    const onlyModel = lacking.length === 1 ? lacking[0][0] : undefined;
+    await Promise.all(Array.from({ length: CONCURRENT_CALLS }, () => callBest(judged, 'code_generation', onlyModel)));
+  }
+  throw new Error(`the judge graded too few answers: ${JSON.stringify(verdictCounts)}\n${judged.process.lastWords()}`);
+}
+
+/**
+ * Runs a round and waits until the learner's node ranks with its result. If a node misses its slot on a busy machine,
+ * the round aborts and the next round covers the same observations.
+ */
+async function runRound(...options: string[]): Promise<RoundResult> {
+  const target = [coordinatorUrl, '--cluster', cluster];
+  const start = ['round', 'start', ...target, '--operator', join(fleet, 'parties/operator'), ...options];
+  for (let attempt = 1; ; attempt++) {
+    const { round } = await json(...start, '--max-participants', String(ROUTERS.length));
+    const query = ['--round', String(round), '--authority', join(fleet, 'authority.pub'), '--wait-s', '120'];
+    const { status, out, err } = await secagg('round', 'result', ...target, ...query);
+    if (status !== 0 && attempt < MAX_ROUND_ATTEMPTS) continue;
+    expect(err).toBe('');
+    await eventually('the result', async () => (await nodes[0].signal())?.signal.aggregation_round === round);
+    return JSON.parse(out) as RoundResult;
+  }
+}
+
+async function expectMove(task: string, model: string): Promise<void> {
+  // The node recomputes its priors in the background.
+  await eventually(`${model} for ${task}`, async () => (await callBest(learner, task)).model === model);
+  expect(await listChoices(task)).toEqual([`${model} (ranked)`]);
+}
+
+afterAll(async () => {
+  await Promise.all([...nodes.map((node) => node.close()), ...processes.map((service) => service.kill())]);
+  provider?.close();
+  rmSync(directory, { recursive: true, force: true });
+});
+
+if (litellmProgram === undefined) process.stderr.write('SKIPPED: LiteLLM is not installed (.ci/install-programs)\n');
+
+// The tests are the steps of one scenario, and must run in order.
+(litellmProgram === undefined ? describe.skip : describe)('a gateway that scores nothing', () => {
+  jest.setTimeout(TIMEOUT_MS);
+
+  beforeAll(async () => {
+    provider = await startProvider(respond);
+    const urls = await startFleet();
+    nodes.push(...urls.map((url) => new RouterNodeClient({ url })));
+    const judge = { ROUTER_NODE_JUDGE: 'large', ROUTER_NODE_CANDIDATES: 'small,medium' };
+    [learner, judged] = await Promise.all([
+      startGateway('learner', { ROUTER_NODE_URL: urls[0] }),
+      startGateway('judged', { ROUTER_NODE_URL: urls[1], ...judge }),
+    ]);
+    for (const node of nodes) await eventually('a ready node', async () => !(await node.status()).not_ready?.length);
+    await eventually('a committee', async () => (await fetch(`${coordinatorUrl}/v1/epochs/current`)).ok);
+  });
+
+  it('starts on its default model', async () => {
+    expect(await listChoices('code_generation')).toEqual(['small (default)']);
+  });
+
+  describe("after a round with another gateway's verdicts", () => {
+    let calls: number;
+    let result: RoundResult;
+
+    beforeAll(async () => {
+      calls = await sendJudgedTraffic();
+      await eventually('the scores', async () => {
+        const { scores } = await nodes[1].rankUsage();
+        return scores.received >= 2 * VERDICTS_PER_MODEL && scores.received === scores.requested;
+      });
+      for (const [i, count] of [10, calls].entries())
+        await eventually('the reports', async () => (await nodes[i].status()).observations.waiting >= count);
+      expect(await listChoices('general')).toEqual(['small (default)']);
+      result = await runRound();
+    });
+
+    it("receives the judge's scores, but not the judge's own calls", () => {
+      const pairs = result.signal.reward_signals;
+      expect(Object.keys(pairs).filter((key) => key.startsWith('large'))).toEqual([]);
+      expect(pairs['small:code_generation'].total_samples + pairs['medium:code_generation'].total_samples).toBe(
+        calls + 10,
+      );
+      expect(pairs['small:code_generation'].quality_score).toBeCloseTo(VERDICTS.small, 3);
+      expect(pairs['medium:code_generation'].quality_score).toBeCloseTo(VERDICTS.medium, 3);
+    });
+
+    it('moves to the model that the judge prefers', () => expectMove('code_generation', 'medium'));
+  });
+
+  describe('after a round with the default noise', () => {
+    beforeAll(async () => {
+      const observations = Object.entries(SCORES).flatMap(([task, scores]) =>
+        Object.entries(scores).flatMap(([model, quality]) =>
+          Array.from({ length: REPORTS_PER_NODE_AND_PAIR }, () => ({
+            model,
+            task,
+            quality,
+            success: true,
+            latency_s: 1,
+          })),
+        ),
+      );
+      for (const node of nodes.slice(1)) await node.postObservations(observations);
+      expect(await listChoices('analytical_reasoning')).not.toContainEqual(expect.stringContaining('large'));
+      const { privacy } = await runRound('--epsilon', String(DEFAULT_ROUND_PLAN.epsilon));
+      expect(privacy).toMatchObject({ unit: 'request', epsilon: expect.closeTo(0.5, 1) as number });
+    });
+
+    it('moves to an expensive model that is much better', () => expectMove('analytical_reasoning', 'large'));
+
+    it('uses the cheaper of two similar models', () => expectMove('writing', 'medium'));
+  });
+});
