@@ -115,7 +115,8 @@ export const statisticsOf = (observation: Outcome): OwnStatistics => ({
   latency: summariseValue(observation.latency_s),
   quality: summariseValue(observation.quality),
   cost: summariseValue(costPerToken(observation)),
-  output_tokens: observation.success && observation.output_tokens ? summariseValue(observation.output_tokens) : undefined,
+  output_tokens:
+    observation.success && observation.output_tokens ? summariseValue(observation.output_tokens) : undefined,
 });
 
 /** Returns the change in statistics when a late quality score replaces a request's previous score, if any. */

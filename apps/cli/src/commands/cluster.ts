@@ -5,7 +5,13 @@
 import { existsSync, readFileSync, rmSync } from 'node:fs';
 import { isDeepStrictEqual } from 'node:util';
 import { lookAlike, formatSuggestion, replaceKeyFile, type OptionsOf } from '@secagg/host';
-import { type ClusterHash, type FieldOptions, QUALITY_FIELD_OPTIONS, SecaggError, type VectorShape } from '@secagg/schema';
+import {
+  type ClusterHash,
+  type FieldOptions,
+  QUALITY_FIELD_OPTIONS,
+  SecaggError,
+  type VectorShape,
+} from '@secagg/schema';
 import { type Command, command, group } from '../command';
 import { describeFailure, isOutcomeUnknown } from '../failure';
 import { jsonText, readJson, withFileLock } from '../files';
