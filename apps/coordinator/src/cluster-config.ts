@@ -30,6 +30,8 @@ export const DAY_MS = 86_400_000;
 export interface ClusterPlan extends Omit<RoundPlan, 'round' | 'privacy'> {
   /** A display name, visible only in the log and to logged-in operators. */
   readonly name?: string;
+  /** Whether each round's minimum number of routers follows the participation in the previous round. */
+  readonly adaptiveMinimum?: boolean;
   readonly privacy: Omit<RoundPlan['privacy'], 'rho'> & {
     /** The target cost of a round, or a rule that derives it from the cluster's remaining budget. */
     readonly rho: RoundPlan['privacy']['rho'] | Allocation;
@@ -161,6 +163,8 @@ export const cluster = z
     fields: fieldOptions.default({}),
     maxRequestsPerRouter: count(1, 2 ** 30).default(10_000),
     minParticipantsPerGroup: count(1, 1_000_000),
+    /** Raises each round's minimum to about 90% of the previous round's participants, which reduces the noise. */
+    adaptiveMinimum: z.boolean().optional(),
     maxParticipants: count(1, 1_000_000),
     groups: count(1, 1024).default(1),
     /**

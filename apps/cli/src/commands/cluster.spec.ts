@@ -87,8 +87,12 @@ it('upgrades an earlier plan to the fields of a new fleet', async () => {
   const read = () => JSON.parse(readFileSync(path(), 'utf8')) as { clusters: { fields: object }[] };
   const { clusters, ...rest } = read();
   expect(clusters[0].fields).toMatchObject({ quality: true });
-  const earlier = { ...rest, clusters: [{ ...clusters[0], fields: { latencyBoundSeconds: 30 } }] };
+  const earlier = {
+    ...rest,
+    clusters: [{ ...clusters[0], adaptiveMinimum: undefined, fields: { latencyBoundSeconds: 30 } }],
+  };
   writeFileSync(path(), JSON.stringify(earlier), { mode: 0o600 });
   expect((await secagg('cluster', 'add-quality', '--dir', fleet())).status).toBe(0);
   expect(read().clusters[0].fields).toEqual({ ...clusters[0].fields, latencyBoundSeconds: 30 });
+  expect([clusters[0], read().clusters[0]]).toMatchObject([{ adaptiveMinimum: true }, { adaptiveMinimum: true }]);
 });

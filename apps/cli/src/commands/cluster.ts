@@ -121,7 +121,11 @@ function addQuality(entry: ConfiguredCluster): ConfiguredCluster {
   if (entry.vector) throw new UsageError('the cluster sums arbitrary vectors, so it has no quality scores');
   const { quality, weights } = QUALITY_FIELD_OPTIONS;
   const costWeights = entry.fields?.cost ? { cost: weights.latency, cost_samples: weights.latency } : {};
-  return { ...entry, fields: { ...entry.fields, quality, weights: { ...weights, ...costWeights } } };
+  return {
+    adaptiveMinimum: true,
+    ...entry,
+    fields: { ...entry.fields, quality, weights: { ...weights, ...costWeights } },
+  };
 }
 
 async function changeModels(

@@ -20,6 +20,7 @@ export function createFirstPlan(policy: ClusterPolicy, suites: FleetPolicy['suit
   const { rho, cost } = planCost(policy, Math.min(maxEpsilon, DEFAULT_ROUND_PLAN.epsilon));
   return {
     minParticipantsPerGroup: policy.min_participants_per_group,
+    adaptiveMinimum: true,
     maxParticipants: Math.max(MAX_PARTICIPANTS, policy.min_participants_per_group),
     fields: {
       ...DEFAULT_ROUND_PLAN.fields,

@@ -97,6 +97,7 @@ export function withOverrides(plan: ClusterPlan, overrides: RoundOverrides): Clu
     durationMs: duration_ms ?? plan.durationMs,
     groups: groups ?? plan.groups,
     minParticipantsPerGroup: min_participants_per_group ?? plan.minParticipantsPerGroup,
+    ...(min_participants_per_group !== undefined && { adaptiveMinimum: false }),
     maxParticipants: max_participants ?? plan.maxParticipants,
     privacy: rho_units === undefined ? plan.privacy : { ...plan.privacy, rho: unitsToRho(rho_units), givenAs: 'rho' },
   };

@@ -7,6 +7,7 @@ import { type ClusterPlan, type Trigger, type TriggeredCluster } from '../cluste
 import { type Engine } from '../engine';
 import { type WaitingRouters } from '../fleet/routers';
 import { type UsedNonce } from '../store/journal-log';
+import { withAdaptiveMinimum } from './adaptive-minimum';
 import { withCost } from './budget';
 import { collectingRounds, isFinal, liveRound, toOpenRound } from './live-rounds';
 import { nextDue, type NextRound, nextRound, type Deferral, type Situation } from './next-round';
@@ -129,7 +130,7 @@ export const createAnnouncementStep =
   ({ context, now }: Pick<Engine, 'context' | 'now'>, plan: ClusterPlan, force = false) =>
   (state: CoordinatorState): Step<CoordinatorEvent, Signed> => {
     assertPlanAllowed(state.view, plan);
-    return announceRound(state, context, withCost(state, plan, now()), now(), force);
+    return announceRound(state, context, withCost(state, withAdaptiveMinimum(state, plan), now()), now(), force);
   };
 
 /**

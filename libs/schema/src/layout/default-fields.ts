@@ -100,3 +100,10 @@ export const QUALITY_FIELD_OPTIONS = {
 
 /** The round plan that `secagg fleet init` configures, unless the policy requires a smaller epsilon. */
 export const DEFAULT_ROUND_PLAN = { epsilon: 0.5, intervalMs: 6 * 3_600_000, fields: QUALITY_FIELD_OPTIONS } as const;
+
+/**
+ * Returns the minimum number of routers for a round, given the participants of the previous one. The minimum allows for
+ * a tenth of them to be absent, and for at least two.
+ */
+export const getAdaptiveMinimum = (participants: number): number =>
+  participants - Math.max(2, Math.floor(participants / 10));

@@ -33,10 +33,15 @@ export function noteOutcome(state: CoordinatorState, round: RoundState): void {
   const why = getFruitlessReason(round);
   // A round that was given up as undecided may still be decided later and produce a usable result.
   if (number === before.ended && (why !== undefined || before.why === undefined)) return;
-  const { why: _, awaitsFirstResult, ...others } = before;
+  const { why: _, participants: _earlier, awaitsFirstResult, ...others } = before;
   const outcome = why === undefined ? { fruitless: 0 } : { fruitless: before.fruitless + 1, why, awaitsFirstResult };
-  state.pastRounds.set(cluster, { ...others, ended: number, ...outcome });
+  state.pastRounds.set(cluster, { ...others, ended: number, ...outcome, ...countParticipants(round) });
 }
+
+const countParticipants = ({ phase, proposal }: RoundState): Pick<PastRounds, 'participants'> =>
+  phase === 'published' && proposal
+    ? { participants: proposal.set.groups.reduce((sum, { members }) => sum + members.length, 0) }
+    : {};
 
 function noteExact(state: CoordinatorState, { phase, verified: { config } }: RoundState): void {
   const { cluster, round, round_time_ms: atMs } = config;

@@ -170,6 +170,8 @@ export interface PastRounds {
    */
   readonly fruitless: number;
   readonly why?: Fruitless;
+  /** The number of routers in round `ended`. Absent unless that round was published. */
+  readonly participants?: number;
 }
 
 /** A pending request for a certificate. */

@@ -1,6 +1,6 @@
 /** Command-line options of the `quality` scenario. */
 import { SCORED_SHARE } from '@secagg/routing';
-import { DEFAULT_ROUND_PLAN } from '@secagg/schema';
+import { DEFAULT_ROUND_PLAN, getAdaptiveMinimum } from '@secagg/schema';
 import { numberFrom, oneOf, outputFile, toolCommand, wholeNumber } from '@secagg/testbed/command-line';
 import { FOLDS } from './read-workload';
 
@@ -14,7 +14,7 @@ const command = () =>
     .option('--test <file>', 'test prompts in the format of open.jsonl.gz (default: one fold of that file)')
     .option('--fold <k>', 'the quarter of the prompts to hold out without --test', wholeNumber(0, FOLDS - 1), 0)
     .option('--routers <n>', 'number of routers', wholeNumber(5, 1000), 40)
-    .option('--min-participants <k>', 'minimum routers per round (default: 90% of the routers)', wholeNumber(3, 1000))
+    .option('--min-participants <k>', 'minimum routers per round (default: as in a new fleet)', wholeNumber(3, 1000))
     .option('--tracked <n>', 'routers that compute their own priors and are measured', wholeNumber(1, 1000), 6)
     .option('--requests <r>', 'requests per router and round', wholeNumber(1, 10_000), 1000)
     .option('--rounds <k>', 'number of rounds, six hours apart', wholeNumber(0, 112), 28)
@@ -34,7 +34,7 @@ const command = () =>
 export function parseQualityOptions(args: readonly string[]) {
   const program = command().parse([...args], { from: 'user' });
   const { scenario: _scenario, without, ...options } = program.opts();
-  const { routers, minParticipants = Math.ceil(0.9 * routers) } = options;
+  const { routers, minParticipants = Math.max(5, getAdaptiveMinimum(routers)) } = options;
   if (minParticipants > routers) program.error(`error: --min-participants must not exceed --routers (${routers})`);
   return { ...options, minParticipants, without: without?.split(',').map((name) => name.trim()) ?? [] };
 }
