@@ -205,7 +205,11 @@ function getBound({ source }: RoundEvidence, measure: 'latency' | 'cost'): numbe
  * Estimates the mean of scores in [0, 1]. Their variance is at most that of a Bernoulli variable with the same mean.
  * Scores lose weight slowly, and the age limit does not apply to them.
  */
-function estimateQuality(key: string, evidence: KeyEvidence, options: PriorOptions): Pick<Prior, 'quality' | 'scores'> {
+function estimateQuality(
+  key: string,
+  evidence: KeyEvidence,
+  options: PriorOptions,
+): Pick<Prior, 'quality' | 'scores' | 'model_unscored'> {
   const { rounds, own = [], nowMs, catalogue } = evidence;
   const pooled = catalogue?.quality?.get(key);
   if (!pooled && catalogue?.quality && catalogue.others.has(key)) return { quality: null };
@@ -217,6 +221,7 @@ function estimateQuality(key: string, evidence: KeyEvidence, options: PriorOptio
   return {
     quality: { ...summariseBeta(posterior), ...capMass(posterior, options.max_mass) },
     scores: pooled || hasScores([scores]) ? countScores(scores) : 0,
+    ...(pooled && !pooled.isModelScored && { model_unscored: true }),
   };
 }
 

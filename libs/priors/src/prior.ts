@@ -35,6 +35,8 @@ export const priorSchema = z.object({
   quality: moments.extend(betaSchema.shape).nullable(),
   /** The effective number of scores of this pair itself. If it is 0, `quality` is only a prediction. */
   scores: z.number().min(0).optional(),
+  /** True if the model has no scores for any task, so that `quality` is predicted from other models. */
+  model_unscored: z.boolean().optional(),
   /** The expected length of an answer, from the router's own requests. */
   output_tokens: z.number().min(0).optional(),
   /** Effective sample size of the success posterior in requests, before `max_mass` is applied. */

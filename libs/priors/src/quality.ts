@@ -26,6 +26,8 @@ export interface ScoredPair {
 export interface QualityEvidence extends ScoreEvidence {
   /** The distribution of the mean score, as predicted from all other pairs. */
   readonly predicted: Beta;
+  /** True if the pair's model has scores for any task. */
+  readonly isModelScored: boolean;
 }
 
 const clamp = (low: number, high: number, value: number): number => Math.min(high, Math.max(low, value));
@@ -45,6 +47,9 @@ export function poolQuality(pairs: readonly ScoredPair[]): QualityEvidence[] | u
     },
     SPREADS,
   );
+  const byModel = new Map<string, ScoreEvidence[]>(pairs.map(({ model }) => [model, []]));
+  for (const { model, scores } of pairs) byModel.get(model)?.push(scores);
+  const scoredModels = new Set([...byModel].filter(([, scores]) => hasScores(scores)).map(([model]) => model));
   const pooled = new Array<QualityEvidence>(pairs.length);
   order.forEach((i, at) => {
     const centre = clamp(0.05, 0.95, mean[at] + ASSUMED_QUALITY);
@@ -52,7 +57,8 @@ export function poolQuality(pairs: readonly ScoredPair[]): QualityEvidence[] | u
     const { exact, noisy, cohorts } = pairs[i].scores;
     // A count within its noise has an almost flat likelihood. Dropping it saves most of the time in a large catalogue.
     const predicted = { alpha: centre * mass, beta: (1 - centre) * mass };
-    pooled[i] = { exact, noisy: exceeds(noisy, 1) ? noisy : undefined, cohorts, predicted };
+    const isModelScored = scoredModels.has(pairs[i].model);
+    pooled[i] = { exact, noisy: exceeds(noisy, 1) ? noisy : undefined, cohorts, predicted, isModelScored };
   });
   return pooled;
 }

@@ -31,6 +31,8 @@ interface Assessment {
   readonly entry: RouteEntry;
   readonly success: ReturnType<typeof summariseBeta>;
   readonly quality: QualityBelief;
+  /** True if the model has scores for any task. */
+  readonly isScored: boolean;
   /** Returns the expected gain of the request, in correct answers. */
   getUtility(quality: number): number;
   readonly reliability: number;
@@ -43,7 +45,7 @@ export function scoreCandidates(
 ): ScoredCandidates {
   const { candidates, weights, worth, exploration } = request;
   const priors = candidates.map(findPrior);
-  const hasScores = priors.some((prior) => prior?.quality);
+  const hasScores = priors.some(isModelScored);
   const unsorted = assess(request, priors, hasScores, random);
   const assessments = [...unsorted];
   const preferred = assessments.find(({ entry }) => entry.model === request.default_model);
@@ -65,7 +67,10 @@ export function scoreCandidates(
   const isUnknown = !hasScores && assessments.every(({ entry }) => entry.state === 'no_evidence');
   const beatsDefault = (candidate: Assessment, current: Assessment): boolean => {
     if (!isAutomatic) return !isUnknown && candidate.entry.score > current.entry.score;
-    return usesUtility ? hasClearlyHigherUtility(candidate, current) : isClearlyMoreReliable(candidate, current);
+    if (!usesUtility) return isClearlyMoreReliable(candidate, current);
+    // The quality of an unscored model is only assumed, so a lower price is not a reason to move to it.
+    const hasEvidence = candidate.isScored || isClearlyMoreReliable(candidate, current);
+    return hasEvidence && hasClearlyHigherUtility(candidate, current);
   };
   const better = preferred ? assessments.filter((candidate) => beatsDefault(candidate, preferred)) : [];
   const order = preferred ? new Set([...better, preferred, ...assessments]) : assessments;
@@ -122,10 +127,13 @@ function assess(
     entry.expected_quality = hasScores ? qualities[i].mean : null;
     entry.expected_quality_sd = hasScores ? qualities[i].sd : null;
     const getUtility = (quality: number): number => reliability * quality - costs[i].relative;
-    assessments[i] = { entry, success, quality: qualities[i], getUtility, reliability };
+    const isScored = isModelScored(priors[i]);
+    assessments[i] = { entry, success, quality: qualities[i], isScored, getUtility, reliability };
   }
   return assessments;
 }
+
+const isModelScored = (prior: Prior | undefined): boolean => Boolean(prior?.quality) && !prior?.model_unscored;
 
 const hasClearlyHigherUtility = (a: Assessment, b: Assessment): boolean =>
   a.entry.score - b.entry.score > UTILITY_DEVIATIONS * Math.hypot(a.quality.sd, b.quality.sd);

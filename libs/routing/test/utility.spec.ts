@@ -16,15 +16,17 @@ const prices = {
 };
 const request = { candidates: ['large', 'mini'], prices, default_model: 'large', input_tokens: 10 };
 
-/** Returns a gateway that has seen 100 calls to each model, with the given score and answer length. */
-function createGateway(models: Record<string, { quality?: number; output_tokens?: number }>, scoredShare?: number) {
+type Outcome = Partial<Parameters<typeof statisticsOf>[0]>;
+
+/** Returns a gateway that has seen 100 calls with the given outcome for each pair. The default task is `code`. */
+function createGateway(models: Record<string, Outcome>, scoredShare?: number) {
   const gateway = new Gateway(1, { scoredShare });
   const [options, { nowMs }] = [priorOptionsSchema.parse({}), gateway];
   const own = (key: string) => {
-    const one = statisticsOf({ success: true, latency_s: 1, ...models[key.split(':')[0]] });
+    const one = statisticsOf({ success: true, latency_s: 1, ...models[key.replace(/:code$/, '')] });
     return [{ timeMs: nowMs, statistics: addStatistics(noOwnStatistics, one, 100) }];
   };
-  const keys = Object.keys(models).map((model) => `${model}:code`);
+  const keys = Object.keys(models).map((name) => (name.includes(':') ? name : `${name}:code`));
   const catalogue = catalogueOf(keys, { rounds: [], own, nowMs }, options);
   gateway.priors = indexPriors(
     keys.map((key) => priorOf(key, { rounds: [], own: own(key), nowMs, isListed: true, catalogue }, options)),
@@ -73,6 +75,37 @@ describe('without scores', () => {
     const gateway = createGateway({ large: { output_tokens: 2000 }, mini: { output_tokens: 100 } });
     expect(gateway.route(request).ranking[0].expected_cost_usd).toBeCloseTo(0.02, 2);
     expect(gateway.route({ ...request, max_output_tokens: 10 }).ranking[0].expected_cost_usd).toBeCloseTo(1.25e-4, 9);
+  });
+});
+
+describe('when only some models have scores', () => {
+  const expensive = {
+    ...request,
+    prices: { ...prices, large: { input_usd_per_token: 1.5e-5, output_usd_per_token: 7.5e-5 } },
+    prefer: 'cost' as const,
+  };
+
+  it.each([
+    ['a model that is not a candidate', { large: {}, mini: {}, other: { quality: 0.9 } }],
+    ['the default model', { large: { quality: 0.9 }, mini: {} }],
+    ['the default model, and the alternative is unknown', { large: { quality: 0.9 } }],
+  ])('keeps the default if the scores are for %s', (_, models) => {
+    expect(createGateway(models).route(expensive)).toMatchObject({ best: 'large', reason: 'default' });
+  });
+
+  it('uses the scores that a candidate has for another task', () => {
+    const gateway = createGateway({ large: {}, mini: {}, 'mini:writing': { quality: 0.9 } });
+    expect(gateway.route(expensive).best).toBe('mini');
+  });
+
+  it('leaves a failing default model for a reliable unscored one', () => {
+    expect(createGateway({ large: { quality: 0.9, success: false }, mini: {} }).route(request).best).toBe('mini');
+  });
+
+  it('ranks unscored candidates by success if no prices are given', () => {
+    const gateway = createGateway({ large: {}, mini: {}, other: { quality: 0.9 } });
+    const { ranking } = gateway.route({ candidates: ['unknown', 'large'] });
+    expect(ranking[0]).toMatchObject({ model: 'large', score: ranking[0].success, expected_quality: null });
   });
 });
 
