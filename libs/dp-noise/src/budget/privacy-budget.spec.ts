@@ -82,6 +82,9 @@ describe('count', () => {
     [1, { epsilon: '0.1' }],
     [1, { epsilon: 0.1, rho: 0.1 }],
     [1, 0.1],
+    [1, undefined],
+    [1, { epsilon: 0.1, l2Sensitivity: 10 }],
+    [1, { epsilon: 0.1, delta: 1e-9 }],
   ])('rejects %p with cost %j and charges nothing', (count, cost) => {
     const budget = new PrivacyBudget({ epsilon: 1 });
     expect(() => budget.count(count, cost as never)).toThrow(expect.objectContaining({ code: 'invalid' }));
@@ -118,6 +121,18 @@ describe('spend', () => {
     nowMs = Date.UTC(2026, 0, 3) - 1;
     expect(() => budget.spend({ epsilon: 0.1 })).toThrow('retry at 2026-01-03T00:00:00.000Z');
     nowMs += 1;
+    expect(budget.remaining().epsilon).toBe(1);
+  });
+
+  it('reports exhaustion if the window ends beyond the range of dates', () => {
+    const budget = new PrivacyBudget({ epsilon: 1, windowDays: Number.MAX_SAFE_INTEGER });
+    budget.spend({ epsilon: 1 });
+    expect(succeeds(() => budget.spend({ epsilon: 0.1 }))).toBe(false);
+  });
+
+  it('rejects a cost with its own delta', () => {
+    const budget = new PrivacyBudget({ epsilon: 1 });
+    expect(() => budget.spend({ epsilon: 0.1, delta: 0.01 } as never)).toThrow('expected epsilon or rho, got "delta"');
     expect(budget.remaining().epsilon).toBe(1);
   });
 

@@ -145,10 +145,10 @@ export class PrivacyBudget {
     // The message omits the value, because the true count is private.
     if (!Number.isInteger(trueCount) || Math.abs(trueCount) > 2 ** 52)
       throw new DpNoiseError('invalid', 'invalid count: expected an integer of magnitude at most 2^52');
+    const units = this.parseCost(cost, ['sensitivity']);
     const { sensitivity = 1 } = cost;
     if (!Number.isSafeInteger(sensitivity) || sensitivity < 1)
       throw invalid('sensitivity', 'a positive integer', sensitivity);
-    const units = this.parseCost(cost);
     const { shareVariance } = planNoise({ units, sensitivity, honestQuorum: 1, dimension: 1 });
     this.charge(units);
     const noisy = Float64Array.of(trueCount);
@@ -172,10 +172,14 @@ export class PrivacyBudget {
     return rhoToBudgetUnits(epsilonToRho(epsilon, this.limit.delta));
   }
 
-  private parseCost(cost: PrivacyCost): number {
+  private parseCost(cost: PrivacyCost, otherFields: readonly string[] = []): number {
     const given = [cost?.epsilon, cost?.rho].filter((value) => value !== undefined);
     if (given.length !== 1 || !isPositive(given[0]))
       throw invalid('cost', '{ epsilon } or { rho } with a positive number', cost);
+    // Ignoring a misspelled sensitivity or a separate delta would give less privacy than the caller expects.
+    const fields = ['epsilon', 'rho', ...otherFields];
+    const unknownField = Object.keys(cost).find((field) => !fields.includes(field));
+    if (unknownField !== undefined) throw invalid('field', fields.join(' or '), unknownField);
     return Math.max(1, this.toUnits(cost));
   }
 
@@ -188,7 +192,8 @@ export class PrivacyBudget {
     }
     const remaining = this.remaining();
     const needed = rhoToEpsilon(unitsToRho(units), this.limit.delta);
-    const retry = availableAtMs === null ? '' : `; retry at ${new Date(availableAtMs).toISOString()}`;
+    const retryAt = new Date(availableAtMs ?? NaN);
+    const retry = Number.isNaN(retryAt.getTime()) ? '' : `; retry at ${retryAt.toISOString()}`;
     throw new DpNoiseError(
       'budget_exhausted',
       `privacy budget exhausted: the release costs epsilon ${needed.toPrecision(3)}, but ` +
