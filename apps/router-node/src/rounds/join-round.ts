@@ -63,7 +63,7 @@ async function prepareRound(router: Router, round: VerifiedRound, open: OpenRoun
   await pause(POLL_FIRST_MS, signal);
   const { seenAtMs } = slot;
   const secretKey = ownKey(round.view, context.identity);
-  const minVectorAfter = round.config.layout.vector && findMinVectorAfter(router);
+  const minVectorAfter = round.config.layout.vector && findMinVectorAfter(router, number);
   const preparing = router.observations.prepare({ open, secretKey, seenAtMs, minVectorAfter });
   const release = (): Promise<void> => releaseWithRetry(router, key, signal);
   const built = await readyBySlot(preparing, slot, RECORD_MS, router.now(), signal).catch((error: unknown) => {

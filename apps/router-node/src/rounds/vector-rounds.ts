@@ -9,11 +9,11 @@ const SETTLED_WITHIN_MS = 300_000;
 
 /**
  * Returns the lowest `after` of a vector that a new round may use. A vector with a lower value is out of date, because
- * a later round already has a result or is about to have one.
+ * a later round already has a result, is about to have one, or may have one that the node has not fetched yet.
  */
-export function findMinVectorAfter(router: Router): number {
-  const { store, config, now } = router;
-  let minAfter = store.vectorResults.latestRound(config.cluster);
+export function findMinVectorAfter(router: Router, newRound: number): number {
+  const { store, config, now, vectors } = router;
+  let minAfter = Math.max(store.vectorResults.latestRound(config.cluster), vectors.findMissedRound(newRound));
   for (const { cluster, round, outcome, announcement } of getRouterState(router).participations.values()) {
     if (outcome || cluster !== config.cluster) continue;
     const { deadline_ms } = roundConfigMessage.decode(announcement.body);

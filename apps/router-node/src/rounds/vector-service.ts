@@ -133,6 +133,17 @@ export class VectorService {
     throw new SecaggError('policy', `${problem}; continue with after=${round}`, { round });
   }
 
+  /**
+   * While the node is fetching missed results, returns the latest round before `round` that may have a result.
+   * Otherwise returns 0.
+   */
+  findMissedRound(round: number): number {
+    if (!this.getProgress().isCatchingUp) return 0;
+    let missed = round - 1;
+    while (missed > 0 && this.isAborted(missed)) missed--;
+    return missed;
+  }
+
   private async waitForShape(signal: AbortSignal | undefined): Promise<VectorShape> {
     if (this.config.privacyUnit !== 'router')
       throw new SecaggError('policy', 'vectors require the privacy unit router; set SECAGG_PRIVACY_UNIT=router');
@@ -177,11 +188,14 @@ export class VectorService {
   /** Counts the rounds strictly between two numbers that are not known to be aborted. */
   private countSkipped(after: number, round: number): number {
     let aborted = 0;
-    for (let other = Math.max(after + 1, round - MAX_GAP_LOOKUPS); other < round; other++) {
-      const body = this.store.decided.decisionBody(roundKey(this.config.cluster, other));
-      if (body && voteBodyMessage.decode(body).kind === 'abort') aborted++;
-    }
+    for (let other = Math.max(after + 1, round - MAX_GAP_LOOKUPS); other < round; other++)
+      if (this.isAborted(other)) aborted++;
     return round - after - 1 - aborted;
+  }
+
+  private isAborted(round: number): boolean {
+    const body = this.store.decided.decisionBody(roundKey(this.config.cluster, round));
+    return body !== undefined && voteBodyMessage.decode(body).kind === 'abort';
   }
 
   private async waitFor<T>(find: () => T | undefined, waitMs: number, signal?: AbortSignal): Promise<T | undefined> {
