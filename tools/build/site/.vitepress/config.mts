@@ -65,7 +65,14 @@ export default defineConfig({
       group('What and why', { text: 'Secagg', link: '/' }, 'docs/value', 'docs/comparison'),
       group('Try it', 'docs/fleet', 'docs/deploy'),
       group('Concepts', 'docs/concepts', 'docs/priors', 'docs/priors-model', 'docs/accuracy'),
-      group('Connect your gateway', 'docs/connect-your-router', 'docs/litellm', 'docs/embedding', 'docs/routing', 'docs/savings'),
+      group(
+        'Connect your gateway',
+        'docs/connect-your-router',
+        'docs/litellm',
+        'docs/embedding',
+        'docs/routing',
+        'docs/savings',
+      ),
       group(
         'Operate',
         ...['set-up', 'rounds', 'change-a-fleet', 'configuration', 'files', 'postgresql'].map(
