@@ -1,6 +1,6 @@
 /** Runs apps/coordinator/test/replicas.spec.ts at full scale. Run `npm run replica-test -- --help` for usage. */
 import { spawn } from 'node:child_process';
-import { dirname, join, resolve } from 'node:path';
+import { join, resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { Command, InvalidArgumentError } from 'commander';
 

@@ -157,9 +157,8 @@ export function listCandidates(options: RoutedModelOptions): Candidate[] {
 }
 
 function toCandidate(name: string, value: WrappableModel | ModelEntry): Candidate {
-  const entry = (
-    typeof value === 'object' && value !== null && !('doGenerate' in value) ? value : { model: value }
-  ) as ModelEntry;
+  const entry: ModelEntry =
+    typeof value === 'object' && value !== null && !('doGenerate' in value) ? value : { model: value };
   if (!['v3', 'v4'].includes(entry.model?.specificationVersion) || typeof entry.model.doStream !== 'function')
     throw new TypeError(
       `invalid option models.${name}: expected a language model for ai 6 or 7, such as openai('gpt-4o')`,

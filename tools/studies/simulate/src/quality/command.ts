@@ -20,6 +20,8 @@ const formatTable = ({ policies }: QualityReport): string =>
   );
 
 const [LEFT, TOP, WIDTH, HEIGHT] = [55, 35, 680, 380];
+/** The approximate size of a model's label. A label moves to the left of its point if it would cover another. */
+const LABEL = { width: 100, height: 11 };
 
 /** Plots correctness against cost, on a logarithmic axis. */
 function drawPlot({ models, policies: { local, fleet } }: QualityReport): string {
@@ -43,10 +45,15 @@ function drawPlot({ models, policies: { local, fleet } }: QualityReport): string
     );
   const drawPoint = (point: (typeof all)[number], name: string, fill: string, isPolicy = false): string[] => {
     const [cx, cy] = [x(logCost(point.usd_per_1000)), y(point.correct)];
-    const style = isPolicy ? { 'text-anchor': 'end', 'font-weight': 'bold' } : {};
+    const isCrowded = models.some((other) => {
+      const gap = x(logCost(other.usd_per_1000)) - cx;
+      return gap > 0 && gap < LABEL.width && Math.abs(y(other.correct) - cy) < LABEL.height;
+    });
+    const isLeft = isPolicy || isCrowded;
+    const style = { ...(isLeft && { 'text-anchor': 'end' }), ...(isPolicy && { 'font-weight': 'bold' }) };
     return [
       element('circle', { cx, cy, r: isPolicy ? 6 : 3.5, fill }),
-      label(cx + (isPolicy ? -10 : 7), cy + 4, name, { fill, ...style }),
+      label(cx + (isLeft ? -10 : 7), cy + 4, name, { fill, ...style }),
     ];
   };
   return drawing(LEFT + WIDTH + 15, TOP + HEIGHT + 45, [
