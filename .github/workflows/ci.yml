@@ -20,7 +20,7 @@ jobs:
       image: node:20-bookworm
       # The tests kill process trees, so the container needs an init process to reap orphans.
       options: --init
-    timeout-minutes: 60
+    timeout-minutes: 90
     steps:
       - uses: actions/checkout@v4
         with:

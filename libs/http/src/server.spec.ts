@@ -269,7 +269,8 @@ describe('connection reuse', () => {
 });
 
 it('times out slow headers with 408 and closes silent connections', async () => {
-  await start({ headersTimeoutMs: 100 });
+  // The client must get to send its first bytes within this time, even on a busy machine.
+  await start({ headersTimeoutMs: 3000 });
   const slow = await open('GET / HTTP/1.1\r\nhost: x\r\n');
   const silent = await open('');
   expect(await slow.ended).toMatch(/^HTTP\/1.1 408 .*"code":"too_slow"/s);

@@ -39,6 +39,18 @@ describe('the summary of .ci/run', () => {
   });
 
   it.each([
+    ['passed', 0, 'FLAKY'],
+    ['failed', 1, 'FAILED'],
+  ])('reports a spec whose rerun %s', (rerun, expectedStatus, label) => {
+    const { status, lines } = summarise({
+      'test.json': createReport(createSpec('a.spec.ts', 1, 'failed')),
+      'test.status': '1',
+      'rerun.json': createReport(createSpec('a.spec.ts', 1, rerun)),
+    });
+    expect([status, lines.at(-2)]).toEqual([expectedStatus, `${label} a.spec.ts: adds`]);
+  });
+
+  it.each([
     ['a failed test', { 'test.json': createReport(createSpec('a.spec.ts', 1, 'failed')) }, 'a.spec.ts: adds'],
     [
       'a spec that does not load',
