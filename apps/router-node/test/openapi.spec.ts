@@ -64,6 +64,7 @@ describe('the OpenAPI document of a router-node', () => {
       'get-page-file',
       'get-readiness',
       'get-receipt-evidence',
+      'get-vector-sum',
     ]);
   });
 
