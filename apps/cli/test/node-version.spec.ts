@@ -29,5 +29,5 @@ it('runs on the oldest supported version', () => {
 it('starts with a shebang and has no static imports', () => {
   const source = readFileSync(executable, 'utf8');
   expect(source).toMatch(/^#!\/usr\/bin\/env node\n/);
-  expect(source).not.toMatch(/^import\b|\bfrom ["']/m);
+  expect(source).not.toMatch(/^import\b(?!\()|\bfrom ["']/m);
 });

@@ -42,7 +42,7 @@ it.each([
 it('installs signal handlers before loading anything else', () => {
   const entry = readFileSync(join(__dirname, '../../../dist/apps/coordinator/main.js'), 'utf8');
   // A static import would load before the first line runs, and loading is the slowest part of startup.
-  expect(entry).not.toMatch(/^import\b|\bfrom ["']/m);
+  expect(entry).not.toMatch(/^import\b(?!\()|\bfrom ["']/m);
   expect(entry.indexOf('SIGTERM')).toBeLessThan(entry.indexOf('import('));
 });
 

@@ -54,7 +54,7 @@ it.each([
 it('installs signal handlers before it loads other modules', () => {
   const entry = readFileSync(join(__dirname, '../../../dist/apps/router-node/main.js'), 'utf8');
   // Static imports load before the first line runs, and loading is the longest part of start-up.
-  expect(entry).not.toMatch(/^import\b|\bfrom ["']/m);
+  expect(entry).not.toMatch(/^import\b(?!\()|\bfrom ["']/m);
   expect(entry.indexOf('SIGTERM')).toBeLessThan(entry.indexOf('import('));
 });
 

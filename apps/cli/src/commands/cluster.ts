@@ -39,6 +39,7 @@ interface ConfiguredCluster {
   readonly vector?: VectorShape;
   readonly privacy?: object;
   readonly fields?: FieldOptions;
+  readonly adaptiveMinimum?: boolean;
 }
 
 type Change = (before: readonly ConfiguredCluster[]) => readonly ConfiguredCluster[];
