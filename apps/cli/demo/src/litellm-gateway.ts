@@ -18,6 +18,8 @@ interface ProxyOptions {
   /** The path of deploy/litellm/secagg_router.py. Without it, the proxy runs without the hook. */
   readonly callback?: string;
   readonly workers?: number;
+  /** Additional settings for the hook. */
+  readonly environment?: Readonly<Record<string, string>>;
 }
 
 export class LitellmGateway {
@@ -45,7 +47,7 @@ export class LitellmGateway {
     this.nodeUrl = await this.fleet.process(id).url;
   }
 
-  async startProxy({ callback, workers = 1 }: ProxyOptions): Promise<Litellm> {
+  async startProxy({ callback, workers = 1, environment }: ProxyOptions): Promise<Litellm> {
     const proxy = await startLitellm({
       folder: mkdtempSync(join(this.folder, 'litellm-')),
       config: {
@@ -57,7 +59,7 @@ export class LitellmGateway {
       },
       modules: callback ? [callback] : [],
       // On a busy machine the default of 50 ms would send some calls to the default model.
-      environment: { ROUTER_NODE_URL: this.nodeUrl, ROUTER_NODE_TIMEOUT_MS: '5000' },
+      environment: { ROUTER_NODE_URL: this.nodeUrl, ROUTER_NODE_TIMEOUT_MS: '5000', ...environment },
       workers,
     });
     this.proxies.push(proxy);

@@ -18,8 +18,12 @@ describeWithLitellm('a gateway with two workers', () => {
       routerNode: inWorkspace('dist/apps/router-node/main.js'),
     });
     await gateway.start();
-    proxy = await gateway.startProxy({ callback: inWorkspace('deploy/litellm/secagg_router.py'), workers: 2 });
-    // Equal histories make the ranking change from call to call.
+    proxy = await gateway.startProxy({
+      callback: inWorkspace('deploy/litellm/secagg_router.py'),
+      workers: 2,
+      environment: { ROUTER_NODE_EXPLORATION: 'thompson' },
+    });
+    // With exploration on every call and equal histories, only affinity can keep a conversation on one model.
     await gateway.seedHistory('chat', [0.9, 0.9, 0.9]);
   });
   afterAll(() => gateway?.stop());

@@ -136,9 +136,9 @@ withStrace('syncs all data before a service acknowledges or sends it', async () 
   for (const { bytes, files } of receipts) {
     const { router, header_hash } = receiptMessage.decode(signedMessage.decode(getBody(bytes)).body);
     const rows = queryRows(files, root, 'coordinator.db', `SELECT bytes FROM contributions WHERE router = '${router}'`);
-    expect(rows.map(([stored]) => headerHash(contributionMessage.decode(toBytes(stored)).header))).toEqual([
-      header_hash,
-    ]);
+    // If an earlier round aborted, the router has more than one stored contribution.
+    const hashes = rows.map(([stored]) => headerHash(contributionMessage.decode(toBytes(stored)).header));
+    expect(hashes).toContainEqual(header_hash);
   }
 
   const member = logs['router-0'];
