@@ -8,7 +8,7 @@ const cluster = 'c'.repeat(16) as ClusterHash;
 const hash = new Uint8Array(32);
 const abort = voteBodyMessage.encode({
   v: 1,
-  fleet: 'local' as never,
+  fleet: 'local',
   cluster,
   round: 4 as never,
   epoch_hash: hash,
