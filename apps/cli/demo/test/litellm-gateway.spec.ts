@@ -99,7 +99,11 @@ describeWithLitellm('a gateway with two workers', () => {
   });
 
   it('hides an outage from callers of best, and then recovers', async () => {
-    const incident = await simulateIncident(gateway, proxy);
+    const withDefaults = await gateway.startProxy({
+      callback: inWorkspace('deploy/litellm/secagg_router.py'),
+      workers: 2,
+    });
+    const incident = await simulateIncident(gateway, withDefaults);
     const [before, outage, after] = incident.phases;
     expect([before, outage, after].map(({ bestFailures }) => bestFailures)).toEqual([0, 0, 0]);
     expect([before.fixedFailures, outage.fixedFailures]).toEqual([0, outage.calls]);
