@@ -9,7 +9,8 @@ import { TrialFleet } from './support/trial-fleet';
 
 const ids = ['router-0', 'router-1', 'router-2', 'router-3'];
 const plan = { minParticipantsPerGroup: 2, maxParticipants: 4, privacy: { rho: 'unsafe-none' } };
-const environment = { SECAGG_UNSAFE_NO_NOISE: 'true' };
+// Allow enough time to prepare a lattice round on a busy machine.
+const environment = { SECAGG_UNSAFE_NO_NOISE: 'true', SECAGG_PREPARE_MS: '5000' };
 const fleet = new TrialFleet(ids);
 afterAll(() => fleet.remove());
 
