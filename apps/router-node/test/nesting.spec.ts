@@ -60,6 +60,7 @@ describe('when the body is nested too deeply', () => {
     'POST /v1/session': 2000,
     'POST /v1/traces': LEVELS,
     'PUT /v1/signal': LEVELS,
+    'PUT /v1/vector': 500_000,
   };
 
   it.each(Object.entries(routes))('%s responds with 413 and the limit', async (route, levels) => {
