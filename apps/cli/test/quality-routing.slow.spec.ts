@@ -151,7 +151,7 @@ async function sendJudgedTraffic(): Promise<number> {
   for (let calls = 0; calls < 2000; calls += CONCURRENT_CALLS) {
     const lacking = Object.entries(verdictCounts).filter(([, count]) => count < VERDICTS_PER_MODEL);
     if (lacking.length === 0) return calls;
-    // The node explores by itself, but it soon stops trying the worse model.
+    // The node explores automatically, but it soon stops trying the worse model.
     const onlyModel = lacking.length === 1 ? lacking[0][0] : undefined;
     await Promise.all(Array.from({ length: CONCURRENT_CALLS }, () => callBest(judged, 'code_generation', onlyModel)));
   }

@@ -10,7 +10,7 @@ export interface Needs {
   readonly inputTokens: number;
 }
 
-/** A rough allowance for an image or file. Its size in bytes says little about its token count. */
+/** A rough allowance for an image or file. Its size in bytes is a poor predictor of its token count. */
 const MEDIA_TOKENS = 1000;
 const BYTES_PER_TOKEN = 4;
 /** Code and JSON have about three bytes per token, so leave a margin in the context window. */

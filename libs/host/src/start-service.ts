@@ -37,7 +37,7 @@ export interface HostOptions extends ServiceOptions {
   readonly onFailure?: (error: unknown) => void;
 }
 
-/** What a service receives while it opens. */
+/** The context that a service receives during start-up. */
 export interface ServiceContext<Config> {
   readonly config: Config;
   readonly logger: Logger;

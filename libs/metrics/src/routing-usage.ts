@@ -1,6 +1,6 @@
 import { type Instruments } from './instruments';
 
-/** What a node's routing has cost, compared with always using the default model. */
+/** The cost and quality of a node's routing, compared with always using the default model. */
 export interface RoutingUsageSnapshot {
   /** Totals since the node started. `model` is undefined if the public catalogue does not list the model. */
   readonly requests: readonly { readonly model: string | undefined; readonly count: number }[];

@@ -31,7 +31,7 @@ export type Preference = z.infer<typeof preferenceSchema>;
 const usdPerToken = z.number().min(0).max(1000);
 const tokens = z.int().min(0).max(1e9);
 
-/** What the gateway pays for a model. A price of 0 means that the model is free. Omit a price that is unknown. */
+/** The gateway's price for a model. A price of 0 means that the model is free. Omit a price that is unknown. */
 export const priceSchema = z.strictObject({ input_usd_per_token: usdPerToken, output_usd_per_token: usdPerToken });
 export type Price = z.infer<typeof priceSchema>;
 

@@ -26,7 +26,7 @@ export interface ScoredCandidates {
   readonly explore: (() => RouteEntry[]) | undefined;
 }
 
-/** What is known about a candidate. */
+/** The estimates for one candidate. */
 interface Assessment {
   readonly entry: RouteEntry;
   readonly success: ReturnType<typeof summariseBeta>;

@@ -40,7 +40,7 @@ export const scoreStatusSchema = z.looseObject({
   routed_requests: count,
   requested: count,
   received: count,
-  /** What to do if no scores are arriving, or null if they are. */
+  /** Instructions for providing scores, or null if scores are arriving. */
   advice: z.string().nullable(),
 });
 export type ScoreStatus = z.infer<typeof scoreStatusSchema>;

@@ -1,6 +1,6 @@
 /**
  * Accepts vectors and returns the results of vector rounds (docs/vectors.md). No method contacts the coordinator or
- * affects whether the node joins a round, so other parties cannot tell whether or when a vector was submitted.
+ * affects whether the node joins a round, so other parties cannot detect whether or when a vector was submitted.
  */
 import {
   createVectorResult,
@@ -31,7 +31,7 @@ const RECHECK_MS = 250;
 /** Round numbers jump after a coordinator is restored, so only this many rounds of a gap are looked up. */
 const MAX_GAP_LOOKUPS = 100;
 
-/** What the node has learned about the progress of the cluster's rounds. */
+/** The progress of the cluster's rounds, as last seen by this node. */
 export interface RoundProgress {
   /** The latest round that the coordinator has reported, or undefined before its first response. */
   readonly reportedRound: number | undefined;

@@ -22,7 +22,7 @@ import { type RouterKeys } from './party-keys';
 import { sleep } from './system';
 import { type EncryptedRewardContribution, toEncryptedContribution } from './contribution-json';
 
-/** Tells a node which round is open. The node verifies everything that it receives from this source. */
+/** Provides the open round to a node. The node verifies everything that it receives from this source. */
 export interface RoundSource {
   /** Returns the encoded announcement and epoch certificate (`openRoundMessage`), as bytes or base64. */
   openRound(): Bytes | string;

@@ -4,7 +4,7 @@ import { type RandomBytes } from '@secagg/schema';
 
 export const systemRandom: RandomBytes = (length) => randomFillSync(new Uint8Array(length));
 
-// eslint-disable-next-line no-restricted-properties
+// eslint-disable-next-line no-restricted-properties -- the high-level API has a default clock
 export const systemClock = (): number => Date.now();
 
 /** Resolves after `ms`, or as soon as the signal is aborted. */
@@ -15,7 +15,7 @@ export function sleep(ms: number, abortSignal?: AbortSignal): Promise<void> {
       abortSignal?.removeEventListener('abort', finish);
       resolve();
     };
-    // eslint-disable-next-line no-restricted-globals
+    // eslint-disable-next-line no-restricted-globals -- the high-level API waits between polls
     const timer = setTimeout(finish, abortSignal?.aborted ? 0 : ms);
     abortSignal?.addEventListener('abort', finish);
   });

@@ -1,4 +1,4 @@
-/** Tests `import 'secagg'` from the packed package. The script must exit by itself, so a leaked handle fails it. */
+/** Tests `import 'secagg'` from the packed package. The script must exit naturally, so a leaked handle fails it. */
 import { cpSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { workspace } from './examples';

@@ -1,4 +1,4 @@
-/** Tests ROUTER_NODE_JUDGE in a real LiteLLM proxy. The judge is a mock, so these tests say nothing about its accuracy. */
+/** Tests ROUTER_NODE_JUDGE in a real LiteLLM proxy. The judge is a mock, so these tests do not measure accuracy. */
 import { randomUUID } from 'node:crypto';
 import { deployment, HOOK_CALLBACK } from '@secagg/testbed/litellm';
 import { eventually } from '@secagg/testbed/wait';

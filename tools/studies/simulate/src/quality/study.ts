@@ -10,7 +10,7 @@ import { type QualityOptions } from './options';
 const ASSUMED_COLLUDERS = 2;
 /** The input plus the output price of gpt-4o-mini, per token. */
 const SMALL_MODEL_USD = 0.75e-6;
-/** What a judge reads in addition to the prompt and the answer, and what it writes. */
+/** The size of a judge's instructions and of its verdict, in tokens. */
 const JUDGE_TOKENS = { instructions: 200, verdict: 10 };
 
 export function runStudy(workload: Workload, options: QualityOptions) {
