@@ -8,7 +8,7 @@ import { dirname, join } from 'node:path';
 import { main } from 'assemblyscript/asc';
 
 const library = join(import.meta.dirname, '../../libs/crypto');
-const sources = ['rlwe', 'pad'].map((name) => join(library, `assembly/${name}.ts`));
+const sources = ['rlwe', 'pad', 'proof'].map((name) => join(library, `assembly/${name}.ts`));
 const output = process.argv[2] ?? join(library, 'src/kernel.generated.ts');
 
 async function compile(...features) {

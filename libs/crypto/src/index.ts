@@ -18,6 +18,7 @@ export * from './suites/suite';
 export * from './suites/vector-cipher';
 export * from './rlwe/lattice-kernel';
 export * from './sealing';
+export * from './verified-inputs';
 export { identityPublicKey } from './identity';
 export { copySecret, secretBytes } from './wipe';
 export { atRestOverhead, openIdentityKey, sealedIdentityLength, sealIdentityKey } from './at-rest';

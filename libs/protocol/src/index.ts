@@ -79,6 +79,7 @@ export * from './core/round/privacy';
 export * from './core/round/schedule-advice';
 export * from './core/round/choose-suite';
 export * from './core/router';
+export { planInputs, type PlannedInputs } from './core/verified-inputs/terms';
 export * from './core/wire/documents';
 export * from './local/local-fleet';
 export * from './local/local-coordinator';

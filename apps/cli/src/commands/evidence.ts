@@ -29,6 +29,8 @@ const descriptions: Record<Misbehaviour['kind'], string> = {
   'two-announcements': 'announced two configurations of one round',
   'two-proposals': 'proposed twice in one round',
   'two-receipts': 'gave receipts for two contributions of one router',
+  'invalid-input': 'sent a contribution with a false proof of validity',
+  'wrong-check': 'confirmed a false proof of validity, or disputed a correct one',
   'two-hand-overs': 'was handed over to two different keys and is therefore compromised',
 };
 

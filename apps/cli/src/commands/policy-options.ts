@@ -7,7 +7,7 @@ import { DAY_MS, HOUR_MS } from '../authority';
 import { type Command } from '../command';
 import { UsageError } from '../output';
 import { type Committee, HONEST_BY_DEFAULT, countOtherColluders, withColluders } from './colluders';
-import { count, delta, list, membersOrAll, nonNegative, oneOf, positive, positiveCount } from '../parse';
+import { count, delta, inputLimits, list, membersOrAll, nonNegative, oneOf, positive, positiveCount } from '../parse';
 
 /**
  * @param signs whether the command signs the first policy or the next version, in which omitted options keep their
@@ -65,6 +65,12 @@ export function addPolicyOptions<Arguments extends unknown[], Options>(
     )
     .option('--unsafe-no-noise', 'allow rounds without noise; use only for trials with data that needs no protection')
     .option('--require-noise', `forbid rounds without noise${ofCluster('forbidden')}`)
+    .option(
+      '--verified-inputs <limits>',
+      'require routers to prove that each contribution is within limits: on (10000 requests, of which 1000 scored), ' +
+        `<requests>,<scored>, or off; every party must support this${ofCluster('off')}`,
+      inputLimits,
+    )
     .option(
       '--quarantine-rounds <n>',
       `number of rounds for which a suspected router is excluded, 0 to 10000${ofCluster('0, no quarantine')}`,
@@ -136,6 +142,7 @@ function clusterChanges(options: PolicyOptions): Partial<ClusterPolicy> {
       budget_protects: protects === 'window' ? undefined : protects,
     })),
     ...(options.unsafeNoNoise || options.requireNoise ? { unsafe_no_noise: options.unsafeNoNoise === true } : {}),
+    ...present(options.verifiedInputs, (limits) => ({ verified_inputs: limits === 'off' ? undefined : limits })),
     ...present(options.quarantineRounds, (rounds) => ({ quarantine_rounds: rounds === 0 ? undefined : rounds })),
   };
 }
@@ -169,6 +176,10 @@ function updateClusters(
       '--budget-protects event requires --unit request, because a router is in every round and must be ' +
         'protected over the whole window',
     );
+  if (after.some(({ verified_inputs, privacy_units }) => verified_inputs && privacy_units.includes('router')))
+    throw new UsageError(
+      '--verified-inputs requires --unit request, because a clipped vector is not a sum of requests',
+    );
   return after;
 }
 
@@ -196,6 +207,11 @@ export const policyWarnings = ({ committee, clusters }: PolicyTerms, cluster: Cl
         ? [
             'each request is protected individually, so protection weakens with the number of requests that a ' +
               'user sends; a node participates only if its own SECAGG_BUDGET_PROTECTS is event',
+          ]
+        : []),
+      ...(terms.verified_inputs
+        ? [
+            'parties whose release does not support verified inputs reject this policy; upgrade them before you publish it',
           ]
         : []),
       ...(terms.unsafe_no_noise ? ['rounds without noise are allowed; they provide no differential privacy'] : []),
@@ -229,11 +245,14 @@ export function nextPolicy(
     threshold: options.threshold ?? before?.committee.threshold ?? 2,
     ...(maxPerOrganisation > 0 ? { max_per_organisation: maxPerOrganisation } : {}),
   };
+  const clusters = updateClusters(before, cluster, options, committee);
+  if (suites && !suites.includes('pad') && clusters.some(({ verified_inputs }) => verified_inputs))
+    throw new UsageError(`--verified-inputs requires the suite pad, but the policy allows only ${suites.join(', ')}`);
   return policyTerms({
     version: (before?.version ?? 0) + 1,
     issued_at_ms: nowMs,
     not_after_ms: nowMs + (options.validDays ?? 365) * DAY_MS,
-    clusters: updateClusters(before, cluster, options, committee),
+    clusters,
     committee: {
       ...committee,
       max_epoch_ms:

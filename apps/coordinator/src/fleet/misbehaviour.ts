@@ -5,6 +5,8 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import {
   authorityKeysOf,
+  disputedRouters,
+  evidenceOfDisputes,
   evidenceOfLiars,
   ProvenMisbehaviour,
   recordMisbehaviour,
@@ -13,6 +15,7 @@ import {
 import { type Bytes, type EvidenceKind, SecaggError } from '@secagg/schema';
 import { type Logger } from 'pino';
 import { type Engine } from '../engine';
+import { storedContributions } from '../rounds/round-driver';
 
 /** No other replica will rediscover the evidence, so the replica that found it retries the write. */
 const MAX_ATTEMPTS = 10;
@@ -26,7 +29,10 @@ export class EvidenceRecorder {
     private readonly proven: (kind: EvidenceKind) => void,
   ) {
     const { journal } = engine;
+    // A crash may have happened between storing a report and storing the evidence from its disputes.
+    for (const key of journal.state.rounds.keys()) void this.settleDisputes(key);
     journal.onEvent((event, elsewhere) => {
+      if (event.type === 'report-received') void this.settleDisputes(event.key);
       // Only the replica that accepted the answer stores the resulting evidence.
       if (event.type !== 'answer-received' || elsewhere) return;
       try {
@@ -35,6 +41,20 @@ export class EvidenceRecorder {
         this.log.error({ error }, 'failed to assemble evidence of misbehaviour');
       }
     });
+  }
+
+  /** Stores the evidence from a round's disputed proofs. Every replica does this, in case another one crashes first. */
+  private async settleDisputes(key: string): Promise<void> {
+    const { journal, store } = this.engine;
+    const round = journal.state.rounds.get(key);
+    const routers = round ? disputedRouters(round) : [];
+    if (!round || routers.length === 0) return;
+    try {
+      const stored = await storedContributions(store, key, routers);
+      for (const evidence of evidenceOfDisputes(round, stored)) await this.storeWithRetry(evidence);
+    } catch (error) {
+      this.log.error({ error }, 'failed to assemble evidence from disputed proofs');
+    }
   }
 
   /** Stores the evidence attached to a rejection, if there is any. */

@@ -159,8 +159,13 @@ export function plannedCost(
 /**
  * Plans the noise for a target cost, including its worst-case cost. Throws a SecaggError if the target is infeasible.
  */
-export function planRoundNoise(plan: ClusterPlan, units: number, colluders: number) {
-  const { clipNorm: sensitivity, dimension } = planLayout(plan);
+export function planRoundNoise(
+  plan: ClusterPlan,
+  units: number,
+  colluders: number,
+  sensitivity = planLayout(plan).clipNorm,
+) {
+  const { dimension } = planLayout(plan);
   const { minParticipantsPerGroup } = plan;
   return withPrivacyErrors(() => ({
     sensitivity,

@@ -14,6 +14,7 @@ import {
   type FleetView,
   leastColluders,
   noiseStdDevUnits,
+  planInputs,
   planLayout,
   scheduleAdvice,
 } from '@secagg/protocol';
@@ -75,17 +76,19 @@ export function planProblems({ policy: fleet }: Pick<FleetView, 'policy'>, plan:
 }
 
 function noiseProblems(
-  plan: ClusterPlan,
+  requested: ClusterPlan,
   fleet: FleetPolicy,
   policy: ClusterPolicy,
   assumed: number,
   asks: string,
 ): PlanProblem[] {
-  const { privacy, maxParticipants } = plan;
+  const { privacy, maxParticipants } = requested;
   const field = `privacy.${privacy.givenAs ?? 'rho'}`;
   try {
+    const inputs = planInputs(fleet, policy, requested);
+    const plan = { ...requested, ...inputs?.changes };
     const units = targetUnits(privacy);
-    const noise = units === undefined ? undefined : planRoundNoise(plan, units, assumed);
+    const noise = units === undefined ? undefined : planRoundNoise(plan, units, assumed, inputs?.clipNorm);
     if (noise && noise.worstCase.units > policy.max_round_rho_units) {
       const [cost, most] = [noise.worstCase.units, policy.max_round_rho_units].map((each) =>
         costText(each, privacy.deltaInverse),
@@ -99,6 +102,10 @@ function noiseProblems(
       noiseStdDevUnits: noiseStdDevUnits(maxParticipants, noise?.shareVariance ?? { numerator: 0, denominator: 1 }),
     });
     const { size, threshold } = fleet.committee;
+    inputs?.wordBits(noise?.shareVariance ?? { numerator: 0, denominator: 1 }, {
+      size,
+      pieces: pieces(size, threshold),
+    });
     chooseSuite(plan.suite === undefined ? fleet.suites : [plan.suite], {
       dimension,
       bits,

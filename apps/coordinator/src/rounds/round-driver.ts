@@ -111,7 +111,7 @@ export class RoundDriver extends Watch {
 }
 
 /** Loads the stored contributions of the given routers. */
-async function storedContributions(
+export async function storedContributions(
   store: Pick<RoundStore, 'contributions'>,
   key: string,
   routers: readonly PartyId[],

@@ -3,6 +3,7 @@ import { clipToL2Ball } from '@secagg/dp-noise';
 import { type AnnouncedRound } from '@secagg/protocol';
 import { encodeObservation, encodeSignal, encodeVector, type RoundConfig, type VectorLayout } from '@secagg/schema';
 import { type ObservationTables } from '../store/observation-tables';
+import { ScoreLimit } from './score-limit';
 
 interface ChosenData {
   /** One integer for each coordinate, in the units of the layout. All zeros if there is no data. */
@@ -95,7 +96,10 @@ function sample({ observations }: Tables, keys: readonly string[], afterId: numb
   return ids;
 }
 
-function sumObservations({ observations }: Tables, { layout, privacy }: RoundConfig, ids: number[]): Float64Array {
+/** @param ids The selected rows, in increasing order of their draws. */
+function sumObservations({ observations }: Tables, config: RoundConfig, ids: number[]): Float64Array {
+  const { layout, privacy } = config;
+  const scores = new ScoreLimit(config, ids);
   const width = layout.fields.length;
   const vector = new Float64Array(layout.keys.length * width);
   const encoded = new Float64Array(width);
@@ -103,6 +107,8 @@ function sumObservations({ observations }: Tables, { layout, privacy }: RoundCon
     const index = encodeObservation(layout, observation, encoded);
     if (privacy.unit === 'request') clipToL2Ball(encoded, privacy.clip_norm);
     for (let field = 0; field < width; field++) vector[index * width + field] += encoded[field];
+    scores.note(index, encoded);
   }
+  scores.removeExcess(vector);
   return vector;
 }

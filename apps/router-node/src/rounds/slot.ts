@@ -20,12 +20,13 @@ type SlotConfig = Pick<Config, 'prepareMs' | 'sendSpreadMs' | 'maxRequestsPerRou
 /** These allowances are ten times the cost on an idle machine, so that a busy machine is still on time. */
 const MS_PER_REQUEST = 0.2;
 const MS_PER_COORDINATE = 0.01;
+const MS_PER_PROVEN_COORDINATE = 0.25;
 
 /** Returns an upper bound on the preparation time. It depends on the round's limits, never on the node's data. */
 export const preparationMs = (config: RoundConfig, limits: SlotConfig): number =>
   limits.prepareMs +
   MS_PER_REQUEST * getRequestLimit(config, limits) +
-  MS_PER_COORDINATE * layoutDimension(config.layout);
+  (config.verified_inputs ? MS_PER_PROVEN_COORDINATE : MS_PER_COORDINATE) * layoutDimension(config.layout);
 
 /**
  * Chooses a send time that is no earlier than the announced time and leaves enough time for preparation. Random jitter

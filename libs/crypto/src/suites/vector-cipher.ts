@@ -21,8 +21,11 @@ export interface CiphertextSum {
   wipe(): void;
 }
 
+/** A running sum of keystreams, or of packed sums of keystreams. */
+export type KeystreamSum = Pick<WordSum, 'addKeystreams' | 'addPacked' | 'toPacked' | 'wipe'>;
+
 /** A cipher for vectors of one shape in one suite. */
-export interface VectorCipher {
+export interface VectorCipher<Keystreams extends KeystreamSum = WordSum> {
   /**
    * The number of words, each of `keyBits` bits, that the keystreams mask. They are the lattice key, or the vector
    * itself in suite `pad`.
@@ -31,7 +34,7 @@ export interface VectorCipher {
   readonly keyBits: number;
   readonly ciphertextBytes: number;
   /** Creates an empty sum of keystreams. */
-  newKeystreamSum(): WordSum;
+  newKeystreamSum(): Keystreams;
 
   /**
    * Encrypts a vector under the keystreams of all pieces. A lattice suite also generates a fresh key for the vector.
@@ -64,5 +67,5 @@ export interface VectorCipher {
    * @param keystreams The sum of all pieces. Do not use it afterwards.
    * @param contributions The number of ciphertexts in the sum.
    */
-  open(sum: CiphertextSum, keystreams: WordSum, contributions: number): Uint8Array;
+  open(sum: CiphertextSum, keystreams: Keystreams, contributions: number): Uint8Array;
 }

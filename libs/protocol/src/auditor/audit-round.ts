@@ -26,6 +26,7 @@ import {
 import { roundCost } from '../core/round/privacy';
 import { openOnDecision } from '../core/round/statements';
 import { agreement, openAnnouncement, type VerifiedRound, verifyAnnouncement } from '../core/round/verified-round';
+import { hasValidProof } from '../core/verified-inputs/contributions';
 import { ciphertextDigest, pieceHash, pieceKey } from '../core/wire/bindings';
 import { blameFleet, checkSum, inPart } from '../core/wire/transcript-part';
 import { type AuditedRound, type OpenedRound } from '../core/result/audited-round';
@@ -95,7 +96,7 @@ export function* auditInSteps(authorityKey: Bytes, transcript: Transcript): Gene
     const { ciphertext } = transcript.contributions[i];
     const { router: party } = entry.header;
     inPart(`contributions[${i}].ciphertext`, () => {
-      if (ciphertext !== undefined) ciphertexts.set(party, checkedCiphertext(entry, ciphertext));
+      if (ciphertext !== undefined) ciphertexts.set(party, checkedCiphertext(round, entry, ciphertext));
       else if (decided.has(party))
         throw new SecaggError('not_found', `the ciphertext from ${party} is missing`, { party });
     });
@@ -126,11 +127,13 @@ function* inSteps<T, U>(entries: readonly T[], check: (entry: T, index: number) 
   return checked;
 }
 
-function checkedCiphertext(entry: CheckedHeader, ciphertext: Bytes): Bytes {
+function checkedCiphertext(round: VerifiedRound, entry: CheckedHeader, ciphertext: Bytes): Bytes {
   const { router: party, ciphertext_digest } = entry.header;
   const matches = sameBytes(ciphertext_digest, ciphertextDigest(ciphertext));
   const problem = `the ciphertext from ${party} does not match its signed digest`;
   ensure('header.digests', matches, 'wrong_digest', problem, { party });
+  const invalid = `the contribution from ${party} fails its proof of validity`;
+  ensure('input.proof', hasValidProof(round, entry.header, ciphertext), 'bad_proof', invalid, { party });
   return ciphertext;
 }
 

@@ -18,6 +18,9 @@ import {
   type Vote,
   workMessage,
 } from '@secagg/schema';
+import { ProvenMisbehaviour } from '../accountability/evidence/verify-evidence';
+import { evidenceOfDisputes } from '../core/coordinator/disputes';
+import { recordMisbehaviour } from '../core/coordinator/standing';
 import { receiveContribution } from '../core/coordinator/receive-contribution';
 import { storedParts } from '../core/coordinator/round-helpers';
 import { receiveEpochSignature, receiveSeat } from '../core/coordinator/epochs';
@@ -97,7 +100,17 @@ export class LocalCoordinator extends LocalParty<CoordinatorState, CoordinatorEv
   }
 
   contribute(key: string, bytes: Bytes): Signed {
-    return this.commit(receiveContribution(this.state, this.context, key, bytes));
+    try {
+      return this.commit(receiveContribution(this.state, this.context, key, bytes));
+    } catch (error) {
+      if (error instanceof ProvenMisbehaviour && error.code === 'bad_proof') this.recordEvidence(key, error.evidence);
+      throw error;
+    }
+  }
+
+  private recordEvidence(key: string, evidence: Bytes): void {
+    const { round_time_ms } = roundOf(this.state, key).verified.config;
+    this.commit({ events: recordMisbehaviour(this.state, evidence, round_time_ms), reply: undefined });
   }
 
   /**
@@ -120,6 +133,8 @@ export class LocalCoordinator extends LocalParty<CoordinatorState, CoordinatorEv
 
   takeReport(key: string, report: Signed): void {
     this.commit(receiveReport(this.state, key, report));
+    for (const evidence of evidenceOfDisputes(roundOf(this.state, key), this.contributions(key)))
+      this.recordEvidence(key, evidence);
   }
 
   takeVote(key: string, vote: Vote, nowMs: number): void {

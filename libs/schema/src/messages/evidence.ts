@@ -5,12 +5,24 @@
 import { z } from 'zod';
 import { defineMessage } from './define';
 import { epochCertificateSchema } from './epoch';
-import { maxCommittee, ofFleet, partyId, signedSchema } from './fields';
+import {
+  bytesOf,
+  bytesUpTo,
+  digest,
+  integer,
+  maxCommittee,
+  maxPieces,
+  ofFleet,
+  partyId,
+  signedSchema,
+  subsetMask,
+} from './fields';
 import { decidedRoundShape, maxDecidedRoundBytes, maxStandingBytes, standingSchema } from './transcript';
 
 /**
  * The kinds of misbehaviour. A `two-...` kind means that a party signed two different messages where only one is
- * allowed. `wrong-answer` means that t other holders of a piece contradict the party's hash of it.
+ * allowed. `wrong-answer` means that t other holders of a piece contradict the party's hash of it. `invalid-input`
+ * means that a router's proof of validity is false, and `wrong-check` that a member misreported such a proof.
  */
 export const evidenceKind = z.enum([
   'two-seats',
@@ -24,6 +36,8 @@ export const evidenceKind = z.enum([
   'two-proposals',
   'two-receipts',
   'two-hand-overs',
+  'invalid-input',
+  'wrong-check',
 ]);
 export type EvidenceKind = z.infer<typeof evidenceKind>;
 
@@ -37,6 +51,17 @@ const evidenceSchema = z.strictObject({
   epoch_certificate: epochCertificateSchema.optional(),
   /** The conflicting statements, starting with the accused party's. */
   statements: z.array(signedSchema).min(2).max(maxCommittee),
+  /** For `invalid-input` and `wrong-check`, the parts of the contribution that the verifier needs. */
+  input: z
+    .strictObject({
+      ciphertext: bytesUpTo(16 * 1024 * 1024).optional(),
+      commitments: bytesUpTo(maxPieces * 32).optional(),
+      /** The seed of a piece whose verifier share is false. */
+      opening: z.strictObject({ piece: subsetMask, seed: bytesOf(32) }).optional(),
+      /** The position and Merkle path of the header in the list that the report covers. */
+      leaf: z.strictObject({ index: integer(0, 999_999), path: z.array(digest).max(20) }).optional(),
+    })
+    .optional(),
 });
 /** Proof of a party's misbehaviour. It is self-contained and needs no signature of its own. */
 export type Evidence = z.infer<typeof evidenceSchema>;

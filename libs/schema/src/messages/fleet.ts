@@ -98,6 +98,14 @@ const clusterPolicySchema = z
     unsafe_no_noise: z.boolean(),
     /** The number of rounds for which a coordinator excludes a suspected router. If absent, there is no quarantine. */
     quarantine_rounds: integer(1, 10000).optional(),
+    /** Requires routers to prove that their contributions are within these limits (docs/verified-inputs.md). */
+    verified_inputs: z
+      .strictObject({ max_requests_per_router: integer(1, 2 ** 30), max_scored_per_router: integer(0, 2 ** 30) })
+      .optional(),
+  })
+  .refine(({ verified_inputs, privacy_units }) => !verified_inputs || !privacy_units.includes('router'), {
+    path: ['verified_inputs'],
+    error: 'must be absent with unit `router`, because a clipped vector is not a sum of requests',
   })
   .refine(({ budget_protects, privacy_units }) => budget_protects !== 'event' || !privacy_units.includes('router'), {
     path: ['budget_protects'],

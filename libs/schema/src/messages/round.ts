@@ -65,12 +65,23 @@ const roundConfigSchema = z.strictObject({
   combination,
   min_participants_per_group: integer(1, 1000000),
   max_participants: integer(1, 1000000),
+  /** Present if every contribution must include a proof of validity (docs/verified-inputs.md). */
+  verified_inputs: z.strictObject({ max_scored_per_router: integer(0, 2 ** 30) }).optional(),
 });
 /** A round's announcement, signed by the coordinator. Its hash is the `config_hash` in other messages. */
 export type RoundConfig = z.infer<typeof roundConfigSchema>;
 export const roundConfigMessage = defineMessage<RoundConfig>('round-config', roundConfigSchema, 2 * 1024 * 1024, {
   remember: true,
 });
+
+const inputProofSchema = z.strictObject({
+  /** The digests of the three parts of the ciphertext, from which the verifier's challenges are derived. */
+  part_digests: z.array(digest).min(3).max(3),
+  /** For each member, the digest of the verifier shares of the pieces that it holds. */
+  share_digests: z.array(digest).min(1).max(maxCommittee),
+});
+/** The part of a proof of validity that is in a contribution's header. The rest is in the ciphertext. */
+export type InputProof = z.infer<typeof inputProofSchema>;
 
 const headerSchema = z.strictObject({
   ...ofRound,
@@ -84,6 +95,8 @@ const headerSchema = z.strictObject({
   commitments_digest: digest,
   /** The digest of each member's box (an HPKE ciphertext with its encapsulated key), in member order. */
   box_digests: z.array(digest).min(1).max(maxCommittee),
+  /** Present exactly if the round verifies inputs. */
+  proof: inputProofSchema.optional(),
 });
 export type ContributionHeader = z.infer<typeof headerSchema>;
 export const headerMessage = defineMessage<ContributionHeader>('contribution', headerSchema, 4096);
@@ -172,6 +185,12 @@ const reportSchema = z.strictObject({
    * contained seeds that match the commitments.
    */
   usable: bytesUpTo(maxRouters / 8),
+  /** The contributions whose verifier shares are false, each with the seeds from the member's box as proof. */
+  disputes: z
+    .array(z.strictObject({ index: integer(0, maxRouters - 1), seeds: bytesUpTo(maxPieces * 32) }))
+    .min(1)
+    .max(128)
+    .optional(),
 });
 /**
  * A member's report of the contributions that it can use, signed with its vote key. A member reports once per round.

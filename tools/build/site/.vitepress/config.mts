@@ -94,6 +94,7 @@ export default defineConfig({
         'docs/threat-model',
         'docs/attacks',
         'docs/lying-routers',
+        'docs/verified-inputs',
         'docs/rlwe',
         'SECURITY',
       ),

@@ -19,6 +19,10 @@ export interface SimulationOptions {
   /** Minimum participants per group. Defaults to half of the average group size. */
   readonly minParticipants?: number;
   readonly requestsPerRouter: number;
+  /** With `requests`, routers prove that their contributions are valid. */
+  readonly check?: 'none' | 'requests';
+  /** Number of participants that send an invalid contribution. Requires `check`. */
+  readonly invalid?: number;
   /** zCDP cost of a round. */
   readonly rho: number;
   readonly unsafeNoNoise: boolean;
@@ -62,6 +66,8 @@ const command = () =>
       wholeNumber(1, 1_000_000),
     )
     .option('--requests <r>', 'requests per router (default: 50, or 40 for routing)', wholeNumber(0, 1000))
+    .option('--check <what>', 'with "requests", routers prove that their inputs are valid', oneOf('none', 'requests'))
+    .option('--invalid <k>', 'participants that send an invalid input; requires --check requests', wholeNumber(0, 1000))
     .option('--rho <x>', 'privacy cost of a round', numberFrom(1e-6, 1e3), 0.1)
     .option('--unsafe-no-noise', 'disable differential privacy noise', false)
     .option('--settle', 'also measure attestation by members and settlement by a sample of routers', false)
@@ -113,7 +119,12 @@ export function parseCommandLine(args: readonly string[]): CommandLine {
   if (routers < size) program.error(`error: --routers must be at least the committee size (${size}), got ${routers}`);
   if ((rest.minParticipants ?? 1) > routers)
     program.error(`error: --min-participants must not exceed --routers (${routers})`);
-  const isWorthTwo = routers >= LARGE && hasThreadClock() && availableParallelism() > 1;
+  const isChecked = rest.check === 'requests';
+  if (rest.invalid && !isChecked) program.error('error: --invalid requires --check requests');
+  if (isChecked && rest.threads === 2) program.error('error: --check requests requires --threads 1');
+  if ((rest.invalid ?? 0) >= routers - Math.round(routers * rest.dropout) && isChecked)
+    program.error('error: --invalid must be less than the number of participants');
+  const isWorthTwo = !isChecked && routers >= LARGE && hasThreadClock() && availableParallelism() > 1;
   const { seed, threads = isWorthTwo ? 2 : 1 } = rest;
   return {
     json,

@@ -2,12 +2,13 @@
  * Runs the whole protocol in one process, using the wire encoding but no network, and measures the CPU time of each
  * role. Metrics are returned only if the decrypted sums exactly equal the participants' vectors plus noise.
  */
-import { type LocalFleet, publishedResult, type PublishedResult } from '@secagg/protocol';
-import { layoutDimension, type RoundConfig } from '@secagg/schema';
+import { type LocalFleet, publishedResult, type PublishedResult, verifyEvidence } from '@secagg/protocol';
+import { type ClusterPolicy, layoutDimension, type RoundConfig } from '@secagg/schema';
 import { median } from '@secagg/testbed/measure';
 import { hashSeed, uniform } from '@secagg/testbed/random';
 import { catalogueFor } from './catalogue';
 import { CheckedFleet, DELTA_INVERSE, type Plan } from './checked-fleet';
+import { sendInvalid } from './invalid-inputs';
 import { CpuMeter, threadClock } from './meter';
 import { type SimulationOptions } from './options';
 import { sample, trafficVector } from './traffic';
@@ -41,6 +42,8 @@ export interface RoundFigures {
 export interface SimulationResult extends RoundFigures {
   /** In every round, each decrypted sum exactly matched the participants' vectors plus noise. */
   readonly checked: true;
+  /** The routers that verifiable evidence names as senders of invalid inputs. Requires `check`. */
+  readonly rejected?: readonly string[];
   readonly routers: number;
   readonly participants: number;
   readonly dropout: number;
@@ -56,6 +59,8 @@ export interface SimulationResult extends RoundFigures {
   /** With two threads, CPU times are measured on the main thread and are means across routers instead of medians. */
   readonly threads: number;
 }
+
+const MAX_REQUESTS = 1000;
 
 const coordinatorMethods = [
   'open',
@@ -81,6 +86,7 @@ export function simulate(options: SimulationOptions, script?: URL): SimulationRe
   const { layout, privacy } = rounds[0].config;
   return {
     checked: true,
+    ...(options.check === 'requests' && { rejected: simulation.listRejected() }),
     ...medians(rounds.map(({ figures }) => figures)),
     routers: options.routers,
     participants: simulation.participants,
@@ -98,12 +104,19 @@ export function simulate(options: SimulationOptions, script?: URL): SimulationRe
   };
 }
 
+/** Returns a policy whose limit on scored requests admits all of a simulated router's requests. */
+const verifiedCluster = ({ requestsPerRouter }: SimulationOptions): Partial<ClusterPolicy> => ({
+  privacy_units: ['request'],
+  verified_inputs: { max_requests_per_router: MAX_REQUESTS, max_scored_per_router: Math.max(100, requestsPerRouter) },
+});
+
 class Simulation {
   readonly participants: number;
   private readonly next: () => number;
   private readonly plan: Plan;
   private readonly checked: CheckedFleet;
   private readonly meter: CpuMeter;
+  private readonly forgers = new Set<string>();
 
   constructor(
     private readonly options: SimulationOptions,
@@ -116,8 +129,9 @@ class Simulation {
     this.plan = {
       keys,
       fields,
-      maxRequestsPerRouter: 1000,
-      minParticipantsPerGroup: options.minParticipants ?? Math.max(1, Math.floor(this.participants / groups / 2)),
+      maxRequestsPerRouter: MAX_REQUESTS,
+      minParticipantsPerGroup:
+        options.minParticipants ?? Math.max(1, Math.floor((this.participants - (options.invalid ?? 0)) / groups / 2)),
       maxParticipants: routers,
       groups,
       suite: options.suite,
@@ -126,7 +140,7 @@ class Simulation {
     const fleet = {
       routers,
       committee,
-      cluster: { unsafe_no_noise: unsafeNoNoise },
+      cluster: { unsafe_no_noise: unsafeNoNoise, ...(options.check === 'requests' && verifiedCluster(options)) },
       policy: { suites: [options.suite] },
       limits: { unsafeNoNoise },
     };
@@ -138,6 +152,17 @@ class Simulation {
     members.forEach((member, j) => this.meter.attach(`member-${j}`, member, 'work'));
   }
 
+  /** @throws Error unless the coordinator's evidence names exactly the routers that sent invalid inputs */
+  listRejected(): string[] {
+    const { authority, coordinator } = this.checked.fleet;
+    const stored = [...coordinator.state.misbehaviour.values()];
+    const named = stored.map(({ evidence }) => verifyEvidence(authority.publicKey, evidence).party).sort();
+    const expected = [...this.forgers].sort();
+    if (named.join() !== expected.join())
+      throw new Error(`expected evidence against [${expected.join(', ')}], got [${named.join(', ')}]`);
+    return named;
+  }
+
   runRound(): { config: RoundConfig; figures: RoundFigures } {
     const { checked, meter, options, next } = this;
     const { fleet } = checked;
@@ -145,8 +170,14 @@ class Simulation {
     const announced = meter.run('coordinator', () => checked.announce(this.plan));
     const { key, config } = announced;
     const present = sample(this.participants, options.routers, next);
+    [...present].slice(0, options.invalid ?? 0).forEach((index, attack) => {
+      present.delete(index);
+      this.forgers.add(fleet.routers[index].identity.id);
+      sendInvalid(checked, key, fleet.routers[index], attack);
+    });
+    const receivedBeforeMs = meter.ms('receive');
     const samples = { router: [] as number[], build: [] as number[], receive: [] as number[] };
-    let before = { router: 0, build: 0, receive: 0 };
+    let before = { router: 0, build: 0, receive: receivedBeforeMs };
     /** Returns the CPU time that each role has used since the previous call. */
     const spent = (): typeof before => {
       const [last, now] = [

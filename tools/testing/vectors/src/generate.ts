@@ -1,6 +1,7 @@
 import { createHash } from 'node:crypto';
 import { assignPieces, boxPlaintext, commitmentList, domainHash, domainMessage, drawSeeds, encryptVector, type HashPart, lengthPrefixed, merkleTree, pack, padContext, type PadRound, pieces, piecesHeldBy, quorum, rlweElement, sealingSuite, tolerance, unsafeReplayRandom, usableThreshold, vectorCipher, WordSum } from '@secagg/crypto';
 import { type MemberIndex, SecaggError, type SubsetMask } from '@secagg/schema';
+import { verifiedInputVectors } from './verified-inputs';
 
 /**
  * UNSAFE, for test vectors only: generates publicly reproducible bytes.
@@ -33,6 +34,7 @@ export function generate(): Map<string, string> {
       'lattice.json': latticeVectors(),
       'messages.json': messageHashVectors(),
       'sealing.json': sealingVectors(),
+      'verified-inputs.json': verifiedInputVectors(),
     }).map(([name, content]) => [name, `${format(content)}\n`]),
   );
 }

@@ -5,7 +5,7 @@ import { type Bytes } from '@secagg/schema';
 
 /** Returns the sum of the given packed keystreams, which is zero by default. */
 export function keystreamSum(round: AnnouncedRound, packed: readonly Bytes[] = []): WordSum {
-  const sum = round.cipher().newKeystreamSum();
+  const sum = round.cipher().newKeystreamSum() as WordSum;
   for (const words of packed) sum.addPacked(words);
   return sum;
 }

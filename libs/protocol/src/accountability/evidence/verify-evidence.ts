@@ -30,6 +30,7 @@ import { type CheckName } from '../../core/checks/names';
 import { epochHash } from '../../core/epoch/verified-epoch';
 import { type FleetView } from '../../core/fleet/fleet-view';
 import { hex, isSignedBy, openDocument, sameBytes } from '../../core/wire/documents';
+import { verifyInvalidInput, verifyWrongCheck } from './input-evidence';
 
 export interface Misbehaviour extends StatementScope {
   readonly kind: EvidenceKind;
@@ -54,22 +55,34 @@ export function verifyEvidence(authority: Bytes | readonly Bytes[], bytes: Bytes
   const evidence = evidenceMessage.decode(bytes);
   const authorityKeys = authority instanceof Uint8Array ? [authority] : authority;
   const { key, role } = statementKinds[evidence.kind];
+  if (evidence.input && !isAboutInput(evidence.kind)) rejectEvidence('this kind of evidence must not include an input');
   if (!role) return verifyAuthorityEvidence(authorityKeys, evidence);
   const certificates = openCertificates(authorityKeys, evidence);
   const accused = certificates[0];
   if (accused?.id !== evidence.party) rejectEvidence('the first certificate does not belong to the accused party');
   if (!certificates.every(({ roles }) => roles.includes(role)))
     rejectEvidence(`a signer's certificate lacks the ${role} role`);
-  if (key === 'identity' && evidence.epoch_certificate)
+  if (key === 'identity' && evidence.epoch_certificate && !isAboutInput(evidence.kind))
     rejectEvidence('this kind of evidence must not include an epoch certificate');
   const occasion =
     evidence.kind === 'wrong-answer'
       ? verifyWrongAnswer(evidence, certificates)
       : certificates.length === 1
-        ? verifyTwoStatements(evidence, key === 'identity' ? accused.public_key : verifySeat(evidence, accused).voteKey)
+        ? verifyOwnStatements(evidence, accused)
         : rejectEvidence(`expected exactly 1 certificate, got ${certificates.length}`);
   const { kind, party } = evidence;
   return { kind, party, serial: accused.serial, publicKey: accused.public_key, ...occasion };
+}
+
+const isAboutInput = (evidenceKind: EvidenceKind): boolean =>
+  evidenceKind === 'invalid-input' || evidenceKind === 'wrong-check';
+
+/** Verifies evidence that needs no signature other than the accused party's. */
+function verifyOwnStatements(evidence: Evidence, accused: Certificate): StatementScope {
+  if (evidence.kind === 'invalid-input') return verifyInvalidInput(evidence, accused.public_key);
+  if (evidence.kind === 'wrong-check') return verifyWrongCheck(evidence, verifySeat(evidence, accused));
+  const { key } = statementKinds[evidence.kind];
+  return verifyTwoStatements(evidence, key === 'identity' ? accused.public_key : verifySeat(evidence, accused).voteKey);
 }
 
 /** Verifies evidence against the authority: the outgoing key must have signed both hand-overs. */
@@ -177,9 +190,10 @@ export interface EvidenceParts extends Omit<Accusation, 'statements'> {
   readonly fleet: string;
   readonly certificates: readonly Signed[];
   readonly statements: readonly Signed[];
+  readonly input?: Evidence['input'];
 }
 
-export const encodeEvidence = ({ kind, fleet, party, certificates, epoch, statements }: EvidenceParts): Bytes =>
+export const encodeEvidence = ({ kind, fleet, party, certificates, epoch, statements, input }: EvidenceParts): Bytes =>
   evidenceMessage.encode({
     v: 1,
     kind,
@@ -188,6 +202,7 @@ export const encodeEvidence = ({ kind, fleet, party, certificates, epoch, statem
     certificates: [...certificates],
     ...(epoch ? { epoch_certificate: epoch } : {}),
     statements: statements.map(({ body, signature }) => ({ body, signature })),
+    ...(input && { input }),
   });
 
 /**
@@ -328,6 +343,8 @@ const statementKinds: Record<EvidenceKind, StatementKind> = {
     party: body.coordinator,
     ...inRound(body, body.config_hash, body.router),
   })),
+  'invalid-input': kind(headerMessage, { ...contributing, byAccident: false }, (body) => inRound(body)),
+  'wrong-check': kind(reportMessage, voting, (body) => inRound(body)),
   'two-hand-overs': kind(handOverMessage, { key: 'authority', byAccident: false }, (body) => ({
     party: AUTHORITY,
     slot: slot(body.previous),

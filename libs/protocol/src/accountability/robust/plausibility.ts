@@ -8,6 +8,7 @@ import {
   type RoundConfig,
 } from '@secagg/schema';
 import { noiseVariance } from '../../core/round/privacy';
+import { provenDeviation } from '../../core/verified-inputs/terms';
 
 /** The opened sum of a group of `size` contributions, as d signed integers. */
 export interface GroupSums {
@@ -57,7 +58,8 @@ export function implausibility(config: RoundConfig, { size, values }: GroupSums)
   const { layout, privacy } = config;
   if (config.suite !== 'pad' && values.every((value) => value === -(2 ** (layout.word_bits - 1))))
     return { reason: 'spoiled' };
-  const noise = NOISE_TAIL_STD_DEVS * Math.sqrt(noiseVariance(config, size));
+  // With verified inputs, allow for everything that the proofs allow, so that valid inputs cannot spoil a round.
+  const noise = provenDeviation(config, size) ?? NOISE_TAIL_STD_DEVS * Math.sqrt(noiseVariance(config, size));
   if (layout.vector) {
     // The norm of the noise is concentrated around sigma * sqrt(d). The last factor allows for floating-point error.
     const longest = size * privacy.clip_norm + Math.sqrt(noiseVariance(config, size) * values.length) + noise;

@@ -46,6 +46,7 @@ export const checks = {
   'policy.clip_norm': 'the declared clip norm covers the most that one router or request can send',
   'policy.noise': 'the round adds noise',
   'policy.noise_floor': 'the privacy cost of the round is within the policy limit',
+  'policy.verified_inputs': 'the round verifies inputs, within the limits of the policy, if the policy requires it',
   // A party's own limits, which apply in addition to the policy
   'limits.privacy_unit': 'the round uses the privacy unit that this router requires',
   'limits.honest_quorum': 'each group has enough honest routers',
@@ -67,6 +68,8 @@ export const checks = {
   'box.bound': 'a box opens only for the router, round, epoch and member it was sealed for',
   'box.commitments':
     "the seeds in a box match the router's commitments, which are bound to the round and the router id",
+  'input.proof': 'the proof of validity verifies against the verifier shares that the router signed',
+  'input.shares': 'the verifier shares that the router signed follow from its seeds',
   'pad.bound': 'each keystream is bound to one router and one round',
   'timing.poll': 'the router sends its next poll before preparing a contribution, to hide how long preparation takes',
   'timing.slot': 'a contribution is sent at the time the router chose on seeing the round, or not at all',

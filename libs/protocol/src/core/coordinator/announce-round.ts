@@ -17,6 +17,7 @@ import { chooseSuite } from '../round/choose-suite';
 import { type LayoutPlan, planLayout } from '../round/planned-layout';
 import { noiseStdDevUnits, withPrivacyErrors } from '../round/privacy';
 import { type VerifiedRound, verifyAnnouncement } from '../round/verified-round';
+import { planInputs } from '../verified-inputs/terms';
 import { type Identity, signDocument } from '../wire/documents';
 import { epochInForce } from './epochs';
 import { checkBudget } from './ledger';
@@ -111,12 +112,15 @@ export function planRound(
   view: FleetView,
   epoch: VerifiedEpoch,
   identity: Identity,
-  plan: RoundPlan,
+  requested: RoundPlan,
   nowMs: number,
 ): VerifiedRound {
-  const { shape, dimension, clipNorm } = planLayout(plan);
+  const policy = clusterPolicy(view, requested.cluster);
+  const inputs = planInputs(view.policy, policy, requested);
+  const plan = { ...requested, ...inputs?.changes };
+  const { shape, dimension, clipNorm: requestClipNorm } = planLayout(plan);
+  const clipNorm = inputs?.clipNorm ?? requestClipNorm;
   const { unit, rho } = plan.privacy;
-  const policy = clusterPolicy(view, plan.cluster);
   const assumedColluders =
     plan.privacy.assumedColluders ??
     (rho === 'unsafe-none' ? policy.min_assumed_colluders : leastColluders(view.policy.committee, policy));
@@ -126,7 +130,10 @@ export function planRound(
     return planNoise(request).shareVariance;
   };
   const variance = rho === 'unsafe-none' ? { numerator: 0, denominator: 1 } : withPrivacyErrors(() => noiseFor(rho));
-  const wordBits = requiredWordBits({ ...shape, noiseStdDevUnits: noiseStdDevUnits(plan.maxParticipants, variance) });
+  const wordBits = Math.max(
+    requiredWordBits({ ...shape, noiseStdDevUnits: noiseStdDevUnits(plan.maxParticipants, variance) }),
+    inputs?.wordBits(variance, epoch) ?? 0,
+  );
   const suite = chooseSuite(plan.suite === undefined ? view.policy.suites : [plan.suite], {
     dimension,
     bits: wordBits,
@@ -162,6 +169,7 @@ export function planRound(
     combination: plan.combination ?? 'sum',
     min_participants_per_group: plan.minParticipantsPerGroup,
     max_participants: plan.maxParticipants,
+    ...(inputs && { verified_inputs: inputs.announced }),
   };
   const announcement: Signed = signDocument(roundConfigMessage, view.fleet, config, ownKey(view, identity));
   return verifyAnnouncement(view, epoch, announcement);

@@ -31,3 +31,4 @@ export * from './role';
 export * from './standing';
 export * from './state';
 export * from './work';
+export { disputedRouters, evidenceOfDisputes } from './disputes';

@@ -19,8 +19,9 @@ import { type CheckedHeader, checkHeader } from '../round/decision';
 import { type VerifiedRound } from '../round/verified-round';
 import { boxDigest, ciphertextDigest, commitmentsDigest } from '../wire/bindings';
 import { sameBytes, signDocument } from '../wire/documents';
+import { checkInputProof } from './disputes';
 import { ownCopy } from './round-helpers';
-import { checkStanding } from './standing';
+import { checkStanding, provenQuarantineEnd } from './standing';
 import {
   type CheckedContribution,
   type CoordinatorContext,
@@ -75,7 +76,7 @@ export function receiveContribution(
     throw new SecaggError('stale_round', 'the round is closed', { party: router, ...at });
   if ((elsewhere.count ?? round.accepted.size) >= config.max_participants)
     throw new SecaggError('round_full', 'the round is full', { party: router, ...at });
-  checkQuarantine(context, round.verified, router);
+  checkQuarantine(state, context, round.verified, router);
   return { events: [{ type: 'contribution-accepted', key, router, bytes, checked: contribution }], reply: receipt() };
 }
 
@@ -96,12 +97,14 @@ const toRouter = ({ config, configHash }: VerifiedRound, router: PartyId) => ({
  * act on an unsigned rejection.
  */
 function checkQuarantine(
+  state: CoordinatorState,
   { identity, quarantinedUntil }: CoordinatorContext,
   round: VerifiedRound,
   router: PartyId,
 ): void {
   const { fleet, cluster, round: number } = round.config;
-  const untilRound = quarantinedUntil?.(cluster, router) as QuarantineNotice['until_round'] | undefined;
+  const end = provenQuarantineEnd(state, round.config, router) ?? quarantinedUntil?.(cluster, router);
+  const untilRound = end as QuarantineNotice['until_round'] | undefined;
   if (untilRound === undefined || number > untilRound) return;
   const notice: QuarantineNotice = { ...toRouter(round, router), until_round: untilRound };
   const signed = signedMessage.encode(signDocument(quarantineMessage, fleet, notice, ownKey(round.view, identity)));
@@ -151,6 +154,7 @@ export function checkContribution(newest: FleetView, round: VerifiedRound, bytes
     'the ciphertext, the commitments or a box does not match its digest in the signed header',
     at,
   );
+  checkInputProof(round, checked, contribution.ciphertext);
   return { checked, contribution };
 }
 

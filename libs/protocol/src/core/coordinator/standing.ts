@@ -1,5 +1,5 @@
 /** Tracks proven misbehaviour and excludes parties as the policy requires. */
-import { type Bytes, evidenceKind, type PartyId } from '@secagg/schema';
+import { type Bytes, evidenceKind, type PartyId, type RoundConfig } from '@secagg/schema';
 import { domainHash } from '@secagg/crypto';
 import { ensure } from '../checks/check';
 import { authorityKeysOf } from '../fleet/fleet-view';
@@ -65,6 +65,20 @@ export function isExcluded(state: CoordinatorState, party: string): boolean {
 }
 
 const convictions = evidenceKind.options.filter((kind) => !isByAccident(kind));
+
+/**
+ * Returns the last round that a router must skip because it is proven to have sent an invalid input, or undefined if
+ * there is no such proof or the policy has no quarantine. A proof cannot be a false alarm, so the quarantine is renewed
+ * at every attempt until the router has a certificate for a new key.
+ */
+export function provenQuarantineEnd(state: CoordinatorState, config: RoundConfig, party: PartyId): number | undefined {
+  const { policy, certificates } = state.view;
+  const rounds = policy.clusters.find(({ cluster }) => cluster === config.cluster)?.quarantine_rounds;
+  const publicKey = certificates.get(party)?.public_key;
+  if (rounds === undefined || !publicKey) return undefined;
+  const isProven = state.misbehaviour.has(misbehaviourKey({ kind: 'invalid-input', party, publicKey }));
+  return isProven ? config.round + rounds - 1 : undefined;
+}
 
 /** Throws `excluded` if the party is excluded for proven misbehaviour. */
 export function checkStanding(state: CoordinatorState, party: string): void {

@@ -19,6 +19,7 @@ import { ensure, under } from '../checks/check';
 import { type CheckName } from '../checks/names';
 import { checkInRound, getCoordinator } from '../round/statements';
 import { type VerifiedRound } from '../round/verified-round';
+import { bindToProof, disputeShares } from '../verified-inputs/contributions';
 import { boxAad, boxDigest, commitmentsDigest, readSeeds, sealingInfo } from '../wire/bindings';
 import { openDocument, sameBytes } from '../wire/documents';
 import { type CheckedHeader, checkHeader, checkOrder, headersRoot } from '../round/decision';
@@ -34,6 +35,8 @@ export interface OpenedViews {
   readonly seeds: (Map<SubsetMask, Bytes> | undefined)[];
   /** The check that each unusable box failed, indexed by router. */
   readonly faults: ReadonlyMap<PartyId, CheckName>;
+  /** The seeds of the contributions whose verifier shares are false, by position in `headers`. */
+  readonly disputed?: ReadonlyMap<number, Bytes>;
 }
 
 /**
@@ -44,6 +47,8 @@ export interface CheckedView {
   readonly header: CheckedHeader;
   readonly seeds: Map<SubsetMask, Bytes> | undefined;
   readonly fault?: CheckName;
+  /** The seeds to publish, if they show that the router signed false verifier shares. */
+  readonly dispute?: Bytes;
 }
 
 /**
@@ -75,8 +80,13 @@ export function viewChecker(
         `invalid commitment list: expected ${32 * round.epoch.pieces.length} bytes, got ${entry.commitments.length}`,
         at,
       );
-    const plaintext = openBox(entry.box, boxAad(round, router, member));
+    const plaintext = openBox(entry.box, bindToProof(boxAad(round, router, member), round, header.header));
     const seeds = plaintext && readSeeds(round, member, router, plaintext, entry.commitments);
+    const dispute = seeds && disputeShares(round, header.header, member, seeds);
+    if (dispute) {
+      erase({ header, seeds });
+      return { header, seeds: undefined, fault: 'input.shares', dispute };
+    }
     return { header, seeds, ...(seeds ? {} : { fault: plaintext ? 'box.commitments' : 'box.bound' }) };
   };
 }
@@ -117,6 +127,7 @@ export function openViews(
     commitments: views.map((entry) => entry.commitments),
     seeds: checked.map(({ seeds }) => seeds),
     faults: new Map(checked.flatMap(({ header, fault }) => (fault ? [[header.header.router, fault]] : []))),
+    disputed: new Map(checked.flatMap(({ dispute }, index) => (dispute ? [[index, dispute]] : []))),
   };
 }
 

@@ -32,6 +32,7 @@ import {
 } from '../round/decision';
 import { checkInRound, getCoordinator } from '../round/statements';
 import { ofRoundKey, roundBinding, type VerifiedRound } from '../round/verified-round';
+import { listDisputes } from '../verified-inputs/contributions';
 import { sameBytes, signDocument } from '../wire/documents';
 import { type OpenedViews } from './check-views';
 import { type MemberEvent, type MemberState } from './state';
@@ -63,7 +64,7 @@ export function report(state: MemberState, opened: OpenedViews): Step<MemberEven
     if (opened.seeds[i] && !isRevokedSince(state.view, round.view, router)) usable[i >> 3] |= 1 << (i & 7);
   });
   const list = { headers_root: opened.root, count: opened.headers.length };
-  const body: Report = { ...roundBinding(round), member, ...list, usable };
+  const body: Report = { ...roundBinding(round), member, ...list, usable, ...listDisputes(opened.disputed) };
   const signed = signDocument(reportMessage, round.config.fleet, body, voteSecret(state, round));
   return { events: [{ type: 'reported', key: round.key, epoch: round.config.epoch, report: signed }], reply: signed };
 }

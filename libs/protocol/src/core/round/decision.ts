@@ -18,6 +18,7 @@ import {
   voteBodyMessage,
 } from '@secagg/schema';
 import { ensure, reject, under } from '../checks/check';
+import { checkDisputes, checkProofDigests } from '../verified-inputs/contributions';
 import { hex, isSignedBy, sameBytes } from '../wire/documents';
 import {
   areEnoughGroups,
@@ -190,6 +191,7 @@ export function checkHeader(view: FleetView, round: VerifiedRound, signed: Signe
       `expected one box per member (${round.epoch.size}), got ${header.box_digests.length} box digests`,
       at,
     );
+  checkProofDigests(config, header);
   return { signed, header, hash: headerHash(signed) };
 }
 
@@ -229,6 +231,7 @@ export function openReport(round: VerifiedRound, root: Bytes, count: number, sig
     );
   if (count % 8 !== 0 && report.usable[report.usable.length - 1] >>> count % 8 !== 0)
     throw new SecaggError('not_canonical', 'invalid report bitmap: the padding bits must be zero', { party });
+  checkDisputes(round.config, report, party);
   return report;
 }
 

@@ -6,6 +6,7 @@ import { costOfRound, costOfSum, DpNoiseError, type Release, rhoToEpsilon, units
 import { type Epoch, layoutDimension, requestNorm, type RoundConfig, SecaggError } from '@secagg/schema';
 import { ensure } from '../checks/check';
 import { type CheckName } from '../checks/names';
+import { truncationDelta } from '../verified-inputs/terms';
 
 /** Returns an assertion function that rejects this round with a `policy` error if a condition is false. */
 export const allowIn =
@@ -111,7 +112,9 @@ export function roundCost(config: RoundConfig, groupSizes: readonly number[]): R
   if (!withNoise(config)) return { unit, units: 0, rho: Infinity, epsilon: Infinity, delta };
   const { units } = withPrivacyErrors(() => costOfRound(toRelease(config), groupSizes, assumed_colluders));
   const rho = unitsToRho(units);
-  return { unit, units, rho, epsilon: rhoToEpsilon(rho, delta), delta };
+  const epsilon = rhoToEpsilon(rho, delta);
+  const truncation = truncationDelta(config, epsilon, Math.max(...groupSizes));
+  return { unit, units, rho, epsilon, delta: Math.min(1, delta + truncation) };
 }
 
 /** Returns the variance of the noise in a sum of this many contributions, in squared integer units. */

@@ -2,7 +2,15 @@
  * Verifies an announcement against the fleet documents and the epoch, and derives the round parameters that all roles
  * share (docs/protocol.md, "Announcement").
  */
-import { domainHash, type RouterPad, suiteHasRoom, type VectorCipher, vectorCipher } from '@secagg/crypto';
+import {
+  domainHash,
+  type InputProofs,
+  type KeystreamSum,
+  type RouterPad,
+  suiteHasRoom,
+  type VectorCipher,
+  vectorCipher,
+} from '@secagg/crypto';
 import {
   type Bytes,
   type ClusterHash,
@@ -26,6 +34,7 @@ import {
   leastColluders,
 } from '../fleet/fleet-view';
 import { namedView, viewOfRound } from '../fleet/update-fleet';
+import { checkInputTerms, createProofs } from '../verified-inputs/terms';
 import { createPad } from '../wire/bindings';
 import { sameBytes } from '../wire/documents';
 import { allowIn, checkClipNorm, noiseStdDevUnits, withNoise, worstCaseRho } from './privacy';
@@ -46,7 +55,9 @@ export interface AnnouncedRound {
    * Returns the cipher that encrypts and adds the round's vectors. Throws `unsupported_suite` if the vectors exceed the
    * suite's capacity, which cannot happen for a valid announcement.
    */
-  readonly cipher: () => VectorCipher;
+  readonly cipher: () => VectorCipher<KeystreamSum>;
+  /** Returns the proof system, or undefined if the round does not verify inputs. */
+  readonly proofs: () => InputProofs | undefined;
   /** Returns the key derivation for a router's keystreams. */
   readonly pad: (router: PartyId) => RouterPad;
 }
@@ -139,7 +150,9 @@ export function readAnnouncement(epoch: VerifiedEpoch, announcement: Signed): An
   const config = roundConfigMessage.decode(announcement.body);
   const hash = configHash(announcement.body);
   const dimension = layoutDimension(config.layout);
-  let cipher: VectorCipher | undefined;
+  let cipher: VectorCipher<KeystreamSum> | undefined;
+  let proofs: InputProofs | undefined;
+  const getProofs = () => (proofs ??= createProofs(config, epoch));
   return {
     announcement,
     config,
@@ -148,7 +161,8 @@ export function readAnnouncement(epoch: VerifiedEpoch, announcement: Signed): An
     at: { round: config.round },
     epoch,
     dimension,
-    cipher: () => (cipher ??= createCipher(config, hash, dimension)),
+    cipher: () => (cipher ??= getProofs()?.cipher ?? createCipher(config, hash, dimension)),
+    proofs: getProofs,
     pad: createPad(config, hash),
   };
 }
@@ -212,6 +226,7 @@ function checkPolicy(view: FleetView, policy: ClusterPolicy, config: RoundConfig
     `suite ${config.suite} does not support this word size or number of participants`,
   );
   checkClipNorm(config);
+  checkInputTerms(policy, config);
   if (!withNoise(config)) {
     allow('policy.noise', policy.unsafe_no_noise, 'it has no noise, which the policy does not allow');
     return;

@@ -2,7 +2,7 @@
  * Builds a router's contribution, charges and records it before it is sent, and verifies the receipt (docs/protocol.md,
  * "Contribution").
  */
-import { boxPlaintext, commitmentList, drawSeeds, sealingSuite, type Seeds, wipe } from '@secagg/crypto';
+import { boxPlaintext, commitmentList, drawSeeds, type Forgery, sealingSuite, type Seeds, wipe } from '@secagg/crypto';
 import { addNoise, clipToL2Ball } from '@secagg/dp-noise';
 import {
   type Bytes,
@@ -10,6 +10,7 @@ import {
   type ContributionHeader,
   contributionMessage,
   headerMessage,
+  type InputProof,
   type MemberIndex,
   type RandomBytes,
   receiptMessage,
@@ -23,6 +24,13 @@ import { type Step } from '../role';
 import { withNoise, withPrivacyErrors } from '../round/privacy';
 import { getCoordinator, isToRouter } from '../round/statements';
 import { type AnnouncedRound, groupOf, roundKey, type VerifiedRound } from '../round/verified-round';
+import {
+  bindToProof,
+  drawBoundedNoise,
+  encryptWithProof,
+  proofContext,
+  type ProofHeader,
+} from '../verified-inputs/contributions';
 import {
   boxAad,
   boxDigest,
@@ -83,6 +91,9 @@ export function prepareContribution(
 /**
  * Adds noise to a vector, encrypts it for one round and signs the header.
  * @param vector The d clipped integers, in layout units. Wiped before returning.
+ * @param unsafeForgery Makes the router act maliciously in a round with verified inputs, for tests and demonstrations.
+ * The contribution is evidence against the router if the vector is invalid.
+ * @throws SecaggError `invalid` if the round verifies inputs and the vector is not a sum of requests within its limits.
  */
 export function buildContribution(
   round: AnnouncedRound,
@@ -90,20 +101,30 @@ export function buildContribution(
   vector: Float64Array,
   random: RandomBytes,
   nowMs: number,
+  unsafeForgery?: Forgery,
 ): BuiltContribution {
   const { config, epoch } = round;
+  const proofs = round.proofs();
+  let noise: Float64Array | undefined;
+  let proof: InputProof | undefined;
   let seeds: Seeds | undefined;
   let ciphertext: Bytes;
   let commitments: Bytes;
   let boxes: SealedBox[];
   try {
-    addShareOfNoise(config, vector, random);
+    if (proofs) noise = drawBoundedNoise(round, proofs, random);
+    else addShareOfNoise(config, vector, random);
     seeds = drawSeeds(epoch.pieces, random);
-    ciphertext = round.cipher().encrypt(round.pad(identity.id), vector, seeds, random);
     commitments = commitmentList(commitmentContext(round, identity.id), seeds);
-    boxes = sealSeeds(round, identity, seeds, random);
+    const sender = { router: identity.id, commitments_digest: commitmentsDigest(commitments) };
+    if (proofs && noise) {
+      const input = { vector, noise, seeds, forgery: unsafeForgery };
+      ({ ciphertext, proof } = encryptWithProof(proofs, proofContext(round, sender), input, random));
+    } else ciphertext = round.cipher().encrypt(round.pad(identity.id), vector, seeds, random);
+    boxes = sealSeeds(round, { ...sender, proof }, seeds, random);
   } finally {
     vector.fill(0);
+    noise?.fill(0);
     wipe(...(seeds?.values() ?? []));
   }
 
@@ -120,6 +141,7 @@ export function buildContribution(
     ciphertext_digest: ciphertextDigest(ciphertext),
     commitments_digest: commitmentsDigest(commitments),
     box_digests: boxes.map(boxDigest),
+    ...(proof && { proof }),
   };
   const header = signDocument(headerMessage, config.fleet, body, identity.secretKey);
   const contribution: Contribution = { header, commitments, boxes, ciphertext };
@@ -132,13 +154,13 @@ function addShareOfNoise(config: RoundConfig, vector: Float64Array, random: Rand
 }
 
 /** Seals one box per member, containing the seeds of the pieces that the member holds. */
-function sealSeeds(round: AnnouncedRound, identity: Identity, seeds: Seeds, random: RandomBytes): SealedBox[] {
+function sealSeeds(round: AnnouncedRound, header: ProofHeader, seeds: Seeds, random: RandomBytes): SealedBox[] {
   const { config, epoch } = round;
   const suite = sealingSuite(epoch.body.sealing_suite);
   const info = sealingInfo(config.fleet);
   const messages = epoch.body.members.map(({ kem_key }, index) => ({
     recipient: suite.recipient(kem_key),
-    associatedData: boxAad(round, identity.id, index),
+    associatedData: bindToProof(boxAad(round, header.router, index), round, header),
     plaintext: boxPlaintext(epoch.pieces, index as MemberIndex, seeds),
   }));
   try {

@@ -1,0 +1,21 @@
+import { createClusterHash } from '@secagg/schema';
+import { inputLimits } from '../parse';
+import { nextPolicy, type PolicyOptions } from './policy-options';
+
+const cluster = createClusterHash('eu', 'a-salt-for-tests-only');
+const first = nextPolicy(undefined, cluster, { verifiedInputs: inputLimits('2000,200') }, 0);
+const change = (options: PolicyOptions) => nextPolicy(first, cluster, options, 0).clusters[0].verified_inputs;
+
+it('preserves the limits until the option turns them off', () => {
+  expect(change({ minParticipants: 6 })).toEqual({ max_requests_per_router: 2000, max_scored_per_router: 200 });
+  expect(change({ verifiedInputs: inputLimits('off') })).toBeUndefined();
+});
+
+it.each(['10,000', '5,6', '0,0', '100', 'yes'])('rejects the limits %s', (text) => {
+  expect(() => inputLimits(text)).toThrow('<requests>,<scored>');
+});
+
+it('rejects the unit router and a policy without the suite pad', () => {
+  expect(() => change({ unit: 'router' })).toThrow('requires --unit request');
+  expect(() => change({ suites: ['rlwe-4096'] })).toThrow('requires the suite pad');
+});

@@ -1,0 +1,121 @@
+/** The numeric limits of a round with verified inputs (docs/verified-inputs.md, "Parameters"). */
+import { fieldMagnitude, type FieldSpec, type RoundLayout } from '@secagg/schema';
+import { MODULUS } from './field';
+
+/** The parts of an announcement that determine the statement. */
+export interface InputTerms {
+  readonly layout: Pick<RoundLayout, 'keys' | 'fields' | 'max_requests_per_router' | 'max_participants'>;
+  readonly maxScored: number;
+  /** The variance of one router's noise. */
+  readonly variance: { readonly numerator: number; readonly denominator: number };
+}
+
+const MAX_VERIFIED_DIMENSION = 5000;
+/** Sums must stay within half of the field, so that their sign can be recovered. */
+const MAX_SUM_BITS = 47;
+/** Noise is truncated at this many standard deviations. */
+const TAIL = 10;
+/** An upper bound on the probability that a router's noise exceeds its bounds and is drawn again. */
+export const TRUNCATION_PROBABILITY = 2 ** -58;
+
+/** A limit on the magnitude of each coordinate of a vector, and a limit on its Euclidean norm. */
+export interface VectorBounds {
+  readonly coordinate: number;
+  readonly norm: number;
+}
+
+/** Returns the smallest integer whose square is at least `square`. */
+function ceilSqrt(square: bigint): number {
+  let root = BigInt(Math.floor(Math.sqrt(Number(square))));
+  while (root * root < square) root++;
+  while (root > 0n && (root - 1n) ** 2n >= square) root--;
+  return Number(root);
+}
+
+const getDimension = ({ layout }: InputTerms): number => layout.keys.length * layout.fields.length;
+
+/** Returns the bounds within which an honest router keeps its noise. */
+export function noiseBounds(terms: InputTerms): VectorBounds {
+  const [numerator, denominator] = [BigInt(terms.variance.numerator), BigInt(terms.variance.denominator)];
+  const sigma = ceilSqrt((numerator + denominator - 1n) / denominator);
+  return { coordinate: TAIL * sigma, norm: sigma * (ceilSqrt(BigInt(getDimension(terms))) + TAIL) };
+}
+
+/** Returns the bounds that the proof enforces on the offset, which is the noise plus the rounding remainders. */
+export function offsetBounds(terms: InputTerms): VectorBounds {
+  const { keys, fields } = terms.layout;
+  const remainders = fields
+    .filter(({ name }) => name === 'latency' || name === 'quality' || name === 'cost')
+    .map(({ bound_units }) => Math.floor(bound_units / 2));
+  const squares = remainders.reduce((sum, remainder) => sum + BigInt(remainder) ** 2n, 0n);
+  const noise = noiseBounds(terms);
+  return {
+    coordinate: noise.coordinate + Math.max(...remainders),
+    norm: noise.norm + ceilSqrt(BigInt(keys.length) * squares),
+  };
+}
+
+/** An offset's digits can encode this much more than its coordinate bound. */
+const OVERSHOOT = 14;
+
+/** Returns the smallest word size that holds the sum of any valid contributions, including malicious ones. */
+export function verifiedWordBits(terms: InputTerms): number {
+  const { fields, max_requests_per_router, max_participants } = terms.layout;
+  const requests = BigInt(max_requests_per_router) * BigInt(Math.max(...fields.map(fieldMagnitude)));
+  const largest = BigInt(max_participants) * (requests + BigInt(offsetBounds(terms).coordinate + OVERSHOOT));
+  return largest.toString(2).length + 1;
+}
+
+/** Describes why inputs cannot be verified under these terms, or returns undefined if they can. */
+export function findTermsProblem(terms: InputTerms): string | undefined {
+  const dimension = getDimension(terms);
+  if (dimension > MAX_VERIFIED_DIMENSION)
+    return (
+      `verified inputs support vectors of up to ${MAX_VERIFIED_DIMENSION} elements, got ${dimension}; ` +
+      'list fewer model–task pairs or fields'
+    );
+  const { coordinate, norm } = offsetBounds(terms);
+  const largestSquares = BigInt(dimension) * BigInt(coordinate + OVERSHOOT) ** 2n + 16n * BigInt(norm) ** 2n + 16n;
+  if (largestSquares >= BigInt(MODULUS))
+    return 'the noise is too large for verified inputs; lower fields.unitsPerRequest or raise epsilon';
+  const bits = verifiedWordBits(terms);
+  if (bits > MAX_SUM_BITS)
+    return `verified sums need ${bits} bits (limit: ${MAX_SUM_BITS}); reduce the requests or participants`;
+  return undefined;
+}
+
+/**
+ * Returns the sensitivity of a round with verified inputs. If the limit on scored requests can bind, removing one
+ * scored request admits the score of one other request, so the sensitivity includes that second score.
+ */
+export function verifiedRequestNorm({ layout, maxScored }: Omit<InputTerms, 'variance'>): number {
+  const sumSquares = (fields: readonly FieldSpec[]): bigint =>
+    fields.reduce((sum, field) => sum + BigInt(fieldMagnitude(field)) ** 2n, 0n);
+  const request = sumSquares(layout.fields);
+  const scoreFields = layout.fields.filter(({ name }) => name.startsWith('quality'));
+  if (scoreFields.length === 0 || maxScored >= layout.max_requests_per_router) return ceilSqrt(request);
+  const score = sumSquares(scoreFields);
+  const [otherPair, samePair] = [2n * score, BigInt(scoreFields[0].bound_units) ** 2n];
+  return ceilSqrt(request - score + (otherPair > samePair ? otherPair : samePair));
+}
+
+/** The magnitudes, in units, to which {@link coarsenFields} reduces the lightest field and limits the heaviest. */
+const LIGHTEST_UNITS = 128;
+const HEAVIEST_UNITS = 2048;
+
+/**
+ * Reduces the resolution of all fields by the same factor, because the size of a proof grows with the size of the
+ * noise in units. The weights of the fields and their bounds in natural units are preserved up to rounding.
+ */
+export function coarsenFields(fields: readonly FieldSpec[]): FieldSpec[] {
+  const magnitudes = fields.map(fieldMagnitude);
+  const divisor = Math.ceil(
+    Math.max(Math.min(...magnitudes) / LIGHTEST_UNITS, Math.max(...magnitudes) / HEAVIEST_UNITS),
+  );
+  return fields.map((field) => {
+    const scale = Math.max(1, Math.round(field.scale / divisor));
+    const bound = Math.max(1, Math.round((field.bound_units / field.scale) * scale));
+    const centre = Math.round((field.centre_units / field.bound_units) * bound);
+    return { name: field.name, scale, bound_units: bound, centre_units: centre };
+  });
+}

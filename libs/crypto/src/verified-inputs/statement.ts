@@ -1,0 +1,151 @@
+/**
+ * The statement that a router proves (docs/verified-inputs.md, "The statement"). The router's secret is a list of
+ * values, each written in base-16 digits: one offset for each coordinate, the request counters, and a slack value. The
+ * statement consists of linear constraints on the counters and a bound on the norm of the offsets.
+ */
+import { DENOMINATOR, type FieldSpec } from '@secagg/schema';
+import { type InputTerms, offsetBounds } from './bounds';
+
+/** Consecutive values that have the same number of digits. */
+export interface Run {
+  readonly count: number;
+  readonly width: number;
+  /** The weight of the last digit. The other digits have the weights 1, 16, 256 and so on. */
+  readonly topWeight: number;
+}
+
+/** A linear combination of values. */
+export type Terms = readonly (readonly [value: number, coefficient: number])[];
+
+export interface Constraint {
+  /** Identifies the constraint in tests. */
+  readonly name: string;
+  readonly terms: Terms;
+  readonly equals: number;
+}
+
+/** The indices of the counters of one averaged field of one model–task pair. */
+export interface Counters {
+  readonly field: FieldSpec;
+  /** The vector coordinates of the field and of its count. */
+  readonly coordinate: number;
+  readonly countCoordinate: number;
+  /** The number of requests that count as having the field's upper bound. */
+  readonly high: number;
+  /** The number of requests that count as having the value zero. */
+  readonly low: number;
+  /** The number of requests that lack the field. Only optional fields have this counter. */
+  readonly missing?: number;
+}
+
+export interface Statement {
+  readonly terms: InputTerms;
+  readonly dimension: number;
+  /** The offsets, the counters and the slack, in this order. */
+  readonly runs: readonly [Run, Run, Run];
+  readonly valueCount: number;
+  readonly digitCount: number;
+  /** The digits of an offset encode the offset plus this number. */
+  readonly shift: number;
+  /** The squares of the offsets and the slack, which is the last value, add up to this number. */
+  readonly squaredNorm: number;
+  /** The counters of each model–task pair, starting with those of `successes`. */
+  readonly counters: readonly (readonly Counters[])[];
+  /** The constraints on totals. The last term of each is a counter of the unused allowance. */
+  readonly limits: readonly Constraint[];
+  /** All linear constraints, ending with `limits`. */
+  readonly constraints: readonly Constraint[];
+  /** Each coordinate of the contributed vector, in terms of the values. */
+  readonly outputs: readonly Terms[];
+}
+
+/** Returns the number of base-16 digits of a non-negative integer. */
+const countDigits = (largest: number): number => largest.toString(16).length;
+
+function plainRun(count: number, largest: number): Run {
+  const width = countDigits(largest);
+  return { count, width, topWeight: 16 ** (width - 1) };
+}
+
+/** Returns a run whose last digit has the smallest weight with which the digits reach `largest`. */
+function tightRun(count: number, largest: number): Run {
+  const { width, topWeight } = plainRun(count, largest);
+  return { count, width, topWeight: Math.max(1, Math.ceil((largest - (topWeight - 1)) / 15)) };
+}
+
+const countRequests = ({ high, low }: Counters, coefficient = 1): Terms => [
+  [high, coefficient],
+  [low, coefficient],
+];
+
+/** Builds the statement for terms that `findTermsProblem` accepts. */
+export function buildStatement(terms: InputTerms): Statement {
+  const { keys, fields, max_requests_per_router: maxRequests } = terms.layout;
+  const dimension = keys.length * fields.length;
+  let nextValue = dimension;
+  const counters = keys.map((_, key) =>
+    fields.flatMap((field, index): Counters[] => {
+      if (!(field.name in DENOMINATOR)) return [];
+      const count = DENOMINATOR[field.name as keyof typeof DENOMINATOR];
+      const first = key * fields.length;
+      const countCoordinate = first + fields.findIndex(({ name }) => name === count);
+      const required = { field, coordinate: first + index, countCoordinate, high: nextValue++, low: nextValue++ };
+      return [count === 'samples' ? required : { ...required, missing: nextValue++ }];
+    }),
+  );
+  const limits = (
+    [
+      ['requests', 'successes', maxRequests],
+      ['scored', 'quality', terms.maxScored],
+    ] as const
+  ).flatMap(([name, counted, equals]): Constraint[] => {
+    const used = counters.flat().flatMap((entry) => (entry.field.name === counted ? countRequests(entry) : []));
+    return used.length === 0 ? [] : [{ name, terms: [...used, [nextValue++, 1]], equals }];
+  });
+  const { coordinate: shift, norm } = offsetBounds(terms);
+  const runs = [
+    tightRun(dimension, 2 * shift),
+    plainRun(nextValue - dimension, maxRequests),
+    plainRun(1, norm ** 2),
+  ] as const;
+  return {
+    terms,
+    dimension,
+    runs,
+    valueCount: nextValue + 1,
+    digitCount: runs.reduce((sum, { count, width }) => sum + count * width, 0),
+    shift,
+    squaredNorm: norm ** 2,
+    counters,
+    limits,
+    constraints: [...counters.flatMap(constrainPair), ...limits],
+    outputs: buildOutputs(fields, counters.flat()),
+  };
+}
+
+/** Requires every field of a model–task pair to account for the same number of requests as `successes`. */
+const constrainPair = ([successes, ...others]: readonly Counters[], key: number): Constraint[] =>
+  others.map((counters) => ({
+    name: `${counters.field.name}/${key}`,
+    terms: [
+      ...countRequests(counters),
+      ...(counters.missing === undefined ? [] : [[counters.missing, 1] as const]),
+      ...countRequests(successes, -1),
+    ],
+    equals: 0,
+  }));
+
+function buildOutputs(fields: readonly FieldSpec[], counters: readonly Counters[]): Terms[] {
+  const outputs: Terms[] = [];
+  for (const entry of counters) {
+    const { field, coordinate, countCoordinate, high, low } = entry;
+    outputs[coordinate] = [
+      [coordinate, 1],
+      [high, field.bound_units - field.centre_units],
+      [low, -field.centre_units],
+    ];
+    const { scale } = fields[countCoordinate % fields.length];
+    outputs[countCoordinate] ??= [[countCoordinate, 1], ...countRequests(entry, scale)];
+  }
+  return outputs;
+}

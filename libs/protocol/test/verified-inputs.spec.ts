@@ -1,0 +1,296 @@
+import { boxPlaintext, type Forgery } from '@secagg/crypto';
+import {
+  accumulate,
+  type ClusterPolicy,
+  contributionMessage,
+  defaultFields,
+  type Evidence,
+  evidenceMessage,
+  headerMessage,
+  memberViewsMessage,
+  type MemberIndex,
+  type Report,
+  reportMessage,
+  type RoundConfig,
+  roundConfigMessage,
+} from '@secagg/schema';
+import {
+  auditFiles,
+  buildContribution,
+  type LocalFleetOptions,
+  type LocalRouter,
+  openViews,
+  publishedResult,
+  report,
+  type RoundPlan,
+  signDocument,
+  splitTranscript,
+  verifyAnnouncement,
+  verifyEvidence,
+} from '../src';
+import { implausibility } from '../src/accountability/robust/plausibility';
+import { provenDeviation } from '../src/core/verified-inputs/terms';
+import { catchCode, now, plan, quietFleet, random, Scenario } from './support/scenario';
+
+const verified_inputs = { max_requests_per_router: 100, max_scored_per_router: 10 };
+const fields = defaultFields({ quality: true, cost: true });
+const noisy = { ...plan.privacy, rho: 0.5, assumedColluders: 2 };
+
+class VerifiedScenario extends Scenario {
+  override createVector(router: LocalRouter): Float64Array {
+    const index = this.fleet.routers.indexOf(router);
+    const row = {
+      model: 'm',
+      task: index % 2 ? 'a' : 'b',
+      success: index % 3 > 0,
+      latency_s: index,
+      quality: 0.1 * index,
+    };
+    const rows = Array.from({ length: index }, () => row);
+    return accumulate(this.config.layout, rows).vector;
+  }
+
+  forge(router: LocalRouter, forgery: Forgery): Uint8Array {
+    const vector = new Float64Array(this.dimension).fill(1e6);
+    return buildContribution(this.round.verified, router.identity, vector, random, now, forgery).bytes;
+  }
+
+  send(bytes: Uint8Array): string | undefined {
+    return catchCode(() => this.fleet.coordinator.contribute(this.key, bytes));
+  }
+
+  /** Opens a member's views of the closed round. */
+  openAs(member: number) {
+    const { coordinator, members } = this.fleet;
+    coordinator.tick(this.closeMs);
+    const secrets = members[member].state.seats.get(this.config.epoch)?.secrets;
+    if (!secrets) throw new Error('the member has no seat');
+    const { views } = memberViewsMessage.decode(coordinator.views(this.key, member as MemberIndex));
+    return { secrets, views, opened: openViews(this.round.verified, member as MemberIndex, secrets.kemSecret, views) };
+  }
+
+  /** Submits a member's report after modifying it. */
+  reportFalsely(member: number, change: (honest: Report) => Partial<Report>): void {
+    const { secrets, opened } = this.openAs(member);
+    const honest = reportMessage.decode(report(this.fleet.members[member].state, opened).reply.body);
+    const signed = signDocument(reportMessage, this.config.fleet, { ...honest, ...change(honest) }, secrets.voteSecret);
+    this.fleet.coordinator.takeReport(this.key, signed);
+  }
+
+  get evidence(): Uint8Array[] {
+    return [...this.fleet.coordinator.state.misbehaviour.values()].map(({ evidence }) => evidence);
+  }
+
+  get convictions(): string[] {
+    const proven = this.evidence.map((evidence) => verifyEvidence(this.fleet.authority.publicKey, evidence));
+    return proven.map(({ kind, party }) => `${kind} ${party}`).sort();
+  }
+}
+
+function start(
+  changes: Partial<RoundPlan> = {},
+  cluster: Partial<ClusterPolicy> = {},
+  options: Partial<LocalFleetOptions> = {},
+) {
+  const terms = { privacy_units: ['request' as const], verified_inputs, ...cluster };
+  return new VerifiedScenario(quietFleet(7, 3, 9, { ...options, cluster: terms }), { fields, ...changes });
+}
+
+/** Runs a round in which router-8 forges its proof and the others are honest. */
+function startAttacked(forgery: Forgery, cluster: Partial<ClusterPolicy> = {}) {
+  const scenario = start({}, cluster);
+  const [honest, attacker] = [scenario.fleet.routers.slice(0, 8), scenario.fleet.routers[8]];
+  const code = scenario.contribute(honest).send(scenario.forge(attacker, forgery));
+  return { scenario, honest, attacker, code };
+}
+
+describe('with honest routers', () => {
+  it('opens the exact sum, and the transcript files verify', () => {
+    const scenario = start().contribute().finish();
+    scenario.expectExactly(scenario.fleet.routers);
+    const files = splitTranscript(
+      scenario.fleet.authority.publicKey,
+      scenario.transcript,
+      publishedResult(scenario.audit()),
+    );
+    expect(auditFiles(files).audited.kind).toBe('opened');
+    expect(scenario.convictions).toEqual([]);
+  });
+
+  it('adds the truncation of the noise to delta', () => {
+    const { cost } = start({ privacy: noisy, minParticipantsPerGroup: 5 }).contribute().finish().audit();
+    expect((cost.delta - 1e-6) / ((1 + Math.exp(cost.epsilon)) * 9 * 2 ** -58)).toBeCloseTo(1, 4);
+  });
+
+  it('never finds a sum of valid contributions implausible', () => {
+    const { config, dimension } = start({ privacy: noisy, minParticipantsPerGroup: 5 });
+    const values = new Float64Array(dimension);
+    values[0] = -(provenDeviation(config, 9) as number);
+    expect(implausibility(config, { group: 0, size: 9, values })).toBeUndefined();
+    expect(implausibility({ ...config, verified_inputs: undefined }, { group: 0, size: 9, values })).toBeDefined();
+  });
+});
+
+describe('with a malicious router', () => {
+  it.each([
+    ['invalid-proof', 'bad_proof', []],
+    ['false-share', undefined, [{ router: 'router-8', reason: 'unusable' }]],
+  ] as const)('excludes and names the sender of an %s', (forgery, expectedCode, leftOut) => {
+    const { scenario, honest, code } = startAttacked(forgery);
+    expect(code).toBe(expectedCode);
+    scenario.finish().expectExactly(honest);
+    expect(scenario.audit().set.excluded).toEqual(leftOut);
+    expect(scenario.convictions).toEqual(['invalid-input router-8']);
+  });
+
+  it('quarantines the router in later rounds if the policy has a quarantine', () => {
+    const { scenario, attacker } = startAttacked('invalid-proof', { quarantine_rounds: 2 });
+    const next = new VerifiedScenario(scenario.finish().fleet, { fields });
+    expect(next.send(next.build(attacker))).toBe('quarantined');
+    expect(next.send(next.build(scenario.fleet.routers[0]))).toBeUndefined();
+  });
+
+  it('fails the audit if the coordinator accepts an invalid proof', () => {
+    const scenario = start();
+    const bytes = scenario.forge(scenario.fleet.routers[8], 'invalid-proof');
+    const { coordinator, routers } = scenario.fleet;
+    const event = { type: 'contribution-accepted', key: scenario.key, router: routers[8].identity.id, bytes } as const;
+    coordinator.commit({ events: [event], reply: undefined });
+    scenario.contribute(routers.slice(0, 8)).finish();
+    expect(() => scenario.audit()).toThrow('router-8 fails its proof of validity');
+  });
+
+  it('cannot make a member evaluate a second query on the same boxes', () => {
+    const scenario = start().contribute();
+    const { secrets, views } = scenario.openAs(0);
+    const header = headerMessage.decode(views[0].header.body);
+    header.proof?.part_digests[2].fill(0);
+    const signed = signDocument(
+      headerMessage,
+      scenario.config.fleet,
+      header,
+      scenario.fleet.routers[0].identity.secretKey,
+    );
+    const opened = openViews(scenario.round.verified, 0 as MemberIndex, secrets.kemSecret, [
+      { ...views[0], header: signed },
+    ]);
+    expect([...opened.faults.values()]).toEqual(['box.bound']);
+    expect(opened.disputed?.size).toBe(0);
+  });
+
+  it('rejects a header without a proof', () => {
+    const scenario = start();
+    const [router] = scenario.fleet.routers;
+    const contribution = contributionMessage.decode(scenario.build(router));
+    const body = { ...headerMessage.decode(contribution.header.body), proof: undefined };
+    const header = signDocument(headerMessage, scenario.config.fleet, body, router.identity.secretKey);
+    expect(scenario.send(contributionMessage.encode({ ...contribution, header }))).toBe('invalid');
+  });
+});
+
+describe('with t - 1 malicious members', () => {
+  it('excludes a false share that they confirm, and names them', () => {
+    const { scenario, honest } = startAttacked('false-share');
+    // The first piece is the one that members 0 and 1 do not hold.
+    for (const member of [5, 6])
+      scenario.reportFalsely(member, () => ({ usable: Uint8Array.of(255, 1), disputes: undefined }));
+    scenario.finish(scenario.fleet.members.slice(0, 5)).expectExactly(honest);
+    expect(scenario.convictions).toEqual(['invalid-input router-8', 'wrong-check router-5', 'wrong-check router-6']);
+  });
+
+  it('includes a valid contribution that they dispute, and names them', () => {
+    const scenario = start().contribute();
+    const trueSeeds = boxPlaintext(
+      scenario.round.verified.epoch.pieces,
+      5 as MemberIndex,
+      scenario.openAs(5).opened.seeds[0] ?? new Map(),
+    );
+    for (const [member, seeds] of [
+      [5, trueSeeds],
+      [6, random(trueSeeds.length)],
+    ] as const)
+      scenario.reportFalsely(member, () => ({ usable: Uint8Array.of(254, 1), disputes: [{ index: 0, seeds }] }));
+    scenario.finish(scenario.fleet.members.slice(0, 5)).expectExactly(scenario.fleet.routers);
+    expect(scenario.convictions).toEqual(['wrong-check router-5', 'wrong-check router-6']);
+  });
+
+  it('rejects a dispute of a contribution that does not exist', () => {
+    const disputes = [{ index: 9, seeds: random(32) }];
+    expect(
+      catchCode(() =>
+        start()
+          .contribute()
+          .reportFalsely(6, () => ({ disputes })),
+      ),
+    ).toBe('invalid');
+  });
+});
+
+describe('forged evidence', () => {
+  const { scenario } = startAttacked('false-share');
+  const ownSeeds = scenario.openAs(2).opened.seeds[0];
+  scenario.reportFalsely(6, () => ({ usable: Uint8Array.of(255, 1), disputes: undefined }));
+  scenario.finish(scenario.fleet.members.slice(0, 6));
+  const [againstRouter, againstMember] = scenario.evidence.map(evidenceMessage.decode);
+  const { view, authority, coordinator } = scenario.fleet;
+  const verify = (evidence: Evidence, party: string) => () => {
+    const certificates = [view.signedCertificates.get(party as never)].filter((signed) => signed !== undefined);
+    verifyEvidence(authority.publicKey, evidenceMessage.encode({ ...evidence, party: party as never, certificates }));
+  };
+
+  it('cannot convict an honest router', () => {
+    const { header, ciphertext, commitments } = contributionMessage.decode(
+      [...coordinator.contributions(scenario.key).values()][0],
+    );
+    const [[piece, seed]] = ownSeeds ?? [];
+    const frame = (input: Evidence['input']) =>
+      verify({ ...againstRouter, statements: [header, againstRouter.statements[1]], input }, 'router-0');
+    expect(frame({ ciphertext })).toThrow('the proof is valid');
+    expect(frame(againstRouter.input)).toThrow('the ciphertext does not match');
+    expect(frame({ ciphertext, commitments, opening: { piece, seed } })).toThrow('the verifier share is correct');
+    expect(frame({ ciphertext, commitments, opening: { piece, seed: random(32) } })).toThrow(
+      'does not match its commitment',
+    );
+  });
+
+  it.each([
+    [0, true, 'did not confirm this share'],
+    [2, true, 'did not confirm this share'],
+    [0, false, 'does not dispute'],
+    [2, false, 'the dispute is justified'],
+  ])('cannot convict honest member %i (with a seed: %s)', (member, hasSeed, message) => {
+    const signed = [...scenario.round.reports.values()].filter((entry) => entry.report.member === member)[0].signed;
+    const input = { ...againstMember.input, ...(hasSeed ? {} : { opening: undefined }) };
+    const statements = [signed, ...againstMember.statements.slice(1)];
+    expect(verify({ ...againstMember, statements, input }, `router-${member}`)).toThrow(message);
+  });
+});
+
+describe('an announcement', () => {
+  const { config, fleet, round } = start();
+  const { layout, privacy } = config;
+
+  it.each<[string, Partial<RoundConfig>]>([
+    ['requires verified inputs', { verified_inputs: undefined }],
+    ['at most 100 requests', { layout: { ...layout, max_requests_per_router: 101, word_bits: 40 } }],
+    ['at most 10 scored requests', { verified_inputs: { max_scored_per_router: 11 } }],
+    ['needs a clip norm of', { privacy: { ...privacy, clip_norm: privacy.clip_norm - 1 } }],
+  ])('is rejected with "%s" if the coordinator weakens it', (message, change) => {
+    const signed = signDocument(
+      roundConfigMessage,
+      config.fleet,
+      { ...config, ...change },
+      fleet.coordinator.context.identity.secretKey,
+    );
+    expect(() => verifyAnnouncement(fleet.view, round.verified.epoch, signed)).toThrow(message);
+  });
+
+  it.each<[string, Partial<RoundPlan>]>([
+    ['up to 5000 elements, got 5005', { keys: Array.from({ length: 715 }, (_, i) => `m:t${1000 + i}`) }],
+    ['require the privacy unit request', { privacy: { ...plan.privacy, unit: 'router', routerClipNorm: 1000 } }],
+    ['require the suite pad', { suite: 'rlwe-4096' }],
+    ['a transcript can store', { maxParticipants: 100_000 }],
+  ])('cannot be planned if verified inputs fail with "%s"', (message, change) => {
+    expect(() => new VerifiedScenario(fleet, { fields, ...change })).toThrow(message);
+  });
+});
