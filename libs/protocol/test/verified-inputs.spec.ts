@@ -1,4 +1,4 @@
-import { boxPlaintext, type Forgery } from '@secagg/crypto';
+import { boxPlaintext, type Forgery, InputProofs } from '@secagg/crypto';
 import {
   accumulate,
   type ClusterPolicy,
@@ -29,6 +29,7 @@ import {
   verifyEvidence,
 } from '../src';
 import { implausibility } from '../src/accountability/robust/plausibility';
+import { disputedRouters } from '../src/core/coordinator/disputes';
 import { provenDeviation } from '../src/core/verified-inputs/terms';
 import { catchCode, now, plan, quietFleet, random, Scenario } from './support/scenario';
 
@@ -103,6 +104,8 @@ function startAttacked(forgery: Forgery, cluster: Partial<ClusterPolicy> = {}) {
   const code = scenario.contribute(honest).send(scenario.forge(attacker, forgery));
   return { scenario, honest, attacker, code };
 }
+
+afterEach(() => jest.restoreAllMocks());
 
 describe('with honest routers', () => {
   it('opens the exact sum, and the transcript files verify', () => {
@@ -214,6 +217,38 @@ describe('with t - 1 malicious members', () => {
     expect(scenario.convictions).toEqual(['wrong-check router-5', 'wrong-check router-6']);
   });
 
+  it('includes a contribution that they reject while honest members are slow', () => {
+    const scenario = start().contribute();
+    const { coordinator, members, routers } = scenario.fleet;
+    for (const member of [5, 6]) scenario.reportFalsely(member, () => ({ usable: Uint8Array.of(254, 1) }));
+    for (const member of members.slice(0, 3)) member.work(coordinator, scenario.closeMs);
+    coordinator.tick(scenario.closeMs + coordinator.context.timings.reportGraceMs);
+    scenario.finish(members.slice(0, 5)).expectExactly(routers);
+  });
+
+  it('proposes at the timeout if the slow members never report', () => {
+    const scenario = start().contribute();
+    const { coordinator, members } = scenario.fleet;
+    for (const member of [5, 6]) scenario.reportFalsely(member, () => ({ usable: Uint8Array.of(254, 1) }));
+    for (const member of members.slice(0, 3)) member.work(coordinator, scenario.closeMs);
+    coordinator.tick(scenario.closeMs + coordinator.context.timings.proposalTimeoutMs);
+    expect(scenario.round.proposal?.set.excluded).toEqual([{ router: 'router-0', reason: 'unusable' }]);
+  });
+
+  it('stops reading a report at its first unjustified dispute', () => {
+    const scenario = start().contribute();
+    const disputes = scenario.openAs(6).opened.seeds.map((seeds = new Map(), index) => ({
+      index,
+      seeds: boxPlaintext(scenario.round.verified.epoch.pieces, 6 as MemberIndex, seeds),
+    }));
+    const recomputations = jest.spyOn(InputProofs.prototype, 'findFalseShares');
+    scenario.reportFalsely(6, () => ({ disputes }));
+    scenario.finish(scenario.fleet.members.slice(0, 6));
+    expect(recomputations).toHaveBeenCalledTimes(1);
+    expect(disputedRouters(scenario.round)).toEqual(['router-0']);
+    expect(scenario.convictions).toEqual(['wrong-check router-6']);
+  });
+
   it('rejects a dispute of a contribution that does not exist', () => {
     const disputes = [{ index: 9, seeds: random(32) }];
     expect(
@@ -223,6 +258,16 @@ describe('with t - 1 malicious members', () => {
           .reportFalsely(6, () => ({ disputes })),
       ),
     ).toBe('invalid');
+  });
+});
+
+describe('when a bug makes members compute wrong shares', () => {
+  it('publishes no seeds of honest routers', () => {
+    const scenario = start().contribute();
+    jest.spyOn(InputProofs.prototype, 'confirmsShares').mockReturnValue(false);
+    const reports = [...scenario.finish().round.reports.values()];
+    expect(scenario.round.phase).toBe('aborted');
+    expect(reports.map((entry) => entry.report.disputes)).toEqual(Array(7).fill(undefined));
   });
 });
 

@@ -13,8 +13,8 @@ import {
 import { ensure } from '../checks/check';
 import { ownKey } from '../fleet/fleet-view';
 import { type Step } from '../role';
-import { deriveSet, openReport, verifyVote } from '../round/decision';
-import { areEnoughGroups, reachesMinimum, roundBinding } from '../round/verified-round';
+import { bitOf, deriveSet, openReport, verifyVote } from '../round/decision';
+import { areEnoughGroups, isUsable, reachesMinimum, roundBinding } from '../round/verified-round';
 import { sameBytes, signDocument } from '../wire/documents';
 import { canAbort, isRepeated, noChange, getMemberId } from './round-helpers';
 import {
@@ -112,6 +112,7 @@ function proposeOrAbort(
   if (!all && (round.reports.size < needed || waited < context.timings.reportGraceMs)) {
     return waited >= context.timings.proposalTimeoutMs ? [abort(round, context, 'no_valid_proposal', nowMs)] : [];
   }
+  if (config.verified_inputs && waited < context.timings.proposalTimeoutMs && dependsOnMissingReports(round)) return [];
   const reports = [...round.reports.values()].sort((a, b) => a.report.member - b.report.member);
   const opened = reports.map((entry) => entry.report);
   const set = deriveSet(round.verified, round.headers, opened);
@@ -121,6 +122,19 @@ function proposeOrAbort(
   const secretKey = ownKey(round.verified.view, context.identity);
   const proposal = signDocument(proposalMessage, config.fleet, body, secretKey);
   return [{ type: 'round-proposed', key, proposal }];
+}
+
+/**
+ * Returns whether the missing reports could still make an unusable contribution usable. Checking proofs can take honest
+ * members longer than the grace period, so malicious members that report early could otherwise exclude any router.
+ */
+function dependsOnMissingReports({ headers, reports, verified: round }: RoundState): boolean {
+  const bitmaps = [...reports.values()].map(({ report }) => report.usable);
+  const missing = round.epoch.size - bitmaps.length;
+  return headers.some((_, index) => {
+    const usable = bitmaps.filter((bitmap) => bitOf(bitmap, index)).length;
+    return !isUsable(round, usable) && isUsable(round, usable + missing);
+  });
 }
 
 function voteTimeouts(round: RoundState, context: CoordinatorContext, key: string, nowMs: number): CoordinatorEvent[] {

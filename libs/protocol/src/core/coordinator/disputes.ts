@@ -1,6 +1,14 @@
 /** Builds the evidence that names senders of invalid inputs, and members that misreport them (docs/verified-inputs.md). */
 import { holds, merkleTree } from '@secagg/crypto';
-import { type Bytes, type Evidence, type PartyId, type Report, type Signed } from '@secagg/schema';
+import {
+  type Bytes,
+  type Contribution,
+  type Evidence,
+  type PartyId,
+  type Report,
+  type Signed,
+  type SubsetMask,
+} from '@secagg/schema';
 import { encodeEvidence, ProvenMisbehaviour, signedCertificate } from '../../accountability/evidence/verify-evidence';
 import { bitOf, type CheckedHeader } from '../round/decision';
 import { type VerifiedRound } from '../round/verified-round';
@@ -38,25 +46,61 @@ export function checkInputProof(round: VerifiedRound, { header, signed }: Checke
   );
 }
 
+type Dispute = NonNullable<Report['disputes']>[number];
+type Opening = { readonly piece: SubsetMask; readonly seed: Bytes };
+
+/**
+ * The false shares that each dispute has shown, with their seeds. Disputes are settled again after every report, and
+ * recomputing their shares would block the coordinator for seconds.
+ */
+const falseSharesByDispute = new WeakMap<Dispute, readonly Opening[]>();
+
+/** Returns a report's disputes, up to and including the first that is known to be unjustified. */
+function listRelevantDisputes({ disputes = [] }: Report): readonly Dispute[] {
+  const unjustified = disputes.findIndex((dispute) => falseSharesByDispute.get(dispute)?.length === 0);
+  return unjustified < 0 ? disputes : disputes.slice(0, unjustified + 1);
+}
+
 /** Returns the routers that a member disputes. {@link evidenceOfDisputes} needs their contributions. */
 export const disputedRouters = ({ reports, headers }: RoundState): PartyId[] => [
   ...new Set(
     [...reports.values()]
-      .flatMap(({ report }) => report.disputes ?? [])
+      .flatMap(({ report }) => listRelevantDisputes(report))
       .map(({ index }) => headers[index].header.router),
   ),
 ];
 
+/** Returns the false shares that a member's dispute shows. If there are none, the dispute is unjustified. */
+function findFalseShares(
+  { verified: round, headers }: RoundState,
+  { member }: Report,
+  dispute: Dispute,
+  { commitments, ciphertext }: Pick<Contribution, 'commitments' | 'ciphertext'>,
+): readonly Opening[] {
+  const known = falseSharesByDispute.get(dispute);
+  if (known) return known;
+  const { header } = headers[dispute.index];
+  const [proofs, { proof }] = [round.proofs(), header];
+  const seeds = readSeeds(round, member, header.router, dispute.seeds.slice(), commitments);
+  const openings =
+    proofs && proof && seeds
+      ? proofs
+          .findFalseShares(proofContext(round, header), { ciphertext, proof }, seeds)
+          .map((piece) => ({ piece, seed: seeds.get(piece) as Bytes }))
+      : [];
+  falseSharesByDispute.set(dispute, openings);
+  return openings;
+}
+
 /**
  * Settles the disputes in the reports received so far. A justified dispute convicts the router, and every member that
- * confirmed a false share. An unjustified dispute convicts its author. Returns one item for each convicted party and
- * kind.
+ * confirmed a false share. An unjustified dispute convicts its author, whose remaining disputes are ignored so that a
+ * malicious member cannot overload the coordinator. Returns one item for each convicted party and kind.
  */
 export function evidenceOfDisputes(state: RoundState, stored: StoredContributions): Bytes[] {
   const { verified: round, headers } = state;
-  const proofs = round.proofs();
   const reports = [...state.reports.values()];
-  if (!proofs || reports.every(({ report }) => !report.disputes)) return [];
+  if (reports.every(({ report }) => !report.disputes)) return [];
   const tree = merkleTree(headers.map(({ hash }) => hash));
   const [routers, members] = [new Map<PartyId, Bytes>(), new Map<number, Bytes>()];
   const accuseMember = (
@@ -73,24 +117,24 @@ export function evidenceOfDisputes(state: RoundState, stored: StoredContribution
     );
   };
   for (const author of reports)
-    for (const { index, seeds: revealed } of author.report.disputes ?? []) {
+    for (const dispute of listRelevantDisputes(author.report)) {
+      const { index } = dispute;
       const { header, signed } = headers[index];
       // Skip reports that were received after the caller loaded the contributions.
-      if (!header.proof || !stored.has(header.router)) continue;
+      if (!stored.has(header.router)) continue;
       const { commitments, ciphertext } = storedParts(stored, header.router);
-      const seeds = readSeeds(round, author.report.member, header.router, revealed.slice(), commitments) ?? new Map();
-      const falseShares = proofs.findFalseShares(
-        proofContext(round, header),
-        { ciphertext, proof: header.proof },
-        seeds,
-      );
-      if (falseShares.length === 0) accuseMember(author, index, { commitments });
-      for (const piece of falseShares) {
-        const input = { ciphertext, commitments, opening: { piece, seed: seeds.get(piece) as Bytes } };
+      const openings = findFalseShares(state, author.report, dispute, { commitments, ciphertext });
+      if (openings.length === 0) {
+        accuseMember(author, index, { commitments });
+        break;
+      }
+      for (const opening of openings) {
+        const input = { ciphertext, commitments, opening };
         if (!routers.has(header.router))
           routers.set(header.router, accuse(round, 'invalid-input', header.router, [signed], input));
         for (const other of reports)
-          if (bitOf(other.report.usable, index) && holds(other.report.member, piece)) accuseMember(other, index, input);
+          if (bitOf(other.report.usable, index) && holds(other.report.member, opening.piece))
+            accuseMember(other, index, input);
       }
     }
   return [...routers.values(), ...members.values()];

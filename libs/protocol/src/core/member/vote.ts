@@ -64,7 +64,8 @@ export function report(state: MemberState, opened: OpenedViews): Step<MemberEven
     if (opened.seeds[i] && !isRevokedSince(state.view, round.view, router)) usable[i >> 3] |= 1 << (i & 7);
   });
   const list = { headers_root: opened.root, count: opened.headers.length };
-  const body: Report = { ...roundBinding(round), member, ...list, usable, ...listDisputes(opened.disputed) };
+  const disputes = listDisputes(opened.seeds.filter(Boolean).length, opened.disputed);
+  const body: Report = { ...roundBinding(round), member, ...list, usable, ...disputes };
   const signed = signDocument(reportMessage, round.config.fleet, body, voteSecret(state, round));
   return { events: [{ type: 'reported', key: round.key, epoch: round.config.epoch, report: signed }], reply: signed };
 }

@@ -112,10 +112,19 @@ export function disputeShares(
 const MAX_DISPUTES = 128;
 const MAX_DISPUTED_SEED_BYTES = 64 * 1024;
 
-/** Returns the `disputes` field of a report. Contributions beyond its capacity are only marked as unusable. */
-export function listDisputes(disputed: ReadonlyMap<number, Bytes> = new Map()): Pick<Report, 'disputes'> {
+/**
+ * Returns the `disputes` field of a report. Contributions beyond its capacity are only marked as unusable.
+ *
+ * A member that finds more false shares than true ones disputes nothing, because the likely cause is a bug in the
+ * member. If t members with the same bug published their seeds, the coordinator could decrypt honest routers' vectors.
+ * @param confirmed The number of contributions whose shares the member confirmed.
+ */
+export function listDisputes(
+  confirmed: number,
+  disputed: ReadonlyMap<number, Bytes> = new Map(),
+): Pick<Report, 'disputes'> {
   const all = [...disputed].map(([index, seeds]) => ({ index, seeds }));
-  if (all.length === 0) return {};
+  if (all.length === 0 || all.length > confirmed) return {};
   return { disputes: all.slice(0, Math.min(MAX_DISPUTES, Math.floor(MAX_DISPUTED_SEED_BYTES / all[0].seeds.length))) };
 }
 
