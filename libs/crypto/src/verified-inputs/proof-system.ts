@@ -4,6 +4,10 @@
  *
  * The ciphertext includes one verifier share for each piece, so any party can verify the proof. Each committee member
  * confirms that the shares of the pieces that it holds follow from their seeds.
+ *
+ * The proof is fully linear (Boneh, Boyle, Corrigan-Gibbs, Gilboa and Ishai, "Zero-Knowledge Proofs on Secret-Shared
+ * Data via Fully Linear PCPs", CRYPTO 2019), like those of Prio (Corrigan-Gibbs and Boneh, NSDI 2017) and Prio3
+ * (draft-irtf-cfrg-vdaf). This particular construction has had no outside review.
  */
 import { type InputProof, type MemberIndex, type RandomBytes, SecaggError, type SubsetMask } from '@secagg/schema';
 import { type RouterPad } from '../pad/keystream';
