@@ -6,6 +6,7 @@ import { partyInRole } from './fleet.mjs';
 import { parse } from './messages.mjs';
 import { worstCaseUnits } from './privacy.mjs';
 import { fitsSuite } from './rlwe.mjs';
+import { checkVerifiedInputs } from './verified-inputs/parameters.mjs';
 
 // Runs the checks that come before the epoch certificate is verified: the signer and the signature.
 export function openAnnouncement(documents, bytes) {
@@ -89,6 +90,7 @@ export function checkAnnouncement(documents, epoch, config) {
       'too little noise: the worst-case cost exceeds max_round_rho_units',
     );
   }
+  checkVerifiedInputs(rules, config);
   return rules;
 }
 

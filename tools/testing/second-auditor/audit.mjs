@@ -1,4 +1,5 @@
-// Verifies the transcript of one round. This implementation is based only on docs/protocol.md.
+// Verifies the transcript of one round. This implementation is based only on docs/protocol.md and
+// docs/verified-inputs.md.
 //
 //   node tools/testing/second-auditor/audit.mjs DIR [AUTHORITY_PUBLIC_KEY]
 //
@@ -40,7 +41,7 @@ export function audit(directory, authority) {
   const { reports, hash: reportsHash } = openReports(context, headers, transcript.reports);
   const { groups, leftOut } = deriveSet(context, headers, reports);
   checkDecided(decision, groups, reportsHash);
-  const ciphertexts = openCiphertexts(config, headers, groups);
+  const ciphertexts = openCiphertexts(context, headers, groups);
   const counts = openAnswers(context, decision, groups, transcript.answers);
   const sums = checkSums(context, decision, groups, ciphertexts, counts, transcript.pieces, transcript.sums);
 
@@ -51,7 +52,7 @@ export function audit(directory, authority) {
   );
   check(transcript.signal !== undefined, 'malformed', 'signal.json is missing');
   const result = buildResult(config, groups, leftOut, sums, computeCost(config, groups));
-  compareWithPublished(result, transcript.signal);
+  compareWithPublished(config, groups, result, transcript.signal);
   const verdict = result.implausible ? ', implausible: nothing is published' : '';
   return `round ${config.round}, ${result.participants.length} routers in ${groups.length} group(s)${verdict}`;
 }

@@ -2,14 +2,18 @@
 import { getDimension } from './messages.mjs';
 import { addInto, subtractFrom, unpack } from './packing.mjs';
 import { latticeCipher } from './rlwe.mjs';
+import { createVerifiedCipher } from './verified-inputs/cipher.mjs';
 
 // Returns the cipher for the round's suite:
-// - `key` is the dimension and word size of the piece sums.
-// - `open` parses and validates a ciphertext.
+// - `open` parses and validates a ciphertext, and `openPiece` does the same for a piece sum.
+// - `verify` checks the proof of a parsed ciphertext. It exists only in rounds with verified inputs.
 // - `total` adds the ciphertexts, subtracts the pieces and returns the resulting words.
-export function createCipher(config) {
+export function createCipher({ config, epoch }) {
+  if (config.verified_inputs) return createVerifiedCipher(config, epoch.committee);
   const dimension = getDimension(config);
-  return config.suite === 'pad' ? padCipher(dimension, config.layout.word_bits) : latticeCipher(config, dimension);
+  const cipher =
+    config.suite === 'pad' ? padCipher(dimension, config.layout.word_bits) : latticeCipher(config, dimension);
+  return { ...cipher, openPiece: (bytes, what) => unpack(bytes, cipher.key.dimension, cipher.key.bits, what) };
 }
 
 const padCipher = (dimension, bits) => ({

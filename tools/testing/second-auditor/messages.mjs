@@ -39,6 +39,8 @@ const roster = message(16 * MIB, {
   ),
 });
 
+const scoredLimit = { max_scored_per_router: f.uint(0, 2 ** 30) };
+
 const clusterPolicyFields = f.map({
   cluster: f.cluster,
   members: f.sorted(0, 20_000, f.name),
@@ -53,6 +55,7 @@ const clusterPolicyFields = f.map({
   min_delta_inverse: f.uint(2, Number.MAX_SAFE_INTEGER),
   unsafe_no_noise: f.bool,
   quarantine_rounds: f.optional(f.uint(1, 10_000)),
+  verified_inputs: f.optional(f.map({ max_requests_per_router: f.uint(1, 2 ** 30), ...scoredLimit })),
 });
 
 const clusterPolicy = (value, path) => {
@@ -61,6 +64,11 @@ const clusterPolicy = (value, path) => {
     value.budget_protects !== 'event' || !value.privacy_units.includes('router'),
     'invalid',
     `${path}.budget_protects: event cannot be combined with the privacy unit router`,
+  );
+  check(
+    value.verified_inputs === undefined || !value.privacy_units.includes('router'),
+    'invalid',
+    `${path}.verified_inputs: cannot be combined with the privacy unit router`,
   );
 };
 
@@ -187,6 +195,7 @@ const announcement = message(2 * MIB, {
   combination: f.oneOf('sum', 'median', 'trimmed-mean'),
   min_participants_per_group: f.uint(1, MILLION),
   max_participants: f.uint(1, MILLION),
+  verified_inputs: f.optional(f.map(scoredLimit)),
 });
 
 const header = message(4096, {
@@ -202,6 +211,7 @@ const header = message(4096, {
   ciphertext_digest: f.digest,
   commitments_digest: f.digest,
   box_digests: f.array(1, 30, f.digest),
+  proof: f.optional(f.map({ part_digests: f.array(3, 3, f.digest), share_digests: f.array(1, 30, f.digest) })),
 });
 
 const inRound = {
@@ -219,6 +229,9 @@ const report = message(130 * KIB, {
   headers_root: f.digest,
   count: f.uint(0, MILLION),
   usable: f.bytes(0, 125_000),
+  disputes: f.optional(
+    f.array(1, 128, f.map({ index: f.uint(0, MILLION - 1), seeds: f.bytes(0, 8192) }), (entry) => entry.index),
+  ),
 });
 
 const readyVote = f.map({

@@ -1,4 +1,5 @@
 // Detects groups whose sums could not have come from honest routers (docs/protocol.md, "The signal").
+import { deriveBounds } from './verified-inputs/parameters.mjs';
 
 const COUNT_OF = { successes: 'samples', latency: 'samples', quality: 'quality_samples', cost: 'cost_samples' };
 
@@ -12,12 +13,13 @@ export function implausibleGroups(config, groups, values) {
 
 export const computeNorm = (values) => Math.sqrt(values.reduce((sum, value) => sum + value * value, 0));
 
-function findViolation({ suite, layout, privacy }, size, values) {
+function findViolation(config, size, values) {
+  const { suite, layout, privacy } = config;
   if (suite !== 'pad' && values.every((value) => value === -(2 ** (layout.word_bits - 1))))
     return { reason: 'spoiled' };
   const { keys, fields } = layout;
   const deviation = Math.sqrt((size * privacy.noise_variance_numerator) / privacy.noise_variance_denominator);
-  const noise = 12 * deviation;
+  const noise = config.verified_inputs ? size * Number(deriveBounds(config).nu) : 12 * deviation;
   if (layout.vector) {
     const variance = (size * privacy.noise_variance_numerator) / privacy.noise_variance_denominator;
     const longest = size * privacy.clip_norm + Math.sqrt(variance * layout.vector.length) + noise;

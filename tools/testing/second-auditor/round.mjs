@@ -91,6 +91,11 @@ function openHeader(context, { name, header: bytes, ciphertext }) {
     'invalid',
     `${what}: expected ${epoch.members.length} box digests, got ${header.box_digests.length}`,
   );
+  check(
+    header.proof?.share_digests.length === (config.verified_inputs ? epoch.members.length : undefined),
+    'invalid',
+    `${what}: expected ${config.verified_inputs ? `a proof with ${epoch.members.length} share digests` : 'no proof'}`,
+  );
   check(header.router === name, 'invalid', `${what}: the file contains the header of ${header.router}`);
   return { ...header, hash: domainHash('contribution-header', signed.body), ciphertext };
 }
@@ -132,6 +137,7 @@ export function openReports(context, headers, entries) {
       'bad_proposal',
       `${what}: padding bits in the usable bitmap must be zero`,
     );
+    if (report.disputes) checkDisputes(context.config, report, what);
     signedParts.push(signed.body, signed.signature);
     return report;
   });
@@ -141,6 +147,12 @@ export function openReports(context, headers, entries) {
   );
   check(reports.length > 0, 'bad_proposal', 'the transcript contains no reports');
   return { reports, hash: domainHash('reports', ...signedParts) };
+}
+
+function checkDisputes(config, { disputes, count }, what) {
+  check(config.verified_inputs !== undefined, 'invalid', `${what}: disputes require a round with verified inputs`);
+  const { index } = disputes.at(-1);
+  check(index < count, 'invalid', `${what}: expected a disputed index below ${count}, got ${index}`);
 }
 
 export function deriveSet(context, headers, reports) {
@@ -180,8 +192,8 @@ export function checkDecided(decision, groups, reportsHash) {
 
 // Parses every ciphertext in the transcript. Each contribution in the decided set must have one. Transcripts from
 // earlier releases also include the ciphertexts of excluded contributions.
-export function openCiphertexts(config, headers, groups) {
-  const cipher = createCipher(config);
+export function openCiphertexts(context, headers, groups) {
+  const cipher = createCipher(context);
   const words = new Map();
   const decided = new Set(groups.flatMap(({ members }) => members));
   for (const header of headers) {
@@ -192,6 +204,7 @@ export function openCiphertexts(config, headers, groups) {
     }
     words.set(header, cipher.open(header.ciphertext, what));
     check(domainHash('ciphertext-digest', header.ciphertext).equals(header.ciphertext_digest), 'wrong_digest', what);
+    cipher.verify?.(header, words.get(header), what);
   }
   return words;
 }
@@ -238,7 +251,7 @@ export function openAnswers(context, decision, groups, entries) {
 
 export function checkSums(context, decision, groups, ciphertextWords, counts, pieces, sums) {
   const { config, epoch } = context;
-  const cipher = createCipher(config);
+  const cipher = createCipher(context);
   const names = groups.flatMap(({ group }) => epoch.committee.pieces.map((piece) => `${group}-${piece}`));
   checkNames(pieces, names, 'pieces');
   checkNames(
@@ -257,7 +270,7 @@ export function checkSums(context, decision, groups, ciphertextWords, counts, pi
         'wrong_answer',
         `${what}: expected at least ${epoch.threshold} holders to sign its hash, got ${signers}`,
       );
-      return unpack(words, cipher.key.dimension, cipher.key.bits, what);
+      return cipher.openPiece(words, what);
     });
     const total = cipher.total(
       members.map((header) => ciphertextWords.get(header)),

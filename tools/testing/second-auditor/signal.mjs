@@ -4,6 +4,7 @@ import { centred } from './packing.mjs';
 import { computeNorm, implausibleGroups } from './plausibility.mjs';
 
 const TOLERANCE = 1e-13;
+const DELTA_TOLERANCE = 1e-12;
 
 const centredSums = (config, sums) =>
   sums.map((words) => Array.from(words, (word) => centred(word, config.layout.word_bits)));
@@ -122,9 +123,15 @@ function decodeMean(field, count, sigma) {
   return { value, unclamped, error, clamped: value !== unclamped };
 }
 
+// With verified inputs, routers truncate their noise, which increases delta (docs/verified-inputs.md, "Auditing").
+function computeTruncatedDelta({ epsilon, delta }, groups) {
+  const largestGroup = Math.max(...groups.map(({ members }) => members.length));
+  return Math.min(1, delta + (1 + Math.exp(epsilon)) * largestGroup * 2 ** -58);
+}
+
 // The specification defines epsilon as a minimum but does not prescribe how to compute it. The published value is
 // therefore accepted if it differs from ours only by rounding error.
-export function compareWithPublished(result, bytes) {
+export function compareWithPublished(config, groups, result, bytes) {
   const text = bytes.toString('utf8');
   let published;
   try {
@@ -137,6 +144,12 @@ export function compareWithPublished(result, bytes) {
   if (typeof given === 'number' && ours !== null && Math.abs(given - ours) <= TOLERANCE * ours) {
     result.privacy.epsilon = given;
     result.signal.privacy_budget_used = given;
+  }
+  if (config.verified_inputs && ours !== null) {
+    const delta = computeTruncatedDelta(result.privacy, groups);
+    const givenDelta = published?.privacy?.delta;
+    const isClose = typeof givenDelta === 'number' && Math.abs(givenDelta - delta) <= DELTA_TOLERANCE * delta;
+    result.privacy.delta = isClose ? givenDelta : delta;
   }
   const expected = `${JSON.stringify(result, null, 2)}\n`;
   if (bytes.equals(Buffer.from(expected))) return;
