@@ -202,8 +202,8 @@ export function openCiphertexts(context, headers, groups) {
       check(!decided.has(header), 'malformed', `${what} is missing`);
       continue;
     }
-    words.set(header, cipher.open(header.ciphertext, what));
     check(domainHash('ciphertext-digest', header.ciphertext).equals(header.ciphertext_digest), 'wrong_digest', what);
+    words.set(header, cipher.open(header.ciphertext, what));
     cipher.verify?.(header, words.get(header), what);
   }
   return words;

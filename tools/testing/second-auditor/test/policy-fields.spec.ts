@@ -40,6 +40,11 @@ it.each<[unknown, boolean]>([
   expect(succeeds(() => parse('policy', bytes, 'policy'))).toBe(isAccepted);
 });
 
+const limits = (requests: number, scored: number) => ({
+  max_requests_per_router: requests,
+  max_scored_per_router: scored,
+});
+
 it.each<[string, object, boolean]>([
   ['without budget_protects', {}, true],
   ['with budget_protects = window', { budget_protects: 'window', privacy_units: ['router', 'request'] }, true],
@@ -48,6 +53,12 @@ it.each<[string, object, boolean]>([
   ['with event and both units', { budget_protects: 'event', privacy_units: ['request', 'router'] }, false],
   ['with an unknown budget_protects', { budget_protects: 'user' }, false],
   ['with budget_protects = null', { budget_protects: null }, false],
+  ['with verified inputs', { verified_inputs: limits(1, 0) }, true],
+  ['with the largest input limits', { verified_inputs: limits(2 ** 30, 2 ** 30) }, true],
+  ['with verified inputs and no requests', { verified_inputs: limits(0, 0) }, false],
+  ['with too many scored requests', { verified_inputs: limits(1, 2 ** 30 + 1) }, false],
+  ['with only one input limit', { verified_inputs: { max_requests_per_router: 1 } }, false],
+  ['with verified inputs and the unit router', { verified_inputs: limits(1, 0), privacy_units: ['router'] }, false],
 ])('agrees with the library on a policy %s', (_, change, isAccepted) => {
   const policy = decodeCanonical(body) as { clusters: object[] };
   const bytes = encodeCanonical({ ...policy, clusters: [{ ...policy.clusters[0], ...change }] });

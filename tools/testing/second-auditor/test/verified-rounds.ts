@@ -1,0 +1,120 @@
+/** Runs rounds with verified inputs in the first implementation, and audits their files with both implementations. */
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { dirname, join } from 'node:path';
+import {
+  auditFiles,
+  type Identity,
+  LocalFleet,
+  type RoundPlan,
+  roundOf,
+  runCommittee,
+  type TranscriptFiles,
+  type VerifiedRound,
+  buildContribution,
+} from '@secagg/protocol';
+import { accumulate, type Bytes, type ClusterPolicy, defaultFields } from '@secagg/schema';
+import { unsafeSeededRandom } from '@secagg/testbed/random';
+import { audit } from '../audit.mjs';
+
+export const now = Date.UTC(2026, 0, 1);
+export const random = unsafeSeededRandom('verified rounds');
+
+export interface RoundOptions {
+  readonly routers?: number;
+  readonly committee?: { readonly size: number; readonly threshold: number };
+  readonly keys?: number;
+  readonly rho?: number | 'unsafe-none';
+  readonly cluster?: Partial<ClusterPolicy>;
+  readonly plan?: Partial<RoundPlan>;
+  /** The number of routers, counted from the end, that do not contribute. */
+  readonly dropped?: number;
+  /** The number of members, counted from the end, that are unreachable. */
+  readonly absent?: number;
+  /** Builds the first router's contribution, which the coordinator then accepts without any checks. */
+  readonly forge?: (round: VerifiedRound, identity: Identity) => Bytes;
+}
+
+/** Builds the vector of router r, which has r + 1 requests for each of the first and the last key. */
+function buildVector({ config: { layout } }: VerifiedRound, r: number): Float64Array {
+  const rows = [layout.keys[0], layout.keys[layout.keys.length - 1]].flatMap((key) =>
+    Array.from({ length: r + 1 }, (_, i) => ({
+      model: 'm',
+      task: key.slice(2),
+      success: i % 3 > 0,
+      latency_s: 7.3 * i,
+      ...(i < 2 && { quality: 0.35 * (i + 1) }),
+      ...(i % 2 === 0 && { cost_usd: 0.002, tokens: 900 }),
+    })),
+  );
+  return accumulate(layout, rows).vector;
+}
+
+export function runRound(options: RoundOptions) {
+  const { routers = 4, committee = { size: 3, threshold: 2 }, keys = 3, rho = 0.5, dropped = 0, absent = 0 } = options;
+  const fleet = new LocalFleet({
+    routers,
+    committee,
+    random: unsafeSeededRandom('fleet'),
+    nowMs: now,
+    policy: { suites: ['pad', 'rlwe-4096'] },
+    cluster: {
+      privacy_units: ['request'],
+      unsafe_no_noise: true,
+      verified_inputs: { max_requests_per_router: 200, max_scored_per_router: 10 },
+      ...options.cluster,
+    },
+  });
+  fleet.startEpoch(now);
+  const { key } = fleet.announce(
+    {
+      keys: Array.from({ length: keys }, (_, k) => `m:t${1000 + k}`),
+      fields: defaultFields({ quality: true, cost: true }),
+      maxRequestsPerRouter: 5000,
+      minParticipantsPerGroup: 3,
+      maxParticipants: 16,
+      groups: 1,
+      suite: 'pad',
+      privacy: { unit: 'request', rho, deltaInverse: 1_000_000 },
+      sendDelayMs: 0,
+      durationMs: 1000,
+      ...options.plan,
+    },
+    now,
+  );
+  const { coordinator } = fleet;
+  const round = roundOf(coordinator.state, key).verified;
+  fleet.routers.slice(0, routers - dropped).forEach(({ identity }, r) => {
+    if (r === 0 && options.forge) {
+      const bytes = options.forge(round, identity);
+      const event = { type: 'contribution-accepted', key, router: identity.id, bytes } as const;
+      coordinator.commit({ events: [event], reply: undefined });
+    } else coordinator.contribute(key, buildContribution(round, identity, buildVector(round, r), random, now).bytes);
+  });
+  const members = fleet.members.slice(0, committee.size - absent);
+  for (const later of [1000, 3000, 6000]) runCommittee(coordinator, members, now + later);
+  return { fleet, round, transcript: coordinator.transcript(key), contributions: coordinator.contributions(key) };
+}
+
+/** Returns each auditor's verdict, which is `accepted` or a problem code. */
+export function auditTwice(files: TranscriptFiles): { first: string; second: string } {
+  const directory = mkdtempSync(join(tmpdir(), 'second-auditor-'));
+  try {
+    for (const [path, bytes] of files) {
+      mkdirSync(dirname(join(directory, path)), { recursive: true });
+      writeFileSync(join(directory, path), bytes);
+    }
+    return { first: getVerdict(() => auditFiles(files)), second: getVerdict(() => audit(directory)) };
+  } finally {
+    rmSync(directory, { recursive: true, force: true });
+  }
+}
+
+function getVerdict(run: () => unknown): string {
+  try {
+    run();
+    return 'accepted';
+  } catch (error) {
+    return (error as { code?: string }).code ?? String(error);
+  }
+}
