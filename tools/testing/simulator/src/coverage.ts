@@ -12,6 +12,8 @@ export interface Coverage {
   readonly deaths: Counts;
   /** Crash points that were reached. */
   readonly points: Counts;
+  /** Attacks on verified inputs, with keys such as `invalid-proof bad_proof` and `confirm-false-share`. */
+  readonly attacks: Counts;
 }
 
 /**
@@ -33,7 +35,7 @@ export function emptyCoverage(tables: ReadonlyMap<object, string> = new Map()): 
   for (const [table, name] of tables)
     for (const [from, next] of Object.entries(table as Phases))
       for (const to of next) transitions[`${name}: ${from} -> ${to}`] = 0;
-  return { transitions, troubles: {}, deaths: {}, points: {} };
+  return { transitions, troubles: {}, deaths: {}, points: {}, attacks: {} };
 }
 
 export const count = (counts: Counts, name: string, by = 1): void => {
@@ -41,7 +43,7 @@ export const count = (counts: Counts, name: string, by = 1): void => {
 };
 
 export function addCoverage(sum: Coverage, more: Coverage): void {
-  for (const kind of ['transitions', 'troubles', 'deaths', 'points'] as const)
+  for (const kind of ['transitions', 'troubles', 'deaths', 'points', 'attacks'] as const)
     for (const [name, times] of Object.entries(more[kind])) count(sum[kind], name, times);
 }
 

@@ -164,6 +164,24 @@ export const mutations: readonly Mutation[] = [
     find: 'isNeeded || i >= documents.length - RETAINED_DOCUMENTS;',
     replace: 'i >= documents.length - RETAINED_DOCUMENTS;',
   },
+  {
+    name: 'the coordinator accepts an invalid proof',
+    file: 'libs/protocol/src/core/coordinator/disputes.ts',
+    find: 'if (hasValidProof(round, header, ciphertext)) return;',
+    replace: 'return;',
+  },
+  {
+    name: 'members confirm a false verifier share',
+    file: 'libs/protocol/src/core/member/check-views.ts',
+    find: 'if (dispute) {',
+    replace: 'if (false) {',
+  },
+  {
+    name: 'a member that raises a false dispute is not named',
+    file: 'libs/protocol/src/core/coordinator/disputes.ts',
+    find: 'if (falseShares.length === 0) accuseMember(',
+    replace: 'if (false) accuseMember(',
+  },
 ];
 
 export const planted = (workspace: string, { file, find, replace, also }: Mutation): Plugin => ({

@@ -41,6 +41,7 @@ const command = () =>
       '--scene <name>',
       'scene that every seed runs after the faults stop (see tools/testing/simulator/src/scenes.ts)',
     )
+    .option('--verified', 'make every fleet verify inputs, and attack it (default: every fifth seed)')
     .option('--workers <n>', 'number of worker processes (default: one per core)', wholeNumber(1, 256))
     .option('--json <file>', 'write the report as JSON', outputFile);
 

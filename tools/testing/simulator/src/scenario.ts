@@ -10,9 +10,10 @@ import { finalChecks } from '@secagg/testbed/crashes/final-checks';
 import { FleetChurn } from '@secagg/testbed/crashes/fleet-churn';
 import { renewEpoch, renewFleet } from '@secagg/testbed/crashes/operator';
 import { playRound, type RoundKind } from '@secagg/testbed/crashes/play-round';
-import { type FleetKind } from '@secagg/testbed/crashes/terms';
+import { type FleetKind, fleetTerms, isVerified } from '@secagg/testbed/crashes/terms';
 import { emptyWorld, retryUntil, fetchStatus, subject, type World } from '@secagg/testbed/crashes/world';
 import { UnsafeDraw } from '@secagg/testbed/random';
+import { InputAttacks } from './input-attacks';
 import { scenes, type Stage } from './scenes';
 
 const EPOCH_LIMIT_MS = 300_000;
@@ -62,6 +63,8 @@ export async function runScenario(stage: Stage): Promise<ScenarioResult> {
   await Promise.all([...subjects.values()].map((service) => service.start()));
   const epochs = new Set([await fetchEpoch(world)]);
   const life = new FleetChurn(world);
+  const attacks = isVerified(fleet.kind) ? new InputAttacks(world, stage.recordAttack) : undefined;
+  if (attacks) stage.setReportFilter(attacks.filterReport);
   const isChanging = () => epochs.size <= stage.changes;
   for (let left = stage.rounds; (left > 0 || isChanging()) && problems.length === 0; left--) {
     if (draw.chance(0.15)) await renewEpoch(world);
@@ -69,7 +72,7 @@ export async function runScenario(stage: Stage): Promise<ScenarioResult> {
     // Bring absent nodes back regularly, because their pending observations have limited retention.
     const isBack = stage.isLong && left % MAX_ROUNDS_ABSENT === 0;
     const changing = isBack ? life.rejoin() : isChanging() || stage.isLong ? life.change() : undefined;
-    await playRound(world, draw.chance(0.7) ? 'ordinary' : draw.pick<RoundKind>(listRoundKinds(fleet.kind)));
+    await playRandomRound(world, attacks);
     await changing;
     const epoch = await fetchEpoch(world);
     epochs.add(epoch);
@@ -85,6 +88,7 @@ export async function runScenario(stage: Stage): Promise<ScenarioResult> {
   const absent = draw.chance(0.15) ? draw.pick(fleet.members) : undefined;
   if (absent && problems.length === 0) await withoutMember(world, absent);
   await Promise.all([...subjects.values()].map((service) => service.start()));
+  if (attacks && problems.length === 0) await checkAttacks(attacks);
   const scene = selectScene(stage);
   if (scene !== undefined && problems.length === 0) {
     stage.say(`running scene ${scene}`);
@@ -105,6 +109,19 @@ export async function runScenario(stage: Stage): Promise<ScenarioResult> {
   const outcomes: Record<string, number> = {};
   for (const { outcome } of rounds.values()) outcomes[outcome] = (outcomes[outcome] ?? 0) + 1;
   return { rounds: outcomes, epochChanges: epochs.size - 1 };
+}
+
+function playRandomRound(world: World, attacks: InputAttacks | undefined): Promise<void> {
+  const { draw, fleet } = world;
+  if (!draw.chance(0.7)) return playRound(world, draw.pick<RoundKind>(listRoundKinds(fleet.kind)));
+  return attacks ? attacks.playRound() : playRound(world, 'ordinary');
+}
+
+/** Checks the evidence from the rounds with faults, and then attacks one round without faults. */
+async function checkAttacks(attacks: InputAttacks): Promise<void> {
+  await attacks.checkEvidence();
+  await attacks.playRound(true);
+  await attacks.checkEvidence();
 }
 
 /** Marks rounds that the coordinator may have deleted or will delete soon. They were checked when they finished. */
@@ -140,7 +157,7 @@ const listRoundKinds = (kind: FleetKind): readonly RoundKind[] => [
   'abort',
   'transfer',
   'observe',
-  kind === 'noisy' ? 'ordinary' : 'signal',
+  fleetTerms(kind).privacyUnit === 'request' ? 'ordinary' : 'signal',
 ];
 
 function createWorld(stage: Stage): World {

@@ -13,6 +13,7 @@ import { type FleetKind } from '@secagg/testbed/crashes/terms';
 import { type Witness } from '@secagg/testbed/crashes/witness';
 import { retryUntil, fetchStatus, type Subject, subject, type World } from '@secagg/testbed/crashes/world';
 import { type Loss } from './faults/network-faults';
+import { type ReportFilter } from './input-attacks';
 
 /** Describes the workload of a simulation. */
 export interface Workload {
@@ -26,6 +27,8 @@ export interface Workload {
   readonly isLong: boolean;
   /** A key of `scenes`. By default, the seed determines whether a scene runs, and which one. */
   readonly scene?: string | undefined;
+  /** Whether the fleet verifies inputs and is attacked. By default, the seed determines this. */
+  readonly verified?: boolean | undefined;
 }
 
 /** The controls that the simulator offers to the scenario. Scenes receive a subset. */
@@ -38,6 +41,10 @@ export interface Stage extends Workload {
   urlOf(name: string): string;
   /** Sets the observer of the traffic between the nodes and the coordinator. */
   setWitness(witness: Witness): void;
+  /** Passes every member's report through a filter before the member signs it. */
+  setReportFilter(filter: ReportFilter): void;
+  /** Counts an attack on verified inputs for the coverage report. */
+  readonly recordAttack: (attack: string) => void;
   /** Stops injecting random faults. */
   calm(): void;
   /** Returns whether a client is still waiting for a lost response. */

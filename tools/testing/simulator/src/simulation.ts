@@ -2,11 +2,13 @@
 import { existsSync, mkdtempSync, readdirSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { type FleetKind, isVerified } from '@secagg/testbed/crashes/terms';
 import { UnsafeDraw } from '@secagg/testbed/random';
 import { count, type Coverage, emptyCoverage, messageKind, tableNames } from './coverage';
 import { Chaos } from './faults/chaos';
 import { type Mix, selectMix } from './faults/mix';
 import { NetworkFaults } from './faults/network-faults';
+import { type ReportFilter } from './input-attacks';
 import { EventLog } from './platform/event-log';
 import { markAsBackup } from './platform/databases';
 import { BEGINNING_MS } from './platform/globals';
@@ -66,6 +68,10 @@ const MEMORY = '/dev/shm';
 const DESCRIPTORS = '/proc/self/fd';
 /** The name of the test driver's party. It never crashes, and its messages are always delivered. */
 const STAGE = 'stage';
+/** Every fifth seed, starting with seed 4, verifies inputs. */
+const VERIFIED_EVERY = 5;
+/** The error that a coordinator logs for new evidence. The scenario checks which parties the evidence names. */
+const EVIDENCE_LOGGED = 'recorded proof of misbehaviour';
 const nothing: Scenario.ScenarioResult = { rounds: {}, epochChanges: 0 };
 
 export async function simulate(
@@ -91,6 +97,8 @@ class Simulation {
   private readonly networkFaults: NetworkFaults;
   private readonly chaos: Chaos;
   private readonly sizes: Sizes[] = [];
+  private readonly kind: FleetKind;
+  private reportFilter: ReportFilter = (honest) => honest;
   private witness: Parameters<Stage['setWitness']>[0] | undefined;
 
   constructor(
@@ -101,7 +109,11 @@ class Simulation {
     print?: (line: string) => void,
   ) {
     const { scheduler } = platform;
-    this.log = new EventLog(scheduler, (party, text) => this.trouble(party, `logged an error: ${text}`), print);
+    this.kind = selectKind(seed, course.verified);
+    const onError = (party: string, text: string) => {
+      if (!(isVerified(this.kind) && text.startsWith(EVIDENCE_LOGGED))) this.trouble(party, `logged an error: ${text}`);
+    };
+    this.log = new EventLog(scheduler, onError, print);
     this.networkFaults = new NetworkFaults(mix, seed, (from) => from === STAGE);
     this.chaos = new Chaos(mix, seed, scheduler, this.machines, this.networkFaults, this.log);
     const tables = tableNames(platform.programs);
@@ -117,6 +129,7 @@ class Simulation {
         if (this.chaos.passed(point)) count(this.coverage.deaths, `${role} ${point}`);
       },
       moved: (table, from, to) => count(this.coverage.transitions, `${tables.get(table)}: ${from} -> ${to}`),
+      filterReport: (honest, opened) => this.reportFilter(honest, opened),
     });
   }
 
@@ -184,13 +197,17 @@ class Simulation {
     return {
       seed: this.seed,
       folder: this.folder,
-      kind: new UnsafeDraw(`${this.seed}/kind`).pick(['exact', 'exact', 'noisy']),
+      kind: this.kind,
       ...this.course,
       urlOf: (party) => `http://${this.getAddress(party)}:${PORT}`,
       add: (party, program, configFile) => this.add(party, program, configFile),
       setWitness: (witness) => {
         this.witness = witness;
       },
+      setReportFilter: (filter) => {
+        this.reportFilter = filter;
+      },
+      recordAttack: (attack) => count(this.coverage.attacks, attack),
       calm: () => this.chaos.calm(),
       isAwaited: () => this.platform.network.isAwaited,
       lose: (loss) => this.networkFaults.lose(loss),
@@ -287,6 +304,12 @@ class Simulation {
 
 /** One round exposes most bugs, but some depend on state left over from a previous round. */
 const selectRoundCount = (seed: string): number => new UnsafeDraw(`${seed}/rounds`).pick([1, 1, 1, 2]);
+
+function selectKind(seed: string, verified = Number(seed) % VERIFIED_EVERY === VERIFIED_EVERY - 1): FleetKind {
+  const kind = new UnsafeDraw(`${seed}/kind`).pick(['exact', 'exact', 'noisy'] as const);
+  if (!verified) return kind;
+  return kind === 'noisy' ? 'verified-noisy' : 'verified';
+}
 
 const formatError = (error: unknown): string =>
   error instanceof Error ? (error.stack ?? error.message) : String(error);

@@ -7,7 +7,7 @@ import { type Outcome } from '../simulation';
 
 /** @returns the exit status, which is 1 if a bug goes undetected */
 export async function plantFaults(
-  { seeds, seed: first, json, plant, mix, scene, trace }: SimulatorCommand,
+  { seeds, seed: first, json, plant, mix, scene, verified, trace }: SimulatorCommand,
   session: Session,
   print: (text: string) => void,
 ): Promise<number> {
@@ -18,7 +18,7 @@ export async function plantFaults(
     let finder: Outcome | undefined;
     await runSimulations(
       { ...session, mutation, trace },
-      () => (!finder && next < first + seeds ? { seed: next++, mix, scene } : undefined),
+      () => (!finder && next < first + seeds ? { seed: next++, mix, scene, verified } : undefined),
       (outcome) => {
         if (outcome.problems.length > 0 && !(finder && finder.seed < outcome.seed)) finder = outcome;
       },

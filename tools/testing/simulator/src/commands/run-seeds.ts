@@ -11,15 +11,15 @@ const PROGRESS_EVERY = 50;
 
 /** @returns the exit status */
 export async function runSeeds(
-  { seeds, seed: first, json, without, mix, trace, rounds, changes, scene }: SimulatorCommand,
+  { seeds, seed: first, json, without, mix, trace, rounds, changes, scene, verified }: SimulatorCommand,
   session: Session,
   print: (text: string) => void,
 ): Promise<number> {
   const report = emptyReport();
   const startedMs = performance.now();
-  const chosen = { rounds, changes, scene };
+  const chosen = { rounds, changes, scene, verified };
   const more = Object.fromEntries(Object.entries(chosen).filter(([, value]) => value !== undefined));
-  const given = Object.entries(more).map(([name, value]) => ` --${name} ${value}`);
+  const given = Object.entries(more).map(([name, value]) => (value === true ? ` --${name}` : ` --${name} ${value}`));
   let next = first;
   const printFailure = ({ seed, problems, events }: Outcome) => {
     if (!trace) for (const line of events.slice(-EVENTS_SHOWN)) print(line);
@@ -105,6 +105,7 @@ function summary(report: Report): string[] {
     ],
     ['epochs', `at least ${report.least_epoch_changes} changes per seed while faults were active`],
     ['messages', `${size(coverage.troubles)} combinations of message type and network fault`],
+    ['attacks', `${Object.values(coverage.attacks).reduce((sum, times) => sum + times, 0)} on verified inputs`],
     ['transitions', `${transitions.length - missing.length} of ${transitions.length} reachable transitions covered`],
     ['failures', String(failures)],
   ];

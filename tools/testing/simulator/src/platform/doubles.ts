@@ -18,6 +18,14 @@ export const hooks: Plugin = {
       (check) => `moved(transitions, from, to);\n${check}`,
       `import { moved } from 'simulator/hooks';\n`,
     );
+    // Let a malicious member falsify its report.
+    change(
+      build,
+      'libs/protocol/src/core/member/vote.ts',
+      'signDocument(reportMessage, round.config.fleet, body,',
+      () => 'signDocument(reportMessage, round.config.fleet, filterReport(body, opened),',
+      `import { filterReport } from 'simulator/hooks';\n`,
+    );
     // Enlarge the cache, because all parties share one process and each rereads the fleet documents on startup.
     change(build, 'libs/protocol/src/core/fleet/fleet-view.ts', 'KNOWN_VIEWS = 3;', () => 'KNOWN_VIEWS = 64;');
     // The simulation never requests priors, so compute them less often and with less precision.

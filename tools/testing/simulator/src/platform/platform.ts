@@ -5,6 +5,7 @@ import type * as Crypto from 'node:crypto';
 import { createHash } from 'node:crypto';
 import { createRequire } from 'node:module';
 import { type Dispatcher } from 'undici';
+import { type ReportFilter } from '../input-attacks';
 import { databasesModule, type Disk } from './databases';
 import { getCurrentParty, createGlobals } from './globals';
 import { serverModule } from './http-server';
@@ -21,6 +22,8 @@ export interface Surroundings extends NetworkWorld {
   readonly passed: (point: string) => void;
   /** Called when a party's role moves to a new phase. */
   readonly moved: (transitions: object, from: string, to: string) => void;
+  /** Called before a member signs its report. */
+  readonly filterReport: ReportFilter;
 }
 
 export class Platform<Scenario> {
@@ -48,6 +51,7 @@ export class Platform<Scenario> {
       'simulator/hooks': {
         failpoint: (point: string) => world().passed(point),
         moved: (...move: Parameters<Surroundings['moved']>) => world().moved(...move),
+        filterReport: (...report: Parameters<ReportFilter>) => world().filterReport(...report),
       },
     };
     this.programs = loadPrograms<Scenario>(

@@ -1,9 +1,10 @@
 /** A crash-test fleet has six nodes, four of which form the committee. */
+import { type Forgery } from '@secagg/crypto';
 import { rhoToBudgetUnits } from '@secagg/dp-noise';
 import { clusterTerms, type FleetDocuments, type Identity } from '@secagg/protocol';
 import { type PartyId } from '@secagg/schema';
 import { DAY_MS, FleetFolder } from '../fleet';
-import { type FleetKind, fleetTerms } from './terms';
+import { type FleetKind, fleetTerms, isVerified, MAX_REQUESTS_PER_ROUTER } from './terms';
 
 const ROUTERS = 6;
 export const COMMITTEE = { size: 4, threshold: 2 };
@@ -11,6 +12,10 @@ export const COMMITTEE = { size: 4, threshold: 2 };
  * Votes needed for a decision. Any two quorums overlap in at least `threshold` members, so they share an honest member.
  */
 export const QUORUM = 3;
+/** The id of the router that sends each kind of forgery. */
+export const FORGERS = { 'invalid-proof': 'proof-forger', 'false-share': 'share-forger' } as Readonly<
+  Record<Forgery, PartyId>
+>;
 
 export class CrashFleet extends FleetFolder {
   readonly routers: readonly PartyId[];
@@ -19,6 +24,8 @@ export class CrashFleet extends FleetFolder {
   operator: Identity;
   /** A router on the roster that the test itself controls. It sends boxes that one member cannot decrypt. */
   readonly saboteur: Identity;
+  /** Routers that the test controls and that send invalid inputs. Empty unless the fleet verifies inputs. */
+  readonly forgers = new Map<Forgery, Identity>();
 
   constructor(
     folder: string,
@@ -31,6 +38,9 @@ export class CrashFleet extends FleetFolder {
     this.enrol('coordinator', ['coordinator']);
     this.operator = this.enrol('operator', ['operator']);
     this.saboteur = this.enrol('saboteur', ['router']);
+    if (isVerified(kind))
+      for (const [forgery, id] of Object.entries(FORGERS))
+        this.forgers.set(forgery as Forgery, this.enrol(id, ['router']));
     for (const id of this.routers) {
       this.enrol(id, this.members.includes(id) ? ['router', 'committee'] : ['router']);
       this.writeStoreKey(id);
@@ -52,6 +62,9 @@ export class CrashFleet extends FleetFolder {
           max_round_rho_units: rhoToBudgetUnits(terms.maxRoundRho),
           budget_rho_units: rhoToBudgetUnits(terms.budgetRho),
           unsafe_no_noise: !terms.noise,
+          ...(isVerified(this.kind) && {
+            verified_inputs: { max_requests_per_router: MAX_REQUESTS_PER_ROUTER, max_scored_per_router: 100 },
+          }),
         }),
       ],
       committee: { candidates: [...this.members], ...COMMITTEE },

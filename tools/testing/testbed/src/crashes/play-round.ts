@@ -1,24 +1,16 @@
 /** Runs one round, from submitting observations to checking the result, while processes may crash at any time. */
-import { setTimeout as pause } from 'node:timers/promises';
 import {
   defaultFields,
   type FederatedRewardSignal,
+  type FieldSpec,
   type OpenRound,
   type RoundStatus,
-  SecaggError,
   signalFromObservations,
   signalKey,
 } from '@secagg/schema';
-import {
-  buildContribution,
-  type FleetView,
-  type PublishedResult,
-  type VerifiedRound,
-  verifyAnnouncement,
-  verifyEpoch,
-  verifyFleet,
-} from '@secagg/protocol';
+import { buildContribution, type PublishedResult } from '@secagg/protocol';
 import { sealingSuite } from '@secagg/crypto';
+import { submit, verifyOpenRound } from './inject';
 import { awaitSettled, postBatches, putSignals } from './post';
 import { type StartedRound, startRound } from './operator';
 import { readRound } from './read-round';
@@ -27,7 +19,7 @@ import { retryUntil, subject, type World } from './world';
 import { random } from '../random';
 import { type Backlog, type Batch } from './backlog';
 
-export type RoundKind = 'ordinary' | 'abort' | 'transfer' | 'observe' | 'signal' | 'undecided' | 'drain';
+export type RoundKind = 'ordinary' | 'abort' | 'transfer' | 'observe' | 'signal' | 'undecided' | 'drain' | 'attack';
 
 const ROUND_LIMIT_MS = 150_000;
 
@@ -38,6 +30,7 @@ const getOverrides = ({ fleet }: World, kind: RoundKind) => {
     case 'abort':
       return { min_participants_per_group: all + 2, max_participants: all + 2, duration_ms: 900 };
     case 'transfer':
+    case 'attack':
       return { max_participants: all + 1 };
     case 'observe':
       return { min_participants_per_group: leastParticipants, max_participants: all - 1 };
@@ -81,7 +74,8 @@ export async function playRound(
         participant_count: finished.participants.length,
       },
     );
-    for (const problem of [...problems, ...differences(finished.result, truth)]) fail(`round ${round}: ${problem}`);
+    for (const problem of [...problems, ...differences(finished.result, truth, finished.config?.layout.fields)])
+      fail(`round ${round}: ${problem}`);
   }
   if (finished.outcome === 'undecided')
     for (const batch of due) if (batch.isSignal || !hasSignal(due, batch)) batch.undecidedIn.push(round);
@@ -116,20 +110,20 @@ const MAX_STANDARD_ERRORS = 8;
 /** Maximum rounding error of a mean when the same numbers are added in a different order. */
 const ROUNDING = 1e-9;
 
-/** The maximum error of a mean without noise, which is half a unit of its field. */
-const resolution = Object.fromEntries(
-  defaultFields({ latencyBoundSeconds: LATENCY_BOUND_S, unitsPerRequest: UNITS_PER_REQUEST }).map(({ name, scale }) => [
-    name,
-    0.5 / scale,
-  ]),
-) as Record<string, number>;
+const DEFAULT_FIELDS = defaultFields({ latencyBoundSeconds: LATENCY_BOUND_S, unitsPerRequest: UNITS_PER_REQUEST });
 const fieldByMeasure = { success_rate: 'successes', avg_latency: 'latency' } as const;
 
 /**
  * Lists the means that differ from the truth by more than the field's resolution plus eight standard errors. Counts are
  * checked separately, by `attribute`.
  */
-export function differences({ signal, details }: PublishedResult, truth: FederatedRewardSignal): string[] {
+export function differences(
+  { signal, details }: PublishedResult,
+  truth: FederatedRewardSignal,
+  fields: readonly FieldSpec[] = DEFAULT_FIELDS,
+): string[] {
+  // Without noise, the maximum error of a mean is half a unit of its field.
+  const resolution = Object.fromEntries(fields.map(({ name, scale }) => [name, 0.5 / scale]));
   const problems: string[] = [];
   for (const [key, exact] of Object.entries(truth.reward_signals)) {
     for (const measure of ['success_rate', 'avg_latency'] as const) {
@@ -152,39 +146,15 @@ const VICTIM = 0;
  * transfer the seeds. Does nothing if the round has already closed.
  */
 async function sabotage(world: World, open: OpenRound): Promise<void> {
-  const { fleet, coordinator } = world;
-  const documents = await retryUntil('the fleet documents', 30_000, () => coordinator.fleet());
-  const view = verifyFleet(fleet.authority.publicKey, documents);
-  const nowMs = Date.now();
-  const round = roundUnder(view, open, nowMs);
+  const round = await verifyOpenRound(world, open);
   if (!round) return;
   const { body: epoch } = round.epoch;
   // Seal the victim's box to a throwaway key. The contribution still passes every public check.
   const { publicKey } = sealingSuite(epoch.sealing_suite).generateKeyPair(random);
   const members = epoch.members.map((member, index) => (index === VICTIM ? { ...member, kem_key: publicKey } : member));
   const altered = { ...round, epoch: { ...round.epoch, body: { ...epoch, members } } };
-  const { bytes } = buildContribution(altered, fleet.saboteur, new Float64Array(round.dimension), random, nowMs);
-  const { cluster, round: number, deadline_ms } = round.config;
-  while (Date.now() < deadline_ms) {
-    try {
-      await coordinator.contribute(cluster, number, bytes);
-      return;
-    } catch (error) {
-      if (!(error instanceof SecaggError)) throw error;
-      if (error.code !== 'unavailable') return;
-    }
-    await pause(40);
-  }
-}
-
-/** Verifies a round's announcement. Returns undefined if the fleet documents have changed since the announcement. */
-function roundUnder(view: FleetView, open: OpenRound, nowMs: number): VerifiedRound | undefined {
-  try {
-    return verifyAnnouncement(view, verifyEpoch(view, open.epoch_certificate, nowMs), open.announcement);
-  } catch (error) {
-    if (error instanceof SecaggError) return undefined;
-    throw error;
-  }
+  const vector = new Float64Array(round.dimension);
+  await submit(world, round, buildContribution(altered, world.fleet.saboteur, vector, random, Date.now()).bytes);
 }
 
 /** The batches that a published round contains, inferred from its result, and any inconsistencies found. */

@@ -7,8 +7,9 @@
  * - `noisy` adds realistic noise to exercise the ledgers. Batches can still be identified, because their sizes are many
  *   standard errors apart.
  * - `undecided` is like `exact`, but gives up on rounds after a few seconds.
+ * - `verified` and `verified-noisy` require verified inputs, and therefore use the privacy unit `request`.
  */
-export type FleetKind = 'exact' | 'noisy' | 'undecided';
+export type FleetKind = 'exact' | 'noisy' | 'undecided' | 'verified' | 'verified-noisy';
 
 export const DURATION_MS = 3000;
 export const SEND_DELAY_MS = 100;
@@ -16,14 +17,17 @@ export const MAX_REQUESTS_PER_ROUTER = 2048;
 export const LATENCY_BOUND_S = 4;
 export const UNITS_PER_REQUEST = 65_536;
 
+const isNoisy = (kind: FleetKind): boolean => kind === 'noisy' || kind === 'verified-noisy';
+export const isVerified = (kind: FleetKind): boolean => kind === 'verified' || kind === 'verified-noisy';
+
 export const fleetTerms = (kind: FleetKind) => ({
-  noise: kind === 'noisy',
-  privacyUnit: kind === 'noisy' ? ('request' as const) : ('router' as const),
+  noise: isNoisy(kind),
+  privacyUnit: isNoisy(kind) || isVerified(kind) ? ('request' as const) : ('router' as const),
   minParticipants: 3,
   /** At this minimum, the last node declines to contribute and only observes the round. */
   leastParticipants: 2,
   /** Noisy rounds must assume one colluder, because the committee member that may be corrupt is also a router. */
-  assumedColluders: kind === 'noisy' ? 1 : 0,
+  assumedColluders: isNoisy(kind) ? 1 : 0,
   /**
    * The privacy cost of a round. At this cost, a count is accurate to about 1.5 requests, and every batch is more than
    * twenty times larger than that error.
@@ -33,7 +37,7 @@ export const fleetTerms = (kind: FleetKind) => ({
   maxRoundRho: 3.15,
   budgetRho: 4000,
   /** The minimum and maximum number of observations in a batch. */
-  batch: (kind === 'noisy' ? [40, 60] : [1, 20]) as readonly [number, number],
+  batch: (isNoisy(kind) ? [40, 60] : [1, 20]) as readonly [number, number],
   undecidedTimeoutMs: kind === 'undecided' ? 6000 : 120_000,
 });
 
