@@ -13,6 +13,7 @@ import {
   LocalFleet,
   type LocalCoordinator,
   type LocalMember,
+  type LocalRouter,
   publishedResult,
   receiptEvidence,
   roundKey,
@@ -24,12 +25,14 @@ import {
   decidedSet,
   openViews,
   type OpenedViews,
+  type VerifiedRound,
 } from '@secagg/protocol';
 import {
   type Bytes,
   abortRequestMessage,
   attestedOutcomeMessage,
   closingMessage,
+  type ClusterPolicy,
   contributionMessage,
   decisionMessage,
   decisionProofMessage,
@@ -151,7 +154,7 @@ function gate(
   return Object.assign(front, own);
 }
 
-const plan = {
+export const plan = {
   keys: ['m:a', 'm:b'],
   fields: defaultFields(),
   maxRequestsPerRouter: 1000,
@@ -180,9 +183,19 @@ function withBadBox(bytes: Bytes, secretKey: Bytes, member: number, fleet: strin
   });
 }
 
-export function createFixture(seed: string): Fixture {
+/** The parts of a fixture that depend on the cluster's policy. `index` identifies a router. */
+interface Variant {
+  readonly cluster?: Partial<ClusterPolicy>;
+  readonly buildVector: (round: VerifiedRound, index: number) => Float64Array;
+  /** Returns a malicious router's contribution, or undefined for an honest router. */
+  readonly forge?: (round: VerifiedRound, router: LocalRouter, index: number, random: RandomBytes) => Bytes | undefined;
+}
+
+const basic: Variant = { buildVector: ({ dimension }, index) => new Float64Array(dimension).fill(index + 1) };
+
+export function createFixture(seed: string, { cluster, buildVector, forge }: Variant = basic): Fixture {
   const random = unsafeSeededRandom(seed);
-  const fleet = new LocalFleet({ routers: ROUTERS, committee: COMMITTEE, random, nowMs: now });
+  const fleet = new LocalFleet({ routers: ROUTERS, committee: COMMITTEE, cluster, random, nowMs: now });
   const { coordinator, members, routers, view } = fleet;
   const record = new Recorder();
   const receipts: Signed[] = [];
@@ -201,9 +214,11 @@ export function createFixture(seed: string): Fixture {
     const { key } = fleet.announce({ ...plan, durationMs }, now);
     reach.set(key, goal);
     record.add('open-round', coordinator.open(key));
-    record.signed('round-config', roundOf(coordinator.state, key).verified.announcement);
+    const round = roundOf(coordinator.state, key).verified;
+    record.signed('round-config', round.announcement);
     routers.slice(0, contributors).forEach((router, i) => {
-      const built = router.contribution(coordinator, key, new Float64Array(2 * plan.fields.length).fill(i + 1), now);
+      const forged = forge?.(round, router, i, random);
+      const built = forged ?? router.contribution(coordinator, key, buildVector(round, i), now);
       const bytes =
         i === 0 && (goal === 'answering' || goal === 'published')
           ? withBadBox(built, router.identity.secretKey, 3, view.fleet)
@@ -216,7 +231,7 @@ export function createFixture(seed: string): Fixture {
       const { header_hash: _held, ...refused } = receiptMessage.decode(receipt.body);
       record.add(quarantineMessage.type, quarantineMessage.encode({ ...refused, until_round: refused.round }));
       receipts.push(receipt);
-      if (bytes === built) router.keepReceipt(key, receipt);
+      if (bytes === built && !forged) router.keepReceipt(key, receipt);
     });
     return key;
   };

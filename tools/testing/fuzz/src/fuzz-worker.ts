@@ -5,7 +5,6 @@
 import { parentPort, Worker, workerData } from 'node:worker_threads';
 import { type Finding, fuzzTarget, shares, type TargetReport } from './fuzz';
 import { createTargets } from './targets';
-import { createFixture } from './fixture';
 
 export interface ThreadWork {
   readonly seed: string;
@@ -44,7 +43,7 @@ export function runThread(): void {
   } = workerData as ThreadWork & Shared;
   const counters = new Int32Array(progress);
   const bytes = new Uint8Array(copy);
-  const targets = createTargets(createFixture(seed)).filter(({ name }) => only === undefined || name.includes(only));
+  const targets = createTargets(seed).filter(({ name }) => only === undefined || name.includes(only));
   const counts = shares(targets, inputs);
   targets.forEach((target, i) => {
     const start = from + Math.floor((counts[i] * thread) / threads);

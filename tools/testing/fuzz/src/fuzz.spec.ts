@@ -2,13 +2,12 @@
 import { fuzzTarget, shares } from './fuzz';
 import { createTargets } from './targets';
 import { allMessages } from './targets/decoders';
-import { createFixture } from './fixture';
 
 const INPUTS = 10_000;
 // The limit is generous because a busy machine can stall. An input that causes a real slowdown takes even longer.
 const SLOW_MS = 10_000;
 
-const targets = createTargets(createFixture('ci'));
+const targets = createTargets('ci');
 const counts = shares(targets, INPUTS);
 
 it.each(targets.map((target, i) => [target.name, counts[i], target] as const))(

@@ -1,4 +1,5 @@
-import { type Fixture } from '../fixture';
+import { createFixture, type Fixture } from '../fixture';
+import { createVerifiedFixture } from '../verified-fixture';
 import { coordinatorTargets } from './coordinator';
 import { decoderTargets } from './decoders';
 import { jsonTargets } from './json';
@@ -7,8 +8,21 @@ import { proofTargets } from './proofs';
 import { routerTargets } from './router';
 import { type Target } from './target';
 import { transcriptTargets } from './transcripts';
+import { verifiedInputTargets } from './verified-inputs';
 
-export const createTargets = (world: Fixture): Target[] => [
+/** The general targets that also run on the fixture with verified inputs, because they process its fields. */
+const AFFECTED_BY_VERIFIED_INPUTS: ReadonlySet<string> = new Set([
+  ...['policy', 'round-config', 'contribution', 'report', 'evidence'].map((type) => `decode ${type}`),
+  'receiveContribution',
+  'receiveReport',
+  'receiveAnswer',
+  'checkRound',
+  'auditTranscript',
+]);
+/** The weight of those targets in their second run, relative to the first. Inputs with proofs are slower. */
+const VERIFIED_SHARE = 0.25;
+
+const createGeneralTargets = (world: Fixture): Target[] => [
   ...decoderTargets(world),
   ...jsonTargets(world.fleet.cluster),
   ...coordinatorTargets(world),
@@ -16,4 +30,20 @@ export const createTargets = (world: Fixture): Target[] => [
   ...memberTargets(world),
   ...transcriptTargets(world),
   ...proofTargets(world),
+];
+
+function createVerifiedTargets(world: Fixture): Target[] {
+  const repeated = createGeneralTargets(world)
+    .filter(({ name }) => AFFECTED_BY_VERIFIED_INPUTS.has(name))
+    .map((target) => ({ ...target, weight: target.weight * VERIFIED_SHARE }));
+  return [...repeated, ...verifiedInputTargets(world)].map((target) => ({
+    ...target,
+    name: `${target.name} (verified inputs)`,
+  }));
+}
+
+/** Creates all targets, with fixtures that are derived from the seed. */
+export const createTargets = (seed: string): Target[] => [
+  ...createGeneralTargets(createFixture(seed)),
+  ...createVerifiedTargets(createVerifiedFixture(seed)),
 ];
