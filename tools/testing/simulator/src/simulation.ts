@@ -68,8 +68,8 @@ const MEMORY = '/dev/shm';
 const DESCRIPTORS = '/proc/self/fd';
 /** The name of the test driver's party. It never crashes, and its messages are always delivered. */
 const STAGE = 'stage';
-/** Every fifth seed, starting with seed 4, verifies inputs. */
-const VERIFIED_EVERY = 5;
+/** Every fifth seed, starting with seed 2, verifies inputs. */
+const VERIFIED = { every: 5, first: 2 };
 /** The error that a coordinator logs for new evidence. The scenario checks which parties the evidence names. */
 const EVIDENCE_LOGGED = 'recorded proof of misbehaviour';
 const nothing: Scenario.ScenarioResult = { rounds: {}, epochChanges: 0 };
@@ -305,7 +305,7 @@ class Simulation {
 /** One round exposes most bugs, but some depend on state left over from a previous round. */
 const selectRoundCount = (seed: string): number => new UnsafeDraw(`${seed}/rounds`).pick([1, 1, 1, 2]);
 
-function selectKind(seed: string, verified = Number(seed) % VERIFIED_EVERY === VERIFIED_EVERY - 1): FleetKind {
+function selectKind(seed: string, verified = Number(seed) % VERIFIED.every === VERIFIED.first): FleetKind {
   const kind = new UnsafeDraw(`${seed}/kind`).pick(['exact', 'exact', 'noisy'] as const);
   if (!verified) return kind;
   return kind === 'noisy' ? 'verified-noisy' : 'verified';

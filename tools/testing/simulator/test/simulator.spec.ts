@@ -37,6 +37,10 @@ describe('the simulator', () => {
     const first = await run('--seeds', '2', '--workers', '2');
     expect(first).toMatchObject({ failures: 0, output: '' });
     expect(first.crashes).toBeGreaterThan(20);
+    // Seed 2 verifies inputs and is attacked.
+    expect(Object.keys(first.coverage.attacks)).toEqual(
+      expect.arrayContaining(['invalid-proof bad_proof', 'false-share accepted']),
+    );
     expect(new Set(Object.values(first.digests)).size).toBe(2);
     digest = first.digests[1];
     expect((await run('--seed', '1')).digests).toEqual({ 1: digest });

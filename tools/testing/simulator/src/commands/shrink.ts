@@ -6,7 +6,7 @@ import { type Order } from '../worker';
 
 /** @returns the exit status, which is 1 if the seed does not fail */
 export async function shrink(
-  { seed, mix, rounds }: SimulatorCommand,
+  { seed, mix, rounds, verified }: SimulatorCommand,
   session: Session,
   print: (text: string) => void,
 ): Promise<number> {
@@ -18,7 +18,7 @@ export async function shrink(
     ...kinds.map((kind) => (order: Order) => ({ ...order, mix: { ...order.mix, [kind]: calm[kind] } })),
     ...[1, 2].map((fewer) => (order: Order) => ({ ...order, rounds: Math.min(fewer, order.rounds ?? fewer) })),
   ];
-  let smallest: Order = { seed, mix, ...(rounds === undefined ? {} : { rounds }) };
+  let smallest: Order = { seed, mix, verified, ...(rounds === undefined ? {} : { rounds }) };
   let tried: Order | undefined;
   let problem: string | undefined;
   await runSimulations(
@@ -42,6 +42,8 @@ export async function shrink(
   const without = (Object.keys(smallest.mix ?? {}) as (keyof Mix)[]).join(',');
   const fewer = smallest.rounds === undefined ? '' : ` --rounds ${smallest.rounds}`;
   print(`FAILED: ${problem}`);
-  print(`npm run simulator -- --seed ${seed}${without === '' ? '' : ` --without ${without}`}${fewer} --trace`);
+  print(
+    `npm run simulator -- --seed ${seed}${without === '' ? '' : ` --without ${without}`}${fewer}${verified ? ' --verified' : ''} --trace`,
+  );
   return 0;
 }

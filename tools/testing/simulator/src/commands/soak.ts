@@ -25,11 +25,11 @@ const mix = {
 
 /** @returns the exit status */
 export async function soak(
-  { seed, rounds = ROUNDS, json, trace }: SimulatorCommand,
+  { seed, rounds = ROUNDS, json, trace, verified }: SimulatorCommand,
   session: Session,
   print: (text: string) => void,
 ): Promise<number> {
-  let order: Order | undefined = { seed, rounds, mix, pauseMs: PAUSE_MS, isLong: true };
+  let order: Order | undefined = { seed, rounds, mix, verified, pauseMs: PAUSE_MS, isLong: true };
   let outcome: Outcome | undefined;
   const next = () => {
     const current = order;

@@ -1,0 +1,172 @@
+/**
+ * Tests attacks on verified inputs by a coordinator, its accomplice on the committee and malicious routers. Real node
+ * processes stop each attack at a specific check.
+ */
+import './support/without-checks';
+import { type Forgery, type Seeds, seedsFromPlaintext } from '@secagg/crypto';
+import { buildContribution, type VerifiedRound } from '@secagg/protocol';
+import {
+  type Bytes,
+  type Contribution,
+  contributionMessage,
+  defaultFields,
+  headerMessage,
+  type PartyId,
+  reportMessage,
+  type RoundConfig,
+  type Signed,
+} from '@secagg/schema';
+import { random } from '@secagg/testbed/random';
+import { eventually } from '@secagg/testbed/wait';
+import { type Attack, expectLayers } from './support/attack';
+import { AttackHarness, HONEST, RejectedError, VICTIM } from './support/attack-harness';
+import { reheaded } from './support/forge';
+import { keystreamSum, openSum } from './support/open-sum';
+import { empties, openAll, same } from './support/rounds';
+
+const FORGER = 'router-9';
+const fields = defaultFields({ quality: true });
+
+let harness: AttackHarness;
+/** A round that every node would join. */
+let fair: VerifiedRound;
+
+beforeAll(async () => {
+  harness = await AttackHarness.create({
+    suite: 'pad',
+    cluster: {
+      privacy_units: ['request'],
+      verified_inputs: { max_requests_per_router: 100, max_scored_per_router: 10 },
+    },
+  });
+  fair = await harness.openRound({ fields });
+  harness.giveUpRounds();
+});
+afterAll(() => harness.stop());
+
+let requests = 0;
+/** Opens a round in which the victim has a unique vector, and returns the round and that vector. */
+async function victimsRound(): Promise<{ round: VerifiedRound; expected: Float64Array }> {
+  const vector = await harness.victimObserves((requests += 1));
+  const round = await harness.openRound();
+  return { round, expected: vector(round) };
+}
+
+/** Builds a contribution that claims far more requests than the policy allows. */
+function forge(round: VerifiedRound, forgery: Forgery): Bytes {
+  const vector = new Float64Array(round.dimension).fill(1e5);
+  return buildContribution(round, harness.identity(FORGER), vector, random, Date.now(), forgery).bytes;
+}
+
+/** Returns true if the members open a sum that includes a contribution with a false verifier share. */
+async function includeFalseShare(): Promise<boolean> {
+  const { round, expected } = await victimsRound();
+  const others = ['router-5', 'router-6'];
+  const answers = await openAll(harness, round, [
+    harness.getContribution(round),
+    ...empties(
+      round,
+      others.map((id) => harness.identity(id)),
+    ),
+    contributionMessage.decode(forge(round, 'false-share')),
+  ]);
+  if (same(harness.opened(round, answers, 0, [VICTIM, ...others]), expected)) return false;
+  expect(harness.opened(round, answers)).toEqual(expected.map((value) => value + 1e5));
+  return true;
+}
+
+/** Decrypts a contribution with the seeds that these reports publish. Returns undefined if a seed is missing. */
+function decryptWithDisputes(
+  round: VerifiedRound,
+  { ciphertext }: Contribution,
+  reports: readonly Signed[],
+): Float64Array | undefined {
+  const { pieces } = round.epoch;
+  const seeds: Seeds = new Map(
+    reports
+      .map(({ body }) => reportMessage.decode(body))
+      .flatMap(({ member, disputes = [] }) =>
+        disputes.flatMap((entry) => [...seedsFromPlaintext(pieces, member, entry.seeds)]),
+      ),
+  );
+  if (seeds.size < pieces.length) return undefined;
+  const ordered = pieces.map((piece) => seeds.get(piece) as Bytes);
+  const keystreams = round.cipher().newKeystreamSum();
+  keystreams.addKeystreams(round.pad(VICTIM as PartyId).streamKeys(pieces, ordered));
+  return openSum(round, [ciphertext], keystreamSum(round, [keystreams.toPacked()])).toSigned();
+}
+
+/**
+ * Uses the victim's stolen signing key to change the challenges in its header. The signed shares are false for the new
+ * query, so members that could open the boxes would publish the seeds. Returns true if the victim's vector is revealed.
+ */
+async function obtainSecondQuery(): Promise<boolean> {
+  const { round, expected } = await victimsRound();
+  const original = harness.getContribution(round);
+  const { proof } = headerMessage.decode(original.header.body);
+  proof?.part_digests[2].fill(0);
+  const others = ['router-5', 'router-6'].map((id) => harness.identity(id));
+  harness.show(round, [reheaded(original, harness.identity(VICTIM), { proof }), ...empties(round, others)]);
+  const vector = decryptWithDisputes(round, original, await harness.reports(round));
+  return vector !== undefined && same(vector, expected);
+}
+
+/** Accepts a proof that fails, and otherwise runs the round honestly. Returns true if the victim accepts the result. */
+const publishInvalidProof = (): Promise<boolean> =>
+  harness.honestly(async () => {
+    const { coordinator } = harness;
+    const node = harness.node(VICTIM);
+    const key = coordinator.startRound({ minParticipantsPerGroup: 3, maxParticipants: HONEST.length + 2 });
+    const round = coordinator.round(key).verified;
+    const bytes = forge(round, 'invalid-proof');
+    const event = { type: 'contribution-accepted', key, router: FORGER as PartyId, bytes } as const;
+    coordinator.local.commit({ events: [event], reply: undefined });
+
+    const number = round.config.round;
+    const findRejection = () =>
+      node.log.find((line) => line.msg === 'the outcome of the round could not be verified' && line.round === number);
+    const isIncluded = async () =>
+      (await node.client.status()).participations.some((entry) => entry.round === number && entry.state === 'included');
+    await eventually('an outcome', async () => findRejection() !== undefined || (await isIncluded()));
+    const rejection = findRejection();
+    if (!rejection) return true;
+    expect(() => coordinator.local.outcome(key)).toThrow('too few members have attested');
+    throw new RejectedError(rejection);
+  });
+
+it.each<[string, Attack]>([
+  ['a false share that the accomplice confirms', { layers: ['input.shares'], run: includeFalseShare }],
+  ["a second query on the victim's seeds", { layers: ['box.bound'], run: obtainSecondQuery }],
+  ['a result that includes an invalid proof', { layers: ['input.proof'], run: publishInvalidProof }],
+])('stops %s', async (_name, attack) => {
+  await expectLayers(harness, attack);
+});
+
+// These attacks run last, because the victim rejects lower round numbers after it has joined one of their rounds.
+describe('when the coordinator weakens the announcement', () => {
+  let number = 100;
+  const computeRequestNorm = ({ layout }: RoundConfig) =>
+    Math.hypot(...layout.fields.map((field) => Math.max(field.centre_units, field.bound_units - field.centre_units)));
+
+  it.each<[string, (config: RoundConfig) => Partial<RoundConfig>]>([
+    ['a round without proofs', () => ({ verified_inputs: undefined })],
+    [
+      'a higher limit on requests',
+      ({ layout }) => ({ layout: { ...layout, max_requests_per_router: 101, word_bits: 40 } }),
+    ],
+    ['a higher limit on scores', () => ({ verified_inputs: { max_scored_per_router: 11 } })],
+    [
+      'a clip norm that ignores the limit on scores',
+      (config) => ({ privacy: { ...config.privacy, clip_norm: Math.ceil(computeRequestNorm(config)) } }),
+    ],
+  ])('rejects %s', async (_name, weaken) => {
+    const run = async () => {
+      const now = Date.now();
+      const times = { round_time_ms: now, send_from_ms: now, deadline_ms: now + 60_000 };
+      const round = (number += 1) as RoundConfig['round'];
+      await harness.offer({ ...fair.config, ...times, round, ...weaken(fair.config) }, fair.epoch.certificate);
+      return true;
+    };
+    await expectLayers(harness, { layers: ['policy.verified_inputs'], run });
+  });
+});
