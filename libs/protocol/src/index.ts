@@ -48,11 +48,10 @@ export {
   authorityOfRecord,
   evolveFleet,
   type FleetUpdated,
-  namedView,
   sameDocument,
   updateFleet,
-  viewOfRound,
 } from './core/fleet/update-fleet';
+export { namedView, viewOfRound } from './core/fleet/view-of-round';
 export { falselyAttested, verifyAttestedOutcome } from './accountability/proofs/attested-outcome';
 export * from './accountability/proofs/decision-proof';
 export * from './accountability/proofs/inclusion-proof';

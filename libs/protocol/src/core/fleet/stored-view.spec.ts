@@ -8,7 +8,8 @@ import {
   type Signed,
 } from '@secagg/schema';
 import { signDocument } from '../wire/documents';
-import { evolveFleet, namedView, restoreView, storedView } from './update-fleet';
+import { evolveFleet, restoreView, storedView } from './update-fleet';
+import { namedView } from './view-of-round';
 import { clusterTerms, createAuthority, issueCertificate, policyTerms, signPolicy, signRoster } from './authority';
 import { verifyFleet } from './fleet-view';
 

@@ -33,7 +33,7 @@ import {
   isRevokedSince,
   leastColluders,
 } from '../fleet/fleet-view';
-import { namedView, viewOfRound } from '../fleet/update-fleet';
+import { namedView, viewOfRound } from '../fleet/view-of-round';
 import { checkInputTerms, createProofs } from '../verified-inputs/terms';
 import { createPad } from '../wire/bindings';
 import { sameBytes } from '../wire/documents';
