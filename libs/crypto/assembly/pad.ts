@@ -317,6 +317,29 @@ export function addWords(sums: usize, packed: usize, count: u32, bits: u32): voi
   }
 }
 
+/**
+ * Adds two packed vectors word by word, without unpacking them. With the top bit of every word cleared, an ordinary
+ * multi-limb addition cannot carry from one word into the next. The top bits are then added by exclusive or.
+ *
+ * @param bytes The length of both vectors, a multiple of `period`.
+ * @param topBits A mask of `period` bytes that selects the top bit of each word. The pattern repeats after that.
+ */
+export function addPacked(sum: usize, addend: usize, bytes: usize, topBits: usize, period: usize): void {
+  for (const end = sum + bytes; sum < end; sum += period, addend += period) {
+    let carry: u64 = 0;
+    for (let i: usize = 0; i < period; i += 8) {
+      const top = load<u64>(topBits + i);
+      const a = load<u64>(sum + i);
+      const b = load<u64>(addend + i);
+      const low = a & ~top;
+      const total = low + (b & ~top);
+      // Every limb contains a top bit, which absorbs the incoming carry. That carry therefore never leaves the limb.
+      store<u64>(sum + i, (total + carry) ^ ((a ^ b) & top));
+      carry = <u64>(total < low);
+    }
+  }
+}
+
 export function subtractWords(sums: usize, words: usize, count: u32): void {
   for (const end = sums + (<usize>count << 3); sums < end; sums += 8, words += 8)
     store<u64>(sums, load<u64>(sums) - load<u64>(words));

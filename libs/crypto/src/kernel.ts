@@ -30,6 +30,7 @@ interface Exports {
   commitments(out: number, seeds: number, count: number, pieces: number, message: number, length: number): void;
   hmacs(keys: number, count: number, messages: number, length: number): void;
   addWords(sums: number, packed: number, count: number, bits: number): void;
+  addPacked(sum: number, addend: number, bytes: number, topBits: number, period: number): void;
   subtractWords(sums: number, words: number, count: number): void;
   addIntegers(sums: number, integers: number, count: number): void;
   packWords(packed: number, words: number, count: number, bits: number): void;

@@ -1,5 +1,6 @@
 import { SecaggError, type SubsetMask } from '@secagg/schema';
 import { type VectorCipher } from '../suites/vector-cipher';
+import { PackedSum } from './packed-sum';
 import { checkPacked, packedLength, WordSum } from './words';
 import { wipe } from '../wipe';
 import { type RouterPad } from './keystream';
@@ -17,7 +18,7 @@ export function padCipher(dimension: number, bits: number): VectorCipher {
     newKeystreamSum: () => new WordSum(dimension, bits),
     encrypt: (pad, values, seeds) => encryptVector(pad, bits, values, seeds),
     check: (ciphertext) => checkPacked(ciphertext, dimension, bits),
-    newSum: () => new WordSum(dimension, bits),
+    newSum: () => new PackedSum(dimension, bits),
     open: (sum, keystreams) => {
       const words = new WordSum(dimension, bits);
       words.addPacked(sum.toPacked());

@@ -187,8 +187,8 @@ export function unpack(packed: Uint8Array, bits: number, dimension: number): Flo
 const STREAMS_PER_BATCH = 64;
 
 /**
- * A running sum of vectors of d words mod 2^b. The coordinator uses it for ciphertexts, a committee member for
- * keystreams, and a router for its plaintext plus keystreams. It uses 8 bytes per word however many vectors are added.
+ * A running sum of vectors of d words mod 2^b. A committee member uses it for keystreams, and a router for its
+ * plaintext plus keystreams. It uses 8 bytes per word however many vectors are added.
  * Its control flow depends only on d, b and the number of additions, and never on a value.
  */
 export class WordSum {
