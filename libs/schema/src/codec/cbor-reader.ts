@@ -140,13 +140,22 @@ export class CborReader {
     const end = this.advance(length);
     if (length > MAX_CACHED_TEXT_BYTES) return this.decoded(start, end);
     let place = length;
-    for (let i = start; i < end; i++) place = (31 * place + bytes[i]) & (TEXT_CACHE_SIZE - 1);
+    let allBits = 0;
+    for (let i = start; i < end; i++) {
+      place = (31 * place + bytes[i]) & (TEXT_CACHE_SIZE - 1);
+      allBits |= bytes[i];
+    }
+    if (allBits >= 0x80) return this.decoded(start, end);
     const known = textCache[place];
     if (known.length === length && this.isAt(start, known)) return known;
-    const text = this.decoded(start, end);
-    // Cache only ASCII strings, which are the ones whose length equals their byte count.
-    if (text.length === length) textCache[place] = text;
-    return text;
+    return (textCache[place] = this.readAscii(start, end));
+  }
+
+  /** Builds a short ASCII string, which is twice as fast as calling the UTF-8 decoder. */
+  private readAscii(start: number, end: number): string {
+    const codes = new Array<number>(end - start);
+    for (let i = start; i < end; i++) codes[i - start] = this.bytes[i];
+    return String.fromCharCode.apply(null, codes);
   }
 
   private isAt(start: number, ascii: string): boolean {

@@ -81,7 +81,9 @@ export class CborWriter {
     const start = this.end;
     this.writeHead(MAJOR.text, text.length);
     let all = 0;
-    for (let i = 0; i < text.length; i++) all |= shared[this.end++] = text.charCodeAt(i);
+    const at = this.end;
+    for (let i = 0; i < text.length; i++) all |= shared[at + i] = text.charCodeAt(i);
+    this.end += text.length;
     if (all < 0x80) return true;
     shared.fill(0, start, this.end);
     this.end = start;

@@ -30,6 +30,8 @@ const MIN_OBJECT_BYTES = 8;
 
 /** A schema is compiled after this many uses. Compiling takes 2 ms and saves 2 to 10 microseconds per use. */
 const COMPILE_AFTER_USES = 200;
+/** Each this many bytes of a message count as one more use, because a long catalogue is slow to validate. */
+const BYTES_PER_USE = 1024;
 
 export interface MessageOptions {
   /**
@@ -47,8 +49,13 @@ export function defineMessage<T>(
 ): Message<T> {
   let checker = schema;
   let uses = 0;
+  const countUse = (bytes: Bytes): Bytes => {
+    const wasCompiled = uses >= COMPILE_AFTER_USES;
+    uses += 1 + Math.floor(bytes.length / BYTES_PER_USE);
+    if (!wasCompiled && uses >= COMPILE_AFTER_USES) checker = compile(schema);
+    return bytes;
+  };
   const check = (value: unknown): T => {
-    if (++uses === COMPILE_AFTER_USES) checker = compile(schema);
     const result = checker.safeParse(value);
     if (result.success) return result.data;
     const issue = result.error.issues[0];
@@ -65,14 +72,14 @@ export function defineMessage<T>(
           `${type}: the message is too large (${bytes.length} bytes, limit: ${maxBytes})`,
         );
       const objects = Math.min(limits.objects, 1000 + bytes.length / MIN_OBJECT_BYTES);
-      return check(read(bytes, { ...limits, objects }));
+      return check(read(countUse(bytes), { ...limits, objects }));
     };
   const decode = reading(decodeCanonical);
   return {
     type,
     maxBytes,
     schema,
-    encode: (value) => encodeCanonical(check(value)),
+    encode: (value) => countUse(encodeCanonical(check(value))),
     decode: options.remember ? remembered(decode) : decode,
     view: reading(viewCanonical),
   };
