@@ -168,7 +168,7 @@ export function assignMissing(
 ): Map<MemberIndex, { group: number; piece: SubsetMask }[]> {
   const assigned = new Map<MemberIndex, { group: number; piece: SubsetMask }[]>();
   for (const { group, piece } of decidedPieces(round)) {
-    if (resolvedWords(round, group, piece)) continue;
+    if (!needsWords(round, pieceKey(group, piece))) continue;
     const holders = eligibleHolders(round, group, piece).filter((member) => asked?.has(member) ?? true);
     if (holders.length === 0) continue;
     const member = holders[turn % holders.length];
@@ -177,6 +177,17 @@ export function assignMissing(
     else assigned.set(member, [{ group, piece }]);
   }
   return assigned;
+}
+
+/**
+ * Returns whether the bytes of a piece sum must be requested. Bytes that only lack confirmation from t holders are
+ * assumed to be correct, because a second copy of a long vector is expensive to transfer, hash and store.
+ */
+function needsWords(round: RoundState, key: string): boolean {
+  const received = round.pieces.get(key)?.words;
+  if (!received) return true;
+  const agreed = resolvedHash(round, key);
+  return agreed !== undefined && !received.has(agreed);
 }
 
 /** Returns the holders whose bytes have not been received yet and who are not contradicted by t others. */

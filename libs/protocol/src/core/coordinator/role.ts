@@ -260,7 +260,8 @@ function countVotes(round: RoundState, atMs: number): void {
 }
 
 function applyAnswer(round: RoundState, bytes: Uint8Array, atMs: number): void {
-  const body = answerBodyMessage.decode(bytes);
+  // The state retains nearly all of these bytes, so copying the piece sums would save no memory.
+  const body = answerBodyMessage.view(bytes);
   const answer = answerMessage.decode(body.answer.body);
   const hashes = indexHashes(answer);
   round.answers.set(answer.member, { body: { answer: body.answer, pieces: [] }, atMs, hashes });
