@@ -33,3 +33,16 @@ it('fails waiting calls and later calls when the node closes', async () => {
   expect(await waiting).toMatchObject(closed);
   await expect(node.vectors.aggregate([1])).rejects.toMatchObject(closed);
 });
+
+it('does not parse a JSON vector on the main thread', async () => {
+  const body = '[0.25, 0.5, "three"]';
+  const parse = jest.spyOn(JSON, 'parse');
+  try {
+    const headers = { 'content-type': 'application/json' };
+    const response = await fetch(`${node.url}/v1/vector`, { method: 'PUT', headers, body });
+    expect(await response.text()).toContain('expected a finite number at index 2');
+    expect(parse.mock.calls.map(([text]) => text)).not.toContain(body);
+  } finally {
+    parse.mockRestore();
+  }
+});

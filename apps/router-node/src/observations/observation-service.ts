@@ -44,6 +44,7 @@ import {
 } from './messages';
 import { OpenBatches } from './open-batch';
 import { type IncomingRow, type RowOutcome } from './rows';
+import { formatVectorJson, parseVectorBody, type VectorBody, type VectorFields } from './vector-bodies';
 import { WaitingNames } from './waiting-names';
 
 const MIN_DEFAULT_CAPACITY = 100_000;
@@ -166,6 +167,15 @@ export class ObservationService {
         throw new SecaggError('policy', 'the signal belongs to another cluster', { path: 'cluster_hash' });
       this.tables.localSignal.put(signal);
     });
+  }
+
+  /** Takes ownership of the body. Throws like {@link parseVectorBody}. */
+  parseVectorBody(body: VectorBody): Promise<Float64Array> {
+    return this.once('other', () => parseVectorBody(body));
+  }
+
+  formatVectorJson(fields: VectorFields): Promise<Uint8Array> {
+    return this.once('other', () => formatVectorJson(fields));
   }
 
   /** Stores a validated vector for the next vector round. */

@@ -106,6 +106,8 @@ export async function observationThread(
     names: call('names'),
     plan: call('plan'),
     putSignal: call('putSignal'),
+    parseVectorBody: call('parseVectorBody', ({ body }) => [body]),
+    formatVectorJson: call('formatVectorJson'),
     putVector: call('putVector'),
     prepare: call('prepare'),
     release: call('release'),

@@ -11,9 +11,8 @@ import {
   type Operation,
   waitParameter,
 } from '@secagg/http';
-import { MAX_VECTOR_LENGTH, SecaggError, type VectorFormat, vectorFromBytes, vectorToBytes } from '@secagg/schema';
+import { MAX_VECTOR_LENGTH, SecaggError, type VectorFormat, vectorToBytes } from '@secagg/schema';
 import { z } from 'zod';
-import { decodeText, parseJson } from '../observations/json-text';
 import { type Router } from '../rounds/router';
 
 const BINARY_TYPE = 'application/octet-stream';
@@ -24,7 +23,7 @@ const MAX_BODY_BYTES = MAX_VECTOR_LENGTH * 40;
 const after = integerText(0, Number.MAX_SAFE_INTEGER).optional();
 const elements = z.array(z.number()).max(MAX_VECTOR_LENGTH);
 
-export const putVector = ({ vectors }: Pick<Router, 'vectors'>): Operation =>
+export const putVector = ({ vectors, observations }: Pick<Router, 'vectors' | 'observations'>): Operation =>
   defineOperation({
     id: 'put-vector',
     method: 'put',
@@ -42,30 +41,21 @@ export const putVector = ({ vectors }: Pick<Router, 'vectors'>): Operation =>
       200: describeReply(json(vectorSubmissionSchema), 'Whether the vector was stored, and whether it is clipped'),
     },
     async handle(call) {
-      const body = await call.body(MAX_BODY_BYTES);
-      const values =
-        call.contentType === JSON_TYPE ? parseJsonVector(body) : parseBinaryVector(body, call.query.format);
+      const body = new Uint8Array(await call.body(MAX_BODY_BYTES));
+      const format = call.contentType === JSON_TYPE ? 'json' : requireFormat(call.query.format);
+      const values = await observations.parseVectorBody({ body, format });
       return jsonReply(await vectors.submit(values, { after: call.query.after }));
     },
   });
 
-function parseJsonVector(body: Uint8Array): unknown {
-  const text = decodeText(body);
-  // Python's json module writes these literals, which are not JSON.
-  const literal = /NaN|Infinity/.exec(text);
-  if (literal)
-    throw new SecaggError('invalid', `invalid vector: expected finite numbers, got ${literal[0]}`, { path: 'vector' });
-  return parseJson(text, 'the body');
-}
-
-function parseBinaryVector(body: Uint8Array, format: VectorFormat | undefined): Float64Array {
+function requireFormat(format: VectorFormat | undefined): VectorFormat {
   // The size cannot determine the format, because twice as many float32 elements would pass as float64.
   if (format === undefined)
     throw new SecaggError('invalid', 'a binary vector requires ?format=float32 or ?format=float64', { path: 'format' });
-  return vectorFromBytes(body, format);
+  return format;
 }
 
-export const getVectorResult = ({ vectors }: Pick<Router, 'vectors'>): Operation =>
+export const getVectorResult = ({ vectors, observations }: Pick<Router, 'vectors' | 'observations'>): Operation =>
   defineOperation({
     id: 'get-vector-result',
     path: '/v1/vector/result',
@@ -89,7 +79,9 @@ export const getVectorResult = ({ vectors }: Pick<Router, 'vectors'>): Operation
       });
       if (!result) return noContent;
       const { sum, mean, ...round } = result;
-      return jsonReply(values === 'none' ? round : { ...round, [values]: Array.from(values === 'sum' ? sum : mean) });
+      if (values === 'none') return jsonReply(round);
+      const body = await observations.formatVectorJson({ ...round, [values]: values === 'sum' ? sum : mean });
+      return { status: 200, type: JSON_TYPE, body };
     },
   });
 
