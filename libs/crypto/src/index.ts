@@ -11,6 +11,7 @@ export * from './transcript/hashing';
 export * from './transcript/merkle';
 export { encryptVector } from './pad/pad-cipher';
 export { type PadRound, type RouterPad, padContext, SEED_BYTES } from './pad/keystream';
+export { PackedSum } from './pad/packed-sum';
 export { pack, packedLength, unpack, WordSum } from './pad/words';
 export * from './replication/committee';
 export * from './replication/seeds';

@@ -26,7 +26,7 @@ export class Bench {
   private readonly note: RecordMetric = (name, value) => void this.notes.push({ name, value });
   private readonly simulations = new Map<string, SimulatorFigures>();
 
-  constructor(private readonly scripts: Scripts & { readonly simulate: string }) {}
+  constructor(readonly scripts: Scripts & { readonly simulate: string }) {}
 
   simulate(args: readonly string[]): SimulatorFigures {
     const name = args.join(' ');

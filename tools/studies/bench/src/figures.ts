@@ -1,6 +1,6 @@
 /** Defines the project's benchmarks: their names, their targets and how each is measured. */
 import { randomInt } from 'node:crypto';
-import { pack, unpack, WordSum } from '@secagg/crypto';
+import { pack, PackedSum, unpack } from '@secagg/crypto';
 import { median } from '@secagg/testbed/measure';
 import { type Bench } from './bench';
 import { contributionFloor, memberFloor, routerFloor, settleFloor } from './floors';
@@ -9,6 +9,7 @@ import { rankP99Ms } from './http/ranking';
 import { batchCpuMs } from './http/reports';
 import { type SimulatorFigures } from './subprocess';
 import { type Floor, type Targets } from './targets';
+import { vectorFigures } from './vector/figures';
 
 export type Benchmark = Targets & {
   /** Ends with the unit, except for ratios. */
@@ -87,8 +88,8 @@ export const figures: readonly Benchmark[] = [
     name: 'accumulation_d100000_ms',
     target: 0.6,
     stretch: 0.3,
-    // The cost of writing the sum, at 64 bits per word.
-    floor: ({ copy }) => 0.8 * copy,
+    // The cost of writing the sum, at 35 bits per word.
+    floor: ({ copy }) => 0.4375 * copy,
     alone: true,
     measure: () => accumulationMs(100_000),
   },
@@ -111,6 +112,7 @@ export const figures: readonly Benchmark[] = [
     alone: true,
     measure: (bench) => bench.closeToResult(300),
   },
+  ...vectorFigures,
   defineSimulated('upload_d1024_bytes', { target: 10_000, stretch: 10_000 }, n300, (metrics) => metrics.upload_bytes),
   defineSimulated(
     'upload_d100000_bytes',
@@ -198,7 +200,7 @@ function accumulationMs(dimension: number): number {
   const bits = 35;
   const words = Float64Array.from({ length: dimension }, () => randomInt(2 ** bits));
   const packed = pack(words, bits);
-  const sum = new WordSum(dimension, bits);
+  const sum = new PackedSum(dimension, bits);
   const times = Array.from({ length: ADDITIONS }, () => {
     const startMs = performance.now();
     sum.addPacked(packed);

@@ -1,0 +1,18 @@
+/** Defines the end-to-end benchmarks of vector rounds. */
+import { type Bench } from '../bench';
+import { measureVectorRounds } from './rounds';
+
+const SUITES = [
+  ['vector_pad_d100000', 'pad'],
+  ['vector_rlwe_d100000', 'rlwe-4096'],
+] as const;
+
+/** By default, a node waits three to four seconds before it sends a vector of this length. */
+export const vectorFigures = SUITES.map(([prefix, suite]) => ({
+  name: `${prefix}_round_s`,
+  target: 7,
+  stretch: 4.5,
+  alone: true as const,
+  measure: ({ scripts, notes }: Bench) =>
+    measureVectorRounds(scripts, suite, (name, value) => void notes.push({ name: `${prefix}_${name}`, value })),
+}));
