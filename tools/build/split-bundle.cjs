@@ -1,5 +1,58 @@
+/** esbuild options for the services and the CLI. */
+const { join } = require('node:path');
+
+/** Omits undici's fetch and WebSocket support, which the programs do not use. This saves 7 MB and 80 ms at startup. */
+const partOfUndici = {
+  name: 'undici',
+  setup(build) {
+    build.onResolve({ filter: /^undici$/ }, ({ path }) => ({ path, namespace: 'part' }));
+    build.onLoad({ filter: /^undici$/, namespace: 'part' }, () => ({
+      contents: `
+        import api from 'undici/lib/api/index.js';
+        import Dispatcher from 'undici/lib/dispatcher/dispatcher.js';
+        export { default as EnvHttpProxyAgent } from 'undici/lib/dispatcher/env-http-proxy-agent.js';
+        export { default as Pool } from 'undici/lib/dispatcher/pool.js';
+        // Install the request methods, as undici's main entry point does.
+        Object.assign(Dispatcher.prototype, api);`,
+    }));
+  },
+};
+
 /**
- * esbuild options for the services and the CLI. Code splitting lets an entry point install signal handlers, or check
- * the Node.js version, before loading everything else.
+ * Loads CommonJS packages with `require`. On `import`, Node.js first scans the source for exports, which costs half a
+ * second and 10 MB at startup.
  */
-module.exports = { packages: 'external', splitting: true, chunkNames: '[name]-[hash]' };
+const required = {
+  name: 'required',
+  setup(build) {
+    build.onResolve(
+      { filter: /^(commander|libsql|pg|pino|prom-client|protobufjs|router|undici\/.*)$/ },
+      ({ path, namespace }) => (namespace === 'required' ? { path, external: true } : { path, namespace: 'required' }),
+    );
+    build.onLoad({ filter: /./, namespace: 'required' }, ({ path }) => ({
+      contents: `module.exports = require('${path}');`,
+    }));
+  },
+};
+
+/** Omits zod's messages in 60 languages, which saves 100 ms at startup and 5 MB of memory. */
+const partOfZod = {
+  name: 'zod',
+  setup(build) {
+    const path = join(__dirname, '../../node_modules/zod/index.js');
+    build.onResolve({ filter: /^zod$/ }, () => ({ path, sideEffects: false }));
+    build.onLoad({ filter: /zod.v4.locales.index\.js$/ }, () => ({
+      contents: "export { default as en } from './en.js';",
+    }));
+  },
+};
+
+module.exports = {
+  packages: 'external',
+  // Code splitting lets an entry point install signal handlers, or check the Node.js version, before it loads the rest.
+  splitting: true,
+  chunkNames: '[name]-[hash]',
+  // The call is optional, because the CLI must reach its version check on a Node.js that lacks the function.
+  banner: { js: "const require = process.getBuiltinModule?.('node:module').createRequire(import.meta.url);" },
+  plugins: [partOfUndici, required, partOfZod],
+};

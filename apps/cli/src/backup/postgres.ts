@@ -1,7 +1,7 @@
 /** Backs up and restores a coordinator's PostgreSQL database with `pg_dump` and `pg_restore`. */
 import { spawnSync, type SpawnSyncReturns } from 'node:child_process';
 import { existsSync, statSync } from 'node:fs';
-import pg from 'pg';
+import type pg from 'pg';
 import { shellQuote } from '@secagg/host';
 import { makeDurably } from '../files';
 import { CommandError } from '../output';
@@ -205,8 +205,10 @@ async function withConnection<T>(
   { url, withoutPassword }: PostgresUrl,
   use: (client: pg.Client) => Promise<T>,
 ): Promise<T> {
+  // Load the driver on demand, because it would slow down the start of every other command.
+  const { Client } = (await import('pg')).default;
   try {
-    const client = new pg.Client({
+    const client = new Client({
       connectionString: url,
       application_name: 'secagg-backup',
       connectionTimeoutMillis: CONNECT_TIMEOUT_MS,

@@ -1,5 +1,4 @@
 /** Builds every image in deploy/docker/Dockerfile, and runs the fleet in deploy/compose until it publishes a round. */
-import { rmSync } from 'node:fs';
 import { createClusterHash } from '@secagg/schema';
 import { type ServiceProcess } from '@secagg/testbed/processes';
 import { findExecutable } from '../src/files';
@@ -25,7 +24,7 @@ jest.setTimeout(1_500_000);
     buildah = new Buildah();
     await buildah.buildImages(await createBaseImage(buildah), [...SERVICE_IMAGES, 'secagg']);
   });
-  afterAll(() => rmSync(buildah.directory, { recursive: true, force: true }));
+  afterAll(() => buildah.remove());
 
   it.each(SERVICE_IMAGES)('sets the user, environment and health check of the %s', async (name) => {
     const variables = Object.entries(getImageEnvironment(name)).map((entry) => entry.join('='));

@@ -1,6 +1,6 @@
 /** Builds deploy/docker/Dockerfile with Buildah, which needs neither a container engine nor an image registry. */
-import { execFile } from 'node:child_process';
-import { mkdirSync, mkdtempSync, writeFileSync } from 'node:fs';
+import { execFile, spawnSync } from 'node:child_process';
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { deployPath, workspace } from '../../src/files';
 
@@ -20,19 +20,31 @@ export interface ImageConfig {
   readonly Healthcheck?: { readonly Test: readonly string[] };
 }
 
+/** Prefers the overlay driver. The vfs driver works everywhere, but copies the whole image for each container. */
+function chooseStorage(directory: string): string[] {
+  const [overlay, vfs] = ['overlay', 'vfs'].map((driver) => [
+    ...['--storage-driver', driver],
+    ...['--root', join(directory, driver), '--runroot', join(directory, `${driver}-run`)],
+  ]);
+  return spawnSync('buildah', [...overlay, 'images']).status === 0 ? overlay : vfs;
+}
+
 export class Buildah {
   /** Holds all images and containers. It is on disk and not in TMPDIR, because it grows to several gigabytes. */
   readonly directory = mkdtempSync('/var/tmp/secagg-images-');
   /** The options that make Buildah use `directory`. */
-  readonly storageOptions = [
-    ...['--storage-driver', 'vfs'],
-    ...['--root', join(this.directory, 'storage'), '--runroot', join(this.directory, 'run')],
-  ];
+  readonly storageOptions = chooseStorage(this.directory);
   /** Omits proxy and other variables, which Buildah would pass on to containers. */
   readonly environment = { PATH: process.env.PATH ?? '', TMPDIR: this.directory };
 
   run(...args: string[]): Promise<string> {
     return exec('buildah', [...this.storageOptions, ...args], this.environment);
+  }
+
+  /** Unmounts all containers and deletes the storage. */
+  async remove(): Promise<void> {
+    await this.run('rm', '--all');
+    rmSync(this.directory, { recursive: true, force: true });
   }
 
   /** Creates a container, and returns its name and the path of its root directory. */
