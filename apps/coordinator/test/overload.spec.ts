@@ -6,6 +6,7 @@ import { connect, type Socket } from 'node:net';
 import { type Bytes, type OpenRound, SecaggError } from '@secagg/schema';
 import { until } from '@secagg/testbed/wait';
 import { Pool, request } from 'undici';
+import { JournalIntake } from '../src/rounds/contributions';
 import { TestFleet } from './support/fleet';
 import { InProcessCoordinator } from './support/in-process';
 import { HttpRouter, operatorRequest } from './support/parties';
@@ -59,18 +60,33 @@ it('accepts every retrying router with a concurrency limit of one', async () => 
       ).body.dump(),
     ),
   );
-  let turnedAway = 0;
+  // Stall one contribution in the only slot, because a fast coordinator could serve the whole burst one at a time.
+  let release = () => {};
+  const released = new Promise<void>((resolve) => (release = resolve));
+  const take = jest.spyOn(JournalIntake.prototype, 'take').mockImplementationOnce(async function (
+    this: JournalIntake,
+    arrival,
+  ) {
+    await released;
+    return this.take(arrival);
+  });
+  const stalled = routers[1].send(running.client, open, bodies[1]);
+  await until(() => take.mock.calls.length > 0);
   await Promise.all(
-    routers.slice(1).map(async (router, i) => {
-      const first = await pool.request({ method: 'POST', path: new URL(url()).pathname, body: bodies[i + 1] });
+    bodies.slice(2).map(async (body) => {
+      const first = await pool.request({ method: 'POST', path: new URL(url()).pathname, body });
       await first.body.dump();
-      if (first.statusCode === 201) return;
-      turnedAway += 1;
       expect(first.statusCode).toBe(503);
       expect(Number(first.headers['retry-after'])).toBeGreaterThanOrEqual(1);
+    }),
+  ).finally(release);
+  await stalled;
+  take.mockRestore();
+  await Promise.all(
+    routers.slice(2).map(async (router, i) => {
       // Retry as a node does: the client honours Retry-After, and the node retries while the round is open.
       await until(() =>
-        router.send(running.client, open, bodies[i + 1]).then(
+        router.send(running.client, open, bodies[i + 2]).then(
           () => true,
           (error: unknown) => {
             if (error instanceof SecaggError && error.code === 'unavailable') return false;
@@ -81,7 +97,6 @@ it('accepts every retrying router with a concurrency limit of one', async () => 
     }),
   );
   await pool.close();
-  expect(turnedAway).toBeGreaterThan(0);
   expect(await running.client.latestRound(fleet.cluster)).toMatchObject({
     phase: 'collecting',
     contributions: ROUTERS - 1,

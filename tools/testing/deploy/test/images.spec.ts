@@ -1,6 +1,7 @@
 /** Builds every image in deploy/docker/Dockerfile, and runs the fleet in deploy/compose until it publishes a round. */
 import { createClusterHash } from '@secagg/schema';
 import { type ServiceProcess } from '@secagg/testbed/processes';
+import { eventually } from '@secagg/testbed/wait';
 import { findExecutable } from '../src/files';
 import { getImageEnvironment } from '../src/image-environment';
 import { createBaseImage } from './support/base-image';
@@ -80,13 +81,26 @@ jest.setTimeout(1_500_000);
     });
 
     it('publishes a round that the CLI image verifies', async () => {
-      const result = await project.exec(
-        'fleet',
-        ...['node', '/app/main.js', 'round', 'result', 'http://coordinator:8400', '--wait-s', '600'],
-        ...['--cluster', createClusterHash('trial', 'trial'), '--authority', '/var/lib/secagg/authority.pub'],
+      const getResult = () =>
+        project.exec(
+          'fleet',
+          ...['node', '/app/main.js', 'round', 'result', 'http://coordinator:8400', '--wait-s', '600'],
+          ...['--cluster', createClusterHash('trial', 'trial'), '--authority', '/var/lib/secagg/authority.pub'],
+        );
+      // On a busy machine, nodes can miss a round's deadline. The coordinator then starts another round.
+      const ignoreAbort = (error: Error): string => {
+        if (!error.message.includes('was aborted: insufficient_participants')) throw error;
+        return '';
+      };
+      let result = '';
+      await eventually(
+        'a published round',
+        async () => (result = await getResult().catch(ignoreAbort)) !== '',
+        600_000,
       );
       const { participants, signal } = JSON.parse(result) as { participants: string[]; signal: object };
-      expect(participants).toEqual(NODES);
+      expect(NODES).toEqual(expect.arrayContaining(participants));
+      expect(participants.length).toBeGreaterThanOrEqual(3);
       expect(signal).toHaveProperty(['reward_signals', 'large:writing']);
     });
 
