@@ -1,4 +1,5 @@
 /** Lists the public names of the published libraries: their exports and the members of the exported types. */
+import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import ts from 'typescript';
 import { libraries } from './packages/src/library.mjs';
@@ -11,7 +12,8 @@ export function exportedNames(root) {
   const { config } = ts.readConfigFile(join(root, 'tsconfig.base.json'), ts.sys.readFile);
   const { options } = ts.parseJsonConfigFileContent(config, ts.sys, root, { noEmit: true });
   const getEntryPoint = (name) => join(root, 'libs', name, 'src/index.ts');
-  const program = ts.createProgram(libraries.map(getEntryPoint), options);
+  const present = libraries.filter((name) => existsSync(getEntryPoint(name)));
+  const program = ts.createProgram(present.map(getEntryPoint), options);
   const checker = program.getTypeChecker();
   const isOurs = (symbol) =>
     symbol.declarations?.some((declaration) => !declaration.getSourceFile().fileName.includes('node_modules')) ?? false;
@@ -29,7 +31,7 @@ export function exportedNames(root) {
   };
 
   return Object.fromEntries(
-    libraries.map((name) => {
+    present.map((name) => {
       const names = checker
         .getExportsOfModule(checker.getSymbolAtLocation(program.getSourceFile(getEntryPoint(name))))
         .flatMap((exported) => {

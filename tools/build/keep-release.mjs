@@ -1,10 +1,11 @@
-// Archives the programs and library exports of a commit, for backward-compatibility tests. Run it for each release:
+// Archives the programs and library exports of a commit, for backward-compatibility tests. Run it for each release,
+// and add the commit to `RELEASES` in tools/testing/testbed/src/last-release.ts:
 //
 //   node tools/build/keep-release.mjs [COMMIT]
 //
 // Like all test bundles, the archived programs use the currently installed dependencies.
 import { execFileSync } from 'node:child_process';
-import { mkdtempSync, readdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { basename, dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
@@ -22,10 +23,13 @@ const commit = git('rev-parse', process.argv[2] ?? 'HEAD')
 const directory = mkdtempSync(join(tmpdir(), 'secagg-release-'));
 execFileSync('tar', ['-x', '-C', directory], { input: git('archive', commit) });
 symlinkSync(join(workspace, 'node_modules'), join(directory, 'node_modules'));
-execFileSync(process.execPath, ['tools/build/build-kernels.mjs'], { cwd: directory });
+// Earlier releases have a different directory layout.
+const findPath = (...paths) => paths.find((path) => existsSync(join(directory, path)));
+const buildKernels = findPath('tools/build/build-kernels.mjs', 'tools/build-kernels.mjs');
+execFileSync(process.execPath, [buildKernels], { cwd: directory });
 
 const files = {};
-for (const project of ['apps/coordinator', 'apps/router-node', 'apps/parent', 'apps/cli']) {
+for (const project of ['apps/coordinator', 'apps/router-node', 'apps/parent', findPath('apps/cli', 'tools/cli')]) {
   const app = basename(project);
   const source = join(directory, project, 'src');
   const { outputFiles } = await build({
@@ -49,7 +53,7 @@ for (const project of ['apps/coordinator', 'apps/router-node', 'apps/parent', 'a
 const exported = exportedNames(directory);
 rmSync(directory, { recursive: true });
 
-const kept = join(here, '../testing/testbed/last-release.json.br');
+const kept = join(here, `../testing/testbed/releases/${commit.slice(0, 8)}.json.br`);
 const content = Buffer.from(JSON.stringify({ commit, files, exported }));
 const params = { [constants.BROTLI_PARAM_LGWIN]: 24, [constants.BROTLI_PARAM_SIZE_HINT]: content.length };
 writeFileSync(kept, brotliCompressSync(content, { params }));

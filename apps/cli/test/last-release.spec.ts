@@ -1,17 +1,17 @@
 /**
- * Tests compatibility with the last release: every export, command, option, setting and route still exists, and all
+ * Tests compatibility with every release: each export, command, option, setting and route still exists, and all
  * stored data can be read.
  */
 import { spawnSync } from 'node:child_process';
 import { join } from 'node:path';
 import { bundled } from '@secagg/testbed/bundles';
-import { lastRelease, releasedNames } from '@secagg/testbed/last-release';
+import { extractRelease, releasedNames, RELEASES } from '@secagg/testbed/last-release';
 import { freePort } from '@secagg/testbed/ports';
 import { TestPostgres } from '@secagg/testbed/postgres';
 import { type Running, TrialFleet } from './support/trial-fleet';
 
 const workspace = join(__dirname, '../../..');
-const before = lastRelease();
+const releases = RELEASES.map((release) => ({ release, before: extractRelease(release) }));
 
 /** Internal exports that may be removed, each with the reason. */
 const RETIRED: Readonly<Record<string, string>> = {};
@@ -26,12 +26,16 @@ const print = (script: string, ...args: string[]): string => {
   return stdout;
 };
 
-describe('a program written against the last release', () => {
+let currentNames: Record<string, string[]>;
+beforeAll(() => {
+  const list = `import('./tools/build/exported-names.mjs').then(({ exportedNames }) => console.log(JSON.stringify(exportedNames('.'))))`;
+  currentNames = JSON.parse(print('-e', list)) as Record<string, string[]>;
+});
+
+describe.each(releases)('a program written against $release', ({ release, before }) => {
   it('finds every export of the libraries, and the members of their types', () => {
-    const list = `import('./tools/build/exported-names.mjs').then(({ exportedNames }) => console.log(JSON.stringify(exportedNames('.'))))`;
-    const today = JSON.parse(print('-e', list)) as Record<string, string[]>;
-    const missing = Object.entries(releasedNames()).flatMap(([library, names]) => {
-      const present = new Set(today[library]);
+    const missing = Object.entries(releasedNames(release)).flatMap(([library, names]) => {
+      const present = new Set(currentNames[library]);
       return names.filter((name) => !present.has(name)).map((name) => `${library}: ${name}`);
     });
     expect(missing.filter((name) => !Object.hasOwn(RETIRED, name))).toEqual([]);
@@ -70,10 +74,12 @@ const plan = { minParticipantsPerGroup: 2, maxParticipants: 3, privacy: { rho: '
 const environment = { SECAGG_UNSAFE_NO_NOISE: 'true' };
 
 const server = TestPostgres.start();
-if (!server) console.error('PostgreSQL is not installed, so its data from the last release is NOT tested');
+if (!server) console.error('PostgreSQL is not installed, so its data from earlier releases is NOT tested');
 afterAll(() => server?.stop());
 
-describe.each(['SQLite', 'PostgreSQL'])('a fleet of the last release with %s', (database) => {
+const fleets = releases.flatMap((release) => ['SQLite', 'PostgreSQL'].map((database) => ({ ...release, database })));
+
+describe.each(fleets)('a fleet of $release with $database', ({ before, database }) => {
   const fleet = new TrialFleet(ids);
   let authorization = '';
   afterAll(() => fleet.remove());

@@ -1,4 +1,4 @@
-/** Provides the binaries of the last release for compatibility tests. `tools/build/keep-release.mjs` archives them. */
+/** Provides the programs of each release for compatibility tests. `tools/build/keep-release.mjs` archives them. */
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { brotliDecompressSync } from 'node:zlib';
@@ -11,15 +11,22 @@ interface Release {
   readonly exported: Readonly<Record<string, readonly string[]>>;
 }
 
-const kept = (): Release =>
-  JSON.parse(brotliDecompressSync(readFileSync(join(__dirname, '../last-release.json.br'))).toString()) as Release;
+/** The released commits, latest first. */
+export const RELEASES = ['61420082', 'f2396c9b'] as const;
+type ReleaseId = (typeof RELEASES)[number];
+type FindProgram = (program: 'coordinator' | 'router-node' | 'parent' | 'cli') => string;
+
+function readArchive(release: ReleaseId): Release {
+  const archive = readFileSync(join(__dirname, `../releases/${release}.json.br`));
+  return JSON.parse(brotliDecompressSync(archive).toString()) as Release;
+}
 
 /**
- * Extracts the release to a directory in which its imports resolve. Returns a function that gives a program's main
+ * Extracts a release to a directory in which its imports resolve. Returns a function that gives a program's main
  * script.
  */
-export function lastRelease(): (program: 'coordinator' | 'router-node' | 'parent' | 'cli') => string {
-  const { commit, files } = kept();
+export function extractRelease(release: ReleaseId): FindProgram {
+  const { commit, files } = readArchive(release);
   const directory = join(
     __dirname,
     '../../../../node_modules/.cache/secagg-tests/releases',
@@ -32,4 +39,6 @@ export function lastRelease(): (program: 'coordinator' | 'router-node' | 'parent
   return (program) => join(directory, program, 'main.js');
 }
 
-export const releasedNames = (): Release['exported'] => kept().exported;
+export const lastRelease = (): FindProgram => extractRelease(RELEASES[0]);
+
+export const releasedNames = (release: ReleaseId): Release['exported'] => readArchive(release).exported;
