@@ -179,8 +179,8 @@ export const mutations: readonly Mutation[] = [
   {
     name: 'a member that raises a false dispute is not named',
     file: 'libs/protocol/src/core/coordinator/disputes.ts',
-    find: 'if (falseShares.length === 0) accuseMember(',
-    replace: 'if (false) accuseMember(',
+    find: 'accuseMember(author, index, { commitments });',
+    replace: '',
   },
 ];
 
