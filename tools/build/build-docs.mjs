@@ -1,6 +1,6 @@
 /** Builds the documentation as a static site in dist/docs. Run it with `npm run docs`. */
 import { spawnSync } from 'node:child_process';
-import { cpSync, existsSync, rmSync, statSync } from 'node:fs';
+import { cpSync, existsSync, readdirSync, rmSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 
@@ -19,8 +19,17 @@ if (!existsSync(installed) || statSync(installed).mtimeMs < statSync(join(site, 
 // Copy the pages into the site directory so that those dependencies resolve.
 const pages = join(site, 'pages');
 rmSync(pages, { recursive: true, force: true });
-for (const name of ['README.md', 'CHANGELOG.md', 'CONTRIBUTING.md', 'SECURITY.md', 'docs'])
+const readmes = ['examples', ...readdirSync(join(root, 'libs')).map((name) => `libs/${name}`)]
+  .map((directory) => `${directory}/README.md`)
+  .filter((file) => existsSync(join(root, file)));
+for (const name of ['README.md', 'CHANGELOG.md', 'CONTRIBUTING.md', 'SECURITY.md', 'docs', ...readmes])
   cpSync(join(root, name), join(pages, name), { recursive: true });
+// Serve the example programs as files. Without the variable, VitePress treats a link to a Python file as a page.
+cpSync(join(root, 'examples'), join(pages, 'public/examples'), {
+  recursive: true,
+  filter: (file) => !file.endsWith('.md'),
+});
+process.env.VITE_EXTRA_EXTENSIONS = 'py';
 run(process.execPath, 'node_modules/vitepress/bin/vitepress.js', 'build', '.');
 // VitePress empties dist/docs, so the library reference must be generated afterwards.
 run(process.execPath, 'node_modules/typedoc/bin/typedoc');

@@ -1,7 +1,7 @@
 /**
  * The site uses the repository's Markdown files unchanged, so links work in both places. A dead link fails the build.
  */
-import { readdirSync, readFileSync } from 'node:fs';
+import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { defineConfig } from 'vitepress';
 import { renderSteps } from './sequence-diagram.mts';
@@ -9,6 +9,9 @@ import { renderSteps } from './sequence-diagram.mts';
 const root = fileURLToPath(new URL('../../../..', import.meta.url));
 const records = readdirSync(`${root}/docs/adr`).filter((name) => name !== 'README.md');
 const decisions = ['README.md', ...records.sort()];
+const libraries = readdirSync(`${root}/libs`)
+  .map((name) => `libs/${name}/README`)
+  .filter((path) => existsSync(`${root}/${path}.md`));
 
 const readTitle = (path: string): string => /^# (.*)$/m.exec(readFileSync(`${root}/${path}.md`, 'utf8'))?.[1] ?? path;
 /** Page titles by file name. */
@@ -41,6 +44,8 @@ export default defineConfig({
   markdown: {
     // Do not parse text such as `<hash>` as an HTML element.
     html: false,
+    // Do not parse text such as `{a, b}` at the end of a line or table cell as HTML attributes.
+    attrs: { disable: true },
     config(markdown) {
       markdown.core.ruler.before('normalize', 'comments', (state) => {
         state.src = state.src.replace(/^<!--.*-->$/gm, '');
@@ -98,6 +103,7 @@ export default defineConfig({
         'docs/rlwe',
         'SECURITY',
       ),
+      group('Libraries', 'examples/README', ...libraries),
       group('API', 'docs/api', libraryReference, 'docs/protocol'),
       group('Contribute', 'CONTRIBUTING', 'docs/architecture', 'docs/data-model', 'docs/testing', 'CHANGELOG'),
       {
