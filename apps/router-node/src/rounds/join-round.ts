@@ -9,7 +9,7 @@ import { type OpenRound, roundConfigMessage, SecaggError } from '@secagg/schema'
 import { showBudget } from './budget';
 import { type Router, getRouterState } from './router';
 import { chooseSlot, readyBySlot, type Slot } from './slot';
-import { findMinVectorAfter } from './vector-rounds';
+import { findMinVectorAfter, waitForEarlierRounds } from './vector-rounds';
 
 /** The delay between an announcement and the start of preparation, which lets the next poll go out first. */
 const POLL_FIRST_MS = 50;
@@ -61,6 +61,7 @@ async function prepareRound(router: Router, round: VerifiedRound, open: OpenRoun
   const { cluster, round: number } = round.config;
   const key = roundKey(cluster, number);
   await pause(POLL_FIRST_MS, signal);
+  if (round.config.layout.vector) await waitForEarlierRounds(router, slot.sendAtMs, signal);
   const { seenAtMs } = slot;
   const secretKey = ownKey(round.view, context.identity);
   const minVectorAfter = round.config.layout.vector && findMinVectorAfter(router, number);

@@ -1,4 +1,5 @@
 /** The steps in which a vector round differs from other rounds: which vector it may use, and what the node stores. */
+import { pause } from '@secagg/client';
 import { decodeVectorSum, type OpenedResult, type OpenedSums } from '@secagg/protocol';
 import { roundConfigMessage } from '@secagg/schema';
 import { type StoredVectorResult } from '../store/vector-results';
@@ -6,20 +7,38 @@ import { getRouterState, type Router } from './router';
 
 /** How long after its deadline an unsettled round is still expected to produce a result. */
 const SETTLED_WITHIN_MS = 300_000;
+const RECHECK_MS = 20;
+
+/** Returns the latest round that this node joined and still expects to settle, or 0 if there is none. */
+function findUnsettledRound(router: Router): number {
+  let latest = 0;
+  for (const { cluster, round, outcome, announcement } of getRouterState(router).participations.values()) {
+    if (outcome || cluster !== router.config.cluster) continue;
+    const { deadline_ms } = roundConfigMessage.decode(announcement.body);
+    if (router.now() < deadline_ms + SETTLED_WITHIN_MS) latest = Math.max(latest, round);
+  }
+  return latest;
+}
+
+/**
+ * Waits until the earlier rounds have released their vectors, because a node may see a new round before it has verified
+ * the abort of the previous round. The wait does not depend on whether the node has a vector. It uses at most a third
+ * of the time until `sendAtMs`, so that the contribution is still ready for its slot.
+ */
+export async function waitForEarlierRounds(router: Router, sendAtMs: number, signal: AbortSignal): Promise<void> {
+  const isPending = () => findUnsettledRound(router) > 0 || router.store.releases.all().length > 0;
+  const untilMs = performance.now() + (sendAtMs - router.now()) / 3;
+  while (performance.now() + RECHECK_MS < untilMs && isPending()) await pause(RECHECK_MS, signal);
+}
 
 /**
  * Returns the lowest `after` of a vector that a new round may use. A vector with a lower value is out of date, because
  * a later round already has a result, is about to have one, or may have one that the node has not fetched yet.
  */
 export function findMinVectorAfter(router: Router, newRound: number): number {
-  const { store, config, now, vectors } = router;
-  let minAfter = Math.max(store.vectorResults.latestRound(config.cluster), vectors.findMissedRound(newRound));
-  for (const { cluster, round, outcome, announcement } of getRouterState(router).participations.values()) {
-    if (outcome || cluster !== config.cluster) continue;
-    const { deadline_ms } = roundConfigMessage.decode(announcement.body);
-    if (now() < deadline_ms + SETTLED_WITHIN_MS) minAfter = Math.max(minAfter, round);
-  }
-  return minAfter;
+  const { store, config, vectors } = router;
+  const latestResult = store.vectorResults.latestRound(config.cluster);
+  return Math.max(latestResult, vectors.findMissedRound(newRound), findUnsettledRound(router));
 }
 
 /**

@@ -211,8 +211,7 @@ export class VectorService {
 }
 
 function checkAfter(after: number | undefined): void {
-  if (after !== undefined && !(Number.isSafeInteger(after) && after >= 0))
-    throw new SecaggError('invalid', `invalid after: expected a round number or 0, got ${String(after)}`, {
-      path: 'after',
-    });
+  if (after === undefined || (Number.isSafeInteger(after) && after >= 0)) return;
+  const actual = typeof after === 'string' ? `the string "${after}"` : String(after);
+  throw new SecaggError('invalid', `invalid after: expected a round number or 0, got ${actual}`, { path: 'after' });
 }

@@ -1,0 +1,93 @@
+/** Tests which data a node sends if rounds overlap, or if the coordinator changes the type of its rounds. */
+import { type RoundPlan } from '@secagg/protocol';
+import { eventually } from '@secagg/testbed/wait';
+import { type RouterNode } from '../src/handle';
+import { startRouterNode } from '../src/service';
+import { CoordinatorDouble } from './support/coordinator-double';
+import { TestFleet } from './support/fleet';
+import { observationProgram } from './support/node-process';
+
+const privacy = { unit: 'router', rho: 'unsafe-none', assumedColluders: 0, deltaInverse: 1_000_000 } as const;
+const vectorPlan = { keys: [], fields: [], vector: { length: 2, l2Bound: 1 }, maxRequestsPerRouter: 1, privacy };
+/** The node prepares such a round immediately, but does not send its contribution during the test. */
+const late = { sendDelayMs: 120_000, durationMs: 240_000 };
+
+let fleet: TestFleet;
+let coordinator: CoordinatorDouble;
+let node: RouterNode;
+
+/** Serves the plan of a vector cluster, and passes other requests to `intercept`. */
+function servePlan(intercept: CoordinatorDouble['intercept'] = () => false): void {
+  coordinator.intercept = (request, response) => {
+    if (!request.url?.endsWith('/catalogue')) return intercept(request, response);
+    const vector = { length: 2, bound_nanos: 1e9, bound_units: 2 ** 24 };
+    response.end(JSON.stringify({ cluster: fleet.cluster, keys: [], fields: [], vector }));
+    return true;
+  };
+}
+
+beforeEach(async () => {
+  fleet = new TestFleet({ routers: 2, committee: { size: 1, threshold: 1 } });
+  coordinator = new CoordinatorDouble(fleet);
+  servePlan();
+  await coordinator.listen();
+  const environment = fleet.environment('router-0', coordinator.port, { SECAGG_LOG_LEVEL: 'silent' });
+  const options = { environment, workerScript: await observationProgram() };
+  node = await startRouterNode({ privacyUnit: 'router' }, options);
+  coordinator.startEpoch();
+  await eventually('an epoch', () => coordinator.local.state.epoch !== undefined);
+});
+afterEach(async () => {
+  await node.close();
+  await coordinator.close();
+  fleet.remove();
+});
+
+const findRound = async (round: number) => (await node.status()).participations.find((entry) => entry.round === round);
+
+/** Announces a round, and waits until the node has prepared its contribution. */
+async function prepareRound(plan: Partial<RoundPlan>): Promise<void> {
+  const { round } = coordinator.round(coordinator.startRound({ ...plan, ...late })).verified.config;
+  await eventually('a contribution', async () => (await findRound(round)) !== undefined);
+}
+
+/** Returns `already_sent` if a round has the previous vector, and `replaced` if that vector was still waiting. */
+const submit = async () => (await node.vectors.submit([0.6, 0], { after: 0 })).status;
+
+describe('when a round starts before the node has learned that the previous round aborted', () => {
+  it('puts the vector of the aborted round into the new round', async () => {
+    let revealAbort: (() => void) | undefined;
+    let isRevealed = false;
+    servePlan((request, response) => {
+      const { pathname, searchParams } = new URL(request.url ?? '', 'http://localhost');
+      // This poll shows that the node has seen round 2.
+      if (pathname.endsWith('/rounds/open') && searchParams.get('after') === '2' && !isRevealed) {
+        isRevealed = true;
+        setTimeout(() => revealAbort?.(), 500);
+      }
+      if (isRevealed || !pathname.endsWith('/rounds/1')) return false;
+      revealAbort = () => coordinator.answerTo(request, response);
+      return true;
+    });
+    await submit();
+    const key = coordinator.startRound({ ...vectorPlan, durationMs: 3000 });
+    await eventually('an abort', () => coordinator.round(key).phase === 'aborted');
+    await prepareRound(vectorPlan);
+    await eventually('round 1 is settled', async () => (await findRound(1))?.state !== 'sent');
+    expect(await submit()).toBe('already_sent');
+  });
+});
+
+describe('when the coordinator changes the type of its rounds', () => {
+  it('never puts a vector into a routing round', async () => {
+    await submit();
+    await prepareRound({ privacy: { ...privacy, routerClipNorm: 1000 } });
+    expect(await submit()).toBe('replaced');
+  });
+
+  it('never puts an observation into a vector round', async () => {
+    await node.observe({ model: 'm1', task: 't1', success: true, latency_s: 1 });
+    await prepareRound(vectorPlan);
+    expect((await node.status()).observations).toEqual({ waiting: 1, taken: 0 });
+  });
+});
