@@ -19,7 +19,12 @@ export function createServiceLogger(
   if (isPino(target)) return target.child(base, { serializers });
   const write = (line: string): void => {
     const { level: severity, msg, ...fields } = JSON.parse(line) as { level: keyof typeof METHODS; msg: string };
-    target[METHODS[severity]](msg, fields as never);
+    try {
+      target[METHODS[severity]](msg, fields as never);
+    } catch {
+      // Background tasks log too, so an exception could crash the application or interrupt a shutdown.
+      process.stderr.write(line);
+    }
   };
   const formatters = { level: (label: string) => ({ level: label }) };
   return pino({ level, base, serializers, formatters, timestamp: false }, { write });

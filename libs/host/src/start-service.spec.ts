@@ -4,7 +4,7 @@ import { join, resolve } from 'node:path';
 import { z } from 'zod';
 import { every, type Part } from './parts';
 import { count, path } from './settings/setting';
-import { readServiceSettings, startService } from './start-service';
+import { type HostOptions, readServiceSettings, startService } from './start-service';
 
 const schema = z.strictObject({
   id: z.string().default('test'),
@@ -14,7 +14,7 @@ const schema = z.strictObject({
 });
 
 /** Starts a service with two parts that record when they stop, followed by `last`. */
-function start(last?: Part) {
+function start(last?: Part, options: HostOptions = {}, settings = {}) {
   const stopped: string[] = [];
   const part = (name: string): Part => ({ name, stop: () => stopped.push(name) });
   const handle = startService(
@@ -27,8 +27,8 @@ function start(last?: Part) {
         return { address: { host: '::', port: 80 }, checkReadiness: () => [], methods: {} };
       },
     },
-    {},
-    {},
+    settings,
+    options,
   );
   return { stopped, handle };
 }
@@ -46,6 +46,26 @@ describe('startService', () => {
     const { stopped, handle } = start({ name: 'port', start: () => Promise.reject(new Error('no port')) });
     await expect(handle).rejects.toThrow('no port');
     expect(stopped).toEqual(['server', 'store']);
+  });
+
+  it.each([
+    ['logger', console.log, 'debug is missing'],
+    ['registry', {}, 'getSingleMetric is missing'],
+  ])('rejects a %s that lacks a method', async (option, value, problem) => {
+    await expect(start(undefined, { [option]: value }).handle).rejects.toThrow(new RegExp(`^${option}: .*${problem}`));
+  });
+
+  it("logs to standard error if the application's logger throws", async () => {
+    const fail = () => {
+      throw new Error('the logger has been closed');
+    };
+    const logger = { debug: fail, info: fail, warn: fail, error: fail };
+    const write = jest.spyOn(process.stderr, 'write').mockReturnValue(true);
+    const task = every('task', 1, () => Promise.reject(new Error('disk full')));
+    const service = await start(task, { logger }, { logLevel: 'info' }).handle;
+    await expect(service.closed).rejects.toThrow('disk full');
+    expect(write).toHaveBeenCalledWith(expect.stringContaining('cannot continue'));
+    write.mockRestore();
   });
 
   describe.each([

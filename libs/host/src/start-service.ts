@@ -125,11 +125,22 @@ function prepare<Config extends { id: string; logLevel: string }>(
   settings: Settings<object>,
   options: ServiceOptions,
 ): Omit<ServiceProcess<Config>, 'exit'> {
+  checkMethods('logger', options.logger, ['debug', 'info', 'warn', 'error']);
+  checkMethods('registry', options.registry, ['getSingleMetric', 'registerMetric', 'removeSingleMetric']);
   const environment = { ...options.environment };
   const { config, notices } = readServiceSettings(schema, settings, environment);
   const logger = createServiceLogger(options.logger, { service, id: config.id }, config.logLevel);
   for (const notice of notices) logger.warn(notice);
   return { config, logger, environment };
+}
+
+/** @throws ConfigError if the option is set and lacks one of the methods */
+function checkMethods(option: string, value: object | undefined, methods: readonly string[]): void {
+  const missing = value && methods.find((method) => typeof (value as Record<string, unknown>)[method] !== 'function');
+  if (missing)
+    throw new ConfigError(
+      `${option}: expected an object with the methods ${methods.join(', ')}; ${missing} is missing`,
+    );
 }
 
 /** Tracks the parts that have started, and stops them once: on request, on a fatal error or after a failed start. */

@@ -5,6 +5,7 @@ import { setTimeout as pause } from 'node:timers/promises';
 import { exitCodes, failpoint, toHostFault, HostFault, ensurePrivateDatabase, syncPath } from '@secagg/host';
 import { SecaggError } from '@secagg/schema';
 import Libsql from 'libsql';
+import { closeAfterFailure, release, retryRelease } from './release';
 
 export type SqlValue = string | number | Uint8Array | null;
 /** A row's values in the order of the selected columns. Byte strings are `Uint8Array`s. */
@@ -26,6 +27,7 @@ export class Database {
   private readonly statements = new Map<string, Libsql.Statement>();
   private depth = 0;
   private isHalted = false;
+  private isClosed = false;
 
   private constructor(
     private readonly db: Libsql.Database,
@@ -47,6 +49,7 @@ export class Database {
     { readable = false, groupAccess = false, isLarge = false } = {},
   ): Database {
     ensurePrivateDatabase(path, groupAccess);
+    retryRelease(path);
     const unlock = readable ? lock(path) : () => undefined;
     const db = new Libsql(path, { timeout: OPEN_TIMEOUT_MS });
     try {
@@ -67,7 +70,7 @@ export class Database {
       return database;
     } catch (error) {
       const fault = toHostFault(error);
-      close(db, fault.exitCode !== exitCodes.corrupt);
+      closeAfterFailure(db, fault.exitCode !== exitCodes.corrupt, readable ? undefined : path);
       unlock();
       if (fault.exitCode === exitCodes.inUse) throw new DatabaseInUse(`${path} is in use by another process`);
       if (fault.exitCode === exitCodes.software || fault === error) throw error;
@@ -213,10 +216,15 @@ export class Database {
   }
 
   close(): void {
-    if (!this.db.open) return;
+    if (this.isClosed) return;
+    this.isClosed = true;
     try {
-      release(this.db);
+      release(this.db, this.isShared ? undefined : this.path);
     } finally {
+      // The driver closes the file only after every statement has been garbage-collected.
+      this.statements.clear();
+      // A connection that could not release its lock is still open, and must not be used.
+      if (this.db.open) this.halt();
       this.unlock();
     }
   }
@@ -310,37 +318,6 @@ function unlessLocked<T>(act: () => T): T {
 
 const lockedFault = (cause: unknown): SecaggError =>
   Object.assign(new SecaggError('unavailable', 'another process has locked the database'), { cause });
-
-/** Closes the database after a failure, without masking the original error. Never writes to a corrupt file. */
-function close(db: Libsql.Database, mayWrite: boolean): void {
-  try {
-    if (mayWrite) release(db);
-    else db.close();
-  } catch {
-    // Ignore the error, because the process is about to exit.
-  }
-}
-
-/** Releases the lock before closing, because the driver holds the file open while any statement is still in memory. */
-function release(db: Libsql.Database): void {
-  try {
-    db.pragma('busy_timeout=500');
-    foldLog(db);
-    db.pragma('locking_mode=NORMAL');
-    db.pragma('user_version');
-  } finally {
-    db.close();
-  }
-}
-
-/** Merges the write-ahead log into the file. If a reader such as a backup prevents that, the next start merges it. */
-function foldLog(db: Libsql.Database): void {
-  try {
-    db.pragma('journal_mode=DELETE');
-  } catch (error) {
-    if (toHostFault(error).exitCode !== exitCodes.inUse) throw error;
-  }
-}
 
 /** Converts blobs, which the driver returns as Buffer or ArrayBuffer, to Uint8Array. */
 function fromDriver(value: unknown): SqlValue {
