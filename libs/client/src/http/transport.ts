@@ -98,6 +98,7 @@ export class Transport {
   private trusted: string | undefined;
   /** Replaced dispatchers that still have requests in progress. */
   private readonly replaced = new Set<Dispatcher>();
+  private isClosed = false;
   private readonly service: ServiceUrl;
   private readonly authorization: string | undefined;
 
@@ -127,7 +128,7 @@ export class Transport {
         return await this.sendOnce(request, call);
       } catch (error) {
         if (attempt >= attempts || !isTransient(error)) throw error;
-        await pause(
+        await this.waitToRetry(
           waitAfter(error, backoffDelay(this.options.backoff ?? defaultBackoff, attempt, Math.random()), Math.random()),
           call.signal,
         );
@@ -135,9 +136,21 @@ export class Transport {
     }
   }
 
-  /** Closes all connections. Requests in progress fail. */
+  /** @throws the reason of `signal` if it aborts, or SecaggError `unavailable` if the transport is closed. */
+  async waitToRetry(ms: number, signal?: AbortSignal): Promise<void> {
+    this.assertOpen();
+    await pause(ms, signal);
+  }
+
+  /** Closes all connections. Requests in progress and later requests fail, and are not retried. */
   async close(): Promise<void> {
+    this.isClosed = true;
     await Promise.all([this.dispatcher, ...this.replaced].map((pool) => pool.destroy()));
+  }
+
+  private assertOpen(): void {
+    if (!this.isClosed) return;
+    throw new SecaggError('unavailable', `the ${this.options.name} client has been closed`, { unreachable: true });
   }
 
   private connect(): Dispatcher {
@@ -168,6 +181,7 @@ export class Transport {
 
   private async sendOnce(request: Request, call: CallOptions): Promise<Reply> {
     call.signal?.throwIfAborted();
+    this.assertOpen();
     const limitMs = call.timeoutMs ?? this.options.timeoutMs ?? 10_000;
     const limit = new AbortController();
     const cancel = () => limit.abort();

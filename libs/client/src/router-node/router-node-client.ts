@@ -13,7 +13,6 @@ import {
   vectorToBytes,
   type VectorValues,
 } from '@secagg/schema';
-import { pause } from '../http/backoff';
 import { ifFound, json, MAX_JSON_BYTES, parseJson, PartyClient } from '../http/service-client';
 import { type CallOptions, type Request, type TransportOptions } from '../http/transport';
 import { type PublishedSignal, publishedSignalSchema } from '../published-signal';
@@ -148,7 +147,7 @@ export class RouterNodeClient extends PartyClient {
         if (result) return { ...result, submission };
       } catch (error) {
         if (!(error instanceof SecaggError) || !['unavailable', 'overloaded'].includes(error.code)) throw error;
-        await pause(VECTOR_RETRY_MS, signal);
+        await this.transport.waitToRetry(VECTOR_RETRY_MS, signal);
       }
     }
   }

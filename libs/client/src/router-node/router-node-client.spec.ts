@@ -1,0 +1,20 @@
+import { createServer } from 'node:http';
+import { listen } from '@secagg/testbed/ports';
+import { RouterNodeClient } from './router-node-client';
+
+it('stops waiting for a vector result when the client closes', async () => {
+  const server = createServer((request, response) => {
+    if (request.method !== 'PUT') return void client.close();
+    response.end(JSON.stringify({ status: 'queued', after: 0, norm: 1, l2_bound: 1, clipped: false }));
+  });
+  const client = new RouterNodeClient({ url: await listen(server) });
+  try {
+    await expect(client.aggregateVector([1], { signal: AbortSignal.timeout(20_000) })).rejects.toMatchObject({
+      code: 'unavailable',
+      message: 'the router-node client has been closed',
+    });
+  } finally {
+    server.closeAllConnections();
+    server.close();
+  }
+});
