@@ -136,6 +136,22 @@ describe('spend', () => {
     expect(budget.remaining().epsilon).toBe(1);
   });
 
+  it('counts all costs again after a fast clock is corrected', () => {
+    let nowMs = NOON;
+    const budget = new PrivacyBudget({ epsilon: 1, windowDays: 30 }, { clock: () => nowMs });
+    budget.spend({ epsilon: 1 });
+    nowMs += 365 * DAY_MS;
+    budget.spend({ epsilon: 0.1 });
+    nowMs = NOON + DAY_MS;
+    expect(budget.remaining().rho).toBe(0);
+  });
+
+  it('remembers costs that were read from a file as bytes', () => {
+    const budget = new PrivacyBudget({ epsilon: 1 });
+    budget.spend({ epsilon: 1 });
+    expect(PrivacyBudget.fromJSON(Buffer.from(JSON.stringify(budget))).remaining().rho).toBe(0);
+  });
+
   it('never refills without a window', () => {
     let nowMs = NOON;
     const budget = new PrivacyBudget({ epsilon: 1 }, { clock: () => nowMs });

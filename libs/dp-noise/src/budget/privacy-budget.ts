@@ -17,6 +17,8 @@ export interface PrivacyLimit {
   /**
    * Applies the limit to every period of this many days, so that the budget refills. A cost counts on the UTC day of
    * the release and for this many whole days afterwards. By default, the budget never refills.
+   *
+   * The window relies on the clock. If the clock is set forward, the budget refills early.
    */
   readonly windowDays?: number;
 }
@@ -92,7 +94,7 @@ export class PrivacyBudget {
 
   /**
    * Restores a budget that was stored with `JSON.stringify`.
-   * @param json the JSON text or its parsed value
+   * @param json the JSON text, its UTF-8 bytes or its parsed value
    * @throws DpNoiseError `invalid` if the stored budget is damaged
    */
   static fromJSON(json: unknown, options?: PrivacyBudgetOptions): PrivacyBudget {

@@ -6,11 +6,11 @@ function reject(path: string, expected: string): never {
   throw new DpNoiseError('invalid', `invalid stored value at ${path}: expected ${expected}`, { path });
 }
 
-/** Returns the fields of a JSON object. A string is parsed first. */
+/** Returns the fields of a JSON object. A string or UTF-8 bytes are parsed first. */
 export function readObject(value: unknown, path: string): Record<string, unknown> {
-  let parsed = value;
+  let parsed = ArrayBuffer.isView(value) ? new TextDecoder().decode(value as Uint8Array) : value;
   try {
-    if (typeof value === 'string') parsed = JSON.parse(value.replace(/^\uFEFF/, ''));
+    if (typeof parsed === 'string') parsed = JSON.parse(parsed.replace(/^\uFEFF/, ''));
   } catch {
     reject(path, 'valid JSON');
   }
@@ -70,7 +70,7 @@ function readMap<K, V>(value: unknown, path: string, readKey: Reader<K>, readVal
 
 /**
  * Restores a ledger that was stored with `JSON.stringify`.
- * @param json the JSON text or its parsed value
+ * @param json the JSON text, its UTF-8 bytes or its parsed value
  * @throws DpNoiseError `invalid`, with the damaged field in `details.path`
  */
 export function ledgerFromJSON(json: unknown): LedgerState {

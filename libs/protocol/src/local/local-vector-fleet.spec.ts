@@ -1,7 +1,7 @@
 import { LocalVectorFleet } from './local-vector-fleet';
 
 const LENGTH = 4000;
-const options = { routers: 5, length: LENGTH, l2Bound: 2, epsilon: 400, minParticipants: 4 };
+const options = { routers: 5, length: LENGTH, l2Bound: 2, epsilon: 400, rounds: 10, minParticipants: 4 };
 const spike = (index: number, value: number) => new Float32Array(LENGTH).fill(value, index, index + 1);
 const vectors = [spike(0, 1.5), spike(1, -100), spike(0, 0.5), undefined, spike(2, 1)];
 
@@ -37,4 +37,8 @@ it('rejects too few vectors', () => {
 
 it('rejects a length above the limit', () => {
   expect(() => new LocalVectorFleet({ ...options, length: 100_001 })).toThrow('length must be an integer from 1 to');
+});
+
+it('rejects more rounds than a budget can cover', () => {
+  expect(() => new LocalVectorFleet({ ...options, rounds: 100 })).toThrow(/at most 2\d rounds at epsilon 400, got 100/);
 });

@@ -26,7 +26,10 @@ export interface LocalVectorFleetOptions extends VectorShape {
   readonly routers: number;
   /** The worst-case privacy cost of one round for each router, at delta 1e-6. */
   readonly epsilon: number;
-  /** The number of such rounds that each router's budget covers. Defaults to 100. */
+  /**
+   * The number of such rounds that each router's budget covers. Defaults to 100. A budget is limited to a rho of 8,192,
+   * so an epsilon above about 150 requires fewer rounds.
+   */
   readonly rounds?: number;
   /** The fewest vectors that a round accepts. Defaults to `routers`. A higher minimum needs less noise per router. */
   readonly minParticipants?: number;
@@ -77,7 +80,13 @@ export class LocalVectorFleet {
     checkOption('rounds', rounds, 1, 1_000_000);
     checkOption('minParticipants', minParticipants, THRESHOLD, routers);
     const rho = withPrivacyErrors(() => epsilonToRho(epsilon, 1 / DELTA_INVERSE));
-    const units = Math.min(rounds * rhoToBudgetUnits(rho), Number.MAX_SAFE_INTEGER);
+    const roundUnits = rhoToBudgetUnits(rho);
+    const maxRounds = Math.floor(Number.MAX_SAFE_INTEGER / roundUnits);
+    if (rounds > maxRounds) {
+      const problem = `a budget covers at most ${maxRounds} rounds at epsilon ${epsilon}, got ${rounds}`;
+      throw new SecaggError('invalid', `${problem}; set rounds or epsilon to a lower value`, { path: 'rounds' });
+    }
+    const units = rounds * roundUnits;
     this.fleet = new LocalFleet({
       routers,
       committee: { size: Math.min(routers, 4), threshold: THRESHOLD },
