@@ -5,7 +5,8 @@ import { computeUpdate, createSamples, LENGTH } from './model.mjs';
 process.on('disconnect', () => process.exit());
 // These limits allow the trial fleet's large epsilon. With its default limits, a node declines such rounds.
 const limits = { maxRoundRho: 400, budgetRho: 4000 };
-const node = await startRouterNode({ configFile: process.argv[2], port: 0, logLevel: 'error', ...limits });
+const settings = { configFile: process.argv[2], port: 0, logLevel: 'error', sendSpreadMs: 0 };
+const node = await startRouterNode({ ...settings, ...limits });
 await node.waitUntilReady({ timeoutMs: 120_000 });
 
 const samples = createSamples(200);

@@ -21,7 +21,7 @@ export async function startTrialFleet(ids, length) {
   // A real fleet has more participants and a smaller epsilon. The last participant is not on the committee.
   const { cluster } = await secagg(
     `fleet init trial --cluster eu --coordinator http://127.0.0.1:8400 --vector-length ${length} --l2-bound 1 ` +
-      `--min-participants ${ids.length - 1} --max-participants ${ids.length} --round-s 8 --epsilon 400 ` +
+      `--min-participants ${ids.length - 1} --max-participants ${ids.length} --round-s 4 --epsilon 400 ` +
       `--budget-epsilon 4000 --candidates ${ids.slice(0, 3).join(',')} --committee 3 --threshold 2`,
   );
   const configFile = join(cwd, 'fleet/parties/coordinator/coordinator.json');
