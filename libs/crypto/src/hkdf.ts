@@ -56,7 +56,7 @@ export function hkdfExpand(pseudoRandomKey: Uint8Array, info: Uint8Array, length
   return output;
 }
 
-/** Computes HKDF-SHA256 by running {@link hkdfExtract} and then {@link hkdfExpand}. */
+/** Computes HKDF-SHA256 by running HKDF-Extract and then HKDF-Expand. */
 export function hkdf(salt: Uint8Array, inputKeyMaterial: Uint8Array, info: Uint8Array, length: number): Uint8Array {
   const pseudoRandomKey = hkdfExtract(salt, inputKeyMaterial);
   const output = hkdfExpand(pseudoRandomKey, info, length);

@@ -17,12 +17,29 @@ function listPublicExports(indexFile) {
   );
 }
 
+/**
+ * Shows an example on the page of every export that it uses, because related exports share one example in the source.
+ * @param {import('typedoc').DeclarationReflection[]} exported
+ */
+function shareExamples(exported) {
+  const getComment = (child) => child.signatures?.[0]?.comment ?? child.comment;
+  const examples = exported.flatMap((child) => getComment(child)?.getTags('@example') ?? []);
+  for (const child of exported) {
+    const comment = getComment(child);
+    if (!comment || comment.getTag('@example')) continue;
+    const imported = new RegExp(`^import [^;]*\\b${child.name}\\b`, 'm');
+    const example = examples.find(({ content }) => content.some(({ text }) => imported.test(text)));
+    if (example) comment.blockTags.push(example.clone());
+  }
+}
+
 /** @param {import('typedoc').Application} app */
 function load(app) {
   app.converter.on('resolveBegin', ({ project }) => {
     if (!app.options.getValue('excludeInternal')) return;
     const names = app.options.getValue('entryPoints').flatMap(listPublicExports);
     for (const child of [...(project.children ?? [])]) if (!names.includes(child.name)) project.removeReflection(child);
+    shareExamples(project.children ?? []);
   });
 }
 

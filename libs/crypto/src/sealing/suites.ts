@@ -124,7 +124,7 @@ export const sealingSuiteIds: readonly SealingSuiteId[] = [...suites.values()].m
 
 /**
  * Looks up a sealing suite by name.
- * @throws SecaggError `unsupported_suite` if the name is not in {@link sealingSuiteIds}.
+ * @throws SecaggError `unsupported_suite` if the name is unknown.
  * @example
  * ```ts
  * import { randomBytes } from 'node:crypto';
