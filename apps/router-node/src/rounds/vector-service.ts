@@ -212,6 +212,6 @@ export class VectorService {
 
 function checkAfter(after: number | undefined): void {
   if (after === undefined || (Number.isSafeInteger(after) && after >= 0)) return;
-  const actual = typeof after === 'string' ? `the string "${after}"` : String(after);
+  const actual = typeof after === 'string' ? `the string "${String(after)}"` : String(after);
   throw new SecaggError('invalid', `invalid after: expected a round number or 0, got ${actual}`, { path: 'after' });
 }
