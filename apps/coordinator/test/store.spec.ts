@@ -387,7 +387,7 @@ describe('the embedded database', () => {
         );
       expect(prepared('contributions')).toHaveLength(1);
       const record = { key: 'a/1', cluster: 'a', round: 1, phase: 'published' as const, contributions: id };
-      const transcript = new Uint8Array(2 ** 25 + 1);
+      const transcript = new Uint8Array(2 ** 20 + 1);
       for (const finishedAtMs of [1, 2]) await store.finishRound({ ...record, finishedAtMs }, { transcript });
       expect(prepared('transcripts')).toHaveLength(2);
     } finally {

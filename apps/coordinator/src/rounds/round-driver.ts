@@ -173,11 +173,16 @@ const CACHE_MS = 10_000;
 const RETRY_MS = 200;
 const MAX_RETRY_MS = 30_000;
 
+interface CachedTranscript {
+  readonly key: string;
+  readonly body: Promise<Bytes | undefined>;
+}
+
 /** Writes a finished round's record and, if the round was decided, its transcript and signal. */
 export class RoundFinisher {
   private readonly running = new Map<string, Promise<void>>();
   private readonly ended = new AbortController();
-  private latest: { readonly key: string; readonly body: Promise<Bytes | undefined> } | undefined;
+  private latest: CachedTranscript | undefined;
   private timer: NodeJS.Timeout | undefined;
 
   constructor(
@@ -207,17 +212,26 @@ export class RoundFinisher {
    * bound memory, all requests share one read and one copy.
    */
   async transcript(key: string): Promise<Bytes | undefined> {
-    const read = () => this.written(key).then(() => this.engine.store.transcript(key));
-    const shared = this.latest?.key === key ? this.latest : { key, body: read() };
-    this.latest = shared;
-    clearTimeout(this.timer);
-    this.timer = setTimeout(() => (this.latest = undefined), CACHE_MS).unref();
+    const read = async (): Promise<Bytes | undefined> => {
+      await this.written(key);
+      // The write that this request waited for may have cached the transcript.
+      const { latest } = this;
+      return latest?.key === key && latest !== shared ? latest.body : this.engine.store.transcript(key);
+    };
+    const shared: CachedTranscript = this.latest?.key === key ? this.latest : { key, body: read() };
+    this.cache(shared);
     const body = await shared.body.catch((error: unknown) => {
       if (this.latest === shared) this.latest = undefined;
       throw error;
     });
     if (body === undefined && this.latest === shared) this.latest = undefined;
     return body;
+  }
+
+  private cache(transcript: CachedTranscript): void {
+    this.latest = transcript;
+    clearTimeout(this.timer);
+    this.timer = setTimeout(() => (this.latest = undefined), CACHE_MS).unref();
   }
 
   /** Waits until a finished round's record and output are stored. Throws `unavailable` if the wait times out. */
@@ -288,6 +302,8 @@ export class RoundFinisher {
     };
     const { output, scored, result } = phase === 'undecided' ? {} : await this.output(key, round);
     await store.finishRound(record, output, scored && countRound(journal.state.view, cluster, scored));
+    // Members request the transcript now. Reading it back would make several more copies in the database driver.
+    if (output && phase === 'published') this.cache({ key, body: Promise.resolve(output.transcript) });
     await this.onFinished(record, round, result);
   }
 

@@ -1,5 +1,8 @@
-import { type Bytes } from '@secagg/schema';
+import { LocalFleet, runCommittee } from '@secagg/protocol';
+import { type Bytes, defaultFields } from '@secagg/schema';
+import { random } from '@secagg/testbed/random';
 import { type Engine } from '../engine';
+import { type FinishedRound } from '../store/round-store';
 import { RoundFinisher } from './round-driver';
 
 it('shares one transcript read, without caching misses or failures', async () => {
@@ -35,4 +38,42 @@ it('shares one transcript read, without caching misses or failures', async () =>
   broken = false;
   expect(await shared.transcript('a')).toBe(first);
   expect(reads).toEqual(['a', 'b', 'none', 'none', 'a', 'a']);
+});
+
+/** Publishes a round in memory, and returns a finisher whose store has not recorded that round yet. */
+function createPublishedRound() {
+  const nowMs = Date.now();
+  const fleet = new LocalFleet({ routers: 2, committee: { size: 1, threshold: 1 }, random, nowMs });
+  const { coordinator } = fleet;
+  fleet.startEpoch(nowMs);
+  const plan = { keys: ['m:t'], fields: defaultFields(), maxRequestsPerRouter: 1, sendDelayMs: 0, durationMs: 1000 };
+  const sizes = { minParticipantsPerGroup: 2, maxParticipants: 2, groups: 1 };
+  const { key } = fleet.announce({ ...plan, ...sizes, privacy: { unit: 'request', rho: 1, deltaInverse: 1e6 } }, nowMs);
+  for (const router of fleet.routers)
+    router.send(coordinator, key, router.contribution(coordinator, key, new Float64Array(plan.fields.length), nowMs));
+  runCommittee(coordinator, fleet.members, nowMs);
+  let record: FinishedRound | undefined;
+  const store = {
+    contributions: () => [...coordinator.contributions(key)].map(([router, bytes]) => ({ router, bytes })),
+    finishedRound: async () => record,
+    finishRound: async (finished: FinishedRound) => void (record = finished),
+    transcript: () => Promise.reject(new Error('the transcript was read from the store')),
+  };
+  const journal = { state: coordinator.state, reading: () => async () => undefined };
+  const engine = { journal, store, now: Date.now } as unknown as Engine;
+  return { key, expected: coordinator.publish(key), finisher: new RoundFinisher(engine, jest.fn(), jest.fn()) };
+}
+
+describe('a transcript that this process has written', () => {
+  it('is served without reading it back', async () => {
+    const { key, expected, finisher } = createPublishedRound();
+    await finisher.finishRound(key);
+    expect(await finisher.transcript(key)).toEqual(expected);
+  });
+
+  it('is also served to a request that waited for the write', async () => {
+    const { key, expected, finisher } = createPublishedRound();
+    const [transcript] = await Promise.all([finisher.transcript(key), finisher.finishRound(key)]);
+    expect(transcript).toEqual(expected);
+  });
 });

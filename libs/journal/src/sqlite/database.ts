@@ -290,7 +290,7 @@ const OPEN_TIMEOUT_MS = 2000;
 const POLL_MS = 25;
 const LOCK_TIMEOUT_MS = 5000;
 /** Statements with larger parameters are not cached. This affects transcripts, which can reach 1 GB. */
-const MAX_CACHED_BYTES = 32 * 1024 * 1024;
+const MAX_CACHED_BYTES = 1024 * 1024;
 
 /**
  * Retries `act` while another process has the database locked, without blocking the event loop.
