@@ -12,7 +12,7 @@
 export const MODULUS: u64 = 281474975662081;
 const RECIPROCAL: f64 = 1.0 / 281474975662081.0;
 export const LOW_48_BITS: u64 = 0xffffffffffff;
-const TWO_TO_52: f64 = 4503599627370496.0;
+export const TWO_TO_52: f64 = 4503599627370496.0;
 
 export const WORD: usize = 8;
 export const ELEMENT: usize = 3 * WORD;
@@ -42,13 +42,41 @@ export function approximate(a: u64): f64 {
   return <f64>(<i64>a);
 }
 
+/** Converts two words to doubles. A word is the mantissa of the double that exceeds it by 2^52. */
+// @ts-ignore: decorator
+@inline
+export function approximatePair(words: v128, twoTo52: v128): v128 {
+  return f64x2.sub(v128.or(words, twoTo52), twoTo52);
+}
+
+/** Rounds a double of magnitude below 2^51. Adding 1.5 · 2^52 leaves the nearest integer in the low bits. */
+// @ts-ignore: decorator
+@inline
+export function roundToInteger(x: f64): i64 {
+  return reinterpret<i64>(x + 1.5 * TWO_TO_52) - reinterpret<i64>(1.5 * TWO_TO_52);
+}
+
+/**
+ * Returns an integer that is congruent to a · b, if |a · b| = k · p^2 with k <= 5. The estimated quotient has three
+ * rounding errors of 2^-53 each, so the magnitude of the result is at most (0.5 + k / 10) · p.
+ */
+// @ts-ignore: decorator
+@inline
+export function timesSigned(a: i64, b: i64): i64 {
+  return a * b - roundToInteger(<f64>a * <f64>b * RECIPROCAL) * <i64>MODULUS;
+}
+
 // @ts-ignore: decorator
 @inline
 export function times(a: u64, b: u64): u64 {
-  // Adding 2^52 rounds the quotient to an integer and leaves it in the low bits. It is within 0.6 of the true quotient.
-  const rounded = approximate(a) * approximate(b) * RECIPROCAL + TWO_TO_52;
-  const quotient = reinterpret<u64>(rounded) - reinterpret<u64>(TWO_TO_52);
-  return residue(<i64>(a * b - quotient * MODULUS));
+  return residue(timesSigned(<i64>a, <i64>b));
+}
+
+/** Returns the residue of any unsigned 64-bit integer. It uses the fact that 2^48 is 2^20 - 1 modulo p. */
+// @ts-ignore: decorator
+@inline
+export function reduceSmall(x: u64): u64 {
+  return residue(<i64>((x & LOW_48_BITS) + (x >> 48) * 0xfffff - MODULUS));
 }
 
 /** The number of products that `reduce` accepts in one sum. */
@@ -62,9 +90,7 @@ export const MAX_TERMS = 256;
 @inline
 export function reduce(low: u64, estimate: f64): u64 {
   const quotient = <u64>(<i64>(estimate * RECIPROCAL));
-  const positive = low - quotient * MODULUS + (MODULUS << 12);
-  // 2^48 is 2^20 - 1 modulo p.
-  return residue(<i64>((positive & LOW_48_BITS) + (positive >> 48) * 0xfffff - MODULUS));
+  return reduceSmall(low - quotient * MODULUS + (MODULUS << 12));
 }
 
 // @ts-ignore: decorator

@@ -4,6 +4,7 @@
  */
 import {
   approximate,
+  approximatePair,
   ELEMENT,
   LOW_48_BITS,
   MAX_TERMS,
@@ -11,35 +12,41 @@ import {
   MODULUS,
   multiplyElements,
   plus,
-  power,
   reduce,
+  reduceSmall,
   residue,
   times,
+  timesSigned,
+  TWO_TO_52,
   WORD,
 } from './field';
 
-/** The smallest quadratic non-residue modulo p. Its powers define the roots of unity. */
-const NON_RESIDUE: u64 = 7;
-/** The size of the largest transform. */
-const MAX_POINTS = 512;
+export { evaluatePolynomial, extendPolynomial, interpolatePolynomial } from './transform';
 
-/** The powers of the root of unity of order MAX_POINTS. */
-const roots = memory.data(MAX_POINTS * 8, 8);
-const root = power(NON_RESIDUE, (MODULUS - 1) / <u64>MAX_POINTS);
-store<u64>(roots, 1);
-for (let i = 1; i < MAX_POINTS; i++) store<u64>(roots + i * WORD, times(load<u64>(roots + (i - 1) * WORD), root));
-
-/** Space for two temporary elements. Functions that use it clear it before they return. */
-const product = memory.data(48, 8);
+/** Space for three temporary elements. Functions that use it clear it before they return. */
+const product = memory.data(72, 8);
 const factor = product + ELEMENT;
+const paired = factor + ELEMENT;
 
 /**
- * Reads 6-byte little-endian integers, and skips those that are p or more. Reads two bytes past the end.
+ * Reads 6-byte little-endian integers, and skips those that are p or more. Reads up to four bytes past the end.
  * @returns the number of words written
  */
 export function readFieldWords(out: usize, bytes: usize, count: i32): i32 {
   let written = 0;
-  for (let i = 0; i < count; i++) {
+  if (ASC_FEATURE_SIMD) {
+    // Assume that nothing is skipped, and start again in the rare case that something is.
+    const spread = i8x16(0, 1, 2, 3, 4, 5, -1, -1, 6, 7, 8, 9, 10, 11, -1, -1);
+    const modulus = i64x2.splat(MODULUS);
+    let signs = i64x2.splat(-1);
+    for (let from = bytes, to = out, end = out + (count & ~1) * WORD; to < end; from += 12, to += 16) {
+      const words = v128.swizzle(v128.load(from), spread);
+      v128.store(to, words);
+      signs = v128.and(signs, i64x2.sub(words, modulus));
+    }
+    if (i64x2.bitmask(signs) == 3) written = count & ~1;
+  }
+  for (let i = written; i < count; i++) {
     const word = load<u64>(bytes + 6 * i) & LOW_48_BITS;
     store<u64>(out + written * WORD, word);
     written += <i32>(word < MODULUS);
@@ -65,8 +72,15 @@ export function fromFieldWords(data: usize, count: i32): void {
 }
 
 export function addFieldWords(sums: usize, words: usize, count: i32): void {
-  for (let i = 0; i < count; i++)
-    store<u64>(sums + i * WORD, plus(load<u64>(sums + i * WORD), load<u64>(words + i * WORD)));
+  const end = sums + count * WORD;
+  if (ASC_FEATURE_SIMD) {
+    const modulus = i64x2.splat(MODULUS);
+    for (const last = end - WORD; sums < last; sums += 16, words += 16) {
+      const sum = i64x2.add(v128.load(sums), v128.load(words));
+      v128.store(sums, i64x2.sub(sum, v128.andnot(modulus, i64x2.gt_s(modulus, sum))));
+    }
+  }
+  for (; sums < end; sums += WORD, words += WORD) store<u64>(sums, plus(load<u64>(sums), load<u64>(words)));
 }
 
 /** Adds a multiple of each word to its sum. The coefficient is an integer in [-p, p). */
@@ -77,10 +91,35 @@ export function addMultiples(sums: usize, words: usize, count: i32, coefficient:
 }
 
 /**
+ * Adds the product of a sparse matrix and a vector to `sums`. Each of the `count` entries is three doubles: a row, a
+ * column and an integer coefficient in [-p, p).
+ * @param lanes 1 for vectors of words, or 3 for vectors of elements
+ */
+export function addMatrixProduct(sums: usize, entries: usize, count: i32, vector: usize, lanes: i32): void {
+  const stride = lanes * WORD;
+  for (const end = entries + 24 * count; entries < end; entries += 24) {
+    const row = <i32>load<f64>(entries);
+    const column = <i32>load<f64>(entries, 8);
+    addMultiples(sums + row * stride, vector + column * stride, lanes, load<f64>(entries, 16));
+  }
+}
+
+/**
  * Computes `count` values from `width` words each. The words have the weights 1, 16, 256 and so on, except that the
  * last has `topWeight`.
  */
 export function combineDigits(out: usize, digits: usize, count: i32, width: i32, topWeight: f64): void {
+  // With up to four digits, the weighted sum fits in 64 bits.
+  if (width == 3 || width == 4) {
+    const thirdWeight: u64 = width == 3 ? 0 : 256;
+    const lastWeight = <u64>topWeight;
+    const last = <usize>(width - 1) * WORD;
+    for (const end = out + count * WORD; out < end; out += WORD, digits += last + WORD) {
+      const lower = load<u64>(digits) + (load<u64>(digits, 8) << 4) + load<u64>(digits, 16) * thirdWeight;
+      store<u64>(out, reduceSmall(lower + load<u64>(digits + last) * lastWeight));
+    }
+    return;
+  }
   for (let i = 0; i < count; i++, digits += width * WORD) {
     const top = load<u64>(digits + (width - 1) * WORD);
     let low = top * <u64>topWeight;
@@ -99,7 +138,29 @@ export function addInnerProduct(sum: usize, words: usize, weights: usize, count:
   for (; count > 0; count -= MAX_TERMS) {
     let low0: u64 = 0, low1: u64 = 0, low2: u64 = 0;
     let estimate0 = 0.0, estimate1 = 0.0, estimate2 = 0.0;
-    for (const end = words + min(count, MAX_TERMS) * WORD; words < end; words += WORD, weights += ELEMENT) {
+    const end = words + min(count, MAX_TERMS) * WORD;
+    if (ASC_FEATURE_SIMD) {
+      // The weights of two words fill three vectors. Each sum is named after the coordinates in its lanes.
+      const offset = f64x2.splat(TWO_TO_52);
+      let sum01 = f64x2.splat(0), sum20 = sum01, sum12 = sum01;
+      for (const last = end - WORD; words < last; words += 2 * WORD, weights += 2 * ELEMENT) {
+        const sizes = approximatePair(v128.load(words), offset);
+        const firstSize = f64x2.shuffle(sizes, sizes, 0, 0);
+        const secondSize = f64x2.shuffle(sizes, sizes, 1, 1);
+        sum01 = f64x2.add(sum01, f64x2.mul(firstSize, approximatePair(v128.load(weights), offset)));
+        sum20 = f64x2.add(sum20, f64x2.mul(sizes, approximatePair(v128.load(weights, 16), offset)));
+        sum12 = f64x2.add(sum12, f64x2.mul(secondSize, approximatePair(v128.load(weights, 32), offset)));
+        const first = load<u64>(words);
+        const second = load<u64>(words, 8);
+        low0 += first * load<u64>(weights) + second * load<u64>(weights, 24);
+        low1 += first * load<u64>(weights, 8) + second * load<u64>(weights, 32);
+        low2 += first * load<u64>(weights, 16) + second * load<u64>(weights, 40);
+      }
+      estimate0 = f64x2.extract_lane(sum01, 0) + f64x2.extract_lane(sum20, 1);
+      estimate1 = f64x2.extract_lane(sum01, 1) + f64x2.extract_lane(sum12, 0);
+      estimate2 = f64x2.extract_lane(sum20, 0) + f64x2.extract_lane(sum12, 1);
+    }
+    for (; words < end; words += WORD, weights += ELEMENT) {
       const word = load<u64>(words);
       const size = approximate(word);
       const weight0 = load<u64>(weights);
@@ -148,80 +209,56 @@ export function expandWeights(out: usize, weights: usize, count: i32): void {
   }
 }
 
-/** Runs a radix-2 number-theoretic transform on `points` words that are `stride` bytes apart. */
-function transform(data: usize, points: i32, stride: usize, direction: i32): void {
-  for (let i = 1, reversed = 0; i < points; i++) {
-    let bit = points >> 1;
-    for (; reversed & bit; bit >>= 1) reversed ^= bit;
-    reversed ^= bit;
-    if (i >= reversed) continue;
-    const word = load<u64>(data + i * stride);
-    store<u64>(data + i * stride, load<u64>(data + reversed * stride));
-    store<u64>(data + reversed * stride, word);
-  }
-  const end = data + points * stride;
-  for (let half = 1; half < points; half <<= 1) {
-    const step = direction * (MAX_POINTS / (2 * half));
-    const distance = <usize>half * stride;
-    for (let k = 0; k < half; k++) {
-      const twiddle = load<u64>(roots + ((k * step) & (MAX_POINTS - 1)) * WORD);
-      for (let at = data + k * stride; at < end; at += 2 * distance) {
-        const even = load<u64>(at);
-        const odd = times(load<u64>(at + distance), twiddle);
-        store<u64>(at, plus(even, odd));
-        store<u64>(at + distance, minus(even, odd));
-      }
-    }
+// The digit polynomial g(x) = x(x - 1)..(x - 15) is zero exactly for the digits 0 to 15. It needs only six
+// multiplications. Pairing the factors j and 15 - j gives the product of u + j(15 - j) for j < 8, where u = x(x - 15).
+// Pairing again gives g(x) = a(a + 180) · b(b + 8u + 700), where a = (u + 26)(u + 54) and b = u(u + 56).
+
+/** Writes g(word i) to `out` + i · `stride`. */
+export function writeWordDigitChecks(out: usize, stride: usize, words: usize, count: i32): void {
+  for (const end = words + count * WORD; words < end; words += WORD, out += stride) {
+    const x = load<i64>(words);
+    const u = timesSigned(x, x - 15);
+    const a = timesSigned(u + 26, u + 54);
+    const b = timesSigned(u, u + 56);
+    // Each of u, a and b has a magnitude of at most 0.6p, so the largest product is below 3.3p^2.
+    store<u64>(out, residue(timesSigned(timesSigned(a, a + 180), timesSigned(b, b + 8 * u + 700))));
   }
 }
 
-/**
- * Replaces the coefficients of a polynomial with its values at the powers of the root of unity of order `points`.
- * @param lanes 1 for a polynomial over words, or 3 for a polynomial over elements
- */
-export function evaluatePolynomial(data: usize, points: i32, lanes: i32): void {
-  for (let lane = 0; lane < lanes; lane++) transform(data + lane * WORD, points, lanes * WORD, 1);
+/** Writes the sum of an element and a word. */
+// @ts-ignore: decorator
+@inline
+function addConstant(out: usize, element: usize, constant: u64): void {
+  store<u64>(out, plus(load<u64>(element), constant));
+  store<u64>(out, load<u64>(element, 8), 8);
+  store<u64>(out, load<u64>(element, 16), 16);
 }
 
-/** The inverse of `evaluatePolynomial`. */
-export function interpolatePolynomial(data: usize, points: i32, lanes: i32): void {
-  for (let lane = 0; lane < lanes; lane++) transform(data + lane * WORD, points, lanes * WORD, -1);
-  const inverse = MODULUS - (MODULUS - 1) / <u64>points;
-  for (let i = 0; i < points * lanes; i++) store<u64>(data + i * WORD, times(load<u64>(data + i * WORD), inverse));
-}
-
-// The digit polynomial g(x) = x(x - 1)..(x - 15) is zero exactly for the digits 0 to 15. Pairing the factors j and
-// 15 - j gives g(x) = the product of u + j(15 - j) for j < 8, where u = x(x - 15), which halves the multiplications.
-
-/** Adds weight · g(word i) to element i of `sums`. */
-export function addWordDigitChecks(sums: usize, words: usize, count: i32, weight: usize): void {
-  for (let i = 0; i < count; i++, sums += ELEMENT) {
-    const x = load<u64>(words + i * WORD);
-    const u = times(x, minus(x, 15));
-    const lower = times(times(u, plus(u, 14)), times(plus(u, 26), plus(u, 36)));
-    const upper = times(times(plus(u, 44), plus(u, 50)), times(plus(u, 54), plus(u, 56)));
-    const g = times(lower, upper);
-    for (let at: usize = 0; at < ELEMENT; at += WORD)
-      store<u64>(sums + at, plus(load<u64>(sums + at), times(g, load<u64>(weight + at))));
-  }
+/** Writes (element + first)(element + second). Overwrites `factor`. */
+// @ts-ignore: decorator
+@inline
+function multiplyShifted(out: usize, element: usize, first: u64, second: u64): void {
+  addConstant(factor, element, second);
+  addConstant(out, element, first);
+  multiplyElements(out, out, factor);
 }
 
 /** Adds weight · g(element i) to element i of `sums`. */
 export function addElementDigitChecks(sums: usize, elements: usize, count: i32, weight: usize): void {
   for (let i = 0; i < count; i++) {
-    const x = elements + i * ELEMENT;
-    memory.copy(factor, x, ELEMENT);
-    store<u64>(factor, minus(load<u64>(x), 15));
-    multiplyElements(factor, factor, x);
-    multiplyElements(product, factor, weight);
-    const constant = load<u64>(factor);
-    for (let j: u64 = 1; j < 8; j++) {
-      store<u64>(factor, plus(constant, j * (15 - j)));
-      multiplyElements(product, product, factor);
-    }
+    multiplyShifted(paired, elements + i * ELEMENT, 0, MODULUS - 15); // u
+    multiplyShifted(product, paired, 0, 56); // b
+    for (let at: usize = 0; at < ELEMENT; at += WORD)
+      store<u64>(factor + at, reduceSmall(load<u64>(product + at) + 8 * load<u64>(paired + at)));
+    addConstant(factor, factor, 700);
+    multiplyElements(product, product, factor);
+    multiplyShifted(paired, paired, 26, 54); // a
+    multiplyShifted(paired, paired, 0, 180);
+    multiplyElements(product, product, weight);
+    multiplyElements(product, product, paired);
     addFieldWords(sums + i * ELEMENT, product, 3);
   }
-  memory.fill(product, 0, 2 * ELEMENT);
+  memory.fill(product, 0, 3 * ELEMENT);
 }
 
 /** Adds the square of word i to word i of `sums`. */

@@ -3,9 +3,8 @@ import { SecaggError } from '@secagg/schema';
 import { type Address } from '../kernel';
 import { pack } from '../pad/words';
 import { type CiphertextSum, type KeystreamSum, type VectorCipher } from '../suites/vector-cipher';
-import { type Field, WORD, WORD_BYTES } from './field';
-import { computeValues } from './shape';
-import { type Statement } from './statement';
+import { type Field, WORD_BYTES } from './field';
+import { computeValues, type Shape } from './shape';
 
 /** A running sum of packed vectors modulo p. */
 class FieldSum implements CiphertextSum {
@@ -50,52 +49,41 @@ class FieldSum implements CiphertextSum {
 class OutputMaskSum extends FieldSum implements KeystreamSum {
   constructor(
     field: Field,
-    private readonly statement: Statement,
+    private readonly shape: Shape,
   ) {
-    super(field, statement.dimension);
+    super(field, shape.statement.dimension);
   }
 
   addKeystreams(keys: readonly Uint8Array[]): void {
-    const { field, statement } = this;
-    this.add(() => computeOutputs(field, statement, field.sumStreams(keys, statement.digitCount), 0), 1);
+    const { field, shape } = this;
+    this.add(() => computeOutputs(field, shape, field.sumStreams(keys, shape.statement.digitCount), 0), 1);
   }
 }
 
 /** Maps digits to the d words of the vector. See {@link computeValues} for `constant`. */
-function computeOutputs(field: Field, statement: Statement, digits: Address, constant: number): Address {
-  const values = computeValues(field, statement, digits, constant);
-  const vector = field.words(statement.dimension);
-  statement.outputs.forEach((terms, coordinate) => {
-    for (const [value, coefficient] of terms)
-      field.call.addMultiples(vector + WORD * coordinate, values + WORD * value, 1, coefficient);
-  });
-  return vector;
+function computeOutputs(field: Field, { statement, outputMatrix }: Shape, digits: Address, constant: number): Address {
+  return field.applyMatrix(outputMatrix, statement.dimension, computeValues(field, statement, digits, constant), 1);
 }
 
 /**
  * @param length The number of words in a ciphertext, including its verifier shares.
  * @param bits The word size of the opened sum.
  */
-export function fieldCipher(
-  field: Field,
-  statement: Statement,
-  length: number,
-  bits: number,
-): VectorCipher<KeystreamSum> {
-  const { dimension } = statement;
+export function fieldCipher(field: Field, shape: Shape, length: number, bits: number): VectorCipher<KeystreamSum> {
+  const { dimension } = shape.statement;
   return {
     keyDimension: dimension,
     keyBits: 8 * WORD_BYTES,
     ciphertextBytes: WORD_BYTES * length,
     newSum: () => new FieldSum(field, length),
-    newKeystreamSum: () => new OutputMaskSum(field, statement),
+    newKeystreamSum: () => new OutputMaskSum(field, shape),
     encrypt: () => {
       throw new SecaggError('unsupported_suite', 'a round with verified inputs accepts only ciphertexts with a proof');
     },
     check: (ciphertext) => void field.scoped(() => field.unpack(ciphertext, length)),
     open: (sum, keystreams, contributions) =>
       field.scoped(() => {
-        const vector = computeOutputs(field, statement, field.unpack(sum.toPacked(), length), contributions);
+        const vector = computeOutputs(field, shape, field.unpack(sum.toPacked(), length), contributions);
         field.call.addMultiples(vector, field.unpack(keystreams.toPacked(), dimension), dimension, -1);
         const range = 2 ** bits;
         return pack(

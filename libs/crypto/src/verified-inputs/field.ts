@@ -15,6 +15,9 @@ export const WORD_BYTES = 6;
 export const WORD = 8;
 export const ELEMENT = 3 * WORD;
 
+/** A sparse matrix. Each entry is three consecutive numbers: its row, its column and its coefficient. */
+export type SparseMatrix = Float64Array;
+
 interface FieldOperations {
   readFieldWords(out: Address, bytes: Address, count: number): number;
   writeFieldWords(bytes: Address, words: Address, count: number): void;
@@ -22,6 +25,7 @@ interface FieldOperations {
   fromFieldWords(data: Address, count: number): void;
   addFieldWords(sums: Address, words: Address, count: number): void;
   addMultiples(sums: Address, words: Address, count: number, coefficient: number): void;
+  addMatrixProduct(sums: Address, entries: Address, count: number, vector: Address, lanes: 1 | 3): void;
   combineDigits(out: Address, digits: Address, count: number, width: number, topWeight: number): void;
   addInnerProduct(sum: Address, words: Address, weights: Address, count: number): void;
   scaleElements(out: Address, elements: Address, count: number, multiplier: Address): void;
@@ -29,14 +33,15 @@ interface FieldOperations {
   expandWeights(out: Address, weights: Address, count: number): void;
   evaluatePolynomial(data: Address, points: number, lanes: 1 | 3): void;
   interpolatePolynomial(data: Address, points: number, lanes: 1 | 3): void;
-  addWordDigitChecks(sums: Address, words: Address, count: number, weight: Address): void;
+  extendPolynomial(out: Address, values: Address, from: number, to: number, lanes: 1 | 3): void;
+  writeWordDigitChecks(out: Address, stride: number, words: Address, count: number): void;
   addElementDigitChecks(sums: Address, elements: Address, count: number, weight: Address): void;
   addWordSquares(sums: Address, words: Address, count: number): void;
   addElementSquares(sums: Address, elements: Address, count: number, weight: Address): void;
 }
 
 /** The kernel reads and writes up to this many bytes past the last packed word. */
-const MARGIN_BYTES = 2;
+const MARGIN_BYTES = 4;
 
 export class Field {
   readonly call: FieldOperations;
@@ -132,6 +137,17 @@ export class Field {
     return out;
   }
 
+  /** Returns the product of a matrix with `rows` rows and a vector of words (1 lane) or elements (3 lanes). */
+  applyMatrix(matrix: SparseMatrix, rows: number, vector: Address, lanes: 1 | 3): Address {
+    const out = this.words(lanes * rows);
+    this.scoped(() => {
+      const entries = this.words(matrix.length);
+      this.kernel.doubles(entries, matrix.length).set(matrix);
+      this.call.addMatrixProduct(out, entries, matrix.length / 3, vector, lanes);
+    });
+    return out;
+  }
+
   /**
    * Returns the weights that give a polynomial's value at `point` from its values at the roots of unity of order
    * `points`. These Lagrange coefficients are the inverse transform of the powers of the point.
@@ -145,9 +161,7 @@ export class Field {
   /** Returns the values of a polynomial at `to` roots of unity, given its values at `from` roots of unity. */
   extend(values: Address, from: number, to: number, lanes: 1 | 3): Address {
     const out = this.words(lanes * to);
-    this.call.addFieldWords(out, values, lanes * from);
-    this.call.interpolatePolynomial(out, from, lanes);
-    this.call.evaluatePolynomial(out, to, lanes);
+    this.call.extendPolynomial(out, values, from, to, lanes);
     return out;
   }
 

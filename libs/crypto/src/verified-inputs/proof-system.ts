@@ -77,7 +77,7 @@ export class InputProofs {
   ) {
     this.shape = buildShape(statement);
     this.ciphertextWords = this.shape.length + committee.pieces.length * this.shape.shareLength;
-    this.cipher = fieldCipher(field, statement, this.ciphertextWords, bits);
+    this.cipher = fieldCipher(field, this.shape, this.ciphertextWords, bits);
   }
 
   /** Returns whether a router may use this noise. If not, the router must draw the whole noise vector again. */

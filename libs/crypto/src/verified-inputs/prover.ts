@@ -71,14 +71,20 @@ function computeQuotient(field: Field, shape: Shape, digits: Address, r: Address
   const sum = field.elements(size);
   const blockWeights = field.powers(r, shape.digitBlocks);
   const rowWeights = weighRows(field, shape, sigma);
-  for (let row = 0; row * ROW < shape.statement.digitCount; row++)
-    field.scoped(() => {
-      const weight = field.multiply(
-        blockWeights + ELEMENT * Math.floor(row / shape.blockRows),
-        rowWeights + ELEMENT * (row % shape.blockRows),
-      );
-      field.call.addWordDigitChecks(sum, field.extend(digits + WORD * ROW * row, ROW, size, 1), size, weight);
-    });
+  const { blockRows, blockWords, digitBlocks, statement } = shape;
+  const extended = field.words(size);
+  // The digit checks of one block. The values of all rows at one point are adjacent.
+  const checks = field.words(size * blockRows);
+  for (let block = 0; block < digitBlocks; block++) {
+    const rows = Math.min(blockRows, Math.ceil((statement.digitCount - blockWords * block) / ROW));
+    for (let row = 0; row < rows; row++) {
+      field.call.extendPolynomial(extended, digits + WORD * (blockWords * block + ROW * row), ROW, size, 1);
+      field.call.writeWordDigitChecks(checks + WORD * row, WORD * rows, extended, size);
+    }
+    const weights = field.multiply(rowWeights, blockWeights + ELEMENT * block, rows);
+    for (let point = 0; point < size; point++)
+      field.call.addInnerProduct(sum + ELEMENT * point, checks + WORD * rows * point, weights, rows);
+  }
   field.call.interpolatePolynomial(sum, size, 3);
   // Long division, from the highest coefficients down. It leaves the quotient above the first 16 coefficients.
   for (let start = size - 2 * ROW; start >= ROW; start -= ROW)

@@ -47,7 +47,9 @@ export class Query {
     }
     this.blindWeights = field.elements(3);
     field.call.expandWeights(this.blindWeights, atT2 + ELEMENT * blockRows, 1);
-    this.valueWeights = weighValues(field, shape, chi);
+    const { constraints, valueCount } = shape.statement;
+    const chiPowers = field.powers(chi, constraints.length + 3);
+    this.valueWeights = field.applyMatrix(shape.constraintMatrix, valueCount + 1, chiPowers, 3);
     this.proofWeights = weighProof(field, shape, this.challenges);
   }
 
@@ -112,20 +114,6 @@ export class Query {
     field.call.addMultiples(last, expected, 3, -1);
     return last;
   }
-}
-
-/** Weighs the slack's equation with chi^2, and linear constraint c with chi^(3 + c). */
-function weighValues(field: Field, { statement }: Shape, chi: Address): Address {
-  const { constraints, valueCount, squaredNorm } = statement;
-  const weights = field.elements(valueCount + 1);
-  const norm = { terms: [[valueCount - 1, 1] as const], equals: squaredNorm };
-  const powers = field.powers(chi, constraints.length + 3);
-  [norm, ...constraints].forEach(({ terms, equals }, index) => {
-    const power = powers + ELEMENT * (2 + index);
-    for (const [value, coefficient] of terms) field.call.addMultiples(weights + ELEMENT * value, power, 3, coefficient);
-    field.call.addMultiples(weights + ELEMENT * valueCount, power, 3, -equals);
-  });
-  return weights;
 }
 
 /** Weighs h, Q and G in G(t2) + chi·(the weighted rows of G - (t1^16 - 1)·h(t1) - mu·rho_0·Q(t1)) + chi^2·(sum of Q). */

@@ -1,6 +1,6 @@
 /** The arrangement of a statement's words into polynomials (docs/verified-inputs.md, "The proof"). */
 import { type Address } from '../kernel';
-import { type Field, WORD } from './field';
+import { type Field, type SparseMatrix, WORD } from './field';
 import { type Statement } from './statement';
 
 /** The number of words in a row. Each row defines one polynomial of the first level. */
@@ -35,6 +35,10 @@ export interface Shape {
   readonly length: number;
   /** The number of words in one verifier share. */
   readonly shareLength: number;
+  /** Maps the powers of the challenge chi to the weights of the values and of the constant term in the query. */
+  readonly constraintMatrix: SparseMatrix;
+  /** Maps the values to the contributed vector. */
+  readonly outputMatrix: SparseMatrix;
 }
 
 /** Above this number of digits, larger blocks save more in the verifier shares than they add to the proof. */
@@ -62,7 +66,20 @@ export function buildShape(statement: Statement): Shape {
     at: { quotient: digitCount, squares, gadget, blinds },
     length: blinds + 3 * blocks,
     shareLength: 3 * (blocks + 1),
+    constraintMatrix: buildConstraintMatrix(statement),
+    outputMatrix: Float64Array.from(statement.outputs.flatMap((terms, row) => terms.flatMap((term) => [row, ...term]))),
   };
+}
+
+/** Weighs the slack's equation with chi^2, and linear constraint c with chi^(3 + c). */
+function buildConstraintMatrix({ constraints, valueCount, squaredNorm }: Statement): SparseMatrix {
+  const norm = { terms: [[valueCount - 1, 1] as const], equals: squaredNorm };
+  const entries: number[] = [];
+  [norm, ...constraints].forEach(({ terms, equals }, index) => {
+    for (const [value, coefficient] of terms) entries.push(value, 2 + index, coefficient);
+    if (equals !== 0) entries.push(valueCount, 2 + index, -equals);
+  });
+  return Float64Array.from(entries);
 }
 
 /**
@@ -80,7 +97,7 @@ export function computeValues(field: Field, statement: Statement, digits: Addres
     to += WORD * count;
   }
   if (constant === 0) return values;
-  const last = field.fromIntegers([constant], to);
-  for (let i = 0; i < dimension; i++) field.call.addMultiples(values + WORD * i, last, 1, -shift);
+  field.fromIntegers([constant], to);
+  field.call.addMultiples(values, field.fromIntegers(new Float64Array(dimension).fill(constant)), dimension, -shift);
   return values;
 }
