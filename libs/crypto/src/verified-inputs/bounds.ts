@@ -108,6 +108,8 @@ export function verifiedRequestNorm({ layout, maxScored }: Omit<InputTerms, 'var
 /** The magnitudes, in units, to which {@link coarsenFields} reduces the lightest field and limits the heaviest. */
 const LIGHTEST_UNITS = 128;
 const HEAVIEST_UNITS = 2048;
+/** Rounding a scale of at least this many units changes it by at most an eighth. */
+const MIN_ROUNDED_SCALE = 4;
 
 /**
  * Reduces the resolution of all fields by the same factor, because the size of a proof grows with the size of the
@@ -115,9 +117,12 @@ const HEAVIEST_UNITS = 2048;
  */
 export function coarsenFields(fields: readonly FieldSpec[]): FieldSpec[] {
   const magnitudes = fields.map(fieldMagnitude);
-  const divisor = Math.ceil(
+  const wanted = Math.ceil(
     Math.max(Math.min(...magnitudes) / LIGHTEST_UNITS, Math.max(...magnitudes) / HEAVIEST_UNITS),
   );
+  // Scales are integers, so rounding a very small one would change its field's weight. This affects large latency bounds.
+  const smallest = Math.min(...fields.map(({ scale }) => scale));
+  const divisor = smallest >= MIN_ROUNDED_SCALE * wanted ? wanted : smallest / Math.ceil(smallest / wanted);
   return fields.map((field) => {
     const scale = Math.max(1, Math.round(field.scale / divisor));
     const bound = Math.max(1, Math.round((field.bound_units / field.scale) * scale));
