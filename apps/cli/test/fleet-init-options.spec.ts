@@ -14,9 +14,10 @@ const COMMON = '--cluster eu --models m --candidates a,b,c --committee 3 --thres
 const FLEETS = {
   router:
     '--unit router --assumed-colluders 0 --epsilon 0.5 --delta 1e-9 --require-noise --budget-days 0 --members a,b,c ' +
-    '--sealing xwing --freshness-hours 0 --salt pepper-and-salt-and-more --valid-days 2 --max-epoch-hours 1',
+    '--sealing xwing --freshness-hours 0 --salt pepper-and-salt-and-more --valid-days 2 --max-epoch-hours 1 ' +
+    '--suites rlwe-4096',
   event:
-    '--unit request --assumed-colluders 1 --budget-epsilon 0.3 --budget-protects event --suites rlwe-4096 ' +
+    '--unit request --assumed-colluders 1 --budget-epsilon 0.3 --budget-protects event --verified-inputs on ' +
     '--max-per-organisation 1 --freshness-hours 12 --freshness-grace-hours 1 --misbehaviour exclude',
   exact:
     '--unit both --assumed-colluders 0 --unsafe-no-noise --max-groups 3 --quarantine-rounds 5 --suites rlwe-2048 ' +

@@ -178,7 +178,8 @@ function updateClusters(
     );
   if (after.some(({ verified_inputs, privacy_units }) => verified_inputs && privacy_units.includes('router')))
     throw new UsageError(
-      '--verified-inputs requires --unit request, because a clipped vector is not a sum of requests',
+      '--verified-inputs requires --unit request, because its proofs count requests; the units router and both, ' +
+        'and vector clusters, are not supported',
     );
   return after;
 }
@@ -198,6 +199,9 @@ function newCluster(
   return withColluders(clusterTerms(cluster, { ...defaults, ...changes }), others, committee);
 }
 
+/** With this many scores per round, one router outweighs a fleet whose gateways score a few dozen requests each. */
+const LOOSE_SCORE_LIMIT = 1000;
+
 /** Returns warnings for settings that are allowed but rarely intended. */
 export const policyWarnings = ({ committee, clusters }: PolicyTerms, cluster: ClusterHash | undefined): string[] =>
   clusters.flatMap((terms) => {
@@ -212,6 +216,13 @@ export const policyWarnings = ({ committee, clusters }: PolicyTerms, cluster: Cl
       ...(terms.verified_inputs
         ? [
             'parties whose release does not support verified inputs reject this policy; upgrade them before you publish it',
+          ]
+        : []),
+      ...(terms.verified_inputs && terms.verified_inputs.max_scored_per_router >= LOOSE_SCORE_LIMIT
+        ? [
+            `a malicious router can still invent ${terms.verified_inputs.max_scored_per_router} quality scores per ` +
+              'round; to protect routing, pass --verified-inputs <requests>,<scored> with about twice the scores of ' +
+              'a typical gateway',
           ]
         : []),
       ...(terms.unsafe_no_noise ? ['rounds without noise are allowed; they provide no differential privacy'] : []),

@@ -61,7 +61,12 @@ export function createVectorSettings(options: VectorOptions, before?: VectorShap
 
 /** Returns what the first cluster of a new fleet aggregates: the signals of some models, or a vector. */
 export function chooseFirstContent(
-  options: VectorOptions & { readonly coordinator?: string; readonly models?: string[]; readonly unit?: string },
+  options: VectorOptions & {
+    readonly coordinator?: string;
+    readonly models?: string[];
+    readonly unit?: string;
+    readonly verifiedInputs?: unknown;
+  },
 ): { readonly models: readonly string[] } | VectorSettings {
   const { coordinator, models = [], unit = 'router' } = options;
   if (!hasVectorOptions(options)) {
@@ -74,6 +79,8 @@ export function chooseFirstContent(
   const settings = createVectorSettings(options);
   if (coordinator === undefined) throw new UsageError('--vector-length requires --coordinator');
   if (models.length > 0) throw new UsageError('--vector-length and --models are mutually exclusive');
+  if (options.verifiedInputs !== undefined && options.verifiedInputs !== 'off')
+    throw new UsageError('a vector cluster does not support --verified-inputs, because its proofs count requests');
   if (unit !== 'router') throw new UsageError(`a vector cluster requires --unit router, got ${unit}`);
   return settings;
 }

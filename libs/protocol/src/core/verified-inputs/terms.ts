@@ -61,6 +61,7 @@ export function checkInputTerms({ verified_inputs: required }: ClusterPolicy, co
 interface InputPlan {
   readonly keys: readonly string[];
   readonly fields: readonly FieldSpec[];
+  readonly vector?: object;
   readonly maxRequestsPerRouter: number;
   readonly maxParticipants: number;
   readonly suite?: RoundConfig['suite'];
@@ -85,7 +86,7 @@ const HEADER_BYTES = 4096;
 
 /**
  * Adapts a plan to a policy that requires verified inputs, or returns undefined if the policy does not.
- * @throws SecaggError `invalid` if the plan's privacy unit or suite does not support verified inputs.
+ * @throws SecaggError `invalid` if the plan is for vectors, or its privacy unit or suite does not support them.
  */
 export function planInputs(
   { suites }: Pick<FleetPolicy, 'suites'>,
@@ -93,6 +94,8 @@ export function planInputs(
   plan: InputPlan,
 ): PlannedInputs | undefined {
   if (!limits) return undefined;
+  if (plan.vector)
+    throw new SecaggError('invalid', 'verified inputs do not support vector clusters', { path: 'vector' });
   const { unit } = plan.privacy;
   if (unit !== 'request') throw new SecaggError('invalid', unitProblem(unit), { path: 'privacy.unit' });
   const offered = plan.suite ? [plan.suite] : suites;
