@@ -21,10 +21,13 @@ const BUDGETED_ROUNDS = 30;
 /** Limits concurrent starts, because starting more processes than there are cores only slows each of them down. */
 const MAX_CONCURRENT_STARTS = 4;
 const STOP_LIMIT_MS = 8_000;
+const QUARANTINE_ROUNDS = 10;
 
 export class DemoFleet extends FleetFolder {
   readonly routers: readonly PartyId[];
   readonly members: readonly PartyId[];
+  /** Certified routers that do not run a router-node. */
+  readonly attackers: readonly PartyId[];
   /** Each router's 30-day budget, as rho. */
   readonly budgetRho: number;
   readonly operator: Identity;
@@ -39,7 +42,7 @@ export class DemoFleet extends FleetFolder {
 
   constructor(
     folder: string,
-    readonly options: DemoOptions,
+    readonly options: DemoOptions & { readonly verifiedInputs?: boolean },
     readonly plan: DemoPlan,
     private readonly scripts: Scripts,
   ) {
@@ -51,15 +54,26 @@ export class DemoFleet extends FleetFolder {
     this.operator = this.enrolSealed('operator', ['operator']);
     for (const id of this.routers)
       this.enrolSealed(id, this.members.includes(id) ? ['router', 'committee'] : ['router']);
+    this.attackers = Array.from({ length: options.malicious }, (_, i) => this.enrol(`malicious-${i}`, ['router']).id);
+    const limits = {
+      max_requests_per_router: plan.maxRequestsPerRouter,
+      max_scored_per_router: plan.maxRequestsPerRouter,
+    };
     const terms = clusterTerms(this.cluster, {
       min_participants_per_group: options.minParticipants,
       min_assumed_colluders: options.assumedColluders,
       max_round_rho_units: rhoToBudgetUnits(plan.rho),
       budget_rho_units: rhoToBudgetUnits(this.budgetRho),
       unsafe_no_noise: options.unsafeNoNoise,
+      ...(options.verifiedInputs && {
+        privacy_units: ['request'],
+        verified_inputs: limits,
+        quarantine_rounds: QUARANTINE_ROUNDS,
+      }),
     });
     this.signDocuments({
       clusters: [terms],
+      ...(options.verifiedInputs && { suites: ['pad'] }),
       committee: { candidates: [...this.members], size: options.committee, threshold: options.threshold },
       freshness: { max_age_ms: DAY_MS, grace_ms: 0 },
     });
@@ -153,7 +167,7 @@ export class DemoFleet extends FleetFolder {
           fields: plan.fieldOptions,
           maxRequestsPerRouter: plan.maxRequestsPerRouter,
           minParticipantsPerGroup: options.minParticipants,
-          maxParticipants: options.routers,
+          maxParticipants: options.routers + options.malicious,
           privacy: {
             unit: 'request',
             rho: options.unsafeNoNoise ? 'unsafe-none' : plan.rho,

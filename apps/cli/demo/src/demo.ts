@@ -35,15 +35,25 @@ export interface ToolContext {
 
 type Timings = Record<string, number>;
 
+/** Reads the input file, or generates traffic if there is none. */
+export function loadRows({ input }: DemoOptions, print: ToolContext['print']): RewardObservation[] {
+  if (input === undefined) return generateTraffic(GENERATED_ROWS);
+  const rows = readRows(input, () => OBSERVATION_COLUMNS, parseRow, { tell: print });
+  if (rows.length === 0) throw new Error(`${input} contains no rows`);
+  return rows;
+}
+
+/** Returns a function that prints a message after the elapsed time. */
+export const createProgressPrinter =
+  (print: ToolContext['print'], startedAt = Date.now()): Demo['say'] =>
+  (text) =>
+    print(`[${((Date.now() - startedAt) / 1000).toFixed(1).padStart(5)} s] ${text}`);
+
 /** Returns the exit status, which is 0 only if everything was verified. */
 export async function runDemo(options: DemoOptions, { scripts, print }: ToolContext): Promise<number> {
   const startedAt = Date.now();
   if (options.transcript !== undefined) checkTranscriptFolder(options.transcript);
-  const rows =
-    options.input === undefined
-      ? generateTraffic(GENERATED_ROWS)
-      : readRows(options.input, () => OBSERVATION_COLUMNS, parseRow, { tell: print });
-  if (rows.length === 0) throw new Error(`${options.input} contains no rows`);
+  const rows = loadRows(options, print);
   const folder = mkdtempSync(join(tmpdir(), 'secagg-demo-'));
   const fleet = new DemoFleet(folder, options, makePlan(rows, options), scripts);
   const abandon = (): never => {
@@ -53,7 +63,7 @@ export async function runDemo(options: DemoOptions, { scripts, print }: ToolCont
   };
   // Kill the child processes however the demo exits. --keep removes the exit handler later.
   process.once('exit', fleet.killAll).once('SIGINT', abandon).once('SIGTERM', abandon).once('SIGHUP', abandon);
-  const say = (text: string) => print(`[${((Date.now() - startedAt) / 1000).toFixed(1).padStart(5)} s] ${text}`);
+  const say = createProgressPrinter(print, startedAt);
   let status: number;
   try {
     introduce(fleet, rows, say);
@@ -104,11 +114,13 @@ function introduce({ options, plan }: DemoFleet, rows: readonly RewardObservatio
     );
 }
 
-async function runRounds(demo: Demo, rows: readonly RewardObservation[], timings: Timings): Promise<RoundReport[]> {
-  const { fleet, say } = demo;
+/**
+ * Starts all processes and waits for the first committee.
+ * @param crashing routers that should crash between their vote and their answer
+ */
+export async function startFleet({ fleet, say }: Demo, crashing: readonly string[], timings: Timings): Promise<void> {
   const { options, routers, members } = fleet;
-  const dropouts = chooseDropouts(routers, members, options);
-  await fleet.start(dropouts.beforeAnswer);
+  await fleet.start(crashing);
   timings.processes_started_ms = fleet.startedInMs;
   say(`started a coordinator at ${await fleet.process('coordinator').url} and ${routers.length} router-nodes`);
   const began = Date.now();
@@ -116,6 +128,13 @@ async function runRounds(demo: Demo, rows: readonly RewardObservation[], timings
   await pollUntil(fleet, 'coordinator', EPOCH_TIMEOUT_MS, problem, () => fleet.coordinator.currentEpoch());
   timings.epoch_set_up_ms = Date.now() - began;
   say(`committee formed: ${members.join(', ')} (threshold ${options.threshold})`);
+}
+
+async function runRounds(demo: Demo, rows: readonly RewardObservation[], timings: Timings): Promise<RoundReport[]> {
+  const { fleet, say } = demo;
+  const { options, routers, members } = fleet;
+  const dropouts = chooseDropouts(routers, members, options);
+  await startFleet(demo, dropouts.beforeAnswer, timings);
   const reports: RoundReport[] = [];
   for (const [index, share] of splitRows(rows, routers, options.rounds).entries()) {
     const dead = routers.filter((id) => !fleet.isRunning(id));

@@ -1,5 +1,7 @@
 import { fileURLToPath } from 'node:url';
 import { runTool } from '@secagg/testbed/command-line';
+import { runAttackDemo } from './attack/attack-demo';
+import { type Attack, MALICIOUS_ROUTER_COMMAND, runMaliciousRouter } from './attack/malicious-router';
 import { runDemo } from './demo';
 import { runGateways } from './gateways';
 import { runIncident } from './litellm-incident';
@@ -14,6 +16,7 @@ async function demo(options: DemoOptions): Promise<number> {
     const print = (text: string) => process.stdout.write(`${text}\n`);
     const callback = fileURLToPath(new URL('../../../deploy/litellm/secagg_router.py', import.meta.url));
     const context = { scripts, print };
+    if (options.malicious > 0) return await runAttackDemo(options, context, fileURLToPath(import.meta.url));
     if (options.litellmIncident) return await runIncident(callback, context);
     if (options.litellmLatency) return await runLatency(callback, context);
     return await (options.litellm ? runGateways(callback, context) : runDemo(options, context));
@@ -23,4 +26,6 @@ async function demo(options: DemoOptions): Promise<number> {
   }
 }
 
-process.exit(await runTool(() => parseOptions(process.argv.slice(2)), demo));
+const args = process.argv.slice(2);
+if (args[0] === MALICIOUS_ROUTER_COMMAND) process.stdout.write(await runMaliciousRouter(JSON.parse(args[1]) as Attack));
+else process.exit(await runTool(() => parseOptions(args), demo));

@@ -47,6 +47,12 @@ const command = () =>
     .option('--transcript <directory>', "write the last round's transcript to this directory")
     .option('--keep', 'leave all processes running', false)
     .option(
+      '--malicious <n>',
+      'instead, add this many malicious routers, and show their attack without and with verified inputs',
+      wholeNumber(0, 10),
+      0,
+    )
+    .option(
       '--litellm',
       'instead, show three LiteLLM gateways learning together which model is best for each task',
       false,
@@ -54,12 +60,18 @@ const command = () =>
     .option('--litellm-incident', 'instead, simulate a provider outage and compare `best` with a fixed model', false)
     .option('--litellm-latency', 'instead, measure the latency that the LiteLLM hook adds to a call', false);
 
+/** The options that `--malicious` supports. */
+const ATTACK_OPTIONS =
+  'malicious routers committee threshold min-participants assumed-colluders input epsilon delta out'.split(' ');
+
 /** @throws CommanderError after printing the problem */
 export function parseOptions(args: readonly string[]) {
   const program = command().parse([...args], { from: 'user' });
   const given = program.opts();
   const reject = (message: string) => program.error(`error: ${message}`);
   const { routers, committee, threshold, drop, dropCommittee } = given;
+  const conflicting = args.find((arg) => arg.startsWith('--') && !ATTACK_OPTIONS.includes(arg.slice(2).split('=')[0]));
+  if (given.malicious > 0 && conflicting) reject(`--malicious cannot be used with ${conflicting}`);
   if (committee > routers) reject(`a committee of ${committee} needs at least as many routers`);
   if (committee < 2 * threshold - 1)
     reject(`a committee with threshold ${threshold} needs at least ${2 * threshold - 1} members`);

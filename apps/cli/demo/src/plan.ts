@@ -66,6 +66,11 @@ export function makePlan(rows: readonly RewardObservation[], options: DemoOption
   const deltaInverse = Math.round(1 / options.delta);
   const sendDelayMs = 1500 + Math.ceil(maxRequestsPerRouter / 5);
   const dropped = options.drop + options.dropCommittee;
+  // A round closes as soon as all routers have contributed. If a router is dropped or rejected, the round waits for its
+  // deadline, so keep that short.
+  let collectingMs = 30_000 + 500 * options.routers;
+  if (dropped > 0) collectingMs = 2500 + 100 * options.routers;
+  if (options.malicious > 0) collectingMs = 4000 + 100 * options.routers + 1000 * options.malicious;
   return {
     keys,
     fieldOptions,
@@ -74,9 +79,7 @@ export function makePlan(rows: readonly RewardObservation[], options: DemoOption
     rho: epsilonToRho(options.epsilon, 1 / deltaInverse),
     deltaInverse,
     sendDelayMs,
-    // A round closes as soon as all routers have contributed. With dropouts it waits for its deadline, so keep that
-    // short.
-    durationMs: sendDelayMs + (dropped > 0 ? 2500 + 100 * options.routers : 30_000 + 500 * options.routers),
+    durationMs: sendDelayMs + collectingMs,
     /** The number of rows whose latency or cost exceeds its bound. */
     rowsPastBounds: rows.filter(
       (row) => row.latency_s > declared.latencyBoundSeconds || (costPerToken(row) ?? 0) > declared.costBoundUsdPerToken,

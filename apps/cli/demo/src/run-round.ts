@@ -127,13 +127,19 @@ export async function waitUntilSettled({ backlog, fleet }: Demo): Promise<void> 
   );
 }
 
-export async function runRound(demo: Demo, dropouts: Dropouts): Promise<RoundReport> {
+/** @param onAnnounced Runs while the round is collecting contributions. */
+export async function runRound(
+  demo: Demo,
+  dropouts: Dropouts,
+  onAnnounced?: (round: number) => Promise<void>,
+): Promise<RoundReport> {
   const { fleet, say } = demo;
   const { options, plan } = fleet;
   const announcedAt = Date.now();
   const round = await startRound(fleet);
   say(`round ${round} announced`);
   await killAfterAnnouncement(demo, dropouts);
+  await onAnnounced?.(round);
   const { contributions } = await waitForClose(fleet, round);
   const closedAt = Date.now();
   say(`round ${round} closed with ${contributions} contributions`);

@@ -1,0 +1,141 @@
+/** Runs `--malicious`: the same attack on two fleets with the same traffic, without and with verified inputs. */
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { hex, verifyEvidence } from '@secagg/protocol';
+import { type RewardObservation } from '@secagg/schema';
+import { findProblems } from '../compare';
+import { createProgressPrinter, loadRows, startFleet, type ToolContext } from '../demo';
+import { DemoFleet } from '../demo-fleet';
+import { type DemoOptions } from '../options';
+import { makePlan } from '../plan';
+import { type Demo, postObservations, runRound, startRound, waitUntilSettled } from '../run-round';
+import { Backlog, ServedSignal, splitRows } from '../truth';
+import { type Attack, spawnMaliciousRouter } from './malicious-router';
+import { formatAttack, type Trial } from './report';
+import { chooseTargets, type Target } from './targets';
+
+interface Scenario extends ToolContext {
+  readonly options: DemoOptions;
+  readonly rows: readonly RewardObservation[];
+  readonly targets: readonly Target[];
+  /** The demo's own script, which also runs the malicious routers. */
+  readonly script: string;
+  readonly say: Demo['say'];
+}
+
+/** Returns the exit status, which is 0 only if the proofs stopped the attack and both rounds were verified. */
+export async function runAttackDemo(options: DemoOptions, context: ToolContext, script: string): Promise<number> {
+  const { print } = context;
+  const rows = loadRows(options, print);
+  const targets = chooseTargets(rows);
+  const scenario = { ...context, options, rows, targets, script, say: createProgressPrinter(print) };
+  const unprotected = await runTrial(scenario, false);
+  const verified = await runTrial(scenario, true);
+  for (const line of ['', ...formatAttack(targets, unprotected, verified)]) print(line);
+  if (options.out !== undefined) {
+    const result = { targets, without_proofs: unprotected, with_proofs: verified };
+    writeFileSync(options.out, `${JSON.stringify(result, null, 2)}\n`);
+  }
+  const problems = [...unprotected.problems, ...verified.problems];
+  for (const problem of problems.slice(0, 20)) print(`PROBLEM: ${problem}`);
+  return problems.length === 0 ? 0 : 1;
+}
+
+/** Runs one attacked round in a new fleet. The fleet's directory is retained if anything fails. */
+async function runTrial(scenario: Scenario, verifiedInputs: boolean): Promise<Trial> {
+  const { options, rows, scripts, say } = scenario;
+  say(verifiedInputs ? 'fleet 2 of 2: the policy requires proofs' : 'fleet 1 of 2: the policy does not require proofs');
+  const folder = mkdtempSync(join(tmpdir(), 'secagg-demo-'));
+  const fleet = new DemoFleet(folder, { ...options, verifiedInputs }, makePlan(rows, options), scripts);
+  const abandon = (): never => {
+    fleet.killAll();
+    rmSync(folder, { recursive: true, force: true });
+    process.exit(130);
+  };
+  const signals = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const;
+  for (const signal of signals) process.once(signal, abandon);
+  let trial: Trial | undefined;
+  try {
+    trial = await attackFleet(scenario, fleet);
+    return trial;
+  } finally {
+    await fleet.closeClients();
+    await Promise.all([...fleet.processes.values()].map((service) => service.kill()));
+    for (const signal of signals) process.off(signal, abandon);
+    if (trial?.problems.length === 0) rmSync(folder, { recursive: true, force: true });
+    else say(`logs are kept in ${folder}`);
+  }
+}
+
+async function attackFleet({ rows, targets, script, say }: Scenario, fleet: DemoFleet): Promise<Trial> {
+  const demo = { fleet, backlog: new Backlog(), served: new ServedSignal(), say };
+  const { attackers, options } = fleet;
+  await startFleet(demo, [], {});
+  await postObservations(demo, splitRows(rows, fleet.routers, 1)[0], 1);
+  await waitUntilSettled(demo);
+
+  // Together, the attackers erase half of each target's successes.
+  const erasedSuccesses = Object.fromEntries(
+    targets.map(({ key, successes }) => [key, Math.max(1, Math.round(successes / 2 / attackers.length))]),
+  );
+  const attack = async (round: number): Promise<void> => {
+    // The coordinator detects the first kind of forgery. Only the committee can detect the second kind.
+    const responses = await sendAll(fleet, script, round, (index) => ({
+      erasedSuccesses,
+      forgery: index % 2 === 0 ? 'invalid-proof' : 'false-share',
+    }));
+    responses.forEach((response, i) => say(`${attackers[i]} sent a false vector: ${describeResponse(response)}`));
+  };
+  const report = await runRound(demo, { afterAnnouncement: [], beforeAnswer: [] }, attack);
+  const { round, outcome, result, comparison, participants } = report;
+  say(`round ${round} ${outcome}`);
+  if (!result || !comparison) throw new Error(`round ${round} has no result: ${report.problems.join('; ')}`);
+
+  const included = attackers.filter((id) => participants.includes(id));
+  const named = await listNamedRouters(fleet);
+  const trial = { signal: result.signal, attackers, included, named };
+  if (!options.verifiedInputs) {
+    // The result is expected to differ from the true values.
+    const distortions = findProblems(comparison, true);
+    return { ...trial, quarantined: [], problems: report.problems.filter((text) => !distortions.includes(text)) };
+  }
+  const responses = await sendAll(fleet, script, await startRound(fleet), () => ({ erasedSuccesses: {} }));
+  responses.forEach((response, i) =>
+    say(`${attackers[i]} sent a valid vector to the next round: ${describeResponse(response)}`),
+  );
+  const quarantined = attackers.filter((_, i) => responses[i] === 'quarantined');
+  const problems = [
+    ...report.problems,
+    ...included.map((id) => `the invalid contribution of ${id} was included`),
+    ...attackers.filter((id) => !named.includes(id)).map((id) => `no evidence names ${id}`),
+    ...attackers.filter((id) => !quarantined.includes(id)).map((id) => `${id} is not quarantined`),
+    ...fleet.routers.filter((id) => named.includes(id)).map((id) => `evidence names the honest router ${id}`),
+  ];
+  return { ...trial, quarantined, problems };
+}
+
+const describeResponse = (response: string): string =>
+  response === 'accepted' ? 'the coordinator accepted it' : `the coordinator rejected it (${response})`;
+
+/** Makes every malicious router contribute to a round, and returns the coordinator's responses. */
+async function sendAll(
+  fleet: DemoFleet,
+  script: string,
+  round: number,
+  choose: (index: number) => Pick<Attack, 'erasedSuccesses' | 'forgery'>,
+): Promise<string[]> {
+  const coordinatorUrl = await fleet.process('coordinator').url;
+  const common = { coordinatorUrl, authority: hex(fleet.authority.publicKey), cluster: fleet.cluster, round };
+  return Promise.all(
+    fleet.attackers.map((router, index) =>
+      spawnMaliciousRouter(script, { ...common, router, keyFile: fleet.keyFile(router), ...choose(index) }),
+    ),
+  );
+}
+
+/** Downloads the coordinator's evidence, verifies it with the authority's key, and returns the accused parties. */
+async function listNamedRouters({ coordinator, authority }: DemoFleet): Promise<string[]> {
+  const items = await Promise.all((await coordinator.evidenceList()).map(({ id }) => coordinator.evidence(id)));
+  return items.map((evidence) => verifyEvidence(authority.publicKey, evidence).party).sort();
+}

@@ -1,0 +1,26 @@
+/** Selects what the demo's malicious routers attack: the most successful model of each task. */
+import { type RewardObservation, signalKey } from '@secagg/schema';
+
+export interface Target {
+  readonly key: string;
+  readonly task: string;
+  readonly model: string;
+  readonly requests: number;
+  readonly successes: number;
+}
+
+const MAX_TARGETS = 10;
+
+/** Returns the model with the highest success rate for each task, starting with the busiest of these pairs. */
+export function chooseTargets(rows: readonly RewardObservation[]): Target[] {
+  const pairs = new Map<string, Target>();
+  for (const { model, task, success } of rows) {
+    const key = signalKey(model, task);
+    const { requests = 0, successes = 0 } = pairs.get(key) ?? {};
+    pairs.set(key, { key, task, model, requests: requests + 1, successes: successes + Number(success) });
+  }
+  const bestByTask = new Map<string, Target>();
+  for (const pair of [...pairs.values()].sort((a, b) => a.successes / a.requests - b.successes / b.requests))
+    bestByTask.set(pair.task, pair);
+  return [...bestByTask.values()].sort((a, b) => b.requests - a.requests).slice(0, MAX_TARGETS);
+}
