@@ -10,6 +10,7 @@ import { batchCpuMs } from './http/reports';
 import { type SimulatorFigures } from './subprocess';
 import { type Floor, type Targets } from './targets';
 import { vectorFigures } from './vector/figures';
+import { verifiedInputBenchmarks } from './verified-inputs';
 
 export type Benchmark = Targets & {
   /** Ends with the unit, except for ratios. */
@@ -183,6 +184,7 @@ export const figures: readonly Benchmark[] = [
   },
   { name: 'rank_p99_ms', target: 1, stretch: 0.3, alone: true, measure: (bench) => bench.onNode(rankP99Ms) },
   { name: 'litellm_batch_cpu_ms', target: 50, stretch: 20, alone: true, measure: (bench) => bench.onNode(batchCpuMs) },
+  ...verifiedInputBenchmarks,
   defineSimulated(
     'simulate_n10000_s',
     { target: 60, stretch: 20 },

@@ -44,7 +44,10 @@ interface Measured {
 
 async function run({ json, only, compare, profile }: Options): Promise<number> {
   const before = readPreviousResults(compare);
-  const chosen = figures.filter(({ name }) => only === undefined || name === only);
+  const pattern = only ?? '*';
+  const chosen = figures.filter(({ name }) =>
+    pattern.endsWith('*') ? name.startsWith(pattern.slice(0, -1)) : name === pattern,
+  );
   if (chosen.length === 0) {
     console.error(`unknown benchmark ${only}; expected one of: ${figures.map(({ name }) => name).join(', ')}`);
     return 2;
@@ -58,7 +61,7 @@ async function run({ json, only, compare, profile }: Options): Promise<number> {
   for (const figure of chosen) {
     const { name, rising } = figure;
     try {
-      const isHere = only !== undefined || !figure.alone;
+      const isHere = only === name || !figure.alone;
       const measured: Measured = isHere
         ? { results: [createResult(figure, await figure.measure(bench), floors)], notes: [] }
         : measureInSubprocess(self, ['--only', name, ...(profile === undefined ? [] : ['--profile', profile])]);
@@ -98,7 +101,7 @@ else if (command === 'load' || command === 'empty-handler') {
     () =>
       toolCommand('bench', 'Runs every benchmark cited in the documentation and prints each result next to its target.')
         .option('--json <file>', 'write the results as JSON', outputFile)
-        .option('--only <name>', 'run a single benchmark')
+        .option('--only <name>', 'run a single benchmark, or all benchmarks with a prefix if the name ends with *')
         .option('--compare <file>', 'compare with the JSON of an earlier run; exit with status 1 on a 30% regression')
         .option(
           '--profile <folder>',
