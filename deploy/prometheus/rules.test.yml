@@ -160,6 +160,9 @@ tests:
     input_series:
       - { series: 'secure_agg_rounds_put_off{cluster="x", reason="all_withheld"}', values: '1x1600' }
       - { series: 'federation_routers_suspected{cluster="x"}', values: '2x1600' }
+      - { series: 'federation_routers_invalid_input{instance="a", cluster="x"}', values: '0x100 2x99 0x1400' }
+      - { series: 'federation_routers_invalid_input{instance="b", cluster="x"}', values: '0x100 2x99 0x1400' }
+      - { series: 'secure_agg_misbehaviour_proven_total{instance="a", kind="invalid-input"}', values: '0x100 2x1500' }
       - {
           series: 'secure_agg_not_ready{job="secagg-router-node", instance="r", reason="not_on_roster"}',
           values: '1x1600',
@@ -195,6 +198,14 @@ tests:
         exp_alerts:
           - exp_labels: { severity: ticket, cluster: x }
             exp_annotations: { summary: 2 routers in cluster x are suspected of corrupting group sums. }
+      # Two replicas raise one alert, which ends when the routers are revoked.
+      - { alertname: SecaggInvalidInputs, eval_time: 1h, exp_alerts: [] }
+      - alertname: SecaggInvalidInputs
+        eval_time: 2h
+        exp_alerts:
+          - exp_labels: { severity: ticket, cluster: x }
+            exp_annotations: { summary: 2 routers in cluster x are proven to have sent an invalid input. }
+      - { alertname: SecaggInvalidInputs, eval_time: 4h, exp_alerts: [] }
       - alertname: SecaggNotReady
         eval_time: 1h
         exp_alerts:

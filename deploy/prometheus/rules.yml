@@ -61,6 +61,12 @@ groups:
         annotations:
           summary: '{{ $value }} routers in cluster {{ $labels.cluster }} are suspected of corrupting group sums.'
 
+      - alert: SecaggInvalidInputs
+        expr: max by (cluster) (federation_routers_invalid_input) > 0
+        labels: { severity: ticket }
+        annotations:
+          summary: '{{ $value }} routers in cluster {{ $labels.cluster }} are proven to have sent an invalid input.'
+
   - name: secagg-any
     rules:
       - alert: SecaggInstanceDown
@@ -97,9 +103,10 @@ groups:
         annotations:
           summary: 'Insufficient privacy budget: {{ if $labels.cluster }}rounds in cluster {{ $labels.cluster }} are paused{{ else }}{{ $labels.instance }} is skipping rounds{{ end }}.'
 
+      # SecaggInvalidInputs covers the kind invalid-input.
       - alert: SecaggMisbehaviour
         expr: |
-          increase(secure_agg_misbehaviour_proven_total[1h]) > 0
+          increase(secure_agg_misbehaviour_proven_total{kind!="invalid-input"}[1h]) > 0
             or increase(secure_agg_receipts_not_honoured_total[1h]) > 0
             or increase(secure_agg_rounds_implausible_total[1h]) > 0
         labels: { severity: ticket }

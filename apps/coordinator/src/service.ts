@@ -22,6 +22,7 @@ import { SecaggError } from '@secagg/schema';
 import { type Logger } from 'pino';
 import { type Config, configSchema, type CoordinatorSettings, formatSetting } from './config';
 import { type Engine } from './engine';
+import { listInvalidSenders } from './fleet/invalid-inputs';
 import { AutoEpochs } from './fleet/epochs';
 import { MemberLiveness } from './fleet/member-liveness';
 import { EvidenceRecorder } from './fleet/misbehaviour';
@@ -179,7 +180,11 @@ function wire(
     });
     const known = view.policy.clusters.map(({ cluster }) => cluster);
     metrics.clustersKnown(known);
-    metrics.routersSuspected(new Map(known.map((cluster) => [cluster, scores.count(view, cluster)])));
+    const senders = new Map(known.map((cluster) => [cluster, listInvalidSenders(journal.state, cluster)]));
+    metrics.routersSuspected(
+      new Map([...senders].map(([cluster, ids]) => [cluster, scores.count(view, cluster, ids)])),
+    );
+    metrics.invalidSenders(new Map([...senders].map(([cluster, ids]) => [cluster, ids.length])));
   };
   let activeSettings = settings;
   const readConfig = (from: Settings<object>) => readServiceSettings(configSchema, from, environment).config;

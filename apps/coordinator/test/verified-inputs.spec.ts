@@ -74,12 +74,15 @@ afterEach(async () => {
 afterAll(() => server?.stop());
 
 it(
-  'makes a node from the last release log the field that it does not support',
+  'makes a node from the last release report that it needs an upgrade',
   async () => {
     fleet = createFleet();
     coordinators = [await CoordinatorProcess.start(fleet, fleet.config({}, plan))];
     const node = await startNode(0, coordinators[0], lastRelease()('router-node'));
     await eventually('the reason in the log', () => /Unrecognized key.*verified_inputs/.test(node.lastWords()));
+    const readReadiness = async () => (await fetch(`${await node.url}/readyz`)).text();
+    await eventually('the readiness reason', async () => (await readReadiness()).includes('coordinator_other_release'));
+    expect(await readReadiness()).toMatch(/upgrade/i);
   },
   TIMEOUT_MS,
 );
@@ -134,6 +137,13 @@ it.each(server ? ['SQLite', 'PostgreSQL replicas'] : ['SQLite'])(
     });
     for (const coordinator of coordinators)
       expect(await listConvictions(coordinator)).toEqual(['invalid-input router-4', 'invalid-input router-5']);
+    const metrics = await (await fetch(`${coordinators[0].origin}/metrics`)).text();
+    for (const name of ['invalid_input', 'quarantined'])
+      expect(metrics).toContain(`federation_routers_${name}{cluster="${cluster}"} 2\n`);
+    expect((await coordinators[0].client.overview()).due).toContainEqual(
+      expect.objectContaining({ reason: 'invalid_inputs', detail: expect.stringContaining('router-4, router-5') }),
+    );
+    expect((await coordinators[0].client.catalogue(cluster))?.fields).toEqual(round.config.layout.fields);
 
     const valid = new HttpRouter(fleet.view, fleet.routers[5]).build(await startRound(), 1);
     await expect(send(2, valid)).rejects.toMatchObject({ code: 'quarantined' });

@@ -129,6 +129,8 @@ withBrowser('the dashboard', () => {
     await expectText(
       page,
       'Suspect',
+      'Sent an invalid input',
+      'Excluded until it has a new key',
       'Waiting for approval',
       'secagg routers approve rome-4=3c3c',
       'secagg round start',

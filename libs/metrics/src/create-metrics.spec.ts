@@ -74,6 +74,7 @@ const COORDINATOR_ONLY = {
   federation_nodes_active: 'gauge',
   federation_routers_suspected: 'gauge',
   federation_routers_quarantined: 'gauge',
+  federation_routers_invalid_input: 'gauge',
 };
 
 describe('exposition', () => {

@@ -32,6 +32,11 @@ export function fleetMetrics(instruments: Instruments) {
     'Quarantined routers, whose contributions are rejected',
     ['cluster'],
   );
+  const invalidSenders = instruments.gauge(
+    'federation_routers_invalid_input',
+    'Routers that are proven to have sent an invalid input, and that have neither been revoked nor replaced their key',
+    ['cluster'],
+  );
   const seats = instruments.gauge(
     'federation_committee_seats',
     'Committee members in the active epoch; 0 if there is no epoch',
@@ -56,6 +61,11 @@ export function fleetMetrics(instruments: Instruments) {
         suspected.set({ cluster }, count.suspected);
         quarantined.set({ cluster }, count.quarantined);
       }
+    },
+    /** Sets the number of routers with invalid inputs for the clusters of the policy, and removes all other clusters. */
+    invalidSenders: (counts: ReadonlyMap<string, number>) => {
+      invalidSenders.reset();
+      for (const [cluster, count] of counts) invalidSenders.set({ cluster }, count);
     },
     committee: (figures: CommitteeFigures) => {
       seats.set(figures.seats);

@@ -103,6 +103,10 @@ it('reports suspected routers', () => {
   expect(cluster({ suspects: ['oslo-2'] })).toEqual(['suspects']);
 });
 
+it('reports routers that sent an invalid input', () => {
+  expect(cluster({ invalidSenders: ['oslo-3'] })).toEqual(['invalid_inputs']);
+});
+
 it('explains why no round is starting', () => {
   expect(cluster({ next: undefined })).toEqual(['ready_for_round']);
   expect(cluster({ next: undefined, waiting: 2 })).toEqual(['too_few_routers']);

@@ -15,6 +15,7 @@ import { budgetReport } from '../rounds/budget';
 import { type Found, type NextFacts, obstacles } from '../rounds/next-round';
 import { listWarnings } from '../rounds/plan-problems';
 import { type RouteParts } from '../routes/route';
+import { listInvalidSenders } from './invalid-inputs';
 import { eligibleRouters, listRosterRouters } from './routers';
 import { quarantineRounds, suspicionReport } from './scores';
 
@@ -105,6 +106,7 @@ async function describeCluster(
   const needed = plan ? plan.minParticipantsPerGroup * plan.groups : least;
   const declined = sources.routerActivity.declined(cluster, nowMs);
   const { suspects } = suspicionReport(cluster, sources.scores.of(cluster), quarantineRounds(state.view, cluster));
+  const findings = { suspects, invalidSenders: listInvalidSenders(state, cluster), declined };
   return {
     shown: {
       cluster,
@@ -118,7 +120,7 @@ async function describeCluster(
       budget_left: hasPromise ? (budget.rho.budget > 0 ? budget.rho.remaining / budget.rho.budget : 0) : null,
       next: next?.atMs !== undefined ? formatNextStart(next.atMs, budget?.refusal ?? null) : null,
     },
-    due: listClusterActions({ cluster, isPlanned: !!plan, rounds, budget, suspects, declined, next, waiting, needed }),
+    due: listClusterActions({ cluster, isPlanned: !!plan, rounds, budget, ...findings, next, waiting, needed }),
   };
 }
 
@@ -234,6 +236,8 @@ export interface ClusterFacts extends Omit<NextFacts, 'isUnderWay'> {
   /** Recent rounds, latest first. */
   readonly rounds: readonly ListedRound[];
   readonly suspects: readonly string[];
+  /** The routers that are proven to have sent an invalid input. */
+  readonly invalidSenders?: readonly string[];
   /** The names of the local limits that cause active nodes to decline rounds. */
   readonly declined?: ReadonlySet<string>;
 }
@@ -247,7 +251,7 @@ const LIMITS: Readonly<Record<string, string>> = {
 };
 
 export function listClusterActions(facts: ClusterFacts): Due[] {
-  const { cluster, rounds, budget, suspects } = facts;
+  const { cluster, rounds, budget, suspects, invalidSenders = [] } = facts;
   const found: Found[] = [];
   const last = rounds.find(({ finished_at: at }) => at !== null);
   const limits = [...(facts.declined ?? [])].flatMap((check) => LIMITS[check] ?? []);
@@ -260,6 +264,15 @@ export function listClusterActions(facts: ClusterFacts): Due[] {
   // Omit the advice about missing participants if the nodes have already reported why they declined.
   if (last?.advice && !(limits.length > 0 && last.advice.reason === 'insufficient_participants'))
     found.push({ ...last.advice, detail: `round ${last.round}: ${last.advice.detail}` });
+  if (invalidSenders.length > 0)
+    found.push({
+      reason: 'invalid_inputs',
+      detail:
+        `${invalidSenders.length === 1 ? '1 router' : `${invalidSenders.length} routers`} sent an invalid input, ` +
+        `which was excluded from the result: ${names(invalidSenders)}`,
+      action: "contact the router's operator, because its software was modified or its key was stolen",
+      command: 'secagg evidence list --help',
+    });
   if (suspects.length > 0)
     found.push({
       reason: 'suspects',

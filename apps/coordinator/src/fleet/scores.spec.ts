@@ -80,7 +80,8 @@ describe('Scores', () => {
     expect(await scores.refresh(view, cluster)).toEqual([{ router: 'a', round: 21, quarantinedUntil: 26 }]);
     expect(scores.count(view, cluster)).toEqual({ suspected: 3, quarantined: 2 });
     expect(scores.quarantinedUntil(view, cluster, 'c')).toBe(23);
-    expect(scores.count(createView({}), cluster)).toEqual({ suspected: 3, quarantined: 0 });
+    expect(scores.count(view, cluster, ['forger'])).toEqual({ suspected: 3, quarantined: 3 });
+    expect(scores.count(createView({}), cluster, ['forger'])).toEqual({ suspected: 3, quarantined: 0 });
   });
 
   it("quarantines only the cluster's suspects, and only if the policy allows", async () => {

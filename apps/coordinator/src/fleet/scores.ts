@@ -56,15 +56,22 @@ export class Scores {
     });
   }
 
-  /** Counts a cluster's suspects, and how many of them are quarantined for upcoming rounds. */
-  count(view: FleetView, cluster: string): { suspected: number; quarantined: number } {
+  /**
+   * Counts a cluster's suspects, and the routers that are quarantined for upcoming rounds.
+   * @param invalidSenders The routers that sent an invalid input. A policy with a quarantine always applies it to them.
+   */
+  count(
+    view: FleetView,
+    cluster: string,
+    invalidSenders: readonly string[] = [],
+  ): { suspected: number; quarantined: number } {
     const { latestRound, routers } = this.of(cluster);
-    const named = Object.values(routers).filter(({ namedInRound }) => namedInRound !== undefined);
+    const named = Object.entries(routers).filter(([, { namedInRound }]) => namedInRound !== undefined);
     const rounds = quarantineRounds(view, cluster);
-    return {
-      suspected: named.length,
-      quarantined: named.filter((record) => (quarantineEnd(record, rounds) ?? 0) > latestRound).length,
-    };
+    const quarantined = new Set(rounds > 0 ? invalidSenders : []);
+    for (const [router, record] of named)
+      if ((quarantineEnd(record, rounds) ?? 0) > latestRound) quarantined.add(router);
+    return { suspected: named.length, quarantined: quarantined.size };
   }
 }
 

@@ -24,10 +24,12 @@ import {
   type Operation,
   describeReply,
 } from '@secagg/http';
+import { coarsenFields } from '@secagg/crypto';
 import { documentsReport, epochInForce, isRenewalDue, planLayout } from '@secagg/protocol';
 import { clusterCatalogueSchema, suspicionReportSchema } from '@secagg/schema';
 import { z } from 'zod';
 import { type Engine } from '../engine';
+import { listInvalidSenders } from '../fleet/invalid-inputs';
 import { buildOverview } from '../fleet/overview';
 import { ACTIVE_WINDOW_MS, eligibleRouters, requireCluster } from '../fleet/routers';
 import { quarantineRounds, suspicionReport } from '../fleet/scores';
@@ -114,6 +116,8 @@ export function reportRoutes(engine: Engine, parts: RouteParts): Operation[] {
       async handle({ params: { cluster } }) {
         const { view } = journal.state;
         requireCluster(view, cluster);
+        const invalidSenders = new Set(listInvalidSenders(journal.state, cluster));
+        const isExcluded = quarantineRounds(view, cluster) > 0 || view.policy.misbehaviour === 'exclude';
         const routers = eligibleRouters(view, cluster).flatMap((router): ClusterRouters['routers'] => {
           const certificate = view.certificates.get(router);
           if (!certificate) return [];
@@ -132,6 +136,7 @@ export function reportRoutes(engine: Engine, parts: RouteParts): Operation[] {
               last_refusal: lastRefusal
                 ? { code: lastRefusal.code, detail: lastRefusal.detail, at: iso(lastRefusal.atMs) }
                 : null,
+              ...(invalidSenders.has(router) && { invalid_input: { is_excluded: isExcluded } }),
             },
           ];
         });
@@ -167,7 +172,13 @@ export function reportRoutes(engine: Engine, parts: RouteParts): Operation[] {
       async handle(call) {
         const { plan } = plannedCluster(clusters, call.params.cluster);
         const { keys, fields, vector } = planLayout(plan).shape;
-        return jsonReply({ cluster: plan.cluster, keys, fields, vector });
+        const policy = journal.state.view.policy.clusters.find(({ cluster }) => cluster === plan.cluster);
+        return jsonReply({
+          cluster: plan.cluster,
+          keys,
+          fields: policy?.verified_inputs && !vector ? coarsenFields(fields) : fields,
+          vector,
+        });
       },
     }),
     defineOperation({

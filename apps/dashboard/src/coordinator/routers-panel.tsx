@@ -61,7 +61,7 @@ interface Row {
 
 /** Sort priority. Routers that need attention come first, and the rest keep their order. */
 const urgency = ({ router, score }: Row): number =>
-  score && score.named_in_round !== null ? 3 : router.is_due ? 2 : router.in_contact ? 0 : 1;
+  router.invalid_input || (score && score.named_in_round !== null) ? 3 : router.is_due ? 2 : router.in_contact ? 0 : 1;
 
 const List = ({ routers, scores, now }: { routers: Router[]; scores: Map<string, Score>; now: number }) => (
   <Table
@@ -112,10 +112,18 @@ const List = ({ routers, scores, now }: { routers: Router[]; scores: Map<string,
 );
 
 function renderStatus({ router, score }: Row) {
+  if (router.invalid_input) return <InvalidInput isExcluded={router.invalid_input.is_excluded} />;
   if (score && score.named_in_round !== null) return <Suspect {...score} />;
   if (router.in_contact) return <Status tone="good">Connected</Status>;
   return router.last_seen === null ? <Status tone="quiet">Not seen yet</Status> : <Status tone="due">Offline</Status>;
 }
+
+const InvalidInput = ({ isExcluded }: { isExcluded: boolean }) => (
+  <>
+    <Status tone="bad">Sent an invalid input</Status>
+    <small>{isExcluded ? 'Excluded until it has a new key' : 'Its valid contributions are still accepted'}</small>
+  </>
+);
 
 const Suspect = ({ flagged_rounds: flagged, rounds, base_rate: usual, quarantined_until_round: until }: Score) => (
   <>

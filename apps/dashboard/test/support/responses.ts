@@ -74,6 +74,15 @@ const overview: Overview = {
   now: at(0),
   due: [
     makeDueItem(north, 'suspects', '1 router was flagged in too many rounds: oslo-2'),
+    {
+      ...makeDueItem(
+        north,
+        'invalid_inputs',
+        '1 router sent an invalid input, which was excluded from the result: oslo-3',
+      ),
+      action: "contact the router's operator, because its software was modified or its key was stolen",
+      command: 'secagg evidence list --help',
+    },
     makeDueItem(south, 'budget_exhausted', 'the privacy budget is spent: no round can be announced'),
   ],
   documents: {
@@ -103,6 +112,7 @@ const makeRouters = (cluster: string, place: string, count: number): ClusterRout
     version: '0.1.0',
     refusals: i === 1 ? 2 : 0,
     last_refusal: i === 1 ? { code: 'bad_signature', detail: '', at: at(-2) } : null,
+    ...(i === 2 && place === 'oslo' && { invalid_input: { is_excluded: true } }),
   })),
 });
 const ledgerTotals = { budget: 0.05, spent: 0.05, open: 0, request: 0.05, remaining: 0 };

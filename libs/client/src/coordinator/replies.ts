@@ -229,6 +229,10 @@ export const clusterRoutersSchema = z.looseObject({
       version: z.string().nullable(),
       refusals: z.int().min(0).describe('number of rejected contributions submitted under this router id'),
       last_refusal: z.looseObject({ code: z.string(), detail: z.string(), at: time }).nullable(),
+      invalid_input: z
+        .looseObject({ is_excluded: z.boolean().describe('whether the policy excludes the router from later rounds') })
+        .optional()
+        .describe('present if the router is proven to have sent an invalid input with its current key'),
     }),
   ),
 });

@@ -80,7 +80,7 @@ export default defineConfig({
       ),
       group(
         'Operate',
-        ...['set-up', 'rounds', 'change-a-fleet', 'configuration', 'files', 'postgresql'].map(
+        ...['set-up', 'rounds', 'change-a-fleet', 'input-proofs', 'configuration', 'files', 'postgresql'].map(
           (name) => `docs/operations/${name}`,
         ),
         'docs/dashboard',

@@ -1,0 +1,18 @@
+/** Finds the routers that are proven to have sent an invalid input (docs/operations/input-proofs.md). */
+import { type CoordinatorState, isClusterMember, sameBytes } from '@secagg/protocol';
+import { type PartyId } from '@secagg/schema';
+
+/**
+ * Returns the routers that may join a cluster although evidence shows that they sent an invalid input, in order of id.
+ * The evidence can come from any cluster, and stops counting when the router is revoked or has a new key.
+ */
+export function listInvalidSenders({ misbehaviour, view }: CoordinatorState, cluster: string): PartyId[] {
+  const policy = view.policy.clusters.find((entry) => entry.cluster === cluster);
+  const senders = [...misbehaviour.values()].flatMap(({ proven: { kind, party, publicKey } }) => {
+    const certificate = view.certificates.get(party as PartyId);
+    if (kind !== 'invalid-input' || !policy || !certificate) return [];
+    const isCurrent = sameBytes(certificate.public_key, publicKey) && !view.revoked.has(certificate.serial);
+    return isCurrent && isClusterMember(policy, certificate.id) ? [certificate.id] : [];
+  });
+  return senders.sort();
+}
