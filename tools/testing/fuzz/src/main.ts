@@ -31,12 +31,16 @@ async function run({ inputs, seed, routes: share, from, slow: slowMs, only, json
   const started = performance.now();
   const reports = new Map<string, RouteReport>();
   const findings: Finding[] = [];
+  const printed = new Set<Finding>();
+  const print = (finding: Finding) => {
+    if (printed.has(finding)) return;
+    printed.add(finding);
+    const { target, index, problem, input } = finding;
+    console.log(`FOUND at ${target}, input ${index}, seed ${seed}: ${problem}\n${input.slice(0, 4000)}`);
+  };
   const onReport = (report: TargetReport, finding?: Finding) => {
     merge(reports, report);
-    if (finding)
-      console.log(
-        `FOUND at ${finding.target}, input ${finding.index}, seed ${seed}: ${finding.problem}\n${finding.input.slice(0, 4000)}`,
-      );
+    if (finding) print(finding);
   };
   const routes = only === undefined ? Math.round(inputs * share) : only.includes('route') ? inputs : 0;
   const threads = Math.min(availableParallelism(), 8);
@@ -47,6 +51,8 @@ async function run({ inputs, seed, routes: share, from, slow: slowMs, only, json
       Array.from({ length: threads }, (_, thread) => watchThread(script, { ...work, thread }, HANG_MS, onReport)),
     );
     findings.push(...found.flat());
+    // A worker that hangs or crashes sends no report, so its finding has not been printed yet.
+    findings.forEach(print);
   }
   if (routes > 0) {
     const scripts = join(dirname(fileURLToPath(import.meta.url)), '../../apps');
