@@ -3,11 +3,13 @@
  * stored data can be read.
  */
 import { spawnSync } from 'node:child_process';
+import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { bundled } from '@secagg/testbed/bundles';
 import { extractRelease, releasedNames, RELEASES } from '@secagg/testbed/last-release';
 import { freePort } from '@secagg/testbed/ports';
 import { TestPostgres } from '@secagg/testbed/postgres';
+import { eventually } from '@secagg/testbed/wait';
 import { type Running, TrialFleet } from './support/trial-fleet';
 
 const workspace = join(__dirname, '../../..');
@@ -79,7 +81,7 @@ afterAll(() => server?.stop());
 
 const fleets = releases.flatMap((release) => ['SQLite', 'PostgreSQL'].map((database) => ({ ...release, database })));
 
-describe.each(fleets)('a fleet of $release with $database', ({ before, database }) => {
+describe.each(fleets)('a fleet of $release with $database', ({ release, before, database }) => {
   const fleet = new TrialFleet(ids);
   let authorization = '';
   afterAll(() => fleet.remove());
@@ -148,6 +150,11 @@ describe.each(fleets)('a fleet of $release with $database', ({ before, database 
       await playRound(1);
       await playRound(2);
       const stored = await seen();
+      await eventually('priors of both rounds', async () => {
+        const found = await fleet.ask(ids[0], (client) => client.priors({ kind: 'published' }));
+        return found?.pack.rounds.length === 2;
+      });
+      writeFileSync(fleet.at('pack.json'), print(before('cli'), 'priors', 'export', fleet.node(ids[0]).url));
       const routes = [await routesOf(fleet.coordinator as Running), await routesOf(fleet.node(ids[0]))];
       await stop();
 
@@ -156,6 +163,11 @@ describe.each(fleets)('a fleet of $release with $database', ({ before, database 
       expect(await seen()).toMatchObject(stored);
       const today = [await routesOf(fleet.coordinator as Running), await routesOf(fleet.node(ids[0]))];
       expect(routes.map((each, i) => each.filter((route) => !today[i].includes(route)))).toEqual([[], []]);
+      // The first release computed priors with a model that no later release has, so only its rounds can be verified.
+      const recomputed = release !== 'f2396c9b';
+      const verify = ['priors', 'verify', 'pack.json', '--authority', 'fleet/authority.pub', '--json'];
+      const source = recomputed ? ['--coordinator', fleet.origin] : ['--rounds-only'];
+      expect(await fleet.secagg(...verify, ...source)).toMatchObject({ recomputed });
       await playRound(3);
     },
   );

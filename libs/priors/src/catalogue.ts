@@ -48,13 +48,50 @@ export interface Catalogue {
  * @param keys The model–task pairs to estimate, without duplicates.
  * @throws If a key is not a valid `model:task`.
  */
-export function catalogueOf(
-  keys: readonly string[],
-  { rounds, own, nowMs }: CatalogueEvidence,
-  options: PriorOptions,
-): Catalogue {
+export function catalogueOf(keys: readonly string[], evidence: CatalogueEvidence, options: PriorOptions): Catalogue {
+  const { rounds, own, nowMs } = evidence;
   const uses = weighRounds(rounds);
   const dips = findBriefDips(rounds, readSuccesses);
+  const buckets = keys.map((key) => own?.(key) ?? []);
+  const sums = sumSuccesses(keys, { rounds, nowMs, uses, dips, buckets }, options);
+  const broad = predictFromOtherPairs(sums, { alpha: options.prior_alpha, beta: options.prior_beta });
+  const found = refineRareFailures(sums, broad);
+  const scoredRounds = listScoredRounds(rounds, nowMs, options);
+  const scored = sums.map(({ model, task }, number) => {
+    return { model, task, scores: gatherScores(keys[number], scoredRounds, buckets[number], nowMs, options) };
+  });
+  const outputs = sums.map(({ model, task }, number) => {
+    const bySize = new Map<string, { count: number; sum: number }>();
+    for (const { timeMs, statistics } of buckets[number]) {
+      const weight = weighScore(nowMs - timeMs, options);
+      for (const [size, { count, sum }] of Object.entries(statistics.output_tokens ?? {})) {
+        const total = bySize.get(size) ?? { count: 0, sum: 0 };
+        bySize.set(size, { count: total.count + weight * count, sum: total.sum + weight * sum });
+      }
+    }
+    return { model, task, bySize };
+  });
+  const byKey = <T>(values: readonly T[] = []) => new Map(values.map((value, number) => [keys[number], value]));
+  return {
+    uses,
+    dips,
+    others: byKey(found),
+    quality: byKey(poolQuality(scored)),
+    outputTokens: byKey(estimateOutputLengths(outputs)),
+  };
+}
+
+interface SuccessEvidence extends Pick<CatalogueEvidence, 'rounds' | 'nowMs'>, Pick<Catalogue, 'uses' | 'dips'> {
+  /** The router's own requests, in the order of the keys. */
+  readonly buckets?: readonly (readonly OwnBucket[])[];
+}
+
+/** Adds up each pair's requests and successes, weighted by age. */
+export function sumSuccesses(
+  keys: readonly string[],
+  { rounds, nowMs, uses, dips, buckets }: SuccessEvidence,
+  options: PriorOptions,
+): KeySums[] {
   const numbers = new Map(keys.map((key, number) => [key, number]));
   const known = keys.map((key) => {
     const { model, task } = splitSignalKey(key);
@@ -67,51 +104,26 @@ export function catalogueOf(
     const use = uses.get(round) as RoundWeight;
     for (const [key, ratio] of readSuccesses(round)) {
       const pair = known[numbers.get(key) ?? -1];
-      if (!pair || dips.get(key)?.has(round)) continue;
+      if (!pair || dips?.get(key)?.has(round)) continue;
       if (isExact(ratio)) {
         pair.count += weight * Math.max(0, ratio.count);
         pair.successes += weight * Math.max(0, ratio.sum);
       } else pair.noisy.add(ratio, use, weight);
     }
   }
-  const buckets = keys.map((key) => own?.(key) ?? []);
   for (const [number, pair] of known.entries())
-    for (const { timeMs, statistics } of buckets[number]) {
+    for (const { timeMs, statistics } of buckets?.[number] ?? []) {
       const weight = weightAt(nowMs - timeMs, options);
       pair.count += weight * statistics.count;
       pair.successes += weight * statistics.successes;
     }
-  const sums = known.map(({ model, task, count, successes, noisy }) => ({
+  return known.map(({ model, task, count, successes, noisy }) => ({
     model,
     task,
     count,
     successes,
     noisy: noisy.ratio,
   }));
-  const broad = predictFromOtherPairs(sums, { alpha: options.prior_alpha, beta: options.prior_beta });
-  const found = refineRareFailures(sums, broad);
-  const scoredRounds = listScoredRounds(rounds, nowMs, options);
-  const scored = known.map(({ model, task }, number) => {
-    return { model, task, scores: gatherScores(keys[number], scoredRounds, buckets[number], nowMs, options) };
-  });
-  const outputs = known.map(({ model, task }, number) => {
-    const output = { model, task, count: 0, sum: 0 };
-    for (const { timeMs, statistics } of buckets[number]) {
-      if (!statistics.output_tokens) continue;
-      const weight = weighScore(nowMs - timeMs, options);
-      output.count += weight * statistics.output_tokens.count;
-      output.sum += weight * statistics.output_tokens.sum;
-    }
-    return output;
-  });
-  const byKey = <T>(values: readonly T[] = []) => new Map(values.map((value, number) => [keys[number], value]));
-  return {
-    uses,
-    dips,
-    others: byKey(found),
-    quality: byKey(poolQuality(scored)),
-    outputTokens: byKey(estimateOutputLengths(outputs)),
-  };
 }
 
 function readSuccesses({ source }: RoundEvidence): [string, NoisyRatio][] {

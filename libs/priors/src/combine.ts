@@ -66,11 +66,7 @@ export function priorOf(key: string, evidence: KeyEvidence, options: PriorOption
   const { nowMs, isListed, catalogue, exploration = EXPLORATION } = evidence;
   const others = catalogue?.others.get(key);
   const limitMs = nowMs - options.age_limit_hours * 3_600_000;
-  const all = collectCells(key, evidence, options);
-  const fresh = all.filter(({ round }) => round.timeMs >= limitMs);
-  // Fall back to older rounds if the recent ones contain no useful evidence.
-  const isFresh = hasUsefulEvidence(fresh, options);
-  const used = isFresh ? fresh : all;
+  const { all, used, isFresh } = selectCells(key, evidence, options);
   const buckets = evidence.own ?? [];
   const freshOwn = buckets.filter(({ timeMs }) => timeMs >= limitMs);
   const isOwnFresh = freshOwn.length > 0;
@@ -148,6 +144,15 @@ function hasUsefulEvidence(cells: readonly WeightedCell[], options: PriorOptions
 /** Returns the effective sample size of a posterior, in requests. */
 const getMass = ({ alpha, beta }: Beta, { prior_alpha, prior_beta }: PriorOptions): number =>
   alpha + beta - prior_alpha - prior_beta;
+
+/** Returns a pair's cells from all rounds, and the ones to use. Old rounds are used only if no recent round is useful. */
+export function selectCells(key: string, evidence: KeyEvidence, options: PriorOptions) {
+  const limitMs = evidence.nowMs - options.age_limit_hours * 3_600_000;
+  const all = collectCells(key, evidence, options);
+  const fresh = all.filter(({ round }) => round.timeMs >= limitMs);
+  const isFresh = hasUsefulEvidence(fresh, options);
+  return { all, used: isFresh ? fresh : all, isFresh };
+}
 
 function collectCells(key: string, { rounds, nowMs, catalogue }: KeyEvidence, options: PriorOptions): WeightedCell[] {
   const uses = catalogue?.uses ?? weighRounds(rounds);

@@ -88,8 +88,8 @@ export const ownStatisticsSchema = z.strictObject({
   latency: summary,
   quality: summary,
   cost: summary,
-  /** The lengths of successful answers. */
-  output_tokens: summary.optional(),
+  /** The lengths of successful answers, by the size class of the prompt. */
+  output_tokens: z.record(z.string(), summary).optional(),
 });
 export type OwnStatistics = z.infer<typeof ownStatisticsSchema>;
 
@@ -108,6 +108,16 @@ const summariseValue = (value: number | undefined): Summary =>
 
 type Outcome = Pick<RewardObservation, 'success' | 'latency_s' | 'quality' | 'cost_usd' | 'tokens' | 'output_tokens'>;
 
+/** Prompts below 2^6 tokens share one size class, and so do those from 2^16 tokens. */
+const [MIN_SIZE_CLASS, MAX_SIZE_CLASS] = [5, 16];
+
+/** Returns the binary logarithm of a prompt's size, rounded down, or 0 if the size is unknown. */
+export const getSizeClass = (inputTokens: number): number =>
+  inputTokens > 0 ? Math.min(MAX_SIZE_CLASS, Math.max(MIN_SIZE_CLASS, Math.floor(Math.log2(inputTokens)))) : 0;
+
+const summariseOutput = ({ success, tokens = 0, output_tokens: output }: Outcome): OwnStatistics['output_tokens'] =>
+  success && output ? { [getSizeClass(tokens - output)]: summariseValue(output) } : undefined;
+
 /** Returns the statistics of one request, which {@link addStatistics} can add up. */
 export const statisticsOf = (observation: Outcome): OwnStatistics => ({
   count: 1,
@@ -115,8 +125,7 @@ export const statisticsOf = (observation: Outcome): OwnStatistics => ({
   latency: summariseValue(observation.latency_s),
   quality: summariseValue(observation.quality),
   cost: summariseValue(costPerToken(observation)),
-  output_tokens:
-    observation.success && observation.output_tokens ? summariseValue(observation.output_tokens) : undefined,
+  output_tokens: summariseOutput(observation),
 });
 
 /** Returns the change in statistics when a late quality score replaces a request's previous score, if any. */
@@ -131,6 +140,13 @@ const addSummaries = (a: Summary, b: Summary, weight: number): Summary => ({
   squares: a.squares + weight * b.squares,
 });
 
+function addOutputs({ output_tokens: a }: OwnStatistics, { output_tokens: b }: OwnStatistics, weight: number) {
+  if (!b) return a;
+  const total = { ...a };
+  for (const size in b) total[size] = addSummaries(total[size] ?? EMPTY, b[size], weight);
+  return total;
+}
+
 /** Returns `a + weight * b`. */
 export const addStatistics = (a: OwnStatistics, b: OwnStatistics, weight = 1): OwnStatistics => ({
   count: a.count + weight * b.count,
@@ -138,5 +154,5 @@ export const addStatistics = (a: OwnStatistics, b: OwnStatistics, weight = 1): O
   latency: addSummaries(a.latency, b.latency, weight),
   quality: addSummaries(a.quality, b.quality, weight),
   cost: addSummaries(a.cost, b.cost, weight),
-  output_tokens: b.output_tokens ? addSummaries(a.output_tokens ?? EMPTY, b.output_tokens, weight) : a.output_tokens,
+  output_tokens: addOutputs(a, b, weight),
 });

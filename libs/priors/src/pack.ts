@@ -6,6 +6,7 @@ import { z } from 'zod';
 import { catalogueOf, groupBy } from './catalogue';
 import { capMass, priorOf, summariseBeta } from './combine';
 import { type RoundEvidence, type SummedRound } from './evidence';
+import { computeVersion1Priors } from './model-version-1';
 import { type Beta, type Prior, type PriorOptions, priorOptionsSchema, priorSchema } from './prior';
 
 /** A problem or warning about a pack. */
@@ -47,8 +48,13 @@ function isNewestFirst(rounds: readonly RoundSource[]): boolean {
   });
 }
 
+/** The version of the statistical model. Increase it whenever the same rounds give different published priors. */
+export const PRIOR_MODEL_VERSION = 2;
+
 export const priorsPackSchema = z.object({
   schema_version: z.literal(1),
+  /** The version of the statistical model that computed the priors. If it is absent, the version is 1. */
+  model_version: z.int().min(1).optional(),
   /**
    * A `published` pack uses only published rounds and is safe to share. A `private` pack also uses the router's own
    * requests, which are not protected by noise.
@@ -136,10 +142,24 @@ export interface CataloguedRound extends RoundEvidence {
 /**
  * Computes the priors of every model–task pair that appears in the given rounds.
  * @param rounds Sorted newest first. The first round's catalogue determines which pairs are `listed`.
+ * @param modelVersion To reproduce the priors of a pack, pass its `model_version`, or 1 if it has none.
+ * @throws SecaggError `invalid` if this release does not know the version.
  */
-export function publishedPriors(rounds: readonly CataloguedRound[], nowMs: number, options: PriorOptions): Prior[] {
+export function publishedPriors(
+  rounds: readonly CataloguedRound[],
+  nowMs: number,
+  options: PriorOptions,
+  modelVersion: number = PRIOR_MODEL_VERSION,
+): Prior[] {
   const listed = new Set(rounds.at(0)?.layout.keys ?? []);
   const keys = [...new Set(rounds.flatMap(({ layout }) => layout.keys))].sort();
+  if (modelVersion === 1) return computeVersion1Priors(keys, listed, { rounds, nowMs }, options);
+  if (modelVersion !== PRIOR_MODEL_VERSION)
+    throw invalidPack(
+      'model_version',
+      `cannot recompute priors of model version ${modelVersion}: this release knows versions 1 and ` +
+        `${PRIOR_MODEL_VERSION}; upgrade Secagg`,
+    );
   const catalogue = catalogueOf(keys, { rounds, nowMs }, options);
   return keys.map((key) => priorOf(key, { rounds, nowMs, isListed: listed.has(key), catalogue }, options));
 }

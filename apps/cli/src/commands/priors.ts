@@ -265,7 +265,7 @@ async function recompute(pack: PriorsPack, audit: Audit): Promise<void> {
       throw createRoundError(source.round, 'the epsilon or of_use field in the pack differs from the transcript');
     rounds.push(evidence);
   }
-  const priors = publishedPriors(rounds, Date.parse(pack.made_at), pack.options);
+  const priors = publishedPriors(rounds, Date.parse(pack.made_at), pack.options, pack.model_version ?? 1);
   const difference = differenceOf(pack.priors, priors);
   if (difference !== undefined)
     throw new SecaggError('invalid', `${difference} differs from the value recomputed from the rounds`, {

@@ -9,6 +9,7 @@ import { Changes } from '@secagg/http';
 import {
   expiryOf,
   type Prior,
+  PRIOR_MODEL_VERSION,
   type PriorIndex,
   priorOptionsSchema,
   type PriorProblem,
@@ -201,6 +202,7 @@ export class PriorCache {
     const newestMs = isPrivate && own.requests > 0 ? nowMs : times.length === 0 ? undefined : Math.max(...times);
     return {
       schema_version: 1,
+      model_version: PRIOR_MODEL_VERSION,
       kind,
       fleet: this.fleet() ?? null,
       cluster: this.config.cluster,

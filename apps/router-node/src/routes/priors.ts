@@ -97,7 +97,7 @@ export const getChoices = ({ priors }: Pick<Router, 'priors'>): Operation =>
   defineOperation({
     id: 'get-choices',
     path: '/v1/choices',
-    summary: "Returns the best model for each task, based on this node's own requests alone and on all its evidence",
+    summary: "Returns each task's most reliable model, based on this node's own requests alone and on all its evidence",
     waits: null,
     replies: {
       200: describeReply(json(choicesSchema), 'One entry for each task'),
