@@ -24,7 +24,7 @@ export interface AffinityLimits {
 /**
  * Conversations from one caller that open with the same messages share an entry, so ranking a new first turn could move
  * an earlier conversation. A first turn therefore uses the entry's model for this long after the entry was created
- * (`NEW_OPENING_MS`) or last continued (`ACTIVE_OPENING_MS`).
+ * (`NEW_OPENING_MS`, only for the same task) or last continued (`ACTIVE_OPENING_MS`).
  */
 const NEW_OPENING_MS = 10_000;
 const ACTIVE_OPENING_MS = 300_000;
@@ -37,6 +37,8 @@ interface Binding {
   readonly boundAtMs: number;
   usedAtMs: number;
   isContinued: boolean;
+  /** The task of the first turn, if it is known. */
+  task?: string | undefined;
 }
 
 /** The result of looking up the conversation of one request. */
@@ -64,17 +66,19 @@ export class AffinityTable {
     return this.conversations.size + this.responses.size;
   }
 
-  lookUp(caller: string | undefined, conversation: Conversation, nowMs: number): AffinityLookup {
+  lookUp(caller: string | undefined, conversation: Conversation, nowMs: number, task?: string): AffinityLookup {
     const { continues = [], session, first_turn: isFirstTurn = false } = conversation;
     const key = this.hashConversation(caller, conversation);
     const stored = key === undefined ? undefined : this.read(this.conversations, key, nowMs);
-    const binding = stored && isFirstTurn && session === undefined && !isInUse(stored, nowMs) ? undefined : stored;
+    const isNew = stored && isFirstTurn && session === undefined && !isInUse(stored, nowMs, task);
+    const binding = isNew ? undefined : stored;
     return {
       model: this.findResponseModel(caller, continues, nowMs) ?? binding?.model,
       bind: (model) => {
         if (key === undefined) return;
         const next = binding?.model === model ? binding : createBinding(this.hashCaller(caller), model, nowMs);
-        if (!isFirstTurn) Object.assign(next, { usedAtMs: nowMs, isContinued: true });
+        if (isFirstTurn) next.task = task;
+        else Object.assign(next, { usedAtMs: nowMs, isContinued: true });
         this.conversations.set(key, next);
       },
     };
@@ -140,5 +144,8 @@ const createBinding = (owner: string | undefined, model: string, atMs: number): 
   isContinued: false,
 });
 
-const isInUse = ({ usedAtMs, isContinued }: Binding, nowMs: number): boolean =>
-  nowMs - usedAtMs < (isContinued ? ACTIVE_OPENING_MS : NEW_OPENING_MS);
+function isInUse(binding: Binding, nowMs: number, task: string | undefined): boolean {
+  const idleMs = nowMs - binding.usedAtMs;
+  if (binding.isContinued) return idleMs < ACTIVE_OPENING_MS;
+  return idleMs < NEW_OPENING_MS && (binding.task === undefined || binding.task === task);
+}

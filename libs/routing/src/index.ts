@@ -17,5 +17,6 @@ export { type Priors } from './health';
 export * from './outcomes';
 export * from './pipeline';
 export * from './schemas';
+export { scoreCandidates } from './scoring';
 export * from './usage-ledger';
 export * from './usage-schemas';

@@ -87,7 +87,7 @@ export class RoutingPipeline {
     const findPrior = (model: string) => context.priors.get(joinKey(this.resolveModel(model), task));
     const scored = scoreCandidates(request, findPrior, context.random);
     const candidates = scored.ranking.map((entry) => this.checkHealth(entry, caller, nowMs));
-    const lookup = conversation && this.affinity.lookUp(request.caller, conversation, nowMs);
+    const lookup = conversation && this.affinity.lookUp(request.caller, conversation, nowMs, task);
     const current = this.findCandidate(candidates, lookup?.model);
     const mayExplore = isScored && lookup?.model === undefined && !isContinuation(conversation);
     const { order, reason } = selectCandidate(candidates, {

@@ -16,6 +16,8 @@ const NORMAL_SUCCESS_RATE = 0.99;
 const UNRELIABLE_DEVIATIONS = 3;
 /** Exploring draws are wider than the beliefs, because scoring the runners-up teaches more than scoring the leader. */
 const EXPLORATION_SPREAD = 1.5;
+/** Utilities that differ by less than this differ only by rounding. */
+const TIE_TOLERANCE = 1e-9;
 
 export interface ScoredCandidates {
   /** Best first. */
@@ -61,7 +63,7 @@ export function scoreCandidates(
       entry.quality = exploration === 'thompson' ? drawQuality(quality, 1) : quality.mean + optimism * quality.sd;
       entry.score = getUtility(entry.quality);
     }
-  assessments.sort((a, b) => b.entry.score - a.entry.score);
+  assessments.sort(usesUtility ? compareUtilities : (a, b) => b.entry.score - a.entry.score);
 
   const isAutomatic = !isCustom && exploration === 'mean';
   const isUnknown = !hasScores && assessments.every(({ entry }) => entry.state === 'no_evidence');
@@ -131,6 +133,13 @@ function assess(
     assessments[i] = { entry, success, quality: qualities[i], isScored, getUtility, reliability };
   }
   return assessments;
+}
+
+/** An unknown model is assumed to resemble the others, so it can tie with them. The better known model then wins. */
+function compareUtilities(a: Assessment, b: Assessment): number {
+  const difference = b.entry.score - a.entry.score;
+  if (Math.abs(difference) > TIE_TOLERANCE) return difference;
+  return a.quality.sd - b.quality.sd || b.success.mean - a.success.mean;
 }
 
 const isModelScored = (prior: Prior | undefined): boolean => Boolean(prior?.quality) && !prior?.model_unscored;

@@ -144,3 +144,11 @@ describe('affinity', () => {
     expect(memory).not.toContain('secret');
   });
 });
+
+it('ranks a repeated opening again if its task differs', () => {
+  const gateway = new Gateway();
+  const conversation = { opening: 'Hello', first_turn: true };
+  gateway.route({ task: 'code', candidates: ['second'], conversation });
+  expect(gateway.route({ task: 'code', conversation })).toMatchObject({ best: 'second', reason: 'affinity' });
+  expect(gateway.route({ task: 'writing', conversation })).toMatchObject({ best: 'first', reason: 'ranked' });
+});

@@ -102,6 +102,11 @@ describe('when only some models have scores', () => {
     expect(createGateway({ large: { quality: 0.9, success: false }, mini: {} }).route(request).best).toBe('mini');
   });
 
+  it('prefers a scored model to an unknown one without a default', () => {
+    const gateway = createGateway({ large: { quality: 0.9 } });
+    expect(gateway.route({ candidates: ['unknown', 'large'] }).best).toBe('large');
+  });
+
   it('ranks unscored candidates by success if no prices are given', () => {
     const gateway = createGateway({ large: {}, mini: {}, other: { quality: 0.9 } });
     const { ranking } = gateway.route({ candidates: ['unknown', 'large'] });
