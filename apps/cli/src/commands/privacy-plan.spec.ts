@@ -1,4 +1,4 @@
-import { decodeSums, defaultFields, type RoundLayout } from '@secagg/schema';
+import { decodeSums, DEFAULT_ROUND_PLAN, defaultFields, type RoundLayout } from '@secagg/schema';
 import { json, secagg } from '../../test/support/secagg';
 
 interface Plan {
@@ -73,6 +73,24 @@ describe('privacy plan', () => {
     expect(figures.withheld_below_requests).toBeCloseTo(5 * figures.standard_errors.total_samples, 9);
   });
 
+  it('reports the errors of a round with the fields of a new fleet', async () => {
+    const traffic = ['--requests', '500', '--scores', '25'];
+    const figures = await json('privacy', 'plan', '--epsilon', '0.5', '--fleet-fields', ...traffic);
+    const layout = { keys: ['m:t'], fields: defaultFields(DEFAULT_ROUND_PLAN.fields) } as unknown as RoundLayout;
+    const sums = layout.fields.map(
+      ({ name, bound_units: bound, centre_units: centre }) =>
+        (name.startsWith('quality') ? 25 : 500) * (bound - centre),
+    );
+    const { details } = decodeSums(layout, Float64Array.from(sums), {
+      noiseVariance: 5 * Number(figures.noise_per_router) ** 2,
+      header: {} as never,
+      withholdBelow: 0,
+    });
+    const errors = figures.standard_errors as Record<string, number>;
+    for (const name of ['total_samples', 'success_rate', 'quality_score'] as const)
+      expect(errors[name]).toBeCloseTo(details['m:t'].standard_errors[name] as number, 6);
+  });
+
   it('counts corrupt committee members in the quorum and minimum group size', async () => {
     const quorum = (...args: string[]) => json('privacy', 'plan', '--epsilon', '1', ...args);
     expect(await quorum()).toMatchObject({ min_participants: 5, assumed_colluders: 2, honest_quorum: 3 });
@@ -91,6 +109,7 @@ describe('privacy plan', () => {
     ['a missing cost', []],
     ['a budget without a number of rounds', ['--budget-epsilon', '8']],
     ['a group without honest routers', ['--epsilon', '1', '--min-participants', '2', '--assumed-colluders', '1']],
+    ['more scores than requests', ['--epsilon', '1', '--requests', '10', '--scores', '11']],
     ['too few routers', ['--epsilon', '1', '--routers', '3']],
   ])('rejects %s', async (_name, args) => expect((await secagg('privacy', 'plan', ...args)).status).toBe(2));
 

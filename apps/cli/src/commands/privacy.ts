@@ -18,7 +18,7 @@ import {
 } from '@secagg/dp-noise';
 import { type OptionsOf } from '@secagg/host';
 import { protectionStatement, scheduleAdvice } from '@secagg/protocol';
-import { DEFAULT_WITHHOLD_BELOW, defaultFields, requestNorm } from '@secagg/schema';
+import { DEFAULT_ROUND_PLAN, DEFAULT_WITHHOLD_BELOW, defaultFields, DENOMINATOR, requestNorm } from '@secagg/schema';
 import { command, group } from '../command';
 import { CommandResult, UsageError } from '../output';
 import { count, delta, number, oneOf, positive, positiveCount } from '../parse';
@@ -126,7 +126,12 @@ const planOptions = () =>
     )
     .option('--latency-bound <s>', 'clip latencies to this many seconds', positive, 60)
     .option('--no-cost', 'omit the cost fields')
-    .option('--quality', 'include the quality fields');
+    .option('--quality', 'include the quality fields')
+    .option(
+      '--fleet-fields',
+      'use the fields and weights that `fleet init` configures (default: fields of equal weight, as in a manual setup)',
+    )
+    .option('--scores <n>', 'scored requests per model–task pair in a round (default: all requests)', positiveCount);
 type PlanOptions = OptionsOf<typeof planOptions>;
 
 function plan(options: PlanOptions) {
@@ -143,10 +148,11 @@ function plan(options: PlanOptions) {
     throw new UsageError(
       `--routers (${routers}) is below the minimum group size (${minParticipants}), so every round would abort`,
     );
+  const { scores = requests } = options;
+  if (scores > requests) throw new UsageError(`--scores (${scores}) must not exceed --requests (${requests})`);
   const fields = defaultFields({
     latencyBoundSeconds: options.latencyBound,
-    cost: options.cost,
-    quality: options.quality ?? false,
+    ...(options.fleetFields ? DEFAULT_ROUND_PLAN.fields : { cost: options.cost, quality: options.quality ?? false }),
   });
   const sensitivity = requestNorm({ fields });
   const dimension = keys * fields.length;
@@ -185,7 +191,7 @@ function plan(options: PlanOptions) {
     noise_per_router: Math.sqrt(variance),
     sensitivity,
     dimension,
-    ...errorsPerKey(fields, Math.sqrt(groups * routers * variance), requests),
+    ...errorsPerKey(fields, Math.sqrt(groups * routers * variance), requests, scores),
   };
 }
 
@@ -194,14 +200,15 @@ function plan(options: PlanOptions) {
  * noise. Errors of means are given at the ends of their range, where the count's noise matters most. In the middle of
  * the range, they are up to 1.4 times smaller.
  */
-function errorsPerKey(fields: ReturnType<typeof defaultFields>, noise: number, requests: number) {
-  const meanError = (name: string) => {
-    const field = fields.find((entry) => entry.name === name);
-    if (!field || !count) return undefined;
-    const slope = Math.max(field.centre_units, field.bound_units - field.centre_units) / count.scale;
-    return (noise * Math.sqrt(1 + slope ** 2)) / field.scale / requests;
+function errorsPerKey(fields: ReturnType<typeof defaultFields>, noise: number, requests: number, scores: number) {
+  const findField = (name: string) => fields.find((entry) => entry.name === name);
+  const meanError = (name: keyof typeof DENOMINATOR) => {
+    const [field, denominator] = [findField(name), findField(DENOMINATOR[name])];
+    if (!field || !denominator) return undefined;
+    const slope = Math.max(field.centre_units, field.bound_units - field.centre_units) / denominator.scale;
+    return (noise * Math.sqrt(1 + slope ** 2)) / field.scale / (name === 'quality' ? scores : requests);
   };
-  const count = fields.find((entry) => entry.name === 'samples');
+  const count = findField('samples');
   const samples = count ? noise / count.scale : 0;
   return {
     requests_per_key: requests,
