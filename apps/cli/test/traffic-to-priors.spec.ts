@@ -110,6 +110,10 @@ it('turns LiteLLM traffic into verifiable priors for other gateways', async () =
     return found?.pack.rounds.length === 1 && found.pack.priors.some(({ state }) => state === 'usable');
   });
 
+  const metrics = await (await fetch(`${url}/metrics`)).text();
+  const series = /^router_model_success_ratio\{model="ollama\/llama3:8b",task="writing",estimate="mean"\} (.+)$/m;
+  expect(Math.abs(Number(series.exec(metrics)?.[1]) - 0.5)).toBeLessThan(0.25);
+
   const written = await secagg('priors', 'export', url, '--out', 'pack.json');
   expect(written).toMatchObject({ status: 0, out: '' });
   const pack = packAt('pack.json');

@@ -1,11 +1,14 @@
 import { type PublishedSignal, signalSummary } from '@secagg/client';
 import { secondsLeft } from '@secagg/protocol';
+import { selectExportedPairs } from './beliefs/exported-pairs';
 import { type Router } from './rounds/router';
 
 /** Updates the metrics that no event drives, whenever they are scraped. */
 export class Gauges {
   /** The round of the signal that the metrics show, so that each signal is parsed only once. */
   private round: number | undefined;
+  /** The entity tag of the priors that the metrics show. */
+  private priorsTag: string | undefined;
 
   constructor(private readonly router: Router) {}
 
@@ -17,6 +20,7 @@ export class Gauges {
     this.showSignal();
     this.showRouting();
     this.showUsage();
+    this.showPriors();
     await this.showObservations();
   }
 
@@ -58,6 +62,13 @@ export class Gauges {
       cost,
       quality,
     });
+  }
+
+  private showPriors(): void {
+    const served = this.router.priors.current?.private;
+    if (!served || served.etag === this.priorsTag) return;
+    this.priorsTag = served.etag;
+    this.router.metrics.pairEstimates(selectExportedPairs(served.pack.priors));
   }
 
   private async showObservations(): Promise<void> {

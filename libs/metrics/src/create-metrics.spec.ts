@@ -60,6 +60,10 @@ const ROUTER_ONLY = {
   router_scores_total: 'counter',
   router_routing_cost_usd: 'gauge',
   router_routing_quality: 'gauge',
+  router_model_quality: 'gauge',
+  router_model_success_ratio: 'gauge',
+  router_model_latency_seconds: 'gauge',
+  router_model_cost_usd_per_token: 'gauge',
   router_routing_quality_difference: 'gauge',
 };
 const COORDINATOR_ONLY = {

@@ -13,6 +13,7 @@ import { Instruments } from './instruments';
 import { budgetMetric, lastRoundMetric, roundMetrics, signalMetric, waitMetrics } from './rounds';
 import { contactMetrics, ingestMetrics } from './router-node';
 import { routingMetrics } from './routing';
+import { pairEstimateMetrics } from './pair-estimates';
 import { routingUsageMetrics } from './routing-usage';
 import { type ApplicationRegistry } from './share-metrics';
 import { version } from '../package.json';
@@ -120,6 +121,7 @@ export function routerNodeMetrics(includeProcess: boolean) {
     ...ingestMetrics(instruments),
     ...routingMetrics(instruments),
     ...routingUsageMetrics(instruments),
+    ...pairEstimateMetrics(instruments),
   };
 }
 

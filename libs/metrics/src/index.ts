@@ -6,5 +6,6 @@ export * from './create-metrics';
 export { type BudgetFigures, type RoundWait, roundWaits } from './rounds';
 export { type IngestSource } from './router-node';
 export { type RoutingSnapshot } from './routing';
+export { type PairEstimates } from './pair-estimates';
 export { type RoutingUsageSnapshot } from './routing-usage';
 export { type CommitteeFigures } from './fleet';
