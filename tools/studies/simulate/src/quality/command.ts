@@ -25,7 +25,7 @@ const LABEL = { width: 100, height: 11 };
 
 /** Plots correctness against cost, on a logarithmic axis. */
 function drawPlot({ models, policies: { local, fleet } }: QualityReport): string {
-  const all = [...models, local, fleet];
+  const all = [...models, local, fleet].filter((point) => point !== undefined);
   const logCost = (usd: number): number => Math.log10(Math.max(usd, 0.001));
   const [costs, rates] = [all.map(({ usd_per_1000: usd }) => logCost(usd)), all.map(({ correct }) => correct)];
   const [minCost, maxCost] = [Math.min(...costs) - 0.2, Math.max(...costs) + 0.5];
@@ -62,7 +62,7 @@ function drawPlot({ models, policies: { local, fleet } }: QualityReport): string
     label(LEFT + WIDTH / 2, TOP + HEIGHT + 35, 'USD per 1,000 requests', { 'text-anchor': 'middle' }),
     ...grid,
     ...models.flatMap((model) => drawPoint(model, model.model, '#555')),
-    ...drawPoint(local, 'learning alone', '#c2570c', true),
-    ...drawPoint(fleet, 'with the fleet', '#1d5fd1', true),
+    ...(local ? drawPoint(local, 'learning alone', '#c2570c', true) : []),
+    ...(fleet ? drawPoint(fleet, 'with the fleet', '#1d5fd1', true) : []),
   ]);
 }

@@ -2,11 +2,25 @@
 import { SCORED_SHARE } from '@secagg/routing';
 import { DEFAULT_ROUND_PLAN, getAdaptiveMinimum } from '@secagg/schema';
 import { numberFrom, oneOf, outputFile, toolCommand, wholeNumber } from '@secagg/testbed/command-line';
+import { type InputLimits } from '@secagg/testbed/quality/drawn-rounds';
+import { InvalidArgumentError } from 'commander';
 import { FOLDS } from './read-workload';
 
 /** Returns whether the arguments select this scenario, which has its own options. */
 export const isQuality = (args: readonly string[]): boolean =>
   args.some((arg, i) => arg === '--scenario=quality' || (arg === '--scenario' && args[i + 1] === 'quality'));
+
+const POLICIES = ['local', 'fleet', 'pooled'] as const;
+export type PolicyName = (typeof POLICIES)[number];
+
+const parsePolicies = (text: string): readonly PolicyName[] =>
+  text.split(',').map((name) => oneOf(...POLICIES)(name.trim()));
+
+function parseLimits(text: string): InputLimits {
+  const [requests, scores] = /^\s*(\d{1,9})\s*,\s*(\d{1,9})\s*$/.exec(text)?.slice(1).map(Number) ?? [];
+  if (scores <= requests) return { requests, scores };
+  throw new InvalidArgumentError('Expected <requests>,<scores> such as 2000,200, with no more scores than requests.');
+}
 
 const command = () =>
   toolCommand('simulate --scenario quality', 'Measures the quality and cost of routing alone and with a fleet.')
@@ -23,8 +37,13 @@ const command = () =>
     .option('--wrong-scores <p>', 'share of scores that are inverted', numberFrom(0, 1), 0)
     .option('--default-model <name>', "the operator's default model (default: the one priced like gpt-4o-mini)")
     .option('--without <names>', 'models to omit, separated by commas')
+    .option('--new-model <name>', 'a model that is available only in the last 8 rounds')
     .option('--prefer <name>', 'the dial of /v1/rank (default: balanced)', oneOf('quality', 'balanced', 'cost'))
     .option('--answer-usd <x>', 'value of a correct answer in the net result', numberFrom(1e-6, 1e6), 0.1)
+    .option('--verified-inputs <r,s>', 'limits on the requests and scores of a router in a round', parseLimits)
+    .option('--malicious <k>', 'routers that send as many false scores as they can', wholeNumber(0, 999), 0)
+    .option('--false-failures', 'malicious routers also report their remaining requests as failures')
+    .option('--policies <names>', 'policies to simulate, separated by commas', parsePolicies, POLICIES)
     .option('--seed <s>', 'seed for traffic, exploration and noise (default: random)')
     .option('--json <file>', 'write the results as JSON', outputFile)
     .option('--svg <file>', 'write the plot of cost against quality', outputFile)
@@ -36,6 +55,15 @@ export function parseQualityOptions(args: readonly string[]) {
   const { scenario: _scenario, without, ...options } = program.opts();
   const { routers, minParticipants = Math.max(5, getAdaptiveMinimum(routers)) } = options;
   if (minParticipants > routers) program.error(`error: --min-participants must not exceed --routers (${routers})`);
+  if (options.malicious > 0 && options.malicious + options.tracked > routers)
+    program.error(`error: --malicious plus --tracked (${options.tracked}) must not exceed --routers (${routers})`);
+  // The study does not simulate a node that discards requests or scores, so the limits must be out of its reach.
+  const { requests, scored, verifiedInputs: limits } = options;
+  const scores = Math.ceil(requests * scored + 5 * Math.sqrt(requests * scored * (1 - scored)));
+  if (limits && (limits.requests < requests || limits.scores < Math.min(requests, scores)))
+    program.error(
+      `error: --verified-inputs must allow the honest traffic of ${requests},${Math.min(requests, scores)}`,
+    );
   return { ...options, minParticipants, without: without?.split(',').map((name) => name.trim()) ?? [] };
 }
 export type QualityOptions = ReturnType<typeof parseQualityOptions>;

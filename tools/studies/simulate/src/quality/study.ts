@@ -1,10 +1,11 @@
 /** Compares single models with gateways that learn alone, through rounds, and from pooled plaintext (docs/value.md). */
 import { randomUUID } from 'node:crypto';
 import { createDrawnRounds } from '@secagg/testbed/quality/drawn-rounds';
-import { type FleetSettings, runFleet, type Sharing } from '@secagg/testbed/quality/run-fleet';
+import { createFalseReports } from '@secagg/testbed/quality/false-reports';
+import { type FleetResult, type FleetSettings, runFleet } from '@secagg/testbed/quality/run-fleet';
 import { measureModel, type StudyModel, type Workload } from '@secagg/testbed/quality/workload';
 import { hashSeed, uniform } from '@secagg/testbed/random';
-import { type QualityOptions } from './options';
+import { type PolicyName, type QualityOptions } from './options';
 
 /** The default policy assumes that one router and one member of the 2-of-4 committee collude. */
 const ASSUMED_COLLUDERS = 2;
@@ -12,19 +13,34 @@ const ASSUMED_COLLUDERS = 2;
 const SMALL_MODEL_USD = 0.75e-6;
 /** The size of a judge's instructions and of its verdict, in tokens. */
 const JUDGE_TOKENS = { instructions: 200, verdict: 10 };
+const NEW_MODEL_ROUNDS = 8;
+/** Without verified inputs, a router can claim more. This many still pass the plausibility checks with 40 routers. */
+const UNVERIFIED_LIMITS = { requests: 100_000, scores: 100_000 };
 
 export function runStudy(workload: Workload, options: QualityOptions) {
   const { routers, requests, rounds, minParticipants, epsilon, answerUsd, seed = randomUUID() } = options;
   const defaultModel = findDefaultModel(workload.models, options.defaultModel);
+  const { newModel } = options;
+  if (newModel !== undefined && (newModel === defaultModel || !workload.models.some(({ name }) => name === newModel)))
+    throw new Error(`invalid new model ${newModel}; expected one of the models other than the default model`);
   const settings: FleetSettings = {
     ...{ routers, requests, rounds, answerUsd, defaultModel, prefer: options.prefer },
     trackedRouters: options.tracked,
     scoredShare: options.scored,
     wrongScores: options.wrongScores,
+    newModel: newModel === undefined ? undefined : { name: newModel, afterRounds: rounds - NEW_MODEL_ROUNDS },
   };
   const createRandom = (purpose: string) => uniform(hashSeed(`${seed} ${purpose}`));
-  const run = (name: string, sharing: Sharing) => runFleet(workload, settings, sharing, createRandom(name));
-  const noise = { epsilon, honestRouters: minParticipants - ASSUMED_COLLUDERS };
+  const { verifiedInputs: limits, falseFailures = false } = options;
+  const noise = { epsilon, honestRouters: minParticipants - ASSUMED_COLLUDERS, limits };
+  const claimed = limits ?? UNVERIFIED_LIMITS;
+  const attack = { scores: claimed.scores, failures: falseFailures ? claimed.requests - claimed.scores : 0 };
+  const malicious = { routers: options.malicious, reports: createFalseReports(workload, attack, answerUsd) };
+  const learned: Partial<Record<PolicyName, FleetResult>> = {};
+  for (const name of options.policies) {
+    const sharing = name === 'fleet' ? createDrawnRounds(noise, createRandom('noise')) : name;
+    learned[name] = runFleet(workload, { ...settings, malicious }, sharing, createRandom(name));
+  }
   const models = workload.models.map(({ name, price }, i) => ({
     model: name,
     ...measureModel(workload, i, answerUsd),
@@ -32,14 +48,12 @@ export function runStudy(workload: Workload, options: QualityOptions) {
     judging_usd_per_1000: 1000 * options.scored * estimateJudgingUsd(workload, price),
   }));
   return {
-    settings: { ...settings, minParticipants, epsilon, seed },
+    settings: { ...settings, minParticipants, epsilon, seed, limits, malicious: malicious.routers, falseFailures },
     prompts: { traffic: workload.traffic.length, test: workload.test.length },
     policies: {
       default: models[workload.models.findIndex(({ name }) => name === defaultModel)],
       best_single: models.reduce((best, model) => (model.net > best.net ? model : best)),
-      local: run('local', 'local'),
-      fleet: run('fleet', createDrawnRounds(noise, createRandom('noise'))),
-      pooled: run('pooled', 'pooled'),
+      ...learned,
     },
     models,
   };

@@ -1,16 +1,17 @@
 /** Sums the routers' requests as a round does, but draws the noise directly instead of running the protocol. */
+import { coarsenFields, verifiedRequestNorm } from '@secagg/crypto';
 import { epsilonToRho, planNoise, rhoToBudgetUnits } from '@secagg/dp-noise';
 import {
-  accumulate,
   DEFAULT_ROUND_PLAN,
   defaultFields,
+  encodeObservation,
   layoutDimension,
   requestNorm,
-  type RewardObservation,
   type RoundLayout,
   unitsPerRequest,
 } from '@secagg/schema';
 import { gaussianFrom, type Uniform } from '../random';
+import { type RequestBatch } from './request-batch';
 
 export interface RoundSums {
   readonly layout: Pick<RoundLayout, 'keys' | 'fields'>;
@@ -22,13 +23,20 @@ export interface RoundSums {
 }
 
 /** @param keys the catalogue, sorted */
-export type RunRound = (keys: readonly string[], byRouter: readonly (readonly RewardObservation[])[]) => RoundSums;
+export type RunRound = (keys: readonly string[], byRouter: readonly RequestBatch[]) => RoundSums;
 
 export interface NoisePlan {
   /** The cost of a round at delta 10^-6. */
   readonly epsilon: number;
   /** The minimum number of participants, less the assumed colluders. Their noise alone must hide a request. */
   readonly honestRouters: number;
+  /** The limits of a policy with verified inputs, which change the fields and the noise. Batches must respect them. */
+  readonly limits?: InputLimits | undefined;
+}
+
+export interface InputLimits {
+  readonly requests: number;
+  readonly scores: number;
 }
 
 export const getRho = (epsilon: number): number => epsilonToRho(epsilon, 1e-6);
@@ -37,24 +45,34 @@ export const getRho = (epsilon: number): number => epsilonToRho(epsilon, 1e-6);
 export const getDefaultFields = (keys: number): RoundLayout['fields'] =>
   defaultFields({ unitsPerRequest: unitsPerRequest(keys), ...DEFAULT_ROUND_PLAN.fields });
 
-export function createDrawnRounds({ epsilon, honestRouters }: NoisePlan, random: Uniform): RunRound {
+export function createDrawnRounds({ epsilon, honestRouters, limits }: NoisePlan, random: Uniform): RunRound {
   const gaussian = gaussianFrom(random);
   return (keys, byRouter) => {
-    const fields = getDefaultFields(keys.length);
-    const layout = { keys: [...keys], fields, max_requests_per_router: Infinity } as RoundLayout;
+    const fields = limits ? coarsenFields(getDefaultFields(keys.length)) : getDefaultFields(keys.length);
+    const layout = { keys: [...keys], fields, max_requests_per_router: limits?.requests ?? Infinity } as RoundLayout;
     const dimension = layoutDimension(layout);
     const units = rhoToBudgetUnits(getRho(epsilon));
     const { shareVariance: variance } = planNoise({
       units,
-      sensitivity: requestNorm(layout),
+      sensitivity: limits ? verifiedRequestNorm({ layout, maxScored: limits.scores }) : requestNorm(layout),
       honestQuorum: honestRouters,
       dimension,
     });
     const noiseVariance = (byRouter.length * variance.numerator) / variance.denominator;
-    const vectors = byRouter.map((observations) => accumulate(layout, observations).vector);
+    const vectors = byRouter.map((batch) => encodeBatch(layout, batch));
     const sums = new Float64Array(dimension).map((_, i) =>
       vectors.reduce((sum, vector) => sum + vector[i], Math.round(Math.sqrt(noiseVariance) * gaussian())),
     );
     return { layout, sums, noiseVariance, vectors };
   };
+}
+
+function encodeBatch(layout: RoundLayout, batch: RequestBatch): Float64Array {
+  const vector = new Float64Array(layoutDimension(layout));
+  const encoded = new Float64Array(layout.fields.length);
+  for (const { observation, count } of batch) {
+    const index = encodeObservation(layout, observation, encoded);
+    if (index >= 0) encoded.forEach((units, field) => (vector[index * encoded.length + field] += count * units));
+  }
+  return vector;
 }

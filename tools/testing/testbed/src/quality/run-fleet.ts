@@ -1,8 +1,9 @@
 /** Simulates gateways that route, score and learn for a number of rounds, and measures the policy that results. */
 import { type Preference, routeRequestSchema } from '@secagg/routing';
-import { DEFAULT_ROUND_PLAN, DEFAULT_TASKS, joinKey, type RewardObservation } from '@secagg/schema';
+import { DEFAULT_ROUND_PLAN, DEFAULT_TASKS, joinKey } from '@secagg/schema';
 import { type Uniform } from '../random';
 import { type RunRound } from './drawn-rounds';
+import { BatchBuilder, type RequestBatch } from './request-batch';
 import { Knowledge, StudyRouter } from './study-router';
 import { type PolicyResult, Tally, type Workload } from './workload';
 
@@ -27,6 +28,8 @@ export interface FleetSettings {
   readonly prefer?: Preference | undefined;
   /** The value of a correct answer, for `net`. Routers do not know it. */
   readonly answerUsd: number;
+  /** This many of the routers that are not tracked send `reports` to every round, instead of their requests. */
+  readonly malicious?: { readonly routers: number; readonly reports: RequestBatch } | undefined;
   /** A model that joins the catalogue and the candidates only after some rounds. */
   readonly newModel?: { readonly name: string; readonly afterRounds: number } | undefined;
 }
@@ -71,8 +74,11 @@ class Fleet {
     const choices = routers.map((router) => router.routeUnscored(this.workload.traffic));
     // Without sharing, the other routers have no effect on the tracked routers.
     const length = sharing === 'local' ? routers.length : this.settings.routers;
+    const { malicious } = this.settings;
     const byRouter = Array.from({ length }, (_, i) =>
-      this.serveRequests(routers[i % routers.length], choices[i % routers.length], tally),
+      malicious && i >= this.settings.routers - malicious.routers
+        ? malicious.reports
+        : this.serveRequests(routers[i % routers.length], choices[i % routers.length], tally),
     );
     const tasks = new Set([...DEFAULT_TASKS, ...this.workload.traffic.map(({ task }) => task)]);
     const keys = this.listModels().flatMap(({ name }) => [...tasks].map((task) => joinKey(name, task)));
@@ -102,7 +108,7 @@ class Fleet {
         shares[model] += 1 / (routers.length * test.length);
       });
     test.forEach((prompt, i) =>
-      tally.add(prompt, this.findModel(routers[i % routers.length].route(prompt, true)), scoredShare),
+      tally.add(prompt, this.findModel(routers[i % routers.length].routeScored(prompt)), scoredShare),
     );
     return { ...tally.summarise(answerUsd), shares };
   }
@@ -136,19 +142,20 @@ class Fleet {
   }
 
   /** @param choices the model for each prompt of the traffic if the request is not scored */
-  private serveRequests(router: StudyRouter, choices: readonly string[], tally: Tally): RewardObservation[] {
+  private serveRequests(router: StudyRouter, choices: readonly string[], tally: Tally): RequestBatch {
     const { random, settings, workload } = this;
-    return Array.from({ length: settings.requests }, () => {
+    const batch = new BatchBuilder(workload.models);
+    for (let i = 0; i < settings.requests; i++) {
       const index = Math.floor(random() * workload.traffic.length);
       const prompt = workload.traffic[index];
       const isScored = random() < settings.scoredShare;
-      const model = isScored ? router.route(prompt, true) : choices[index];
+      const model = isScored ? router.routeScored(prompt) : choices[index];
       const at = this.findModel(model);
       tally.add(prompt, at);
-      const success = random() < SUCCESS_RATE;
-      const quality = isScored && success ? this.judge(prompt.correct[at]) : undefined;
-      return { model, task: prompt.task, success, latency_s: 1, quality, output_tokens: prompt.outputTokens[at] };
-    });
+      const outcome = random() >= SUCCESS_RATE ? 'failed' : isScored ? this.judge(prompt.correct[at]) : 'unscored';
+      batch.add(prompt, at, outcome);
+    }
+    return batch.build();
   }
 
   private judge(correct: number): number {

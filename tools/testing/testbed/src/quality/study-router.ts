@@ -11,9 +11,10 @@ import {
   type RoundEvidence,
   statisticsOf,
 } from '@secagg/priors';
-import { type ParsedRequest, type Priors, RoutingPipeline } from '@secagg/routing';
-import { joinKey, type RewardObservation } from '@secagg/schema';
+import { type ParsedRequest, type Priors, RoutingPipeline, scoreCandidates } from '@secagg/routing';
+import { joinKey } from '@secagg/schema';
 import { type Uniform } from '../random';
+import { type RequestBatch } from './request-batch';
 import { type Prompt } from './workload';
 
 const PRIOR_OPTIONS = priorOptionsSchema.parse({});
@@ -23,11 +24,11 @@ export class Knowledge {
   readonly rounds: RoundEvidence[] = [];
   private readonly buckets = new Map<string, OwnBucket[]>();
 
-  addRequests(observations: readonly RewardObservation[], timeMs: number): void {
+  addRequests(batch: RequestBatch, timeMs: number): void {
     const sums = new Map<string, OwnStatistics>();
-    for (const observation of observations) {
+    for (const { observation, count } of batch) {
       const key = joinKey(observation.model, observation.task);
-      sums.set(key, addStatistics(sums.get(key) ?? noOwnStatistics, statisticsOf(observation)));
+      sums.set(key, addStatistics(sums.get(key) ?? noOwnStatistics, statisticsOf(observation), count));
     }
     for (const [key, statistics] of sums) this.buckets.set(key, [...this.readBuckets(key), { timeMs, statistics }]);
   }
@@ -54,10 +55,26 @@ export class Knowledge {
   private readonly readBuckets = (key: string): readonly OwnBucket[] => this.buckets.get(key) ?? [];
 }
 
+const sortedByList = new WeakMap<readonly Prompt[], number[][]>();
+
+/** Returns the indices of each task's prompts, sorted by size. */
+function sortByTaskAndSize(prompts: readonly Prompt[]): number[][] {
+  const cached = sortedByList.get(prompts);
+  if (cached) return cached;
+  const byTask = new Map<string, number[]>();
+  prompts.forEach(({ task }, i) => byTask.get(task)?.push(i) ?? byTask.set(task, [i]));
+  const sorted = [...byTask.values()].map((indices) =>
+    indices.sort((a, b) => prompts[a].inputTokens - prompts[b].inputTokens),
+  );
+  sortedByList.set(prompts, sorted);
+  return sorted;
+}
+
 /** Routes prompts with fixed priors. */
 export class StudyRouter {
   /** The caller decides which requests are scored, so this pipeline scores every request that allows it. */
   private readonly pipeline = new RoutingPipeline({ hash: (text) => text, scoredShare: 1 });
+  private readonly explorers = new Map<string, ReturnType<typeof scoreCandidates>['explore']>();
 
   /** @param request the fields that all requests share */
   constructor(
@@ -74,6 +91,21 @@ export class StudyRouter {
   }
 
   /**
+   * Returns the same model as `route` for a scored request, but assesses the candidates only once per task. That
+   * suffices because exploration ignores the size of the prompt and all models are healthy.
+   */
+  routeScored(prompt: Prompt): string {
+    const { task } = prompt;
+    if (!this.explorers.has(task)) {
+      const findPrior = (model: string) => this.priors.get(joinKey(model, task));
+      this.explorers.set(task, scoreCandidates({ ...this.request, task }, findPrior, this.random).explore);
+    }
+    // The pipeline first draws whether to score the request. Skipping that draw would shift the random sequence.
+    this.random();
+    return this.explorers.get(task)?.()[0].model ?? this.route(prompt, false);
+  }
+
+  /**
    * Returns the same models as `route` for unscored requests, with far fewer calls.
    *
    * Within a task, every candidate's utility is linear in 1 / (input tokens + typical output tokens), and the margin for
@@ -81,11 +113,8 @@ export class StudyRouter {
    * get it too.
    */
   routeUnscored(prompts: readonly Prompt[]): string[] {
-    const byTask = new Map<string, number[]>();
-    prompts.forEach(({ task }, i) => byTask.get(task)?.push(i) ?? byTask.set(task, [i]));
     const chosen = new Array<string>(prompts.length);
-    for (const indices of byTask.values()) {
-      indices.sort((a, b) => prompts[a].inputTokens - prompts[b].inputTokens);
+    for (const indices of sortByTaskAndSize(prompts)) {
       const choose = (at: number): string => (chosen[indices[at]] ??= this.route(prompts[indices[at]], false));
       const fill = (low: number, high: number): void => {
         if (choose(low) === choose(high)) for (let at = low + 1; at < high; at++) chosen[indices[at]] = choose(low);
