@@ -67,8 +67,16 @@ export function buildShape(statement: Statement): Shape {
     length: blinds + 3 * blocks,
     shareLength: 3 * (blocks + 1),
     constraintMatrix: buildConstraintMatrix(statement),
-    outputMatrix: Float64Array.from(statement.outputs.flatMap((terms, row) => terms.flatMap((term) => [row, ...term]))),
+    outputMatrix: buildOutputMatrix(statement),
   };
+}
+
+function buildOutputMatrix({ outputs }: Statement): SparseMatrix {
+  const entries: number[] = [];
+  outputs.forEach((terms, coordinate) => {
+    for (const [value, coefficient] of terms) entries.push(coordinate, value, coefficient);
+  });
+  return new Float64Array(entries);
 }
 
 /** Weighs the slack's equation with chi^2, and linear constraint c with chi^(3 + c). */
@@ -79,7 +87,7 @@ function buildConstraintMatrix({ constraints, valueCount, squaredNorm }: Stateme
     for (const [value, coefficient] of terms) entries.push(value, 2 + index, coefficient);
     if (equals !== 0) entries.push(valueCount, 2 + index, -equals);
   });
-  return Float64Array.from(entries);
+  return new Float64Array(entries);
 }
 
 /**
