@@ -41,14 +41,17 @@ export const count = (text: string): number => (/^\d{1,15}$/.test(text) ? Number
 export const positiveCount = (text: string): number =>
   /^\d{1,15}$/.test(text) && Number(text) > 0 ? Number(text) : rejectValue('a whole number of at least 1');
 
-/** Parses the limits on requests and on scored requests that routers must prove. */
+/**
+ * Parses the limits on requests and on scored requests that routers must prove. There is no default, because limits
+ * protect routing only if they are close to the honest traffic.
+ */
 export function inputLimits(text: string): NonNullable<ClusterPolicy['verified_inputs']> | 'off' {
   if (text === 'off') return text;
-  const match = /^\s*(\d{1,10})\s*,\s*(0|[1-9]\d{0,9})\s*$/.exec(text === 'on' ? '10000,1000' : text);
+  const match = /^\s*(\d{1,10})\s*,\s*(0|[1-9]\d{0,9})\s*$/.exec(text);
   const [requests, scored] = [Number(match?.[1]), Number(match?.[2])];
   return requests >= 1 && requests <= 2 ** 30 && scored <= requests
     ? { max_requests_per_router: requests, max_scored_per_router: scored }
-    : rejectValue('on, off, or <requests>,<scored> such as 2000,200, with at most as many scored requests as requests');
+    : rejectValue('off, or <requests>,<scored> such as 1000,100, with at most as many scored requests as requests');
 }
 
 /** Parses delta. It is at most 0.5, because the wire format encodes its reciprocal as an integer of at least 2. */

@@ -17,7 +17,7 @@ function readLimits() {
 }
 
 it('signs the limits in the first policy and in later ones', async () => {
-  await json(...toArguments('init demo --cluster eu --verified-inputs on'));
+  await json(...toArguments('init demo --cluster eu --verified-inputs 10000,1000'));
   expect(readLimits()).toEqual({ max_requests_per_router: 10_000, max_scored_per_router: 1000 });
   await json(...toArguments('policy --cluster eu --verified-inputs off'));
   expect(readLimits()).toBeUndefined();
@@ -27,7 +27,7 @@ it('signs the limits in the first policy and in later ones', async () => {
 });
 
 it('warns that loose limits do not protect routing', async () => {
-  const loose = await json(...toArguments('init demo --cluster eu --verified-inputs on'));
+  const loose = await json(...toArguments('init demo --cluster eu --verified-inputs 10000,1000'));
   expect(String(loose.warnings)).toContain('can still invent 1000 quality scores');
   const tight = await json(...toArguments('policy --cluster eu --verified-inputs 1000,100'));
   expect(String(tight.warnings)).not.toContain('can still invent');
@@ -38,6 +38,6 @@ it.each([
   ['--unit both', 'requires --unit request'],
   ['--coordinator http://127.0.0.1:1 --vector-length 8 --l2-bound 1', 'a vector cluster does not support'],
 ])('rejects a new fleet with %s', async (options, message) => {
-  const { err } = await secagg(...toArguments(`init demo --cluster eu --verified-inputs on ${options}`));
+  const { err } = await secagg(...toArguments(`init demo --cluster eu --verified-inputs 10000,1000 ${options}`));
   expect(err).toContain(message);
 });

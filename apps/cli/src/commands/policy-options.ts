@@ -67,8 +67,8 @@ export function addPolicyOptions<Arguments extends unknown[], Options>(
     .option('--require-noise', `forbid rounds without noise${ofCluster('forbidden')}`)
     .option(
       '--verified-inputs <limits>',
-      'require routers to prove that each contribution is within limits: on (10000 requests, of which 1000 scored), ' +
-        `<requests>,<scored>, or off; every party must support this${ofCluster('off')}`,
+      'require routers to prove that each contribution is within limits: <requests>,<scored> per round, such as ' +
+        `1000,100, or off; every party must support this${ofCluster('off')}`,
       inputLimits,
     )
     .option(
