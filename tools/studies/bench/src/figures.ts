@@ -81,7 +81,7 @@ export const figures: readonly Benchmark[] = [
   ),
   defineSimulated(
     'round_coordinator_cpu_n100_d100000_s',
-    { targetRatio: 5.5, stretchRatio: 2, floor: seconds((floors) => 100 * contributionFloor(330_000)(floors)) },
+    { targetRatio: 4.5, stretchRatio: 2, floor: seconds((floors) => 100 * contributionFloor(330_000)(floors)) },
     long100,
     (metrics) => metrics.coordinator_cpu_ms / 1000,
   ),

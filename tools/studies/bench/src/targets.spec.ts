@@ -24,7 +24,7 @@ describe.each([
   ['round_coordinator_cpu_n300_d1024_drop0_s', 3.1, 1.5],
   ['round_coordinator_cpu_n300_d1024_drop10_s', 3.1, 1.5],
   ['round_coordinator_cpu_n300_d1024_drop30_s', 3.1, 1.5],
-  ['round_coordinator_cpu_n100_d100000_s', 5.5, 2],
+  ['round_coordinator_cpu_n100_d100000_s', 4.5, 2],
   ['committee_member_cpu_n300_s', 3, 1.5],
   ['committee_member_cpu_n300_d100000_s', 1.8, 1.2],
   ['router_settle_n300_ms', 2.6, 1.5],
