@@ -42,6 +42,13 @@ describe('the slot of a contribution', () => {
     expect(chooseSlot(round({ delayMs: 5000 }), limits, announced + 29_000, 0).sendAtMs).toBe(announced + 34_000);
   });
 
+  it('allows five seconds for the longest vector', () => {
+    const config = round({}, 1);
+    const vector = { length: 100_000, bound_nanos: 1e9, bound_units: 65_536 };
+    const layout = { ...config.layout, keys: [], fields: [], vector };
+    expect(preparationMs({ ...config, layout }, limits)).toBeCloseTo(5000, 0);
+  });
+
   it('depends only on the announcement and the settings', () => {
     expect(preparationMs(round({}, 10 ** 9), limits)).toBe(preparationMs(round({}, 50_000), limits));
     expect(preparationMs(round({}, 1), limits)).toBeLessThan(preparationMs(round({}, 2), limits));

@@ -21,12 +21,22 @@ type SlotConfig = Pick<Config, 'prepareMs' | 'sendSpreadMs' | 'maxRequestsPerRou
 const MS_PER_REQUEST = 0.2;
 const MS_PER_COORDINATE = 0.01;
 const MS_PER_PROVEN_COORDINATE = 0.25;
+/**
+ * A vector round has no allowance for requests to absorb a cold start. After a start, 100,000 elements take about
+ * 450 ms instead of 60 ms, because the noise sampler has not been compiled yet.
+ */
+const MS_PER_VECTOR_ELEMENT = 0.03;
+
+function getMsPerCoordinate({ verified_inputs, layout }: RoundConfig): number {
+  if (verified_inputs) return MS_PER_PROVEN_COORDINATE;
+  return layout.vector ? MS_PER_VECTOR_ELEMENT : MS_PER_COORDINATE;
+}
 
 /** Returns an upper bound on the preparation time. It depends on the round's limits, never on the node's data. */
 export const preparationMs = (config: RoundConfig, limits: SlotConfig): number =>
   limits.prepareMs +
   MS_PER_REQUEST * getRequestLimit(config, limits) +
-  (config.verified_inputs ? MS_PER_PROVEN_COORDINATE : MS_PER_COORDINATE) * layoutDimension(config.layout);
+  getMsPerCoordinate(config) * layoutDimension(config.layout);
 
 /**
  * Chooses a send time that is no earlier than the announced time and leaves enough time for preparation. Random jitter

@@ -7,11 +7,11 @@ const SUITES = [
   ['vector_rlwe_d100000', 'rlwe-4096'],
 ] as const;
 
-/** By default, a node waits three to four seconds before it sends a vector of this length. */
+/** By default, a node waits five to six seconds before it sends a vector of this length. */
 export const vectorFigures = SUITES.map(([prefix, suite]) => ({
   name: `${prefix}_round_s`,
-  target: 7,
-  stretch: 4.5,
+  target: 9,
+  stretch: 6.5,
   alone: true as const,
   measure: ({ scripts, notes }: Bench) =>
     measureVectorRounds(scripts, suite, (name, value) => void notes.push({ name: `${prefix}_${name}`, value })),
