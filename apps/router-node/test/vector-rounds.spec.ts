@@ -15,6 +15,8 @@ const late = { sendDelayMs: 120_000, durationMs: 240_000 };
 let fleet: TestFleet;
 let coordinator: CoordinatorDouble;
 let node: RouterNode;
+/** How far the node's clock is ahead of the coordinator's. */
+let clockOffsetMs: number;
 
 /** Serves the plan of a vector cluster, and passes other requests to `intercept`. */
 function servePlan(intercept: CoordinatorDouble['intercept'] = () => false): void {
@@ -32,7 +34,8 @@ beforeEach(async () => {
   servePlan();
   await coordinator.listen();
   const environment = fleet.environment('router-0', coordinator.port, { SECAGG_LOG_LEVEL: 'silent' });
-  const options = { environment, workerScript: await observationProgram() };
+  clockOffsetMs = 0;
+  const options = { environment, workerScript: await observationProgram(), now: () => Date.now() + clockOffsetMs };
   node = await startRouterNode({ privacyUnit: 'router' }, options);
   coordinator.startEpoch();
   await eventually('an epoch', () => coordinator.local.state.epoch !== undefined);
@@ -75,6 +78,22 @@ describe('when a round starts before the node has learned that the previous roun
     await prepareRound(vectorPlan);
     await eventually('round 1 is settled', async () => (await findRound(1))?.state !== 'sent');
     expect(await submit()).toBe('already_sent');
+  });
+});
+
+// Otherwise, a coordinator could backdate a round and learn from the node's silence how long the preparation took.
+describe('when the time for joining a round expires during the preparation', () => {
+  it.each([
+    ['a vector round', vectorPlan],
+    ['a routing round', { privacy: { ...privacy, routerClipNorm: 1000 } }],
+  ])('still contributes to %s', async (_, plan) => {
+    servePlan((request) => {
+      // The node sends this poll after it has accepted round 1, and before it prepares the contribution.
+      if (/\/rounds\/open\?.*after=1\b/.test(request.url ?? '')) clockOffsetMs = 61_000;
+      return false;
+    });
+    await prepareRound(plan);
+    expect(await findRound(1)).toBeDefined();
   });
 });
 

@@ -16,6 +16,13 @@ const POLL_FIRST_MS = 50;
 /** The time reserved before the slot for making the contribution durable. */
 const RECORD_MS = 50;
 
+/** An announcement that has passed the node's checks. */
+interface AcceptedRound {
+  readonly open: OpenRound;
+  readonly round: VerifiedRound;
+  readonly checkedAtMs: number;
+}
+
 /**
  * Checks an announced round and starts preparing for it. Resolves without waiting for the preparation, because the
  * timing of the next poll must not reveal how much data there is.
@@ -30,19 +37,20 @@ export async function enterRound(
 ): Promise<void> {
   await router.fleet.catchUp(getRouterState(router).view, roundConfigMessage.decode(open.announcement.body), signal);
   await router.fleet.freshen(signal);
-  const checked = check(router, open);
+  const checkedAtMs = router.now();
+  const checked = check(router, open, checkedAtMs);
   const { layout, round } = checked.config;
   if (layout.vector) router.vectors.learn(layout.vector, round);
   else router.values.learn(layout);
   const slot = chooseSlot(checked.config, router.config, seenAtMs);
-  begun(prepareRound(router, checked, open, slot, signal), slot);
+  begun(prepareRound(router, { open, round: checked, checkedAtMs }, slot, signal), slot);
 }
 
 /** Verifies a round, and throws without changing any state if the node rejects it. */
-function check(router: Router, open: OpenRound): VerifiedRound {
+function check(router: Router, open: OpenRound, nowMs: number): VerifiedRound {
   const { standing, store, context } = router;
   const state = getRouterState(router);
-  const round = checkRound(state, context, open, router.now());
+  const round = checkRound(state, context, open, nowMs);
   const { cluster, round: number } = round.config;
   // The result may have arrived by another route while a slow clock makes the round still appear open.
   if (store.decided.decisionBody(roundKey(cluster, number)) !== undefined)
@@ -56,7 +64,8 @@ function check(router: Router, open: OpenRound): VerifiedRound {
  * @returns the key of the participation, whose bytes are durable and ready to send
  * @throws SecaggError `slot_missed` if the contribution is not ready in time, or any error from recording it
  */
-async function prepareRound(router: Router, round: VerifiedRound, open: OpenRound, slot: Slot, signal: AbortSignal) {
+async function prepareRound(router: Router, accepted: AcceptedRound, slot: Slot, signal: AbortSignal) {
+  const { open, round, checkedAtMs } = accepted;
   const { store, context, log } = router;
   const { cluster, round: number } = round.config;
   const key = roundKey(cluster, number);
@@ -79,8 +88,10 @@ async function prepareRound(router: Router, round: VerifiedRound, open: OpenRoun
   }
   try {
     await store.unlocked();
-    // Check again, because the fleet documents and the ledger may have changed.
-    const { events } = recordContribution(getRouterState(router), context, check(router, open), built, seenAtMs);
+    // Check again, because the fleet documents and the ledger may have changed. Use the time of the first check. With
+    // the current time, a coordinator could backdate the round so that only a node with little data passes.
+    const rechecked = check(router, open, checkedAtMs);
+    const { events } = recordContribution(getRouterState(router), context, rechecked, built, seenAtMs);
     const { observations } = built;
     store.journal.append(
       events.map((event) => (event.type === 'contribution-prepared' ? { ...event, observations } : event)),
