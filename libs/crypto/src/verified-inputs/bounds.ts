@@ -83,7 +83,10 @@ export function findTermsProblem(terms: InputTerms): string | undefined {
   const { coordinate, norm } = offsetBounds(terms);
   const largestSquares = BigInt(dimension) * BigInt(coordinate + OVERSHOOT) ** 2n + 16n * BigInt(norm) ** 2n + 16n;
   if (largestSquares >= BigInt(MODULUS))
-    return 'the noise is too large for verified inputs; lower fields.unitsPerRequest or raise epsilon';
+    return (
+      'the noise is too large for verified inputs; ' +
+      'lower fields.latencyBoundSeconds or fields.unitsPerRequest, or raise epsilon'
+    );
   const bits = verifiedWordBits(terms);
   if (bits > MAX_SUM_BITS)
     return `verified sums need ${bits} bits (limit: ${MAX_SUM_BITS}); reduce the requests or participants`;

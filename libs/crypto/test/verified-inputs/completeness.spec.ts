@@ -72,3 +72,10 @@ it.each([60, 170, 600, 3600])('preserves the weights of coarsened fields with a 
   const ratios = coarsenFields(fields).map((field, i) => fieldMagnitude(field) / fieldMagnitude(fields[i]));
   expect(Math.max(...ratios) / Math.min(...ratios)).toBeLessThan(1.125);
 });
+
+it('names the latency bound if it makes the noise too large', () => {
+  const create = (latencyBoundSeconds: number) =>
+    InputProofs.create(planTerms({ ...QUALITY_FIELD_OPTIONS, latencyBoundSeconds }, 100, 10, 25), committee, 47);
+  expect(() => create(60)).not.toThrow();
+  expect(() => create(3600)).toThrow('lower fields.latencyBoundSeconds');
+});
