@@ -5,7 +5,7 @@ interface Estimate {
   readonly standard_deviation: number;
 }
 
-/** What a node believes about one model–task pair of the public catalogue. Unknown values are null. */
+/** A node's estimates for one model–task pair of the public catalogue. Unknown values are null. */
 export interface PairEstimates {
   readonly model: string;
   readonly task: string;

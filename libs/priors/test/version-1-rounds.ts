@@ -6,7 +6,7 @@ import { type CataloguedRound } from '../src';
 export const NOW_MS = 1_750_000_000_000;
 const layout = { keys: ['a:t', 'a:u', 'b:t', 'b:u'], fields: defaultFields({ quality: true }) };
 
-/** Returns the rounds, newest first. The oldest are past the age limit. */
+/** Returns the rounds in descending order of time. The oldest rounds exceed the age limit. */
 export function createRounds(seed: number): CataloguedRound[] {
   const random = uniform(seed);
   const gaussian = gaussianFrom(random);

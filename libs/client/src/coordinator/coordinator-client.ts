@@ -1,6 +1,8 @@
 /**
  * Typed client for the coordinator's HTTP API, with one method per operation. Methods that wait use long polling and
  * return undefined on timeout.
+ *
+ * The methods stay in one file because they form one public class, and each is a thin wrapper around the transport.
  */
 import { createHash } from 'node:crypto';
 import {

@@ -58,7 +58,7 @@ export function implausibility(config: RoundConfig, { size, values }: GroupSums)
   const { layout, privacy } = config;
   if (config.suite !== 'pad' && values.every((value) => value === -(2 ** (layout.word_bits - 1))))
     return { reason: 'spoiled' };
-  // With verified inputs, allow for everything that the proofs allow, so that valid inputs cannot spoil a round.
+  // With verified inputs, use the bound that the proofs enforce, so that a sum of valid inputs is never implausible.
   const noise = provenDeviation(config, size) ?? NOISE_TAIL_STD_DEVS * Math.sqrt(noiseVariance(config, size));
   if (layout.vector) {
     // The norm of the noise is concentrated around sigma * sqrt(d). The last factor allows for floating-point error.
