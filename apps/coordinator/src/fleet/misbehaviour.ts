@@ -17,9 +17,21 @@ import { type Logger } from 'pino';
 import { type Engine } from '../engine';
 import { storedContributions } from '../rounds/round-driver';
 
-/** No other replica will rediscover the evidence, so the replica that found it retries the write. */
+/** No other replica will rediscover the evidence, so the replica that found it retries. */
 const MAX_ATTEMPTS = 10;
 const RETRY_INTERVAL_MS = 3000;
+
+async function retryWhileUnavailable<T>(operation: () => Promise<T>): Promise<T> {
+  for (let attempt = 1; ; attempt++) {
+    try {
+      return await operation();
+    } catch (error) {
+      const isUnavailable = error instanceof SecaggError && error.code === 'unavailable';
+      if (!isUnavailable || attempt === MAX_ATTEMPTS) throw error;
+    }
+    await pause(RETRY_INTERVAL_MS, undefined, { ref: false });
+  }
+}
 
 export class EvidenceRecorder {
   /** @param proven Called for each new piece of evidence, to update the metric. */
@@ -50,7 +62,7 @@ export class EvidenceRecorder {
     const routers = round ? disputedRouters(round) : [];
     if (!round || routers.length === 0) return;
     try {
-      const stored = await storedContributions(store, key, routers);
+      const stored = await retryWhileUnavailable(() => storedContributions(store, key, routers));
       for (const evidence of evidenceOfDisputes(round, stored)) await this.storeWithRetry(evidence);
     } catch (error) {
       this.log.error({ error }, 'failed to assemble evidence from disputed proofs');
@@ -67,15 +79,10 @@ export class EvidenceRecorder {
    * not verify, that is a bug: it is logged, and the process continues.
    */
   private async storeWithRetry(evidence: Bytes): Promise<void> {
-    for (let tries = 1; ; tries++) {
-      try {
-        return await this.store(evidence, authorityKeysOf(this.engine.journal.state.view));
-      } catch (error) {
-        const isUnavailable = error instanceof SecaggError && error.code === 'unavailable';
-        if (!isUnavailable || tries === MAX_ATTEMPTS)
-          return this.log.error({ error }, 'failed to store evidence of misbehaviour');
-      }
-      await pause(RETRY_INTERVAL_MS, undefined, { ref: false });
+    try {
+      await retryWhileUnavailable(() => this.store(evidence, authorityKeysOf(this.engine.journal.state.view)));
+    } catch (error) {
+      this.log.error({ error }, 'failed to store evidence of misbehaviour');
     }
   }
 

@@ -1,0 +1,76 @@
+import { buildContribution, LocalFleet, verifyEvidence } from '@secagg/protocol';
+import { defaultFields, SecaggError } from '@secagg/schema';
+import { random } from '@secagg/testbed/random';
+import { pino } from 'pino';
+import { memoryJournal } from '../../test/support/memory-journal';
+import { type Engine } from '../engine';
+import { EvidenceRecorder } from './misbehaviour';
+
+const start = Date.UTC(2026, 0, 1);
+
+jest.mock('node:timers/promises', () => ({ setTimeout: async () => undefined }));
+
+/** Returns a coordinator's state in which a member has disputed the forged proof of router-0. */
+function disputeForgedProof() {
+  const verified_inputs = { max_requests_per_router: 10, max_scored_per_router: 10 };
+  const fleet = new LocalFleet({
+    routers: 4,
+    committee: { size: 4, threshold: 2 },
+    random,
+    nowMs: start,
+    cluster: { unsafe_no_noise: true, privacy_units: ['request'], verified_inputs },
+    limits: { unsafeNoNoise: true },
+  });
+  fleet.startEpoch(start);
+  const { coordinator, routers, members } = fleet;
+  const { key } = fleet.announce(
+    {
+      keys: ['m:t'],
+      fields: defaultFields(),
+      maxRequestsPerRouter: 10,
+      minParticipantsPerGroup: 1,
+      maxParticipants: 4,
+      groups: 1,
+      privacy: { unit: 'request', rho: 'unsafe-none', assumedColluders: 0, deltaInverse: 1e6 },
+      sendDelayMs: 0,
+      durationMs: 1000,
+    },
+    start,
+  );
+  const { verified } = coordinator.state.rounds.get(key)!;
+  const vector = new Float64Array(verified.dimension).fill(1e6);
+  const { bytes } = buildContribution(verified, routers[0].identity, vector, random, start, 'false-share');
+  coordinator.contribute(key, bytes);
+  // Members dispute a proof only if they have also confirmed one.
+  routers[1].send(coordinator, key, routers[1].contribution(coordinator, key, new Float64Array(3), start));
+  coordinator.tick(start + 1000);
+  for (const member of members) member.work(coordinator, start + 1000);
+  // The local coordinator settles disputes itself, so remove its evidence.
+  coordinator.state.misbehaviour.clear();
+  return { fleet, stored: { router: routers[0].identity.id, bytes } };
+}
+
+describe('when the database fails while a disputed contribution is loaded', () => {
+  it('retries and names the router', async () => {
+    const { fleet, stored } = disputeForgedProof();
+    let failures = 2;
+    const store = {
+      async *contributions() {
+        if (failures-- > 0) throw new SecaggError('unavailable', 'the database is unreachable');
+        yield stored;
+      },
+    };
+    const engine = { journal: memoryJournal(fleet.coordinator.state), store, now: () => start } as unknown as Engine;
+
+    await new Promise((resolve, reject) => {
+      const log = pino({ level: 'error' }, { write: (line) => line.includes('failed') && reject(new Error(line)) });
+      new EvidenceRecorder(engine, log, resolve);
+    });
+
+    const [{ evidence }] = engine.journal.state.misbehaviour.values();
+    expect(verifyEvidence(fleet.authority.publicKey, evidence)).toMatchObject({
+      kind: 'invalid-input',
+      party: 'router-0',
+    });
+  });
+});
