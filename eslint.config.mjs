@@ -1,3 +1,4 @@
+// Rules that need type information are in .oxlintrc.json.
 import { builtinModules } from 'node:module';
 import js from '@eslint/js';
 import nx from '@nx/eslint-plugin';
@@ -166,43 +167,6 @@ export default tseslint.config(
   },
   js.configs.recommended,
   ...tseslint.configs.recommended,
-  ...tseslint.configs.recommendedTypeCheckedOnly.map((config) => ({ ...config, files: ['**/*.ts', '**/*.tsx'] })),
-  {
-    // Type-aware rules, which catch floating promises and non-exhaustive switches.
-    files: ['**/*.ts', '**/*.tsx'],
-    languageOptions: {
-      // Use the root configuration, because one program per project would check the libraries many times over.
-      parserOptions: {
-        project: ['tsconfig.json', 'apps/dashboard/tsconfig.json'],
-        tsconfigRootDir: import.meta.dirname,
-      },
-    },
-    rules: {
-      '@typescript-eslint/switch-exhaustiveness-check': ['error', { considerDefaultExhaustiveForUnions: true }],
-      '@typescript-eslint/no-floating-promises': 'error',
-      // Allow caught values to be rethrown unchanged.
-      '@typescript-eslint/prefer-promise-reject-errors': [
-        'error',
-        { allowThrowingAny: true, allowThrowingUnknown: true },
-      ],
-      '@typescript-eslint/only-throw-error': ['error', { allowThrowingAny: true, allowThrowingUnknown: true }],
-      // Synchronous stores implement asynchronous interfaces with async functions that never await.
-      '@typescript-eslint/require-await': 'off',
-      // Components receive their dependencies as individual closures, which do not use `this`.
-      '@typescript-eslint/unbound-method': 'off',
-    },
-  },
-  {
-    // Tests inspect JSON responses and recorded calls, which are untyped.
-    files: ['**/*.spec.ts', '**/test/**/*.ts'],
-    rules: {
-      '@typescript-eslint/no-unsafe-argument': 'off',
-      '@typescript-eslint/no-unsafe-assignment': 'off',
-      '@typescript-eslint/no-unsafe-call': 'off',
-      '@typescript-eslint/no-unsafe-member-access': 'off',
-      '@typescript-eslint/no-unsafe-return': 'off',
-    },
-  },
   {
     files: ['**/*.{js,cjs,mjs}'],
     languageOptions: {

@@ -38,7 +38,7 @@ async function report(url, count) {
 }
 
 async function keepReporting(url) {
-  for (let count = 4000; ; ) {
+  for (let count = 4000; ;) {
     const accepted = await report(url, count);
     if (accepted) count = 750;
     await new Promise((resolve) => setTimeout(resolve, accepted ? 10_000 : 500));

@@ -36,7 +36,7 @@ export function cluster(text: string): ClusterHash {
     names.length > 0
       ? `It must be one of ${names.join(', ')}, or a cluster hash${formatSuggestion(text, names)}.`
       : `It must be a cluster hash of 16 to 64 hexadecimal digits. To use names, set ${VARIABLE} to the ` +
-        'fleet directory.',
+          'fleet directory.',
   );
 }
 

@@ -56,11 +56,10 @@ export interface BackendOptions {
   readonly now: () => number;
 }
 
-interface ReplicaOptions
-  extends Pick<
-    RouteParts,
-    'clusters' | 'finisher' | 'memberLiveness' | 'refreshScores' | 'routerActivity' | 'waiting'
-  > {
+interface ReplicaOptions extends Pick<
+  RouteParts,
+  'clusters' | 'finisher' | 'memberLiveness' | 'refreshScores' | 'routerActivity' | 'waiting'
+> {
   readonly engine: Engine;
   /** Applies cluster plans that another replica loaded. Throws if the fleet policy rejects a plan. */
   readonly take: (clusters: readonly TriggeredCluster[]) => void;

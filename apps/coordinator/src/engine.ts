@@ -51,7 +51,7 @@ export async function pollState<T>(
   check: () => T | undefined,
   subject?: string,
 ): Promise<T | undefined> {
-  for (const until = performance.now() + waitMs; ; ) {
+  for (const until = performance.now() + waitMs; ;) {
     let settled = journal.reading();
     const checkNow = (): T | undefined => {
       settled = journal.reading();

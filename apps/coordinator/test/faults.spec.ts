@@ -116,7 +116,6 @@ it('exits with 74 on a full disk, then resumes the round', async () => {
         () => false,
         () => true,
       ));
-
     )
       i += 1;
     await routers[1].send(coordinator.client, open, bodies[1]).catch(() => undefined);

@@ -335,10 +335,11 @@ describe.each(kinds)('the store on %s', (name, place, open) => {
     // A temporary clock jump must not make the latest nonces reusable.
     await used([], (turn) => turn.useNonces([late], 1e9));
     expect(await used([early, late])).toEqual([early, late]);
-    const later = Array.from(
-      { length: 16 },
-      (_, i): UsedNonce => ({ ...late, nonce: bytes(16), expiresAtMs: 3000 + i }),
-    );
+    const later = Array.from({ length: 16 }, (_, i): UsedNonce => ({
+      ...late,
+      nonce: bytes(16),
+      expiresAtMs: 3000 + i,
+    }));
     await used([], (turn) => turn.useNonces(later, 1001));
     await used([], (turn) => turn.useNonces([{ ...late, nonce: bytes(16) }], 1001));
     expect(await used([early, late])).toEqual([late]);

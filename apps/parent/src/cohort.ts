@@ -61,7 +61,7 @@ export class Cohort {
   /** Follows the cohort until the signal is aborted. */
   readonly follow = async (signal: AbortSignal): Promise<void> => {
     let seen = this.newest?.round ?? 0;
-    for (let failures = 0; !signal.aborted; ) {
+    for (let failures = 0; !signal.aborted;) {
       try {
         const latest = (await this.needs.client.latestRound(this.config.cluster, { signal }))?.round ?? 0;
         if (latest === 0) await this.checkConfig(signal);

@@ -40,7 +40,7 @@ it('serves totals while the disk is full, and loses no round', async () => {
     const client = new ParentClient({ url });
     const found: number[] = [];
     try {
-      for (let after = 0; ; ) {
+      for (let after = 0; ;) {
         const signed = await client.total({ after });
         if (!signed) return found;
         const total = openTotal(publicKey, signed);

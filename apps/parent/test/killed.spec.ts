@@ -64,7 +64,7 @@ async function run(crashAt?: string): Promise<void> {
   if (!url) return;
   const client = new ParentClient({ url });
   try {
-    for (let after = 0; ; ) {
+    for (let after = 0; ;) {
       const signed = await client.total({ after }, { attempts: 1 });
       if (!signed) {
         if (!crashAt && roundsKnown().length >= cohorts.length * points.length) return;

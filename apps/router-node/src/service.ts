@@ -199,7 +199,7 @@ async function warnWithoutStoreKey({ fleet, context, now, log }: Node, signal: A
 async function watchPlan(router: Router, signal: AbortSignal): Promise<void> {
   const { client, config, contact, observations, values, vectors } = router;
   const everyMs = config.privacyUnit === 'router' ? VECTOR_PLAN_EVERY_MS : PLAN_EVERY_MS;
-  for (let failures = 0; !signal.aborted; ) {
+  for (let failures = 0; !signal.aborted;) {
     try {
       const plan = await client.catalogue(config.cluster, { signal, attempts: 1 });
       // Ignore errors, because the plan is used only for display and a failing store reports its own error.

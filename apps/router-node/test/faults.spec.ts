@@ -82,7 +82,7 @@ function smallDisk(bytes: number): boolean {
  */
 async function fill(node: NodeProcess): Promise<number> {
   let acknowledged = 0;
-  for (let size = 1000; size >= 1; ) {
+  for (let size = 1000; size >= 1;) {
     const body = JSON.stringify(Array.from({ length: size }, () => row));
     const reply = await request(`http://127.0.0.1:${node.port}/v1/observations`, {
       method: 'POST',

@@ -71,18 +71,16 @@ const operations: Operation[] = [
     replies: {},
     handle: (call) => held(call.signal),
   },
-  ...(['get', 'post'] as const).map(
-    (method): Operation => ({
-      id: `${method}-refused`,
-      method,
-      path: '/refused/:code',
-      params: { code: z.string() },
-      summary: '',
-      ...(method === 'post' ? { request: [bytes] } : {}),
-      replies: {},
-      handle: ({ params }) => Promise.reject(new SecaggError(params.code as ProblemCode, 'refused')),
-    }),
-  ),
+  ...(['get', 'post'] as const).map((method): Operation => ({
+    id: `${method}-refused`,
+    method,
+    path: '/refused/:code',
+    params: { code: z.string() },
+    summary: '',
+    ...(method === 'post' ? { request: [bytes] } : {}),
+    replies: {},
+    handle: ({ params }) => Promise.reject(new SecaggError(params.code as ProblemCode, 'refused')),
+  })),
   {
     id: 'get',
     method: 'get',

@@ -119,7 +119,7 @@ afterEach(async () => {
 });
 
 async function call(method: string, path: string) {
-  const answer = await request(`http://127.0.0.1:${port}${path}`, { method: method as 'GET' });
+  const answer = await request(`http://127.0.0.1:${port}${path}`, { method });
   const text = await answer.body.text();
   return { status: answer.statusCode, headers: answer.headers, json: text === '' ? undefined : JSON.parse(text) };
 }

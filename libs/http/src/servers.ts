@@ -24,8 +24,7 @@ interface Settings extends Where {
 }
 
 interface ServerSetOptions
-  extends Pick<Access, 'logins' | 'isPrivate'>,
-    Pick<HttpServerOptions, 'fresh' | 'reading' | 'largestBodyBytes'> {
+  extends Pick<Access, 'logins' | 'isPrivate'>, Pick<HttpServerOptions, 'fresh' | 'reading' | 'largestBodyBytes'> {
   /** Aborted when the servers close, which ends all long polls. */
   readonly closing: AbortController;
   /** How long shutdown waits for requests in progress. */

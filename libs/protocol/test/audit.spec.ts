@@ -214,7 +214,7 @@ it('rejects a transcript with any single bit flipped', () => {
   for (let i = 0; i < 300; i++) {
     const at = Math.floor((bytes.length * (i + Math.random())) / 300);
     const altered = bytes.slice();
-    altered[at] ^= 1 << i % 8;
+    altered[at] ^= 1 << (i % 8);
     expect([
       at,
       catchCode(() => auditTranscript(fleet.authority.publicKey, transcriptMessage.decode(altered))),

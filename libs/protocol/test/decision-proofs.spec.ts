@@ -79,7 +79,7 @@ it("rejects another authority's key and any flipped bit", () => {
   for (let i = 0; i < 300; i++) {
     const at = Math.floor((bytes.length * (i + Math.random())) / 300);
     const altered = bytes.slice();
-    altered[at] ^= 1 << i % 8;
+    altered[at] ^= 1 << (i % 8);
     expect([at, catchCode(() => verifyDecisionProof(publicKey, altered))]).toEqual([at, expect.any(String)]);
   }
 });

@@ -18,18 +18,15 @@ const header = { aggregation_round: 1, cluster_hash: 'ab'.repeat(32), timestamp:
 /** Generates 600 requests per model–task pair, different for each router. */
 const makeObservations = (router: number): RewardObservation[] =>
   keys.flatMap((key, k) =>
-    Array.from(
-      { length: 600 },
-      (_, i): RewardObservation => ({
-        model: 'm',
-        task: key.slice(2),
-        success: (i + router) % 4 !== 0,
-        latency_s: ((i * 7 + router + k) % 50) / 10,
-        quality: (i % 11) / 10,
-        cost_usd: 0.001 + (i % 13) / 1e4,
-        tokens: 100 + i,
-      }),
-    ),
+    Array.from({ length: 600 }, (_, i): RewardObservation => ({
+      model: 'm',
+      task: key.slice(2),
+      success: (i + router) % 4 !== 0,
+      latency_s: ((i * 7 + router + k) % 50) / 10,
+      quality: (i % 11) / 10,
+      cost_usd: 0.001 + (i % 13) / 1e4,
+      tokens: 100 + i,
+    })),
   );
 
 it('yields standardised errors with mean 0 and standard deviation 1', () => {

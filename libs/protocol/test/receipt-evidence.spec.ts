@@ -92,7 +92,7 @@ describe('when a contribution is dropped after its receipt', () => {
     for (let i = 0; i < 300; i++) {
       const at = Math.floor((bytes.length * (i + Math.random())) / 300);
       const altered = bytes.slice();
-      altered[at] ^= 1 << i % 8;
+      altered[at] ^= 1 << (i % 8);
       expect([at, codeFor(scenario, altered)]).toEqual([at, expect.any(String)]);
     }
     const evidence = receiptEvidenceMessage.decode(bytes);

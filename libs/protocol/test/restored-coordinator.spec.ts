@@ -84,7 +84,7 @@ it('never reuses a number across repeated restores at the maximum rate', () => {
     // thousands.
     const { state } = lives[life];
     for (const until = atMs + HOUR_MS / 6; atMs < until; atMs += 60_000) {
-      for (let code: string | undefined; code === undefined; ) {
+      for (let code: string | undefined; code === undefined;) {
         code = catchCode(() => {
           const round = nextRoundNumber(state, fleet.cluster, atMs) as RoundNumber;
           expect(used.has(round)).toBe(false);

@@ -241,7 +241,7 @@ describe('when a model recovers from an outage that affected all callers', () =>
   function runForOneMinute(interfere: () => void) {
     const report = (caller: string) =>
       gateway.pipeline.record([{ model: 'first', caller, latencyMs: 0 }], gateway.context);
-    for (const endMs = gateway.nowMs + 60_000; gateway.nowMs < endMs; ) {
+    for (const endMs = gateway.nowMs + 60_000; gateway.nowMs < endMs;) {
       gateway.nowMs += 1000;
       interfere();
       if (gateway.route({ caller: 'good' }).best === 'first') report('good');

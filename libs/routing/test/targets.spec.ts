@@ -93,7 +93,7 @@ describe.each(['request', 'error', 'rate_limit', 'account', 'not_found'] as cons
     it('does not delay the recovery from a real outage', () => {
       const gateway = startGateway(3, 3);
       for (let i = 0; i < 100; i++) gateway.call(1, gateway.drawCaller(3));
-      for (const endMs = gateway.nowMs + 60_000; gateway.nowMs < endMs; ) {
+      for (const endMs = gateway.nowMs + 60_000; gateway.nowMs < endMs;) {
         gateway.route({ caller: 'bad' });
         gateway.report('first', cause, { caller: 'bad' }, 2);
         gateway.call(0, gateway.drawCaller(3));

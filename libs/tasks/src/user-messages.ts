@@ -9,7 +9,7 @@ const MAX_OPENING_MESSAGES = 3;
 export function* readUserMessages(request: unknown): Generator<string> {
   const messages = Array.isArray(request) ? (request as unknown[]) : [request];
   let unread = messages.length;
-  for (let count = 0; unread > 0 && count < MAX_RECENT_MESSAGES; ) {
+  for (let count = 0; unread > 0 && count < MAX_RECENT_MESSAGES;) {
     const text = readUserWords(messages[--unread]);
     if (text === '') continue;
     count += 1;

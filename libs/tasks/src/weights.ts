@@ -130,7 +130,7 @@ function forEachFeature(fullText: string, emit: (feature: number, weight: number
   const isLong = fullText.length > HEAD_LENGTH + TAIL_LENGTH;
   const text = (isLong ? `${fullText.slice(0, HEAD_LENGTH)}\n${fullText.slice(-TAIL_LENGTH)}` : fullText).toLowerCase();
   let [count, numbers, lines, fences] = [0, 0, 0, 0];
-  for (let at = 0; at < text.length && count < MAX_WORDS; ) {
+  for (let at = 0; at < text.length && count < MAX_WORDS;) {
     const code = text.charCodeAt(at);
     const kind = classifyCharacter(code);
     if (kind === SPACE) {

@@ -12,14 +12,14 @@ export function unpack(bytes, dimension, bits, what) {
   );
   const used = dimension * bits;
   check(
-    used % 8 === 0 || bytes[bytes.length - 1] >> used % 8 === 0,
+    used % 8 === 0 || bytes[bytes.length - 1] >> (used % 8) === 0,
     'not_canonical',
     `${what}: padding bits after the last word must be zero`,
   );
   const words = new Float64Array(dimension);
   for (let i = 0; i < dimension; i++) {
     let position = i * bits;
-    for (let got = 0; got < bits; ) {
+    for (let got = 0; got < bits;) {
       const offset = position % 8;
       const count = Math.min(8 - offset, bits - got);
       const part = (bytes[(position - offset) / 8] >> offset) & ((1 << count) - 1);

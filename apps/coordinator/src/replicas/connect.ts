@@ -80,7 +80,7 @@ export function openPool(url: string, connections: number, limits: Partial<Sessi
     ...(limits.statement_timeout === 0 ? { query_timeout: 0 } : {}),
     max: connections,
     // pg-pool awaits this callback, although its type declarations do not show that.
-    // eslint-disable-next-line @typescript-eslint/no-misused-promises
+    // oxlint-disable-next-line typescript/no-misused-promises
     onConnect: (client) => beginSession(client, url, limits),
     Client: Session,
   });

@@ -126,7 +126,7 @@ function follow(journal: CoordinatorJournal, intake: SharedIntake, url: string):
 }
 
 async function retryUntilReachable(act: () => Promise<void>): Promise<void> {
-  for (const until = performance.now() + START_TIMEOUT_MS; ; ) {
+  for (const until = performance.now() + START_TIMEOUT_MS; ;) {
     try {
       return await act();
     } catch (error) {

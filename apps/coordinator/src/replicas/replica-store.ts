@@ -61,7 +61,7 @@ export class ReplicaStore extends RoundStore {
 
   /** Yields the contributions that a `sum` task covers, in the order that they were accepted. */
   async *readTaskContributions({ roundKey, firstId, lastId }: Task): AsyncIterable<StoredContribution> {
-    for (let from = firstId; ; ) {
+    for (let from = firstId; ;) {
       const page = await this.rows(sql<StoredContribution & { readonly journal_id: number }>`
         SELECT journal_id, router, bytes FROM contributions
         WHERE round_key = ${roundKey} AND journal_id BETWEEN ${from} AND ${lastId} ORDER BY journal_id LIMIT ${PAGE}`);

@@ -176,7 +176,7 @@ describe('when the budget cannot cover one round per interval', () => {
   function spacings(days: number, interval = hourly): number[] {
     const { found, round, plan } = setUp({ rho: cost }, policy);
     const all: number[] = [];
-    for (let at = 0; at < days * 24 * HOUR; ) {
+    for (let at = 0; at < days * 24 * HOUR;) {
       round('useful', at);
       const due = (found(interval)?.untilMs ?? start + at + HOUR) - start;
       expect(due).toBeGreaterThan(at);

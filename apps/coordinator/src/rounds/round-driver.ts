@@ -236,7 +236,7 @@ export class RoundFinisher {
 
   /** Waits until a finished round's record and output are stored. Throws `unavailable` if the wait times out. */
   async written(key: string): Promise<void> {
-    for (const until = performance.now() + MAX_WAIT_MS; ; ) {
+    for (const until = performance.now() + MAX_WAIT_MS; ;) {
       const round = await this.unwritten(key);
       if (!round || round.phase === 'undecided') return;
       if (performance.now() > until)

@@ -178,7 +178,7 @@ const epochEntries: Migration = {
   version: 6,
   async up(db) {
     const journal = db as unknown as Kysely<Journal>;
-    for (let after = 0; ; ) {
+    for (let after = 0; ;) {
       const page = await journal
         .selectFrom('journal')
         .select(['id', 'body'])

@@ -69,7 +69,7 @@ export class RoundStore {
     }
     if (routers) return;
     const router = sql<string>`router COLLATE ${sql.id(this.options.byteOrder)}`;
-    for (let after = ''; ; ) {
+    for (let after = ''; ;) {
       const page = await this.ask(() => all.where(router, '>', after).orderBy(router).limit(PAGE).execute());
       yield* page;
       if (page.length < PAGE) return;

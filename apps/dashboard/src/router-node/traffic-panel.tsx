@@ -30,9 +30,11 @@ function listSeries({ models, intervals }: UsageReport): Series[] {
   const others = models.filter((entry) => !shown.includes(entry));
   // Assign colours by name, so that a model keeps its colour when the ranking changes.
   const names = shown.map(({ model }) => model).sort();
-  const series = shown.map(
-    ({ model, by_interval: counts }): Series => ({ label: model ?? '', colour: names.indexOf(model) + 1, counts }),
-  );
+  const series = shown.map(({ model, by_interval: counts }): Series => ({
+    label: model ?? '',
+    colour: names.indexOf(model) + 1,
+    counts,
+  }));
   if (others.length === 0) return series;
   const counts = intervals.map((_, i) => sum(others.map((entry) => entry.by_interval[i])));
   return [...series, { label: 'Other models', colour: 'other', counts }];

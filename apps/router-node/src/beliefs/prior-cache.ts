@@ -116,7 +116,7 @@ export class PriorCache {
   }
 
   async run(signal: AbortSignal): Promise<void> {
-    for (let isReady = false; !signal.aborted; ) {
+    for (let isReady = false; !signal.aborted;) {
       try {
         if (!isReady) await this.loadRounds();
         isReady = true;

@@ -34,7 +34,7 @@ async function follow(router: Follower, client: ParentClient, key: Uint8Array, s
   const { store, config, log, metrics } = router;
   const { fleet } = await router.fleet.untilKnown(signal);
   let after = Math.max(0, ...store.history.list(TOTALS));
-  for (let failures = 0; !signal.aborted; ) {
+  for (let failures = 0; !signal.aborted;) {
     try {
       const signed = await client.total({ after, without: fleet }, { signal });
       if (signed) {

@@ -58,7 +58,7 @@ export class Committee {
     const { member } = this;
     await member.fleet.untilKnown(signal);
     try {
-      for (let failures = 0; ; ) {
+      for (let failures = 0; ;) {
         await this.eraseDue();
         failures = (await this.next(signal)) ? 0 : failures + 1;
         if (failures > 0) await member.contact.backOff(failures, signal);

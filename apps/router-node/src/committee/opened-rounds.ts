@@ -281,7 +281,7 @@ export class EarlyChecks {
     const { cluster, round: number, epoch, max_participants: most } = round.config;
     const check = viewChecker(round, index, getEpochSecrets(this.member, epoch).kemSecret);
     // At most one view per router is retained, however many the coordinator sends.
-    for (let from = 0; from < most; ) {
+    for (let from = 0; from < most;) {
       const { views } = await contact.ask('arrivals', () =>
         client.arrivals(cluster, number, index, from, { signal, attempts: 1 }),
       );

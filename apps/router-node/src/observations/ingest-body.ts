@@ -65,7 +65,7 @@ type StepInput = Pick<IngestStep, 'pieces' | 'end'> & { readonly why?: unknown }
 async function readNextStep(body: AsyncIterator<Uint8Array>): Promise<StepInput> {
   const pieces: Uint8Array[] = [];
   try {
-    for (let length = 0; length < STEP_BYTES; ) {
+    for (let length = 0; length < STEP_BYTES;) {
       const next = await body.next();
       if (next.done) return { pieces, end: 'whole' };
       length += next.value.length;

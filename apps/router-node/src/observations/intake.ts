@@ -62,7 +62,7 @@ export class Intake {
     const replies: (() => void)[] = [];
     try {
       this.tables.durably('observations-accepted', () => {
-        for (let bytes = 0; bytes < BYTES_PER_COMMIT; ) {
+        for (let bytes = 0; bytes < BYTES_PER_COMMIT;) {
           const next = this.pending.shift();
           if (!next) break;
           group.push(next);

@@ -95,7 +95,7 @@ export class RowScanner {
 
   /** @returns the position after the closing quote, or the length of `bytes` */
   private skipString(bytes: Buffer, from: number): number {
-    for (let at = from + Number(this.escaped); ; ) {
+    for (let at = from + Number(this.escaped); ;) {
       // Strings make up most of a body, and indexOf finds their ends several times faster than a loop.
       const quote = bytes.indexOf(QUOTE, at);
       const end = quote < 0 ? bytes.length : quote;

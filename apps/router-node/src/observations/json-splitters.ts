@@ -119,7 +119,7 @@ export class LineSplitter implements Splitter {
   write(chunk: Buffer, rows: ParsedRow[]): void {
     const bytes = this.held ? Buffer.concat([this.held, chunk]) : chunk;
     this.held = undefined;
-    for (let at = 0; at < bytes.length; ) {
+    for (let at = 0; at < bytes.length;) {
       if (this.isAtLineStart) {
         at = this.skipLinePrefix(bytes, at);
         if (at === bytes.length) return;
@@ -210,7 +210,7 @@ export class DocumentSplitter implements Splitter {
   }
 
   write(bytes: Buffer, rows: ParsedRow[]): void {
-    for (let at = 0; at < bytes.length; ) {
+    for (let at = 0; at < bytes.length;) {
       if (this.elements) {
         at = this.elements.write(bytes, at, rows);
         if (!this.elements.isClosed) return;

@@ -262,7 +262,7 @@ export class ObservationService {
 
   /** Deletes everything that is past its retention period at `nowMs`. Other jobs run between the steps. */
   async dropOld(nowMs = this.now()): Promise<void> {
-    for (let isDone = false; !isDone; )
+    for (let isDone = false; !isDone;)
       isDone = await this.once('other', () => {
         const step = dropSomeExpired(this.tables, this.options.config, nowMs);
         this.expired += step.observations;

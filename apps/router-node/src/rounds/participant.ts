@@ -74,7 +74,7 @@ export class Participant {
     this.start(() => this.router.fleet.untilRefreshed(signal), signal);
     this.start(() => this.resultFollower.poll(true, signal), signal);
     try {
-      for (let failures = 0; ; ) {
+      for (let failures = 0; ;) {
         failures = (await this.next(signal)) ? 0 : failures + 1;
         if (failures > 0) await router.contact.backOff(failures, signal);
       }

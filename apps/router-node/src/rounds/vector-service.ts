@@ -200,7 +200,7 @@ export class VectorService {
 
   private async waitFor<T>(find: () => T | undefined, waitMs: number, signal?: AbortSignal): Promise<T | undefined> {
     const stopped = signal ? AbortSignal.any([signal, this.closing.signal]) : this.closing.signal;
-    for (const untilMs = performance.now() + waitMs; ; ) {
+    for (const untilMs = performance.now() + waitMs; ;) {
       stopped.throwIfAborted();
       const found = find();
       const leftMs = untilMs - performance.now();

@@ -23,7 +23,7 @@ export const getSignal = (router: Router): Operation =>
           'not_found',
           newer
             ? `no usable result yet: round ${newer.round} was verified, but its result is impossible for an ` +
-              'honest fleet'
+                'honest fleet'
             : 'no round has been verified yet',
         );
       const aggregate = withholdNoisyValues(JSON.parse(latest.json) as PublishedSignal);

@@ -126,7 +126,7 @@ function rowSeal(key: AtRest, router: string, digestKey: Uint8Array): RowSeal {
 
 function sealRows(database: Database, before: RowSeal, seal: RowSeal): void {
   for (const table of SEALED_TABLES) {
-    for (let last = 0; ; ) {
+    for (let last = 0; ;) {
       const page = database.all(
         `SELECT id, body FROM ${table} WHERE id > ? AND body IS NOT NULL ORDER BY id LIMIT ?`,
         last,

@@ -42,7 +42,7 @@ export function merkleTree(leaves: readonly Uint8Array[]): MerkleTree {
   // The recursive definition splits at a power of two. That gives the same tree as pairing neighbours level by level
   // and promoting an unpaired last node unchanged.
   const levels = [leaves.map(leafHash)];
-  for (let level = levels[0]; level.length > 1; ) {
+  for (let level = levels[0]; level.length > 1;) {
     const above: Uint8Array[] = [];
     for (let i = 0; i < level.length; i += 2) {
       const left = level[i];

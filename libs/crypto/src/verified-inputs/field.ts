@@ -100,7 +100,7 @@ export class Field {
 
   /** Writes uniform words by rejection sampling, and wipes the bytes that `source` returns. */
   sample(out: Address, count: number, source: (length: number) => Uint8Array): void {
-    for (let written = 0; written < count; ) {
+    for (let written = 0; written < count;) {
       const bytes = source(WORD_BYTES * (count - written));
       written += this.read(out + WORD * written, bytes);
       bytes.fill(0);

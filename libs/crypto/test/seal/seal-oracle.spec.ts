@@ -75,17 +75,14 @@ describe.each(cases)('%s with %d-bit words', (suite, bits, dimension, changed) =
       encrypted.key.forEach((item, i) => (key[i] += item));
     }
     const residues = unpacked(sum.toPacked(), primes.length, shape.coefficients);
-    const ciphertexts = Array.from(
-      { length: shape.elements },
-      (_, l): SealCiphertext => ({
-        c0: residues.map((item) => {
-          const element = new Uint32Array(degree);
-          element.set(item.subarray(l * degree, (l + 1) * degree));
-          return element;
-        }),
-        c1: primes.map((p, i) => negated(toCoefficients(ring, i, expandElement(context, l, p)), p)),
+    const ciphertexts = Array.from({ length: shape.elements }, (_, l): SealCiphertext => ({
+      c0: residues.map((item) => {
+        const element = new Uint32Array(degree);
+        element.set(item.subarray(l * degree, (l + 1) * degree));
+        return element;
       }),
-    );
+      c1: primes.map((p, i) => negated(toCoefficients(ring, i, expandElement(context, l, p)), p)),
+    }));
     const plaintexts = seal.decrypt(key, ciphertexts).flat().slice(0, shape.coefficients);
     expect(plaintexts).toEqual(
       Array.from({ length: shape.coefficients }, (_, c) => {

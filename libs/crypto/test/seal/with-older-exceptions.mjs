@@ -25,7 +25,7 @@ export function withOlderExceptions(bytes) {
       if (byte < 128) return value;
     }
   };
-  const encoded = (value) => (value < 128 ? [value] : [value % 128 | 128, ...encoded(Math.floor(value / 128))]);
+  const encoded = (value) => (value < 128 ? [value] : [(value % 128) | 128, ...encoded(Math.floor(value / 128))]);
   const skip = (count) => {
     for (; count > 0; count--) while (bytes[at++] & 128);
   };
@@ -149,7 +149,7 @@ export function withOlderExceptions(bytes) {
 
   const rewriters = { [TYPES]: types, [FUNCTIONS]: functions, [CODE]: code };
   const out = [bytes.subarray(0, 8)];
-  for (at = 8; at < bytes.length; ) {
+  for (at = 8; at < bytes.length;) {
     const id = bytes[at++];
     const end = number() + at;
     const content = id in rewriters ? Uint8Array.from(rewriters[id]()) : bytes.subarray(at, end);

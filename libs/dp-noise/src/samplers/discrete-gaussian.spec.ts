@@ -31,7 +31,7 @@ class ReferenceSampler {
 
   /** Returns whether a uniform number is below a probability, drawing as many digits as needed. */
   private isUniformBelow(chance: bigint): boolean {
-    for (let rest = chance; ; ) {
+    for (let rest = chance; ;) {
       const [digit, word] = [rest >> (BITS - 16n), BigInt(this.words.next())];
       if (word !== digit) return word < digit;
       rest = (rest - (digit << (BITS - 16n))) << 16n;

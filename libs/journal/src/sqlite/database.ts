@@ -139,7 +139,7 @@ export class Database {
   /** Inserts many rows, each given as its values in the order of `columns`. */
   insertAll(table: string, columns: readonly string[], rows: readonly Row[]): void {
     const placeholders = `(${columns.map(() => '?').join(', ')})`;
-    for (let at = 0; at < rows.length; ) {
+    for (let at = 0; at < rows.length;) {
       // Only three statement sizes are used, because every prepared statement stays in memory.
       const size = [64, 8, 1].find((candidate) => at + candidate <= rows.length) as number;
       this.run(

@@ -84,7 +84,7 @@ export class CoordinatorLink {
     abortSignal?: AbortSignal,
   ): Promise<T> {
     const { id: party, member } = this.keys;
-    for (let after: number | undefined; ; ) {
+    for (let after: number | undefined; ;) {
       const response = await this.request({ type: 'poll', party, after, round }, abortSignal);
       if (response.error) throw new SecaggError(response.error.code, response.error.message);
       if (member && response.work) await this.performWork(member, response.work, abortSignal);

@@ -144,7 +144,7 @@ export class LocalMember extends LocalParty<MemberState, MemberEvent> {
 
 /** Runs the coordinator and the members until they make no further progress. */
 export function runCommittee(coordinator: LocalCoordinator, members: readonly LocalMember[], nowMs: number): void {
-  for (let before = -1; before !== coordinator.steps; ) {
+  for (let before = -1; before !== coordinator.steps;) {
     before = coordinator.steps;
     coordinator.tick(nowMs);
     for (const member of members) member.work(coordinator, nowMs);

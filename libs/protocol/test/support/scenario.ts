@@ -114,7 +114,7 @@ export class Scenario {
     for (const second of this.seconds) {
       if (this.isOver) return this;
       const at = this.closeMs + 1000 * second;
-      for (let before = -1; before !== coordinator.steps; ) {
+      for (let before = -1; before !== coordinator.steps;) {
         before = coordinator.steps;
         coordinator.tick(at);
         for (const member of members) member.work(coordinator, at);

@@ -37,9 +37,10 @@ const cohortSumsShape = {
    * signature has not been verified yet.
    */
   sums: z
-    .custom<
-      number[]
-    >((value) => Array.isArray(value) && value.every((sum) => Number.isSafeInteger(sum)), 'must be integers')
+    .custom<number[]>(
+      (value) => Array.isArray(value) && value.every((sum) => Number.isSafeInteger(sum)),
+      'must be integers',
+    )
     .meta({ type: 'array', items: { type: 'integer' }, maxItems: MAX_LAYOUT_KEYS * FIELD_NAMES.length }),
 };
 const hasAllSums = (value: { keys: unknown[]; fields: unknown[]; sums: unknown[] }): boolean =>

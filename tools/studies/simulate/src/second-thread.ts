@@ -152,7 +152,7 @@ export class SecondThread {
   runCommittee(nowMs: number): void {
     const { coordinator, members } = this.fleet;
     const [here, there] = [members.slice(0, this.firstMember), members.slice(this.firstMember)];
-    for (let before = -1; before !== coordinator.steps; ) {
+    for (let before = -1; before !== coordinator.steps;) {
       before = coordinator.steps;
       coordinator.tick(nowMs);
       const finish = there.map(({ identity }, i) => {

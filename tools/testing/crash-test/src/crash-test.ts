@@ -201,7 +201,7 @@ const soak = (minutes: number): Course => ({
         .catch((error: unknown) => fail(error instanceof Error ? error.message : String(error)))
         .finally(() => (changing = undefined));
     // A revoked node finds out only in the next round, so keep running rounds until the last change has completed.
-    for (; (Date.now() < endMs || changing !== undefined) && problems.length === 0; ) {
+    for (; (Date.now() < endMs || changing !== undefined) && problems.length === 0;) {
       if (Date.now() < endMs) changing ??= change();
       await playRound(world, draw.chance(0.9) ? 'ordinary' : draw.pick(['abort', 'transfer', 'signal']));
       epochs.add(await fetchEpoch(world));

@@ -83,7 +83,7 @@ export async function runScenario(stage: Stage): Promise<ScenarioResult> {
   stage.calm();
   await life.rejoin();
   // A node that is still waiting for a lost response would miss the next round.
-  for (const deadline = Date.now() + GIVEN_UP_MS; stage.isAwaited() && Date.now() < deadline; ) await pause(1000);
+  for (const deadline = Date.now() + GIVEN_UP_MS; stage.isAwaited() && Date.now() < deadline;) await pause(1000);
   await pause(QUIET_MS);
   const absent = draw.chance(0.15) ? draw.pick(fleet.members) : undefined;
   if (absent && problems.length === 0) await withoutMember(world, absent);

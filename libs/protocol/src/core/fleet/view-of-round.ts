@@ -27,7 +27,7 @@ export function viewOfRound(
 
 /** Returns whether a round announced at `atMs` precedes every update after the named view. */
 function isBeforeChanges(view: FleetView, named: FleetView, atMs: number): boolean {
-  for (let known = view; known !== named; ) {
+  for (let known = view; known !== named;) {
     const { previous } = known;
     if (previous === undefined || atMs >= changedAtMs(previous, known)) return false;
     known = previous;

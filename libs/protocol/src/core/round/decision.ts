@@ -229,7 +229,7 @@ export function openReport(round: VerifiedRound, root: Bytes, count: number, sig
       `invalid report bitmap: expected ${Math.ceil(count / 8)} bytes, got ${report.usable.length}`,
       { party },
     );
-  if (count % 8 !== 0 && report.usable[report.usable.length - 1] >>> count % 8 !== 0)
+  if (count % 8 !== 0 && report.usable[report.usable.length - 1] >>> (count % 8) !== 0)
     throw new SecaggError('not_canonical', 'invalid report bitmap: the padding bits must be zero', { party });
   checkDisputes(round.config, report, party);
   return report;

@@ -73,13 +73,11 @@ function accuracyPlot(report: AccuracyReport): string {
   // Tighter bounds affect only latency and cost.
   const defaults = all.filter(([fleet]) => !fleet.tight_bounds);
   const [success, latency, cost] = MEANS;
-  const constant = RULES.map(
-    (rule, i): Series => ({
-      colour: GREY,
-      dashed: i > 0,
-      points: EPSILONS.map((epsilon) => [epsilon, report.constant_choice[rule]]),
-    }),
-  );
+  const constant = RULES.map((rule, i): Series => ({
+    colour: GREY,
+    dashed: i > 0,
+    points: EPSILONS.map((epsilon) => [epsilon, report.constant_choice[rule]]),
+  }));
   const panels: Panel[] = [
     errors('success rate: absolute error', 'published keys', defaults, (row) => row.errors[success]),
     errors('latency: absolute error, s', 'published keys', all, (row) => row.errors[latency]),

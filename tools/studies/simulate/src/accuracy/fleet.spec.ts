@@ -2,17 +2,14 @@ import { type RewardObservation } from '@secagg/schema';
 import { AccuracyFleet } from './fleet';
 
 const requests = Array.from({ length: 5 }, (_, r) =>
-  Array.from(
-    { length: 40 },
-    (_, i): RewardObservation => ({
-      model: 'm',
-      task: `t${i % 8}`,
-      success: (i + r) % 3 > 0,
-      latency_s: 1 + r,
-      cost_usd: 0.001,
-      tokens: 100,
-    }),
-  ),
+  Array.from({ length: 40 }, (_, i): RewardObservation => ({
+    model: 'm',
+    task: `t${i % 8}`,
+    success: (i + r) % 3 > 0,
+    latency_s: 1 + r,
+    cost_usd: 0.001,
+    tokens: 100,
+  })),
 );
 
 it.each(['request', 'router'] as const)('achieves the requested epsilon and noise with privacy unit %s', (unit) => {

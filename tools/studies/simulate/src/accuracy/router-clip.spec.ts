@@ -26,10 +26,12 @@ it('never clips evenly distributed traffic of the expected volume', () => {
       (keys, requestsPerKey, drawn) => {
         const layout = createLayout(keys);
         const observations = layout.keys.flatMap((_, k) =>
-          Array.from(
-            { length: requestsPerKey },
-            (): RewardObservation => ({ model: 'm', task: String(k).padStart(3, '0'), tokens: 10, ...drawn }),
-          ),
+          Array.from({ length: requestsPerKey }, (): RewardObservation => ({
+            model: 'm',
+            task: String(k).padStart(3, '0'),
+            tokens: 10,
+            ...drawn,
+          })),
         );
         expect(Math.hypot(...accumulate(layout, observations).vector)).toBeLessThanOrEqual(
           routerClipNorm(fields, keys, keys * requestsPerKey),

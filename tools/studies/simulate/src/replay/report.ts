@@ -184,14 +184,12 @@ function listCandidates({ models }: Outcomes, { rounds, drawNoise }: ReplayOptio
     { knows: 'oracle', policy: oracle },
     ...models.map((model, i): Candidate => ({ knows: 'always', model, policy: () => always(i) })),
     { knows: 'local', policy: local },
-    ...EPSILONS.map(
-      (epsilon): Candidate => ({
-        knows: 'federated',
-        epsilon,
-        epsilonOfRound: rhoToEpsilon(getRhoPerRound(epsilon, rounds), 1 / DELTA_INVERSE),
-        policy: (world, seed) => federated(world, epsilon, seed, drawNoise),
-      }),
-    ),
+    ...EPSILONS.map((epsilon): Candidate => ({
+      knows: 'federated',
+      epsilon,
+      epsilonOfRound: rhoToEpsilon(getRhoPerRound(epsilon, rounds), 1 / DELTA_INVERSE),
+      policy: (world, seed) => federated(world, epsilon, seed, drawNoise),
+    })),
     { knows: 'pooled', policy: pooled },
   ];
 }

@@ -146,7 +146,7 @@ class Connection extends Duplex {
 /** Decodes a body that uses chunked transfer encoding. */
 function decodeChunked(body: Buffer): Buffer {
   const pieces: Buffer[] = [];
-  for (let at = 0; ; ) {
+  for (let at = 0; ;) {
     const end = body.indexOf('\r\n', at);
     const length = parseInt(body.toString('latin1', at, end), 16);
     if (!(length > 0)) return Buffer.concat(pieces);

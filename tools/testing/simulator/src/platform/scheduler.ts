@@ -51,7 +51,7 @@ export class Scheduler {
 
   /** Executes entries until `isOver` returns true. Throws on a deadlock or a busy loop. */
   async run(isOver: () => boolean): Promise<void> {
-    for (let atOnce = 0; !isOver(); ) {
+    for (let atOnce = 0; !isOver();) {
       const entry = this.pop();
       if (!entry) throw new Error('deadlock: every party is waiting and the event queue is empty');
       if (!entry.act || !entry.owner.isAlive) continue;
