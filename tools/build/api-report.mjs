@@ -5,7 +5,7 @@
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { Command } from 'commander';
-import { Extractor, ExtractorConfig, ExtractorLogLevel } from '@microsoft/api-extractor';
+import { CompilerState, Extractor, ExtractorConfig, ExtractorLogLevel } from '@microsoft/api-extractor';
 import { declare, root } from './declarations.mjs';
 
 const libraries = [
@@ -22,19 +22,16 @@ const libraries = [
   'ai-sdk',
 ];
 const types = join(root, 'tmp/api');
+const getEntryPoint = (name) => join(types, 'libs', name, 'src/index.d.ts');
 
-/**
- * Checks a library's report, or regenerates it if `update` is set.
- * @returns whether the report is now up to date
- */
-function report(name, update) {
+function configure(name) {
   const reportFolder = join(root, 'libs', name);
-  const config = ExtractorConfig.prepare({
+  return ExtractorConfig.prepare({
     configObjectFullPath: join(root, `libs/${name}/api-extractor.json`),
     packageJsonFullPath: join(root, 'package.json'),
     configObject: {
       projectFolder: root,
-      mainEntryPointFilePath: join(types, 'libs', name, 'src/index.d.ts'),
+      mainEntryPointFilePath: getEntryPoint(name),
       newlineKind: 'lf',
       compiler: {
         overrideTsconfig: {
@@ -45,9 +42,7 @@ function report(name, update) {
             strict: true,
             skipLibCheck: true,
             types: ['node'],
-            paths: Object.fromEntries(
-              libraries.map((library) => [`@secagg/${library}`, [join(types, 'libs', library, 'src/index.d.ts')]]),
-            ),
+            paths: Object.fromEntries(libraries.map((library) => [`@secagg/${library}`, [getEntryPoint(library)]])),
           },
           include: [join(types, 'libs')],
         },
@@ -69,7 +64,15 @@ function report(name, update) {
       },
     },
   });
-  const { apiReportChanged, succeeded } = Extractor.invoke(config, {
+}
+
+/**
+ * Checks a library's report, or regenerates it if `update` is set.
+ * @returns whether the report is now up to date
+ */
+function report(name, compilerState, update) {
+  const { apiReportChanged, succeeded } = Extractor.invoke(configure(name), {
+    compilerState,
     localBuild: update,
     showVerboseMessages: false,
     messageCallback: (message) => {
@@ -88,7 +91,11 @@ const { update } = new Command('api-report')
   .parse()
   .opts();
 declare(types, libraries);
-const changed = libraries.filter((name) => !report(name, update));
+// Share one compiler between the libraries, so that their declarations are parsed and checked only once.
+const compilerState = CompilerState.create(configure(libraries[0]), {
+  additionalEntryPoints: libraries.map(getEntryPoint),
+});
+const changed = libraries.filter((name) => !report(name, compilerState, update));
 rmSync(types, { recursive: true, force: true });
 if (changed.length > 0) {
   console.error(
