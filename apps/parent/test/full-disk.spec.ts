@@ -54,7 +54,9 @@ it('serves totals while the disk is full, and loses no round', async () => {
 
   const url = await start(400);
   const isFull = async () => (await fetch(`${url}/readyz/store`)).status === 503;
-  let published = 0;
+  let published = cohort.publish();
+  // Otherwise, a slow parent could fill the disk with rounds before it closes its first total.
+  await eventually('the first total', async () => (await rounds(url)).length > 0);
   await eventually('the disk is full', async () => {
     if (published < 60) published = cohort.publish();
     return isFull();

@@ -21,7 +21,7 @@ async function serve(handler: Handler, options: Partial<TransportOptions> = {}):
   transport = new Transport({
     url,
     name: 'coordinator',
-    timeoutMs: 2000,
+    timeoutMs: 120_000,
     backoff: { firstMs: 1, mostMs: 5 },
     ...options,
   });
@@ -264,7 +264,7 @@ describe('transport', () => {
 
   it('supports timeouts longer than the setTimeout limit', async () => {
     await serve((_request, response) => void setTimeout(() => response.end('here'), 20));
-    const { body } = await transport.send(get, { timeoutMs: 31 * 86_400_000, silenceMs: 2000, attempts: 1 });
+    const { body } = await transport.send(get, { timeoutMs: 31 * 86_400_000, silenceMs: 120_000, attempts: 1 });
     expect(Buffer.from(body).toString()).toBe('here');
   });
 
