@@ -14,13 +14,19 @@ concurrency:
 
 jobs:
   test:
+    name: ${{ matrix.arguments }}
+    strategy:
+      fail-fast: false
+      matrix:
+        # Together, these jobs run the same specs as `.ci/run all`.
+        arguments: [core, extended --shard=1/3, extended --shard=2/3, extended --shard=3/3]
     runs-on: ubuntu-latest
     # .ci/run installs Debian packages as root. The image has the oldest supported major version of Node.js.
     container:
       image: node:20-bookworm
       # The tests kill process trees, so the container needs an init process to reap orphans.
       options: --init
-    timeout-minutes: 90
+    timeout-minutes: 45
     steps:
       - uses: actions/checkout@v4
         with:
@@ -34,4 +40,4 @@ jobs:
         with:
           micromamba-binary-path: /usr/local/bin/micromamba
           init-shell: none
-      - run: .ci/run
+      - run: .ci/run ${{ matrix.arguments }}

@@ -1,10 +1,12 @@
 /**
  * Runs one of the test suites with Jest:
  *
- *   node tools/testing/run-jest.mjs unit|services|all [JEST_ARGUMENT...]
+ *   node tools/testing/run-jest.mjs unit|services|all [--tier=core|extended|all] [JEST_ARGUMENT...]
  *
- * `unit` also runs service specs if the arguments name them. Slow specs run only if an argument contains `slow`.
+ * `unit` also runs service specs if the arguments name them. `--tier` selects one of CI's tiers, which contain both
+ * unit and service specs. Slow specs run only if an argument contains `slow`.
  */
+import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { run } from 'jest';
 
@@ -13,24 +15,41 @@ const slowSpecs = '\\.slow\\.spec\\.ts$';
 /** These specs start services as separate processes. */
 const serviceSpecs =
   '/(apps/[^/]+|cli/demo|tools/[^/]+/(crash-test|deploy|fuzz|packages|second-auditor|simulate))/test/';
+const EXTENDED_LIST = 'tools/testing/extended-specs.txt';
 
-const [suite, ...args] = process.argv.slice(2);
+/** Returns a pattern that matches the specs of the extended tier. */
+function readExtendedSpecs() {
+  const paths = readFileSync(EXTENDED_LIST, 'utf8').match(/^[^#\s]+/gm);
+  const missing = paths.filter((path) => !existsSync(path));
+  if (missing.length > 0) throw new Error(`${EXTENDED_LIST} lists files that do not exist: ${missing.join(', ')}`);
+  return `/(${paths.join('|').replaceAll('.', '\\.')})$`;
+}
+
+process.chdir(join(import.meta.dirname, '../..'));
+
+const [suite, ...options] = process.argv.slice(2);
+const tier = options.find((option) => option.startsWith('--tier='))?.slice('--tier='.length);
+if (![undefined, 'core', 'extended', 'all'].includes(tier))
+  throw new Error(`invalid --tier: expected core, extended or all, got ${tier}`);
+const args = options.filter((option) => !option.startsWith('--tier='));
 const namesSpecs = args.some((arg) => !arg.startsWith('-'));
-const unitOnly = suite === 'unit' && !namesSpecs;
+const unitOnly = suite === 'unit' && !namesSpecs && tier === undefined;
 const ignored = [
   '/node_modules/',
   ...(args.some((arg) => arg.includes('slow') || arg === '--testPathPatterns=adversary') ? [] : [slowSpecs]),
   ...(unitOnly ? [serviceSpecs] : []),
+  ...(tier === 'core' ? [readExtendedSpecs()] : []),
 ];
 
-process.chdir(join(import.meta.dirname, '../..'));
-// Give the workers a large young generation, because most allocations in specs are short-lived.
-process.execArgv.push('--min-semi-space-size=32', '--max-semi-space-size=64');
+// Give the workers a large young generation, because most allocations in specs are short-lived. Collector threads would
+// only add overhead, because the workers already keep every core busy.
+process.execArgv.push('--min-semi-space-size=32', '--max-semi-space-size=64', '--single-threaded-gc');
 await run([
   '--config=jest.config.cjs',
   // Service specs mostly wait, but with more than three workers they miss their deadlines on two cores.
   ...(args.some((arg) => /^(-w|-i$|--maxWorkers|--runInBand)/.test(arg)) ? [] : [`--maxWorkers=${unitOnly ? 2 : 3}`]),
   ...(suite === 'services' ? [`--testPathPatterns=${serviceSpecs}`] : []),
+  ...(tier === 'extended' ? [`--testPathPatterns=${readExtendedSpecs()}`] : []),
   ...args,
   // This option must come last, because Jest treats any following arguments as more patterns.
   `--testPathIgnorePatterns=${ignored.join('|')}`,
