@@ -29,7 +29,7 @@ describe('poll', () => {
     const changes = new Changes();
     const found: { value?: string } = {};
     const polling = poll(changes, 300, forever, () => found.value);
-    await new Promise((resolve) => setImmediate(resolve));
+    // The first check has already run. Set the value without yielding, so that the timeout cannot expire first.
     found.value = 'late';
     expect(await polling).toBe('late');
   });

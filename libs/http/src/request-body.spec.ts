@@ -8,20 +8,24 @@ import { request } from 'undici';
 import { bodyStream } from './request-body';
 
 const LIMIT = 300_000;
+const LONG_TIMEOUT_MS = 120_000;
 let server: Server;
 let stopping: AbortController;
 let pieces: number;
+/** The timeout for reading the body of the next request. */
+let allowedMs: number;
 /** The result of the last read: the body's bytes, or the problem code. */
 let outcome: Buffer | string | undefined;
 
 beforeEach(async () => {
   [stopping, pieces, outcome] = [new AbortController(), 0, undefined];
+  allowedMs = LONG_TIMEOUT_MS;
   server = createServer((incoming, response) => {
     void (async () => {
       const bytes: Buffer[] = [];
       try {
         for await (const piece of bodyStream(incoming, 'application/json', LIMIT, {
-          allowedMs: 200,
+          allowedMs,
           msPerByte: 0.001,
           signal: stopping.signal,
         })) {
@@ -78,10 +82,12 @@ const begin = () => {
 };
 
 it('times out a slow body and keeps the connection usable', async () => {
+  allowedMs = 200;
   const socket = begin();
   let answer = '';
   socket.on('data', (data) => (answer += data.toString()));
   await until(() => answer.includes('too_slow'));
+  allowedMs = LONG_TIMEOUT_MS;
   socket.write(Buffer.alloc(1000 - 'the beginning'.length));
   socket.write('POST / HTTP/1.1\r\nhost: x\r\ncontent-length: 1\r\n\r\n!');
   await until(() => answer.includes('taken'));

@@ -29,6 +29,8 @@ let durable: Promise<void>;
 let latest: Call | undefined;
 
 const held = (signal: AbortSignal): Promise<Reply> => {
+  // A request can time out while it waits in the work queue, before the handler reaches this point.
+  if (signal.aborted) aborted += 1;
   signal.addEventListener('abort', () => {
     aborted += 1;
   });
@@ -109,7 +111,8 @@ async function start(overrides: object, connections = 16): Promise<void> {
   failures.length = 0;
   answered.length = 0;
   const limits = { ...limitsSchema().parse(undefined), ...overrides };
-  const admission = new Admission(limits, () => performance.now());
+  // The clock is frozen, so that rate limits do not refill while a test runs.
+  const admission = new Admission(limits, () => 0);
   const reserve = admission.reserveBytes.bind(admission);
   admission.reserveBytes = (length) => {
     reserve(length);
@@ -215,6 +218,7 @@ it('times out a slow body', async () => {
 it('times out a request and aborts its handler', async () => {
   await start({ requestTimeoutMs: 100 });
   expect(await call('POST', '/post', Buffer.alloc(1))).toMatchObject({ status: 503, code: 'unavailable' });
+  await until(() => aborted > 0);
   expect(aborted).toBe(1);
   durable = new Promise(() => undefined);
   expect(await call('GET', '/get')).toMatchObject({ status: 503, code: 'unavailable' });

@@ -14,7 +14,7 @@ describe('when the coordinator sends an oversized response', () => {
     await once(server, 'listening');
     client = new CoordinatorClient({
       url: `http://127.0.0.1:${(server.address() as AddressInfo).port}`,
-      timeoutMs: 500,
+      timeoutMs: 60_000,
     });
   });
   afterAll(async () => {

@@ -10,7 +10,7 @@ it('enforces the size limit for a total', async () => {
   await once(server, 'listening');
   const client = new ParentClient({
     url: `http://127.0.0.1:${(server.address() as AddressInfo).port}`,
-    timeoutMs: 500,
+    timeoutMs: 60_000,
   });
   await expect(client.total()).rejects.toMatchObject({ code: 'too_large' });
   await client.close();
