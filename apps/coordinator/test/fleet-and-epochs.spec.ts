@@ -30,6 +30,8 @@ describe('fleet documents and epochs', () => {
     const silent = new HttpMember(fleet.view, fleet.routers[0]);
     silent.ignores.add('sign-epoch');
     const serving = silent.serve(() => running.origin);
+    await until(() => silent.state.seats.size > 0);
+    // The other candidates arrive late.
     await new Promise((resolve) => setTimeout(resolve, 300));
     const others = fleet.routers.slice(1, 5).map((identity) => new HttpMember(fleet.view, identity));
     const served = others.map((member) => member.serve(() => running.origin));

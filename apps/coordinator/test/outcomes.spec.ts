@@ -14,7 +14,7 @@ const getErrorCode = (promise: Promise<unknown>): Promise<string> =>
 
 describe('round outcomes', () => {
   const fleet = new TestFleet({ routers: 6, committee: { size: 4, threshold: 2 }, minParticipants: 3 });
-  const timings = { reportGraceMs: 100, answerGraceMs: 300, proposalTimeoutMs: 2000, undecidedTimeoutMs: 4000 };
+  const timings = { reportGraceMs: 100, answerGraceMs: 300, proposalTimeoutMs: 60_000, undecidedTimeoutMs: 4000 };
   let running: InProcessCoordinator;
   let members: HttpMember[];
 

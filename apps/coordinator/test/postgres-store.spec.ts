@@ -66,10 +66,14 @@ const LEASE_MS = 60_000;
   const names = (tasks: readonly Task[]) => tasks.map(({ kind, roundKey, part }) => `${kind} ${roundKey} ${part}`);
 
   it('replays a journal without hitting the idle timeout', async () => {
-    const pool = openPool((server as TestPostgres).createDatabase(), 2, { idle_in_transaction_session_timeout: 50 });
-    await migrate(kyselyOn(pool), postgresTypes, migrations);
+    const url = (server as TestPostgres).createDatabase();
+    // Prepare the database with the default timeout, because a busy machine can exceed 50 ms between two statements.
+    const setupPool = openPool(url, 2);
+    await migrate(kyselyOn(setupPool), postgresTypes, migrations);
+    await new PostgresLog(setupPool).turn(0, (turn) => turn.append([entry(1)]));
+    await setupPool.end();
+    const pool = openPool(url, 2, { idle_in_transaction_session_timeout: 50 });
     const impatient = new PostgresLog(pool);
-    await impatient.turn(0, (turn) => turn.append([entry(1)]));
     const slowly = async (entries: AsyncIterable<JournalEntry>) => {
       await pause(300);
       return all(entries);
@@ -227,9 +231,10 @@ const LEASE_MS = 60_000;
   it('reassigns a task only after its lease expires', async () => {
     await append([], [{ change: 'add', kind: 'finish', roundKey: 'a/1' }]);
     const [dying, other] = stores;
-    const task = (await dying.claimTask(2500)) as Task;
+    const task = (await dying.claimTask(LEASE_MS)) as Task;
     expect(await other.claimTask(LEASE_MS)).toBeUndefined();
-    await new Promise((resolve) => setTimeout(resolve, 2600));
+    // Backdate the lease instead of waiting for it to expire.
+    await sql`UPDATE tasks SET leased_until_ms = leased_until_ms - ${LEASE_MS + 1}::bigint`.execute(db);
     const taken = (await other.claimTask(LEASE_MS)) as Task;
     expect({ ...taken, holder: task.holder }).toEqual(task);
     // The previous holder finishes late, which has no effect because it has lost the lease.
@@ -266,13 +271,15 @@ const LEASE_MS = 60_000;
 
   it('returns the routers waiting at other live replicas', async () => {
     const [one, two] = stores;
-    expect(await one.shareWaiting('a', ['r1', 'r2'], 2500)).toEqual([]);
-    expect(await two.shareWaiting('a', ['r3'], 2500)).toEqual(['r1', 'r2']);
-    expect(await two.shareWaiting('b', ['r4'], 2500)).toEqual([]);
-    await one.shareWaiting('a', ['r2'], 2500);
-    expect(await two.shareWaiting('a', ['r3'], 2500)).toEqual(['r2']);
-    await new Promise((resolve) => setTimeout(resolve, 2600));
-    expect(await two.shareWaiting('a', ['r3'], 2500)).toEqual([]);
+    const windowMs = 60_000;
+    expect(await one.shareWaiting('a', ['r1', 'r2'], windowMs)).toEqual([]);
+    expect(await two.shareWaiting('a', ['r3'], windowMs)).toEqual(['r1', 'r2']);
+    expect(await two.shareWaiting('b', ['r4'], windowMs)).toEqual([]);
+    await one.shareWaiting('a', ['r2'], windowMs);
+    expect(await two.shareWaiting('a', ['r3'], windowMs)).toEqual(['r2']);
+    // Backdate the rows instead of waiting for the window to pass.
+    await sql`UPDATE waiting_routers SET seen_at_ms = seen_at_ms - ${windowMs + 1}::bigint`.execute(db);
+    expect(await two.shareWaiting('a', ['r3'], windowMs)).toEqual([]);
   });
 
   it('detects an older replica that does not share member activity', async () => {

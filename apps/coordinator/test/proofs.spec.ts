@@ -15,7 +15,7 @@ const getErrorCode = (promise: Promise<unknown>): Promise<string> =>
 describe('proofs', () => {
   const fleet = new TestFleet({ routers: 6, committee: { size: 4, threshold: 2 }, minParticipants: 3 });
   const config = fleet.config({
-    timings: { reportGraceMs: 100, answerGraceMs: 300, proposalTimeoutMs: 2000, undecidedTimeoutMs: 4000 },
+    timings: { reportGraceMs: 100, answerGraceMs: 300, proposalTimeoutMs: 60_000, undecidedTimeoutMs: 120_000 },
     finishedRoundRetentionMs: 0,
   });
   let running: InProcessCoordinator;

@@ -44,7 +44,8 @@ describe('invalid contributions', () => {
       operatorRequest(fleet, fleet.operator, {
         action: 'start-round',
         cluster: fleet.cluster,
-        overrides: { duration_ms: 8000 },
+        // The round stays open for all tests until the fifth valid contribution fills it.
+        overrides: { max_participants: 5, duration_ms: 600_000 },
       }),
     );
     bodies = good.map((router) => router.build(open, 5));
@@ -236,10 +237,12 @@ describe('invalid contributions', () => {
   });
 
   it('counts rejections by reason and publishes the valid contributions', async () => {
+    const last = new HttpRouter(fleet.view, fleet.routers[7]);
+    await last.send(running.client, open, last.build(open, 5));
     expect((await running.client.roundStatus(fleet.cluster, 1, { waitMs: 20_000 }))?.phase).toBe('published');
     expect((await running.client.signal(fleet.cluster))?.signal).toMatchObject({
-      participant_count: 4,
-      reward_signals: { 'm1:t1': { total_samples: 20 } },
+      participant_count: 5,
+      reward_signals: { 'm1:t1': { total_samples: 25 } },
     });
     const text = await (await request(`${running.origin}/metrics`)).body.text();
     const count = (name: string) => Number(new RegExp(`^${name.replace(/[{}]/g, '\\$&')} (\\d+)`, 'm').exec(text)?.[1]);
@@ -251,9 +254,9 @@ describe('invalid contributions', () => {
     expect(count('secure_agg_failures_total{reason="stale_round"}')).toBe(3);
     expect(count('federation_failed_authentications')).toBe(7);
     expect(count('federation_malformed_messages')).toBe(10);
-    expect(count(`federated_reward_batches_total{cluster="${fleet.cluster}"}`)).toBe(4);
+    expect(count(`federated_reward_batches_total{cluster="${fleet.cluster}"}`)).toBe(5);
     expect(count(`federated_rounds_completed{cluster="${fleet.cluster}"}`)).toBe(1);
-    expect(count(`secure_agg_participants{cluster="${fleet.cluster}"}`)).toBe(4);
+    expect(count(`secure_agg_participants{cluster="${fleet.cluster}"}`)).toBe(5);
     expect(text).not.toMatch(/router-\d/);
   });
 

@@ -41,7 +41,8 @@ async function round(cluster: string, participants: number): Promise<void> {
   const start = operatorRequest(fleet, fleet.operator, {
     action: 'start-round',
     cluster: cluster as typeof other,
-    overrides: { duration_ms: 1500 },
+    // The round closes as soon as it is full.
+    overrides: { max_participants: participants, duration_ms: 600_000 },
   });
   const open = await client.startRound(cluster, start);
   const { round: number } = roundConfigMessage.decode(open.announcement.body);

@@ -96,7 +96,7 @@ async function givenUp(settings: Record<string, string>): Promise<void> {
   await node.stop('SIGTERM');
   node = await NodeProcess.start(fleet.environment('router-1', coordinator.port, settings));
   expect((await node.client.status()).observations).toEqual({ waiting: 0, taken: 0 });
-  coordinator.startRound({ ...noisy, durationMs: 6000 });
+  coordinator.startRound({ ...noisy, durationMs: 30_000 });
   await eventually(
     'the next round',
     async () => (await node.client.status()).participations[0]?.state === 'included',

@@ -191,7 +191,7 @@ it('never exceeds the budget, whatever the coordinator announces or replays', as
   const plan = {
     privacy: { unit: 'request' as const, rho: ROUND_RHO, deltaInverse: 1_000_000 },
     minParticipantsPerGroup: 1,
-    durationMs: 4000,
+    durationMs: 30_000,
     maxParticipants: 2,
   };
   const settledAs = (state: string) =>

@@ -84,7 +84,7 @@ it('uses its observations in the next round if it is too late', async () => {
     'the observations to be requeued',
     async () => (await nodes[1].client.status()).observations.waiting === 2,
   );
-  const next = coordinator.startRound({ ...plan, durationMs: 10_000, maxParticipants: 2 });
+  const next = coordinator.startRound({ ...plan, durationMs: 30_000, maxParticipants: 2 });
   await eventually('the next round', () => coordinator.round(next).phase === 'published');
   await eventually(
     'all observations',

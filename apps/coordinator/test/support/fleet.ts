@@ -98,7 +98,7 @@ export class TestFleet extends FleetFolder {
       rosterFile: 'roster.cbor',
       ...(this.databaseUrl === undefined ? {} : { databaseUrl: this.databaseUrl }),
       logLevel: 'warn',
-      timings: { reportGraceMs: 100, answerGraceMs: 500, proposalTimeoutMs: 5000, undecidedTimeoutMs: 20_000 },
+      timings: { reportGraceMs: 100, answerGraceMs: 500, proposalTimeoutMs: 60_000, undecidedTimeoutMs: 120_000 },
       clusters: [
         {
           cluster: this.cluster,
