@@ -67,22 +67,22 @@ const LEASE_MS = 60_000;
 
   it('replays a journal without hitting the idle timeout', async () => {
     const url = (server as TestPostgres).createDatabase();
-    // Prepare the database with the default timeout, because a busy machine can exceed 50 ms between two statements.
+    // Prepare the database with the default timeout, because migrations can pause between two statements.
     const setupPool = openPool(url, 2);
     await migrate(kyselyOn(setupPool), postgresTypes, migrations);
     await new PostgresLog(setupPool).turn(0, (turn) => turn.append([entry(1)]));
     await setupPool.end();
-    const pool = openPool(url, 2, { idle_in_transaction_session_timeout: 50 });
+    const pool = openPool(url, 2, { idle_in_transaction_session_timeout: 2000 });
     const impatient = new PostgresLog(pool);
     const slowly = async (entries: AsyncIterable<JournalEntry>) => {
-      await pause(300);
+      await pause(2500);
       return all(entries);
     };
     expect(await impatient.everything(slowly)).toHaveLength(1);
     await kyselyOn(pool).insertInto('backup_mark').values({ id: 1, made_at_ms: 1, assumed_numbers: null }).execute();
     const resumed = await impatient.turn(0, async (turn) => {
       await turn.backupMark();
-      await pause(300);
+      await pause(2500);
       return turn.newer(0);
     });
     expect(resumed.entries).toHaveLength(1);
