@@ -39,6 +39,8 @@ const ignored = [
   ...(args.some((arg) => arg.includes('slow') || arg === '--testPathPatterns=adversary') ? [] : [slowSpecs]),
   ...(unitOnly ? [serviceSpecs] : []),
   ...(tier === 'core' ? [readExtendedSpecs()] : []),
+  // Ignore the other specs instead of selecting these, so that path arguments narrow the tier further.
+  ...(tier === 'extended' ? [`^(?!.*${readExtendedSpecs()})`] : []),
 ];
 
 // Give the workers a large young generation, because most allocations in specs are short-lived. Collector threads would
@@ -49,7 +51,6 @@ await run([
   // Service specs mostly wait, but with more than three workers they miss their deadlines on two cores.
   ...(args.some((arg) => /^(-w|-i$|--maxWorkers|--runInBand)/.test(arg)) ? [] : [`--maxWorkers=${unitOnly ? 2 : 3}`]),
   ...(suite === 'services' ? [`--testPathPatterns=${serviceSpecs}`] : []),
-  ...(tier === 'extended' ? [`--testPathPatterns=${readExtendedSpecs()}`] : []),
   ...args,
   // This option must come last, because Jest treats any following arguments as more patterns.
   `--testPathIgnorePatterns=${ignored.join('|')}`,

@@ -22,3 +22,9 @@ describe('the jobs of the GitHub workflow', () => {
     expect(jobs.flatMap(listSpecs).sort()).toEqual(specs.sort());
   });
 });
+
+describe('a tier with a path argument', () => {
+  it('runs only the matching specs of that tier', () => {
+    expect(listSpecs('extended apps/parent')).toEqual(['apps/parent/test/killed.spec.ts']);
+  });
+});

@@ -6,7 +6,7 @@ import { findExecutable } from '../../src/files';
 import { type Buildah, exec } from './buildah';
 
 const RELEASE = 'bookworm';
-/** This is outside `secagg-tools`, because micromamba cannot create that environment if its directory exists. */
+/** The cache is outside `secagg-tools`, because micromamba cannot create an environment in an existing directory. */
 const CACHED_ROOT = join(homedir(), `.cache/secagg-debian-${RELEASE}`);
 /** The vfs storage driver copies the whole image for every stage and container, so omit what no step uses. */
 const UNUSED = ['dev', 'usr/share/doc', 'usr/share/locale', 'usr/share/man', 'var/cache/apt', 'var/lib/apt/lists'];
