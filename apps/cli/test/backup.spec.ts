@@ -40,6 +40,15 @@ async function restoreNode(dataDir: string, ...options: string[]): Promise<void>
   await fleet.startNode('router-3', { SECAGG_DATA_DIR: dataDir });
 }
 
+/**
+ * A restored coordinator rejects new rounds for one second. Wait for that, because the client's retry could come after
+ * the request has exceeded this fleet's short clock tolerance.
+ */
+async function startRoundAfterRestore(durationMs: number): Promise<number> {
+  await pause(1100);
+  return startRound(durationMs);
+}
+
 it('backs up a node and the coordinator during a round', async () => {
   await fleet.create([
     '--committee',
@@ -130,7 +139,7 @@ it('resumes a restored coordinator above any number it may have used', async () 
   await fleet.startCoordinator(plan, { port, timings, dataDir: 'data-coordinator-again' });
   expect(fleet.coordinator?.log()).toMatch(/restored from a backup/);
   await fleet.startEpoch();
-  const round = await startRound(8000);
+  const round = await startRoundAfterRestore(8000);
   expect(round).toBeGreaterThan(Math.max(...known, 4096));
   expect(await outcome(round)).toMatchObject({ phase: 'published' });
 });
@@ -153,7 +162,7 @@ it('honours --assume-rounds and rejects a clock that is behind the backup', asyn
   await secagg('restore', 'coordinator.backup', 'data-coordinator-stated', '--assume-rounds', '500000');
   await fleet.startCoordinator(plan, { port, timings, dataDir: 'data-coordinator-stated' });
   await fleet.startEpoch();
-  const round = await startRound(3000);
+  const round = await startRoundAfterRestore(3000);
   expect(round).toBeGreaterThan(500_000);
   // An open round would prevent the next test from starting one.
   await outcome(round);
@@ -179,7 +188,7 @@ it('detects a coordinator rollback and resumes above the answered rounds', async
     /seems to have forgotten a round/,
   );
   await fleet.startEpoch();
-  const next = await startRound(8000);
+  const next = await startRoundAfterRestore(8000);
   expect(next).toBeGreaterThan(lost);
   expect(await outcome(next)).toMatchObject({ phase: 'published' });
   expect(await secagg('evidence', 'list', fleet.origin, '--authority', 'fleet/authority.pub', '--json')).toMatchObject({

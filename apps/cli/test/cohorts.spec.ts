@@ -144,7 +144,7 @@ it('counts each round in exactly one verifiable total despite crashes', async ()
   if (east.coordinator) await kill(east.coordinator);
   await publish(west, 'm', 5);
   await eventually('the other one is counted', async () => requestsIn(await totals()).join() === '35,57');
-  expect((await fetch(`${parentUrl}/readyz`)).status).toBe(503);
+  await eventually('the parent to report the outage', async () => (await fetch(`${parentUrl}/readyz`)).status === 503);
   const { status, out } = await secagg('status', parentUrl);
   expect(status).toBe(2);
   expect(out).toMatch(/^parent of 2 cohorts: degraded$/m);
