@@ -17,10 +17,10 @@ import { type Logger } from 'pino';
 import { type Engine } from '../engine';
 import { storedContributions } from '../rounds/round-driver';
 
-/** No other replica will rediscover the evidence, so the replica that found it retries. */
 const MAX_ATTEMPTS = 10;
 const RETRY_INTERVAL_MS = 3000;
 
+/** Retries through a short database outage, because the same evidence may never be found again. */
 async function retryWhileUnavailable<T>(operation: () => Promise<T>): Promise<T> {
   for (let attempt = 1; ; attempt++) {
     try {
