@@ -151,7 +151,7 @@ const impureModules = [
   ]);
 
 /** The adversary tests of both apps replace protocol modules with these doubles (docs/adr/0031). */
-const adversaryDoubles = ['libs/protocol/test/support/(doubles|switched-off)$'];
+const adversaryDoubles = ['libs/protocol/test/support/(doubles|disabled-checks)$'];
 
 export default tseslint.config(
   {

@@ -13,7 +13,7 @@
 import { Journal } from '@secagg/journal';
 import { type CoordinatorEvent, type CoordinatorState, type Role, type Step } from '@secagg/protocol';
 import { type Bytes, decodeCanonical, encodeCanonical, SecaggError } from '@secagg/schema';
-import { encodeEntry, decodeEntry, keysReleasedBy, getRoundKey, roundsClosedBy } from './entries';
+import { encodeEntry, decodeEntry, keysReleasedBy, getRoundKey, roundsClosedBy } from './journal-entries';
 import { failpoint } from './failpoint';
 import {
   type JournalEntry,

@@ -21,7 +21,7 @@ import { epochInForce, freshnessOf, freshnessProblem, secondsLeft, waitingEnrolm
 import { SecaggError } from '@secagg/schema';
 import { type Logger } from 'pino';
 import { type Config, configSchema, type CoordinatorSettings, formatSetting } from './config';
-import { type Engine } from './engine';
+import { type RuntimeState } from './runtime-state';
 import { listInvalidSenders } from './fleet/invalid-inputs';
 import { AutoEpochs } from './fleet/epochs';
 import { MemberLiveness } from './fleet/member-liveness';
@@ -29,8 +29,8 @@ import { EvidenceRecorder } from './fleet/misbehaviour';
 import { Readiness } from './fleet/readiness';
 import { RouterActivity, WaitingRouters } from './fleet/routers';
 import { type Coordinator } from './handle';
-import { observe } from './observe';
-import { type Opened, openEngine } from './open-engine';
+import { attachLogsAndMetrics } from './logs-and-metrics';
+import { type LoadedState, loadState } from './load-state';
 import { budgetFigures } from './rounds/budget';
 import { LiveClusters, reload, type Reloading, applyClusters } from './rounds/clusters';
 import { HARD_CAP_BYTES } from './rounds/contributions';
@@ -78,11 +78,11 @@ async function openCoordinator(
     { name: 'log', stop: () => hasStarted && logger.info('coordinator has stopped') },
     { name: 'traces', stop: () => traces.stop() },
   );
-  const opened = await openEngine({ ...context, logger });
-  const { backend, engine } = opened;
+  const opened = await loadState({ ...context, logger });
+  const { backend, runtime } = opened;
   await start({ name: 'database', stop: () => backend.close() });
   const parts = wire({ ...context, logger }, opened, clusters, settings);
-  traceRounds(engine, traces);
+  traceRounds(runtime, traces);
   await start(
     parts.metrics,
     parts.replica?.clusters,
@@ -99,7 +99,7 @@ async function openCoordinator(
     parts.retention,
   );
   hasStarted = true;
-  const { journal, now } = engine;
+  const { journal, now } = runtime;
   const address = parts.face.address();
   logger.info(
     {
@@ -120,21 +120,21 @@ async function openCoordinator(
 /** Creates and connects the coordinator's parts without starting them. */
 function wire(
   { config, logger, environment, registry, ownsProcess }: ServiceContext<Config>,
-  { backend, engine, scores }: Opened,
+  { backend, runtime, scores }: LoadedState,
   clusters: LiveClusters,
   settings: Settings<object>,
 ) {
-  const { journal, store, now } = engine;
+  const { journal, store, now } = runtime;
   const closing = new AbortController();
   const metrics = createMetrics({ app: 'coordinator', processMetrics: ownsProcess });
   const waiting = new WaitingRouters();
   const routerActivity = new RouterActivity();
   const activeRouters = (cluster?: string) => routerActivity.countActive(now(), cluster);
-  const observer = observe(engine, metrics, logger, activeRouters);
+  const observer = attachLogsAndMetrics(runtime, metrics, logger, activeRouters);
   const { roundFailed, unexpected } = observer;
 
-  const misbehaviour = new EvidenceRecorder(engine, logger, metrics.misbehaviourProven);
-  const driver = new RoundDriver(engine, roundFailed);
+  const misbehaviour = new EvidenceRecorder(runtime, logger, metrics.misbehaviourProven);
+  const driver = new RoundDriver(runtime, roundFailed);
   const refreshScores = async (cluster: string) => {
     const named = await scores.refresh(journal.state.view, cluster);
     observer.routersNamed(cluster, named);
@@ -143,7 +143,7 @@ function wire(
     if (record.phase === 'published') await refreshScores(record.cluster);
     observer.roundFinished(record, round, result);
   };
-  const finisher = new RoundFinisher(engine, onFinished, roundFailed);
+  const finisher = new RoundFinisher(runtime, onFinished, roundFailed);
   const isOver = (key: string) => isFinal(journal.state.rounds.get(key)?.phase ?? 'published');
   const views = new ViewSource(store, isOver);
   journal.onEvent((event) => {
@@ -157,11 +157,11 @@ function wire(
   journal.onEvent(({ type }) => {
     if (type === 'fleet-updated') warnAboutSchedules();
   });
-  const checkFreshness = followFreshness(engine, logger);
-  const readiness = new Readiness(engine, clusters.all, closing.signal, logger, metrics);
-  const triggers = new RoundTriggers(engine, clusters.all, waiting, observer.roundRefused, observer.roundsPutOff);
+  const checkFreshness = followFreshness(runtime, logger);
+  const readiness = new Readiness(runtime, clusters.all, closing.signal, logger, metrics);
+  const triggers = new RoundTriggers(runtime, clusters.all, waiting, observer.roundRefused, observer.roundsPutOff);
   const memberLiveness = new MemberLiveness(now());
-  const served = new ServedSignals(engine, metrics);
+  const served = new ServedSignals(runtime, metrics);
   const parts = { clusters, waiting, routerActivity, memberLiveness, finisher, refreshScores };
   const refreshGauges = () => {
     checkFreshness();
@@ -175,7 +175,7 @@ function wire(
     metrics.privacyBudget(budgetFigures(journal.state, clusters.all, now()));
     const { view, epoch } = journal.state;
     metrics.expiresIn({
-      ...secondsLeft(journal.state, engine.context.identity.id, now()),
+      ...secondsLeft(journal.state, runtime.context.identity.id, now()),
       ...(epoch ? { epoch: (epoch.body.not_after_ms - now()) / 1000 } : {}),
     });
     const known = view.policy.clusters.map(({ cluster }) => cluster);
@@ -203,7 +203,7 @@ function wire(
   };
   const replica = backend.replica?.({
     ...parts,
-    engine,
+    runtime,
     take: (next) => applyClusters(reloading, next, 'another replica'),
     changedMs: statSync(configFile, { throwIfNoEntry: false })?.mtimeMs,
     roundFailed,
@@ -211,19 +211,19 @@ function wire(
   });
   const logins = new Logins(
     config.loginsFile === undefined ? () => [] : watchedLogins(formatSetting('loginsFile'), config.loginsFile),
-    engine.context.identity.secretKey,
+    runtime.context.identity.secretKey,
     now,
     (name) => certifiedLogin(journal.state, name, now()),
   );
-  const operations = createOperations(engine, {
+  const operations = createOperations(runtime, {
     ...parts,
     config,
     views,
     misbehaviour,
     scores,
     triggers,
-    proofs: new ProofSource(engine, finisher),
-    rounds: new RoundLister(engine),
+    proofs: new ProofSource(runtime, finisher),
+    rounds: new RoundLister(runtime),
     reload: () => reload(reloading),
     metrics,
     refreshGauges,
@@ -268,12 +268,12 @@ function wire(
     freshness: every('freshness', 1000, checkFreshness, true),
     readiness,
     epochs: config.autoEpochs
-      ? new AutoEpochs(engine, epochs, observer.epochStarted, unexpected, (...at) =>
+      ? new AutoEpochs(runtime, epochs, observer.epochStarted, unexpected, (...at) =>
           memberLiveness.isCommitteeLost(...at),
         )
       : undefined,
     triggers,
-    retention: retention(engine, config, unexpected),
+    retention: retention(runtime, config, unexpected),
   };
 }
 
@@ -290,7 +290,7 @@ function renewBefore({ epochLifetimeMs, epochSetupTimeoutMs, clusters }: Config)
 }
 
 /** Returns a function that logs when the fleet documents become current or stale. */
-function followFreshness({ journal, now }: Engine, logger: Logger): () => void {
+function followFreshness({ journal, now }: RuntimeState, logger: Logger): () => void {
   const log = new FreshnessLog(logger, {
     stale:
       'no round or epoch can start; publish the latest policy, roster and freshness statement (secagg fleet publish)',

@@ -3,7 +3,7 @@ import { onPostgres } from './support/on-postgres';
 onPostgres([
   'one-round',
   'outcomes',
-  'refusals',
+  'rejections',
   'plans',
   'fleet-and-epochs',
   'retention',

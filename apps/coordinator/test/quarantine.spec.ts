@@ -8,7 +8,7 @@ import { uniform } from '@secagg/testbed/random';
 import { pino } from 'pino';
 import { TestFleet } from './support/fleet';
 import { InProcessCoordinator } from './support/in-process';
-import { lies, routerTraffic, sampleSignals, unsafeBytes, encodeVector } from './support/lying-traffic';
+import { lies, routerTraffic, sampleSignals, unsafeBytes, encodeVector } from './support/malicious-traffic';
 import { HttpMember, HttpRouter, operatorRequest } from './support/parties';
 
 const QUARANTINE = 3;

@@ -18,7 +18,7 @@ import { TestPostgres } from '@secagg/testbed/postgres';
 import pg from 'pg';
 import { pino } from 'pino';
 import { type Config } from '../src/config';
-import { encodeEntry } from '../src/entries';
+import { encodeEntry } from '../src/journal-entries';
 import { openReplica } from '../src/replicas';
 import { kyselyOn, openPool } from '../src/replicas/connect';
 import { splitLaneCapacity, OpenRounds } from '../src/replicas/open-rounds';

@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { LocalFleet } from '@secagg/protocol';
 import { TestPostgres } from '@secagg/testbed/postgres';
-import { simulateWeeks, openFor } from './support/long-life';
+import { simulateWeeks, openFor } from './support/long-uptime';
 
 // The simulation takes ten minutes on a busy machine.
 jest.setTimeout(3_600_000);

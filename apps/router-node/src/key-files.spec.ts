@@ -5,7 +5,7 @@ import { atRest, identityPublicKey, sealIdentityKey } from '@secagg/crypto';
 import { readIdentityFile } from '@secagg/host';
 import { type FleetView } from '@secagg/protocol';
 import { type PartyId } from '@secagg/schema';
-import { useTestFolder } from '../test/support/test-folder';
+import { useTestFolder } from '../test/support/test-directory';
 import { OwnIdentity } from './key-files';
 
 const directory = useTestFolder();

@@ -8,7 +8,7 @@ import { messageType } from '../src/observations/otlp/definitions';
 import { TestFleet } from './support/fleet';
 import { NodeProcess } from './support/node-process';
 import { ownSums } from './support/own-sums';
-import { answerType } from './support/otlp-answers';
+import { answerType } from './support/otlp-responses';
 
 let fleet: TestFleet;
 let node: NodeProcess;

@@ -68,7 +68,7 @@ export {
   clusterBudget,
   effectiveBudget,
   type ExactRound,
-  mostCarriedInto,
+  getCarriedUnitsLimit,
   protectionStatement,
   type RoundLimits,
   type RouterLimits,
@@ -93,3 +93,4 @@ export * from './local/local-coordinator';
 export * from './local/local-member';
 export * from './local/local-router';
 export * from './local/contribution-json';
+export { decideTheSame, isByAccident, mostCarriedInto } from './deprecated';

@@ -17,7 +17,7 @@ import {
   askedToAbort,
   auditTranscript,
   type CoordinatorEvent,
-  decideTheSame,
+  isSameDecision,
   emptyCoordinator,
   evolveCoordinator,
   roundBinding,
@@ -237,9 +237,9 @@ describe('when members are given different abort reasons', () => {
     const { scenario } = divided(2);
     const [own, , other] = [...scenario.round.votes.values()].map(({ vote }) => vote.body);
     expect(Buffer.compare(own, other)).not.toBe(0);
-    expect(decideTheSame(own, other)).toBe(true);
+    expect(isSameDecision(own, other)).toBe(true);
     const elsewhere = voteBodyMessage.encode({ ...voteBodyMessage.decode(own), config_hash: random(32) });
-    expect(decideTheSame(own, elsewhere)).toBe(false);
+    expect(isSameDecision(own, elsewhere)).toBe(false);
   });
 
   it('aborts a round that an earlier release journalled as undecided', () => {

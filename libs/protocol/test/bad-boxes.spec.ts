@@ -7,7 +7,7 @@ import { type MemberIndex, type PartyId, type SealedBox, type SubsetMask, transf
 import { takeTransfers, transferSeeds } from '../src';
 import { boxAad, sealingInfo } from '../src/core/wire/bindings';
 import { MaliciousMember } from './support/malicious-member';
-import { decidedBy, openedBy } from './support/opened';
+import { decidedBy, openedBy } from './support/open-round';
 import { catchCode, committees, quietFleet, random, Scenario, type Work } from './support/scenario';
 import { flip, forge, decodeParts } from './support/tamper';
 

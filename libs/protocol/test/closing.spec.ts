@@ -19,7 +19,7 @@ import {
   signClosing,
   signDocument,
 } from '../src';
-import { getMemberIndex, openedBy, getViews } from './support/opened';
+import { getMemberIndex, openedBy, getViews } from './support/open-round';
 import { catchCode, quietFleet, Scenario } from './support/scenario';
 
 function closed() {

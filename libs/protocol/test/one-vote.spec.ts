@@ -16,7 +16,7 @@ import {
   voteAbort,
   voteReady,
 } from '../src';
-import { openedBy, getMemberIndex } from './support/opened';
+import { openedBy, getMemberIndex } from './support/open-round';
 import { catchCode, now, quietFleet, Scenario } from './support/scenario';
 
 /** Records the member's events and returns a function that rebuilds its state from them. */

@@ -13,9 +13,7 @@ jest.mock('../src/core/coordinator/open-sums', () => mockWatched('../src/core/co
 jest.mock('../src/core/coordinator/receive-contribution', () =>
   mockWatched('../src/core/coordinator/receive-contribution'),
 );
-jest.mock('../src/core/coordinator/show-contributions', () =>
-  mockWatched('../src/core/coordinator/show-contributions'),
-);
+jest.mock('../src/core/coordinator/member-views', () => mockWatched('../src/core/coordinator/member-views'));
 jest.mock('../src/core/coordinator/epochs', () => mockWatched('../src/core/coordinator/epochs'));
 jest.mock('../src/core/coordinator/decide-round', () => mockWatched('../src/core/coordinator/decide-round'));
 jest.mock('../src/core/coordinator/numbering', () => mockWatched('../src/core/coordinator/numbering'));

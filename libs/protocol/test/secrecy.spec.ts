@@ -6,7 +6,7 @@
 import { unpack, WordSum } from '@secagg/crypto';
 import { contributionMessage, type SubsetMask } from '@secagg/schema';
 import { type LocalMember, type OpenedViews } from '../src';
-import { openedBy } from './support/opened';
+import { openedBy } from './support/open-round';
 import { quietFleet, random, Scenario } from './support/scenario';
 
 const subsets = <T>(items: readonly T[], size: number): T[][] =>

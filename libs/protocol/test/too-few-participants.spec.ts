@@ -6,7 +6,7 @@ import { unitsToRho } from '@secagg/dp-noise';
 import { type Decision, decisionMessage, voteBodyMessage } from '@secagg/schema';
 import { auditTranscript, LocalFleet, voteAbort, worstCaseUnits } from '../src';
 import { decidedSet } from '../src/core/member/vote';
-import { getMemberIndex, openedBy } from './support/opened';
+import { getMemberIndex, openedBy } from './support/open-round';
 import { catchCode, now, quietFleet, random, Scenario } from './support/scenario';
 import { forge } from './support/tamper';
 

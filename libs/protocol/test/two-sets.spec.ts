@@ -29,7 +29,7 @@ import {
 } from '../src';
 import { roundBinding } from '../src/core/round/verified-round';
 import { getVoteSecret } from './support/malicious-member';
-import { getMemberIndex, openedBy, getViews } from './support/opened';
+import { getMemberIndex, openedBy, getViews } from './support/open-round';
 import { catchCode, quietFleet, Scenario } from './support/scenario';
 
 /**

@@ -12,7 +12,7 @@ import {
 } from '@secagg/protocol';
 import { certificateMessage, policyMessage, rosterMessage, type Signed } from '@secagg/schema';
 import { memoryJournal } from '../../test/support/memory-journal';
-import { type Engine } from '../engine';
+import { type RuntimeState } from '../runtime-state';
 import { AutoEpochs, epochNeeded } from './epochs';
 
 const start = Date.UTC(2026, 0, 1);
@@ -24,13 +24,13 @@ function setUp() {
   const clock = { now: start };
   const { state } = fleet.coordinator;
   const journal = memoryJournal(state);
-  const engine = { journal, changes: new Changes(), now: () => clock.now } as Pick<
-    Engine,
+  const runtime = { journal, changes: new Changes(), now: () => clock.now } as Pick<
+    RuntimeState,
     'journal' | 'changes' | 'now'
-  > as Engine;
+  > as RuntimeState;
   const started: [number, string][] = [];
   const epochs = new AutoEpochs(
-    engine,
+    runtime,
     settings,
     (epoch, why) => started.push([epoch, why]),
     (error) => {

@@ -2,7 +2,7 @@
 import { Watch } from '@secagg/host';
 import { certificateOf, type CoordinatorState, isOfNow, newestEpoch, startEpoch, verifyEpoch } from '@secagg/protocol';
 import { SecaggError } from '@secagg/schema';
-import { type Engine } from '../engine';
+import { type RuntimeState } from '../runtime-state';
 
 interface EpochSettings {
   /** The lifetime of an epoch. The policy may impose a shorter one. */
@@ -48,7 +48,7 @@ export class AutoEpochs extends Watch {
   private newest: { epoch: number; sinceMs: number } | undefined;
 
   constructor(
-    private readonly engine: Engine,
+    private readonly runtime: RuntimeState,
     private readonly settings: EpochSettings,
     private readonly onStarted: (epoch: number, why: string) => void,
     private readonly onError: (error: unknown) => void,
@@ -60,7 +60,7 @@ export class AutoEpochs extends Watch {
 
   /** Starts an epoch if one is needed and no setup is in progress. */
   async look(): Promise<void> {
-    const { journal, now } = this.engine;
+    const { journal, now } = this.runtime;
     let started: { epoch: number; why: string } | undefined;
     try {
       await journal.recordIfDue((state) => {
@@ -84,7 +84,7 @@ export class AutoEpochs extends Watch {
   }
 
   private isSetupInProgress(state: CoordinatorState): boolean {
-    const { now } = this.engine;
+    const { now } = this.runtime;
     const newest = newestEpoch(state);
     const pending = state.epochs.get(newest);
     if (!pending || pending.verified) return false;

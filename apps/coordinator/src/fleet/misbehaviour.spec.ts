@@ -3,7 +3,7 @@ import { defaultFields, SecaggError } from '@secagg/schema';
 import { random } from '@secagg/testbed/random';
 import { pino } from 'pino';
 import { memoryJournal } from '../../test/support/memory-journal';
-import { type Engine } from '../engine';
+import { type RuntimeState } from '../runtime-state';
 import { EvidenceRecorder } from './misbehaviour';
 
 const start = Date.UTC(2026, 0, 1);
@@ -60,14 +60,18 @@ describe('when the database fails while a disputed contribution is loaded', () =
         yield stored;
       },
     };
-    const engine = { journal: memoryJournal(fleet.coordinator.state), store, now: () => start } as unknown as Engine;
+    const runtime = {
+      journal: memoryJournal(fleet.coordinator.state),
+      store,
+      now: () => start,
+    } as unknown as RuntimeState;
 
     await new Promise((resolve, reject) => {
       const log = pino({ level: 'error' }, { write: (line) => line.includes('failed') && reject(new Error(line)) });
-      new EvidenceRecorder(engine, log, resolve);
+      new EvidenceRecorder(runtime, log, resolve);
     });
 
-    const [{ evidence }] = engine.journal.state.misbehaviour.values();
+    const [{ evidence }] = runtime.journal.state.misbehaviour.values();
     expect(verifyEvidence(fleet.authority.publicKey, evidence)).toMatchObject({
       kind: 'invalid-input',
       party: 'router-0',

@@ -14,7 +14,7 @@ import {
 } from '@secagg/protocol';
 import { type Bytes, type EvidenceKind, SecaggError } from '@secagg/schema';
 import { type Logger } from 'pino';
-import { type Engine } from '../engine';
+import { type RuntimeState } from '../runtime-state';
 import { storedContributions } from '../rounds/round-driver';
 
 const MAX_ATTEMPTS = 10;
@@ -36,11 +36,11 @@ async function retryWhileUnavailable<T>(operation: () => Promise<T>): Promise<T>
 export class EvidenceRecorder {
   /** @param proven Called for each new piece of evidence, to update the metric. */
   constructor(
-    private readonly engine: Engine,
+    private readonly runtime: RuntimeState,
     private readonly log: Logger,
     private readonly proven: (kind: EvidenceKind) => void,
   ) {
-    const { journal } = engine;
+    const { journal } = runtime;
     // A crash may have happened between storing a report and storing the evidence from its disputes.
     for (const key of journal.state.rounds.keys()) void this.settleDisputes(key);
     journal.onEvent((event, elsewhere) => {
@@ -57,7 +57,7 @@ export class EvidenceRecorder {
 
   /** Stores the evidence from a round's disputed proofs. Every replica does this, in case another one crashes first. */
   private async settleDisputes(key: string): Promise<void> {
-    const { journal, store } = this.engine;
+    const { journal, store } = this.runtime;
     const round = journal.state.rounds.get(key);
     const routers = round ? disputedRouters(round) : [];
     if (!round || routers.length === 0) return;
@@ -80,7 +80,7 @@ export class EvidenceRecorder {
    */
   private async storeWithRetry(evidence: Bytes): Promise<void> {
     try {
-      await retryWhileUnavailable(() => this.store(evidence, authorityKeysOf(this.engine.journal.state.view)));
+      await retryWhileUnavailable(() => this.store(evidence, authorityKeysOf(this.runtime.journal.state.view)));
     } catch (error) {
       this.log.error({ error }, 'failed to store evidence of misbehaviour');
     }
@@ -94,9 +94,9 @@ export class EvidenceRecorder {
    */
   async store(
     evidence: Bytes,
-    authority: Bytes | readonly Bytes[] = this.engine.journal.state.view.authorityKey,
+    authority: Bytes | readonly Bytes[] = this.runtime.journal.state.view.authorityKey,
   ): Promise<void> {
-    const { journal, now } = this.engine;
+    const { journal, now } = this.runtime;
     // Verify before taking the journal lock, because this can involve many signature checks.
     const proven = verifyEvidence(authority, evidence);
     const isNew = await journal.commit((state) => {

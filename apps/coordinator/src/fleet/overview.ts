@@ -10,7 +10,7 @@ import {
   waitingEnrolments,
 } from '@secagg/protocol';
 import { type ClusterPolicy, MIN_ROUTERS_WITHOUT_SAMPLING } from '@secagg/schema';
-import { type Engine } from '../engine';
+import { type RuntimeState } from '../runtime-state';
 import { budgetReport } from '../rounds/budget';
 import { type Found, type NextFacts, obstacles } from '../rounds/next-round';
 import { listWarnings } from '../rounds/plan-problems';
@@ -26,8 +26,12 @@ const RECENT_ROUNDS = 2;
 const iso = (ms: number): string => new Date(ms).toISOString();
 
 /** @param withParties Whether the caller may see which parties are present and which are missing. */
-export async function buildOverview(engine: Engine, sources: RouteParts, withParties: boolean): Promise<Overview> {
-  const { journal, context, now } = engine;
+export async function buildOverview(
+  runtime: RuntimeState,
+  sources: RouteParts,
+  withParties: boolean,
+): Promise<Overview> {
+  const { journal, context, now } = runtime;
   const { state } = journal;
   const { view } = state;
   const nowMs = now();

@@ -15,7 +15,7 @@ import {
 import { type CoordinatorReason, type NotReady } from '@secagg/schema';
 import { type Logger } from 'pino';
 import { type ClusterPlan, type TriggeredCluster } from '../cluster-config';
-import { type Engine } from '../engine';
+import { type RuntimeState } from '../runtime-state';
 import { planProblems, planProblemText } from '../rounds/plan-problems';
 
 type Problem = NotReady<CoordinatorReason>;
@@ -33,7 +33,7 @@ export class Readiness extends Watch {
   private planCache: { readonly view: FleetView; readonly problems: readonly Problem[] } | undefined;
 
   constructor(
-    private readonly engine: Engine,
+    private readonly runtime: RuntimeState,
     private readonly clusters: readonly TriggeredCluster[],
     private readonly closing: AbortSignal,
     logger: Logger,
@@ -52,7 +52,7 @@ export class Readiness extends Watch {
 
   /** Returns the known readiness problems without checking the store. */
   problems(): Problem[] {
-    const { journal, context, now } = this.engine;
+    const { journal, context, now } = this.runtime;
     const { state } = journal;
     const certificate = certificateProblem(state.view, context.identity, 'coordinator', now());
     return [
@@ -67,7 +67,7 @@ export class Readiness extends Watch {
   /** Checks that the store is writable, and returns any problems that prevent serving requests. */
   async checkStore(): Promise<Problem[]> {
     if (!this.storeCheck || performance.now() - this.storeCheck.atMs > STORE_CHECK_MS)
-      this.storeCheck = { atMs: performance.now(), done: this.engine.store.check() };
+      this.storeCheck = { atMs: performance.now(), done: this.runtime.store.check() };
     try {
       await this.storeCheck.done;
       this.isWritable = true;
@@ -95,7 +95,7 @@ export class Readiness extends Watch {
   private getNameProblems(view: FleetView): Problem[] {
     const planned = new Set<string>(this.clusters.map(({ plan }) => plan.cluster));
     const members = view.policy.clusters.flatMap((cluster) => (planned.has(cluster.cluster) ? cluster.members : []));
-    return nameProblems(view, { members }, this.engine.now());
+    return nameProblems(view, { members }, this.runtime.now());
   }
 }
 

@@ -7,7 +7,7 @@ import { setTimeout as pause } from 'node:timers/promises';
 import { getErrorMessage } from '@secagg/host';
 import { sql } from 'kysely';
 import pg from 'pg';
-import { type Backend, type BackendOptions, openJournal } from '../backend';
+import { type StorageBackend, type StorageOptions, openJournal } from '../storage-backend';
 import { type CoordinatorJournal } from '../journal';
 import { migrate, migrations, postgresTypes } from '../store/migrations';
 import {
@@ -42,7 +42,10 @@ const START_TIMEOUT_MS = 30_000;
 const MIGRATION_LOCK = 0x5ecac67;
 
 /** Throws a HostFault if the database rejects the connection or is unreachable for 30 seconds. */
-export async function openReplica(needs: BackendOptions, url: string): Promise<Backend & { intake: SharedIntake }> {
+export async function openReplica(
+  needs: StorageOptions,
+  url: string,
+): Promise<StorageBackend & { intake: SharedIntake }> {
   const { changes, logger, now } = needs;
   const journalPool = openPool(url, JOURNAL_CONNECTIONS);
   const storePool = openPool(url, STORE_CONNECTIONS);
@@ -66,13 +69,13 @@ export async function openReplica(needs: BackendOptions, url: string): Promise<B
       journal,
       intake,
       store,
-      replica: ({ engine, finisher, clusters, waiting, routerActivity, memberLiveness, unexpected, ...rest }) => ({
-        clusters: new ClusterShare(store, clusters, rest.take, engine.now, unexpected, rest.changedMs),
-        tasks: new TaskRunner(engine, store, finisher, needs.config.leaseMs, rest.roundFailed),
+      replica: ({ runtime, finisher, clusters, waiting, routerActivity, memberLiveness, unexpected, ...rest }) => ({
+        clusters: new ClusterShare(store, clusters, rest.take, runtime.now, unexpected, rest.changedMs),
+        tasks: new TaskRunner(runtime, store, finisher, needs.config.leaseMs, rest.roundFailed),
         hearing: [
           shareWaiting(store, waiting, clusters.all, unexpected),
-          shareActivity(store, memberLiveness, routerActivity, engine.now, unexpected),
-          followScores(engine, finisher, rest.refreshScores, unexpected),
+          shareActivity(store, memberLiveness, routerActivity, runtime.now, unexpected),
+          followScores(runtime, finisher, rest.refreshScores, unexpected),
         ],
       }),
       now: () => now() + offsetMs,

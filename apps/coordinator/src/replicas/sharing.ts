@@ -3,7 +3,7 @@ import { createHash } from 'node:crypto';
 import { ConfigError, every, type Part, Watch } from '@secagg/host';
 import { SecaggError } from '@secagg/schema';
 import { type TriggeredCluster } from '../cluster-config';
-import { type Engine } from '../engine';
+import { type RuntimeState } from '../runtime-state';
 import { type MemberLiveness } from '../fleet/member-liveness';
 import { type RouterActivity, type WaitingRouters } from '../fleet/routers';
 import { type LiveClusters, type OtherReplicas } from '../rounds/clusters';
@@ -178,7 +178,7 @@ const SCORES_EVERY_MS = 15_000;
  * window while it writes the round's record.
  */
 export function followScores(
-  { journal }: Pick<Engine, 'journal'>,
+  { journal }: Pick<RuntimeState, 'journal'>,
   finisher: Pick<RoundFinisher, 'written'>,
   refresh: (cluster: string) => Promise<void>,
   onError: (error: unknown) => void,

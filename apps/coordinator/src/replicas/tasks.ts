@@ -10,8 +10,8 @@ import {
 } from '@secagg/protocol';
 import { SecaggError } from '@secagg/schema';
 import { type Kysely, type RawBuilder, sql } from 'kysely';
-import { type Engine } from '../engine';
-import { getRoundKey } from '../entries';
+import { type RuntimeState } from '../runtime-state';
+import { getRoundKey } from '../journal-entries';
 import { isFinal } from '../rounds/live-rounds';
 import { publish, type RoundFinisher } from '../rounds/round-driver';
 import { type TaskChange } from '../store/journal-log';
@@ -87,7 +87,7 @@ export class TaskRunner implements Part {
    * @param onError Called when a task fails. The task is retried when its lease expires.
    */
   constructor(
-    private readonly engine: Engine,
+    private readonly runtime: RuntimeState,
     private readonly store: ReplicaStore,
     private readonly finisher: Pick<RoundFinisher, 'finishRound'>,
     private readonly leaseMs: number,
@@ -95,8 +95,8 @@ export class TaskRunner implements Part {
   ) {}
 
   start(): void {
-    this.engine.journal.onEvent((event) => {
-      if (getTaskChanges(event, this.engine.journal.state).length > 0) this.wake();
+    this.runtime.journal.onEvent((event) => {
+      if (getTaskChanges(event, this.runtime.journal.state).length > 0) this.wake();
     });
     this.timer = setInterval(() => this.wake(), POLL_MS);
     this.wake();
@@ -149,7 +149,7 @@ export class TaskRunner implements Part {
   }
 
   private async run(task: Task): Promise<void> {
-    const { journal } = this.engine;
+    const { journal } = this.runtime;
     // This replica may not have seen the event that queued the task yet.
     await journal.fresh();
     const round = journal.state.rounds.get(task.roundKey);
@@ -177,7 +177,7 @@ export class TaskRunner implements Part {
     const sums = Array.from({ length: round.verified.config.groups }, () => round.verified.cipher().newSum());
     for (const { group, words } of await this.store.partialSums(key)) sums[group].addPacked(words);
     try {
-      await publish(this.engine, key, round, sums);
+      await publish(this.runtime, key, round, sums);
     } finally {
       for (const sum of sums) sum.wipe();
     }

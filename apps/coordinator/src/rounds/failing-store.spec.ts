@@ -5,7 +5,7 @@ import { LocalFleet } from '@secagg/protocol';
 import { type Bytes, defaultFields, type PartyId } from '@secagg/schema';
 import { until } from '@secagg/testbed/wait';
 import { memoryJournal } from '../../test/support/memory-journal';
-import { type Engine } from '../engine';
+import { type RuntimeState } from '../runtime-state';
 import { type StoredContribution } from '../store/journal-log';
 import { type FinishedRound } from '../store/round-store';
 import { JournalIntake } from './contributions';
@@ -71,18 +71,18 @@ function answeredRound() {
     transcript: async () => undefined,
   };
   const journal = memoryJournal(coordinator.state);
-  const engine = {
+  const runtime = {
     journal,
     intake: new JournalIntake(journal),
     store,
     context: coordinator.context,
     changes: new Changes(),
     now: () => start + 1000,
-  } as unknown as Engine;
+  } as unknown as RuntimeState;
   const errors: string[] = [];
   const onError = (error: unknown) => void errors.push((error as Error).message);
-  const driver = new RoundDriver(engine, onError);
-  const finisher = new RoundFinisher(engine, async () => undefined, onError);
+  const driver = new RoundDriver(runtime, onError);
+  const finisher = new RoundFinisher(runtime, async () => undefined, onError);
   const phase = () => coordinator.state.rounds.get(key)?.phase;
   return { key, left, driver, finisher, errors, records, phase };
 }

@@ -32,7 +32,7 @@ import {
   transcriptMessage,
   voteBodyMessage,
 } from '@secagg/schema';
-import { type Engine } from '../engine';
+import { type RuntimeState } from '../runtime-state';
 import { isFinal, recordedStatus } from './live-rounds';
 import { type RoundFinisher } from './round-driver';
 import { type RoundStore } from '../store/round-store';
@@ -52,7 +52,7 @@ export class ProofSource {
   private reading: Promise<unknown> = Promise.resolve();
 
   constructor(
-    private readonly engine: Pick<Engine, 'journal' | 'store'>,
+    private readonly runtime: Pick<RuntimeState, 'journal' | 'store'>,
     private readonly finisher: Pick<RoundFinisher, 'transcript'>,
   ) {}
 
@@ -100,7 +100,7 @@ export class ProofSource {
   }
 
   private async build(key: string, cluster: ClusterHash, round: RoundNumber): Promise<ProvableRound> {
-    const { journal, store } = this.engine;
+    const { journal, store } = this.runtime;
     const settled = journal.reading();
     const live = journal.state.rounds.get(key);
     if (live?.decision) {

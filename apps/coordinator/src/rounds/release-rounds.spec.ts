@@ -1,7 +1,7 @@
 import { randomBytes } from 'node:crypto';
 import { type CoordinatorState, emptyCoordinator, LocalFleet } from '@secagg/protocol';
 import { memoryJournal } from '../../test/support/memory-journal';
-import { type Engine } from '../engine';
+import { type RuntimeState } from '../runtime-state';
 import { retention, RetentionClock } from './release-rounds';
 
 const DAY_MS = 86_400_000;
@@ -70,8 +70,8 @@ it('retains a round that a late vote decides just before release', async () => {
     pruneRecords: async () => 0,
   };
   const times = { finishedRoundRetentionMs: 0, transcriptRetentionMs: 0, recordRetentionMs: 0 };
-  const engine = { journal, store, now: () => nowMs } as unknown as Engine;
-  await retention(engine, times, (error) => {
+  const runtime = { journal, store, now: () => nowMs } as unknown as RuntimeState;
+  await retention(runtime, times, (error) => {
     throw error;
   }).release();
   expect([...rounds.keys()]).toEqual(['a/2']);

@@ -5,7 +5,7 @@
 import { every, type Part } from '@secagg/host';
 import { type CoordinatorState, releaseEpochs } from '@secagg/protocol';
 import { type Config } from '../config';
-import { type Engine } from '../engine';
+import { type RuntimeState } from '../runtime-state';
 import { TRUST_MS } from '../retention-limits';
 import { isFinal } from './live-rounds';
 
@@ -40,8 +40,12 @@ export class RetentionClock {
   }
 }
 
-async function releaseFinishedRounds(engine: Engine, retention: Retention, clock: RetentionClock): Promise<void> {
-  const { journal, store } = engine;
+async function releaseFinishedRounds(
+  runtime: RuntimeState,
+  retention: Retention,
+  clock: RetentionClock,
+): Promise<void> {
+  const { journal, store } = runtime;
   clock.sample();
   for (const [key, round] of [...journal.state.rounds]) {
     if (!isFinal(round.phase)) continue;
@@ -60,12 +64,12 @@ async function releaseFinishedRounds(engine: Engine, retention: Retention, clock
 
 /** Deletes expired data once a minute, or more often if finished rounds are retained for less than a minute. */
 export function retention(
-  engine: Engine,
+  runtime: RuntimeState,
   times: Retention,
   onError: (error: unknown) => void,
 ): Part & { release(): Promise<unknown> } {
   const everyMs = Math.min(60_000, Math.max(1000, times.finishedRoundRetentionMs));
-  const clock = new RetentionClock(engine.now);
-  const release = () => releaseFinishedRounds(engine, times, clock).catch(onError);
+  const clock = new RetentionClock(runtime.now);
+  const release = () => releaseFinishedRounds(runtime, times, clock).catch(onError);
   return { ...every('retention', everyMs, release), release };
 }

@@ -11,7 +11,7 @@ import {
 import { type CoordinatorMetrics } from '@secagg/metrics';
 import { type CoordinatorState, roundKey, type RoundState } from '@secagg/protocol';
 import { decisionMessage, type MemberIndex, type PartyId, voteBodyMessage } from '@secagg/schema';
-import { type Engine } from '../engine';
+import { type RuntimeState } from '../runtime-state';
 import { type FinishedRound, type RoundStore } from '../store/round-store';
 import { isFinal, getRoundStatus, waitOfPhase } from './live-rounds';
 
@@ -24,11 +24,11 @@ const MAX_CACHED_RESULTS = 2000;
 export class RoundLister {
   private readonly results = new Map<string, Result>();
 
-  constructor(private readonly engine: Pick<Engine, 'journal' | 'intake' | 'store'>) {}
+  constructor(private readonly runtime: Pick<RuntimeState, 'journal' | 'intake' | 'store'>) {}
 
   /** Returns up to `limit` rounds numbered below `before`, latest first. */
   async list(cluster: string, before: number, limit: number): Promise<ListedRound[]> {
-    const { journal, store } = this.engine;
+    const { journal, store } = this.runtime;
     const running = await this.running(journal.state, cluster, before);
     const finished = await store.finishedRounds(cluster, before, limit);
     const records = finished.filter(({ round }) => !running.some((live) => live.round === round));
@@ -42,7 +42,7 @@ export class RoundLister {
     );
     return Promise.all(
       found.map(async (live) => {
-        const { round, phase, contributions } = await getRoundStatus(this.engine.intake, live);
+        const { round, phase, contributions } = await getRoundStatus(this.runtime.intake, live);
         return { round, phase, finished_at: null, contributions, has_progress: true, advice: null, result: null };
       }),
     );
@@ -59,7 +59,7 @@ export class RoundLister {
         phase,
         finished_at: new Date(finishedAtMs).toISOString(),
         contributions,
-        has_progress: this.engine.journal.state.rounds.has(record.key),
+        has_progress: this.runtime.journal.state.rounds.has(record.key),
         advice: roundAdvice({ phase, result }, getAbortReason(record)),
         result,
       });
@@ -70,7 +70,7 @@ export class RoundLister {
   private async getResult({ key }: FinishedRound): Promise<Result> {
     const known = this.results.get(key);
     if (known !== undefined) return known;
-    const result = await summariseSignal(this.engine.store, key);
+    const result = await summariseSignal(this.runtime.store, key);
     this.results.set(key, result);
     if (this.results.size > MAX_CACHED_RESULTS) this.results.delete(this.results.keys().next().value as string);
     return result;
@@ -157,7 +157,7 @@ export class ServedSignals {
   private readonly shown = new Map<string, { readonly newest: number; readonly record?: FinishedRound }>();
 
   constructor(
-    private readonly engine: Pick<Engine, 'journal' | 'store'>,
+    private readonly runtime: Pick<RuntimeState, 'journal' | 'store'>,
     private readonly metrics: Pick<CoordinatorMetrics, 'lastRound' | 'signalServed'>,
   ) {}
 
@@ -169,7 +169,7 @@ export class ServedSignals {
 
   /** Loads new results. If the read fails or a round is still being written, the next call picks it up. */
   async refresh(): Promise<void> {
-    const { journal, store } = this.engine;
+    const { journal, store } = this.runtime;
     for (const [cluster, newest] of journal.state.latestRound) {
       const before = this.shown.get(cluster);
       if (before?.newest === newest) continue;

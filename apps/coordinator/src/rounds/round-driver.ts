@@ -27,8 +27,8 @@ import {
   type VerifiedDecision,
 } from '@secagg/protocol';
 import { type Bytes, decisionMessage, type PartyId, SecaggError, transcriptMessage } from '@secagg/schema';
-import { type Engine } from '../engine';
-import { getRoundKey } from '../entries';
+import { type RuntimeState } from '../runtime-state';
+import { getRoundKey } from '../journal-entries';
 import { type FinishedRound, type RoundOutput, type RoundStore } from '../store/round-store';
 import { isFinal } from './live-rounds';
 import { countRound } from '../fleet/scores';
@@ -44,11 +44,11 @@ export class RoundDriver extends Watch {
 
   /** @param onFailure Called when a round fails with a new error, but not when later ticks repeat that error. */
   constructor(
-    private readonly engine: Engine,
+    private readonly runtime: RuntimeState,
     private readonly onFailure: (error: unknown, key: string) => void,
   ) {
     super('rounds', TICK_MS);
-    engine.journal.onEvent((event) => this.after(event));
+    runtime.journal.onEvent((event) => this.after(event));
   }
 
   private after(event: CoordinatorEvent): void {
@@ -57,11 +57,11 @@ export class RoundDriver extends Watch {
   }
 
   look(): void {
-    for (const [key, round] of this.engine.journal.state.rounds) if (!isFinal(round.phase)) this.tick(key);
+    for (const [key, round] of this.runtime.journal.state.rounds) if (!isFinal(round.phase)) this.tick(key);
   }
 
   private tick(key: string): void {
-    const round = this.engine.journal.state.rounds.get(key);
+    const round = this.runtime.journal.state.rounds.get(key);
     if (!round || isFinal(round.phase)) {
       this.turns.delete(key);
       this.failures.delete(key);
@@ -84,14 +84,14 @@ export class RoundDriver extends Watch {
   }
 
   private async move(key: string): Promise<void> {
-    const { journal, intake, context, now } = this.engine;
+    const { journal, intake, context, now } = this.runtime;
     await journal.recordIfDue((state) => {
       const round = state.rounds.get(key);
       return round ? tickRound(state, context, key, now(), intake.known(key, round)) : [];
     });
     const round = journal.state.rounds.get(key);
     // On replicas the state has no sums, and background tasks aggregate and publish instead (replicas/tasks.ts).
-    if (round?.sums && isOpenable(round)) await publish(this.engine, key, round);
+    if (round?.sums && isOpenable(round)) await publish(this.runtime, key, round);
   }
 
   private failed(key: string, error: unknown): void {
@@ -104,8 +104,8 @@ export class RoundDriver extends Watch {
 
   /** Wakes polling members when the grace period expires and missing pieces are requested from the next holder. */
   private notifyTurnChange(key: string, round: RoundState): void {
-    const turn = answerTurn(round, this.engine.context, this.engine.now());
-    if (turn !== (this.turns.get(key) ?? turn)) this.engine.changes.notify('turn');
+    const turn = answerTurn(round, this.runtime.context, this.runtime.now());
+    if (turn !== (this.turns.get(key) ?? turn)) this.runtime.changes.notify('turn');
     this.turns.set(key, turn);
   }
 }
@@ -126,7 +126,7 @@ export async function storedContributions(
  * @param sums The sums of the round's ciphertexts. Required if the state does not contain them.
  */
 export async function publish(
-  { journal, store }: Pick<Engine, 'journal' | 'store'>,
+  { journal, store }: Pick<RuntimeState, 'journal' | 'store'>,
   key: string,
   round: RoundState,
   sums?: readonly CiphertextSum[],
@@ -136,7 +136,7 @@ export async function publish(
 }
 
 /** Emits a trace span for each round and each of its phases when it ends. */
-export function traceRounds({ journal, now }: Pick<Engine, 'journal' | 'now'>, traces: Traces): void {
+export function traceRounds({ journal, now }: Pick<RuntimeState, 'journal' | 'now'>, traces: Traces): void {
   const begun = new Map<string, { readonly phase: RoundState['phase']; readonly atMs: number }>();
   // If a phase began before this process started, trace only the remainder.
   for (const [key, { phase }] of journal.state.rounds) if (!isFinal(phase)) begun.set(key, { phase, atMs: now() });
@@ -186,7 +186,7 @@ export class RoundFinisher {
   private timer: NodeJS.Timeout | undefined;
 
   constructor(
-    private readonly engine: Engine,
+    private readonly runtime: RuntimeState,
     private readonly onFinished: (round: FinishedRound, state: RoundState, result?: PublishedResult) => Promise<void>,
     private readonly onError: (error: unknown, key: string) => void,
   ) {}
@@ -196,7 +196,7 @@ export class RoundFinisher {
    * round's last event.
    */
   watch(): void {
-    const { journal } = this.engine;
+    const { journal } = this.runtime;
     journal.onEvent((event) => {
       // Later attestations are not part of the record.
       if ('key' in event && event.type !== 'outcome-attested') this.finish(event.key);
@@ -216,7 +216,7 @@ export class RoundFinisher {
       await this.written(key);
       // The write that this request waited for may have cached the transcript.
       const { latest } = this;
-      return latest?.key === key && latest !== shared ? latest.body : this.engine.store.transcript(key);
+      return latest?.key === key && latest !== shared ? latest.body : this.runtime.store.transcript(key);
     };
     const shared: CachedTranscript = this.latest?.key === key ? this.latest : { key, body: read() };
     this.cache(shared);
@@ -259,13 +259,13 @@ export class RoundFinisher {
 
   /** Returns the round if it has finished but its stored record is missing or out of date. */
   private async unwritten(key: string): Promise<RoundState | undefined> {
-    const round = this.engine.journal.state.rounds.get(key);
+    const round = this.runtime.journal.state.rounds.get(key);
     if (!round || !isFinal(round.phase)) return undefined;
-    return (await this.engine.store.finishedRound(key))?.phase === round.phase ? undefined : round;
+    return (await this.runtime.store.finishedRound(key))?.phase === round.phase ? undefined : round;
   }
 
   private finish(key: string): void {
-    const phase = this.engine.journal.state.rounds.get(key)?.phase;
+    const phase = this.runtime.journal.state.rounds.get(key)?.phase;
     if (phase === undefined || !isFinal(phase) || this.running.has(key)) return;
     const finishing = this.finishWithRetry(key).finally(() => this.running.delete(key));
     this.running.set(key, finishing);
@@ -282,12 +282,12 @@ export class RoundFinisher {
         this.onError(error, key);
       }
       await pause(waitMs, undefined, { signal: this.ended.signal }).catch(() => undefined);
-      if (this.ended.signal.aborted || !this.engine.journal.state.rounds.has(key)) return;
+      if (this.ended.signal.aborted || !this.runtime.journal.state.rounds.has(key)) return;
     }
   }
 
   private async write(key: string, round: RoundState): Promise<void> {
-    const { journal, store, now } = this.engine;
+    const { journal, store, now } = this.runtime;
     await journal.reading()();
     const { cluster, round: number } = round.verified.config;
     const { phase, decision } = round;
@@ -311,7 +311,7 @@ export class RoundFinisher {
     key: string,
     round: RoundState,
   ): Promise<{ output: RoundOutput; scored?: SuspicionEvent; result?: PublishedResult }> {
-    const { journal, store } = this.engine;
+    const { journal, store } = this.runtime;
     const stored = await storedContributions(store, key, decidedRouters(round));
     const transcript = transcriptMessage.encode(buildTranscript(journal.state, key, stored));
     if (round.phase !== 'published') return { output: { transcript } };

@@ -1,5 +1,5 @@
 import { roundKey } from '@secagg/protocol';
-import { type Engine } from '../engine';
+import { type RuntimeState } from '../runtime-state';
 import { ServedSignals } from './results';
 
 const cluster = 'c0ffee';
@@ -14,7 +14,7 @@ function setUp(story: Scenario) {
       signal: { aggregation_round: round, timestamp: '2026-01-01T00:00:00.000Z', reward_signals: { 'a:b': {} } },
       withheld: [],
     });
-  const engine = {
+  const runtime = {
     journal: { state: { latestRound } },
     store: {
       finishedRound: (key: string) => {
@@ -28,12 +28,12 @@ function setUp(story: Scenario) {
         return Promise.resolve(round === 0 ? undefined : signalOf(round));
       },
     },
-  } as unknown as Engine;
+  } as unknown as RuntimeState;
   const metrics = {
     lastRound: (_cluster: string, atMs: number) => void told.push(atMs),
     signalServed: (_cluster: string, { atMs }: { atMs: number }) => expect(atMs).toBe(told.at(-1)),
   };
-  const served = new ServedSignals(engine, metrics);
+  const served = new ServedSignals(runtime, metrics);
   const next = async (how: Scenario[number]) => {
     story.push(how);
     latestRound.set(cluster, story.length);

@@ -1,7 +1,7 @@
 import { LocalFleet, runCommittee } from '@secagg/protocol';
 import { type Bytes, defaultFields } from '@secagg/schema';
 import { random } from '@secagg/testbed/random';
-import { type Engine } from '../engine';
+import { type RuntimeState } from '../runtime-state';
 import { type FinishedRound } from '../store/round-store';
 import { RoundFinisher } from './round-driver';
 
@@ -19,9 +19,9 @@ it('shares one transcript read, without caching misses or failures', async () =>
       return found.get(key);
     },
   };
-  const engine = { journal: { state: { rounds: new Map() } }, store } as unknown as Engine;
+  const runtime = { journal: { state: { rounds: new Map() } }, store } as unknown as RuntimeState;
   const shared = new RoundFinisher(
-    engine,
+    runtime,
     async () => undefined,
     (error) => {
       throw error;
@@ -60,8 +60,8 @@ function createPublishedRound() {
     transcript: () => Promise.reject(new Error('the transcript was read from the store')),
   };
   const journal = { state: coordinator.state, reading: () => async () => undefined };
-  const engine = { journal, store, now: Date.now } as unknown as Engine;
-  return { key, expected: coordinator.publish(key), finisher: new RoundFinisher(engine, jest.fn(), jest.fn()) };
+  const runtime = { journal, store, now: Date.now } as unknown as RuntimeState;
+  return { key, expected: coordinator.publish(key), finisher: new RoundFinisher(runtime, jest.fn(), jest.fn()) };
 }
 
 describe('a transcript that this process has written', () => {

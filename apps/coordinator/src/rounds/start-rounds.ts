@@ -4,7 +4,7 @@ import { asSecaggError } from '@secagg/http';
 import { announceRound, type CoordinatorEvent, type CoordinatorState, pastRounds, type Step } from '@secagg/protocol';
 import { type OpenRound, type ProblemCode, roundConfigMessage, type SecaggError, type Signed } from '@secagg/schema';
 import { type ClusterPlan, type Trigger, type TriggeredCluster } from '../cluster-config';
-import { type Engine } from '../engine';
+import { type RuntimeState } from '../runtime-state';
 import { type WaitingRouters } from '../fleet/routers';
 import { type UsedNonce } from '../store/journal-log';
 import { withAdaptiveMinimum } from './adaptive-minimum';
@@ -26,7 +26,7 @@ export class RoundTriggers extends Watch {
   private readonly reportedDeferrals = new Map<string, Deferral['reason'] | undefined>();
 
   constructor(
-    private readonly engine: Engine,
+    private readonly runtime: RuntimeState,
     private readonly clusters: readonly TriggeredCluster[],
     private readonly waiting: WaitingRouters,
     /** Called when a round cannot start, unless the error is the same as the cluster's previous one. */
@@ -35,7 +35,7 @@ export class RoundTriggers extends Watch {
     private readonly onDeferred: (cluster: string, found: Deferral | undefined) => void = () => undefined,
   ) {
     super('triggers', 100);
-    engine.journal.onEvent((event) => {
+    runtime.journal.onEvent((event) => {
       if (event.type !== 'round-announced') return;
       const { cluster } = roundConfigMessage.decode(event.announcement.body);
       this.waitedAtAnnouncement.set(cluster, waiting.countWaiting(cluster));
@@ -46,7 +46,7 @@ export class RoundTriggers extends Watch {
 
   /** Returns the status of a cluster's next round, or undefined if the cluster has no plan. */
   next(cluster: string): NextRound | undefined {
-    const { journal, now } = this.engine;
+    const { journal, now } = this.runtime;
     const found = this.clusters.find(({ plan }) => plan.cluster === cluster);
     const next = found && nextRound(journal.state, found, this.situation(journal.state, cluster));
     if (next?.atMs === undefined || next.putOff) return next;
@@ -55,14 +55,14 @@ export class RoundTriggers extends Watch {
 
   /** Starts any rounds that are due. */
   look(): void {
-    const { state } = this.engine.journal;
+    const { state } = this.runtime.journal;
     for (const { plan, trigger } of this.clusters)
       if (trigger.kind === 'interval') this.reportDeferral(state, plan.cluster);
     for (const { plan, trigger } of this.clusters) if (this.isDue(state, plan, trigger)) void this.run(plan, trigger);
   }
 
   private situation(state: CoordinatorState, cluster: string): Situation {
-    const nowMs = this.engine.now();
+    const nowMs = this.runtime.now();
     const atAnnouncement = this.waitedAtAnnouncement.get(cluster);
     return {
       lastMs: lastAnnouncedMs(state, cluster, nowMs),
@@ -83,7 +83,7 @@ export class RoundTriggers extends Watch {
   }
 
   private isDue(state: CoordinatorState, plan: ClusterPlan, trigger: Trigger): boolean {
-    const { now } = this.engine;
+    const { now } = this.runtime;
     const { cluster } = plan;
     const pauseMs = (this.notBeforeMs.get(cluster) ?? 0) - now();
     if (trigger.kind === 'manual' || (pauseMs > 0 && pauseMs <= RETRY_DELAY_MS)) return false;
@@ -95,14 +95,14 @@ export class RoundTriggers extends Watch {
 
   private async run(plan: ClusterPlan, trigger: Trigger): Promise<void> {
     const { cluster } = plan;
-    const { journal, now } = this.engine;
+    const { journal, now } = this.runtime;
     const startedMs = now();
     if (this.starting.has(cluster)) return;
     this.starting.add(cluster);
     try {
       // Check again on the latest state, because another replica may have started the round first.
       await journal.recordIfDue((state) =>
-        this.isDue(state, plan, trigger) ? createAnnouncementStep(this.engine, plan)(state).events : [],
+        this.isDue(state, plan, trigger) ? createAnnouncementStep(this.runtime, plan)(state).events : [],
       );
     } catch (error) {
       this.notBeforeMs.set(cluster, startedMs + RETRY_DELAY_MS);
@@ -127,7 +127,7 @@ function lastAnnouncedMs(state: CoordinatorState, cluster: string, nowMs: number
 
 /** Returns a journal step that announces the plan's next round. It throws the same errors as {@link startRound}. */
 export const createAnnouncementStep =
-  ({ context, now }: Pick<Engine, 'context' | 'now'>, plan: ClusterPlan, force = false) =>
+  ({ context, now }: Pick<RuntimeState, 'context' | 'now'>, plan: ClusterPlan, force = false) =>
   (state: CoordinatorState): Step<CoordinatorEvent, Signed> => {
     assertPlanAllowed(state.view, plan);
     return announceRound(state, context, withCost(state, withAdaptiveMinimum(state, plan), now()), now(), force);
@@ -139,13 +139,13 @@ export const createAnnouncementStep =
  * @param force Whether to start the round even if another is open.
  */
 export async function startRound(
-  engine: Pick<Engine, 'journal' | 'context' | 'now'>,
+  runtime: Pick<RuntimeState, 'journal' | 'context' | 'now'>,
   plan: ClusterPlan,
   nonce: UsedNonce,
   force: boolean,
 ): Promise<OpenRound> {
-  const { journal } = engine;
-  const announcement = await journal.commit(createAnnouncementStep(engine, plan, force), nonce);
+  const { journal } = runtime;
+  const announcement = await journal.commit(createAnnouncementStep(runtime, plan, force), nonce);
   const { cluster, round } = roundConfigMessage.decode(announcement.body);
   return toOpenRound(liveRound(journal.state, cluster, round));
 }

@@ -4,7 +4,7 @@ import { LocalFleet, roundKey, runCommittee } from '@secagg/protocol';
 import { accumulate, defaultFields, type SecaggError } from '@secagg/schema';
 import { memoryJournal } from '../../test/support/memory-journal';
 import { type Trigger } from '../cluster-config';
-import { type Engine } from '../engine';
+import { type RuntimeState } from '../runtime-state';
 import { WaitingRouters } from '../fleet/routers';
 import { type Interval, type Deferral } from './next-round';
 import { createAnnouncementStep, RoundTriggers } from './start-rounds';
@@ -31,10 +31,10 @@ function setUp(trigger: Trigger, withEpoch = true) {
   const clock = { now: start };
   const { state, context } = fleet.coordinator;
   const journal = memoryJournal(state);
-  const engine = { journal, context, changes: new Changes(), now: () => clock.now } as Pick<
-    Engine,
+  const runtime = { journal, context, changes: new Changes(), now: () => clock.now } as Pick<
+    RuntimeState,
     'journal' | 'context' | 'changes' | 'now'
-  > as Engine;
+  > as RuntimeState;
   const waiting = new WaitingRouters();
   const refusals: SecaggError[] = [];
   const told: (Deferral['reason'] | undefined)[] = [];
@@ -51,7 +51,7 @@ function setUp(trigger: Trigger, withEpoch = true) {
     durationMs: 1000,
   };
   const triggers = new RoundTriggers(
-    engine,
+    runtime,
     [{ plan, trigger }],
     waiting,
     (_cluster, problem) => refusals.push(problem),
@@ -69,7 +69,7 @@ function setUp(trigger: Trigger, withEpoch = true) {
   /** Announces a round as a forced operator request would. */
   const announce = (atMs: number) => fleet.announce(plan, start + atMs);
   const next = () => triggers.next(fleet.cluster);
-  const startElsewhere = () => journal.commit(createAnnouncementStep(engine, plan));
+  const startElsewhere = () => journal.commit(createAnnouncementStep(runtime, plan));
   const waits = () => [...(next()?.waitsFor ?? [])];
   return {
     fleet,

@@ -54,12 +54,12 @@ import {
   workMessage,
 } from '@secagg/schema';
 import { z } from 'zod';
-import { type Engine, pollState } from '../engine';
+import { type RuntimeState, pollState } from '../runtime-state';
 import { liveRound } from '../rounds/live-rounds';
 import { type RouteParts } from './route';
 
 export const committeeRoutes = (
-  { journal, context, changes, now }: Engine,
+  { journal, context, changes, now }: RuntimeState,
   { memberLiveness, views: source }: RouteParts,
 ): Operation[] => [
   // This route needs no authentication, because the response is public or encrypted and polling assigns no work.
@@ -202,7 +202,7 @@ interface Post<T> {
   ) => Step<CoordinatorEvent, unknown>;
 }
 
-type PostDependencies = Pick<Engine, 'journal' | 'now'>;
+type PostDependencies = Pick<RuntimeState, 'journal' | 'now'>;
 
 const post = <T>(
   { journal, now }: PostDependencies,
@@ -224,36 +224,36 @@ const post = <T>(
     },
   });
 
-const committeePosts = (engine: PostDependencies): Operation[] => [
-  post(engine, {
+const committeePosts = (runtime: PostDependencies): Operation[] => [
+  post(runtime, {
     name: 'report',
     summary: 'Report which contributions a member can use',
     request: signedCbor(reportMessage),
     read: (call) => readSigned(call, reportMessage),
     receive: receiveReport,
   }),
-  post(engine, {
+  post(runtime, {
     name: 'vote',
     summary: "Submit a member's single `ready` or `abort` vote for a round",
     request: cbor(voteMessage),
     read: (call) => readMessage(call, voteMessage),
     receive: receiveVote,
   }),
-  post(engine, {
+  post(runtime, {
     name: 'transfer',
     summary: 'Forward seeds to a member whose own boxes could not be used',
     request: signedCbor(transferMessage),
     read: (call, round) => readMessage(call, signedMessage, largestTransfer(round)),
     receive: receiveTransfer,
   }),
-  post(engine, {
+  post(runtime, {
     name: 'answer',
     summary: "Submit a member's answer to a decision: the requested keystream sums and their signed hashes",
     request: cbor(answerBodyMessage),
     read: (call, { verified }) => call.body(largestAnswer(verified)),
     receive: receiveAnswer,
   }),
-  post(engine, {
+  post(runtime, {
     name: 'outcome',
     summary: "Submit a member's attestation that it has recomputed the sums of a published round",
     request: cbor(signedMessage),

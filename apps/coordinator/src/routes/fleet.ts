@@ -30,10 +30,10 @@ import {
   SecaggError,
 } from '@secagg/schema';
 import { z } from 'zod';
-import { type Engine } from '../engine';
+import { type RuntimeState } from '../runtime-state';
 import { type RouteParts } from './route';
 
-export const fleetRoutes = ({ journal, now }: Engine, { misbehaviour }: RouteParts): Operation[] => [
+export const fleetRoutes = ({ journal, now }: RuntimeState, { misbehaviour }: RouteParts): Operation[] => [
   defineOperation({
     id: 'get-fleet',
     path: '/v1/fleet',

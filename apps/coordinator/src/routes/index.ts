@@ -8,7 +8,7 @@ import {
   pageOperations,
   sessionOperations,
 } from '@secagg/http';
-import { type Engine } from '../engine';
+import { type RuntimeState } from '../runtime-state';
 import { committeeRoutes } from './committee';
 import { fleetRoutes } from './fleet';
 import { operatorRoutes } from './operator-requests';
@@ -19,14 +19,14 @@ import { type RouteParts } from './route';
 const HOW_TO_LOG_IN =
   "To log in, run `secagg login link` on the machine that has the operator's key, and open the link that it prints.";
 
-export function createOperations(engine: Engine, parts: RouteParts): Operation[] {
+export function createOperations(runtime: RuntimeState, parts: RouteParts): Operation[] {
   const { metrics, readiness, logins } = parts;
   const routes = [roundRoutes, reportRoutes, committeeRoutes, fleetRoutes, operatorRoutes];
   const operations: Operation[] = [
-    ...routes.flatMap((createRoutes) => createRoutes(engine, parts)),
+    ...routes.flatMap((createRoutes) => createRoutes(runtime, parts)),
     ...sessionOperations({
       service: 'coordinator',
-      id: engine.context.identity.id,
+      id: runtime.context.identity.id,
       logins,
       advice: parts.config.loginsFile === undefined ? HOW_TO_LOG_IN : undefined,
     }),

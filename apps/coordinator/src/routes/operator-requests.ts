@@ -23,7 +23,7 @@ import {
   type Signed,
 } from '@secagg/schema';
 import { z } from 'zod';
-import { type Engine } from '../engine';
+import { type RuntimeState } from '../runtime-state';
 import { plannedCluster, withOverrides } from '../rounds/clusters';
 import { startRound } from '../rounds/start-rounds';
 import { type UsedNonce } from '../store/journal-log';
@@ -31,7 +31,7 @@ import { MAX_TOLERANCE_MS } from '../retention-limits';
 import { type RouteParts } from './route';
 
 export const operatorRoutes = (
-  { journal, context, now }: Engine,
+  { journal, context, now }: RuntimeState,
   { config, clusters, logins, reload }: RouteParts,
 ): Operation[] => [
   defineOperation({

@@ -28,7 +28,7 @@ import { coarsenFields } from '@secagg/crypto';
 import { documentsReport, epochInForce, isRenewalDue, planLayout } from '@secagg/protocol';
 import { clusterCatalogueSchema, suspicionReportSchema } from '@secagg/schema';
 import { z } from 'zod';
-import { type Engine } from '../engine';
+import { type RuntimeState } from '../runtime-state';
 import { listInvalidSenders } from '../fleet/invalid-inputs';
 import { buildOverview } from '../fleet/overview';
 import { ACTIVE_WINDOW_MS, eligibleRouters, requireCluster } from '../fleet/routers';
@@ -41,8 +41,8 @@ import { type RoundStore } from '../store/round-store';
 import { type RouteParts } from './route';
 import { describeProgress } from '../rounds/results';
 
-export function reportRoutes(engine: Engine, parts: RouteParts): Operation[] {
-  const { journal, intake, store, now } = engine;
+export function reportRoutes(runtime: RuntimeState, parts: RouteParts): Operation[] {
+  const { journal, intake, store, now } = runtime;
   const { readiness, rounds, waiting, routerActivity: heard, clusters, scores, refreshScores } = parts;
   return [
     defineOperation({
@@ -206,7 +206,7 @@ export function reportRoutes(engine: Engine, parts: RouteParts): Operation[] {
       summary: "Get the fleet's health and action items; logged-in callers also see which parties are present",
       replies: { 200: describeReply(json(overviewSchema), 'The overview') },
       handle: async ({ headers }) =>
-        jsonReply(await buildOverview(engine, parts, parts.logins.known(headers) !== undefined)),
+        jsonReply(await buildOverview(runtime, parts, parts.logins.known(headers) !== undefined)),
     }),
     getReadiness(
       'Check that the store, documents, certificate and plans allow rounds to run; an active epoch is not required, ' +

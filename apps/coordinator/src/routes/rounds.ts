@@ -45,7 +45,7 @@ import {
   withholdNoisyValues,
 } from '@secagg/schema';
 import { z } from 'zod';
-import { type Engine, pollState } from '../engine';
+import { type RuntimeState, pollState } from '../runtime-state';
 import { requireCluster } from '../fleet/routers';
 import { claimedRouter, largestContribution } from '../rounds/contributions';
 import { isFinal, knownRound, liveRound, openRoundAfter, recordedStatus, getRoundStatus } from '../rounds/live-rounds';
@@ -53,7 +53,7 @@ import { type Deferral } from '../rounds/next-round';
 import { type RouteParts } from './route';
 
 export const roundRoutes = (
-  { journal, changes, intake, context, store, now }: Engine,
+  { journal, changes, intake, context, store, now }: RuntimeState,
   { metrics, routerActivity, waiting, triggers, proofs, finisher }: RouteParts,
 ): Operation[] => [
   // This is the hot path. The body is read once, verified and stored unchanged, and the receipt is sent once it is

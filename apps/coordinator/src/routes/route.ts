@@ -13,7 +13,7 @@ import { type RoundLister, type ServedSignals } from '../rounds/results';
 import { type RoundFinisher } from '../rounds/round-driver';
 import { type RoundTriggers } from '../rounds/start-rounds';
 
-/** The services that operations use in addition to the engine. */
+/** The services that operations use in addition to the runtime state. */
 export interface RouteParts {
   readonly readiness: Readiness;
   readonly clusters: LiveClusters;

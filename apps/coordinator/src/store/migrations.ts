@@ -2,7 +2,7 @@
 import { type CoordinatorEvent } from '@secagg/protocol';
 import { type Bytes, decodeCanonical, encodeCanonical } from '@secagg/schema';
 import { type Kysely, sql } from 'kysely';
-import { getEntryKey } from '../entries';
+import { getEntryKey } from '../journal-entries';
 import { failpoint } from '../failpoint';
 import { CONTRIBUTIONS_APART, JOURNAL_LOCK } from './journal-log';
 import { type Tables } from './tables';

@@ -5,7 +5,7 @@ import { computePublishedPriors } from '@secagg/routing';
 import { defaultFields } from '@secagg/schema';
 import { Database } from '@secagg/journal/sqlite';
 import { pino } from 'pino';
-import { useTestFolder } from '../../test/support/test-folder';
+import { useTestFolder } from '../../test/support/test-directory';
 import { OwnRequests } from '../store/own-requests';
 import { observationMigrations } from '../store/observation-migrations';
 import { type KnownRound, RoundHistory } from '../store/round-history';

@@ -16,7 +16,7 @@ import {
   type Total,
 } from '@secagg/schema';
 import { pino } from 'pino';
-import { useTestFolder } from '../../test/support/test-folder';
+import { useTestFolder } from '../../test/support/test-directory';
 import { CountedRounds, type KnownRound, RoundHistory } from '../store/round-history';
 import { routerMigrations } from '../store/router-migrations';
 import { followTotals, acceptTotal } from './totals';

@@ -35,7 +35,7 @@ import { untilOnRoster } from '../fleet/enrolment';
 import { EpochManager, type Item, seat, sign } from './epochs';
 import { type Member, memberState } from './member';
 import { OpenedRounds, type UnverifiedRound } from './opened-rounds';
-import { SeenWork } from '../fleet/unsigned-answers';
+import { SeenWork } from '../fleet/unsigned-responses';
 import { audit } from '../fleet/audit';
 
 const MAX_LOGGED_REJECTIONS = 1000;

@@ -5,7 +5,7 @@ import { createStoreKey } from '@secagg/host';
 import { LocalFleet, type MemberEvent, memberRole, takeSeat } from '@secagg/protocol';
 import { decodeCanonical, defaultFields, encodeCanonical, type WorkItem } from '@secagg/schema';
 import { storedSecret } from '../../test/support/stored-secret';
-import { useTestFolder } from '../../test/support/test-folder';
+import { useTestFolder } from '../../test/support/test-directory';
 import { openCommitteeStore } from '../store/committee-store';
 
 const random = (length: number) => new Uint8Array(randomBytes(length));

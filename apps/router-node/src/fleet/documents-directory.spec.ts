@@ -2,7 +2,7 @@ import { renameSync, symlinkSync, unlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { SecaggError, signedMessage } from '@secagg/schema';
 import { pino } from 'pino';
-import { useTestFolder } from '../../test/support/test-folder';
+import { useTestFolder } from '../../test/support/test-directory';
 import { DocumentsDirectory } from './freshness-watch';
 
 const directory = useTestFolder();

@@ -4,7 +4,7 @@ import { createMetrics } from '@secagg/metrics';
 import { evidenceOfTwo, LocalFleet, signDocument } from '@secagg/protocol';
 import { type PartyId, receiptMessage, SecaggError } from '@secagg/schema';
 import { pino } from 'pino';
-import { useTestFolder } from '../../test/support/test-folder';
+import { useTestFolder } from '../../test/support/test-directory';
 import { Database } from '@secagg/journal/sqlite';
 import { MisbehaviourTable } from '../store/evidence';
 import { routerMigrations } from '../store/router-migrations';

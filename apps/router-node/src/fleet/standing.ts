@@ -1,6 +1,6 @@
 /** Stores evidence of other parties' misbehaviour, and checks whether the policy excludes a party because of it. */
 import { failureFields } from '@secagg/host';
-import { type FleetView, isByAccident, ProvenMisbehaviour, verifyEvidence } from '@secagg/protocol';
+import { type FleetView, canBeAccidental, ProvenMisbehaviour, verifyEvidence } from '@secagg/protocol';
 import { type EvidenceKind, type PartyId, SecaggError } from '@secagg/schema';
 import { type Logger } from 'pino';
 import { type RouterNodeMetrics } from '@secagg/metrics';
@@ -52,7 +52,7 @@ export class Standing {
   check(view: FleetView, party: string): void {
     if (view.policy.misbehaviour !== 'exclude') return;
     const key = view.certificates.get(party as PartyId)?.public_key;
-    if (key && this.table.listKinds(party, key).some((kind) => !isByAccident(kind as EvidenceKind))) {
+    if (key && this.table.listKinds(party, key).some((kind) => !canBeAccidental(kind as EvidenceKind))) {
       throw new SecaggError('excluded', `${party} is excluded for proven misbehaviour`, {
         party,
         check: 'standing.excluded',

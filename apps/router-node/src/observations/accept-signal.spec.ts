@@ -1,7 +1,7 @@
 import { statisticsOf } from '@secagg/priors';
 import { defaultFields, type RoundConfig, SignalAccumulator } from '@secagg/schema';
 import { release } from '../../test/support/stored-observations';
-import { useTestFolder } from '../../test/support/test-folder';
+import { useTestFolder } from '../../test/support/test-directory';
 import { type ObservationTables, openObservationTables } from '../store/observation-tables';
 import { acceptSignal } from './accept-signal';
 import { chooseData } from './choose-data';

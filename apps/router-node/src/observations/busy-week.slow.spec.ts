@@ -1,5 +1,5 @@
 import { measureGrowth, measureWorstError, simulateBusyWeek } from '../../test/support/busy-week';
-import { useTestFolder } from '../../test/support/test-folder';
+import { useTestFolder } from '../../test/support/test-directory';
 
 const directory = useTestFolder();
 const TIMEOUT_MS = 4 * 3_600_000;

@@ -11,7 +11,7 @@ import fc from 'fast-check';
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { readWaiting, release } from '../../test/support/stored-observations';
-import { useTestFolder } from '../../test/support/test-folder';
+import { useTestFolder } from '../../test/support/test-directory';
 import { type ObservationTables, openObservationTables } from '../store/observation-tables';
 import { chooseData as chooseDataUnder, type TakingRules } from './choose-data';
 

@@ -1,6 +1,6 @@
 import { type RewardObservation } from '@secagg/schema';
 import { claim } from '../../test/support/stored-observations';
-import { useTestFolder } from '../../test/support/test-folder';
+import { useTestFolder } from '../../test/support/test-directory';
 import { type ObservationTables, openObservationTables } from '../store/observation-tables';
 import { idsOfLitellm, idsOfPlain, idsOfSpan, type IncomingRow, scoredRequest } from './rows';
 import { DEFAULT_BOUNDS } from './values';

@@ -2,7 +2,7 @@
 import { parseObservation, type RewardObservation, SecaggError } from '@secagg/schema';
 import { FeedbackCollector } from '../routing/feedback';
 import { type ObservationTables } from '../store/observation-tables';
-import { AnswerBuilder } from './answer';
+import { AnswerBuilder } from './ingest-response';
 import { type ParsedRow, readJsonRows } from './json-rows';
 import { type Aliases } from '../aliases';
 import { type BatchOutcome, MAX_BATCH, type RawBatch } from './messages';

@@ -9,7 +9,7 @@ import {
   type OpenRound,
   type RewardObservation,
 } from '@secagg/schema';
-import { useTestFolder } from '../../test/support/test-folder';
+import { useTestFolder } from '../../test/support/test-directory';
 import { NO_ALIASES } from '../aliases';
 import { DEFAULT_BOUNDS } from './values';
 import { ObservationService } from './observation-service';

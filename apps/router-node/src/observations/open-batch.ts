@@ -5,7 +5,7 @@ import { SecaggError } from '@secagg/schema';
 import { annotatePayload, annotateSpan } from '../routing/call-details';
 import { FeedbackCollector } from '../routing/feedback';
 import { addPayloadRankingId, addSpanRankingId } from '../routing/reported-ranking';
-import { AnswerBuilder } from './answer';
+import { AnswerBuilder } from './ingest-response';
 import { jsonReader, type ParsedRow, type RowReader } from './json-rows';
 import { mapPayload } from './litellm';
 import { type Names } from './names';

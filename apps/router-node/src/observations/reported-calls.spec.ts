@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import { type IngestAnswer } from '@secagg/client';
 import { messageType } from './otlp/definitions';
 import { sumsIn } from '../../test/support/own-sums';
-import { useTestFolder } from '../../test/support/test-folder';
+import { useTestFolder } from '../../test/support/test-directory';
 import { createAliases, NO_ALIASES } from '../aliases';
 import { createNames } from './names';
 import { DEFAULT_BOUNDS } from './values';

@@ -2,7 +2,7 @@ import { createHash } from 'node:crypto';
 import { addStatistics, noOwnStatistics } from '@secagg/priors';
 import { type RewardObservation } from '@secagg/schema';
 import { claim, readWaiting, release } from '../../test/support/stored-observations';
-import { useTestFolder } from '../../test/support/test-folder';
+import { useTestFolder } from '../../test/support/test-directory';
 import { dropSomeExpired } from '../store/expiry';
 import { type ObservationTables, openObservationTables } from '../store/observation-tables';
 import { parseAliases } from '../aliases';

@@ -3,7 +3,7 @@ import { type AnsweredTurn, type CallOutcome } from '@secagg/routing';
 import {
   describeFirstIssue,
   type RewardObservation,
-  sayWhatIsMissing,
+  missingFieldMessage,
   SecaggError,
   withoutNulls,
 } from '@secagg/schema';
@@ -80,7 +80,7 @@ export const reportedScore = z.strictObject({
 });
 
 export function mapScore(value: unknown): Row {
-  const result = reportedScore.safeParse(withoutNulls(value), sayWhatIsMissing);
+  const result = reportedScore.safeParse(withoutNulls(value), missingFieldMessage);
   if (!result.success) {
     const { path, message } = describeFirstIssue(result.error);
     throw new SecaggError('invalid', `score ${path}: ${message}`, { path });

@@ -18,7 +18,7 @@ import {
 } from '@secagg/protocol';
 import { type InclusionProof, type RoundStatus, type SecaggError, type Signed } from '@secagg/schema';
 import { assertSecaggError, isTransient } from '../connection/coordinator-contact';
-import { pollRoundStatus, isReportedFinished, ElapsedBackoff, type ReportedStatus } from '../fleet/unsigned-answers';
+import { pollRoundStatus, isReportedFinished, ElapsedBackoff, type ReportedStatus } from '../fleet/unsigned-responses';
 import { type Router, getRouterState } from './router';
 import {
   checkOneDecision,

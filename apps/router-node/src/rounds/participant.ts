@@ -16,7 +16,7 @@ import {
 import { type OpenRound, roundConfigMessage, SecaggError } from '@secagg/schema';
 import { assertSecaggError, isTransient } from '../connection/coordinator-contact';
 import { untilOnRoster } from '../fleet/enrolment';
-import { getRejectionDelayMs, isRejectionFinal, RoundCursor } from '../fleet/unsigned-answers';
+import { getRejectionDelayMs, isRejectionFinal, RoundCursor } from '../fleet/unsigned-responses';
 import { showBudget } from './budget';
 import { RoundFollower } from './follow-round';
 import { enterRound } from './join-round';

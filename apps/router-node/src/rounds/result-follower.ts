@@ -15,7 +15,7 @@ import {
 import { type DecisionProof, roundConfigMessage, type Signed } from '@secagg/schema';
 import { audit } from '../fleet/audit';
 import { assertSecaggError, isTransient } from '../connection/coordinator-contact';
-import { pollRoundStatus, isReportedFinished, ElapsedBackoff } from '../fleet/unsigned-answers';
+import { pollRoundStatus, isReportedFinished, ElapsedBackoff } from '../fleet/unsigned-responses';
 import { announceResult, storeResult, needsRecord, type Result, buildResult, tryAttested } from './results';
 import { type Router, getRouterState } from './router';
 

@@ -7,7 +7,7 @@ import { failureFields } from '@secagg/host';
 import {
   answeredRound,
   authorityOfRecord,
-  decideTheSame,
+  isSameDecision,
   decisionProofOf,
   inclusionProof,
   listOfTranscript,
@@ -144,7 +144,7 @@ export function acceptDecision(router: Router, bytes: Uint8Array): AcceptedDecis
  */
 export function checkOneDecision({ store, log }: Router, key: string, body: Uint8Array): void {
   const held = store.decided.decisionBody(key);
-  if (!held || decideTheSame(held, body)) return;
+  if (!held || isSameDecision(held, body)) return;
   log.error(ofRoundKey(key), 'quorums have signed two decisions on one round, so at least t members are corrupt');
   throw new SecaggError('duplicate', 'a different decision on this round has already been verified', { key });
 }

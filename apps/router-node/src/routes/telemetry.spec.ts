@@ -1,5 +1,5 @@
 import { type ProblemCode, SecaggError } from '@secagg/schema';
-import { answerType } from '../../test/support/otlp-answers';
+import { answerType } from '../../test/support/otlp-responses';
 import { encodeResponse, statusBody } from './telemetry';
 
 it.each<[ProblemCode, number]>([

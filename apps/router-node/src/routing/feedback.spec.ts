@@ -1,5 +1,5 @@
 import { addStatistics, noOwnStatistics, statisticsOf } from '@secagg/priors';
-import { useTestFolder } from '../../test/support/test-folder';
+import { useTestFolder } from '../../test/support/test-directory';
 import { type ObservationStoreOptions } from '../observations/messages';
 import { createAliases, NO_ALIASES } from '../aliases';
 import { createNames } from '../observations/names';

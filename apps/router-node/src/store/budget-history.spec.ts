@@ -2,7 +2,7 @@ import { join } from 'node:path';
 import { applyLedgerEvent, type Budget, emptyLedger, ledgerBalance, type LedgerEvent } from '@secagg/dp-noise';
 import { type RouterEvent } from '@secagg/protocol';
 import { Database } from '@secagg/journal/sqlite';
-import { useTestFolder } from '../../test/support/test-folder';
+import { useTestFolder } from '../../test/support/test-directory';
 import { BudgetHistory, type LedgerEntry } from './budget-history';
 import { routerMigrations } from './router-migrations';
 

@@ -3,7 +3,7 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { Database } from '@secagg/journal/sqlite';
 import { addStatistics, noOwnStatistics, statisticsOf } from '@secagg/priors';
-import { useTestFolder } from '../../test/support/test-folder';
+import { useTestFolder } from '../../test/support/test-directory';
 import { RowAdder } from '../observations/row-adder';
 import { idsOfPlain, type IncomingRow, scoredRequest } from '../observations/rows';
 import { addToPart, type CallerParts, removeFailures, sumParts, UNATTRIBUTED } from './caller-parts';

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { Database } from '@secagg/journal/sqlite';
 import { TOTALS } from '@secagg/priors';
 import { type CountedRound, createClusterHash, defaultFields, type RoundNumber } from '@secagg/schema';
-import { useTestFolder } from '../../test/support/test-folder';
+import { useTestFolder } from '../../test/support/test-directory';
 import { CountedRounds, RoundHistory } from './round-history';
 import { routerMigrations } from './router-migrations';
 

@@ -1,6 +1,6 @@
 import { join } from 'node:path';
 import { pino } from 'pino';
-import { useTestFolder } from '../../test/support/test-folder';
+import { useTestFolder } from '../../test/support/test-directory';
 import { Database } from '@secagg/journal/sqlite';
 import { type DataRelease, DataReleases, DataReleaseTable } from './data-releases';
 import { routerMigrations } from './router-migrations';

@@ -1,6 +1,6 @@
 import { join } from 'node:path';
 import { type DecisionProof, type Signed } from '@secagg/schema';
-import { useTestFolder } from '../../test/support/test-folder';
+import { useTestFolder } from '../../test/support/test-directory';
 import { Database } from '@secagg/journal/sqlite';
 import { DecidedRoundTable } from './decided-rounds';
 import { EvidenceTable } from './evidence';

@@ -3,7 +3,7 @@ import { Database } from '@secagg/journal/sqlite';
 import { type RewardObservation } from '@secagg/schema';
 import { sumsIn } from '../../test/support/own-sums';
 import { readWaiting } from '../../test/support/stored-observations';
-import { useTestFolder } from '../../test/support/test-folder';
+import { useTestFolder } from '../../test/support/test-directory';
 import { RowAdder } from '../observations/row-adder';
 import { idsOfLitellm, idsOfSpan, type IncomingRow, scoredRequest } from '../observations/rows';
 import { type RequestIds } from './request-ids';

@@ -3,7 +3,7 @@ import { type Database as Driver } from 'libsql';
 import Libsql from 'libsql';
 import { join } from 'node:path';
 import { claim, release } from '../../test/support/stored-observations';
-import { useTestFolder } from '../../test/support/test-folder';
+import { useTestFolder } from '../../test/support/test-directory';
 import { Database, type SqlValue } from '@secagg/journal/sqlite';
 import { defaultFields, type RoundConfig } from '@secagg/schema';
 import { chooseData } from '../observations/choose-data';

@@ -1,4 +1,4 @@
-import { useTestFolder } from '../../test/support/test-folder';
+import { useTestFolder } from '../../test/support/test-directory';
 import { openObservationTables } from './observation-tables';
 
 const directory = useTestFolder();

@@ -1,6 +1,6 @@
 import { statisticsOf } from '@secagg/priors';
 import { claim } from '../../test/support/stored-observations';
-import { useTestFolder } from '../../test/support/test-folder';
+import { useTestFolder } from '../../test/support/test-directory';
 import { parseAliases } from '../aliases';
 import { idsOfPlain, scoredRequest } from '../observations/rows';
 import { type ObservationTables, openObservationTables } from './observation-tables';

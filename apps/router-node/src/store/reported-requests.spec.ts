@@ -1,6 +1,6 @@
 import { join } from 'node:path';
 import { Database } from '@secagg/journal/sqlite';
-import { useTestFolder } from '../../test/support/test-folder';
+import { useTestFolder } from '../../test/support/test-directory';
 import { idsOfLitellm, idsOfPlain, scoredRequest } from '../observations/rows';
 import { observationMigrations, OBSERVATIONS_FILE } from './observation-migrations';
 import { type ObservationTables, openObservationTables } from './observation-tables';

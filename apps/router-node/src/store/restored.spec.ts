@@ -4,7 +4,7 @@ import { ledgerBalance } from '@secagg/dp-noise';
 import { LocalFleet } from '@secagg/protocol';
 import Libsql from 'libsql';
 import { join } from 'node:path';
-import { useTestFolder } from '../../test/support/test-folder';
+import { useTestFolder } from '../../test/support/test-directory';
 import { openRouterStore, type RouterStore } from './router-store';
 
 const directory = useTestFolder();

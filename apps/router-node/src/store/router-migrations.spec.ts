@@ -1,6 +1,6 @@
 import { join } from 'node:path';
 import { Database } from '@secagg/journal/sqlite';
-import { useTestFolder } from '../../test/support/test-folder';
+import { useTestFolder } from '../../test/support/test-directory';
 import { routerMigrations } from './router-migrations';
 
 const directory = useTestFolder();

@@ -1,7 +1,7 @@
 import { join } from 'node:path';
 import { type PublishedSignal } from '@secagg/client';
 import { Database } from '@secagg/journal/sqlite';
-import { useTestFolder } from '../../test/support/test-folder';
+import { useTestFolder } from '../../test/support/test-directory';
 import { routerMigrations } from './router-migrations';
 import { AggregateTable } from './round-history';
 

@@ -2,7 +2,7 @@ import { defaultFields, type RewardObservation, type RoundConfig } from '@secagg
 import fc from 'fast-check';
 import { sumsIn } from '../../test/support/own-sums';
 import { release } from '../../test/support/stored-observations';
-import { useTestFolder } from '../../test/support/test-folder';
+import { useTestFolder } from '../../test/support/test-directory';
 import { chooseData, type TakingRules } from '../observations/choose-data';
 import { RowAdder } from '../observations/row-adder';
 import { idsOfLitellm, idsOfPlain, idsOfSpan, type IncomingRow, scoredRequest } from '../observations/rows';

@@ -16,7 +16,7 @@ it('ships no code that can disable checks', async () => {
   expect(shipped).toContain('libs/protocol/src/core/checks/check.ts');
   expect(ofTests(shipped)).toEqual([]);
   expect(ofTests(test)).toContain('libs/protocol/test/without-checks/core/checks/check.ts');
-  expect(ofTests(test)).toContain('apps/router-node/test/adversary/without-checks/fleet/unsigned-answers.ts');
+  expect(ofTests(test)).toContain('apps/router-node/test/adversary/without-checks/fleet/unsigned-responses.ts');
   expect(test).not.toContain('libs/protocol/src/core/checks/check.ts');
   expect(await readBundle('as-shipped')).not.toContain('TEST_CHECKS_OFF');
 });

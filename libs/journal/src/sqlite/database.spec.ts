@@ -1,7 +1,7 @@
 import { spawnSync } from 'node:child_process';
 import fs, { fstatSync, statSync } from 'node:fs';
 import { join } from 'node:path';
-import { useTestFolder } from '../../test/support/test-folder';
+import { useTestFolder } from '../../test/support/test-directory';
 import { Database, DatabaseInUse, type Migration } from './database';
 
 const directory = useTestFolder();

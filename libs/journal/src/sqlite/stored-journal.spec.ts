@@ -1,7 +1,7 @@
 import { join } from 'node:path';
 import { SecaggError } from '@secagg/schema';
 import fc from 'fast-check';
-import { useTestFolder } from '../../test/support/test-folder';
+import { useTestFolder } from '../../test/support/test-directory';
 import { lockedBy } from '@secagg/testbed/lock';
 import { type Role } from '../journal';
 import { Database, type Migration } from './database';

@@ -38,7 +38,7 @@ import {
   showContribution,
   type ShownContribution,
   signClosing,
-} from '../core/coordinator/show-contributions';
+} from '../core/coordinator/member-views';
 import { receiveReport, receiveVote, tickRound } from '../core/coordinator/decide-round';
 import {
   type CoordinatorContext,

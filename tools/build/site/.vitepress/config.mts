@@ -98,7 +98,7 @@ export default defineConfig({
         'docs/privacy-analysis',
         'docs/threat-model',
         'docs/attacks',
-        'docs/lying-routers',
+        'docs/malicious-routers',
         'docs/verified-inputs',
         'docs/rlwe',
         'SECURITY',

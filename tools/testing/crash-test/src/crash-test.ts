@@ -6,7 +6,7 @@ import { UnsafeDraw } from '@secagg/testbed/random';
 import { type FleetKind } from '@secagg/testbed/crashes/terms';
 import { epochMessage } from '@secagg/schema';
 import { FleetChurn } from '@secagg/testbed/crashes/fleet-churn';
-import { playRound } from '@secagg/testbed/crashes/play-round';
+import { playRound } from '@secagg/testbed/crashes/run-round';
 import { retryUntil } from '@secagg/testbed/crashes/world';
 import { formatQuarters, growth } from '@secagg/testbed/growth';
 import { request } from 'undici';
@@ -16,7 +16,7 @@ import { type CrashTestCommand } from './options';
 import { type CrashPoint, crashPoints } from './points';
 import { canTrace } from './power/strace';
 import { type Course, type FleetReport, runFleet } from './run-fleet';
-import { type CrashWorld, type Scripts } from './create-world';
+import { type CrashWorld, type Scripts } from './create-fixture';
 
 export type CrashTestReport = ReturnType<typeof buildReport>;
 

@@ -8,14 +8,14 @@ import { pollUntil } from '@secagg/testbed/wait';
 import { finalChecks } from '@secagg/testbed/crashes/final-checks';
 import { CrashFleet } from '@secagg/testbed/crashes/crash-fleet';
 import { type FleetKind } from '@secagg/testbed/crashes/terms';
-import { playRound, type RoundKind } from '@secagg/testbed/crashes/play-round';
+import { playRound, type RoundKind } from '@secagg/testbed/crashes/run-round';
 import { retryUntil, subject, type World } from '@secagg/testbed/crashes/world';
 import { renewEpoch, renewFleet } from '@secagg/testbed/crashes/operator';
 import { probe } from '@secagg/testbed/crashes/probe';
 import { type KillOrder, type Orders } from './kills/order';
 import { type Tally } from './kills/tally';
 import { type CrashPoint, type Need, unknownPoints } from './points';
-import { type CrashWorld, createWorld, getProcessesByRole, type Scripts } from './create-world';
+import { type CrashWorld, createWorld, getProcessesByRole, type Scripts } from './create-fixture';
 
 export interface FleetRun {
   readonly kind: FleetKind;

@@ -9,7 +9,7 @@ import { crashTest } from '../src/crash-test';
 import { CrashFleet } from '@secagg/testbed/crashes/crash-fleet';
 import { parseCommandLine } from '../src/options';
 import { coordinatorOperations } from '../src/points';
-import { createWorld, type Scripts } from '../src/create-world';
+import { createWorld, type Scripts } from '../src/create-fixture';
 import { subject } from '@secagg/testbed/crashes/world';
 
 let scripts: Scripts;

@@ -16,8 +16,8 @@ import { CrashFleet } from '@secagg/testbed/crashes/crash-fleet';
 import { parseCommandLine } from '../src/options';
 import { readFileTree, waitForLog, losePower, restoreFiles } from '../src/power/power-loss';
 import { canTrace, wrapInStrace } from '../src/power/strace';
-import { playRound } from '@secagg/testbed/crashes/play-round';
-import { createWorld, type Scripts } from '../src/create-world';
+import { playRound } from '@secagg/testbed/crashes/run-round';
+import { createWorld, type Scripts } from '../src/create-fixture';
 import { retryUntil, subject, type World } from '@secagg/testbed/crashes/world';
 import { type Acknowledgement, findAcknowledgements } from './acknowledgements';
 

@@ -14,7 +14,7 @@ export const SCRIPT_RUNS: Readonly<Record<string, ScriptRun>> = {
   build: { prints: NOTHING },
   demo: { args: '--routers 3 --committee 3 --min-participants 3', prints: /audit: VERIFIED/ },
   'test:services': { args: '--listTests', prints: /one-round\.spec\.ts/ },
-  adversary: { args: '--listTests', prints: /victim-is-lured\.slow\.spec\.ts/ },
+  adversary: { args: '--listTests', prints: /malicious-announcements\.slow\.spec\.ts/ },
   coverage: { args: 'libs/http/src/problem.spec.ts', prints: /Statements +: [1-9]/ },
   simulate: { args: '--routers 10 --dimension 4 --committee 4 --threshold 2', prints: /router_cpu_ms/ },
   bench: { args: '--only accumulation_d100000_ms', prints: /accumulation_d100000_ms +\d/ },

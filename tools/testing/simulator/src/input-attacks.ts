@@ -14,7 +14,7 @@ import {
 import { headerMessage, type OpenRound, type PartyId, type Report, reportMessage } from '@secagg/schema';
 import { FORGERS } from '@secagg/testbed/crashes/crash-fleet';
 import { submit, verifyOpenRound } from '@secagg/testbed/crashes/inject';
-import { playRound } from '@secagg/testbed/crashes/play-round';
+import { playRound } from '@secagg/testbed/crashes/run-round';
 import { retryUntil, type World } from '@secagg/testbed/crashes/world';
 import { random } from '@secagg/testbed/random';
 

@@ -2,7 +2,7 @@
 import { availableParallelism } from 'node:os';
 import { fileURLToPath } from 'node:url';
 import { runTool } from '@secagg/testbed/command-line';
-import { plantFaults } from './commands/plant-faults';
+import { injectBugs } from './commands/inject-bugs';
 import { runSeeds } from './commands/run-seeds';
 import { shrink } from './commands/shrink';
 import { soak } from './commands/soak';
@@ -17,7 +17,7 @@ function run(command: SimulatorCommand): Promise<number> {
     script: fileURLToPath(import.meta.url),
     workers: Math.min(command.seeds, command.workers ?? availableParallelism()),
   };
-  const act = command.plant ? plantFaults : command.shrink ? shrink : command.soak ? soak : runSeeds;
+  const act = command.plant ? injectBugs : command.shrink ? shrink : command.soak ? soak : runSeeds;
   return act(command, session, print);
 }
 

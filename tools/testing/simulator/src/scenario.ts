@@ -9,7 +9,7 @@ import { CrashFleet } from '@secagg/testbed/crashes/crash-fleet';
 import { finalChecks } from '@secagg/testbed/crashes/final-checks';
 import { FleetChurn } from '@secagg/testbed/crashes/fleet-churn';
 import { renewEpoch, renewFleet } from '@secagg/testbed/crashes/operator';
-import { playRound, type RoundKind } from '@secagg/testbed/crashes/play-round';
+import { playRound, type RoundKind } from '@secagg/testbed/crashes/run-round';
 import { type FleetKind, fleetTerms, isVerified } from '@secagg/testbed/crashes/terms';
 import { emptyWorld, retryUntil, fetchStatus, subject, type World } from '@secagg/testbed/crashes/world';
 import { UnsafeDraw } from '@secagg/testbed/random';
@@ -31,7 +31,7 @@ const COORDINATOR = {
   transcriptRetentionMs: 600_000,
   timings: { reportGraceMs: 2000, answerGraceMs: 3000, proposalTimeoutMs: 30_000, undecidedTimeoutMs: 100_000 },
 };
-/** Settings for soak tests, in which a day passes in one minute (see platform/short-life.ts). */
+/** Settings for soak tests, in which a day passes in one minute (see platform/short-retention.ts). */
 const LONG_LIFE = {
   // A member that crashes during an epoch's grace period retains the secrets until the epoch expires.
   coordinator: { epochLifetimeMs: 900_000, transcriptRetentionMs: 1_200_000, recordRetentionMs: 2_400_000 },

@@ -7,7 +7,7 @@ import { FleetChurn } from '@secagg/testbed/crashes/fleet-churn';
 import { setTimeout as pause } from 'node:timers/promises';
 import { type RoundPhase } from '@secagg/schema';
 import { requestEpoch, renewFleet } from '@secagg/testbed/crashes/operator';
-import { playRound } from '@secagg/testbed/crashes/play-round';
+import { playRound } from '@secagg/testbed/crashes/run-round';
 import { postBatches } from '@secagg/testbed/crashes/post';
 import { type FleetKind } from '@secagg/testbed/crashes/terms';
 import { type Witness } from '@secagg/testbed/crashes/witness';

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { type ChildProcess, fork } from 'node:child_process';
 import { type Mutation, planted } from './mutations';
 import { bundlePrograms } from './platform/programs';
-import { shortLife } from './platform/short-life';
+import { shortRetention } from './platform/short-retention';
 import { type Outcome } from './simulation';
 import { type Order, type WorkerOptions } from './worker';
 
@@ -52,7 +52,7 @@ export async function runSimulations(
     }
   };
   try {
-    const changes = [...(mutation ? [planted(workspace, mutation)] : []), ...(isLong ? [shortLife] : [])];
+    const changes = [...(mutation ? [planted(workspace, mutation)] : []), ...(isLong ? [shortRetention] : [])];
     await bundlePrograms(workspace, bundle, changes);
     await Promise.all(Array.from({ length: workers }, run));
   } finally {

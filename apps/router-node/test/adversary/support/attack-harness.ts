@@ -70,7 +70,7 @@ import { type LogLine, NodeProcess } from '../../support/node-process';
 import { keystreamSum, openSum } from './open-sum';
 
 /** The checks that are disabled in this process. Specs substitute this module for the library's. */
-const { off } = jest.requireActual<{ off: Set<string> }>('../../../../../libs/protocol/test/support/switched-off');
+const { off } = jest.requireActual<{ off: Set<string> }>('../../../../../libs/protocol/test/support/disabled-checks');
 
 export const HONEST = ['router-0', 'router-1', 'router-2'] as const;
 export const ACCOMPLICE = 'router-3';

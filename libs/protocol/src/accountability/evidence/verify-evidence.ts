@@ -320,7 +320,7 @@ const answers = kind(answerMessage, voting, (body) => inRound(body, body.epoch_h
  * Returns whether an honest party could produce this kind of evidence against itself by losing its stored state. Such
  * evidence is retained for the operator but is not grounds for exclusion.
  */
-export const isByAccident = (evidenceKind: EvidenceKind): boolean => statementKinds[evidenceKind].byAccident;
+export const canBeAccidental = (evidenceKind: EvidenceKind): boolean => statementKinds[evidenceKind].byAccident;
 
 const statementKinds: Record<EvidenceKind, StatementKind> = {
   'two-seats': kind(seatMessage, seated, (body) => ({

@@ -13,7 +13,7 @@ export {
   receiveTransfer,
 } from './open-sums';
 export * from './receive-contribution';
-export * from './show-contributions';
+export * from './member-views';
 export {
   acceptedContribution,
   acceptedHeader,

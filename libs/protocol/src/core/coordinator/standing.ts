@@ -6,7 +6,7 @@ import { authorityKeysOf } from '../fleet/fleet-view';
 import { hex } from '../wire/documents';
 import {
   encodeEvidence,
-  isByAccident,
+  canBeAccidental,
   type Misbehaviour,
   signedCertificate,
   verifyEvidence,
@@ -64,7 +64,7 @@ export function isExcluded(state: CoordinatorState, party: string): boolean {
   return convictions.some((kind) => state.misbehaviour.has(misbehaviourKey({ kind, party, publicKey: key })));
 }
 
-const convictions = evidenceKind.options.filter((kind) => !isByAccident(kind));
+const convictions = evidenceKind.options.filter((kind) => !canBeAccidental(kind));
 
 /**
  * Returns the last round that a router must skip because it is proven to have sent an invalid input, or undefined if

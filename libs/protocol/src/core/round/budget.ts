@@ -108,7 +108,7 @@ export function effectiveBudget(
  * Returns the highest earlier charge that a request can have and still enter this round. There is no limit for a round
  * without noise, which charges nothing.
  */
-export const mostCarriedInto = (
+export const getCarriedUnitsLimit = (
   { config, policy }: { readonly config: RoundConfig; readonly policy: ClusterPolicy },
   limits: Parameters<typeof effectiveBudget>[0],
 ): number =>

@@ -65,7 +65,7 @@ function normaliseVote(body: Bytes): Bytes {
 }
 
 /** Returns whether two verified vote bodies represent the same decision. */
-export const decideTheSame = (a: Bytes, b: Bytes): boolean =>
+export const isSameDecision = (a: Bytes, b: Bytes): boolean =>
   sameBytes(a, b) || sameBytes(normaliseVote(a), normaliseVote(b));
 
 /** Builds a decision from verified votes of distinct members, or returns undefined if no quorum agrees yet. */

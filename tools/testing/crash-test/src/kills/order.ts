@@ -1,7 +1,7 @@
 /** Decides which process to kill next, and at which crash point. */
 import { type UnsafeDraw } from '@secagg/testbed/random';
 import { type CrashPoint, crashPoints, type Need } from '../points';
-import { getProcessesByRole } from '../create-world';
+import { getProcessesByRole } from '../create-fixture';
 import { type World } from '@secagg/testbed/crashes/world';
 
 export interface KillOrder {

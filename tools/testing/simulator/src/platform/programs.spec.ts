@@ -2,7 +2,7 @@ import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { bundlePrograms } from './programs';
-import { SHORT_LIMITS, shortLife } from './short-life';
+import { SHORT_LIMITS, shortRetention } from './short-retention';
 
 const workspace = join(__dirname, '../../../../..');
 
@@ -10,7 +10,7 @@ describe("the simulator's bundle of the current source", () => {
   const directory = mkdtempSync(join(tmpdir(), 'simulator-bundle-'));
   let bundle: string;
   beforeAll(async () => {
-    await bundlePrograms(workspace, join(directory, 'programs.js'), [shortLife]);
+    await bundlePrograms(workspace, join(directory, 'programs.js'), [shortRetention]);
     bundle = readFileSync(join(directory, 'programs.js'), 'utf8');
   });
   afterAll(() => rmSync(directory, { recursive: true }));

@@ -1,7 +1,7 @@
 import { type PublishedResult } from '@secagg/protocol';
 import { UnsafeDraw } from '../random';
 import { Backlog, type Batch } from './backlog';
-import { attribute } from './play-round';
+import { attribute } from './run-round';
 
 const routers = ['router-0', 'router-1'];
 const resultWith = (counts: Record<string, number>, participants = routers): PublishedResult =>

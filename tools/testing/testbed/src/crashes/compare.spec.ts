@@ -1,6 +1,6 @@
 import { type PublishedResult } from '@secagg/protocol';
 import { type FederatedRewardSignal } from '@secagg/schema';
-import { differences } from './play-round';
+import { differences } from './run-round';
 
 const truth = {
   reward_signals: { 'r:s': { success_rate: 0.5, avg_latency: 1, total_samples: 10 } },

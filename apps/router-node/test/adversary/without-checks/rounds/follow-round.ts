@@ -1,6 +1,6 @@
 /** Without `hint.retried`, a round is finished as soon as the coordinator reports it as finished. */
 import { RoundFollower as Shipped } from '../../../../src/rounds/follow-round';
-import { isSwitchedOff } from '../../../../../../libs/protocol/test/support/switched-off';
+import { isSwitchedOff } from '../../../../../../libs/protocol/test/support/disabled-checks';
 
 export class RoundFollower extends Shipped {
   private isOver = false;

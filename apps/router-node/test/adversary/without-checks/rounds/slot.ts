@@ -1,6 +1,6 @@
 /** Without `timing.slot`, a contribution is sent as soon as it is ready. */
 import * as shipped from '../../../../src/rounds/slot';
-import { isSwitchedOff } from '../../../../../../libs/protocol/test/support/switched-off';
+import { isSwitchedOff } from '../../../../../../libs/protocol/test/support/disabled-checks';
 
 export const { chooseSlot, chooseResumedSlot } = shipped;
 

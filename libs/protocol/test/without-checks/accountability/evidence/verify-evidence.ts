@@ -7,7 +7,7 @@ import {
 } from '../../../../src/accountability/evidence/verify-evidence';
 import { type CheckName } from '../../../../src/core/checks/names';
 import { type FleetView } from '../../../../src/core/fleet/fleet-view';
-import { isSwitchedOff } from '../../../support/switched-off';
+import { isSwitchedOff } from '../../../support/disabled-checks';
 
 export function refuseSecond(
   check: CheckName,

@@ -4,7 +4,7 @@
 import { type Bytes, type Message, type ProblemCode, SecaggError, type Signed } from '@secagg/schema';
 import { type CheckName } from '../../../../src/core/checks/names';
 import { openDocument } from '../../../../src/core/wire/documents';
-import { isSwitchedOff } from '../../../support/switched-off';
+import { isSwitchedOff } from '../../../support/disabled-checks';
 
 type Details = SecaggError['details'];
 

@@ -1,6 +1,6 @@
 /** With `vote.undivided` disabled, a member that is asked to abort a round is no longer asked to vote `ready`. */
 import * as original from '../../../../src/core/coordinator/work';
-import { isSwitchedOff } from '../../../support/switched-off';
+import { isSwitchedOff } from '../../../support/disabled-checks';
 
 export const workFor: typeof original.workFor = (...args) => {
   const work = original.workFor(...args);

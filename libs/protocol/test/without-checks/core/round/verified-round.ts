@@ -1,6 +1,6 @@
 /** With a check disabled, each rule below falls back to a naive rule or to none. */
 import { type SetRules, type VerifiedRound } from '../../../../src/core/round/verified-round';
-import { isSwitchedOff } from '../../../support/switched-off';
+import { isSwitchedOff } from '../../../support/disabled-checks';
 
 export type { SetRules };
 

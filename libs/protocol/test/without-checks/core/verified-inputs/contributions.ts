@@ -1,6 +1,6 @@
 /** Replacements for the steps that protect verified inputs without rejecting anything. */
 import * as original from '../../../../src/core/verified-inputs/contributions';
-import { isSwitchedOff } from '../../../support/switched-off';
+import { isSwitchedOff } from '../../../support/disabled-checks';
 
 /** With `box.bound` disabled, a box opens under a header with any proof. */
 export const bindToProof: typeof original.bindToProof = (aad, ...rest) =>

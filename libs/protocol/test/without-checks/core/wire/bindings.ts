@@ -12,7 +12,7 @@ import {
 } from '@secagg/schema';
 import { type AnnouncedRound, type VerifiedRound } from '../../../../src/core/round/verified-round';
 import { commitmentContext } from '../../../../src/core/wire/bindings';
-import { isSwitchedOff } from '../../../support/switched-off';
+import { isSwitchedOff } from '../../../support/disabled-checks';
 
 const NOBODY = 'nobody' as PartyId;
 const NOWHERE: Bytes = new Uint8Array(32);

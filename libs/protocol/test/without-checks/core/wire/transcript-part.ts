@@ -2,7 +2,7 @@
 import { WordSum } from '@secagg/crypto';
 import { SecaggError, type Transcript } from '@secagg/schema';
 import { sameBytes } from '../../../../src/core/wire/documents';
-import { isSwitchedOff } from '../../../support/switched-off';
+import { isSwitchedOff } from '../../../support/disabled-checks';
 
 export function checkSum(sum: WordSum, group: number, published: Transcript['sums']): void {
   const index = published.findIndex((entry) => entry.group === group);

@@ -2,7 +2,7 @@
  * Tests the migration of abandoned rounds. Their data may have been published, so it must not enter another round.
  * Earlier releases requeued such data together with its charge.
  */
-import { useTestFolder } from '../../test/support/test-folder';
+import { useTestFolder } from '../../test/support/test-directory';
 import { Database } from '@secagg/journal/sqlite';
 import { DataReleaseTable } from './data-releases';
 import { observationMigrations, OBSERVATIONS_FILE } from './observation-migrations';

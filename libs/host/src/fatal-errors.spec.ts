@@ -29,7 +29,7 @@ describe('fatal errors', () => {
 
   it('reports system errors in one line and bugs with a stack', () => {
     expect(toHostFault(coded('EADDRINUSE')).message).toBe('the address is in use by another process (says EADDRINUSE)');
-    expect(toHostFault(new TypeError('x is undefined')).message).toContain('fault-of.spec');
+    expect(toHostFault(new TypeError('x is undefined')).message).toContain('fatal-errors.spec');
     expect(toHostFault('thrown text')).toMatchObject({ exitCode: 70, message: 'thrown text' });
     const known = new HostFault(78, 'as it is');
     expect(toHostFault(new Error('outer', { cause: known }))).toBe(known);

@@ -26,7 +26,7 @@ export const SHORT_LIMITS: Readonly<Record<string, Readonly<Record<string, numbe
   },
 };
 
-export const shortLife: Plugin = {
+export const shortRetention: Plugin = {
   name: 'short life',
   setup(build) {
     for (const [file, values] of Object.entries(SHORT_LIMITS))

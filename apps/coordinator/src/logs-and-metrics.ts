@@ -11,15 +11,15 @@ import {
 } from '@secagg/protocol';
 import { type SecaggError, voteBodyMessage } from '@secagg/schema';
 import { type Logger } from 'pino';
-import { type Engine } from './engine';
-import { getRoundKey } from './entries';
+import { type RuntimeState } from './runtime-state';
+import { getRoundKey } from './journal-entries';
 import { type NewSuspect } from './fleet/scores';
 import { type Deferral } from './rounds/next-round';
 import { type FinishedRound } from './store/round-store';
 
 /** Logs every event except contributions, because a busy round receives hundreds of those per second. */
-export function observe(
-  { journal }: Engine,
+export function attachLogsAndMetrics(
+  { journal }: RuntimeState,
   metrics: CoordinatorMetrics,
   logger: Logger,
   activeRouters: (cluster: string) => number,

@@ -26,7 +26,7 @@ import {
   type Signals,
   unsafeBytes,
   encodeVector,
-} from './support/lying-traffic';
+} from './support/malicious-traffic';
 import { HttpRouter, operatorRequest, type UnsafeHost } from './support/parties';
 
 const ROUNDS = 30;

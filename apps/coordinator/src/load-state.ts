@@ -13,19 +13,19 @@ import { Changes } from '@secagg/http';
 import { whenUnlocked } from '@secagg/journal/sqlite';
 import { type FleetView, takeFreshness } from '@secagg/protocol';
 import { SecaggError } from '@secagg/schema';
-import { type Backend, type BackendOptions, openJournal } from './backend';
+import { type StorageBackend, type StorageOptions, openJournal } from './storage-backend';
 import { type Config, formatSetting } from './config';
-import { type Engine, wakeOnEvents } from './engine';
+import { type RuntimeState, wakeOnEvents } from './runtime-state';
 import { Scores } from './fleet/scores';
 import { checkDocuments, readStartFiles } from './key-files';
 import { JournalIntake } from './rounds/contributions';
 import { RoundStore } from './store/round-store';
 import { openSqlite, sqliteLog } from './store/sqlite';
 
-export type Opened = Awaited<ReturnType<typeof openEngine>>;
+export type LoadedState = Awaited<ReturnType<typeof loadState>>;
 
 /** Throws if the files, configuration or database are unusable. Nothing is left open in that case. */
-export async function openEngine({ config, logger, onFailure, now, environment, start }: ServiceContext<Config>) {
+export async function loadState({ config, logger, onFailure, now, environment, start }: ServiceContext<Config>) {
   const {
     identity: { sealed, ...keys },
     storeKey,
@@ -40,7 +40,7 @@ export async function openEngine({ config, logger, onFailure, now, environment, 
   const changes = new Changes();
   const judge = (view: FleetView) => checkDocuments(config, view, keys);
   const backend = await checkStoredAuthority(formatSetting('authorityKeyFile'), 'the database', () =>
-    openBackend({ config, authorityKey, documents, judge, changes, logger, onFailure, now }),
+    openStorageBackend({ config, authorityKey, documents, judge, changes, logger, onFailure, now }),
   );
   const { journal, intake, store } = backend;
   try {
@@ -65,8 +65,8 @@ export async function openEngine({ config, logger, onFailure, now, environment, 
       quarantinedUntil: (cluster: string, router: string) =>
         scores.quarantinedUntil(journal.state.view, cluster, router),
     };
-    const engine: Engine = { journal, intake, context, store, changes, now: backend.now };
-    return { backend, engine, scores };
+    const runtime: RuntimeState = { journal, intake, context, store, changes, now: backend.now };
+    return { backend, runtime, scores };
   } catch (error) {
     await backend.close();
     throw error;
@@ -74,12 +74,12 @@ export async function openEngine({ config, logger, onFailure, now, environment, 
 }
 
 /** Opens the configured backend. The replica code is loaded only if the database is PostgreSQL. */
-export async function openBackend(needs: BackendOptions): Promise<Backend> {
+export async function openStorageBackend(needs: StorageOptions): Promise<StorageBackend> {
   const { databaseUrl } = needs.config;
   return databaseUrl === undefined ? openEmbedded(needs) : (await import('./replicas')).openReplica(needs, databaseUrl);
 }
 
-async function openEmbedded(needs: BackendOptions): Promise<Backend> {
+async function openEmbedded(needs: StorageOptions): Promise<StorageBackend> {
   const { config, onFailure, now } = needs;
   // Validation guarantees that dataDir is set if databaseUrl is not.
   const directory = config.dataDir as string;

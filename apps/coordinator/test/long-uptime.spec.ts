@@ -9,7 +9,7 @@ import { openPool } from '../src/replicas/connect';
 import { PostgresLog } from '../src/replicas/postgres-log';
 import { type JournalLog } from '../src/store/journal-log';
 import { openSqlite, sqliteLog } from '../src/store/sqlite';
-import { countEntries, simulateWeeks, openFor } from './support/long-life';
+import { countEntries, simulateWeeks, openFor } from './support/long-uptime';
 
 const fromMs = Date.UTC(2026, 0, 1);
 const server = TestPostgres.start();
@@ -46,7 +46,7 @@ async function lives(config: object, read: () => Promise<{ log: JournalLog; clos
 }
 
 it('restores the full state from a compacted SQLite journal', async () => {
-  const folder = mkdtempSync(join(tmpdir(), 'secagg-long-life-'));
+  const folder = mkdtempSync(join(tmpdir(), 'secagg-long-uptime-'));
   await lives({ dataDir: folder, groupAccess: false }, async () => {
     const { db, database, close } = await openSqlite(join(folder, 'coordinator.db'));
     return { log: sqliteLog({ db, database }, () => fromMs), close };

@@ -6,7 +6,7 @@ import { runSimulations, type Session } from '../session';
 import { type Outcome } from '../simulation';
 
 /** @returns the exit status, which is 1 if a bug goes undetected */
-export async function plantFaults(
+export async function injectBugs(
   { seeds, seed: first, json, plant, mix, scene, verified, trace }: SimulatorCommand,
   session: Session,
   print: (text: string) => void,

@@ -8,8 +8,8 @@ import { gunzipSync } from 'node:zlib';
 import { createStoreKey } from '@secagg/host';
 import { openCommitteeStore } from '../src/store/committee-store';
 import { openRouterStore } from '../src/store/router-store';
-import expected from './stored-before/expected.json';
-import { useTestFolder } from './support/test-folder';
+import expected from './legacy-databases/expected.json';
+import { useTestFolder } from './support/test-directory';
 
 const directory = useTestFolder();
 const hex = (bytes: Uint8Array): string => Buffer.from(bytes).toString('hex');
@@ -18,7 +18,7 @@ const onFailure = (error: unknown): never => {
   throw error;
 };
 const bringBack = (name: string): void =>
-  writeFileSync(join(directory(), name), gunzipSync(readFileSync(join(__dirname, 'stored-before', `${name}.gz`))), {
+  writeFileSync(join(directory(), name), gunzipSync(readFileSync(join(__dirname, 'legacy-databases', `${name}.gz`))), {
     mode: 0o600,
   });
 

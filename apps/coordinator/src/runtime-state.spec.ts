@@ -2,7 +2,7 @@ import { randomBytes } from 'node:crypto';
 import { Changes, poll } from '@secagg/http';
 import { type CoordinatorEvent, emptyCoordinator, LocalFleet } from '@secagg/protocol';
 import { memoryJournal, memoryLog } from '../test/support/memory-journal';
-import { pollState, wakeOnEvents } from './engine';
+import { pollState, wakeOnEvents } from './runtime-state';
 import { type EventListener } from './journal';
 
 const nowMs = Date.UTC(2026, 0, 1);

@@ -17,9 +17,9 @@ import {
 } from '@secagg/protocol';
 import { contributionMessage, defaultFields, enrolmentRequestMessage, type Signed } from '@secagg/schema';
 import { pino } from 'pino';
-import { type Backend } from '../../src/backend';
+import { type StorageBackend } from '../../src/storage-backend';
 import { type Config } from '../../src/config';
-import { openBackend } from '../../src/open-engine';
+import { openStorageBackend } from '../../src/load-state';
 import { type JournalLog } from '../../src/store/journal-log';
 
 const HOUR_MS = 3_600_000;
@@ -48,8 +48,8 @@ export interface Life {
 }
 
 /** Opens a fleet's coordinator database, as startup does. */
-export const openFor = (fleet: LocalFleet, config: object, nowMs: number): Promise<Backend> =>
-  openBackend({
+export const openFor = (fleet: LocalFleet, config: object, nowMs: number): Promise<StorageBackend> =>
+  openStorageBackend({
     config: config as Config,
     authorityKey: fleet.authority.publicKey,
     documents: fleet.view.documents,
@@ -65,7 +65,7 @@ export const openFor = (fleet: LocalFleet, config: object, nowMs: number): Promi
 /** @param backend A new backend, initialised with the documents of a newly created fleet. */
 export async function simulateWeeks(
   fleet: LocalFleet,
-  backend: Backend,
+  backend: StorageBackend,
   { weeks, roundsAWeek, renewals, fromMs, isQuick = false }: Life,
 ) {
   const { coordinator, members, routers } = fleet;

@@ -6,7 +6,7 @@ import { type CoordinatorJournal } from './journal';
 import { type Intake } from './rounds/contributions';
 import { type RoundStore } from './store/round-store';
 
-export interface Engine {
+export interface RuntimeState {
   readonly journal: CoordinatorJournal;
   readonly intake: Intake;
   readonly context: CoordinatorContext;
@@ -45,7 +45,7 @@ export function wakeOnEvents(changes: Changes, journal: Pick<CoordinatorJournal,
  * @param subject The cluster or round key to watch. If omitted, every event triggers a check.
  */
 export async function pollState<T>(
-  { journal, changes }: Pick<Engine, 'journal' | 'changes'>,
+  { journal, changes }: Pick<RuntimeState, 'journal' | 'changes'>,
   waitMs: number,
   signal: AbortSignal,
   check: () => T | undefined,

@@ -12,16 +12,16 @@ import { startEpoch } from '@secagg/protocol';
 import { TestPostgres } from '@secagg/testbed/postgres';
 import { pino } from 'pino';
 import { type Config } from '../src/config';
-import { openBackend } from '../src/open-engine';
-import expected from './stored-before/expected.json';
+import { openStorageBackend } from '../src/load-state';
+import expected from './legacy-databases/expected.json';
 
-const directory = mkdtempSync(join(tmpdir(), 'secagg-stored-before-'));
+const directory = mkdtempSync(join(tmpdir(), 'secagg-legacy-databases-'));
 afterAll(() => rmSync(directory, { recursive: true, force: true }));
-const stored = (name: string): Buffer => gunzipSync(readFileSync(join(__dirname, 'stored-before', `${name}.gz`)));
+const stored = (name: string): Buffer => gunzipSync(readFileSync(join(__dirname, 'legacy-databases', `${name}.gz`)));
 
 const now = 1_800_000_100_000;
 const open = (config: object, authorityKey: string) =>
-  openBackend({
+  openStorageBackend({
     config: config as Config,
     authorityKey: new Uint8Array(Buffer.from(authorityKey, 'hex')),
     documents: undefined,

@@ -1,6 +1,6 @@
 /** Without `hint.retried`, the node treats the coordinator's unsigned responses as final. */
-import * as shipped from '../../../../src/fleet/unsigned-answers';
-import { isSwitchedOff } from '../../../../../../libs/protocol/test/support/switched-off';
+import * as shipped from '../../../../src/fleet/unsigned-responses';
+import { isSwitchedOff } from '../../../../../../libs/protocol/test/support/disabled-checks';
 
 export const { getRejectionDelayMs, pollRoundStatus, isReportedFinished, ElapsedBackoff } = shipped;
 

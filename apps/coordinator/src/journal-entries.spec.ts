@@ -1,7 +1,7 @@
 import { randomBytes } from 'node:crypto';
 import { type CoordinatorEvent, emptyCoordinator, evolveCoordinator, LocalFleet, runCommittee } from '@secagg/protocol';
 import { defaultFields } from '@secagg/schema';
-import { encodeEntry, decodeEntry, getRoundKey } from './entries';
+import { encodeEntry, decodeEntry, getRoundKey } from './journal-entries';
 
 const now = Date.UTC(2026, 0, 1);
 

@@ -19,8 +19,8 @@ import { type Bytes, SecaggError } from '@secagg/schema';
 import { type Logger } from 'pino';
 import { type TriggeredCluster } from './cluster-config';
 import { type Config, formatSetting } from './config';
-import { type Engine } from './engine';
-import { encodeEntry, roundsClosedBy } from './entries';
+import { type RuntimeState } from './runtime-state';
+import { encodeEntry, roundsClosedBy } from './journal-entries';
 import { CoordinatorJournal, type JournalOptions, replayJournal } from './journal';
 import { type OtherReplicas } from './rounds/clusters';
 import { type Intake } from './rounds/contributions';
@@ -28,7 +28,7 @@ import { readPages, type JournalLog } from './store/journal-log';
 import { type RoundStore } from './store/round-store';
 import { type RouteParts } from './routes/route';
 
-export interface Backend {
+export interface StorageBackend {
   readonly journal: CoordinatorJournal;
   readonly intake: Intake;
   readonly store: RoundStore;
@@ -40,7 +40,7 @@ export interface Backend {
   close(): Promise<void>;
 }
 
-export interface BackendOptions {
+export interface StorageOptions {
   readonly config: Config;
   /** The Ed25519 public key that must have signed all fleet documents. */
   readonly authorityKey: Bytes;
@@ -60,7 +60,7 @@ interface ReplicaOptions extends Pick<
   RouteParts,
   'clusters' | 'finisher' | 'memberLiveness' | 'refreshScores' | 'routerActivity' | 'waiting'
 > {
-  readonly engine: Engine;
+  readonly runtime: RuntimeState;
   /** Applies cluster plans that another replica loaded. Throws if the fleet policy rejects a plan. */
   readonly take: (clusters: readonly TriggeredCluster[]) => void;
   /** The modification time of the configuration file, in milliseconds since the Unix epoch. */
@@ -81,7 +81,7 @@ interface ReplicaParts {
 /** Opens and replays the journal. Throws if there are no fleet documents, or if the authority did not sign them. */
 export async function openJournal(
   options: Omit<JournalOptions, 'role'>,
-  { authorityKey, documents, judge, logger }: BackendOptions,
+  { authorityKey, documents, judge, logger }: StorageOptions,
 ): Promise<CoordinatorJournal> {
   const { log } = options;
   const role = coordinatorRole(authorityKey);
