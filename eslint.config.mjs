@@ -262,6 +262,13 @@ export default tseslint.config(
       ],
     },
   },
+  {
+    // A released export can never be removed, so entry points name each one (docs/adr/0085).
+    files: ['{apps,libs}/*/src/{index,internal}.ts', 'libs/journal/src/sqlite/index.ts'],
+    rules: {
+      'no-restricted-syntax': ['error', { selector: 'ExportAllDeclaration', message: 'List each export by name.' }],
+    },
+  },
   ...protocolZones,
   ...nodeZones,
 );

@@ -42,7 +42,10 @@ function configure(name) {
             strict: true,
             skipLibCheck: true,
             types: ['node'],
-            paths: Object.fromEntries(libraries.map((library) => [`@secagg/${library}`, [getEntryPoint(library)]])),
+            paths: {
+              ...Object.fromEntries(libraries.map((library) => [`@secagg/${library}`, [getEntryPoint(library)]])),
+              '@secagg/*/internal': [join(types, 'libs/*/src/internal.d.ts')],
+            },
           },
           include: [join(types, 'libs')],
         },

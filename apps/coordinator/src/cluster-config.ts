@@ -13,7 +13,6 @@ import {
   type FieldSpec,
   isStrictlyIncreasing,
   joinKey,
-  MAX_EXAMPLES,
   MAX_L2_BOUND,
   MAX_LAYOUT_KEYS,
   MAX_VECTOR_LENGTH,
@@ -24,6 +23,7 @@ import {
   taskSchema,
   unitsPerRequest,
 } from '@secagg/schema';
+import { MAX_EXAMPLES } from '@secagg/schema/internal';
 import { z } from 'zod';
 
 export const DAY_MS = 86_400_000;

@@ -1,5 +1,6 @@
 /** Validates and applies aliases, which map the gateway's model and task names to the fleet's names. */
-import { describeFirstIssue, modelSchema, SecaggError, signalKey, splitSignalKey, taskSchema } from '@secagg/schema';
+import { modelSchema, SecaggError, signalKey, splitSignalKey, taskSchema } from '@secagg/schema';
+import { describeFirstIssue } from '@secagg/schema/internal';
 import { z } from 'zod';
 
 export const MAX_RULES = 1000;

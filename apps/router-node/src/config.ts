@@ -13,7 +13,8 @@ import {
 } from '@secagg/host';
 import { limitsSchema } from '@secagg/http';
 import { EXPLORATION } from '@secagg/priors';
-import { DEFAULT_AFFINITY_ENTRIES, DEFAULT_AFFINITY_TTL_HOURS, fleetAdviceSchema, SCORED_SHARE } from '@secagg/routing';
+import { DEFAULT_AFFINITY_ENTRIES, DEFAULT_AFFINITY_TTL_HOURS, SCORED_SHARE } from '@secagg/routing';
+import { fleetAdviceSchema } from '@secagg/routing/internal';
 import { clusterHash, partyId, taskSchema } from '@secagg/schema';
 import { SAFE_TASKS, TASKS } from '@secagg/tasks';
 import { z } from 'zod';

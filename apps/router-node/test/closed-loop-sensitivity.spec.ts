@@ -4,7 +4,8 @@
  * own task, so that a round without noise reveals both vectors.
  */
 import { auditTranscript } from '@secagg/protocol';
-import { type PublishedPriors, RoutingPipeline } from '@secagg/routing';
+import { RoutingPipeline } from '@secagg/routing';
+import { type PublishedPriors } from '@secagg/routing/internal';
 import { accumulate, defaultFields, type RewardObservation, type RoundConfig, transcriptMessage } from '@secagg/schema';
 import { uniform } from '@secagg/testbed/random';
 import { eventually } from '@secagg/testbed/wait';

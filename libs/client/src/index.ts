@@ -9,17 +9,77 @@ export { CoordinatorClient, type CoordinatorClientOptions } from './coordinator/
 export { ParentClient } from './parent/parent-client';
 export { type CallOptions, type TransportOptions } from './http/transport';
 
-// @internal The exports below serve Secagg's own packages. They stay importable, but the API reference omits them.
+// @internal Earlier releases exported the names below, so they stay importable. Add new ones to internal.ts instead.
 export { type Backoff, backoffDelay, pause, waitAfter } from './http/backoff';
-export * from './http/service-url';
-export * from './coordinator/coordinator-client';
-export * from './coordinator/replies';
+export { parseServiceUrl, serviceUrl, type ServiceUrl } from './http/service-url';
+export {
+  coordinatorEvidenceSchema,
+  type EvidenceEntry,
+  type LatestRound,
+  latestRoundSchema,
+  type ServiceDescription,
+  type WorkReply,
+} from './coordinator/coordinator-client';
+export {
+  type BudgetOutlook,
+  type ClusterBudget,
+  clusterBudgetSchema,
+  type ClusterRouters,
+  clusterRoutersSchema,
+  type Due,
+  type ListedRound,
+  type Overview,
+  overviewSchema,
+  type RoundList,
+  roundListSchema,
+  type RoundProgress,
+  roundProgressSchema,
+  type RoundStep,
+  type TrendMeasure,
+  trendMeasures,
+  type Trends,
+  trendsSchema,
+  type WaitingEnrolments,
+  waitingEnrolmentsSchema,
+} from './coordinator/replies';
 export { type FleetDocuments } from './http/service-client';
-export * from './published-signal';
-export * from './parent/parent-client';
-export * from './router-node/replies';
-export * from './router-node/status';
-export * from './router-node/vectors';
+export {
+  countPublished,
+  type PublishedRobustReport,
+  publishedSignalSchema,
+  signalSummary,
+  withheldKeys,
+} from './published-signal';
+export { type ParentCohorts, parentCohortsSchema } from './parent/parent-client';
+export {
+  type AcceptedDecision,
+  acceptedDecisionSchema,
+  type Aliases,
+  type BudgetHistoryPage,
+  budgetHistorySchema,
+  type Choices,
+  choicesSchema,
+  type EvidenceList,
+  evidenceListSchema,
+  ingestAnswerSchema,
+  type NameReport,
+  nameReportSchema,
+  requestRankAnswerSchema,
+  requestRankSchema,
+  type RoundHistoryPage,
+  roundHistorySchema,
+  type RoutingDecisions,
+  routingDecisionsSchema,
+  taskCounts,
+} from './router-node/replies';
+export {
+  type DocumentsStatus,
+  documentsStatusSchema,
+  routerNodeStatusSchema,
+  type RouterPrivacy,
+  routerPrivacySchema,
+} from './router-node/status';
+export { createVectorResult, type VectorRound, vectorRoundSchema, vectorSubmissionSchema } from './router-node/vectors';
 export {
   type CataloguedRound,
   checkPack,
@@ -36,4 +96,4 @@ export {
   toLitellm,
   toSemanticRouter,
 } from '@secagg/priors';
-export { type UsagePeriod, type UsageReport } from '@secagg/routing';
+export type { UsagePeriod, UsageReport } from '@secagg/routing';

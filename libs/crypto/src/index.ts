@@ -5,21 +5,76 @@ export { type AtRest, atRest } from './at-rest';
 export { hkdf } from './hkdf';
 export { wipe } from './wipe';
 
-// @internal The exports below serve Secagg's own packages. They stay importable, but the API reference omits them.
-export * from './hkdf';
-export * from './transcript/hashing';
-export * from './transcript/merkle';
+// @internal Earlier releases exported the names below, so they stay importable. Add new ones to internal.ts instead.
+export { hkdfExpand, hkdfExtract, hmacSha256 } from './hkdf';
+export { DOMAIN_PREFIX, domainHash, domainMessage, type HashPart, lengthPrefixed } from './transcript/hashing';
+export { merkleRoot, type ProvenLeaf, verifyNeighbours } from './transcript/merkle';
 export { encryptVector } from './pad/pad-cipher';
-export { type PadRound, type RouterPad, padContext, SEED_BYTES } from './pad/keystream';
+export { padContext, type PadRound, type RouterPad, SEED_BYTES } from './pad/keystream';
 export { PackedSum } from './pad/packed-sum';
 export { pack, packedLength, unpack, WordSum } from './pad/words';
-export * from './replication/committee';
-export * from './replication/seeds';
-export * from './suites/suite';
-export * from './suites/vector-cipher';
-export * from './rlwe/lattice-kernel';
-export * from './sealing';
-export * from './verified-inputs';
+export {
+  assignPieces,
+  checkCommittee,
+  holds,
+  maskOf,
+  MAX_MEMBERS,
+  MAX_PIECES,
+  pieces,
+  piecesHeldBy,
+  quorum,
+  tolerance,
+  type Tolerance,
+  usableThreshold,
+} from './replication/committee';
+export {
+  boxPlaintext,
+  COMMITMENT_BYTES,
+  type CommitmentContext,
+  commitmentList,
+  commitmentOf,
+  drawSeeds,
+  matchesCommitment,
+  openBoxPlaintext,
+  type Seeds,
+  seedsFromPlaintext,
+} from './replication/seeds';
+export {
+  padSuite,
+  rlweElement,
+  type Suite,
+  suiteByName,
+  suiteBytes,
+  suiteHasRoom,
+  suiteNames,
+  vectorCipher,
+  type VectorShape,
+} from './suites/suite';
+export type { CiphertextSum, KeystreamSum, VectorCipher } from './suites/vector-cipher';
+export { latticeKernel, type LatticeKernel } from './rlwe/lattice-kernel';
+export { dhkemX25519, type SealingSuiteId, sealingSuiteIds } from './sealing/suites';
+export { unsafeReplayRandom } from './sealing/unsafe-replay-random';
+export {
+  coarsenFields,
+  findTermsProblem,
+  type InputTerms,
+  offsetBounds,
+  TRUNCATION_PROBABILITY,
+  type VectorBounds,
+  verifiedRequestNorm,
+  verifiedWordBits,
+} from './verified-inputs/bounds';
+export { type ProofContext } from './verified-inputs/challenges';
+export {
+  type ContributionContext,
+  type Forgery,
+  InputProofs,
+  proofBinding,
+  type ProofCommittee,
+  type ProvenCiphertext,
+} from './verified-inputs/proof-system';
 export { identityPublicKey } from './identity';
 export { copySecret, secretBytes } from './wipe';
 export { atRestOverhead, openIdentityKey, sealedIdentityLength, sealIdentityKey } from './at-rest';
+// Aliases for names that earlier releases exported.
+export type { KemOpener as SealingOpener, KemRecipient as SealingRecipient } from './sealing/kem';

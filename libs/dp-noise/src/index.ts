@@ -13,23 +13,20 @@ export { epsilonToRho, rhoToEpsilon } from './accountant/conversion';
 export { rhoToBudgetUnits } from './accountant/round-cost';
 export { type RandomBytes, sampleDiscreteGaussian, type Variance } from './samplers/discrete-gaussian';
 
-// @internal The exports below serve Secagg's own packages. They stay importable, but the API reference omits them.
-export * from './mechanism/plan-noise';
+// @internal Earlier releases exported the names below, so they stay importable. Add new ones to internal.ts instead.
+export { honestQuorum } from './mechanism/plan-noise';
 export { RequesterLimit, type RequestLimits, type RequestRefusal } from './mechanism/requester-limit';
-
-export { costOfRound, costOfSum, unitsToRho, type Cost, type Release } from './accountant/round-cost';
-export {
-  amplifiedRho,
-  amplifiedUnits,
-  coversSampledRounds,
-  sampledEpsilon,
-  sampledWindowEpsilon,
-  type Sampling,
-  unamplifiedRho,
-} from './accountant/sampling';
+export { type Cost, costOfRound, costOfSum, type Release, unitsToRho } from './accountant/round-cost';
 export { privacyOfSum, type SumOfShares, type SumPrivacy } from './accountant/sum-of-gaussians';
-
-export * from './ledger/allocation';
+export {
+  allocateRound,
+  type Allocation,
+  evenUnits,
+  fitSchedule,
+  type PlannedRounds,
+  type ScheduleFit,
+  windowMs,
+} from './ledger/allocation';
 export {
   applyLedgerEvent,
   assumeSpent,
@@ -42,6 +39,25 @@ export {
   type LedgerState,
   type OpenCharge,
 } from './ledger/state';
-export * from './ledger/decide';
-export * from './ledger/window';
+export {
+  type ChargeDecision,
+  type ChargeRefusal,
+  type ChargeRequest,
+  decideCharge,
+  decideCorrection,
+  decideRelease,
+  type SettlementDecision,
+} from './ledger/decide';
+export {
+  assertBudget,
+  availableAt,
+  type Balance,
+  type Budget,
+  finalCosts,
+  ledgerBalance,
+  mostCarriedUnits,
+  type Protection,
+  protectionOf,
+  stricterProtection,
+} from './ledger/window';
 export { ledgerFromJSON } from './ledger/from-json';

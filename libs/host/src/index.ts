@@ -1,18 +1,77 @@
-export * from './collect-garbage';
-export * from './parts';
-export * from './run-service';
-export type * from './service-types';
-export * from './start-service';
-export * from './faults';
-export { enableFailpoints, type Failpoint, failpoint } from './failpoint';
-export * from './identity-file';
-export * from './key-file';
-export * from './logs';
-export * from './public-files';
-export * from './settings/setting';
-export * from './settings/read-settings';
-export * from './settings/text-file';
-export * from './settings/text-value';
-export * from './shell-quote';
-export * from './traces';
-export type * from './typed-command';
+export { collectGarbage, collectRegularly } from './collect-garbage';
+export { closeAll, every, loops, type Part, registration, startParts, Watch } from './parts';
+export { ignoreBrokenPipe, type OnSignal, runConfigCheck, runService } from './run-service';
+export type { ServiceHandle, ServiceOptions, Settings } from './service-types';
+export {
+  type HostOptions,
+  type OpenedService,
+  readServiceSettings,
+  type ServiceContext,
+  ServiceProcess,
+  splitSettings,
+  startService,
+} from './start-service';
+export {
+  contactProblem,
+  type ContactReason,
+  createNoResponseProblem,
+  type ExitCode,
+  exitCodes,
+  Faults,
+  getErrorMessage,
+  HostFault,
+  isDiskFault,
+  isTlsCode,
+  readStoredState,
+  toHostFault,
+  toStartupFault,
+} from './faults';
+export { enableFailpoints, failpoint, type Failpoint } from './failpoint';
+export {
+  createStoreKey,
+  endStoreKeyChange,
+  type IdentityFile,
+  nextIdentityFile,
+  previousStoreKeyFile,
+  promoteNextIdentity,
+  readIdentityFile,
+  readOwnKeys,
+  readStoreKey,
+  replaceKeyFile,
+  type StoreKey,
+  takeStoreKey,
+  wipeStoreKey,
+  writeNextIdentity,
+} from './identity-file';
+export { createDataDirectory, ensurePrivateDatabase, HEX_KEY, readKeyFile, readTokenFile, syncPath } from './key-file';
+export { failureFields, FreshnessLog, logRejection, ReadinessLog } from './logs';
+export {
+  checkStoredAuthority,
+  fileVersion,
+  hashToken,
+  type LoginEntry,
+  loginLine,
+  type LoginRole,
+  loginRoles,
+  parseLogins,
+  readCertificates,
+  readLogins,
+  readPublicFile,
+  readPublicKey,
+  watchedCertificates,
+  watchedLogins,
+} from './public-files';
+export { count, hostNames, listenHost, path, processFields, settingName, toVariableName } from './settings/setting';
+export { commonVariables, ConfigError, type Environment, readSettings, settingRows } from './settings/read-settings';
+export { decodeTextFile, findSyntaxError, parseJsonFile, parseStrictJson, requireUtf8 } from './settings/text-file';
+export {
+  expandHome,
+  formatSuggestion,
+  InvalidValueError,
+  lookAlike,
+  plainText,
+  rejectLongDashes,
+} from './settings/text-value';
+export { shellQuote } from './shell-quote';
+export { startTraces, type Traces } from './traces';
+export type { OptionsOf, TypedCommand, TypedOption } from './typed-command';

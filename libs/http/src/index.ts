@@ -1,12 +1,45 @@
-export * from './changes';
-export * from './content';
-export type * from './direct-caller';
+export { Changes, poll } from './changes';
+export {
+  cbor,
+  type Content,
+  describeReply,
+  events,
+  EVENTS_TYPE,
+  json,
+  JSON_LINES_TYPE,
+  JSON_TYPE,
+  jsonLines,
+  protobuf,
+  PROTOBUF_TYPE,
+  signedCbor,
+} from './content';
+export { type DirectCaller } from './direct-caller';
 export { httpServers } from './servers';
-export * from './limits';
-export * from './logins';
+export { limitsSchema } from './limits';
+export { Logins, type Session, sessionOperations } from './logins';
 export { getOpenApi } from './openapi';
-export * from './operation';
-export * from './page/page-operations';
-export * from './parameters';
-export * from './probes';
+export {
+  bytesReply,
+  type Call,
+  defineOperation,
+  jsonReply,
+  messageReply,
+  noContent,
+  type Operation,
+  readMessage,
+  readSigned,
+  type Reply,
+} from './operation';
+export { pageOperations } from './page/page-operations';
+export {
+  flagParameter,
+  integerText,
+  memberParameter,
+  ofCluster,
+  ofRound,
+  partyParameter,
+  roundParameters,
+  waitParameter,
+} from './parameters';
+export { getHealth, getMetrics, getReadiness, getStoreReadiness } from './probes';
 export { asSecaggError } from './problem';

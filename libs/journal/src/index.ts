@@ -1,1 +1,1 @@
-export * from './journal';
+export { Journal, type Role, type Step } from './journal';

@@ -1,8 +1,8 @@
 export { type CoordinatorMetrics, createMetrics, type MetricsOptions, type RouterNodeMetrics } from './create-metrics';
 export { type ApplicationRegistry } from './share-metrics';
 
-// @internal The exports below serve Secagg's own packages. They stay importable, but the API reference omits them.
-export * from './create-metrics';
+// @internal Earlier releases exported the names below, so they stay importable. Add new ones to internal.ts instead.
+export { coordinatorMetrics, createParentMetrics, type ParentMetrics, routerNodeMetrics } from './create-metrics';
 export { type BudgetFigures, type RoundWait, roundWaits } from './rounds';
 export { type IngestSource } from './router-node';
 export { type RoutingSnapshot } from './routing';

@@ -4,13 +4,55 @@ export { type Prior, type PriorOptions, priorOptionsSchema } from './prior';
 export { addStatistics, noOwnStatistics, type OwnStatistics, statisticsOf } from './evidence';
 export { type Exported, type PriorsPack, type TaskMapping, toLitellm, toSemanticRouter } from './pack';
 
-// @internal The exports below serve Secagg's own packages. They stay importable, but the API reference omits them.
-export * from './prior';
-export * from './evidence';
+// @internal Earlier releases exported the names below, so they stay importable. Add new ones to internal.ts instead.
+export {
+  type Beta,
+  betaSchema,
+  priorSchema,
+  type PriorState,
+  priorStateSchema,
+  type Random,
+  sampleBeta,
+  sampleGamma,
+  sampleNormal,
+} from './prior';
+export {
+  type CellEvidence,
+  getSizeClass,
+  type Measure,
+  type MeasuredCell,
+  MEASURES,
+  type NoisyRatio,
+  type OwnBucket,
+  ownStatisticsSchema,
+  type ResultRound,
+  type RoundEvidence,
+  scored,
+  type Summary,
+  type SummedRound,
+  TOTALS,
+} from './evidence';
 export { type Catalogue, type CatalogueEvidence, catalogueOf } from './catalogue';
 export { cellOf, drawnFrom, EXPLORATION, summariseBeta } from './combine';
-export { type FleetAgreement } from './fleet-weight';
 export { betaCdf, gammaCdf } from './special';
-export * from './pack';
+export {
+  type CataloguedRound,
+  checkPack,
+  differenceOf,
+  expiryOf,
+  type Left,
+  LITELLM_MAX_MASS,
+  type LitellmAdaptive,
+  litellmAdaptiveSchema,
+  missingRounds,
+  PRIOR_MODEL_VERSION,
+  type PriorProblem,
+  priorProblemSchema,
+  priorsPackSchema,
+  publishedPriors,
+  type RoundSource,
+  type SemanticRouter,
+  semanticRouterSchema,
+} from './pack';
 export { ASSUMED_QUALITY } from './quality';
-export * from './rank';
+export { choicesOf, type PriorIndex, rankAnswerSchema, type TaskChoice, taskChoiceSchema } from './rank';

@@ -17,7 +17,6 @@ import {
   askedToAbort,
   auditTranscript,
   type CoordinatorEvent,
-  isSameDecision,
   emptyCoordinator,
   evolveCoordinator,
   roundBinding,
@@ -27,6 +26,7 @@ import {
   verifyDecision,
   workFor,
 } from '../src';
+import { isSameDecision } from '../src/internal';
 import { catchCode, now, quietFleet, random, Scenario } from './support/scenario';
 
 type AbortItem = Extract<WorkItem, { kind: 'abort' }>;

@@ -1,5 +1,5 @@
 /** Predicts what a request costs with each candidate, and what a correct answer to it is worth. */
-import { type Estimates } from '@secagg/priors';
+import { type Estimates } from '@secagg/priors/internal';
 import { type ParsedRequest, type Preference } from './schemas';
 
 /**

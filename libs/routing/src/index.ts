@@ -11,15 +11,35 @@ export { type AnsweredTurn, type KeyedHash } from './affinity';
 export { UsageLedger } from './usage-ledger';
 export { type UsagePeriod, type UsageReport } from './usage-schemas';
 
-// @internal The exports below serve Secagg's own packages. They stay importable, but the API reference omits them.
-export { matchCandidateNames } from './candidate-names';
+// @internal Earlier releases exported the names below, so they stay importable. Add new ones to internal.ts instead.
 export { MAX_DECISIONS } from './decision-log';
 export { type Priors } from './health';
-export * from './outcomes';
-export * from './pipeline';
-export * from './published-priors';
-export * from './schemas';
+export { condenseOutcomes, type OutageFailures } from './outcomes';
+export { DEFAULT_AFFINITY_ENTRIES, DEFAULT_AFFINITY_TTL_HOURS, SCORED_SHARE } from './pipeline';
+export {
+  type Conversation,
+  conversationSchema,
+  type FailureCause,
+  failureCauseSchema,
+  type Health,
+  healthSchema,
+  MAX_ID_LENGTH,
+  MAX_RESPONSE_IDS,
+  type ModelHealth,
+  modelHealthSchema,
+  type ParsedRequest,
+  type Preference,
+  preferenceSchema,
+  type Price,
+  priceSchema,
+  routeAnswerSchema,
+  type RouteEntry,
+  routeEntrySchema,
+  type RouteReason,
+  routeReasonSchema,
+  routingDecisionSchema,
+  routingStatusSchema,
+} from './schemas';
 export { scoreCandidates } from './scoring';
-export { drawIndex, tabulateTrial, TRIAL_FRACTION } from './trial';
-export * from './usage-ledger';
-export * from './usage-schemas';
+export { type StoredUsage, USAGE_RETENTION_HOURS } from './usage-ledger';
+export { type ScoreStatus, scoreStatusSchema, usagePeriodSchema, usageReportSchema } from './usage-schemas';

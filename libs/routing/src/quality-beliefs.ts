@@ -1,5 +1,6 @@
 /** Completes the quality priors of a request's candidates with what their prices suggest. */
-import { ASSUMED_QUALITY, type Estimates } from '@secagg/priors';
+import { ASSUMED_QUALITY } from '@secagg/priors';
+import { type Estimates } from '@secagg/priors/internal';
 
 /** The standard deviation of the quality of a model about which only the price is known. */
 const UNSCORED_SD = 0.15;

@@ -2,7 +2,8 @@
  * Retries models that lost their rank through failures in their priors. Such a model gets no traffic, so nothing else
  * would reveal that it has recovered. The rule needs only the priors, and therefore survives a restart.
  */
-import { type Estimates, type Prior } from '@secagg/priors';
+import { type Prior } from '@secagg/priors';
+import { type Estimates } from '@secagg/priors/internal';
 import { joinKey } from '@secagg/schema';
 import { BoundedMap } from './bounded-map';
 import { type Call } from './change-detection';

@@ -1,13 +1,6 @@
 /** Orders the candidates of a request by preference, regardless of affinity and health (docs/routing.md, "Utility"). */
-import {
-  type Estimates,
-  type Prior,
-  type Random,
-  rank,
-  rankRequestSchema,
-  sampleNormal,
-  summariseBeta,
-} from '@secagg/priors';
+import { type Prior, type Random, rank, rankRequestSchema, sampleNormal, summariseBeta } from '@secagg/priors';
+import { type Estimates } from '@secagg/priors/internal';
 import { estimateCosts } from './cost';
 import { getAdvisedEstimates, getOwnEstimates, isVetoed, type OwnView } from './fleet-advice';
 import { estimateQualities, type QualityBelief } from './quality-beliefs';

@@ -1,6 +1,7 @@
 import { createAdvisedPriors, type PairData } from '@secagg/testbed/quality/advised-priors';
 import { uniform } from '@secagg/testbed/random';
-import { type FleetAdvice, type RouteRequest, routeRequestSchema, scoreCandidates } from '../src';
+import { type RouteRequest, routeRequestSchema, scoreCandidates } from '../src';
+import { type FleetAdvice } from '../src/internal';
 
 type Models = Record<string, { own?: PairData; fleet: PairData }>;
 

@@ -10,8 +10,7 @@ const { readFileSync } = require('node:fs');
  */
 function listPublicExports(indexFile) {
   const [publicPart] = readFileSync(indexFile, 'utf8').split(/^\/\/ @internal\b/m);
-  if (/^export (?!(type )?\{)/m.test(publicPart))
-    throw new Error(`${indexFile}: list each public export by name, or move the statement below "// @internal"`);
+  if (/^export (?!(type )?\{)/m.test(publicPart)) throw new Error(`${indexFile}: list each export by name`);
   return [...publicPart.matchAll(/^export (?:type )?\{([^}]*)\}/gm)].flatMap(
     ([, names]) => names.match(/\w+(?=\s*(,|$))/g) ?? [],
   );

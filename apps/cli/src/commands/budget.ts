@@ -1,5 +1,6 @@
 /** The `budget` commands, which read a node's privacy spending from its ledger. */
-import { rhoToEpsilon, sampledWindowEpsilon } from '@secagg/dp-noise';
+import { rhoToEpsilon } from '@secagg/dp-noise';
+import { sampledWindowEpsilon } from '@secagg/dp-noise/internal';
 import { command, group } from '../command';
 import { CommandError } from '../output';
 import { delta, positiveCount, serviceUrl } from '../parse';

@@ -1,12 +1,9 @@
 /** The options and the command that enable sampled rounds (docs/operations/rounds.md, "Sampled rounds"). */
 import { rhoToEpsilon, unitsToRho } from '@secagg/dp-noise';
-import { findSamplingObstacle, getNoiseUnits, type PolicyTerms } from '@secagg/protocol';
-import {
-  type ClusterPolicy,
-  MIN_ROUTERS_WITHOUT_SAMPLING,
-  SAMPLED_ROUND_VERSION,
-  TRIAL_SAMPLING_PPM,
-} from '@secagg/schema';
+import { type PolicyTerms } from '@secagg/protocol';
+import { findSamplingObstacle, getNoiseUnits } from '@secagg/protocol/internal';
+import { type ClusterPolicy } from '@secagg/schema';
+import { MIN_ROUTERS_WITHOUT_SAMPLING, SAMPLED_ROUND_VERSION, TRIAL_SAMPLING_PPM } from '@secagg/schema/internal';
 import { changePolicy, refreshStatement } from '../authority';
 import { command } from '../command';
 import { coordinatorOption, fleetDir } from '../fleet-lookup';

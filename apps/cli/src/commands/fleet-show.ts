@@ -1,5 +1,6 @@
 /** The `fleet show` command, which lists the documents that the authority has signed and their validity periods. */
-import { allowsSampledRounds, hex, storedFreshness } from '@secagg/protocol';
+import { hex, storedFreshness } from '@secagg/protocol';
+import { allowsSampledRounds } from '@secagg/protocol/internal';
 import {
   type Certificate,
   certificateMessage,

@@ -1,6 +1,7 @@
 /** The options that declare a vector cluster, shared by `fleet init` and `cluster set-vector`. */
 import { type OptionsOf } from '@secagg/host';
-import { MAX_EXAMPLES, MAX_L2_BOUND, MAX_VECTOR_LENGTH, MIN_L2_BOUND, type VectorShape } from '@secagg/schema';
+import { MAX_L2_BOUND, MAX_VECTOR_LENGTH, MIN_L2_BOUND, type VectorShape } from '@secagg/schema';
+import { MAX_EXAMPLES } from '@secagg/schema/internal';
 import { type Command } from '../command';
 import { UsageError } from '../output';
 import { positive, positiveCount } from '../parse';

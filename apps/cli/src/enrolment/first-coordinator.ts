@@ -2,7 +2,7 @@
 import { copyFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { type Authority, type PolicyTerms } from '@secagg/protocol';
-import { SAMPLED_ROUND_VERSION } from '@secagg/schema';
+import { SAMPLED_ROUND_VERSION } from '@secagg/schema/internal';
 import { certify, signNextRoster } from '../authority';
 import { type VectorSettings } from '../commands/vector-options';
 import { jsonText, writeSecret } from '../files';

@@ -1,13 +1,7 @@
 /** The round plan that `secagg fleet init` writes into the coordinator's configuration. */
 import { epsilonToRho, rhoToBudgetUnits, unitsToRho } from '@secagg/dp-noise';
-import {
-  type ClusterPolicy,
-  DEFAULT_ROUND_PLAN,
-  defaultFields,
-  type FleetPolicy,
-  requestNorm,
-  SAMPLED_ROUND_INTERVAL_MS,
-} from '@secagg/schema';
+import { type ClusterPolicy, DEFAULT_ROUND_PLAN, defaultFields, type FleetPolicy, requestNorm } from '@secagg/schema';
+import { SAMPLED_ROUND_INTERVAL_MS } from '@secagg/schema/internal';
 
 const MAX_PARTICIPANTS = 1000;
 /** The delta at which the coordinator interprets `epsilon` by default. */

@@ -9,7 +9,8 @@ import {
   isRenewalDue,
   waitingEnrolments,
 } from '@secagg/protocol';
-import { type ClusterPolicy, MIN_ROUTERS_WITHOUT_SAMPLING } from '@secagg/schema';
+import { type ClusterPolicy } from '@secagg/schema';
+import { MIN_ROUTERS_WITHOUT_SAMPLING } from '@secagg/schema/internal';
 import { type RuntimeState } from '../runtime-state';
 import { budgetReport } from '../rounds/budget';
 import { type Found, type NextFacts, obstacles } from '../rounds/next-round';

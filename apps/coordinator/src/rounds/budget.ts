@@ -4,7 +4,6 @@
  */
 import { type BudgetOutlook, type ClusterBudget } from '@secagg/client';
 import {
-  amplifiedUnits,
   type Budget,
   costOfRound,
   DAY_MS,
@@ -18,6 +17,7 @@ import {
   rhoToEpsilon,
   unitsToRho,
 } from '@secagg/dp-noise';
+import { amplifiedUnits } from '@secagg/dp-noise/internal';
 import { type BudgetFigures } from '@secagg/metrics';
 import {
   allocatedRho,
@@ -28,19 +28,15 @@ import {
   clusterLedger,
   clusterPolicy,
   type CoordinatorState,
-  describeSampling,
   type FleetView,
-  getNoiseUnits,
   leastColluders,
   pastRounds,
   type PastRounds,
-  PPM,
   protectionStatement,
   type RoundPlan,
-  whileCounted,
-  windowEpsilon,
   withPrivacyErrors,
 } from '@secagg/protocol';
+import { describeSampling, getNoiseUnits, PPM, whileCounted, windowEpsilon } from '@secagg/protocol/internal';
 import { type ClusterPolicy, type FleetPolicy, SecaggError } from '@secagg/schema';
 import { type ClusterPlan, type TriggeredCluster } from '../cluster-config';
 import { requireCluster } from '../fleet/routers';

@@ -1,6 +1,7 @@
 /** Decides whether a cluster's rounds are sampled. This follows the active policy, so it can change without a reload. */
-import { allowsSampledRounds, findSamplingObstacle, type FleetView } from '@secagg/protocol';
-import { MIN_ROUTERS_WITHOUT_SAMPLING, SAMPLED_ROUND_INTERVAL_MS, TRIAL_SAMPLING_PPM } from '@secagg/schema';
+import { type FleetView } from '@secagg/protocol';
+import { allowsSampledRounds, findSamplingObstacle } from '@secagg/protocol/internal';
+import { MIN_ROUTERS_WITHOUT_SAMPLING, SAMPLED_ROUND_INTERVAL_MS, TRIAL_SAMPLING_PPM } from '@secagg/schema/internal';
 import { type ClusterPlan, type Trigger } from '../cluster-config';
 
 type View = Pick<FleetView, 'policy'>;

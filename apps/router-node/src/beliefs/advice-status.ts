@@ -1,7 +1,8 @@
 /** Reports whether the fleet's scores agree with the node's own, and whether they are worth following. */
 import { type RouterNodeStatus } from '@secagg/client';
-import { type FleetAgreement, type RoundSource } from '@secagg/priors';
-import { type FleetAdvice } from '@secagg/routing';
+import { type RoundSource } from '@secagg/priors';
+import { type FleetAgreement } from '@secagg/priors/internal';
+import { type FleetAdvice } from '@secagg/routing/internal';
 import { type Warning } from '../warnings';
 
 type AdviceStatus = NonNullable<RouterNodeStatus['fleet_advice']>;

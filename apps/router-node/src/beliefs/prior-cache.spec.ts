@@ -1,7 +1,7 @@
 /** Tests that priors survive empty rounds and ageing, and that problems are reported. */
 import { join } from 'node:path';
 import { type Prior, TOTALS } from '@secagg/priors';
-import { computePublishedPriors } from '@secagg/routing';
+import { computePublishedPriors } from '@secagg/routing/internal';
 import { defaultFields } from '@secagg/schema';
 import { Database } from '@secagg/journal/sqlite';
 import { pino } from 'pino';

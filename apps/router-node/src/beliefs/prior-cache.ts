@@ -8,7 +8,6 @@ import { pause } from '@secagg/client';
 import { Changes } from '@secagg/http';
 import {
   expiryOf,
-  type FleetAgreement,
   type Prior,
   PRIOR_MODEL_VERSION,
   type PriorIndex,
@@ -19,8 +18,9 @@ import {
   type TaskChoice,
   TOTALS,
 } from '@secagg/priors';
+import { type FleetAgreement } from '@secagg/priors/internal';
 import { ofRoundKey, roundKey } from '@secagg/protocol';
-import { type PublishedPriors } from '@secagg/routing';
+import { type PublishedPriors } from '@secagg/routing/internal';
 import { joinKey, SecaggError } from '@secagg/schema';
 import { type Logger } from 'pino';
 import { type Config } from '../config';

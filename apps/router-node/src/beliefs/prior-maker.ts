@@ -4,7 +4,6 @@ import {
   catalogueOf,
   cellOf,
   choicesOf,
-  type FleetAgreement,
   MEASURES,
   type NoisyRatio,
   type OwnBucket,
@@ -16,8 +15,9 @@ import {
   type TaskChoice,
   TOTALS,
 } from '@secagg/priors';
+import { type FleetAgreement } from '@secagg/priors/internal';
 import { roundKey } from '@secagg/protocol';
-import { computePublishedPriorsInSteps, type PublishedPriors } from '@secagg/routing';
+import { computePublishedPriorsInSteps, type PublishedPriors } from '@secagg/routing/internal';
 import { DEFAULT_WITHHOLD_BELOW, signalKeySchema, splitSignalKey } from '@secagg/schema';
 import { type OwnRequests } from '../store/own-requests';
 import { type KnownRound } from '../store/round-history';

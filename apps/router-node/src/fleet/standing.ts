@@ -1,6 +1,7 @@
 /** Stores evidence of other parties' misbehaviour, and checks whether the policy excludes a party because of it. */
 import { failureFields } from '@secagg/host';
-import { type FleetView, canBeAccidental, ProvenMisbehaviour, verifyEvidence } from '@secagg/protocol';
+import { type FleetView, ProvenMisbehaviour, verifyEvidence } from '@secagg/protocol';
+import { canBeAccidental } from '@secagg/protocol/internal';
 import { type EvidenceKind, type PartyId, SecaggError } from '@secagg/schema';
 import { type Logger } from 'pino';
 import { type RouterNodeMetrics } from '@secagg/metrics';

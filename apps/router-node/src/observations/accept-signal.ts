@@ -1,14 +1,11 @@
 /** Validates and stores the body of `PUT /v1/signal`. */
+import { defaultFields, MAX_LAYOUT_KEYS, type RequestSignal, SecaggError } from '@secagg/schema';
 import {
   checkRequestSignal,
-  defaultFields,
   listWithheldFields,
-  MAX_LAYOUT_KEYS,
   parseRequestSignal,
-  type RequestSignal,
-  SecaggError,
   type WithheldField,
-} from '@secagg/schema';
+} from '@secagg/schema/internal';
 import { type ObservationTables } from '../store/observation-tables';
 import { decodeText, parseJson } from './json-text';
 import { type ValueBounds } from './values';

@@ -1,16 +1,16 @@
 /** Selects the data that a node contributes to a round (docs/protocol.md, "Layout: from observations to integers"). */
 import { clipToL2Ball } from '@secagg/dp-noise';
-import { type AnnouncedRound, getSampling, PPM } from '@secagg/protocol';
+import { type AnnouncedRound } from '@secagg/protocol';
+import { getSampling, PPM } from '@secagg/protocol/internal';
 import {
   encodeObservation,
-  encodeRequestSignal,
   encodeSignal,
   encodeVector,
   getVectorShape,
   type RoundConfig,
-  TRIAL_SAMPLING_PPM,
   type VectorLayout,
 } from '@secagg/schema';
+import { encodeRequestSignal, TRIAL_SAMPLING_PPM } from '@secagg/schema/internal';
 import { type ObservationTables } from '../store/observation-tables';
 import { findMaxTrialDraw } from '../store/trial';
 import { type Warning } from '../warnings';

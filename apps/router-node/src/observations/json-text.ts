@@ -1,6 +1,7 @@
 /** Decodes and parses the JSON of a request body. */
 import { findSyntaxError } from '@secagg/host';
-import { checkJsonStructure, describeFirstIssue, missingFieldMessage, SecaggError, withoutNulls } from '@secagg/schema';
+import { checkJsonStructure, missingFieldMessage, SecaggError, withoutNulls } from '@secagg/schema';
+import { describeFirstIssue } from '@secagg/schema/internal';
 import { type z } from 'zod';
 
 /** The maximum size of an object or list that is validated entry by entry. */

@@ -8,8 +8,9 @@ import { wipe } from '@secagg/crypto';
 import { createStoreKey } from '@secagg/host';
 import { type Prior, type PriorOptions } from '@secagg/priors';
 import { deriveEpoch, prepareContribution, readAnnouncement, roundKey } from '@secagg/protocol';
-import { type OutageFailures, type PublishedPriors, type StoredUsage } from '@secagg/routing';
-import { type WithheldField } from '@secagg/schema';
+import { type OutageFailures, type StoredUsage } from '@secagg/routing';
+import { type PublishedPriors } from '@secagg/routing/internal';
+import { type WithheldField } from '@secagg/schema/internal';
 import {
   type HistoryRequest,
   PriorMaker,

@@ -1,12 +1,7 @@
 /** Defines the common row types that every ingest format is mapped to. */
 import { type AnsweredTurn, type CallOutcome } from '@secagg/routing';
-import {
-  describeFirstIssue,
-  type RewardObservation,
-  missingFieldMessage,
-  SecaggError,
-  withoutNulls,
-} from '@secagg/schema';
+import { type RewardObservation, missingFieldMessage, SecaggError, withoutNulls } from '@secagg/schema';
+import { describeFirstIssue } from '@secagg/schema/internal';
 import { z } from 'zod';
 import { type Link, type RequestIds } from '../store/request-ids';
 import { type TaskOrigin } from './names';

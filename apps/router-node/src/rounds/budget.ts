@@ -1,14 +1,8 @@
 /** Summarises the privacy ledger for the operator. */
 import { type RouterPrivacy } from '@secagg/client';
 import { type Budget, ledgerBalance, rhoToEpsilon, unitsToRho } from '@secagg/dp-noise';
-import {
-  breaksPromise,
-  describeSampling,
-  effectiveBudget,
-  protectionStatement,
-  whileCounted,
-  windowEpsilon,
-} from '@secagg/protocol';
+import { breaksPromise, effectiveBudget, protectionStatement } from '@secagg/protocol';
+import { describeSampling, whileCounted, windowEpsilon } from '@secagg/protocol/internal';
 import { type Router, getRouterState } from './router';
 
 /** Returns the effective budget, which combines the node's own limits with the fleet policy for its cluster. */

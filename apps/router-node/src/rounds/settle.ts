@@ -7,7 +7,6 @@ import { failureFields } from '@secagg/host';
 import {
   answeredRound,
   authorityOfRecord,
-  isSameDecision,
   decisionProofOf,
   inclusionProof,
   listOfTranscript,
@@ -23,6 +22,7 @@ import {
   verifyDecision,
   verifyReceiptEvidence,
 } from '@secagg/protocol';
+import { isSameDecision } from '@secagg/protocol/internal';
 import {
   type Decision,
   type DecisionProof,

@@ -1,6 +1,7 @@
 import { requestRankAnswerSchema, requestRankSchema, routingDecisionsSchema } from '@secagg/client';
 import { type Call, defineOperation, integerText, json, jsonReply, type Operation, describeReply } from '@secagg/http';
-import { matchCandidateNames, MAX_DECISIONS, usagePeriodSchema, usageReportSchema } from '@secagg/routing';
+import { MAX_DECISIONS, usagePeriodSchema, usageReportSchema } from '@secagg/routing';
+import { matchCandidateNames } from '@secagg/routing/internal';
 import { SecaggError } from '@secagg/schema';
 import { parseJsonBody } from '../observations/json-text';
 import { type Router } from '../rounds/router';

@@ -1,7 +1,8 @@
 import { type PublishedSignal, publishedSignalSchema } from '@secagg/client';
 import { defineOperation, json, jsonReply, noContent, type Operation, describeReply } from '@secagg/http';
-import { allowsSampledRounds } from '@secagg/protocol';
-import { createRequestSignalSchema, MAX_LAYOUT_KEYS, SecaggError, withholdNoisyValues } from '@secagg/schema';
+import { allowsSampledRounds } from '@secagg/protocol/internal';
+import { MAX_LAYOUT_KEYS, SecaggError, withholdNoisyValues } from '@secagg/schema';
+import { createRequestSignalSchema } from '@secagg/schema/internal';
 import { routerPrivacy } from '../rounds/budget';
 import { getRouterState, type Router } from '../rounds/router';
 

@@ -1,6 +1,7 @@
 /** Stores the precomputed signal that waits for a round, and the signals that rounds have claimed. */
 import { type Database, type SqlValue } from '@secagg/journal/sqlite';
-import { MAX_LAYOUT_KEYS, mergeRequestSignals, type RequestSignal, SecaggError } from '@secagg/schema';
+import { MAX_LAYOUT_KEYS, type RequestSignal, SecaggError } from '@secagg/schema';
+import { mergeRequestSignals } from '@secagg/schema/internal';
 import { nextId, type RowSeal, unsealed } from './row-seal';
 
 /** Adds up signals of separate periods. Otherwise, the later signal is assumed to include the earlier one. */

@@ -1,4 +1,5 @@
-import { createVectorLayout, decodeVector, encodeVector, getVectorSensitivity } from '@secagg/schema';
+import { createVectorLayout, decodeVector, encodeVector } from '@secagg/schema';
+import { getVectorSensitivity } from '@secagg/schema/internal';
 import fc from 'fast-check';
 import { sumClippedExamples } from './clip-examples';
 

@@ -1,5 +1,6 @@
 /** Schema of the status that a node reports to its operator. */
-import { fleetAdviceSchema, routingStatusSchema, scoreStatusSchema } from '@secagg/routing';
+import { routingStatusSchema, scoreStatusSchema } from '@secagg/routing';
+import { fleetAdviceSchema } from '@secagg/routing/internal';
 import { z } from 'zod';
 import { nameReportSchema, taskCounts } from './replies';
 

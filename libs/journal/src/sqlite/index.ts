@@ -1,2 +1,2 @@
-export * from './database';
-export * from './stored-journal';
+export { Database, DatabaseInUse, type Migration, type SqlValue, whenUnlocked } from './database';
+export { StoredJournal } from './stored-journal';

@@ -1,12 +1,8 @@
 /** The node's side of the high-level API. A node encrypts its signal and verifies the published result. */
 import {
   type Bytes,
-  checkRequestSignal,
-  encodeRequestSignal,
   encodeSignal,
-  listWithheldFields,
   openRoundMessage,
-  parseRequestSignal,
   receiptMessage,
   type RequestSignal,
   roundConfigMessage,
@@ -15,8 +11,14 @@ import {
   type Signed,
   signedMessage,
   transcriptMessage,
-  type WithheldField,
 } from '@secagg/schema';
+import {
+  checkRequestSignal,
+  encodeRequestSignal,
+  listWithheldFields,
+  parseRequestSignal,
+  type WithheldField,
+} from '@secagg/schema/internal';
 import { type PublishedResult, publishedResult } from '../core/result/published-result';
 import { roundKey } from '../core/round/verified-round';
 import { type CoordinatorConnection, CoordinatorLink } from './coordinator-link';

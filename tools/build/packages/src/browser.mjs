@@ -6,6 +6,7 @@ import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { build } from 'esbuild';
 import { root } from '../../declarations.mjs';
+import { resolveImport } from './internals.mjs';
 
 /** Preserves every import, and adds the file name and extension that ES modules require in relative paths. */
 const keepImports = {
@@ -13,7 +14,7 @@ const keepImports = {
   setup: ({ onResolve }) =>
     onResolve({ filter: /./ }, ({ path, kind, resolveDir }) => {
       if (kind === 'entry-point') return undefined;
-      if (!path.startsWith('.')) return { path, external: true };
+      if (!path.startsWith('.')) return { path: resolveImport(path), external: true };
       const isFile = existsSync(join(resolveDir, `${path}.ts`));
       return { path: isFile ? `${path}.mjs` : `${path}/index.mjs`, external: true };
     }),

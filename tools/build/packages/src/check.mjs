@@ -11,7 +11,9 @@ export async function checkTarball(tarball) {
   // Ignore USE_TYPE for programs, which declare `"type": "module"` in their own directories. Setting the type at the
   // top level would also affect the sources, which esbuild would then treat as CommonJS and fail to tree-shake.
   const reported = messages.filter(({ code }) => code !== 'USE_TYPE' || !pkg.bin);
-  const { types, problems = [] } = await checkPackage(createPackageFromTarballData(data));
+  const { types, problems = [] } = await checkPackage(createPackageFromTarballData(data), {
+    excludeEntrypoints: [/internal-/],
+  });
   return [
     ...reported.map((message) => `publint: ${formatMessage(message, pkg, { color: false })}`),
     ...problems.map((problem) => `types: ${JSON.stringify(problem)}`),

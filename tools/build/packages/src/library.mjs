@@ -1,15 +1,16 @@
 /**
  * Builds a library for publication (docs/adr/0043). Each package has a single CommonJS implementation, so that a
- * process never loads two copies of a class or cache, and an ES module that re-exports it. Portable libraries
- * also have a separate build for browsers, which Node.js never loads.
+ * process never loads two copies of a class or cache, and entry points that re-export its public names. Portable
+ * libraries also have a separate build for browsers, which Node.js never loads.
  */
 import { copyFileSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { build } from 'esbuild';
+import { build, transform } from 'esbuild';
 import { root } from '../../declarations.mjs';
 import { buildBrowserModules } from './browser.mjs';
 import portableLibraries from './portable-libraries.cjs';
 import { rollUpTypes } from './types.mjs';
+import { hasSharedInternals, resolveImport } from './internals.mjs';
 import { listImports, libraryManifest, readJson } from './manifest.mjs';
 
 /** The published libraries, in dependency order. */
@@ -41,15 +42,19 @@ const external = {
   setup: ({ onResolve }) =>
     onResolve({ filter: /^[^./]/ }, ({ path, kind }) => {
       if (kind === 'entry-point' || esModulesOnly.test(path)) return undefined;
-      const own = /^@secagg\/(.+)$/.exec(path)?.[1];
-      return own && !libraries.includes(own) ? undefined : { path, external: true };
+      const own = /^@secagg\/([^/]+)/.exec(path)?.[1];
+      return own && !libraries.includes(own) ? undefined : { path: resolveImport(path), external: true };
     }),
 };
 
-const bundle = (name, options) =>
+/** Bundles the exports of the given modules of a library. */
+const bundle = (name, modules, options) =>
   build({
     absWorkingDir: root,
-    entryPoints: [`libs/${name}/src/index.ts`],
+    stdin: {
+      contents: modules.map((module) => `export * from './${module}';`).join('\n'),
+      resolveDir: join(root, 'libs', name, 'src'),
+    },
     tsconfig: 'tsconfig.base.json',
     bundle: true,
     platform: 'node',
@@ -68,12 +73,18 @@ export async function buildLibrary(name, directory, declarations) {
   const define = { 'import.meta.url': 'moduleUrl' };
   const banner = { js: "const moduleUrl = typeof __filename === 'string' ? __filename : process.cwd() + '/';" };
   const isPortable = portableLibraries.includes(name);
-  const implementation = { outfile: join(directory, 'index.js'), format: 'cjs', sourcemap: true };
-  const { metafile } = await bundle(name, isPortable ? implementation : { ...implementation, define, banner });
+  const { metafile } = await bundle(name, hasSharedInternals(name) ? ['index', 'internal'] : ['index'], {
+    outfile: join(directory, 'implementation.js'),
+    format: 'cjs',
+    sourcemap: true,
+    ...(isPortable ? {} : { define, banner }),
+  });
   // Build an ES module as well, because esbuild lists exports only for that format.
-  const face = await bundle(name, { outfile: join(directory, 'index.mjs'), format: 'esm', write: false });
+  const face = await bundle(name, ['index'], { outfile: join(directory, 'index.mjs'), format: 'esm', write: false });
   const exported = Object.values(face.metafile.outputs)[0].exports.sort();
-  writeFileSync(join(directory, 'index.mjs'), `export {\n  ${exported.join(',\n  ')},\n} from './index.js';\n`);
+  const entryPoint = `export {\n  ${exported.join(',\n  ')},\n} from './implementation.js';\n`;
+  writeFileSync(join(directory, 'index.mjs'), entryPoint);
+  writeFileSync(join(directory, 'index.js'), (await transform(entryPoint, { format: 'cjs', platform: 'node' })).code);
 
   if (!isPortable) {
     writeFileSync(join(directory, 'define-require.mjs'), DEFINE_REQUIRE);

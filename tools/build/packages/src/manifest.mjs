@@ -3,6 +3,7 @@ import { readFileSync } from 'node:fs';
 import { isBuiltin } from 'node:module';
 import { join } from 'node:path';
 import { root } from '../../declarations.mjs';
+import { getInternalPath, hasSharedInternals } from './internals.mjs';
 
 export const readJson = (path) => JSON.parse(readFileSync(join(root, path), 'utf8'));
 
@@ -57,6 +58,14 @@ const portableEntryPoints = {
   require: { types: './index.d.ts', node: './index.js', module: './browser/index.mjs', default: './index.js' },
 };
 
+/** Resolves to the same build as the main entry point does, under every condition. */
+function listInternalEntryPoints(name, isPortable) {
+  if (!hasSharedInternals(name)) return {};
+  const [implementation, browser] = ['./implementation.js', './browser/internal.mjs'];
+  const portable = { node: implementation, import: browser, module: browser, default: implementation };
+  return { [`./${getInternalPath(name)}`]: isPortable ? portable : implementation };
+}
+
 export const libraryManifest = (source, imported, isPortable) => ({
   ...common(source, imported),
   peerDependencies: source.peerDependencies,
@@ -66,6 +75,7 @@ export const libraryManifest = (source, imported, isPortable) => ({
   types: './index.d.ts',
   exports: {
     '.': isPortable ? portableEntryPoints : nodeEntryPoints,
+    ...listInternalEntryPoints(source.name.slice('@secagg/'.length), isPortable),
     './package.json': './package.json',
   },
   sideEffects: isPortable ? false : ['./bundler.mjs', './define-require.mjs'],

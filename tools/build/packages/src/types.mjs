@@ -35,7 +35,10 @@ export function rollUpTypes(entry, out) {
             skipLibCheck: true,
             types: ['node'],
             typeRoots: [join(root, 'node_modules/@types')],
-            paths: { '@secagg/journal': [join(directory, 'libs/journal/src/index.d.ts')] },
+            paths: {
+              '@secagg/journal': [join(directory, 'libs/journal/src/index.d.ts')],
+              '@secagg/*/internal': [join(directory, 'libs/*/src/internal.d.ts')],
+            },
           },
           files: [entry],
         },

@@ -1,6 +1,7 @@
 /** Checks that each library's README, public exports and TSDoc examples agree. */
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { releasedNames, RELEASES } from '@secagg/testbed/last-release';
 import { readExample, workspace } from './examples';
 
 const { listPublicExports } = jest.requireActual<{ listPublicExports: (file: string) => string[] }>(
@@ -31,6 +32,8 @@ const published = readdirSync(locate())
   .filter((name) => existsSync(locate(name, 'package.json')) && !JSON.parse(read(name, 'package.json')).private)
   .map(readLibrary);
 
+const releases = RELEASES.map(releasedNames);
+
 describe.each(published)('@secagg/$name', ({ name, values, undocumented, examples }) => {
   it('lists exactly its public functions, classes and constants in the README', () => {
     const rows = /^\| Export \|.*\n((?:\|.*\n)+)/m.exec(read(name, 'README.md'))?.[1] ?? '';
@@ -38,6 +41,14 @@ describe.each(published)('@secagg/$name', ({ name, values, undocumented, example
     expect(listed.sort()).toEqual([...values].sort());
     expect(listed.length).toBeGreaterThan(0);
     expect(listed.length).toBeLessThanOrEqual(MAX_EXPORTS);
+  });
+
+  it('exports no undocumented name that was not released', () => {
+    const [, undocumentedPart = ''] = read(name, 'src/index.ts').split(/^\/\/ @internal\b.*/m);
+    const lists = undocumentedPart.replace(/\/\*.*?\*\/|\/\/[^\n]*/gs, '');
+    const released = new Set(releases.flatMap((release) => release[name] ?? []));
+    // If this fails, move the name to src/internal.ts.
+    expect((lists.match(/\w+(?=\s*[,}])/g) ?? []).filter((exported) => !released.has(exported))).toEqual([]);
   });
 
   it('has TSDoc and an example for each of them', () => {

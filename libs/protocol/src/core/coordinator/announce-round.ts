@@ -6,11 +6,10 @@ import {
   type RoundConfig,
   roundConfigMessage,
   type RoundNumber,
-  SAMPLED_ROUND_VERSION,
   SecaggError,
   type Signed,
-  type PrivacyUnit,
 } from '@secagg/schema';
+import { SAMPLED_ROUND_VERSION, type PrivacyUnit } from '@secagg/schema/internal';
 import { type VerifiedEpoch, verifyEpoch } from '../epoch/verified-epoch';
 import { clusterPolicy, type FleetView, leastColluders, ownKey } from '../fleet/fleet-view';
 import { checkFresh } from '../fleet/freshness';

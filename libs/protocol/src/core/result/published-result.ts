@@ -2,7 +2,8 @@
  * The signal that routers use, decoded from the opened sums of a round, in the canonical form in which it is published
  * and compared (docs/protocol.md, "The signal" and "Privacy cost and ledger").
  */
-import { type DecodedSums, decodeSums, type PartyId, type PrivacyUnit } from '@secagg/schema';
+import { type DecodedSums, decodeSums, type PartyId } from '@secagg/schema';
+import { type PrivacyUnit } from '@secagg/schema/internal';
 import {
   type CombinedGroups,
   combineGroups,

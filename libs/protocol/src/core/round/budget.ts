@@ -15,7 +15,8 @@ import {
   stricterProtection,
   windowMs,
 } from '@secagg/dp-noise';
-import { type Bytes, type ClusterPolicy, type RoundConfig, type PrivacyUnit } from '@secagg/schema';
+import { type Bytes, type ClusterPolicy, type RoundConfig } from '@secagg/schema';
+import { type PrivacyUnit } from '@secagg/schema/internal';
 import { hex } from '../wire/documents';
 import { allowIn, honestQuorum, LONGEST_CHARGE_DAYS, withNoise, worstCaseUnits } from './privacy';
 

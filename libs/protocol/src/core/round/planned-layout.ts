@@ -2,14 +2,13 @@
 import {
   createVectorLayout,
   type FieldSpec,
-  getVectorSensitivity,
   layoutDimension,
   requestNorm,
   type RoundLayout,
   SecaggError,
   type VectorShape,
-  type PrivacyUnit,
 } from '@secagg/schema';
+import { getVectorSensitivity, type PrivacyUnit } from '@secagg/schema/internal';
 
 export interface LayoutPlan {
   /** The catalogue of model–task pairs, sorted and without duplicates. Empty for a vector round. */

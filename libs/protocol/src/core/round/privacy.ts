@@ -2,25 +2,10 @@
  * Computes the worst-case and actual privacy cost of a round (docs/protocol.md, "Privacy cost and ledger"). The
  * formulas are in libs/dp-noise.
  */
-import {
-  amplifiedUnits,
-  costOfRound,
-  costOfSum,
-  DpNoiseError,
-  type Release,
-  type Sampling,
-  rhoToEpsilon,
-  unitsToRho,
-} from '@secagg/dp-noise';
-import {
-  type Epoch,
-  getVectorSensitivity,
-  layoutDimension,
-  requestNorm,
-  type RoundConfig,
-  SecaggError,
-  type PrivacyUnit,
-} from '@secagg/schema';
+import { costOfRound, costOfSum, DpNoiseError, type Release, rhoToEpsilon, unitsToRho } from '@secagg/dp-noise';
+import { amplifiedUnits, type Sampling } from '@secagg/dp-noise/internal';
+import { type Epoch, layoutDimension, requestNorm, type RoundConfig, SecaggError } from '@secagg/schema';
+import { getVectorSensitivity, type PrivacyUnit } from '@secagg/schema/internal';
 import { ensure } from '../checks/check';
 import { type CheckName } from '../checks/names';
 import { truncationDelta } from '../verified-inputs/terms';

@@ -1,15 +1,8 @@
 /** The rules for sampled rounds, which contain only secretly drawn requests (docs/protocol.md, "Sampled rounds"). */
-import {
-  type Budget,
-  coversSampledRounds,
-  rhoToBudgetUnits,
-  rhoToEpsilon,
-  sampledEpsilon,
-  sampledWindowEpsilon,
-  unamplifiedRho,
-  unitsToRho,
-} from '@secagg/dp-noise';
-import { type ClusterPolicy, type RoundConfig, SAMPLED_ROUND_VERSION, type PrivacyUnit } from '@secagg/schema';
+import { type Budget, rhoToBudgetUnits, rhoToEpsilon, unitsToRho } from '@secagg/dp-noise';
+import { coversSampledRounds, sampledEpsilon, sampledWindowEpsilon, unamplifiedRho } from '@secagg/dp-noise/internal';
+import { type ClusterPolicy, type RoundConfig } from '@secagg/schema';
+import { SAMPLED_ROUND_VERSION, type PrivacyUnit } from '@secagg/schema/internal';
 import { allowsVersion, type FleetView } from '../fleet/fleet-view';
 import { clusterBudget, type RouterLimits, type SampledRounds } from './budget';
 import { allowIn, getSampling, PPM, unamplifiedUnits, withNoise, withPrivacyErrors, worstCaseRho } from './privacy';

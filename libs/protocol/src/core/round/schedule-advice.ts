@@ -9,7 +9,7 @@ import {
   unitsToRho,
   windowMs,
 } from '@secagg/dp-noise';
-import { type PrivacyUnit } from '@secagg/schema';
+import { type PrivacyUnit } from '@secagg/schema/internal';
 
 export interface Schedule extends PlannedRounds {
   readonly budget: Budget;

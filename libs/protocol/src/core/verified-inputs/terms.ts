@@ -13,14 +13,8 @@ import {
   verifiedRequestNorm,
   verifiedWordBits,
 } from '@secagg/crypto';
-import {
-  type ClusterPolicy,
-  type FieldSpec,
-  type FleetPolicy,
-  type RoundConfig,
-  SecaggError,
-  type PrivacyUnit,
-} from '@secagg/schema';
+import { type ClusterPolicy, type FieldSpec, type FleetPolicy, type RoundConfig, SecaggError } from '@secagg/schema';
+import { type PrivacyUnit } from '@secagg/schema/internal';
 import { ensure } from '../checks/check';
 
 /** Returns the terms of the round's statement, or undefined if the round does not verify inputs. */

@@ -1,5 +1,6 @@
 /** Targets for every decoder in libs/schema. Any accepted input must re-encode to the same bytes. */
 import * as schema from '@secagg/schema';
+import * as internal from '@secagg/schema/internal';
 import { type Bytes, type Message } from '@secagg/schema';
 import { mutateMessage } from '../mutate/message';
 import { getMessages, type Fixture } from '../fixture';
@@ -9,7 +10,8 @@ const isMessage = (value: unknown): value is Message<unknown> =>
   typeof value === 'object' && value !== null && 'maxBytes' in value && 'decode' in value && 'type' in value;
 
 /** Discovers all message types that libs/schema exports, so that new ones are fuzzed automatically. */
-export const allMessages = (): Message<unknown>[] => Object.values<unknown>(schema).filter(isMessage);
+export const allMessages = (): Message<unknown>[] =>
+  Object.values<unknown>({ ...schema, ...internal }).filter(isMessage);
 
 export const sameBytes = (a: Bytes, b: Bytes): boolean => Buffer.compare(a, b) === 0;
 

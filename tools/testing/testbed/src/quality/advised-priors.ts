@@ -2,7 +2,6 @@
 import {
   addStatistics,
   catalogueOf,
-  type FleetAgreement,
   noOwnStatistics,
   type OwnBucket,
   type PriorIndex,
@@ -11,6 +10,7 @@ import {
   type RoundEvidence,
   statisticsOf,
 } from '@secagg/priors';
+import { type FleetAgreement } from '@secagg/priors/internal';
 import { defaultFields } from '@secagg/schema';
 
 /** The requests of one model–task pair. If `quality` is given, every request has a score of 0 or 1 with this mean. */

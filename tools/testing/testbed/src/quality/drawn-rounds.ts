@@ -1,6 +1,7 @@
 /** Sums the routers' requests as a round does, but draws the noise directly instead of running the protocol. */
 import { coarsenFields, verifiedRequestNorm } from '@secagg/crypto';
-import { epsilonToRho, planNoise, rhoToBudgetUnits, unamplifiedRho } from '@secagg/dp-noise';
+import { epsilonToRho, planNoise, rhoToBudgetUnits } from '@secagg/dp-noise';
+import { unamplifiedRho } from '@secagg/dp-noise/internal';
 import {
   DEFAULT_ROUND_PLAN,
   defaultFields,
@@ -8,9 +9,9 @@ import {
   layoutDimension,
   requestNorm,
   type RoundLayout,
-  TRIAL_SAMPLING_PPM,
   unitsPerRequest,
 } from '@secagg/schema';
+import { TRIAL_SAMPLING_PPM } from '@secagg/schema/internal';
 import { gaussianFrom, type Uniform } from '../random';
 import { type RequestBatch } from './request-batch';
 

@@ -1,5 +1,6 @@
 /** The settings of a simulated fleet. */
-import { type FleetAdvice, type Preference } from '@secagg/routing';
+import { type Preference } from '@secagg/routing';
+import { type FleetAdvice } from '@secagg/routing/internal';
 import { type RequestBatch } from './request-batch';
 
 export interface FleetSettings {

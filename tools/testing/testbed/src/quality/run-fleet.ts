@@ -1,7 +1,9 @@
 /** Simulates gateways that route, score and learn for a number of rounds, and measures the policy that results. */
-import { computePublishedPriors, type ParsedRequest, type PublishedPriors, routeRequestSchema } from '@secagg/routing';
+import { type ParsedRequest, routeRequestSchema } from '@secagg/routing';
+import { computePublishedPriors, type PublishedPriors } from '@secagg/routing/internal';
 import { type RoundEvidence } from '@secagg/priors';
-import { DEFAULT_ROUND_PLAN, DEFAULT_TASKS, joinKey, SAMPLED_ROUND_INTERVAL_MS } from '@secagg/schema';
+import { DEFAULT_ROUND_PLAN, DEFAULT_TASKS, joinKey } from '@secagg/schema';
+import { SAMPLED_ROUND_INTERVAL_MS } from '@secagg/schema/internal';
 import { type Uniform } from '../random';
 import { type RunRound, SAMPLING_RATE } from './drawn-rounds';
 import { type FleetSettings } from './fleet-settings';

@@ -11,14 +11,8 @@ import {
   type RoundEvidence,
   statisticsOf,
 } from '@secagg/priors';
-import {
-  type FleetAdvice,
-  type ParsedRequest,
-  type Priors,
-  type PublishedPriors,
-  RoutingPipeline,
-  scoreCandidates,
-} from '@secagg/routing';
+import { type ParsedRequest, type Priors, RoutingPipeline, scoreCandidates } from '@secagg/routing';
+import { type FleetAdvice, type PublishedPriors } from '@secagg/routing/internal';
 import { joinKey } from '@secagg/schema';
 import { type Uniform } from '../random';
 import { type RequestBatch } from './request-batch';

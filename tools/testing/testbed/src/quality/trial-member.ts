@@ -1,5 +1,6 @@
 /** A member of a simulated fleet that is not measured. Its trial depends only on published rounds, so it needs no priors. */
-import { drawIndex, type ParsedRequest, type PublishedPriors, tabulateTrial, TRIAL_FRACTION } from '@secagg/routing';
+import { type ParsedRequest } from '@secagg/routing';
+import { drawIndex, type PublishedPriors, tabulateTrial, TRIAL_FRACTION } from '@secagg/routing/internal';
 import { type Uniform } from '../random';
 import { type Prompt } from './workload';
 

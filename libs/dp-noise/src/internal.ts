@@ -1,0 +1,9 @@
+/** Exports for Secagg's own projects. They are not public, and may change in any release. */
+export {
+  amplifiedUnits,
+  coversSampledRounds,
+  sampledEpsilon,
+  sampledWindowEpsilon,
+  type Sampling,
+  unamplifiedRho,
+} from './accountant/sampling';

@@ -1,0 +1,3 @@
+/** Exports for Secagg's own projects. They are not public, and may change in any release. */
+export { type Estimates } from './prior';
+export { type FleetAgreement } from './fleet-weight';

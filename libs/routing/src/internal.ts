@@ -1,0 +1,5 @@
+/** Exports for Secagg's own projects. They are not public, and may change in any release. */
+export { matchCandidateNames } from './candidate-names';
+export { computePublishedPriors, computePublishedPriorsInSteps, type PublishedPriors } from './published-priors';
+export { type FleetAdvice, fleetAdviceSchema } from './schemas';
+export { drawIndex, tabulateTrial, TRIAL_FRACTION } from './trial';
