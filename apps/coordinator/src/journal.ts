@@ -44,7 +44,7 @@ export interface JournalOptions {
   readonly role: Role<CoordinatorState, CoordinatorEvent>;
   readonly log: JournalLog;
   /** Called for every database failure, and for entries that cannot be applied. */
-  readonly onTrouble: (error: unknown) => void;
+  readonly onStoreError: (error: unknown) => void;
   /** Called with the database's time whenever a query returns it. */
   readonly onClock?: (nowMs: number) => void;
   /** Called after the state has been rebuilt from the journal. */
@@ -230,7 +230,7 @@ export class CoordinatorJournal {
           this.readers.unshift(...readers);
           continue;
         }
-        this.options.onTrouble(error);
+        this.options.onStoreError(error);
         for (const { reject } of [...steps, ...readers]) reject(unavailable());
       }
     }

@@ -38,9 +38,9 @@ export async function loadState({ config, logger, onFailure, now, environment, s
   if (!sealed)
     logger.warn('the identity key is stored unencrypted; run `secagg identity seal` to seal it under a store key');
   const changes = new Changes();
-  const judge = (view: FleetView) => checkDocuments(config, view, keys);
+  const validateFleet = (view: FleetView) => checkDocuments(config, view, keys);
   const backend = await checkStoredAuthority(formatSetting('authorityKeyFile'), 'the database', () =>
-    openStorageBackend({ config, authorityKey, documents, judge, changes, logger, onFailure, now }),
+    openStorageBackend({ config, authorityKey, documents, validateFleet, changes, logger, onFailure, now }),
   );
   const { journal, intake, store } = backend;
   try {
@@ -48,7 +48,7 @@ export async function loadState({ config, logger, onFailure, now, environment, s
     await store.check();
     endStoreKeyChange(storeKey, config, (text) => logger.warn(text));
     wipeStoreKey(storeKey);
-    await judge(journal.state.view);
+    await validateFleet(journal.state.view);
     // Skip the statement if it has expired or is older than the one in the journal.
     if (freshness)
       await journal
@@ -89,10 +89,12 @@ async function openEmbedded(needs: StorageOptions): Promise<StorageBackend> {
   const { db, close } = opened;
   try {
     // A locked database recovers on its own. Any other write failure needs an operator, so the service stops.
-    const onTrouble = (error: unknown): void => {
+    const onStoreError = (error: unknown): void => {
       if (!(error instanceof SecaggError && error.code === 'unavailable')) onFailure(error);
     };
-    const journal = await readStoredState(path, () => openJournal({ log: sqliteLog(opened, now), onTrouble }, needs));
+    const journal = await readStoredState(path, () =>
+      openJournal({ log: sqliteLog(opened, now), onStoreError }, needs),
+    );
     return {
       journal,
       intake: new JournalIntake(journal),

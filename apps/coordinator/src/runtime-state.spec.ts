@@ -15,22 +15,22 @@ describe('wakeOnEvents', () => {
     const listeners: EventListener[] = [];
     const state = emptyCoordinator(view);
     wakeOnEvents(changes, { state, onEvent: (listener) => listeners.push(listener) });
-    const tell = (event: object) => listeners.forEach((listener) => listener(event as CoordinatorEvent, false));
-    return { changes, tell, rounds: state.rounds as unknown as Map<string, object> };
+    const report = (event: object) => listeners.forEach((listener) => listener(event as CoordinatorEvent, false));
+    return { changes, report, rounds: state.rounds as unknown as Map<string, object> };
   };
 
   it('wakes polls for every event except contributions', async () => {
-    const { changes, tell } = setUp();
+    const { changes, report } = setUp();
     let looks = 0;
     const polling = poll(changes, 60_000, signal, () => (looks++ === 1 ? 'found' : undefined));
-    tell({ type: 'contribution-accepted' });
+    report({ type: 'contribution-accepted' });
     expect(looks).toBe(1);
-    tell({ type: 'epoch-started' });
+    report({ type: 'epoch-started' });
     expect(await polling).toBe('found');
   });
 
   it("wakes a round's polls on a phase change or attestation", () => {
-    const { changes, tell, rounds } = setUp();
+    const { changes, report, rounds } = setUp();
     const gone = new AbortController();
     const looks = { 'a/1': 0, 'a/2': 0, a: 0 };
     for (const subject of ['a/1', 'a/2', 'a'] as const)
@@ -38,7 +38,7 @@ describe('wakeOnEvents', () => {
     const says = (type: string, phase?: string) => {
       if (phase === undefined) rounds.delete('a/1');
       else rounds.set('a/1', { phase });
-      tell({ type, key: 'a/1' });
+      report({ type, key: 'a/1' });
       return looks['a/1'];
     };
     expect(says('round-closed', 'checking')).toBe(2);

@@ -31,7 +31,7 @@ import { RouterActivity, WaitingRouters } from './fleet/routers';
 import { type Coordinator } from './handle';
 import { attachLogsAndMetrics } from './logs-and-metrics';
 import { type LoadedState, loadState } from './load-state';
-import { budgetFigures } from './rounds/budget';
+import { computeBudgetMetrics } from './rounds/budget';
 import { LiveClusters, reload, type Reloading, applyClusters } from './rounds/clusters';
 import { HARD_CAP_BYTES } from './rounds/contributions';
 import { isFinal } from './rounds/live-rounds';
@@ -90,7 +90,7 @@ async function openCoordinator(
     parts.replica?.tasks,
     parts.face,
     parts.monitors,
-    ...(parts.replica?.hearing ?? []),
+    ...(parts.replica?.activityTasks ?? []),
     parts.driver,
     parts.freshness,
     parts.readiness,
@@ -165,14 +165,14 @@ function wire(
   const parts = { clusters, waiting, routerActivity, memberLiveness, finisher, refreshScores };
   const refreshGauges = () => {
     checkFreshness();
-    readiness.look();
+    readiness.check();
     served.refresh().catch(() => undefined);
     metrics.nodesActive(activeRouters());
     metrics.committee(memberLiveness.getStatistics(journal.state, now()));
     for (const { plan } of clusters.all)
       metrics.roundsWaitFor(plan.cluster, triggers.next(plan.cluster)?.waitsFor ?? new Set());
     metrics.enrolmentsWaiting(waitingEnrolments(journal.state, now()).length);
-    metrics.privacyBudget(budgetFigures(journal.state, clusters.all, now()));
+    metrics.privacyBudget(computeBudgetMetrics(journal.state, clusters.all, now()));
     const { view, epoch } = journal.state;
     metrics.expiresIn({
       ...secondsLeft(journal.state, runtime.context.identity.id, now()),
@@ -240,7 +240,7 @@ function wire(
     graceMs: config.shutdownGraceMs,
     log: logger,
     metrics,
-    onRefused: (cause) => misbehaviour.recordRejection(cause),
+    onRejected: (cause) => misbehaviour.recordRejection(cause),
     largestBodyBytes: HARD_CAP_BYTES,
   });
 
@@ -298,6 +298,6 @@ function followFreshness({ journal, now }: RuntimeState, logger: Logger): () => 
   });
   return () => {
     const status = freshnessOf(journal.state, now());
-    log.tell(status, freshnessProblem(status));
+    log.report(status, freshnessProblem(status));
   };
 }

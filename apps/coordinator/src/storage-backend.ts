@@ -49,7 +49,7 @@ export interface StorageOptions {
   /**
    * Throws if this configuration cannot work under the given documents. Called before they are written to the journal.
    */
-  readonly judge: (view: FleetView) => Promise<void>;
+  readonly validateFleet: (view: FleetView) => Promise<void>;
   readonly changes: Changes;
   readonly logger: Logger;
   readonly onFailure: (error: unknown) => void;
@@ -75,13 +75,13 @@ interface ReplicaParts {
   /** Aggregates, opens and finishes rounds, regardless of which replica closed them. */
   readonly tasks: Part;
   /** Tasks that share with the other replicas which nodes have polled recently. */
-  readonly hearing: readonly Part[];
+  readonly activityTasks: readonly Part[];
 }
 
 /** Opens and replays the journal. Throws if there are no fleet documents, or if the authority did not sign them. */
 export async function openJournal(
   options: Omit<JournalOptions, 'role'>,
-  { authorityKey, documents, judge, logger }: StorageOptions,
+  { authorityKey, documents, validateFleet, logger }: StorageOptions,
 ): Promise<CoordinatorJournal> {
   const { log } = options;
   const role = coordinatorRole(authorityKey);
@@ -92,7 +92,7 @@ export async function openJournal(
         `${formatSetting('policyFile')}, ${formatSetting('rosterFile')}: both are required on the first start, ` +
           'and must be signed by the fleet authority',
       );
-    await judge(verifyFleet(authorityKey, documents));
+    await validateFleet(verifyFleet(authorityKey, documents));
     await turn.append([encodeEntry({ type: 'fleet-updated', documents }, 1)]);
   });
   logRecovery(logger, await recoverFromBackup(log, role));
@@ -101,7 +101,7 @@ export async function openJournal(
     await log.everything((entries, snapshot) => replayJournal(role, entries, snapshot)),
   );
   if (documents && isNewer(journal.state, documents)) {
-    await judge(verifyFleet(authorityKey, documents));
+    await validateFleet(verifyFleet(authorityKey, documents));
     await journal.record((state) => (isNewer(state, documents) ? updateFleet(state.view, documents) : []));
   }
   return journal;

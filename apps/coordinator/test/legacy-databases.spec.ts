@@ -25,7 +25,7 @@ const open = (config: object, authorityKey: string) =>
     config: config as Config,
     authorityKey: new Uint8Array(Buffer.from(authorityKey, 'hex')),
     documents: undefined,
-    judge: async () => undefined,
+    validateFleet: async () => undefined,
     changes: new Changes(),
     logger: pino({ level: 'silent' }),
     now: () => now,

@@ -23,7 +23,7 @@ import { openReplica } from '../src/replicas';
 import { kyselyOn, openPool } from '../src/replicas/connect';
 import { splitLaneCapacity, OpenRounds } from '../src/replicas/open-rounds';
 import { PostgresLog } from '../src/replicas/postgres-log';
-import { type Taken } from '../src/rounds/contributions';
+import { type IntakeResult } from '../src/rounds/contributions';
 import { migrate, migrations, postgresTypes } from '../src/store/migrations';
 
 type Replica = Awaited<ReturnType<typeof openReplica>>;
@@ -78,7 +78,7 @@ const getErrorCode = (promise: Promise<unknown>): Promise<string> =>
         config: {} as Config,
         authorityKey: fleet.authority.publicKey,
         documents,
-        judge: () => Promise.resolve(),
+        validateFleet: () => Promise.resolve(),
         changes: new Changes(),
         logger: pino({ level: 'silent' }),
         now: () => now,
@@ -110,7 +110,7 @@ const getErrorCode = (promise: Promise<unknown>): Promise<string> =>
   };
   const build = (router: LocalRouter, key: string): Bytes =>
     router.contribution(coordinator, key, new Float64Array(3), now);
-  const take = ({ intake, journal: { state } }: Replica, key: string, bytes: Bytes): Promise<Taken> => {
+  const take = ({ intake, journal: { state } }: Replica, key: string, bytes: Bytes): Promise<IntakeResult> => {
     const contribution = checkContribution(state.view, roundOf(state, key).verified, bytes);
     return intake.take({
       key,

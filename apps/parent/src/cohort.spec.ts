@@ -44,9 +44,9 @@ async function follow(
   nowMs = NOW_MS + 60_000,
 ) {
   const refused: string[] = [];
-  const onRefused = ({ code }: SecaggError) => void refused.push(code);
+  const onRejected = ({ code }: SecaggError) => void refused.push(code);
   const log = pino({ level: 'silent' });
-  const cohort = new Cohort(config, { client, store, now: () => nowMs, log, onRefused });
+  const cohort = new Cohort(config, { client, store, now: () => nowMs, log, onRejected });
   const stop = new AbortController();
   const following = cohort.follow(stop.signal);
   try {

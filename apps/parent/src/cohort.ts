@@ -35,7 +35,7 @@ export interface CohortDependencies {
   readonly store: ParentStore;
   readonly now: () => number;
   readonly log: Logger;
-  readonly onRefused: (problem: SecaggError) => void;
+  readonly onRejected: (problem: SecaggError) => void;
 }
 
 export class Cohort {
@@ -106,7 +106,7 @@ export class Cohort {
 
   /** Waits for a round to finish, and stores it if it has a valid result. Throws if the coordinator is unavailable. */
   private async processRound(round: number, isNewest: boolean, signal: AbortSignal): Promise<void> {
-    const { log, onRefused } = this.needs;
+    const { log, onRejected } = this.needs;
     const { fleet } = this.config;
     if ((await this.waitForEnd(round, isNewest, signal)) !== 'published') return;
     for (let tries = 1; ; tries++) {
@@ -115,7 +115,7 @@ export class Cohort {
       } catch (error) {
         if (signal.aborted || !(error instanceof SecaggError) || isOutage(error)) throw error;
         this.rejection = `round ${round} failed verification: ${error.code}: ${error.message}`;
-        onRefused(error);
+        onRejected(error);
         if (tries === MAX_ATTEMPTS) {
           log.warn(
             { fleet, round, ...failureFields(error) },

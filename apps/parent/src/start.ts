@@ -32,8 +32,8 @@ async function start({ config, logger: log, exit: onFailure }: ServiceProcess<Co
   const metrics = createParentMetrics();
   const cohorts = config.cohorts.map((cohort) => {
     const client = new CoordinatorClient({ url: cohort.coordinatorUrl });
-    const onRefused = ({ code }: SecaggError) => metrics.messageRefused(code);
-    return { client, cohort: new Cohort(cohort, { client, store, now: Date.now, log, onRefused }) };
+    const onRejected = ({ code }: SecaggError) => metrics.messageRefused(code);
+    return { client, cohort: new Cohort(cohort, { client, store, now: Date.now, log, onRejected }) };
   });
 
   /** Closes totals at each multiple of the interval. Rounds that arrive later go into the next total. */

@@ -137,7 +137,7 @@ async function recoverFromBackup({ context, log, now }: Node, store: RouterStore
   if (!mark) return;
   // Clear the observations before removing the backup mark, so that an interrupted recovery is repeated.
   await observations.clear();
-  const assumedUnits = store.makeUpForBackup(mark, context.limits.budget.units, now());
+  const assumedUnits = store.compensateForRestore(mark, context.limits.budget.units, now());
   log.warn(
     { made: new Date(mark.madeAtMs).toISOString(), assumed_spent_rho: unitsToRho(assumedUnits) },
     'restored from a backup: this node skips the rounds announced so far, treats the budget it may have used as ' +

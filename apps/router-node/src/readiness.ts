@@ -42,7 +42,7 @@ export class Readiness {
       await pause(CHECK_INTERVAL_MS, signal);
       if (!this.isWritable && performance.now() - this.checkedAtMs > FAILED_STORE_CHECK_INTERVAL_MS)
         void this.checkStore();
-      this.log.tell(this.problems());
+      this.log.report(this.problems());
     }
   }
 

@@ -33,7 +33,7 @@ export class ReadinessLog {
   }
 
   /** Updates the metric, and logs a line if the reasons have changed. */
-  tell(found: readonly NotReady[]): void {
+  report(found: readonly NotReady[]): void {
     this.show(found);
     const reasons = [...new Set(found.map(({ reason }) => reason))].sort();
     const now = found.map(getChangeKey).sort().join();
@@ -66,7 +66,7 @@ export class FreshnessLog {
   ) {}
 
   /** @param problem undefined while the documents are current */
-  tell(
+  report(
     { state, stopsAtMs = 0 }: { readonly state: string; readonly stopsAtMs?: number },
     problem: string | undefined,
   ): void {

@@ -41,9 +41,9 @@ function rethrow(error: unknown): void {
 
 /**
  * Runs a task periodically, without overlapping runs. Stopping waits for the run in progress.
- * @param atOnce also run the task immediately on start
+ * @param runsImmediately also run the task immediately on start
  */
-export function every(name: string, ms: number, run: () => unknown, atOnce = false): Part {
+export function every(name: string, ms: number, run: () => unknown, runsImmediately = false): Part {
   let timer: NodeJS.Timeout | undefined;
   let running: Promise<unknown> | undefined;
   return {
@@ -56,7 +56,7 @@ export function every(name: string, ms: number, run: () => unknown, atOnce = fal
             running = undefined;
           });
       };
-      if (atOnce) begin();
+      if (runsImmediately) begin();
       timer = setInterval(() => {
         try {
           begin();
@@ -80,23 +80,23 @@ export function registration(name: string, register: () => () => void): Part {
 
 /** A part that runs a check on start and then periodically. */
 export abstract class Watch implements Part {
-  private readonly looking: Part;
+  private readonly periodicCheck: Part;
 
   constructor(
     readonly name: string,
     everyMs: number,
   ) {
-    this.looking = every(name, everyMs, () => this.look(), true);
+    this.periodicCheck = every(name, everyMs, () => this.check(), true);
   }
 
-  abstract look(): unknown;
+  abstract check(): unknown;
 
   start(onFailure?: (error: unknown) => void): unknown {
-    return this.looking.start?.(onFailure);
+    return this.periodicCheck.start?.(onFailure);
   }
 
   stop(): unknown {
-    return this.looking.stop?.();
+    return this.periodicCheck.stop?.();
   }
 }
 

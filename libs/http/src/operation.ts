@@ -70,7 +70,7 @@ export interface OperationOf<Path extends Parameters, Query extends Parameters> 
   /** Never requires a login, even on a private service. For probes and the login operations. */
   readonly withoutLogin?: boolean;
   /** Bypasses admission control. */
-  readonly underAnyLoad?: boolean;
+  readonly bypassesAdmission?: boolean;
   /** Skips catching up with other replicas. By default, an operation sees the latest state. */
   readonly mayBeStale?: true;
   /** Formats errors for a third-party protocol instead of as problems, given the request's media type. */

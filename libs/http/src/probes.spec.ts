@@ -7,7 +7,7 @@ it.each([
   ['/readyz', (reasons: (typeof full)[]) => getReadiness('Ready', {}, async () => ({ reasons, also: {} }))],
   ['/readyz/store', (reasons: (typeof full)[]) => getStoreReadiness('Takes writes', 'it does not', () => reasons)],
 ])('reports readiness and its reasons at %s', async (path, probe) => {
-  expect(probe([])).toMatchObject({ path, method: 'get', underAnyLoad: true, withoutLogin: true });
+  expect(probe([])).toMatchObject({ path, method: 'get', bypassesAdmission: true, withoutLogin: true });
   expect(await probe([]).handle({} as Call)).toMatchObject({ status: 200, body: '{"status":"ready"}' });
   const { status, body } = await probe([full]).handle({} as Call);
   expect(status).toBe(503);

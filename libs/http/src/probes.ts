@@ -10,7 +10,7 @@ export const getHealth = <Status extends string>(status: Status): Operation =>
     id: 'get-health',
     path: '/healthz',
     summary: 'Check that the process is alive',
-    underAnyLoad: true,
+    bypassesAdmission: true,
     withoutLogin: true,
     mayBeStale: true,
     replies: { 200: describeReply(json(z.object({ status: z.literal(status) })), 'The process is alive') },
@@ -24,20 +24,20 @@ export const getHealth = <Status extends string>(status: Status): Operation =>
 export const getReadiness = <Shown extends z.ZodRawShape>(
   summary: string,
   shown: Shown,
-  look: () => Promise<{ readonly reasons: readonly NotReady[]; readonly also: z.output<z.ZodObject<Shown>> }>,
+  check: () => Promise<{ readonly reasons: readonly NotReady[]; readonly also: z.output<z.ZodObject<Shown>> }>,
 ): Operation =>
   defineOperation({
     id: 'get-readiness',
     path: '/readyz',
     summary,
-    underAnyLoad: true,
+    bypassesAdmission: true,
     withoutLogin: true,
     replies: {
       200: describeReply(json(z.object({ status: z.literal('ready'), ...shown })), 'Ready'),
       503: 'Not ready. The problem lists the `reasons`, each with a `reason`, `detail` and `action`',
     },
     async handle() {
-      const { reasons, also } = await look();
+      const { reasons, also } = await check();
       if (reasons.length === 0) return jsonReply({ status: 'ready', ...also });
       const detail = reasons.map((each) => `${each.detail}: ${each.action}`).join('; ');
       // Return the problem instead of throwing it, so that a probe is not counted as a failure.
@@ -52,9 +52,9 @@ export const getReadiness = <Shown extends z.ZodRawShape>(
 export const getStoreReadiness = (
   summary: string,
   failure: string,
-  look: () => readonly NotReady[] | Promise<readonly NotReady[]>,
+  check: () => readonly NotReady[] | Promise<readonly NotReady[]>,
 ): Operation => {
-  const readiness = getReadiness(summary, {}, async () => ({ reasons: await look(), also: {} }));
+  const readiness = getReadiness(summary, {}, async () => ({ reasons: await check(), also: {} }));
   const replies = { ...readiness.replies, 503: failure };
   return { ...readiness, id: 'get-store-readiness', path: '/readyz/store', replies };
 };

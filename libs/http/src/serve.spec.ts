@@ -99,7 +99,7 @@ const operations: Operation[] = [
     method: 'get',
     path: '/alive',
     summary: '',
-    underAnyLoad: true,
+    bypassesAdmission: true,
     replies: {},
     handle: async () => noContent,
   },

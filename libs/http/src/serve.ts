@@ -171,7 +171,7 @@ async function answer(
       requireLogin(operation, request.headers, shared.access);
       const query = extractQuery(request.url);
       // Apply admission control first, so that rejected requests never reach the database.
-      if (operation.underAnyLoad !== true) enter(operation, shared.admission, address, query, held);
+      if (operation.bypassesAdmission !== true) enter(operation, shared.admission, address, query, held);
       const call = createCall(operation, shared, request, { address, query, gone, deadline, held });
       if (!operation.mayBeStale) await shared.fresh?.();
       settled = shared.reading?.();

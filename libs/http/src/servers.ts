@@ -36,7 +36,7 @@ interface ServerSetOptions
     requestAnswered(operation: string, status: number, seconds: number): void;
   };
   /** Called with the original error for every rejection, in addition to the log and metrics. */
-  onRefused?(cause: unknown): void;
+  onRejected?(cause: unknown): void;
 }
 
 /**
@@ -46,7 +46,7 @@ interface ServerSetOptions
 export function httpServers(
   operations: readonly Operation[],
   config: Settings,
-  { logins, isPrivate, closing, graceMs, log, metrics, onRefused, ...rest }: ServerSetOptions,
+  { logins, isPrivate, closing, graceMs, log, metrics, onRejected, ...rest }: ServerSetOptions,
 ) {
   const options = {
     ...rest,
@@ -54,7 +54,7 @@ export function httpServers(
     closing: closing.signal,
     onAnswered: metrics.requestAnswered,
     onProblem: (problem: SecaggError, cause: unknown, operation: string, counts: boolean) => {
-      onRefused?.(cause);
+      onRejected?.(cause);
       if (counts) metrics.messageRefused(problem.code);
       logRejection(log, problem, cause, operation);
     },
@@ -132,7 +132,7 @@ export function createHttpServer(operations: readonly Operation[], options: Http
   server.maxConnections = limits.connections;
   server.on('connection', () => queue.connectionAccepted());
   const connections = new Connections(server, limits.bodyGraceMs);
-  answerUnreadable(server, connections, reportRejection);
+  rejectUnreadableRequests(server, connections, reportRejection);
   return {
     listen: async ({ host, port, socketPath }: Where): Promise<Address> => {
       if (socketPath !== undefined) return listenOnSocket(server, socketPath, BACKLOG);
@@ -198,7 +198,11 @@ const isAnswered = (path: string): Promise<boolean> =>
 // Requests that the HTTP parser rejects get a problem response too, like any other error.
 
 /** @param onRejection Called for each rejected request. */
-function answerUnreadable(server: Server, connections: Connections, onRejection: (problem: SecaggError) => void): void {
+function rejectUnreadableRequests(
+  server: Server,
+  connections: Connections,
+  onRejection: (problem: SecaggError) => void,
+): void {
   const rejectConnection = (socket: Duplex, problem: SecaggError) => {
     onRejection(problem);
     const { status, type, body } = problemReply(problem);
@@ -215,8 +219,8 @@ function answerUnreadable(server: Server, connections: Connections, onRejection:
     const request = connections.findRequest(socket as Socket);
     if (request && error.code?.startsWith('HPE_')) rejectBody(request);
     // Do not respond if the client has disconnected, has sent nothing, or has already received part of a response.
-    const isPointless = !socket.writable || bytesRead === 0 || connections.hasBegunReply(socket as Socket);
-    if (isPointless || error.code === 'ECONNRESET') socket.destroy();
+    const cannotRespond = !socket.writable || bytesRead === 0 || connections.hasBegunReply(socket as Socket);
+    if (cannotRespond || error.code === 'ECONNRESET') socket.destroy();
     else rejectConnection(socket, toProblem(error.code));
   });
   server.on('connect', (_request, socket) =>

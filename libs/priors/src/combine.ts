@@ -88,8 +88,8 @@ function estimatePair(key: string, evidence: KeyEvidence, options: PriorOptions)
   const own = sumOwnStatistics(used.length === 0 && isOwnFresh ? freshOwn : buckets, nowMs, options);
   // Recent local requests only prevent expiry if there are enough of them to be usable on their own.
   const freshRequests = sumOwnStatistics(freshOwn, nowMs, options).count;
-  const isOwnEnough = freshRequests > 0 && freshRequests >= options.min_mass;
-  const isExpired = !isFresh && !isOwnEnough && (all.some(isMeasured) || !isOwnFresh);
+  const hasEnoughOwnData = freshRequests > 0 && freshRequests >= options.min_mass;
+  const isExpired = !isFresh && !hasEnoughOwnData && (all.some(isMeasured) || !isOwnFresh);
 
   const dips = catalogue?.dips?.get(key);
   const typical = dips ? used.filter(({ round }) => !dips.has(round)) : used;

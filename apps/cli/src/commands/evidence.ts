@@ -108,11 +108,13 @@ const list = (url: string, authorityKey: Uint8Array): Promise<CommandResult> =>
     const evidence: (Omit<Misbehaviour, 'publicKey'> & { id: string; at: string; excluded: boolean })[] = [];
     const listed = await client.evidenceList();
     // A former authority key is trusted only for evidence against itself.
-    const isOfAuthority = ({ kind }: (typeof listed)[number]) => kind === 'two-hand-overs';
-    const former = listed.some(isOfAuthority) ? authorityKeysOf(verifyFleet(authorityKey, await client.fleet())) : [];
+    const accusesAuthority = ({ kind }: (typeof listed)[number]) => kind === 'two-hand-overs';
+    const former = listed.some(accusesAuthority)
+      ? authorityKeysOf(verifyFleet(authorityKey, await client.fleet()))
+      : [];
     for (const entry of listed) {
       const { id, at, excluded } = entry;
-      const keys = isOfAuthority(entry) ? former : authorityKey;
+      const keys = accusesAuthority(entry) ? former : authorityKey;
       const { publicKey: _publicKey, ...proven } = verifyEvidence(keys, await client.evidence(id));
       evidence.push({ id, at, excluded, ...proven });
     }

@@ -71,9 +71,9 @@ const join = (
     const directory = resolve(dir ?? id);
     const at = (name: string) => pathOf(directory, name);
     const present = await fetchVerifiedFleet(client, url, token.authority);
-    const isThere = existsSync(at('authority.pub'));
+    const hasAuthorityKey = existsSync(at('authority.pub'));
     // A node that was set up under a former authority key follows the hand-overs from that key.
-    const { authorityKey: known } = isThere
+    const { authorityKey: known } = hasAuthorityKey
       ? await fetchVerifiedFleet(client, url, readAuthorityKey(at('authority.pub')))
       : present;
     if (!sameBytes(known, present.authorityKey))
@@ -84,7 +84,7 @@ const join = (
     ignoreSecretsInGit(directory);
     const secretKey = await partyKey(directory, id);
     const request = askToEnrol(token, secretKey);
-    if (!isThere) replaceFile(at('authority.pub'), Buffer.from(`${hex(token.authority)}\n`));
+    if (!hasAuthorityKey) replaceFile(at('authority.pub'), Buffer.from(`${hex(token.authority)}\n`));
     replaceFile(at('enrolment.cbor'), enrolmentRequestMessage.encode(request));
     const config = at('router-node.json');
     writeConfiguration(config, { id, cluster, clusterName: token.cluster_name, coordinatorUrl: url, port, ...unit });

@@ -37,12 +37,12 @@ function setUp() {
       throw error;
     },
   );
-  const look = async (atMs: number) => {
+  const check = async (atMs: number) => {
     clock.now = start + atMs;
-    await epochs.look();
+    await epochs.check();
     return started.map(([epoch]) => epoch);
   };
-  return { fleet, state, look, started };
+  return { fleet, state, check, started };
 }
 
 /** Publishes a new policy, or a new roster with the given revoked serials. */
@@ -71,19 +71,19 @@ function republish(
 
 describe('AutoEpochs', () => {
   it('starts the first epoch and waits for its setup', async () => {
-    const { look } = setUp();
-    expect(await look(0)).toEqual([1]);
-    expect(await look(999)).toEqual([1]);
+    const { check } = setUp();
+    expect(await check(0)).toEqual([1]);
+    expect(await check(999)).toEqual([1]);
   });
 
   it('retries an incomplete setup with a new number and longer timeout', async () => {
-    const { look } = setUp();
-    expect(await look(0)).toEqual([1]);
-    expect(await look(1000)).toEqual([1, 2]);
-    expect(await look(2999)).toEqual([1, 2]);
-    expect(await look(3000)).toEqual([1, 2, 3]);
-    expect(await look(6999)).toEqual([1, 2, 3]);
-    expect(await look(7000)).toEqual([1, 2, 3, 4]);
+    const { check } = setUp();
+    expect(await check(0)).toEqual([1]);
+    expect(await check(1000)).toEqual([1, 2]);
+    expect(await check(2999)).toEqual([1, 2]);
+    expect(await check(3000)).toEqual([1, 2, 3]);
+    expect(await check(6999)).toEqual([1, 2, 3]);
+    expect(await check(7000)).toEqual([1, 2, 3, 4]);
   });
 
   it('replaces an epoch only on expiry, policy change or member revocation', () => {
@@ -126,31 +126,31 @@ describe('AutoEpochs', () => {
   });
 
   it('replaces an epoch created while the clock was ahead', async () => {
-    const { fleet, state, look, started } = setUp();
+    const { fleet, state, check, started } = setUp();
     const ahead = 91 * 86_400_000;
     fleet.startEpoch(start + ahead);
     expect(epochNeeded(state, settings, start + ahead)).toBeUndefined();
-    expect(await look(0)).toEqual([2]);
+    expect(await check(0)).toEqual([2]);
     expect(started[0][1]).toBe('the epoch expires too far in the future; a clock was ahead when it was created');
     // Start a setup that never completes while the clock is ahead again.
-    expect(await look(ahead)).toEqual([2]);
+    expect(await check(ahead)).toEqual([2]);
     fleet.startEpoch(start);
-    expect(await look(1)).toEqual([2]);
-    expect(await look(ahead)).toEqual([2, 4]);
-    expect(await look(2)).toEqual([2, 4]);
+    expect(await check(1)).toEqual([2]);
+    expect(await check(ahead)).toEqual([2, 4]);
+    expect(await check(2)).toEqual([2, 4]);
   });
 
   it('restarts the setup if the clock moves backwards', async () => {
-    const { look } = setUp();
-    expect(await look(50_000)).toEqual([1]);
-    expect(await look(0)).toEqual([1, 2]);
+    const { check } = setUp();
+    expect(await check(50_000)).toEqual([1]);
+    expect(await check(0)).toEqual([1, 2]);
   });
 
   it('restarts the setup immediately when the documents change', async () => {
-    const { fleet, state, look } = setUp();
-    expect(await look(0)).toEqual([1]);
+    const { fleet, state, check } = setUp();
+    expect(await check(0)).toEqual([1]);
     for (const event of republish(fleet, state, { revoked: [99] }))
       fleet.coordinator.commit({ events: [event], reply: undefined });
-    expect(await look(1)).toEqual([1, 2]);
+    expect(await check(1)).toEqual([1, 2]);
   });
 });

@@ -59,7 +59,7 @@ export class AutoEpochs extends Watch {
   }
 
   /** Starts an epoch if one is needed and no setup is in progress. */
-  async look(): Promise<void> {
+  async check(): Promise<void> {
     const { journal, now } = this.runtime;
     let started: { epoch: number; why: string } | undefined;
     try {

@@ -92,7 +92,7 @@ it('includes members that poll other replicas', () => {
 });
 
 describe('when members poll but send no reports', () => {
-  /** Sets up a closed round. The returned `look` lets some members report, then returns the committee's statistics. */
+  /** Sets up a closed round. The returned `check` lets some members report, then returns the committee's statistics. */
   function setUp() {
     const fleet = new LocalFleet({
       routers: 4,
@@ -110,7 +110,7 @@ describe('when members poll but send no reports', () => {
       router.send(fleet.coordinator, announced.key, router.build(round, new Float64Array(round.dimension), start));
     }
     fleet.coordinator.tick(start + 1000);
-    const look = (seconds: number, reporting: number) => {
+    const check = (seconds: number, reporting: number) => {
       const nowMs = start + 1000 * seconds;
       for (const { identity } of fleet.members) liveness.recordPoll(identity.id, nowMs);
       for (const member of fleet.members.slice(0, reporting)) member.work(fleet.coordinator, nowMs);
@@ -118,41 +118,41 @@ describe('when members poll but send no reports', () => {
     };
     const phase = () => state.rounds.get(announced.key)?.phase;
     const startEpoch = (seconds: number) => fleet.startEpoch(start + 1000 * seconds);
-    return { look, phase, startEpoch, tick: (seconds: number) => fleet.coordinator.tick(start + 1000 * seconds) };
+    return { check, phase, startEpoch, tick: (seconds: number) => fleet.coordinator.tick(start + 1000 * seconds) };
   }
 
   it('marks them idle after 30 seconds and requests a new epoch', () => {
-    const { look } = setUp();
-    expect(look(5, 2)).toEqual({ seats: 4, answering: 4, quorum: 3, lost: false });
-    expect(look(20, 2)).toMatchObject({ answering: 4, lost: false });
-    expect(look(40, 2)).toMatchObject({ answering: 2, lost: true });
+    const { check } = setUp();
+    expect(check(5, 2)).toEqual({ seats: 4, answering: 4, quorum: 3, lost: false });
+    expect(check(20, 2)).toMatchObject({ answering: 4, lost: false });
+    expect(check(40, 2)).toMatchObject({ answering: 2, lost: true });
   });
 
   it('clears their idle state in the next epoch', () => {
-    const { look, startEpoch } = setUp();
-    look(5, 2);
-    expect(look(40, 2).lost).toBe(true);
+    const { check, startEpoch } = setUp();
+    check(5, 2);
+    expect(check(40, 2).lost).toBe(true);
     startEpoch(41);
-    expect(look(45, 2)).toEqual({ seats: 4, answering: 4, quorum: 3, lost: false });
-    expect(look(300, 2)).toMatchObject({ answering: 4, lost: false });
+    expect(check(45, 2)).toEqual({ seats: 4, answering: 4, quorum: 3, lost: false });
+    expect(check(300, 2)).toMatchObject({ answering: 4, lost: false });
   });
 
   it('ignores members whose report the round did not need', () => {
-    const { look, phase, tick } = setUp();
-    look(2, 0);
+    const { check, phase, tick } = setUp();
+    check(2, 0);
     // Three members can decide and open the round, so it finishes before the fourth reports.
     for (let second = 3; second < 25 && phase() !== 'published'; second++) {
-      look(second, 3);
+      check(second, 3);
       tick(second);
     }
     expect(phase()).toBe('published');
-    expect(look(86_400, 0)).toMatchObject({ answering: 4, lost: false });
+    expect(check(86_400, 0)).toMatchObject({ answering: 4, lost: false });
   });
 
   it('counts them again once they report', () => {
-    const { look } = setUp();
-    look(5, 2);
-    look(40, 2);
-    expect(look(41, 4)).toMatchObject({ answering: 4, lost: false });
+    const { check } = setUp();
+    check(5, 2);
+    check(40, 2);
+    expect(check(41, 4)).toMatchObject({ answering: 4, lost: false });
   });
 });

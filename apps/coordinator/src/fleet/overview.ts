@@ -240,7 +240,7 @@ function renewals({ policy, roster, certificates, revoked }: FleetView, nowMs: n
   return found;
 }
 
-export interface ClusterFacts extends Omit<NextFacts, 'isUnderWay'> {
+export interface ClusterFacts extends Omit<NextFacts, 'isInProgress'> {
   /** Recent rounds, latest first. */
   readonly rounds: readonly ListedRound[];
   readonly suspects: readonly string[];
@@ -308,6 +308,6 @@ export function listClusterActions(facts: ClusterFacts): Due[] {
       command: 'secagg fleet sampling on',
       severity: 'note',
     });
-  const isUnderWay = rounds.some(({ finished_at: at }) => at === null);
-  return [...found, ...obstacles({ ...facts, isUnderWay })].map((each) => listed({ ...each, cluster }));
+  const isInProgress = rounds.some(({ finished_at: at }) => at === null);
+  return [...found, ...obstacles({ ...facts, isInProgress })].map((each) => listed({ ...each, cluster }));
 }

@@ -44,10 +44,10 @@ export class Readiness extends Watch {
   }
 
   /** Logs any change in readiness. */
-  look(): void {
+  check(): void {
     if (!this.isWritable && performance.now() - (this.storeCheck?.atMs ?? 0) > FAILED_STORE_CHECK_MS)
       void this.checkStore();
-    this.log.tell(this.problems());
+    this.log.report(this.problems());
   }
 
   /** Returns the known readiness problems without checking the store. */

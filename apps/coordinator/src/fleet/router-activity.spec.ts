@@ -9,8 +9,8 @@ it("records a router's last poll, version and rejections", () => {
   activity.recordRejection('r1', new SecaggError('unavailable', 'full'), 30);
   expect(activity.get('r1')).toEqual({ lastMs: 20, cluster: 'a', version: '1.2.3', refusals: 0 });
   activity.recordRejection('r1', new SecaggError('stale_round', 'too late'), 40);
-  const lastRefusal = { code: 'stale_round', detail: 'too late', atMs: 40 };
-  expect(activity.get('r1')).toEqual({ lastMs: 20, cluster: 'a', version: '1.2.3', refusals: 1, lastRefusal });
+  const lastRejection = { code: 'stale_round', detail: 'too late', atMs: 40 };
+  expect(activity.get('r1')).toEqual({ lastMs: 20, cluster: 'a', version: '1.2.3', refusals: 1, lastRejection });
 });
 
 it('counts active routers per cluster across replicas', () => {

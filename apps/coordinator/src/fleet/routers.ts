@@ -70,7 +70,7 @@ interface Activity {
   /** The name of the local limit check that made the node decline the last round. */
   readonly declines?: string | undefined;
   readonly refusals: number;
-  readonly lastRefusal?: { readonly code: string; readonly detail: string; readonly atMs: number };
+  readonly lastRejection?: { readonly code: string; readonly detail: string; readonly atMs: number };
 }
 
 /** A node counts as active for this long after a poll. Must exceed the longest long poll. */
@@ -107,7 +107,9 @@ export class RouterActivity {
   /** Returns the local limits that cause active nodes to decline a cluster's rounds. */
   declined(cluster: string, nowMs: number): Set<string> {
     return new Set(
-      this.active(nowMs).flatMap(([, heard]) => (heard.cluster === cluster && heard.declines ? [heard.declines] : [])),
+      this.active(nowMs).flatMap(([, activity]) =>
+        activity.cluster === cluster && activity.declines ? [activity.declines] : [],
+      ),
     );
   }
 
@@ -115,13 +117,13 @@ export class RouterActivity {
   recordRejection(router: string, { code, message }: SecaggError, nowMs: number): void {
     const { status } = problems[code];
     if (status >= 500 || status === 429) return;
-    const lastRefusal = { code, detail: message, atMs: nowMs };
-    this.update(router, { refusals: this.get(router).refusals + 1, lastRefusal });
+    const lastRejection = { code, detail: message, atMs: nowMs };
+    this.update(router, { refusals: this.get(router).refusals + 1, lastRejection });
   }
 
   /** Counts the active routers in a cluster, or in all clusters if none is given. */
   countActive(nowMs: number, cluster?: string): number {
-    return this.active(nowMs).filter(([, heard]) => cluster === undefined || heard.cluster === cluster).length;
+    return this.active(nowMs).filter(([, activity]) => cluster === undefined || activity.cluster === cluster).length;
   }
 
   /** Serialises the active routers for other replicas. */

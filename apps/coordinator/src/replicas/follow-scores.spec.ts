@@ -8,11 +8,11 @@ const settled = () => new Promise<void>((resolve) => setImmediate(resolve));
 
 function follow(written: (key: string) => Promise<void>, refresh: (cluster: string) => Promise<void>) {
   const rounds = new Map(['a/1', 'b/7'].map((key) => [key, { verified: { config: { cluster: key.split('/')[0] } } }]));
-  let tell: EventListener = () => undefined;
+  let report: EventListener = () => undefined;
   const journal = {
     state: { rounds, view: { policy: { clusters: [] } } } as unknown as CoordinatorState,
     onEvent: (listener: EventListener) => {
-      tell = listener;
+      report = listener;
     },
   };
   const errors: unknown[] = [];
@@ -24,20 +24,20 @@ function follow(written: (key: string) => Promise<void>, refresh: (cluster: stri
   );
   following.start?.();
   const stop = () => following.stop?.();
-  return { tell: (event: CoordinatorEvent, elsewhere: boolean) => tell(event, elsewhere), errors, stop };
+  return { report: (event: CoordinatorEvent, elsewhere: boolean) => report(event, elsewhere), errors, stop };
 }
 
 it("reloads a cluster's scores once any replica stores a published round", async () => {
   const writing = new Map<string, () => void>();
   const refreshed: string[] = [];
-  const { tell, errors, stop } = follow(
+  const { report, errors, stop } = follow(
     (key) => new Promise((resolve) => writing.set(key, resolve)),
     async (cluster) => void refreshed.push(cluster),
   );
-  tell(published('a/1'), true);
-  tell(published('b/7'), false);
-  tell({ type: 'round-undecided', key: 'a/1' }, true);
-  tell(published('c/1'), true);
+  report(published('a/1'), true);
+  report(published('b/7'), false);
+  report({ type: 'round-undecided', key: 'a/1' }, true);
+  report(published('c/1'), true);
   await settled();
   expect([...writing.keys()]).toEqual(['a/1', 'b/7']);
   expect(refreshed).toEqual([]);
@@ -53,17 +53,17 @@ it("reloads a cluster's scores once any replica stores a published round", async
 
 it('ignores database outages and reports other errors', async () => {
   let looks = 0;
-  const { tell, errors, stop } = follow(
+  const { report, errors, stop } = follow(
     async () => undefined,
     async () => {
       looks += 1;
       throw looks === 1 ? new SecaggError('unavailable', 'away') : new Error('broken');
     },
   );
-  tell(published('a/1'), true);
+  report(published('a/1'), true);
   await settled();
   expect(errors).toEqual([]);
-  tell(published('a/1'), true);
+  report(published('a/1'), true);
   await settled();
   expect(errors).toEqual([new Error('broken')]);
   stop();

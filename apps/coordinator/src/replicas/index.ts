@@ -51,20 +51,20 @@ export async function openReplica(
   const storePool = openPool(url, STORE_CONNECTIONS);
   const intakePool = openPool(url, INTAKE_CONNECTIONS);
   const end = () => Promise.all([journalPool, storePool, intakePool].map((pool) => pool.end()));
-  const trouble = createFailureLog((detail) => logger.warn({ detail }, 'the database is unavailable'));
+  const failureLog = createFailureLog((detail) => logger.warn({ detail }, 'the database is unavailable'));
   let offsetMs = 0;
   const onClock = (databaseMs: number): void => {
     offsetMs = databaseMs - now();
-    trouble.over();
+    failureLog.markRecovered();
   };
   try {
     await retryUntilReachable(() => migrateWithLock(url));
     const log = new PostgresLog(journalPool);
     const onRestored = () => changes.notify();
-    const journal = await openJournal({ log, onTrouble: trouble.tell, onClock, onRestored }, needs);
-    const intake = new SharedIntake(journal, new OpenRounds(intakePool), trouble.tell);
+    const journal = await openJournal({ log, onStoreError: failureLog.report, onClock, onRestored }, needs);
+    const intake = new SharedIntake(journal, new OpenRounds(intakePool), failureLog.report);
     const unfollow = follow(journal, intake, url);
-    const store = new ReplicaStore(kyselyOn(storePool), randomUUID(), trouble.tell);
+    const store = new ReplicaStore(kyselyOn(storePool), randomUUID(), failureLog.report);
     return {
       journal,
       intake,
@@ -72,7 +72,7 @@ export async function openReplica(
       replica: ({ runtime, finisher, clusters, waiting, routerActivity, memberLiveness, unexpected, ...rest }) => ({
         clusters: new ClusterShare(store, clusters, rest.take, runtime.now, unexpected, rest.changedMs),
         tasks: new TaskRunner(runtime, store, finisher, needs.config.leaseMs, rest.roundFailed),
-        hearing: [
+        activityTasks: [
           shareWaiting(store, waiting, clusters.all, unexpected),
           shareActivity(store, memberLiveness, routerActivity, runtime.now, unexpected),
           followScores(runtime, finisher, rest.refreshScores, unexpected),
@@ -109,17 +109,17 @@ async function migrateWithLock(url: string): Promise<void> {
 
 function follow(journal: CoordinatorJournal, intake: SharedIntake, url: string): () => Promise<void> {
   let timer: NodeJS.Timeout | undefined;
-  const look = () => {
+  const check = () => {
     timer = undefined;
     // The failure has already been logged, and the next poll will retry.
     journal.fresh().catch(() => undefined);
   };
   const pollTimer = setInterval(() => {
-    look();
+    check();
     intake.refreshCounts().catch(() => undefined);
   }, POLL_MS);
   const stop = listenForAppends(url, () => {
-    timer ??= setTimeout(look, FOLLOW_DELAY_MS);
+    timer ??= setTimeout(check, FOLLOW_DELAY_MS);
   });
   return async () => {
     clearInterval(pollTimer);
@@ -153,16 +153,16 @@ function isUnreachable(error: unknown): boolean {
  * Logs each distinct failure once until the database recovers. The driver's messages may name hosts and users, but
  * never a password or a value.
  */
-function createFailureLog(warn: (text: string) => void): { tell(error: unknown): void; over(): void } {
+function createFailureLog(warn: (text: string) => void): { report(error: unknown): void; markRecovered(): void } {
   const logged = new Set<string>();
   return {
-    tell(error) {
+    report(error) {
       const text = getErrorMessage(error);
       if (logged.has(text)) return;
       logged.add(text);
       warn(text);
     },
-    over: () => logged.clear(),
+    markRecovered: () => logged.clear(),
   };
 }
 

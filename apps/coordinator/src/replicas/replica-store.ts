@@ -39,20 +39,20 @@ export class ReplicaStore extends RoundStore {
 
   /**
    * @param replica Identifies this process in leases.
-   * @param onTrouble Called for every database failure. The failed call throws `unavailable`.
+   * @param onStoreError Called for every database failure. The failed call throws `unavailable`.
    * @param sliceBytes The number of transcript bytes read per query.
    */
   constructor(
     db: Kysely<Tables>,
     private readonly replica: string,
-    onTrouble: (error: unknown) => void,
+    onStoreError: (error: unknown) => void,
     sliceBytes?: number,
   ) {
     const ask = async <T>(query: () => Promise<T>): Promise<T> => {
       try {
         return await query();
       } catch (error) {
-        onTrouble(error);
+        onStoreError(error);
         throw new SecaggError('unavailable', 'the database is unavailable');
       }
     };

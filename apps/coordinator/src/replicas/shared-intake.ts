@@ -7,11 +7,11 @@ import { acceptedHeader, type CoordinatorState, type RoundState } from '@secagg/
 import { type PartyId, SecaggError, type Signed } from '@secagg/schema';
 import { failpoint } from '../failpoint';
 import { type CoordinatorJournal } from '../journal';
-import { type Arrival, type Intake, type Taken } from '../rounds/contributions';
+import { type Arrival, type Intake, type IntakeResult } from '../rounds/contributions';
 import { type Lane, splitLaneCapacity, type NewContribution, type OpenRounds } from './open-rounds';
 
 interface Waiting extends Arrival {
-  resolve(taken: Taken): void;
+  resolve(taken: IntakeResult): void;
   reject(error: unknown): void;
 }
 
@@ -49,14 +49,14 @@ export class SharedIntake implements Intake {
    */
   private own: { readonly key: string; readonly lane: number; readonly room: number } | undefined;
 
-  /** @param onTrouble Called for every database failure. */
+  /** @param onStoreError Called for every database failure. */
   constructor(
     private readonly journal: CoordinatorJournal,
     private readonly table: OpenRounds,
-    private readonly onTrouble: (error: unknown) => void,
+    private readonly onStoreError: (error: unknown) => void,
   ) {}
 
-  take(arrival: Arrival): Promise<Taken> {
+  take(arrival: Arrival): Promise<IntakeResult> {
     return new Promise((resolve, reject) => {
       const { key } = arrival;
       const queue = this.queues.get(key) ?? { waiting: [] };
@@ -76,7 +76,7 @@ export class SharedIntake implements Intake {
     try {
       lanes = await this.table.lanes(key);
     } catch (error) {
-      this.onTrouble(error);
+      this.onStoreError(error);
       throw unavailable();
     }
     // The round has just closed, or was announced by an earlier release.
@@ -118,7 +118,7 @@ export class SharedIntake implements Intake {
       } catch (error) {
         // The batch may or may not have been stored. Retrying is safe, because identical bytes get the same receipt.
         // Promises that have already settled are unaffected.
-        this.onTrouble(error);
+        this.onStoreError(error);
         for (const { reject } of batch) reject(unavailable());
       }
     }

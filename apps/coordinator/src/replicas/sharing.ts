@@ -58,7 +58,7 @@ export class ClusterShare extends Watch implements OtherReplicas {
     const shared = await this.store.sharedClusters().then(parseShared, () => undefined);
     if (shared?.replaced.includes(hashClusters(this.live.all)) && this.fileChangedMs > shared.atMs)
       this.unannounced.push(hashClusters(shared.clusters));
-    await this.look();
+    await this.check();
     super.start(onFailure);
   }
 
@@ -75,10 +75,10 @@ export class ClusterShare extends Watch implements OtherReplicas {
   async reloaded(before: Clusters): Promise<void> {
     this.isFromOthers = false;
     if (hashClusters(before) !== hashClusters(this.live.all)) this.unannounced.push(hashClusters(before));
-    await this.look();
+    await this.check();
   }
 
-  async look(): Promise<void> {
+  async check(): Promise<void> {
     try {
       if (this.unannounced.length > 0) await this.announce();
       const shared = parseShared(await this.store.sharedClusters());
@@ -152,9 +152,9 @@ export function shareWaiting(
   /** Includes the routers from the previous interval, because a node may be between two long polls. */
   const waitingLately = (cluster: string): string[] => {
     const here = waiting.waitingHere(cluster);
-    const lately = [...new Set([...(before.get(cluster) ?? []), ...here])];
+    const recentIds = [...new Set([...(before.get(cluster) ?? []), ...here])];
     before.set(cluster, here);
-    return lately;
+    return recentIds;
   };
   const share = async (): Promise<void> => {
     const triggered = clusters.flatMap(({ plan, trigger }) => (trigger.kind === 'manual' ? [] : [plan.cluster]));

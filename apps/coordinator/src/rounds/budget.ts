@@ -86,7 +86,7 @@ export function budgetReport(
 }
 
 /** Returns budget metrics for each configured cluster in the policy, with epsilon computed at the plan's delta. */
-export function budgetFigures(
+export function computeBudgetMetrics(
   state: CoordinatorState,
   clusters: readonly TriggeredCluster[],
   nowMs: number,

@@ -56,7 +56,7 @@ export interface Arrival {
   readonly receive: (state: CoordinatorState, elsewhere?: AcceptedElsewhere) => Step<CoordinatorEvent, Signed>;
 }
 
-export interface Taken {
+export interface IntakeResult {
   readonly receipt: Signed;
   /** False if an identical contribution was already stored. */
   readonly isNew: boolean;
@@ -67,7 +67,7 @@ export interface Intake {
    * Stores a contribution and returns its receipt once it is durable. If `receive` throws, the error propagates and
    * nothing changes. Throws `unavailable` if the database fails.
    */
-  take(arrival: Arrival): Promise<Taken>;
+  take(arrival: Arrival): Promise<IntakeResult>;
   /** Returns the number of contributions to a round, as last seen by this process. */
   known(key: string, round: RoundState): number;
   /** Returns the current number of contributions to a round. Throws `unavailable` if the database fails. */
@@ -78,7 +78,7 @@ export interface Intake {
 export class JournalIntake implements Intake {
   constructor(private readonly journal: CoordinatorJournal) {}
 
-  async take({ receive }: Arrival): Promise<Taken> {
+  async take({ receive }: Arrival): Promise<IntakeResult> {
     let isNew = false;
     const receipt = await this.journal.commit((state) => {
       const step = receive(state);

@@ -23,7 +23,7 @@ export interface NextRound {
   /** The earliest time that the round starts automatically. Undefined unless the trigger is an interval. */
   readonly atMs?: number;
   /** Why the round is deferred beyond its interval. */
-  readonly putOff?: Deferral;
+  readonly deferral?: Deferral;
   /** The conditions that the cluster's current and next rounds are waiting for. */
   readonly waitsFor: ReadonlySet<RoundWait>;
 }
@@ -53,9 +53,9 @@ export function nextRound(
   { plan, trigger }: TriggeredCluster,
   situation: Situation,
 ): NextRound {
-  const due: Pick<NextRound, 'atMs' | 'putOff'> =
+  const due: Pick<NextRound, 'atMs' | 'deferral'> =
     trigger.kind === 'interval' ? nextDue(state, plan, trigger, situation) : {};
-  return { ...due, waitsFor: waitsFor(state, plan.cluster, trigger.kind, situation, due.putOff !== undefined) };
+  return { ...due, waitsFor: waitsFor(state, plan.cluster, trigger.kind, situation, due.deferral !== undefined) };
 }
 
 /** Returns what each round in progress is waiting for. Includes the next round if none is collecting contributions. */
@@ -96,13 +96,13 @@ export function nextDue(
   plan: ClusterPlan,
   trigger: Interval,
   situation: Situation,
-): { readonly atMs: number; readonly putOff?: Deferral } {
+): { readonly atMs: number; readonly deferral?: Deferral } {
   const { lastMs, nowMs } = situation;
   const interval = withActiveInterval(state.view, plan, trigger);
   const earlyMs = waitForFirstResult(state, plan, interval.everyMs, nowMs);
   if (earlyMs < interval.everyMs) return { atMs: lastMs + earlyMs };
   const found = findDeferral(state, plan, interval, situation);
-  return found ? { atMs: found.untilMs, putOff: found } : { atMs: lastMs + interval.everyMs };
+  return found ? { atMs: found.untilMs, deferral: found } : { atMs: lastMs + interval.everyMs };
 }
 
 /**
@@ -215,9 +215,9 @@ function deferForBudget(
 export interface NextFacts {
   readonly cluster: string;
   readonly isPlanned: boolean;
-  readonly isUnderWay: boolean;
+  readonly isInProgress: boolean;
   readonly budget: ClusterBudget | undefined;
-  readonly next: Pick<NextRound, 'atMs' | 'putOff'> | undefined;
+  readonly next: Pick<NextRound, 'atMs' | 'deferral'> | undefined;
   /** The number of waiting routers, or null if the caller may not see it. */
   readonly waiting: number | null;
   readonly needed: number;
@@ -263,7 +263,7 @@ export function obstacles(facts: NextFacts): Found[] {
 function explainNoRound({
   cluster,
   isPlanned,
-  isUnderWay,
+  isInProgress,
   budget,
   next,
   waiting,
@@ -276,10 +276,10 @@ function explainNoRound({
       action: "add the cluster under `clusters` in the coordinator's configuration file",
       command: 'secagg cluster apply --help',
     };
-  if (next?.putOff)
-    return { reason: next.putOff.reason, detail: 'the next round is deferred', action: next.putOff.detail };
+  if (next?.deferral)
+    return { reason: next.deferral.reason, detail: 'the next round is deferred', action: next.deferral.detail };
   // If the budget blocks the round, the number of waiting routers is irrelevant.
-  if (budget?.refusal || next?.atMs !== undefined || waiting === null || isUnderWay) return undefined;
+  if (budget?.refusal || next?.atMs !== undefined || waiting === null || isInProgress) return undefined;
   if (waiting < needed)
     return {
       reason: 'too_few_routers',

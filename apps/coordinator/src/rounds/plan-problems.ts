@@ -119,8 +119,8 @@ function noiseProblems(
     return [];
   } catch (error) {
     if (!(error instanceof SecaggError)) throw error;
-    const isOfPrivacy = error.details.privacy !== undefined;
-    return [{ field: isOfPrivacy ? field : (error.details.path ?? 'fields'), text: error.message }];
+    const isPrivacyProblem = error.details.privacy !== undefined;
+    return [{ field: isPrivacyProblem ? field : (error.details.path ?? 'fields'), text: error.message }];
   }
 }
 

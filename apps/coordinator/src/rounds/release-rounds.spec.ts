@@ -10,7 +10,7 @@ const MINUTE_MS = 60_000;
 describe('RetentionClock', () => {
   let aheadMs: number;
   let clock: RetentionClock;
-  const look = (minutes: number): number => {
+  const check = (minutes: number): number => {
     for (let i = 0; i < minutes; i++) {
       jest.advanceTimersByTime(MINUTE_MS);
       clock.sample();
@@ -26,25 +26,25 @@ describe('RetentionClock', () => {
   afterEach(() => jest.useRealTimers());
 
   it('trusts the clock after ten consistent minutes', () => {
-    expect(look(9)).toBe(0);
-    expect(look(1)).toBe(Date.now() - 30 * DAY_MS);
-    expect(look(60)).toBe(Date.now() - 30 * DAY_MS);
+    expect(check(9)).toBe(0);
+    expect(check(1)).toBe(Date.now() - 30 * DAY_MS);
+    expect(check(60)).toBe(Date.now() - 30 * DAY_MS);
   });
 
   it('ignores a forward jump until it has lasted ten minutes', () => {
-    look(20);
+    check(20);
     aheadMs = 60 * DAY_MS;
-    expect(look(9)).toBe(Date.now() - 30 * DAY_MS);
+    expect(check(9)).toBe(Date.now() - 30 * DAY_MS);
     aheadMs = 0;
-    expect(look(5)).toBe(Date.now() - 30 * DAY_MS);
+    expect(check(5)).toBe(Date.now() - 30 * DAY_MS);
     aheadMs = 60 * DAY_MS;
-    expect(look(12)).toBe(Date.now() + 30 * DAY_MS);
+    expect(check(12)).toBe(Date.now() + 30 * DAY_MS);
   });
 
   it('follows a backward jump immediately', () => {
-    look(20);
+    check(20);
     aheadMs = -DAY_MS;
-    expect(look(1)).toBe(Date.now() - 31 * DAY_MS);
+    expect(check(1)).toBe(Date.now() - 31 * DAY_MS);
   });
 
   it('expires data immediately if the retention is zero', () => {

@@ -56,7 +56,7 @@ export class RoundDriver extends Watch {
     if (key !== undefined) queueMicrotask(() => this.tick(key));
   }
 
-  look(): void {
+  check(): void {
     for (const [key, round] of this.runtime.journal.state.rounds) if (!isFinal(round.phase)) this.tick(key);
   }
 

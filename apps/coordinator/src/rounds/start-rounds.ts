@@ -49,12 +49,12 @@ export class RoundTriggers extends Watch {
     const { journal, now } = this.runtime;
     const found = this.clusters.find(({ plan }) => plan.cluster === cluster);
     const next = found && nextRound(journal.state, found, this.situation(journal.state, cluster));
-    if (next?.atMs === undefined || next.putOff) return next;
+    if (next?.atMs === undefined || next.deferral) return next;
     return { ...next, atMs: Math.max(now(), next.atMs) };
   }
 
   /** Starts any rounds that are due. */
-  look(): void {
+  check(): void {
     const { state } = this.runtime.journal;
     for (const { plan, trigger } of this.clusters)
       if (trigger.kind === 'interval') this.reportDeferral(state, plan.cluster);
@@ -76,7 +76,7 @@ export class RoundTriggers extends Watch {
   private reportDeferral(state: CoordinatorState, cluster: string): void {
     for (const { phase, verified: round } of state.rounds.values())
       if (round.config.cluster === cluster && !isFinal(phase)) return;
-    const found = this.next(cluster)?.putOff;
+    const found = this.next(cluster)?.deferral;
     const before = this.reportedDeferrals.get(cluster);
     this.reportedDeferrals.set(cluster, found?.reason);
     if (before !== found?.reason) this.onDeferred(cluster, found);

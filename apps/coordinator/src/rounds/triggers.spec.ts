@@ -58,10 +58,10 @@ function setUp(trigger: Trigger, withEpoch = true) {
     (_cluster, found) => told.push(found?.reason),
   );
   /** Advances the clock, closes overdue rounds, runs the triggers, and returns the highest round number. */
-  const look = async (atMs: number): Promise<number> => {
+  const check = async (atMs: number): Promise<number> => {
     clock.now = start + atMs;
     fleet.coordinator.tick(clock.now);
-    triggers.look();
+    triggers.check();
     await new Promise((resolve) => setImmediate(resolve));
     return state.latestRound.get(fleet.cluster) ?? 0;
   };
@@ -78,7 +78,7 @@ function setUp(trigger: Trigger, withEpoch = true) {
     next,
     waits,
     startElsewhere,
-    look,
+    check,
     announce,
     waiting,
     refusals,
@@ -90,101 +90,101 @@ function setUp(trigger: Trigger, withEpoch = true) {
 
 describe('RoundTriggers', () => {
   it('starts one round per interval, without overlap', async () => {
-    const { look } = setUp(every(3000));
-    expect(await look(0)).toBe(1);
-    expect(await look(2999)).toBe(1);
-    expect(await look(3000)).toBe(2);
+    const { check } = setUp(every(3000));
+    expect(await check(0)).toBe(1);
+    expect(await check(2999)).toBe(1);
+    expect(await check(3000)).toBe(2);
     const short = setUp(every(100));
-    expect(await short.look(0)).toBe(1);
-    expect(await short.look(999)).toBe(1);
-    expect(await short.look(1000)).toBe(2);
+    expect(await short.check(0)).toBe(1);
+    expect(await short.check(999)).toBe(1);
+    expect(await short.check(1000)).toBe(2);
   });
 
   it("starts no round while an operator's round is open", async () => {
-    const { look, announce } = setUp(every(3000));
+    const { check, announce } = setUp(every(3000));
     announce(0);
-    expect(await look(0)).toBe(1);
-    expect(await look(500)).toBe(1);
+    expect(await check(0)).toBe(1);
+    expect(await check(500)).toBe(1);
     announce(900);
     // The first round has closed and the second is open until 1900. The interval counts from the second.
-    expect(await look(1500)).toBe(2);
-    expect(await look(3899)).toBe(2);
+    expect(await check(1500)).toBe(2);
+    expect(await check(3899)).toBe(2);
     announce(3890);
-    expect(await look(4500)).toBe(3);
-    expect(await look(6890)).toBe(4);
+    expect(await check(4500)).toBe(3);
+    expect(await check(6890)).toBe(4);
   });
 
   it('ignores announcements and failures from when the clock was ahead', async () => {
     const hours = 2 * 3_600_000;
-    const { look } = setUp(every(3000));
-    expect(await look(hours)).toBe(1);
-    expect(await look(0)).toBe(2);
-    expect(await look(2999)).toBe(2);
+    const { check } = setUp(every(3000));
+    expect(await check(hours)).toBe(1);
+    expect(await check(0)).toBe(2);
+    expect(await check(2999)).toBe(2);
     const refused = setUp(every(3000), false);
-    await refused.look(hours);
+    await refused.check(hours);
     expect(refused.refusals).toHaveLength(1);
     refused.withEpoch();
-    expect(await refused.look(0)).toBe(1);
+    expect(await refused.check(0)).toBe(1);
   });
 
   it('starts a rate-limited round when enough routers are waiting', async () => {
-    const { look, waiting, cluster } = setUp({ kind: 'waiting', routers: 2, atMostEveryMs: 5000 });
+    const { check, waiting, cluster } = setUp({ kind: 'waiting', routers: 2, atMostEveryMs: 5000 });
     waiting.enter(cluster, 'router-0');
     waiting.enter(cluster, 'router-0');
-    expect(await look(0)).toBe(0);
+    expect(await check(0)).toBe(0);
     const leave = waiting.enter(cluster, 'router-1');
-    expect(await look(100)).toBe(1);
-    expect(await look(5099)).toBe(1);
+    expect(await check(100)).toBe(1);
+    expect(await check(5099)).toBe(1);
     leave();
-    expect(await look(5100)).toBe(1);
+    expect(await check(5100)).toBe(1);
     waiting.enter(cluster, 'router-2');
-    expect(await look(5200)).toBe(2);
+    expect(await check(5200)).toBe(2);
   });
 
   it('never starts a round for a manual trigger', async () => {
-    const { look, waiting, cluster } = setUp({ kind: 'manual' });
+    const { check, waiting, cluster } = setUp({ kind: 'manual' });
     waiting.enter(cluster, 'router-0');
-    expect(await look(1e9)).toBe(0);
+    expect(await check(1e9)).toBe(0);
   });
 
   it('reports a repeated start failure only once', async () => {
-    const { look, refusals, cluster, state } = setUp(every(100), false);
-    for (let ms = 0; ms < 5000; ms += 100) expect(await look(ms)).toBe(0);
+    const { check, refusals, cluster, state } = setUp(every(100), false);
+    for (let ms = 0; ms < 5000; ms += 100) expect(await check(ms)).toBe(0);
     expect(refusals.map(({ code }) => code)).toEqual(['committee_unavailable']);
     expect(state.rounds.has(roundKey(cluster, 1))).toBe(false);
   });
 
   it('clears a start failure once the round is started elsewhere', async () => {
-    const { look, startElsewhere, waits, withEpoch } = setUp(every(100_000), false);
-    await look(0);
+    const { check, startElsewhere, waits, withEpoch } = setUp(every(100_000), false);
+    await check(0);
     withEpoch();
     expect(waits()).toEqual(['committee']);
     await startElsewhere();
     expect(waits()).toEqual(['contributions']);
-    await look(2000);
+    await check(2000);
     expect(waits()).toEqual(['votes', 'interval']);
   });
 
   it('measures the interval from a round that has left memory', async () => {
-    const { look, fleet, journal } = setUp(every(3000));
-    expect(await look(0)).toBe(1);
-    await look(1500);
+    const { check, fleet, journal } = setUp(every(3000));
+    expect(await check(0)).toBe(1);
+    await check(1500);
     await journal.commit(() => ({
       events: [{ type: 'round-released', key: roundKey(fleet.cluster, 1) }],
       reply: undefined,
     }));
-    expect(await look(2999)).toBe(1);
-    expect(await look(3000)).toBe(2);
+    expect(await check(2999)).toBe(1);
+    expect(await check(3000)).toBe(2);
   });
 
   it('retries within minutes until the first usable result', async () => {
     const minute = 60_000;
-    const { look, fleet, next, told, state } = setUp(every(6 * 60 * minute, 3));
+    const { check, fleet, next, told, state } = setUp(every(6 * 60 * minute, 3));
     const observed = { model: 'm', task: 't', success: true, latency_s: 1 };
     const roundAt = async (atMs: number, requests: number): Promise<number> => {
       const before = state.latestRound.get(fleet.cluster) ?? 0;
-      if (before > 0) expect(await look(atMs - 1)).toBe(before);
-      const round = await look(atMs);
+      if (before > 0) expect(await check(atMs - 1)).toBe(before);
+      const round = await check(atMs);
       expect(round).toBe(before + 1);
       const key = roundKey(fleet.cluster, round);
       const open = fleet.coordinator.open(key);
@@ -201,32 +201,32 @@ describe('RoundTriggers', () => {
     expect(await roundAt(15 * minute, 0)).toBe(20);
     expect(await roundAt(35 * minute, 10)).toBe(360);
     expect(await roundAt(395 * minute, 0)).toBe(720);
-    await look(396 * minute);
+    await check(396 * minute);
     expect(told).toEqual(['all_withheld']);
   });
 
   it('defers rounds without participants until routers arrive', async () => {
-    const { look, fleet, told, next, waiting, cluster } = setUp(every(100_000, 3));
+    const { check, fleet, told, next, waiting, cluster } = setUp(every(100_000, 3));
     const over = async (atMs: number) => {
-      await look(atMs + 1000);
+      await check(atMs + 1000);
       for (const later of [2000, 20_000]) runCommittee(fleet.coordinator, fleet.members, start + atMs + later);
     };
-    expect(await look(0)).toBe(1);
+    expect(await check(0)).toBe(1);
     await over(0);
-    expect(await look(100_000)).toBe(1);
-    expect(next()).toMatchObject({ atMs: start + 200_000, putOff: { reason: 'too_few_routers', intervals: 1 } });
-    expect(await look(199_999)).toBe(1);
-    expect(await look(200_000)).toBe(2);
+    expect(await check(100_000)).toBe(1);
+    expect(next()).toMatchObject({ atMs: start + 200_000, deferral: { reason: 'too_few_routers', intervals: 1 } });
+    expect(await check(199_999)).toBe(1);
+    expect(await check(200_000)).toBe(2);
     await over(200_000);
-    expect(await look(599_999)).toBe(2);
+    expect(await check(599_999)).toBe(2);
     expect(told).toEqual(['too_few_routers']);
     waiting.enter(cluster, 'router-0');
     waiting.enter(cluster, 'router-1');
-    expect(await look(599_999)).toBe(3);
+    expect(await check(599_999)).toBe(3);
     await over(599_999);
     // These routers waited but did not contribute, so their presence no longer triggers a round.
-    expect(await look(599_999 + 399_999)).toBe(3);
-    expect(await look(599_999 + 400_000)).toBe(4);
+    expect(await check(599_999 + 399_999)).toBe(3);
+    expect(await check(599_999 + 400_000)).toBe(4);
     expect(told).toEqual(['too_few_routers', undefined, 'too_few_routers']);
   });
 });

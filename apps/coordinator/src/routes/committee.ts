@@ -99,8 +99,8 @@ export const committeeRoutes = (
       const first = readWork();
       const found = await pollState({ journal, changes }, waitMs, call.signal, () => {
         const current = readWork();
-        const isNews = current.hash !== first.hash || !current.isEmpty;
-        return isNews && current.hash !== seen ? current : undefined;
+        const hasNewWork = current.hash !== first.hash || !current.isEmpty;
+        return hasNewWork && current.hash !== seen ? current : undefined;
       });
       return found ? bytesReply(found.body) : noContent;
     },

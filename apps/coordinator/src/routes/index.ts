@@ -16,7 +16,7 @@ import { reportRoutes } from './reports';
 import { roundRoutes } from './rounds';
 import { type RouteParts } from './route';
 
-const HOW_TO_LOG_IN =
+const LOGIN_HELP =
   "To log in, run `secagg login link` on the machine that has the operator's key, and open the link that it prints.";
 
 export function createOperations(runtime: RuntimeState, parts: RouteParts): Operation[] {
@@ -28,7 +28,7 @@ export function createOperations(runtime: RuntimeState, parts: RouteParts): Oper
       service: 'coordinator',
       id: runtime.context.identity.id,
       logins,
-      advice: parts.config.loginsFile === undefined ? HOW_TO_LOG_IN : undefined,
+      advice: parts.config.loginsFile === undefined ? LOGIN_HELP : undefined,
     }),
     ...pageOperations('/dashboard', parts.page),
     getHealth('ok'),

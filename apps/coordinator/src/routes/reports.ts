@@ -43,7 +43,7 @@ import { describeProgress } from '../rounds/results';
 
 export function reportRoutes(runtime: RuntimeState, parts: RouteParts): Operation[] {
   const { journal, intake, store, now } = runtime;
-  const { readiness, rounds, waiting, routerActivity: heard, clusters, scores, refreshScores } = parts;
+  const { readiness, rounds, waiting, routerActivity: activity, clusters, scores, refreshScores } = parts;
   return [
     defineOperation({
       id: 'list-rounds',
@@ -121,7 +121,7 @@ export function reportRoutes(runtime: RuntimeState, parts: RouteParts): Operatio
         const routers = eligibleRouters(view, cluster).flatMap((router): ClusterRouters['routers'] => {
           const certificate = view.certificates.get(router);
           if (!certificate) return [];
-          const { lastMs, version, refusals, lastRefusal } = heard.get(router);
+          const { lastMs, version, refusals, lastRejection } = activity.get(router);
           const seenMs = waiting.isWaiting(cluster, router) ? now() : lastMs;
           return [
             {
@@ -133,8 +133,8 @@ export function reportRoutes(runtime: RuntimeState, parts: RouteParts): Operatio
               last_seen: seenMs === undefined ? null : iso(seenMs),
               version: version ?? null,
               refusals,
-              last_refusal: lastRefusal
-                ? { code: lastRefusal.code, detail: lastRefusal.detail, at: iso(lastRefusal.atMs) }
+              last_refusal: lastRejection
+                ? { code: lastRejection.code, detail: lastRejection.detail, at: iso(lastRejection.atMs) }
                 : null,
               ...(invalidSenders.has(router) && { invalid_input: { is_excluded: isExcluded } }),
             },

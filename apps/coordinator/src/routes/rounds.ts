@@ -179,7 +179,7 @@ export const roundRoutes = (
         contributions,
         ...(live ? { deadline_ms: live.verified.config.deadline_ms } : {}),
         ...(live?.abortReason === undefined ? {} : { reason: live.abortReason }),
-        ...(next?.atMs === undefined ? {} : { next: describeNext(next.atMs, next.putOff) }),
+        ...(next?.atMs === undefined ? {} : { next: describeNext(next.atMs, next.deferral) }),
       });
     },
   }),
@@ -328,9 +328,9 @@ export const roundRoutes = (
   }),
 ];
 
-function describeNext(atMs: number, putOff: Deferral | undefined): LatestRound['next'] {
-  if (!putOff) return { at_ms: atMs };
-  const { reason, detail, intervals } = putOff;
+function describeNext(atMs: number, deferral: Deferral | undefined): LatestRound['next'] {
+  if (!deferral) return { at_ms: atMs };
+  const { reason, detail, intervals } = deferral;
   return { at_ms: atMs, put_off: { reason, detail, intervals } };
 }
 

@@ -106,7 +106,7 @@ export interface JournalLog {
 /** The number of fleet document versions to retain. With thousands of routers, each takes megabytes. */
 const RETAINED_DOCUMENTS = 4;
 
-const newestBut = (entries: number) => sql<number>`(SELECT max(id) - ${sql.lit(entries)} FROM journal)`;
+const idBeforeLatest = (entries: number) => sql<number>`(SELECT max(id) - ${sql.lit(entries)} FROM journal)`;
 
 /** Implements the turn operations that are the same on both databases. */
 export const turnOn = (db: Kysely<Tables>): Omit<Turn, 'newer' | 'shared' | 'append'> => ({
@@ -133,7 +133,7 @@ export const turnOn = (db: Kysely<Tables>): Omit<Turn, 'newer' | 'shared' | 'app
 
   async removeEntries(keys) {
     if (keys.length > 0) await db.deleteFrom('journal').where('round_key', 'in', keys).execute();
-    const old = newestBut(RETAINED_RELEASES);
+    const old = idBeforeLatest(RETAINED_RELEASES);
     const releases = ['round-released', 'epochs-released'];
     await db.deleteFrom('journal').where('type', 'in', releases).where('id', '<', old).execute();
     await db
@@ -173,7 +173,7 @@ export const turnOn = (db: Kysely<Tables>): Omit<Turn, 'newer' | 'shared' | 'app
       .selectFrom('journal')
       .select(['id', 'body'])
       .where('type', '=', 'enrolment-asked')
-      .where('id', '<', newestBut(RETAINED_RELEASES))
+      .where('id', '<', idBeforeLatest(RETAINED_RELEASES))
       .execute();
     const answered = requests.filter(({ body }) => !wanted.has(Buffer.from(body).toString('latin1')));
     const ids = answered.map(({ id }) => id);
@@ -224,4 +224,4 @@ export const JOURNAL_LOCK = 0x5ecac66;
  * The type of a no-op entry that marks the point from which contributions are stored outside the journal. Earlier
  * releases do not recognise it and stop.
  */
-export const CONTRIBUTIONS_APART = 'contributions-apart';
+export const SEPARATE_CONTRIBUTIONS = 'contributions-apart';

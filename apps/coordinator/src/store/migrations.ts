@@ -4,7 +4,7 @@ import { type Bytes, decodeCanonical, encodeCanonical } from '@secagg/schema';
 import { type Kysely, sql } from 'kysely';
 import { getEntryKey } from '../journal-entries';
 import { failpoint } from '../failpoint';
-import { CONTRIBUTIONS_APART, JOURNAL_LOCK } from './journal-log';
+import { SEPARATE_CONTRIBUTIONS, JOURNAL_LOCK } from './journal-log';
 import { type Tables } from './tables';
 
 /** The names of the two column types that differ between SQLite and PostgreSQL. */
@@ -233,7 +233,7 @@ const openRounds: Migration = {
     );
     await sql`ALTER TABLE contributions ALTER COLUMN journal_id SET DEFAULT nextval('contribution_ids')`.execute(db);
     await sql`INSERT INTO journal (id, type, body)
-      SELECT max(id) + 1, ${CONTRIBUTIONS_APART}, ${encodeCanonical({ type: CONTRIBUTIONS_APART })}::bytea FROM journal
+      SELECT max(id) + 1, ${SEPARATE_CONTRIBUTIONS}, ${encodeCanonical({ type: SEPARATE_CONTRIBUTIONS })}::bytea FROM journal
       HAVING max(id) IS NOT NULL`.execute(db);
   },
 };

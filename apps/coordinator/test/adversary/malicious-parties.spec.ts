@@ -238,14 +238,14 @@ const lies: Record<string, Case> = {
 it.each(Object.entries(lies))(
   'publishes the correct sum if a member answers with %s',
   async (_name, { lie, again, garbage = false, refusedAt, refusedWith, check, evidence }) => {
-    const tell = async () => {
+    const report = async () => {
       Object.assign(liar, { lie: lie ?? ((answer: AnswerBody) => answer), again, garbage, answered: false });
       liar.refused.length = 0;
       // The other members must not wait for a member that never answers.
       if (lie === lies['nothing at all'].lie) liar.answered = true;
       return isRight();
     };
-    expect(await tell()).toBe(true);
+    expect(await report()).toBe(true);
     expect(liar.refused.map(({ code, details }) => [code, details.check])).toEqual(
       refusedWith === undefined ? [] : [[refusedWith, refusedAt]],
     );
@@ -261,7 +261,7 @@ it.each(Object.entries(lies))(
     writeFileSync(switches, check);
     // Only three of the four members are asked, so it may take several rounds before the forged answer is used.
     let isTaken = false;
-    for (let rounds = 0; rounds < 10 && !isTaken; rounds++) isTaken = !(await tell());
+    for (let rounds = 0; rounds < 10 && !isTaken; rounds++) isTaken = !(await report());
     writeFileSync(switches, '');
     expect(isTaken).toBe(true);
   },

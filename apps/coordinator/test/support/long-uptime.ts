@@ -53,7 +53,7 @@ export const openFor = (fleet: LocalFleet, config: object, nowMs: number): Promi
     config: config as Config,
     authorityKey: fleet.authority.publicKey,
     documents: fleet.view.documents,
-    judge: async () => undefined,
+    validateFleet: async () => undefined,
     changes: new Changes(),
     logger: pino({ level: 'silent' }),
     now: () => nowMs,

@@ -27,11 +27,11 @@ export function memoryLog(append: (entries: readonly JournalEntry[]) => Promise<
 export function memoryJournal(
   state: CoordinatorState,
   log: JournalLog = memoryLog(),
-  onTrouble = (error: unknown): unknown => {
+  onStoreError = (error: unknown): unknown => {
     throw error;
   },
 ): CoordinatorJournal {
   const role = coordinatorRole(state.view.authorityKey);
   const memory = new Journal(role, state);
-  return new CoordinatorJournal({ role, log, onTrouble }, { memory, position: 1 });
+  return new CoordinatorJournal({ role, log, onStoreError }, { memory, position: 1 });
 }

@@ -136,11 +136,11 @@ export class FleetTracker {
   /** Requests a newer freshness statement if the current one is not fresh. */
   async freshen(signal: AbortSignal): Promise<void> {
     const state = this.freshness()?.state;
-    if (state !== undefined && state !== 'fresh' && state !== 'not_required') await this.askForStatement(signal);
+    if (state !== undefined && state !== 'fresh' && state !== 'not_required') await this.requestStatement(signal);
   }
 
   /** Requests a freshness statement. A failure is only logged. */
-  async askForStatement(signal: AbortSignal): Promise<void> {
+  async requestStatement(signal: AbortSignal): Promise<void> {
     try {
       await this.fetchStatement(signal);
     } catch (error) {

@@ -37,9 +37,9 @@ it('requests a certificate every hour', async () => {
 });
 
 it('requests a freshness statement every hour', async () => {
-  const askForStatement = jest.fn(async () => undefined);
-  const fleet = { view: { policy: {} }, freshness: () => undefined, askForStatement };
+  const requestStatement = jest.fn(async () => undefined);
+  const fleet = { view: { policy: {} }, freshness: () => undefined, requestStatement };
   const watch = new FreshnessWatch({ fleet, log, now: Date.now } as never, undefined);
   await passADay((signal) => watch.run(signal));
-  expect(askForStatement.mock.calls.length).toBeGreaterThan(18);
+  expect(requestStatement.mock.calls.length).toBeGreaterThan(18);
 });

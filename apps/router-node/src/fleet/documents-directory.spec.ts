@@ -25,13 +25,13 @@ function offered(...outcomes: (SecaggError | undefined)[]) {
 
 it('retries documents that a locked database could not store', () => {
   const { documents, takes } = offered(new SecaggError('unavailable', 'locked'), undefined);
-  for (let look = 0; look < 4; look++) documents.check();
+  for (let check = 0; check < 4; check++) documents.check();
   expect(takes()).toBe(2);
 });
 
 it('offers invalid documents only once', () => {
   const { documents, takes } = offered(new SecaggError('bad_signature', 'not by this authority'));
-  for (let look = 0; look < 4; look++) documents.check();
+  for (let check = 0; check < 4; check++) documents.check();
   expect(takes()).toBe(1);
 });
 
@@ -41,7 +41,7 @@ it('warns once about an unreadable directory and recovers afterwards', () => {
   renameSync(directory(), away);
   // A symlink loop is unreadable even for root.
   symlinkSync(directory(), directory());
-  for (let look = 0; look < 4; look++) documents.check();
+  for (let check = 0; check < 4; check++) documents.check();
   expect(takes()).toBe(0);
   expect(warnings.map((line) => (JSON.parse(line) as { file: string }).file)).toEqual([
     'policy.cbor',

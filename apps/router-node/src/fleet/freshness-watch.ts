@@ -49,12 +49,12 @@ export class FreshnessWatch {
 
   check(): void {
     const status = this.node.fleet.freshness();
-    if (status) this.log.tell(status, freshnessProblem(status));
+    if (status) this.log.report(status, freshnessProblem(status));
   }
 
   private async ask(signal: AbortSignal): Promise<void> {
     const { fleet } = this.node;
-    await fleet.askForStatement(signal);
+    await fleet.requestStatement(signal);
     this.nextPollAtMs = performance.now() + this.interval(fleet.freshness()) * (0.75 + Math.random() / 2);
   }
 

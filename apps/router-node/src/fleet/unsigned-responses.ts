@@ -13,13 +13,13 @@ export class RoundCursor {
    * The number of an announced round that the node rejected. Polls request only later rounds, until a poll returns no
    * round.
    */
-  private passedOver = 0;
+  private skippedRound = 0;
   /** The highest round that passed all checks, whether or not its contribution was ready in time. */
   private prepared = 0;
 
   /** @param answered the highest round of the cluster that the node has answered, or 0 if there is none */
   after(answered: number): number {
-    return Math.max(answered, this.prepared, this.passedOver);
+    return Math.max(answered, this.prepared, this.skippedRound);
   }
 
   markStarted(round: number): void {
@@ -28,12 +28,12 @@ export class RoundCursor {
 
   /** @param isAnnounced whether the coordinator signed the round and its number is within the allowed range */
   markRejected(round: number, isAnnounced: boolean): void {
-    if (isAnnounced) this.passedOver = round;
+    if (isAnnounced) this.skippedRound = round;
   }
 
   /** Resets the cursor after an empty or failed poll, so that rejected rounds are considered again. */
   reset(): void {
-    this.passedOver = 0;
+    this.skippedRound = 0;
   }
 }
 

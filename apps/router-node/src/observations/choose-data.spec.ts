@@ -13,9 +13,9 @@ import { join } from 'node:path';
 import { readWaiting, release } from '../../test/support/stored-observations';
 import { useTestFolder } from '../../test/support/test-directory';
 import { type ObservationTables, openObservationTables } from '../store/observation-tables';
-import { chooseData as chooseDataUnder, type TakingRules } from './choose-data';
+import { chooseData as chooseDataUnder, type SelectionLimits } from './choose-data';
 
-const unlimited: TakingRules = {
+const unlimited: SelectionLimits = {
   requestsPerRequester: Number.MAX_SAFE_INTEGER,
   maxRequests: 4,
   nowMs: 0,

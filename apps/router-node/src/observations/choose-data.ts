@@ -28,7 +28,7 @@ interface ChosenData {
   take(roundKey: string): void;
 }
 
-export interface TakingRules {
+export interface SelectionLimits {
   readonly requestsPerRequester: number;
   readonly maxRequests: number;
   /** The highest draw that the round may select, if the store is nearly full. */
@@ -47,7 +47,11 @@ type Tables = Pick<ObservationTables, 'observations' | 'localSignal' | 'localVec
  * rows' secret draws, keys and requesters, and never on their values. A sampled round takes only trial rows. A
  * waiting local signal is used instead of observations.
  */
-export function chooseData(tables: Tables, { config }: Pick<AnnouncedRound, 'config'>, rules: TakingRules): ChosenData {
+export function chooseData(
+  tables: Tables,
+  { config }: Pick<AnnouncedRound, 'config'>,
+  rules: SelectionLimits,
+): ChosenData {
   const { cluster, layout, privacy } = config;
   if (layout.vector) return chooseVector(tables, layout.vector, config.round, rules);
   const isPerRequest = privacy.unit === 'request';
@@ -91,7 +95,7 @@ export function chooseData(tables: Tables, { config }: Pick<AnnouncedRound, 'con
 }
 
 /** Without a suitable vector, the node contributes zeros, so that its participation does not reveal whether it has one. */
-function chooseVector(tables: Tables, layout: VectorLayout, round: number, rules: TakingRules): ChosenData {
+function chooseVector(tables: Tables, layout: VectorLayout, round: number, rules: SelectionLimits): ChosenData {
   // The coordinator chooses the bound, and a smaller one than the trainer used would mean too little noise.
   const exampleBound = layout.max_examples === undefined ? undefined : getVectorShape(layout).l2Bound;
   const waiting = tables.localVector.waiting(rules.minVectorAfter ?? 0, round, exampleBound);
@@ -107,7 +111,7 @@ function chooseVector(tables: Tables, layout: VectorLayout, round: number, rules
   };
 }
 
-function sample({ observations }: Tables, keys: readonly string[], afterId: number, rules: TakingRules): number[] {
+function sample({ observations }: Tables, keys: readonly string[], afterId: number, rules: SelectionLimits): number[] {
   const { maxRequests, requestsPerRequester } = rules;
   // Rows from a requester that has reached its limit are read and then skipped. Limit the number of rows read, because
   // the contribution must be ready by a fixed time.

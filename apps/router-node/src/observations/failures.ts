@@ -24,7 +24,7 @@ interface Answer {
 
 const TEXT: ReadonlySet<unknown> = new Set(['text', 'output_text', 'refusal']);
 const CALL: ReadonlySet<unknown> = new Set(['function', 'function_call', 'tool_call', 'tool_use']);
-const THOUGHT: ReadonlySet<unknown> = new Set(['reasoning', 'thinking', 'redacted_thinking']);
+const REASONING_TYPES: ReadonlySet<unknown> = new Set(['reasoning', 'thinking', 'redacted_thinking']);
 /** The finish reasons that explain an empty or incomplete answer. */
 export const CUT: ReadonlySet<unknown> = new Set([
   ...['length', 'max_tokens', 'max_output_tokens', 'incomplete', 'model_context_window_exceeded'],
@@ -118,7 +118,7 @@ function parseAnswer(value: unknown): Answer {
 
 function parseParts(value: unknown): Part[] {
   const part = asObject(value);
-  if (!part || THOUGHT.has(part.type)) return [];
+  if (!part || REASONING_TYPES.has(part.type)) return [];
   if (part.type === 'message') return asList(part.content).flatMap(parseParts);
   if (CALL.has(part.type)) return [parseToolCall(asObject(part.function) ?? part)];
   if (!TEXT.has(part.type)) return [{}];

@@ -8,7 +8,7 @@ import { listCounts, countValues, FieldCounts, MAX_KEYS, type ValueBounds, type 
 /** The maximum number of rejected rows that are listed. Further ones are only counted. */
 const MAX_LISTED = 10_000;
 
-export class AnswerBuilder {
+export class IngestResponseBuilder {
   accepted = 0;
   private readonly skipped = new Map<string, number>();
   private readonly rejected: IngestAnswer['rejected'] = [];

@@ -2,7 +2,7 @@
 import { parseObservation, type RewardObservation, SecaggError } from '@secagg/schema';
 import { FeedbackCollector } from '../routing/feedback';
 import { type ObservationTables } from '../store/observation-tables';
-import { AnswerBuilder } from './ingest-response';
+import { IngestResponseBuilder } from './ingest-response';
 import { type ParsedRow, readJsonRows } from './json-rows';
 import { type Aliases } from '../aliases';
 import { type BatchOutcome, MAX_BATCH, type RawBatch } from './messages';
@@ -88,7 +88,7 @@ export class Intake {
 
   private addBatch({ contentType, body, idempotencyKey, atomic = false, bounds }: RawBatch): BatchOutcome {
     const { observations, batches } = this.tables;
-    const answer = new AnswerBuilder();
+    const answer = new IngestResponseBuilder();
     const parsed = parseBatch(contentType, body, this.aliases);
     if (atomic) requireAllValid(parsed);
     const good = parsed.flatMap((row, index) => {

@@ -5,7 +5,7 @@ import { SecaggError } from '@secagg/schema';
 import { annotatePayload, annotateSpan } from '../routing/call-details';
 import { FeedbackCollector } from '../routing/feedback';
 import { addPayloadRankingId, addSpanRankingId } from '../routing/reported-ranking';
-import { AnswerBuilder } from './ingest-response';
+import { IngestResponseBuilder } from './ingest-response';
 import { jsonReader, type ParsedRow, type RowReader } from './json-rows';
 import { mapPayload } from './litellm';
 import { type Names } from './names';
@@ -89,7 +89,7 @@ const ROWS_PER_COMMIT = 1000;
  * effect only when the body is complete, or in batches of `MAX_BATCH` if there are more, so that memory is bounded.
  */
 export class IngestSession {
-  private readonly answer = new AnswerBuilder();
+  private readonly answer = new IngestResponseBuilder();
   readonly feedback = new FeedbackCollector();
   private readonly pending: { readonly index: number; readonly row: IncomingRow }[] = [];
   private readonly localFailures: CallOutcome[] = [];

@@ -90,7 +90,7 @@ export class RoundFollower {
     await this.backoff.wait(signal);
     if (this.backoff.elapsedMs <= ABANDON_AFTER_MS) return;
     await router.store.unlocked();
-    this.giveUp();
+    this.abandonRound();
   }
 
   private async settlePublished(signal: AbortSignal): Promise<void> {
@@ -127,7 +127,7 @@ export class RoundFollower {
     if (this.rejections === MAX_INVALID_OUTCOMES && !isTransient(error)) metrics.roundFailed(error.code);
   }
 
-  private giveUp(): void {
+  private abandonRound(): void {
     const { router, key } = this;
     const { events } = settleUndecided(getRouterState(router), key, router.now());
     if (events.length === 0) return;

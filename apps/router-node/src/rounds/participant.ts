@@ -130,7 +130,7 @@ export class Participant {
         this.cursor.markStarted(round);
         this.preparing.add(round);
         this.lastRejection = this.declined = undefined;
-        this.start(() => this.takePart(round, preparing, slot, signal), signal);
+        this.start(() => this.participate(round, preparing, slot, signal), signal);
       });
       return true;
     } catch (error) {
@@ -147,7 +147,7 @@ export class Participant {
     }
   }
 
-  private async takePart(round: number, preparing: Promise<string>, slot: Slot, signal: AbortSignal): Promise<void> {
+  private async participate(round: number, preparing: Promise<string>, slot: Slot, signal: AbortSignal): Promise<void> {
     let key: string;
     try {
       key = await preparing;

@@ -21,7 +21,7 @@ import { type Router, getRouterState } from './router';
 
 const MAX_WATCHED_ROUNDS = 8;
 /** How long to watch a round without a result. After that, only the poll for the latest round can pick it up. */
-const WATCHED_FOR_MS = 3_600_000;
+const WATCH_DURATION_MS = 3_600_000;
 const POLL_INTERVAL_MS = 60_000;
 /** The maximum number of missed rounds to fetch after downtime, because their transcripts can be large. */
 const MAX_MISSED = 32;
@@ -64,7 +64,7 @@ export class ResultFollower {
     this.watched.add(round);
     try {
       const backoff = new ElapsedBackoff();
-      while (backoff.elapsedMs < WATCHED_FOR_MS && !this.isKnown(round)) {
+      while (backoff.elapsedMs < WATCH_DURATION_MS && !this.isKnown(round)) {
         const reported = await pollRoundStatus(this.router, this.router.config.cluster, round, signal);
         if (typeof reported !== 'string' && reported.phase === 'published') await this.observe(round, signal);
         if (!this.isKnown(round)) await this.router.contact.backOff(3, signal);

@@ -57,12 +57,15 @@ export class BudgetHistory {
     const waiting = [...open.values()].filter(({ endDay = Infinity, day }) => Math.max(day, endDay) >= untilDay);
     const isOpen = new Set(waiting.map(({ cluster, round }) => toRoundKey(cluster, round)));
     this.database.transaction(() => {
-      const newestOld = this.database.get('SELECT id FROM ledger_entry ORDER BY id DESC LIMIT 1 OFFSET ?', this.kept);
+      const lastExcessEntry = this.database.get(
+        'SELECT id FROM ledger_entry ORDER BY id DESC LIMIT 1 OFFSET ?',
+        this.kept,
+      );
       const sums = new Map<string, Omit<LedgerEntry, 'kind'> & { readonly units: number }>();
       for (const round of this.costs()) {
         const { cluster, id, atMs } = round;
         const isOver = Math.floor(atMs / DAY_MS) < fromDay;
-        const isOld = id <= ((newestOld?.[0] ?? 0) as number);
+        const isOld = id <= ((lastExcessEntry?.[0] ?? 0) as number);
         if (isOpen.has(toRoundKey(cluster, round.round)) || !(isOver || isOld)) continue;
         this.database.run('DELETE FROM ledger_entry WHERE cluster = ? AND round = ?', cluster, round.round);
         if (isOver || round.units === 0) continue;

@@ -85,7 +85,7 @@ export class Claims {
     );
     if (!claim) return true;
     this.database.transaction(() => {
-      const last = this.observations.takeSome(claim.keys, claim, claim.roundKey);
+      const last = this.observations.claimBatch(claim.keys, claim, claim.roundKey);
       this.database.run(
         'UPDATE claim SET after_id = ?1, unmarked_keys = iif(?1 < until_id, unmarked_keys, NULL) WHERE round_key = ?2',
         last,

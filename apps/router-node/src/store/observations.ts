@@ -227,7 +227,7 @@ export class ObservationTable {
    * @param keys a JSON array of the keys to assign
    * @returns the highest id that was examined
    */
-  takeSome(keys: string, { after, until }: IdRange, roundKey: string): number {
+  claimBatch(keys: string, { after, until }: IdRange, roundKey: string): number {
     const end = this.database.get('SELECT id FROM observation WHERE id > ? ORDER BY id LIMIT 1 OFFSET ?', after, CHUNK);
     const last = Math.min(until, (end?.[0] as number | undefined) ?? until);
     this.database.run(

@@ -46,7 +46,7 @@ it.each([
   mark();
 
   const restored = open();
-  restored.makeUpForBackup(restored.mark!, BUDGET, restoredAtMs);
+  restored.compensateForRestore(restored.mark!, BUDGET, restoredAtMs);
   restored.close();
   // A restart before the documents arrive must not repeat the recovery, which would delete new observations.
   const again = open();
@@ -64,7 +64,7 @@ it('sums the charges of several restores that precede the first documents', () =
   for (const units of [300, 100]) {
     mark(units);
     const restored = open();
-    restored.makeUpForBackup(restored.mark!, BUDGET, restoredAtMs);
+    restored.compensateForRestore(restored.mark!, BUDGET, restoredAtMs);
     restored.close();
   }
   const store = open();

@@ -45,8 +45,8 @@ const createStore = (database: Database, journal: RouterJournal) => ({
   /** Set if this store was restored from a backup. Handle it before doing anything else. */
   mark: backupMark(database),
   /** @returns the number of ledger units that are assumed to be spent */
-  makeUpForBackup: (mark: BackupMark, budgetUnits: number, nowMs: number) =>
-    makeUpForBackup(database, journal, mark, budgetUnits, nowMs),
+  compensateForRestore: (mark: BackupMark, budgetUnits: number, nowMs: number) =>
+    compensateForRestore(database, journal, mark, budgetUnits, nowMs),
   /** Runs `work` atomically. Its changes are durable when this returns. */
   transaction: <T>(work: () => T): T => database.transaction(work),
   /** Like `transaction`, with failpoints. */
@@ -76,7 +76,13 @@ function backupMark(database: Database): BackupMark | undefined {
  * backup can predate the first fleet documents, which start the journal. In that case the charge is deferred until they
  * arrive.
  */
-function makeUpForBackup(database: Database, journal: RouterJournal, mark: BackupMark, budget: number, nowMs: number) {
+function compensateForRestore(
+  database: Database,
+  journal: RouterJournal,
+  mark: BackupMark,
+  budget: number,
+  nowMs: number,
+) {
   const units = mark.assumedUnits ?? budget;
   const isKnown = journal.hasBegun;
   journal.append(isKnown ? [{ type: 'restored', atMs: nowMs, units }] : [], () => {

@@ -64,8 +64,8 @@ export function openRowSeal(database: Database, options: RowSealOptions | undefi
   const digestKey = stored ? openDigestKey(options, stored) : random(32);
   const seal = rowSeal(storeKey.sealing, router, digestKey);
   const before = storeKey.previous?.sealing;
-  const isAsBefore = stored ? before && opens(before, stored, digestContext(router)) : true;
-  if (isAsBefore)
+  const isUnchanged = stored ? before && opens(before, stored, digestContext(router)) : true;
+  if (isUnchanged)
     database.transaction(() => {
       const sealed = storeKey.sealing.seal(digestKey, digestContext(router));
       database.run('INSERT OR REPLACE INTO digest_key (id, sealed) VALUES (1, ?)', sealed);
@@ -76,7 +76,7 @@ export function openRowSeal(database: Database, options: RowSealOptions | undefi
     });
   failpoint('after-durable:observations-sealed');
   // secure_delete overwrites old content, but the write-ahead log still has it, even from a run that crashed here.
-  if (isAsBefore || before) database.checkpoint();
+  if (isUnchanged || before) database.checkpoint();
   return seal;
 }
 

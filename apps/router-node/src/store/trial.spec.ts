@@ -3,7 +3,7 @@ import fc from 'fast-check';
 import { sumsIn } from '../../test/support/own-sums';
 import { release } from '../../test/support/stored-observations';
 import { useTestFolder } from '../../test/support/test-directory';
-import { chooseData, type TakingRules } from '../observations/choose-data';
+import { chooseData, type SelectionLimits } from '../observations/choose-data';
 import { RowAdder } from '../observations/row-adder';
 import { idsOfLitellm, idsOfPlain, idsOfSpan, type IncomingRow, scoredRequest } from '../observations/rows';
 import { COIN_RANGE, RankingIds } from './ranking-ids';
@@ -46,7 +46,7 @@ const report = (values: Partial<RewardObservation> = {}, ids?: RequestIds): Inco
 const score = (id: string): IncomingRow => ({ kind: 'score', request: scoredRequest({ response: id }), quality: 1 });
 const add = (...rows: IncomingRow[]) => tables.transaction(() => adder.add(rows));
 
-function prepare(samplingPpm?: number, rules: Partial<TakingRules> = {}, terms: object = {}) {
+function prepare(samplingPpm?: number, rules: Partial<SelectionLimits> = {}, terms: object = {}) {
   const privacy = { unit: 'request', clip_norm: 2 ** 40, sampling_ppm: samplingPpm };
   const config = { layout, privacy, ...terms } as unknown as RoundConfig;
   const data = chooseData(tables, { config }, { requestsPerRequester: 1e9, maxRequests: 1000, nowMs, ...rules });

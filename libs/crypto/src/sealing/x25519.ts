@@ -82,10 +82,10 @@ export function x25519OverLibsodium(sodium: Libsodium): X25519 {
  */
 export function x25519OverOpenSsl(): X25519 {
   /** Imports a secret key from `d` alone. The public key is derived from `d`, and `x` is ignored. */
-  const secretAlone = (scalar: Uint8Array): KeyObject =>
+  const importSecretOnlyKey = (scalar: Uint8Array): KeyObject =>
     createPrivateKey({ key: { kty: 'OKP', crv: 'X25519', x: '', d: base64url(scalar) }, format: 'jwk' });
   /** Node 26 also requires the public key in a JWK, but it imports PKCS#8 almost as quickly. */
-  const takesSecretAlone = succeeds(() => secretAlone(new Uint8Array(x25519Length)));
+  const acceptsSecretOnlyKey = succeeds(() => importSecretOnlyKey(new Uint8Array(x25519Length)));
   const wrapSecret = (key: KeyObject): X25519Secret => ({
     publicKey: new Uint8Array(Buffer.from(createPublicKey(key).export({ format: 'jwk' }).x as string, 'base64url')),
     agree: ({ key: point }) => shared(key, point as KeyObject),
@@ -94,7 +94,8 @@ export function x25519OverOpenSsl(): X25519 {
   });
   return {
     secret: (scalar) => wrapSecret(secretKeyObject('X25519', scalar)),
-    ephemeral: (scalar) => wrapSecret(takesSecretAlone ? secretAlone(scalar) : secretKeyObject('X25519', scalar)),
+    ephemeral: (scalar) =>
+      wrapSecret(acceptsSecretOnlyKey ? importSecretOnlyKey(scalar) : secretKeyObject('X25519', scalar)),
     point: (bytes) => ({
       bytes: new Uint8Array(bytes),
       key: createPublicKey({ key: { kty: 'OKP', crv: 'X25519', x: base64url(bytes) }, format: 'jwk' }),

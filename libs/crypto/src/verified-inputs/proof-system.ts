@@ -150,11 +150,11 @@ export class InputProofs {
    */
   verify(context: ProofContext, { ciphertext, proof }: ProvenCiphertext): boolean {
     const { field } = this;
-    const holdsEquation = this.withQuery(context, proof, (query) => {
+    const satisfiesEquation = this.withQuery(context, proof, (query) => {
       const words = field.unpack(ciphertext, this.ciphertextWords);
       return field.pack(query.discrepancy(words, this.committee.pieces.length), 3).every((byte) => byte === 0);
     });
-    return holdsEquation && this.matchesDigests({ ciphertext, proof });
+    return satisfiesEquation && this.matchesDigests({ ciphertext, proof });
   }
 
   /** Returns whether the verifier shares that follow from a member's seeds are the ones that the router signed. */

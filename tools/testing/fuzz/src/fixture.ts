@@ -64,7 +64,7 @@ import { type Tree } from './mutate/values';
 export const now = Date.UTC(2026, 0, 1);
 const ROUTERS = 6;
 /** In the collecting round, contributions from this index onwards are built but not sent. */
-const NOT_SENT_FROM = 3;
+const FIRST_UNSENT_INDEX = 3;
 const COMMITTEE = { size: 4, threshold: 2 } as const;
 /** The phase at which a round is held. Member messages that would advance it further are recorded but not delivered. */
 type Reach = 'collecting' | 'checking' | 'voting' | 'answering' | 'published';
@@ -225,7 +225,7 @@ export function createFixture(seed: string, { cluster, buildVector, forge }: Var
           : built;
       record.add('contribution-body', bytes);
       record.add('contribution', contributionMessage.decode(bytes).header.body);
-      if (goal === 'collecting' && i >= NOT_SENT_FROM) return;
+      if (goal === 'collecting' && i >= FIRST_UNSENT_INDEX) return;
       const receipt = coordinator.contribute(key, bytes);
       record.signed('receipt', receipt);
       const { header_hash: _held, ...refused } = receiptMessage.decode(receipt.body);

@@ -1,5 +1,5 @@
 import { join } from 'node:path';
-import { mutations, planted } from './mutations';
+import { mutations, createMutationPlugin } from './mutations';
 
 const workspace = join(__dirname, '../../../..');
 
@@ -9,7 +9,7 @@ describe('injected bugs', () => {
     (_name, mutation) => {
       const loaded: string[] = [];
       const onLoad = (_filter: unknown, load: () => { contents: string }) => loaded.push(load().contents);
-      void planted(workspace, mutation).setup({ onLoad } as never);
+      void createMutationPlugin(workspace, mutation).setup({ onLoad } as never);
       expect(loaded).toEqual([expect.stringContaining(mutation.replace)]);
     },
   );

@@ -8,6 +8,8 @@ import { type Plugin } from 'esbuild';
 
 export interface Mutation {
   readonly name: string;
+  /** The name in earlier releases, which `--plant` still accepts. */
+  readonly formerName?: string;
   readonly file: string;
   readonly find: string;
   readonly replace: string;
@@ -17,13 +19,15 @@ export interface Mutation {
 
 export const mutations: readonly Mutation[] = [
   {
-    name: 'a router does not sync its commits',
+    name: 'a node commits without syncing to disk',
+    formerName: 'a router does not sync its commits',
     file: 'libs/journal/src/sqlite/database.ts',
     find: "db.pragma('synchronous=FULL');",
     replace: "db.pragma('synchronous=OFF');",
   },
   {
-    name: 'a coordinator answers before what it says is on disk',
+    name: 'the coordinator responds before its state is durable',
+    formerName: 'a coordinator answers before what it says is on disk',
     file: 'apps/coordinator/src/journal.ts',
     find: 'settle.push(() => pending.resolve(step.reply));',
     replace: 'pending.resolve(step.reply);',
@@ -33,133 +37,155 @@ export const mutations: readonly Mutation[] = [
     },
   },
   {
-    name: 'a step that comes after others were written wakes nobody',
+    name: 'the journal stalls after its first transaction',
+    formerName: 'a step that comes after others were written wakes nobody',
     file: 'apps/coordinator/src/journal.ts',
     find: '.finally(() => {\n        this.running = undefined;',
     replace: '.finally(() => {',
   },
   {
-    name: 'a retried batch is taken for a new one',
+    name: 'a retried batch is counted as a new batch',
+    formerName: 'a retried batch is taken for a new one',
     file: 'apps/router-node/src/store/reported-requests.ts',
     find: 'if (!before) return undefined;',
     replace: 'return undefined;',
   },
   {
-    name: 'a decision needs every member',
+    name: 'a decision requires a vote from every member',
+    formerName: 'a decision needs every member',
     file: 'libs/protocol/src/core/epoch/verified-epoch.ts',
     find: 'quorum: quorum(size, epoch.threshold),',
     replace: 'quorum: quorum(size, epoch.threshold) + 1,',
   },
   {
-    name: 'a client waits for an answer for ever',
+    name: 'a client request has no timeout',
+    formerName: 'a client waits for an answer for ever',
     file: 'libs/client/src/http/transport.ts',
     find: 'const limitMs = call.timeoutMs ?? this.options.timeoutMs ?? 10_000;',
     replace: 'const limitMs = 2 ** 31;',
   },
   {
-    name: 'published observations wait for the next round',
+    name: 'published observations are queued again',
+    formerName: 'published observations wait for the next round',
     file: 'apps/router-node/src/rounds/settle.ts',
     find: "router.releases.end(key, 'published');",
     replace: "router.releases.end(key, 'unused');",
   },
   {
-    name: 'a restart gives back what open rounds have taken',
+    name: 'a restart releases the observations of open rounds',
+    formerName: 'a restart gives back what open rounds have taken',
     file: 'apps/router-node/src/open-stores.ts',
     find: '(outcome ? [] : [key])',
     replace: '(outcome ? [] : [`${key}?`])',
   },
   {
-    name: 'a member forgets its votes',
+    name: 'a member does not retain its votes',
+    formerName: 'a member forgets its votes',
     file: 'libs/protocol/src/core/member/role.ts',
     find: "case 'voted':\n",
     replace: "case 'voted':\n      return;\n",
   },
   {
-    name: 'what a contribution was charged is given back when it is published',
+    name: 'the charge for a published contribution is refunded',
+    formerName: 'what a contribution was charged is given back when it is published',
     file: 'libs/protocol/src/core/router/settle.ts',
     find: "'included', opened.cost.units, nowMs",
     replace: "'included', undefined, nowMs",
   },
   {
-    name: 'a router does not write down what it is about to send',
+    name: 'a node does not persist its contribution before sending it',
+    formerName: 'a router does not write down what it is about to send',
     file: 'libs/journal/src/sqlite/stored-journal.ts',
     find: 'for (const event of events)\n          this.database.insert(',
     replace: "for (const event of events)\n          if (event.type !== 'contribution-prepared') this.database.insert(",
   },
   {
-    name: 'secrets of an epoch go as soon as there is a newer one',
+    name: 'epoch secrets are erased without a grace period',
+    formerName: 'secrets of an epoch go as soon as there is a newer one',
     file: 'apps/router-node/src/committee/epochs.ts',
     find: 'over, member.config.epochGraceMs, nowMs',
     replace: 'this.replacedAtMs, 0, nowMs',
   },
   {
-    name: 'an epoch is in force with one signature missing',
+    name: 'an epoch becomes active with one signature missing',
+    formerName: 'an epoch is in force with one signature missing',
     file: 'libs/protocol/src/core/coordinator/role.ts',
     find: 'epoch.signatures.size === epoch.members.length)',
     replace: 'epoch.signatures.size === epoch.members.length - 1)',
   },
   {
-    name: 'a decision needs one vote too few',
+    name: 'a decision is accepted with one vote too few',
+    formerName: 'a decision needs one vote too few',
     file: 'libs/protocol/src/core/epoch/verified-epoch.ts',
     find: 'quorum: quorum(size, epoch.threshold),',
     replace: 'quorum: quorum(size, epoch.threshold) - 1,',
   },
   {
-    name: 'a contribution that comes twice is added twice',
+    name: 'a duplicate contribution is added twice',
+    formerName: 'a contribution that comes twice is added twice',
     file: 'libs/protocol/src/core/coordinator/receive-contribution.ts',
     find: 'if (held) {',
     replace: "if (held && !(round.phase === 'collecting' && sameBytes(held.hash, checked.hash))) {",
   },
   {
-    name: 'what was contributed waits for the next round as well',
+    name: 'contributed observations remain queued',
+    formerName: 'what was contributed waits for the next round as well',
     file: 'apps/router-node/src/observations/observation-service.ts',
     find: 'data.take(roundKey(round.config.cluster, round.config.round));',
     replace: '',
   },
   {
-    name: 'a router that starts forgets the rounds that it has not settled',
+    name: 'a restarted node ignores its unsettled rounds',
+    formerName: 'a router that starts forgets the rounds that it has not settled',
     file: 'apps/router-node/src/rounds/participant.ts',
     find: 'if (outcome) continue;',
     replace: 'continue;',
   },
   {
-    name: 'observations of an aborted round are taken for published',
+    name: 'observations of an aborted round are marked as published',
+    formerName: 'observations of an aborted round are taken for published',
     file: 'apps/router-node/src/rounds/settle.ts',
     find: "router.releases.end(key, 'unused');\n    if (documents)",
     replace: "router.releases.end(key, 'published');\n    if (documents)",
   },
   {
-    name: 'a charge is not corrected to the set that was opened',
+    name: 'a charge is not adjusted to the opened set',
+    formerName: 'a charge is not corrected to the set that was opened',
     file: 'libs/protocol/src/core/router/settle.ts',
     find: "const ledger = settlement.outcome === 'settled' ?",
     replace: "const ledger = units === undefined && settlement.outcome === 'settled' ?",
   },
   {
-    name: 'a round waits for reports for ever',
+    name: 'a round has no deadline for reports',
+    formerName: 'a round waits for reports for ever',
     file: 'libs/protocol/src/core/coordinator/decide-round.ts',
     find: 'return waited >= context.timings.proposalTimeoutMs ?',
     replace: 'return waited >= Infinity ?',
   },
   {
-    name: 'a caller that reads nothing is waited for for ever',
+    name: 'a client that never reads is never disconnected',
+    formerName: 'a caller that reads nothing is waited for for ever',
     file: 'libs/http/src/send-reply.ts',
     find: 'setTimeout(() => response.destroy(), allowedMs)',
     replace: 'setTimeout(() => undefined, allowedMs)',
   },
   {
-    name: 'what is old is deleted by a clock that is ahead for a moment',
+    name: 'a brief clock jump deletes round data early',
+    formerName: 'what is old is deleted by a clock that is ahead for a moment',
     file: 'apps/coordinator/src/rounds/release-rounds.ts',
     find: 'if (earlier.length === 0) return 0;',
     replace: 'return this.now() - retentionMs;',
   },
   {
-    name: 'observations are dropped by a clock that nobody has confirmed',
+    name: 'an unconfirmed clock expires observations',
+    formerName: 'observations are dropped by a clock that nobody has confirmed',
     file: 'apps/router-node/src/rounds/retention.ts',
     find: 'return Math.min(systemMs, this.originMs + monotonicMs);',
     replace: 'return systemMs;',
   },
   {
-    name: 'documents of open rounds go with those that were replaced',
+    name: 'fleet documents of open rounds are deleted',
+    formerName: 'documents of open rounds go with those that were replaced',
     file: 'apps/coordinator/src/store/journal-log.ts',
     find: 'isNeeded || i >= documents.length - RETAINED_DOCUMENTS;',
     replace: 'i >= documents.length - RETAINED_DOCUMENTS;',
@@ -184,8 +210,8 @@ export const mutations: readonly Mutation[] = [
   },
 ];
 
-export const planted = (workspace: string, { file, find, replace, also }: Mutation): Plugin => ({
-  name: 'planted fault',
+export const createMutationPlugin = (workspace: string, { file, find, replace, also }: Mutation): Plugin => ({
+  name: 'injected bug',
   setup(build) {
     let contents = readFileSync(join(workspace, file), 'utf8');
     for (const change of [{ find, replace }, ...(also ? [also] : [])]) {

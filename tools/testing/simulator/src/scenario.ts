@@ -32,7 +32,7 @@ const COORDINATOR = {
   timings: { reportGraceMs: 2000, answerGraceMs: 3000, proposalTimeoutMs: 30_000, undecidedTimeoutMs: 100_000 },
 };
 /** Settings for soak tests, in which a day passes in one minute (see platform/short-retention.ts). */
-const LONG_LIFE = {
+const SOAK_SETTINGS = {
   // A member that crashes during an epoch's grace period retains the secrets until the epoch expires.
   coordinator: { epochLifetimeMs: 900_000, transcriptRetentionMs: 1_200_000, recordRetentionMs: 2_400_000 },
   node: { observationRetentionHours: 960 },
@@ -46,7 +46,7 @@ const DRAIN_ROUNDS = 8;
 /** Every seventh seed runs a scene, in rotation, so that 100 seeds cover all scenes. */
 const SCENE_EVERY = 7;
 /** Time within which clients give up on requests that were lost before the faults stopped. */
-const GIVEN_UP_MS = 35_000;
+const CLIENT_TIMEOUT_MS = 35_000;
 /** Time within which a client retries a request that timed out or was rejected. */
 const QUIET_MS = 6000;
 
@@ -72,7 +72,7 @@ export async function runScenario(stage: Stage): Promise<ScenarioResult> {
     // Bring absent nodes back regularly, because their pending observations have limited retention.
     const isBack = stage.isLong && left % MAX_ROUNDS_ABSENT === 0;
     const changing = isBack ? life.rejoin() : isChanging() || stage.isLong ? life.change() : undefined;
-    await playRandomRound(world, attacks);
+    await runRandomRound(world, attacks);
     await changing;
     const epoch = await fetchEpoch(world);
     epochs.add(epoch);
@@ -83,7 +83,7 @@ export async function runScenario(stage: Stage): Promise<ScenarioResult> {
   stage.calm();
   await life.rejoin();
   // A node that is still waiting for a lost response would miss the next round.
-  for (const deadline = Date.now() + GIVEN_UP_MS; stage.isAwaited() && Date.now() < deadline;) await pause(1000);
+  for (const deadline = Date.now() + CLIENT_TIMEOUT_MS; stage.isAwaited() && Date.now() < deadline;) await pause(1000);
   await pause(QUIET_MS);
   const absent = draw.chance(0.15) ? draw.pick(fleet.members) : undefined;
   if (absent && problems.length === 0) await withoutMember(world, absent);
@@ -111,7 +111,7 @@ export async function runScenario(stage: Stage): Promise<ScenarioResult> {
   return { rounds: outcomes, epochChanges: epochs.size - 1 };
 }
 
-function playRandomRound(world: World, attacks: InputAttacks | undefined): Promise<void> {
+function runRandomRound(world: World, attacks: InputAttacks | undefined): Promise<void> {
   const { draw, fleet } = world;
   if (!draw.chance(0.7)) return playRound(world, draw.pick<RoundKind>(listRoundKinds(fleet.kind)));
   return attacks ? attacks.playRound() : playRound(world, 'ordinary');
@@ -126,7 +126,7 @@ async function checkAttacks(attacks: InputAttacks): Promise<void> {
 
 /** Marks rounds that the coordinator may have deleted or will delete soon. They were checked when they finished. */
 function forget({ rounds }: World): void {
-  const beforeMs = Date.now() - LONG_LIFE.coordinator.transcriptRetentionMs / 2;
+  const beforeMs = Date.now() - SOAK_SETTINGS.coordinator.transcriptRetentionMs / 2;
   for (const finished of rounds.values())
     if ((finished.config?.deadline_ms ?? 0) < beforeMs) finished.isReleased = true;
 }
@@ -170,9 +170,9 @@ function createWorld(stage: Stage): World {
     ...COORDINATOR,
     // Waiting for fleet changes to take effect can outlast the normal transcript retention.
     ...(stage.changes > 0 ? { transcriptRetentionMs: 3_600_000 } : {}),
-    ...(stage.isLong ? LONG_LIFE.coordinator : {}),
+    ...(stage.isLong ? SOAK_SETTINGS.coordinator : {}),
   };
-  const nodeSettings = { ...NODE, ...(stage.isLong ? LONG_LIFE.node : {}) };
+  const nodeSettings = { ...NODE, ...(stage.isLong ? SOAK_SETTINGS.node : {}) };
   const add = (name: string, program: 'coordinator' | 'router-node', configFile: string) =>
     world.subjects.set(name, stage.add(name, program, configFile));
   add('coordinator', 'coordinator', writeCoordinatorConfig(fleet, settings));

@@ -2,7 +2,7 @@
 import { mkdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { type ChildProcess, fork } from 'node:child_process';
-import { type Mutation, planted } from './mutations';
+import { type Mutation, createMutationPlugin } from './mutations';
 import { bundlePrograms } from './platform/programs';
 import { shortRetention } from './platform/short-retention';
 import { type Outcome } from './simulation';
@@ -52,7 +52,10 @@ export async function runSimulations(
     }
   };
   try {
-    const changes = [...(mutation ? [planted(workspace, mutation)] : []), ...(isLong ? [shortRetention] : [])];
+    const changes = [
+      ...(mutation ? [createMutationPlugin(workspace, mutation)] : []),
+      ...(isLong ? [shortRetention] : []),
+    ];
     await bundlePrograms(workspace, bundle, changes);
     await Promise.all(Array.from({ length: workers }, run));
   } finally {

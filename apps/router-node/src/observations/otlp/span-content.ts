@@ -25,7 +25,7 @@ export function readAnswer(attributes: Attributes): unknown {
   );
 }
 
-export function readAsked(attributes: Attributes): RequestExpectations {
+export function readRequestExpectations(attributes: Attributes): RequestExpectations {
   const parameters = asObject(
     readStructure(attributes, 'llm.invocation_parameters') ??
       readStructure(attributes, 'langfuse.observation.model.parameters'),

@@ -7,7 +7,7 @@ import { JUDGE_MARK, PROBE } from '../litellm';
 import { type SkipReason } from '../rows';
 import { NAMES, type Usage } from './conventions';
 import { type Attributes, findScalar, readAttributes, readStructure } from './format';
-import { readAnswer, readAsked } from './span-content';
+import { readAnswer, readRequestExpectations } from './span-content';
 
 export type SpanOutcome = { readonly success: boolean } | { readonly skip: SkipReason };
 
@@ -39,7 +39,7 @@ export function judgeSpan(
   const answer = readAnswer(attributes);
   if (answer === undefined) return { success: !(reasons?.includes('stop') && usage.output === 0 && usage.input) };
   if (isPlaceholder(answer, attributes, usage)) return { success: true };
-  return { success: !isUseless(answer, { ...readAsked(attributes), mayBeShortened: true }) };
+  return { success: !isUseless(answer, { ...readRequestExpectations(attributes), mayBeShortened: true }) };
 }
 
 function hasError({ status }: JsonObject, attributes: Attributes): boolean {

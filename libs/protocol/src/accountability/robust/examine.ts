@@ -221,9 +221,9 @@ function splitParts(deviations: readonly (readonly Deviation[])[], believed: rea
       const part = parts[position];
       // The standard deviation that the common component would have if all unexplained variance were shared by the
       // pairs.
-      const couldBe = Math.sqrt(1 + all.length * median(all.map(({ unknown }) => unknown)));
+      const plausibleSpread = Math.sqrt(1 + all.length * median(all.map(({ unknown }) => unknown)));
       const mean = common[position] / Math.sqrt(all.length);
-      const degrees = computeExcessDegrees(known.length - 1, Math.max(value, couldBe));
+      const degrees = computeExcessDegrees(known.length - 1, Math.max(value, plausibleSpread));
       const z = normalEquivalent(common[position] / Math.max(1, value), degrees);
       part.common = Math.max(part.common, Math.abs(z));
       part.measures += 1;

@@ -15,7 +15,7 @@ import { type CoordinatorEvent, type CoordinatorState, type WaitingEnrolment } f
  */
 const MAX_PENDING = 1024;
 /** How long a certified party must wait before it can change the key in a pending renewal, in milliseconds. */
-const RENEWAL_HELD_MS = 86_400_000;
+const RENEWAL_LOCK_MS = 86_400_000;
 
 /**
  * Returns the event that stores an enrolment request. Returns no event if the same request is already stored or the
@@ -31,7 +31,7 @@ export function receiveEnrolment(state: CoordinatorState, bytes: Bytes, nowMs: n
   if (held) {
     const isNewer = invitation
       ? invitation.issued_at_ms > (held.invitation?.issued_at_ms ?? 0)
-      : nowMs > held.atMs + RENEWAL_HELD_MS;
+      : nowMs > held.atMs + RENEWAL_LOCK_MS;
     ensure('enrolment.once', isNewer, 'duplicate', `${party} has already requested a certificate for a different key`, {
       party,
     });

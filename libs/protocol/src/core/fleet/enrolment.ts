@@ -134,8 +134,8 @@ function verifyInvitation(
   const operator = certificateOf(view, claimed.operator, 'operator', nowMs);
   const invitation = openDocument(invitationMessage, view.fleet, signed, operator.public_key, claimed.operator);
   const { issued_at_ms: issued, not_after_ms: end } = invitation;
-  const isMeant = invitation.fleet === view.fleet && invitation.id === party && replaces === undefined;
-  ensure('enrolment.authorised', isMeant, 'policy', 'the invitation is for a different party', { party });
+  const matchesInvitation = invitation.fleet === view.fleet && invitation.id === party && replaces === undefined;
+  ensure('enrolment.authorised', matchesInvitation, 'policy', 'the invitation is for a different party', { party });
   const isShort = end - issued <= LONGEST_INVITATION_MS && issued <= nowMs + view.policy.clock_tolerance_ms;
   ensure('enrolment.authorised', isShort, 'policy', 'the invitation is valid for too long or is dated in the future', {
     party,

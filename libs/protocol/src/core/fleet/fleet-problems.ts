@@ -106,7 +106,7 @@ export function nameProblems(
   const { candidates, size, max_per_organisation: most } = view.policy.committee;
   const unknown = [...new Set([...cluster.members, ...candidates])].filter((id) => !view.certificates.has(id));
   const certified = candidates.filter((id) => unlessRefused(() => certificateOf(view, id, 'committee', nowMs)));
-  const able = serveTogether(view, certified);
+  const eligible = serveTogether(view, certified);
   const problems: ReturnType<typeof nameProblems> = [];
   if (unknown.length > 0)
     problems.push({
@@ -114,11 +114,11 @@ export function nameProblems(
       detail: `the policy names parties that are not on the roster: ${formatIds(unknown)}`,
       action: 'issue their certificates and publish a roster, or publish a policy that does not name them',
     });
-  if (able.length < size)
+  if (eligible.length < size)
     problems.push({
       reason: 'too_few_candidates',
       detail:
-        `the committee needs ${size} members, but only ${able.length} candidates in the policy have a valid ` +
+        `the committee needs ${size} members, but only ${eligible.length} candidates in the policy have a valid ` +
         `committee certificate${most === undefined ? '' : ' and fit within the per-organisation limit'}`,
       action: 'issue committee certificates to the candidates or name other candidates, then publish the documents',
     });

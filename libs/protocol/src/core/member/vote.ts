@@ -58,7 +58,7 @@ export function report(state: MemberState, opened: OpenedViews): Step<MemberEven
       round.at,
     );
   }
-  checkMayTakePart(state, round);
+  checkCanParticipate(state, round);
   const usable = new Uint8Array(Math.ceil(opened.headers.length / 8));
   opened.headers.forEach(({ header: { router } }, i) => {
     if (opened.seeds[i] && !isRevokedSince(state.view, round.view, router)) usable[i >> 3] |= 1 << (i & 7);
@@ -185,7 +185,7 @@ function getStoredVote(state: MemberState, round: VerifiedRound): Vote | undefin
  * @throws SecaggError `stale_round` if it already took part in the round in an erased epoch, because it votes once per
  * round across all epochs; or `policy` if the round number is too far above those of its retained epochs.
  */
-function checkMayTakePart(state: MemberState, { config, key: own, at }: VerifiedRound): void {
+function checkCanParticipate(state: MemberState, { config, key: own, at }: VerifiedRound): void {
   const erased = state.rounds.get(own);
   const isErased = erased !== undefined && !state.seats.has(erased.epoch);
   ensure(
@@ -217,7 +217,7 @@ function castVote(
   body: VoteBody,
   proposal?: Signed,
 ): Step<MemberEvent, Vote> {
-  checkMayTakePart(state, round);
+  checkCanParticipate(state, round);
   const { fleet, epoch } = round.config;
   const vote: Vote = { member, ...signDocument(voteBodyMessage, fleet, body, voteSecret(state, round)) };
   return { events: [{ type: 'voted', key: round.key, epoch, vote, proposal }], reply: vote };

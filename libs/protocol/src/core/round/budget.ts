@@ -141,8 +141,8 @@ export function whileCounted<T extends { readonly atMs: number }>(
   nowMs: number,
 ): T | undefined {
   const { window } = budget;
-  const isForGood = window === 'lifetime' || protectionOf(budget) === 'event';
-  return rounds && (isForGood || nowMs < rounds.atMs + windowMs(window.days)) ? rounds : undefined;
+  const isPermanent = window === 'lifetime' || protectionOf(budget) === 'event';
+  return rounds && (isPermanent || nowMs < rounds.atMs + windowMs(window.days)) ? rounds : undefined;
 }
 
 /**

@@ -25,10 +25,10 @@ export function inPart<T>(part: string | (() => string), check: () => T): T {
 
 /** Determines which of `authority_key`, `policy` and `roster` is inconsistent with the other two. */
 export function blameFleet(authorityKey: Bytes, documents: { policy: Signed; roster: Signed }): string {
-  const policyHolds = isGenuine(policyMessage, documents.policy, authorityKey);
-  const rosterHolds = isGenuine(rosterMessage, documents.roster, authorityKey);
-  if (!policyHolds && !rosterHolds) return 'authority_key';
-  return policyHolds ? 'roster' : 'policy';
+  const isPolicyValid = isGenuine(policyMessage, documents.policy, authorityKey);
+  const isRosterValid = isGenuine(rosterMessage, documents.roster, authorityKey);
+  if (!isPolicyValid && !isRosterValid) return 'authority_key';
+  return isPolicyValid ? 'roster' : 'policy';
 }
 
 function isGenuine<T extends { fleet: string }>(message: Message<T>, signed: Signed, key: Bytes): boolean {

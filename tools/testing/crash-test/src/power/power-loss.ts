@@ -74,7 +74,7 @@ const getParent = (path: string): string => path.slice(0, path.lastIndexOf('/'))
 export class DurableDisk {
   private readonly files = new Map<string, File>();
   /** New directories that are lost unless their parent directory is synced. */
-  private readonly looseFolders = new Set<string>();
+  private readonly unsyncedDirectories = new Set<string>();
 
   /**
    * @param root only paths under this directory are tracked
@@ -96,7 +96,7 @@ export class DurableDisk {
         this.file(path);
         return;
       case 'make-folder':
-        this.looseFolders.add(path);
+        this.unsyncedDirectories.add(path);
         return;
       case 'write':
         write(this.file(path), call.offset, call.bytes);
@@ -144,7 +144,8 @@ export class DurableDisk {
       return;
     }
     for (const [name, entry] of this.files) if (getParent(name) === path) entry.nameIsSynced = true;
-    for (const directory of this.looseFolders) if (getParent(directory) === path) this.looseFolders.delete(directory);
+    for (const directory of this.unsyncedDirectories)
+      if (getParent(directory) === path) this.unsyncedDirectories.delete(directory);
   }
 
   private file(path: string): File {
@@ -160,7 +161,7 @@ export class DurableDisk {
 
   private isLoose(directory: string): boolean {
     for (let ancestor = directory; ancestor !== '/'; ancestor = getParent(ancestor))
-      if (this.looseFolders.has(ancestor)) return true;
+      if (this.unsyncedDirectories.has(ancestor)) return true;
     return false;
   }
 }

@@ -13,7 +13,8 @@ export async function injectBugs(
 ): Promise<number> {
   const found: { fault: string; seeds?: number; problem?: string }[] = [];
   for (const mutation of mutations) {
-    if (typeof plant === 'string' && !mutation.name.includes(plant)) continue;
+    const names = [mutation.name, mutation.formerName];
+    if (typeof plant === 'string' && !names.some((name) => name?.includes(plant))) continue;
     let next = first;
     let finder: Outcome | undefined;
     await runSimulations(

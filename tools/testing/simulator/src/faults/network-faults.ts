@@ -57,7 +57,7 @@ export class NetworkFaults implements Conditions {
       requestMs: delayMs(),
       replyMs: delayMs(),
       trouble: draw.chance(mix.trouble) ? draw.pick(troubles) : undefined,
-      isAskedIdly: method === 'GET' && mix.idleReaders > 0 && this.idle.chance(mix.idleReaders),
+      hasIdleReader: method === 'GET' && mix.idleReaders > 0 && this.idle.chance(mix.idleReaders),
     };
   }
 

@@ -38,7 +38,7 @@ export interface Delivery {
   readonly replyMs: number;
   readonly trouble?: NetworkFault | undefined;
   /** Whether an extra client sends the same request and never reads the response. */
-  readonly isAskedIdly?: boolean;
+  readonly hasIdleReader?: boolean;
 }
 
 export interface Conditions {
@@ -128,8 +128,8 @@ export class Network {
     const to = this.getMachineName(address);
     const fate = this.world().conditions.fate(from.name, to, request);
     this.world().listener.asked(from.name, to, request, fate);
-    const { trouble, requestMs, isAskedIdly } = fate;
-    if (isAskedIdly)
+    const { trouble, requestMs, hasIdleReader } = fate;
+    if (hasIdleReader)
       this.carry(idleReader, address, { ...request, isUnread: true }, { requestMs, replyMs: 0 }, silentCaller);
     if (trouble === 'request-lost') return this.lose(from);
     if (trouble === 'request-reset') {

@@ -16,7 +16,7 @@ import { threadsModule } from './threads';
 import { createTimers } from './timers';
 
 /** The parts of the platform that differ between simulations. */
-export interface Surroundings extends NetworkWorld {
+export interface SimulationEnvironment extends NetworkWorld {
   readonly disk: Disk;
   /** Called when a service reaches a crash point. May kill the service. */
   readonly passed: (point: string) => void;
@@ -30,7 +30,7 @@ export class Platform<Scenario> {
   readonly scheduler = new Scheduler();
   readonly programs: Programs<Scenario>;
   readonly network: Network;
-  private world: Surroundings | undefined;
+  private world: SimulationEnvironment | undefined;
 
   /**
    * @param bundle the path of the bundle created by {@link bundlePrograms}
@@ -38,7 +38,7 @@ export class Platform<Scenario> {
    */
   constructor(bundle: string, root: string) {
     const { scheduler } = this;
-    const world = (): Surroundings => {
+    const world = (): SimulationEnvironment => {
       if (!this.world) throw new Error('no simulation has started; call begin() first');
       return this.world;
     };
@@ -50,7 +50,7 @@ export class Platform<Scenario> {
       libsql: databasesModule(scheduler, () => world().disk),
       'simulator/hooks': {
         failpoint: (point: string) => world().passed(point),
-        moved: (...move: Parameters<Surroundings['moved']>) => world().moved(...move),
+        moved: (...move: Parameters<SimulationEnvironment['moved']>) => world().moved(...move),
         filterReport: (...report: Parameters<ReportFilter>) => world().filterReport(...report),
       },
     };
@@ -61,7 +61,7 @@ export class Platform<Scenario> {
     );
   }
 
-  begin(world: Surroundings): void {
+  begin(world: SimulationEnvironment): void {
     this.scheduler.reset();
     this.world = world;
   }

@@ -34,7 +34,7 @@ export async function probe(world: World): Promise<void> {
     const url = subjects.get('coordinator')?.url;
     if (url !== undefined) {
       await accuse(url, fleet);
-      await askForCertificate(url, fleet);
+      await requestCertificate(url, fleet);
       // Send invalid bodies, because this coordinator is never rolled back and there is no signed login.
       for (const path of ['/v1/announcements', '/v1/session/signed'])
         await send(`${url}${path}`, { body: Buffer.of(0) });
@@ -90,7 +90,7 @@ const INVITED_MS = 60_000;
 let invited = 0;
 
 /** Submits an enrolment request as an invited node would. The request is never approved. */
-async function askForCertificate(url: string, { authority, cluster, operator }: CrashFleet): Promise<void> {
+async function requestCertificate(url: string, { authority, cluster, operator }: CrashFleet): Promise<void> {
   invited += 1;
   const issuedAtMs = Date.now();
   const terms = {
