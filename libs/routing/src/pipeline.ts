@@ -4,7 +4,7 @@ import { joinKey } from '@secagg/schema';
 import { AffinityTable, type AnsweredTurn, type KeyedHash } from './affinity';
 import { matchCandidateNames } from './candidate-names';
 import { DecisionLog, listCompared, MAX_DECISIONS } from './decision-log';
-import { moveToFront } from './exploration';
+import { type Draw, mixTables, moveToFront, tabulateExploration } from './exploration';
 import { chooseHome } from './detour';
 import { HealthTracker, type Priors } from './health';
 import { type CallOutcome, type OutageFailures } from './outcomes';
@@ -60,6 +60,8 @@ export interface Decision {
   readonly isEligible: boolean;
   /** The secret coin of a trial request, which is uniform in [0, 1) over all eligible requests. Otherwise undefined. */
   readonly trialCoin: number | undefined;
+  /** Defined if the request is scored, and could have been drawn for both the routed model and the default model. */
+  readonly draw: Draw | undefined;
 }
 
 /**
@@ -117,9 +119,10 @@ export class RoutingPipeline {
     const coin = request.can_score === true && !shadow ? random() : 1;
     const isScored = coin < this.scoredShare;
     const isEligible = published !== undefined && isEligibleForTrial(request);
+    const trialTable = isEligible && isScored ? tabulateTrial(request, published, this.resolveModel) : undefined;
     const trialModel =
-      isEligible && coin < TRIAL_FRACTION * this.scoredShare
-        ? request.candidates[drawIndex(tabulateTrial(request, published, this.resolveModel), random)]
+      trialTable && coin < TRIAL_FRACTION * this.scoredShare
+        ? request.candidates[drawIndex(trialTable, random)]
         : undefined;
 
     const findPrior = (model: string) => context.priors.get(joinKey(this.resolveModel(model), task));
@@ -128,8 +131,6 @@ export class RoutingPipeline {
     const candidates = scored.ranking.map((entry) => this.checkHealth(entry, caller, nowMs));
     const lookup = conversation && this.affinity.lookUp(request.caller, conversation, nowMs, task);
     const current = this.findCandidate(candidates, lookup?.model);
-    const mayExplore =
-      isScored && trialModel === undefined && lookup?.model === undefined && !isContinuation(conversation);
     const mayProbe = !shadow && trialModel === undefined;
     const way = lookup?.wayBack;
     const routed = selectCandidate(candidates, {
@@ -138,9 +139,23 @@ export class RoutingPipeline {
       claimRetry: () => (mayProbe ? this.claimRetry(request, caller, candidates, retries, context) : undefined),
       claimProbe: (breaker) => mayProbe && breaker.claimProbe(caller, nowMs),
       isDefault: scored.isDefault,
-      explore: mayExplore ? scored.explore : undefined,
     });
-    const { order, reason } = trialModel === undefined ? routed : moveToFront(routed, trialModel);
+    const isNew = lookup?.model === undefined && !isContinuation(conversation);
+    const mayExplore = isScored && isNew && (routed.reason === 'ranked' || routed.reason === 'default');
+    const prospects = mayExplore ? scored.listProspects?.() : undefined;
+    let [explored, draw]: [string | undefined, Draw | undefined] = [trialModel, undefined];
+    if (prospects) {
+      const options = prospects.map(({ entry }) => entry);
+      const isHealthy = options.map((option) => !candidates.find(({ entry }) => entry === option)?.breaker);
+      const first = options.indexOf(routed.order[0].entry);
+      const baseline = options.findIndex(({ model }, i) => model === request.default_model && isHealthy[i]);
+      const ownTable = tabulateExploration(prospects, isHealthy, baseline < 0 ? [] : [first, baseline]);
+      explored ??= options[drawIndex(ownTable, random)].model;
+      const [probabilities, drawn] = [mixTables(ownTable, trialTable), request.candidates.indexOf(explored)];
+      if (baseline >= 0)
+        draw = { options, probabilities, drawn, routed: first, baseline, scoredShare: this.scoredShare };
+    }
+    const { order, reason } = explored === undefined ? routed : moveToFront(routed, explored);
 
     // `scoreCandidates` created these entries for this request, so modifying them is safe. Copying them is much slower.
     const ranking = order.map(({ entry, breaker }) =>
@@ -176,7 +191,7 @@ export class RoutingPipeline {
       fallbacks,
       ...(shadow && { agrees: taken === best }),
     };
-    return { answer, isEligible, trialCoin: trialModel === undefined ? undefined : coin };
+    return { answer, isEligible, trialCoin: trialModel === undefined ? undefined : coin, draw };
   }
 
   /**

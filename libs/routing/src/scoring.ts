@@ -26,8 +26,17 @@ export interface ScoredCandidates {
   readonly ranking: RouteEntry[];
   /** True if the default model is first only because the evidence against it is insufficient. */
   readonly isDefault: boolean;
-  /** Draws the candidates in a random order of promise. Undefined if the request defines its own score or exploration. */
+  /** In the order of the request. Undefined if the request defines its own score or exploration. */
+  readonly listProspects: (() => Prospect[]) | undefined;
+  /** Draws the candidates in a random order of promise. The pipeline uses `listProspects` instead. */
   readonly explore: (() => RouteEntry[]) | undefined;
+}
+
+/** The normal distribution from which exploration draws a candidate's utility. */
+export interface Prospect {
+  readonly entry: RouteEntry;
+  readonly mean: number;
+  readonly sd: number;
 }
 
 /** The estimates for one candidate. */
@@ -76,10 +85,13 @@ export function scoreCandidates(
   const entries = new Map(own.assessments.map(({ entry }, i) => [entry, advised.assessments[i].entry]));
   const convert = (order: readonly RouteEntry[]): RouteEntry[] =>
     order.map((entry) => entries.get(entry) as RouteEntry);
-  const { explore } = own;
+  const { explore, listProspects } = own;
   return {
     ranking: [proposal, ...convert(own.ranking).filter((entry) => entry !== proposal)],
     isDefault: advised.isDefault,
+    listProspects:
+      listProspects &&
+      (() => listProspects().map((prospect, i) => ({ ...prospect, entry: advised.assessments[i].entry }))),
     explore: explore && (() => convert(explore())),
   };
 }
@@ -101,12 +113,11 @@ function orderCandidates(
   // Without scores, cost alone would always select the cheapest model. Prices then count only if there is no default.
   const usesUtility = !isCustom && (hasScores || (!preferred && Object.keys(request.prices ?? {}).length > 0));
 
-  const drawQuality = ({ mean, sd }: QualityBelief, spread: number): number =>
-    mean + spread * sd * sampleNormal(random);
+  const draw = ({ mean, sd }: QualityBelief): number => mean + sd * sampleNormal(random);
   if (usesUtility)
     for (const { entry, quality, getUtility } of assessments) {
       const optimism = exploration === 'upper_bound' ? request.deviations : 0;
-      entry.quality = exploration === 'thompson' ? drawQuality(quality, 1) : quality.mean + optimism * quality.sd;
+      entry.quality = exploration === 'thompson' ? draw(quality) : quality.mean + optimism * quality.sd;
       entry.score = getUtility(entry.quality);
     }
   assessments.sort(usesUtility ? compareUtilities : (a, b) => b.entry.score - a.entry.score);
@@ -125,21 +136,25 @@ function orderCandidates(
   const isUnsupported =
     isUnknown || (isAutomatic && !usesUtility) || assessments[0].entry.score > (preferred?.entry.score ?? 0);
 
-  const explore = (): RouteEntry[] => {
+  const listProspects = (): Prospect[] => {
     // The draw ignores the request's size. Otherwise some models would be scored mostly on long, difficult prompts.
     const { prices, prefer, answer_usd: answerUsd } = request;
     const costs = estimateCosts(answerUsd === undefined ? { candidates, prices, prefer } : request, priors);
-    return unsorted
-      .map(({ entry, quality, reliability }, index) => ({
-        entry,
-        draw: reliability * drawQuality(quality, EXPLORATION_SPREAD) - costs[index].relative,
-      }))
-      .sort((a, b) => b.draw - a.draw)
-      .map(({ entry }) => entry);
+    return unsorted.map(({ entry, quality, reliability }, i) => ({
+      entry,
+      mean: reliability * quality.mean - costs[i].relative,
+      sd: Math.max(TIE_TOLERANCE, reliability * EXPLORATION_SPREAD * quality.sd),
+    }));
   };
+  const explore = (): RouteEntry[] =>
+    listProspects()
+      .map((prospect) => ({ entry: prospect.entry, utility: draw(prospect) }))
+      .sort((a, b) => b.utility - a.utility)
+      .map(({ entry }) => entry);
   return {
     ranking: Array.from(order, ({ entry }) => entry),
     isDefault: preferred !== undefined && better.length === 0 && isUnsupported,
+    listProspects: isAutomatic ? listProspects : undefined,
     explore: isAutomatic ? explore : undefined,
     assessments: unsorted,
   };

@@ -1,4 +1,4 @@
-/** Selects one of the ranked candidates by applying affinity, health and exploration. */
+/** Selects one of the ranked candidates by applying affinity and health. */
 import { type Breaker } from './breaker';
 import { type RouteEntry, type RouteReason } from './schemas';
 
@@ -31,13 +31,11 @@ export interface SelectionRules {
   readonly claimProbe: (breaker: Breaker) => boolean;
   /** True if the first candidate is the default model, and is first for lack of evidence. */
   readonly isDefault: boolean;
-  /** Draws the order in which to explore the candidates. Undefined if the request must not explore. */
-  readonly explore: (() => readonly RouteEntry[]) | undefined;
 }
 
 /** @param candidates in order of preference */
 export function selectCandidate(candidates: readonly Candidate[], rules: SelectionRules): Selection {
-  const { current, home, claimProbe, claimRetry, isDefault, explore } = rules;
+  const { current, home, claimProbe, claimRetry, isDefault } = rules;
   const healthy = candidates.filter(({ breaker }) => !breaker);
   const unhealthy = candidates
     .filter(({ breaker }) => breaker)
@@ -61,11 +59,6 @@ export function selectCandidate(candidates: readonly Candidate[], rules: Selecti
   const retried = probe ?? (current ? undefined : claimRetry());
   if (retried) return select(retried, 'probe');
   if (healthy.length === 0) return { order, reason: 'least_bad' };
-  const byEntry = explore && new Map(healthy.map((candidate) => [candidate.entry, candidate]));
-  const explored = explore?.()
-    .map((entry) => byEntry?.get(entry))
-    .find((candidate) => candidate !== undefined);
-  if (explored && explored !== healthy[0]) return select(explored, 'explore');
   return { order, reason: isDefault && healthy[0] === candidates[0] ? 'default' : 'ranked' };
 }
 

@@ -59,11 +59,12 @@ export function tabulateTrial(
 export function drawIndex(probabilities: readonly number[], random: Random): number {
   let remaining = random();
   const index = probabilities.findIndex((probability) => (remaining -= probability) < 0);
-  return index < 0 ? probabilities.length - 1 : index;
+  // Rounding can leave a remainder, which must not select a candidate that has no probability.
+  return index < 0 ? probabilities.indexOf(Math.max(...probabilities)) : index;
 }
 
 /** Approximates, for independent normal variables, the probability that each is the largest. */
-function computeWinProbabilities(means: readonly number[], deviations: readonly number[]): number[] {
+export function computeWinProbabilities(means: readonly number[], deviations: readonly number[]): number[] {
   const [low, high] = [-4, 4].map((z) => Math.max(...means.map((mean, i) => mean + z * deviations[i])));
   const evaluate = (x: number): number[] =>
     means.map((mean, i) => 1 / (1 + Math.exp((LOGISTIC_SLOPE * (mean - x)) / deviations[i])));

@@ -64,6 +64,11 @@ describe('when the fleet agrees on the best model, but not on the others', () =>
     };
     expect(new Set(draw(create(0.65, 0.75))).size).toBeGreaterThan(1);
     expect(draw(create(0.65, 0.75))).toEqual(draw(create(0.85, 0.5)));
+    const listMeans = (models: Models) =>
+      score(models, 'verify')
+        .listProspects?.()
+        .map(({ mean }) => mean);
+    expect(listMeans(create(0.65, 0.75))).toEqual(listMeans(create(0.85, 0.5)));
   });
 });
 

@@ -133,3 +133,31 @@ describe('the trial', () => {
       expect(decide(gateway, fields)).toMatchObject({ isEligible: false, trialCoin: undefined });
   });
 });
+
+describe('the draw of a scored request', () => {
+  it('selects each model as often as its stated probability', () => {
+    const gateway = new Gateway(1, { scoredShare: 1 });
+    const all = Array.from({ length: 3000 }, () => decide(gateway, { default_model: 'third' }));
+    const decisions = all.filter(({ answer }) => answer.reason !== 'probe');
+    expect(decisions.length).toBeGreaterThan(2990);
+    expect(decisions.every(({ answer, draw }) => draw?.options[draw.drawn].model === answer.best)).toBe(true);
+    MODELS.forEach((model, i) => {
+      const share = decisions.filter(({ answer }) => answer.best === model).length / decisions.length;
+      expect(Math.abs(share - (decisions[0].draw?.probabilities[i] ?? NaN))).toBeLessThan(0.025);
+    });
+  });
+
+  it('reserves a share for a hopeless default model', () => {
+    const gateway = new Gateway(1, { scoredShare: 1 });
+    gateway.priors = indexPriors([...createPriors('first', 0.99), ...createPriors('third', 0.01)]);
+    const { draw } = gateway.pipeline.decide(parse({ default_model: 'third' }), gateway.context, undefined);
+    expect(draw).toMatchObject({ routed: 0, baseline: 2 });
+    expect(draw?.probabilities[2]).toBeCloseTo(0.2, 6);
+  });
+
+  it('compares nothing while the default model is down', () => {
+    const gateway = new Gateway(1, { scoredShare: 1 });
+    gateway.report('third', 'account', {}, 5);
+    expect(decide(gateway, { default_model: 'third' }).draw).toBeUndefined();
+  });
+});

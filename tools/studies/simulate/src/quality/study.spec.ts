@@ -67,13 +67,6 @@ describe('the shortcuts of a study router', () => {
     expect(new Set(expected).size).toBe(2);
     expect(router.routeUnscored(prompts)).toEqual(expected);
   });
-
-  it('route scored prompts exactly as the pipeline does', () => {
-    const [direct, fast] = [createRouter(), createRouter()];
-    const expected = prompts.map((prompt) => direct.route(prompt, true));
-    expect(new Set(expected).size).toBe(2);
-    expect(prompts.map((prompt) => fast.routeScored(prompt))).toEqual(expected);
-  });
 });
 
 describe('when the sum is forged', () => {

@@ -139,7 +139,7 @@ class Fleet {
   }
 
   private routeScored(router: StudyRouter, prompt: Prompt): { model: string; trialCoin?: number | undefined } {
-    return this.published ? router.decide(prompt, this.published) : { model: router.routeScored(prompt) };
+    return this.published ? router.decide(prompt, this.published) : { model: router.route(prompt, true) };
   }
 
   /** @param choices the model for each prompt of the traffic if the request is not scored */

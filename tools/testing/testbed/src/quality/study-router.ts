@@ -11,7 +11,7 @@ import {
   type RoundEvidence,
   statisticsOf,
 } from '@secagg/priors';
-import { type ParsedRequest, type Priors, RoutingPipeline, scoreCandidates } from '@secagg/routing';
+import { type ParsedRequest, type Priors, RoutingPipeline } from '@secagg/routing';
 import { type FleetAdvice, type PublishedPriors } from '@secagg/routing/internal';
 import { joinKey } from '@secagg/schema';
 import { type Uniform } from '../random';
@@ -75,7 +75,6 @@ function sortByTaskAndSize(prompts: readonly Prompt[]): number[][] {
 export class StudyRouter {
   /** The caller decides which requests are scored, so this pipeline scores every request that allows it. */
   private readonly pipeline: RoutingPipeline;
-  private readonly explorers = new Map<string, ReturnType<typeof scoreCandidates>['explore']>();
 
   /** @param request the fields that all requests share */
   constructor(
@@ -100,21 +99,6 @@ export class StudyRouter {
     // Reusing the object is several times faster than copying it.
     const request = Object.assign(this.request, { task, input_tokens: inputTokens, can_score: isScored });
     return this.pipeline.route(request, { priors: this.priors, nowMs: 0, random: this.random }).best;
-  }
-
-  /**
-   * Returns the same model as `route` for a scored request without a fleet, but assesses the candidates only once per
-   * task. That suffices because exploration ignores the size of the prompt and all models are healthy.
-   */
-  routeScored(prompt: Prompt): string {
-    const { task } = prompt;
-    if (!this.explorers.has(task)) {
-      const findPrior = (model: string) => this.priors.get(joinKey(model, task));
-      this.explorers.set(task, scoreCandidates({ ...this.request, task }, findPrior, this.random).explore);
-    }
-    // The pipeline first draws whether to score the request. Skipping that draw would shift the random sequence.
-    this.random();
-    return this.explorers.get(task)?.()[0].model ?? this.route(prompt, false);
   }
 
   /**
