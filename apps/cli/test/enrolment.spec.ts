@@ -144,7 +144,9 @@ it("changes a joined router's port without enrolling again", async () => {
   expect(JSON.parse(readFileSync(at('node/router-node.json'), 'utf8'))).toMatchObject({
     port: 8500,
     fleetAdvice: 'verify',
+    maxCostRatio: 2,
   });
+  expect((await join()).spending_ceiling).toMatch(/^2 times the cost of your default model/);
   shown = [enrolmentRequestMessage.decode(new Uint8Array(readFileSync(at('node/enrolment.cbor'))))];
   await json('routers', 'approve', 'router-7', ...dir('a'));
   isUnavailable = true;

@@ -102,9 +102,12 @@ beforeAll(async () => {
     nodes[id] = new RouterNodeClient({ url: urls[id] });
   }
   await json('routers', 'approve', '--all', ...dir);
-  // An earlier release does not know this setting, which today's `join` writes.
+  // An earlier release does not know these settings, which today's `join` writes.
   const oldConfig = join(directory, 'old/router-node.json');
-  writeFileSync(oldConfig, JSON.stringify({ ...JSON.parse(readFileSync(oldConfig, 'utf8')), fleetAdvice: undefined }));
+  writeFileSync(
+    oldConfig,
+    JSON.stringify({ ...JSON.parse(readFileSync(oldConfig, 'utf8')), fleetAdvice: undefined, maxCostRatio: undefined }),
+  );
   await Promise.all([
     startNode('a'),
     startNode('b'),

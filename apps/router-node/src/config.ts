@@ -214,6 +214,15 @@ const settings = z.strictObject({
       "With `verify`, the node's own scores can veto the model that the fleet proposes. Use `follow` if you trust " +
         'every member or have no scores. `secagg join` writes `verify`.',
     ),
+  maxCostRatio: z
+    .number()
+    .positive()
+    .max(1000)
+    .describe(
+      'Spending ceiling for routed requests, as a multiple of what the default model would have cost. By default ' +
+        'there is no ceiling. `secagg join` writes 2.',
+    )
+    .optional(),
   priorHalfLifeHours: count(1, 87_600)
     .default(72)
     .describe('Age in hours at which an observation has half its weight in priors. Scores last five times as long.'),

@@ -3,3 +3,4 @@ export { matchCandidateNames } from './candidate-names';
 export { computePublishedPriors, computePublishedPriorsInSteps, type PublishedPriors } from './published-priors';
 export { type FleetAdvice, fleetAdviceSchema } from './schemas';
 export { drawIndex, tabulateTrial, TRIAL_FRACTION } from './trial';
+export { INITIAL_MAX_COST_RATIO } from './ceiling';

@@ -5,6 +5,7 @@ import { text as readAll } from 'node:stream/consumers';
 import { type CoordinatorClient, parseServiceUrl } from '@secagg/client';
 import { shellQuote } from '@secagg/host';
 import { askToEnrol, type FleetView, hex, parseInvitation, sameBytes, verifyFleet } from '@secagg/protocol';
+import { INITIAL_MAX_COST_RATIO } from '@secagg/routing/internal';
 import {
   type ClusterPolicy,
   enrolmentMessage,
@@ -102,10 +103,18 @@ const join = (
       public_key: hex(enrolment.public_key),
       folder: directory,
       config,
+      spending_ceiling: describeCeiling(config),
       next,
       ...(warnings.length > 0 && { warnings }),
     };
   });
+
+function describeCeiling(path: string): string {
+  const { maxCostRatio } = readJson(path) as { maxCostRatio?: number };
+  return maxCostRatio === undefined
+    ? 'none; set maxCostRatio in the configuration to limit what routing may spend'
+    : `${maxCostRatio} times the cost of your default model; change it with maxCostRatio in the configuration`;
+}
 
 /** Returns the node's setting for the privacy unit. The unit `example` needs the operator's consent. */
 function chooseUnit(policy: ClusterPolicy | undefined, accepted: 'example' | undefined): { privacyUnit?: string } {
@@ -170,7 +179,7 @@ function writeConfiguration(
         ...(port === undefined ? {} : { port }),
         ...(privacyUnit === undefined ? {} : { privacyUnit }),
       }
-    : { ...found, port: port ?? PORT, fleetAdvice: 'verify', ...paths };
+    : { ...found, port: port ?? PORT, fleetAdvice: 'verify', maxCostRatio: INITIAL_MAX_COST_RATIO, ...paths };
   // The URL may contain a password.
   replaceSecret(path, jsonText(config));
 }
