@@ -22,24 +22,29 @@ const boundaries = [
   { sourceTag: 'lib:journal', onlyDependOnLibsWithTags: ['lib:schema', 'lib:host'] },
   { sourceTag: 'lib:http', onlyDependOnLibsWithTags: ['lib:schema', 'lib:host'] },
   { sourceTag: 'type:app', onlyDependOnLibsWithTags: ['type:lib'] },
-  { sourceTag: 'type:tool', onlyDependOnLibsWithTags: ['type:lib', 'type:testbed'] },
-  { sourceTag: 'type:testbed', onlyDependOnLibsWithTags: ['type:lib', 'type:testbed'] },
-  // Shipped programs must not include any testbed code.
+  { sourceTag: 'type:tool', onlyDependOnLibsWithTags: ['type:lib', 'type:sandbox', 'type:testbed'] },
+  { sourceTag: 'type:testbed', onlyDependOnLibsWithTags: ['type:lib', 'type:sandbox', 'type:testbed'] },
+  { sourceTag: 'type:sandbox', onlyDependOnLibsWithTags: ['type:lib'] },
+  // Shipped programs must not include any code from tools/, and only the demo may include the sandbox.
+  { sourceTag: 'shipped-demo', onlyDependOnLibsWithTags: ['type:lib', 'type:sandbox'] },
   { sourceTag: 'shipped', onlyDependOnLibsWithTags: ['type:lib'] },
 ];
-/** Tests may also import the testbed. */
+/** Tests may also import the sandbox and the testbed. */
 const testBoundaries = boundaries.map(({ sourceTag, onlyDependOnLibsWithTags }) => ({
   sourceTag,
-  onlyDependOnLibsWithTags: [...onlyDependOnLibsWithTags, 'type:testbed'],
+  onlyDependOnLibsWithTags: [...onlyDependOnLibsWithTags, 'type:sandbox', 'type:testbed'],
 }));
 const moduleBoundaries = (depConstraints, allow = []) => [
   'error',
-  // Cycles through the testbed involve only tests, because production code cannot import it.
+  // Cycles through the sandbox or the testbed involve only tests, because the libraries cannot import them.
   {
     enforceBuildableLibDependency: false,
     allow,
     depConstraints,
-    ignoredCircularDependencies: [['*', 'testbed']],
+    ignoredCircularDependencies: [
+      ['*', 'sandbox'],
+      ['*', 'testbed'],
+    ],
     // A service's main.ts imports this library dynamically, after it has installed the signal handlers.
     checkDynamicDependenciesExceptions: ['@secagg/host'],
   },

@@ -2,7 +2,7 @@
 import { createOpenAI } from '@ai-sdk/openai';
 import { createRoutedModel } from '@secagg/ai-sdk';
 import { extractRelease, RELEASES } from '@secagg/testbed/last-release';
-import { type Behaviour, type Provider, startProvider } from '@secagg/testbed/provider';
+import { type Behaviour, type Provider, startProvider } from '@secagg/sandbox/provider';
 import { streamText } from 'ai';
 import { TrialFleet } from './support/trial-fleet';
 

@@ -7,7 +7,7 @@ import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { promisify } from 'node:util';
 import { type IngestAnswer, type RankAnswer } from '@secagg/client';
-import { eventually } from '@secagg/testbed/wait';
+import { eventually } from '@secagg/sandbox/wait';
 import { build } from 'esbuild';
 import { parse } from 'yaml';
 import { TrialFleet } from './support/trial-fleet';

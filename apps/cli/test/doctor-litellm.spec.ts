@@ -1,11 +1,11 @@
 /** Tests `secagg doctor --litellm` against a real LiteLLM proxy and a real node, with faults injected between them. */
 import { writeFileSync } from 'node:fs';
 import { resolve } from 'node:path';
-import { deployment, HOOK_CALLBACK, type Litellm, litellmProgram, startLitellm } from '@secagg/testbed/litellm';
-import { freePort } from '@secagg/testbed/ports';
-import { type Behaviour, type Provider, startProvider } from '@secagg/testbed/provider';
+import { deployment, HOOK_CALLBACK, type Litellm, litellmProgram, startLitellm } from '@secagg/sandbox/litellm';
+import { freePort } from '@secagg/sandbox/ports';
+import { type Behaviour, type Provider, startProvider } from '@secagg/sandbox/provider';
 import { forwardRequest, type ProxiedAnswer, type ProxiedRequest, TestProxy } from '@secagg/testbed/proxy';
-import { eventually } from '@secagg/testbed/wait';
+import { eventually } from '@secagg/sandbox/wait';
 import { type Finding } from '../src/doctor/finding';
 import { secagg } from './support/secagg';
 import { TrialFleet } from './support/trial-fleet';

@@ -5,8 +5,8 @@ import { createServer, type Server } from 'node:http';
 import { type AddressInfo, connect } from 'node:net';
 import { createServer as createTlsServer } from 'node:tls';
 import { bundled } from '@secagg/testbed/bundles';
-import { DAY_MS } from '@secagg/testbed/fleet';
-import { eventually } from '@secagg/testbed/wait';
+import { DAY_MS } from '@secagg/sandbox/fleet';
+import { eventually } from '@secagg/sandbox/wait';
 import { json, secagg } from './support/secagg';
 import { TrialFleet } from './support/trial-fleet';
 

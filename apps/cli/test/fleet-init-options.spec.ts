@@ -4,8 +4,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type ClusterBudget } from '@secagg/client';
 import { bundled } from '@secagg/testbed/bundles';
-import { freePort } from '@secagg/testbed/ports';
-import { ServiceProcess } from '@secagg/testbed/processes';
+import { freePort } from '@secagg/sandbox/ports';
+import { ServiceProcess } from '@secagg/sandbox/processes';
 import { json, secagg } from './support/secagg';
 
 const TIMEOUT_MS = 300_000;

@@ -4,8 +4,8 @@ import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'no
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { CoordinatorClient, RouterNodeClient } from '@secagg/client';
-import { freePort } from '@secagg/testbed/ports';
-import { eventually } from '@secagg/testbed/wait';
+import { freePort } from '@secagg/sandbox/ports';
+import { eventually } from '@secagg/sandbox/wait';
 import { FleetDirectory } from '../src/fleet-directory';
 
 const root = resolve(__dirname, '../../..');

@@ -26,11 +26,11 @@ import {
   type Litellm,
   litellmProgram,
   startLitellm,
-} from '@secagg/testbed/litellm';
-import { freePort } from '@secagg/testbed/ports';
-import { ServiceProcess } from '@secagg/testbed/processes';
-import { type Provider, type ProviderCall, startProvider } from '@secagg/testbed/provider';
-import { eventually, pollUntil } from '@secagg/testbed/wait';
+} from '@secagg/sandbox/litellm';
+import { freePort } from '@secagg/sandbox/ports';
+import { ServiceProcess } from '@secagg/sandbox/processes';
+import { type Provider, type ProviderCall, startProvider } from '@secagg/sandbox/provider';
+import { eventually, pollUntil } from '@secagg/sandbox/wait';
 import { json, secagg } from './support/secagg';
 
 const TIMEOUT_MS = 900_000;

@@ -8,9 +8,9 @@ import { CoordinatorClient, type PublishedSignal, RouterNodeClient } from '@seca
 import { decodeAuthorityKey, type PublishedResult, splitTranscript } from '@secagg/protocol';
 import { bundled } from '@secagg/testbed/bundles';
 import { extractRelease, RELEASES } from '@secagg/testbed/last-release';
-import { freePort } from '@secagg/testbed/ports';
-import { ServiceProcess } from '@secagg/testbed/processes';
-import { eventually } from '@secagg/testbed/wait';
+import { freePort } from '@secagg/sandbox/ports';
+import { ServiceProcess } from '@secagg/sandbox/processes';
+import { eventually } from '@secagg/sandbox/wait';
 import { json, secagg } from './support/secagg';
 
 jest.setTimeout(300_000);

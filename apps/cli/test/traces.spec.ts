@@ -1,7 +1,7 @@
 /** Tests the trace that an OpenTelemetry collector receives from all processes in a round. */
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
-import { listen, getPort } from '@secagg/testbed/ports';
-import { eventually } from '@secagg/testbed/wait';
+import { listen, getPort } from '@secagg/sandbox/ports';
+import { eventually } from '@secagg/sandbox/wait';
 import { TrialFleet } from './support/trial-fleet';
 
 interface Span {

@@ -8,9 +8,9 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type PublishedSignal, RouterNodeClient } from '@secagg/client';
 import { bundled } from '@secagg/testbed/bundles';
-import { freePort } from '@secagg/testbed/ports';
-import { ServiceProcess } from '@secagg/testbed/processes';
-import { eventually } from '@secagg/testbed/wait';
+import { freePort } from '@secagg/sandbox/ports';
+import { ServiceProcess } from '@secagg/sandbox/processes';
+import { eventually } from '@secagg/sandbox/wait';
 import { json, secagg } from './support/secagg';
 
 jest.setTimeout(900_000);

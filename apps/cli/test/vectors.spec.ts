@@ -6,9 +6,9 @@ import { CoordinatorClient, RouterNodeClient, type VectorResult } from '@secagg/
 import { type RoundStatus, vectorToBytes } from '@secagg/schema';
 import { bundled } from '@secagg/testbed/bundles';
 import { extractRelease } from '@secagg/testbed/last-release';
-import { freePort } from '@secagg/testbed/ports';
-import { ServiceProcess } from '@secagg/testbed/processes';
-import { eventually } from '@secagg/testbed/wait';
+import { freePort } from '@secagg/sandbox/ports';
+import { ServiceProcess } from '@secagg/sandbox/processes';
+import { eventually } from '@secagg/sandbox/wait';
 import { json, secagg } from './support/secagg';
 
 jest.setTimeout(240_000);

@@ -4,7 +4,7 @@
  */
 import { rhoToEpsilon, unitsToRho } from '@secagg/dp-noise';
 import { defaultFields, type OpenRound, type SecaggError } from '@secagg/schema';
-import { until } from '@secagg/testbed/wait';
+import { until } from '@secagg/sandbox/wait';
 import { pino } from 'pino';
 import { request } from 'undici';
 import { keys, TestFleet } from './support/fleet';

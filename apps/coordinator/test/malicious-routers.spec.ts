@@ -14,7 +14,7 @@ import {
   type VerifiedRound,
 } from '@secagg/protocol';
 import { roundConfigMessage } from '@secagg/schema';
-import { uniform } from '@secagg/testbed/random';
+import { uniform } from '@secagg/sandbox/random';
 import { TestFleet } from './support/fleet';
 import { InProcessCoordinator } from './support/in-process';
 import {

@@ -3,7 +3,7 @@
  * policy.
  */
 import { type coordinatorReasons } from '@secagg/schema';
-import { until } from '@secagg/testbed/wait';
+import { until } from '@secagg/sandbox/wait';
 import { pino } from 'pino';
 import { TestFleet } from './support/fleet';
 import { InProcessCoordinator } from './support/in-process';

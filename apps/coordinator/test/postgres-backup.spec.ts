@@ -15,7 +15,7 @@ import {
   voteBodyMessage,
 } from '@secagg/schema';
 import { PASSWORD, TestPostgres } from '@secagg/testbed/postgres';
-import { until } from '@secagg/testbed/wait';
+import { until } from '@secagg/sandbox/wait';
 import pg from 'pg';
 import { TestFleet } from './support/fleet';
 import { HttpMember, HttpRouter, operatorRequest } from './support/parties';

@@ -14,7 +14,7 @@ import {
   SecaggError,
   type Signed,
 } from '@secagg/schema';
-import { random } from '@secagg/testbed/random';
+import { random } from '@secagg/sandbox/random';
 import { request } from 'undici';
 import { TestFleet } from './support/fleet';
 import { InProcessCoordinator } from './support/in-process';

@@ -3,7 +3,7 @@ import { chmodSync, readdirSync, statSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import { runConfigCheck, type HostFault, toStartupFault } from '@secagg/host';
 import { PASSWORD, TestPostgres } from '@secagg/testbed/postgres';
-import { random } from '@secagg/testbed/random';
+import { random } from '@secagg/sandbox/random';
 import pg from 'pg';
 import { pino } from 'pino';
 import { readConfig } from '../src/config';

@@ -3,7 +3,7 @@
  * and a failing one. Set SCREENSHOTS to a directory to write the screenshots for docs/dashboard.md there.
  */
 import { type Browser, type BrowserContext, type Page } from 'playwright-core';
-import { DAY_MS } from '@secagg/testbed/fleet';
+import { DAY_MS } from '@secagg/sandbox/fleet';
 import { stubResponses, troubledCoordinator } from './support/responses';
 import { findPageProblems, findChromium, launchBrowser, type OpenedPage, openPage } from './support/browser';
 import { DashboardFleet, ROUND_MS } from './support/fleet';

@@ -6,9 +6,9 @@ import { ParentClient } from '@secagg/client';
 import { generateIdentityKey } from '@secagg/crypto';
 import { openTotal } from '@secagg/protocol';
 import { bundled } from '@secagg/testbed/bundles';
-import { listen } from '@secagg/testbed/ports';
-import { ServiceProcess } from '@secagg/testbed/processes';
-import { eventually } from '@secagg/testbed/wait';
+import { listen } from '@secagg/sandbox/ports';
+import { ServiceProcess } from '@secagg/sandbox/processes';
+import { eventually } from '@secagg/sandbox/wait';
 import { LocalCohort } from './support/local-cohort';
 
 const directory = mkdtempSync(join(tmpdir(), 'secagg-parent-full-'));

@@ -12,8 +12,8 @@ import { generateIdentityKey } from '@secagg/crypto';
 import { checkTotal, openTotal } from '@secagg/protocol';
 import { SecaggError, type Total } from '@secagg/schema';
 import { bundled } from '@secagg/testbed/bundles';
-import { listen } from '@secagg/testbed/ports';
-import { ServiceProcess } from '@secagg/testbed/processes';
+import { listen } from '@secagg/sandbox/ports';
+import { ServiceProcess } from '@secagg/sandbox/processes';
 import { LocalCohort } from './support/local-cohort';
 
 const points = [

@@ -2,7 +2,7 @@
 import { join } from 'node:path';
 import { RouterNodeClient } from '@secagg/client';
 import { documentedOperations, listOperations } from '@secagg/testbed/operations';
-import { freePort } from '@secagg/testbed/ports';
+import { freePort } from '@secagg/sandbox/ports';
 import { request } from 'undici';
 import { readConfig } from '../src/config';
 import { type RouterNode } from '../src/handle';

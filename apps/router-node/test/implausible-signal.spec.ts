@@ -4,7 +4,7 @@
  */
 import { emptyRouter, evolveRouter, checkRound, contribute, takeFreshness, type RouterContext } from '@secagg/protocol';
 import { openRoundMessage } from '@secagg/schema';
-import { eventually } from '@secagg/testbed/wait';
+import { eventually } from '@secagg/sandbox/wait';
 import { randomBytes } from 'node:crypto';
 import { request } from 'undici';
 import { CoordinatorDouble } from './support/coordinator-double';

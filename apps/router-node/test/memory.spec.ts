@@ -3,8 +3,8 @@
  * process. The limits are 6% above actual use, so that an unnecessary library exceeds them.
  */
 import { join } from 'node:path';
-import { ServiceProcess } from '@secagg/testbed/processes';
-import { eventually } from '@secagg/testbed/wait';
+import { ServiceProcess } from '@secagg/sandbox/processes';
+import { eventually } from '@secagg/sandbox/wait';
 import { TestFleet } from './support/fleet';
 
 /** Makes every thread print its heap size after garbage collection, which does not depend on the machine's speed. */

@@ -9,7 +9,7 @@ import {
   signedMessage,
   transcriptMessage,
 } from '@secagg/schema';
-import { eventually } from '@secagg/testbed/wait';
+import { eventually } from '@secagg/sandbox/wait';
 import { request } from 'undici';
 import { CoordinatorDouble } from './support/coordinator-double';
 import { TestFleet, type TestFleetOptions } from './support/fleet';

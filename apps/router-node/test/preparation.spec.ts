@@ -6,7 +6,7 @@ import { mkdirSync, readdirSync, writeFileSync } from 'node:fs';
 import { getPriority } from 'node:os';
 import { join } from 'node:path';
 import { type RouterNodeClient } from '@secagg/client';
-import { eventually } from '@secagg/testbed/wait';
+import { eventually } from '@secagg/sandbox/wait';
 import { build } from 'esbuild';
 import { CoordinatorDouble } from './support/coordinator-double';
 import { TestFleet } from './support/fleet';

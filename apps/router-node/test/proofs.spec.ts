@@ -19,7 +19,7 @@ import {
   signedMessage,
 } from '@secagg/schema';
 import { forwardRequest, TestProxy } from '@secagg/testbed/proxy';
-import { eventually } from '@secagg/testbed/wait';
+import { eventually } from '@secagg/sandbox/wait';
 import { request } from 'undici';
 import { CoordinatorDouble } from './support/coordinator-double';
 import { TestFleet } from './support/fleet';

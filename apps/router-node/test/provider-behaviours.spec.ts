@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { createOpenAI } from '@ai-sdk/openai';
 import { createRoutedModel } from '@secagg/ai-sdk';
-import { deployment, HOOK_CALLBACK, type Litellm, litellmProgram, startLitellm } from '@secagg/testbed/litellm';
+import { deployment, HOOK_CALLBACK, type Litellm, litellmProgram, startLitellm } from '@secagg/sandbox/litellm';
 import { generateText, streamText } from 'ai';
 import { BehaviourRig, type Client } from './support/behaviour-rig';
 import { BEHAVIOURS } from './support/behaviour-table';

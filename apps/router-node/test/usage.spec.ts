@@ -1,7 +1,7 @@
 /** Tests the savings report, the score status and their metrics on a real node. */
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { eventually } from '@secagg/testbed/wait';
+import { eventually } from '@secagg/sandbox/wait';
 import { useTestNode } from './support/running-node';
 
 const node = useTestNode();

@@ -1,4 +1,4 @@
-import { until } from '@secagg/testbed/wait';
+import { until } from '@secagg/sandbox/wait';
 import { startTraces } from './traces';
 
 /** The results that the mock collector will return. */

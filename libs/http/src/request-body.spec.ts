@@ -2,8 +2,8 @@ import { createServer, type Server } from 'node:http';
 import { connect } from 'node:net';
 import { brotliCompressSync, deflateSync, gzipSync } from 'node:zlib';
 import { SecaggError } from '@secagg/schema';
-import { listen, getPort } from '@secagg/testbed/ports';
-import { until } from '@secagg/testbed/wait';
+import { listen, getPort } from '@secagg/sandbox/ports';
+import { until } from '@secagg/sandbox/wait';
 import { request } from 'undici';
 import { bodyStream } from './request-body';
 

@@ -2,8 +2,8 @@
 import { createServer, type Server } from 'node:http';
 import { connect } from 'node:net';
 import { type ProblemCode, SecaggError } from '@secagg/schema';
-import { listen, getPort } from '@secagg/testbed/ports';
-import { until } from '@secagg/testbed/wait';
+import { listen, getPort } from '@secagg/sandbox/ports';
+import { until } from '@secagg/sandbox/wait';
 import { Pool } from 'undici';
 import { z } from 'zod';
 import { Admission, WorkQueue } from './admission';

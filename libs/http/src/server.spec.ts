@@ -4,7 +4,7 @@ import { connect, type Socket } from 'node:net';
 import { networkInterfaces } from 'node:os';
 import { setTimeout as pause } from 'node:timers/promises';
 import { problems, SecaggError } from '@secagg/schema';
-import { until } from '@secagg/testbed/wait';
+import { until } from '@secagg/sandbox/wait';
 import { request } from 'undici';
 import { EVENTS_TYPE } from './content';
 import { limitsSchema } from './limits';

@@ -1,4 +1,4 @@
-import { uniform } from '@secagg/testbed/random';
+import { uniform } from '@secagg/sandbox/random';
 import { drawnFrom, indexPriors, type Prior, rank, rankRequestSchema } from '.';
 
 const prior = (model: string, alpha: number, beta: number, exploration?: number): Prior => ({

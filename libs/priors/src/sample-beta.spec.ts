@@ -1,6 +1,6 @@
 import { sampleBeta } from './prior';
 import { betaCdf } from './special';
-import { uniform } from '@secagg/testbed/random';
+import { uniform } from '@secagg/sandbox/random';
 
 it.each([
   [1, 1],

@@ -1,6 +1,6 @@
 /** Tests the priors that a router with no traffic of its own derives from rounds that contain an outage. */
 import { defaultFields, type RoundLayout } from '@secagg/schema';
-import { gaussianFrom, uniform } from '@secagg/testbed/random';
+import { gaussianFrom, uniform } from '@secagg/sandbox/random';
 import {
   catalogueOf,
   indexPriors,

@@ -1,8 +1,8 @@
-import { gaussianFrom, uniform } from '@secagg/testbed/random';
+import { gaussianFrom, uniform } from '@secagg/sandbox/random';
 import { type Prior } from '../src';
 import { type ComparedPair, computeLogBayesFactor } from '../src/fleet-weight';
 import { QUALITY_SPREADS } from '../src/quality';
-import { createAdvisedPriors, type PairData } from '@secagg/testbed/quality/advised-priors';
+import { createAdvisedPriors, type PairData } from '@secagg/sandbox/quality/advised-priors';
 
 const QUALITIES = { a: 0.9, b: 0.75, c: 0.6, d: 0.45 };
 

@@ -1,5 +1,5 @@
 import { DEFAULT_ROUND_PLAN, defaultFields } from '@secagg/schema';
-import { gaussianFrom, uniform } from '@secagg/testbed/random';
+import { gaussianFrom, uniform } from '@secagg/sandbox/random';
 import {
   betaCdf,
   type CataloguedRound,

@@ -1,5 +1,5 @@
 /** Calibration at production success rates, with the catalogue that a node passes to `priorOf`. */
-import { uniform } from '@secagg/testbed/random';
+import { uniform } from '@secagg/sandbox/random';
 import {
   betaCdf,
   catalogueOf,

@@ -1,5 +1,5 @@
-import { createAdvisedPriors, type PairData } from '@secagg/testbed/quality/advised-priors';
-import { uniform } from '@secagg/testbed/random';
+import { createAdvisedPriors, type PairData } from '@secagg/sandbox/quality/advised-priors';
+import { uniform } from '@secagg/sandbox/random';
 import { type RouteRequest, routeRequestSchema, scoreCandidates } from '../src';
 import { type FleetAdvice } from '../src/internal';
 

@@ -1,5 +1,5 @@
 import { rank, rankRequestSchema } from '@secagg/priors';
-import { uniform } from '@secagg/testbed/random';
+import { uniform } from '@secagg/sandbox/random';
 import { Gateway } from './gateway';
 
 describe('a request without routing fields', () => {

@@ -1,6 +1,6 @@
 import { indexPriors, type Prior, priorOptionsSchema, type RoundEvidence, sampleNormal } from '@secagg/priors';
 import { accumulate, defaultFields, QUALITY_FIELD_OPTIONS } from '@secagg/schema';
-import { uniform } from '@secagg/testbed/random';
+import { uniform } from '@secagg/sandbox/random';
 import { type RouteRequest, routeRequestSchema } from '../src';
 import { computePublishedPriors, type PublishedPriors, tabulateTrial } from '../src/internal';
 import { createPriors, Gateway } from './gateway';

@@ -5,9 +5,9 @@ import { atRest, sealIdentityKey } from '@secagg/crypto';
 import { rhoToBudgetUnits } from '@secagg/dp-noise';
 import { clusterTerms, type Identity } from '@secagg/protocol';
 import { type PartyId, type Role } from '@secagg/schema';
-import { DAY_MS, FleetFolder } from '@secagg/testbed/fleet';
-import { ServiceProcess } from '@secagg/testbed/processes';
-import { random } from '@secagg/testbed/random';
+import { DAY_MS, FleetFolder } from '@secagg/sandbox/fleet';
+import { ServiceProcess } from '@secagg/sandbox/processes';
+import { random } from '@secagg/sandbox/random';
 import { type DemoOptions } from './options';
 import { type DemoPlan } from './plan';
 

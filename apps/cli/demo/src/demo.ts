@@ -5,7 +5,7 @@ import { dirname, join, resolve } from 'node:path';
 import { shellQuote } from '@secagg/host';
 import { hex } from '@secagg/protocol';
 import { type RewardObservation } from '@secagg/schema';
-import { OBSERVATION_COLUMNS, parseRow, readRows } from '@secagg/testbed/rows-file';
+import { OBSERVATION_COLUMNS, parseRow, readRows } from '@secagg/sandbox/rows-file';
 import { DemoFleet, type Scripts } from './demo-fleet';
 import { generateTraffic } from './input/generate-traffic';
 import { type DemoOptions } from './options';

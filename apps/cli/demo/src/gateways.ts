@@ -6,9 +6,9 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { deployment, HOOK_CALLBACK, type Litellm, startLitellm } from '@secagg/testbed/litellm';
-import { type ProviderCall, startProvider } from '@secagg/testbed/provider';
-import { eventually } from '@secagg/testbed/wait';
+import { deployment, HOOK_CALLBACK, type Litellm, startLitellm } from '@secagg/sandbox/litellm';
+import { type ProviderCall, startProvider } from '@secagg/sandbox/provider';
+import { eventually } from '@secagg/sandbox/wait';
 import { type ToolContext } from './demo';
 import { DemoFleet } from './demo-fleet';
 import { parseOptions } from './options';

@@ -1,7 +1,7 @@
 /** Measures the latency that the hook adds, in paired calls to two otherwise identical LiteLLM proxies. */
 import { existsSync, readFileSync } from 'node:fs';
 import { setTimeout as pause } from 'node:timers/promises';
-import { callLitellm, type Litellm } from '@secagg/testbed/litellm';
+import { callLitellm, type Litellm } from '@secagg/sandbox/litellm';
 import { type ToolContext } from './demo';
 import { GATEWAY_HEADERS, GATEWAY_MODELS, LitellmGateway } from './litellm-gateway';
 

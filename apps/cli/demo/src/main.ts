@@ -1,5 +1,5 @@
 import { fileURLToPath } from 'node:url';
-import { runTool } from '@secagg/testbed/command-line';
+import { runTool } from '@secagg/sandbox/command-line';
 import { runAttackDemo } from './attack/attack-demo';
 import { type Attack, MALICIOUS_ROUTER_COMMAND, runMaliciousRouter } from './attack/malicious-router';
 import { runDemo } from './demo';

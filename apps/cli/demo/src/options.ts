@@ -1,5 +1,5 @@
 import { tolerance } from '@secagg/crypto';
-import { numberBetween, oneOf, outputFile, toolCommand, wholeNumber } from '@secagg/testbed/command-line';
+import { numberBetween, oneOf, outputFile, toolCommand, wholeNumber } from '@secagg/sandbox/command-line';
 
 export type DemoOptions = ReturnType<typeof parseOptions>;
 

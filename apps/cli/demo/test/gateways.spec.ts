@@ -1,7 +1,7 @@
 /** Tests `npm run demo -- --litellm`, which demonstrates the whole system end to end. */
 import { execFile } from 'node:child_process';
 import { join, resolve } from 'node:path';
-import { litellmProgram } from '@secagg/testbed/litellm';
+import { litellmProgram } from '@secagg/sandbox/litellm';
 
 jest.setTimeout(900_000);
 

@@ -4,8 +4,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type IngestAnswer, RouterNodeClient } from '@secagg/client';
 import { bundled } from '@secagg/testbed/bundles';
-import { ServiceProcess } from '@secagg/testbed/processes';
-import { eventually } from '@secagg/testbed/wait';
+import { ServiceProcess } from '@secagg/sandbox/processes';
+import { eventually } from '@secagg/sandbox/wait';
 import { secagg } from './secagg';
 
 const home = process.cwd();

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { type generateIdentityKey } from '@secagg/crypto';
 import { clusterTerms, type FleetDocuments, type Identity, type PolicyTerms } from '@secagg/protocol';
 import { type ClusterHash, type ClusterPolicy, createClusterHash } from '@secagg/schema';
-import { FleetFolder } from '@secagg/testbed/fleet';
+import { FleetFolder } from '@secagg/sandbox/fleet';
 
 export interface TestFleetOptions {
   readonly routers: number;

@@ -3,7 +3,7 @@
  * only on the supplied random numbers.
  */
 import { encodeSignal, type RandomBytes, type RewardSignal, type RoundLayout } from '@secagg/schema';
-import { gaussianFrom, type Uniform } from '@secagg/testbed/random';
+import { gaussianFrom, type Uniform } from '@secagg/sandbox/random';
 
 export type Signals = Record<string, RewardSignal>;
 

@@ -54,7 +54,7 @@ import {
   type Signed,
   type WorkItem,
 } from '@secagg/schema';
-import { random } from '@secagg/testbed/random';
+import { random } from '@secagg/sandbox/random';
 import { type TestFleet } from './fleet';
 
 export const operatorRequest = (

@@ -3,7 +3,7 @@ import { spawnSync } from 'node:child_process';
 import { setTimeout as pause } from 'node:timers/promises';
 import { CoordinatorClient } from '@secagg/client';
 import { bundled } from '@secagg/testbed/bundles';
-import { type Ending, ServiceProcess } from '@secagg/testbed/processes';
+import { type Ending, ServiceProcess } from '@secagg/sandbox/processes';
 import { withoutChecks } from '../../../../libs/protocol/test/support/doubles';
 import { type TestFleet } from './fleet';
 

@@ -6,10 +6,10 @@ import { CoordinatorClient, RouterNodeClient } from '@secagg/client';
 import { rhoToBudgetUnits } from '@secagg/dp-noise';
 import { clusterTerms, type Identity, signDocument } from '@secagg/protocol';
 import { operatorRequestMessage, type RewardObservation, signedMessage } from '@secagg/schema';
-import { random } from '@secagg/testbed/random';
-import { DAY_MS, FleetFolder } from '@secagg/testbed/fleet';
-import { eventually } from '@secagg/testbed/wait';
-import { ServiceProcess } from '@secagg/testbed/processes';
+import { random } from '@secagg/sandbox/random';
+import { DAY_MS, FleetFolder } from '@secagg/sandbox/fleet';
+import { eventually } from '@secagg/sandbox/wait';
+import { ServiceProcess } from '@secagg/sandbox/processes';
 
 const apps = resolve(__dirname, '../../../../dist/apps');
 /** A generous timeout for heavily loaded machines. */

@@ -23,7 +23,7 @@ import {
   voteBodyMessage,
   voteMessage,
 } from '@secagg/schema';
-import { eventually } from '@secagg/testbed/wait';
+import { eventually } from '@secagg/sandbox/wait';
 import { type LogLine } from '../support/node-process';
 import { type Attack, expectLayers, quietly } from './support/attack';
 import { emptyContribution } from './support/forge';

@@ -17,8 +17,8 @@ import {
   seatMessage,
   signedMessage,
 } from '@secagg/schema';
-import { random } from '@secagg/testbed/random';
-import { eventually } from '@secagg/testbed/wait';
+import { random } from '@secagg/sandbox/random';
+import { eventually } from '@secagg/sandbox/wait';
 import { type Attack, expectLayers } from './support/attack';
 import { keystreamSum, openSum } from './support/open-sum';
 import { ACCOMPLICE, HONEST, requireSent, AttackHarness, VICTIM } from './support/attack-harness';

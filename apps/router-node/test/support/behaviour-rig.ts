@@ -4,9 +4,9 @@
  */
 import { createServer } from 'node:http';
 import { text } from 'node:stream/consumers';
-import { listen } from '@secagg/testbed/ports';
-import { type Provider, startProvider } from '@secagg/testbed/provider';
-import { eventually } from '@secagg/testbed/wait';
+import { listen } from '@secagg/sandbox/ports';
+import { type Provider, startProvider } from '@secagg/sandbox/provider';
+import { eventually } from '@secagg/sandbox/wait';
 import { type BehaviourRow, type Outcome } from './behaviour-table';
 import { TestFleet } from './fleet';
 import { LocalNode } from './running-node';

@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { clusterTerms, type FleetDocuments, type Identity, type PolicyTerms } from '@secagg/protocol';
 import { createClusterHash, type FreshnessProof } from '@secagg/schema';
-import { DAY_MS, FleetFolder } from '@secagg/testbed/fleet';
+import { DAY_MS, FleetFolder } from '@secagg/sandbox/fleet';
 
 export interface TestFleetOptions {
   readonly routers: number;

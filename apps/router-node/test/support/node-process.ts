@@ -3,7 +3,7 @@ import { spawnSync } from 'node:child_process';
 import { dirname, join } from 'node:path';
 import { RouterNodeClient } from '@secagg/client';
 import { bundled } from '@secagg/testbed/bundles';
-import { type Ending, ServiceProcess } from '@secagg/testbed/processes';
+import { type Ending, ServiceProcess } from '@secagg/sandbox/processes';
 import { withoutChecks } from '../../../../libs/protocol/test/support/doubles';
 
 /** Selects the production build, or a build whose checks a test can disable. */

@@ -2,7 +2,7 @@
  * Runs nodes in the test's own process, which starts three times faster. Use it unless the test needs a real process.
  */
 import { RouterNodeClient } from '@secagg/client';
-import { type Ending } from '@secagg/testbed/processes';
+import { type Ending } from '@secagg/sandbox/processes';
 import { pino } from 'pino';
 import { request } from 'undici';
 import { type RouterNode } from '../../src/handle';

@@ -1,4 +1,4 @@
-import { gaussianFrom, uniform } from '@secagg/testbed/random';
+import { gaussianFrom, uniform } from '@secagg/sandbox/random';
 import { type RewardObservation } from '../signal/observation';
 import { signalFromObservations } from '../signal/aggregate';
 import { accumulate, requestNorm } from './encode';

@@ -3,10 +3,10 @@ import { exec, spawn } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
-import { deployment, type Litellm, startLitellm } from '@secagg/testbed/litellm';
-import { freePort } from '@secagg/testbed/ports';
-import { startProvider } from '@secagg/testbed/provider';
-import { eventually } from '@secagg/testbed/wait';
+import { deployment, type Litellm, startLitellm } from '@secagg/sandbox/litellm';
+import { freePort } from '@secagg/sandbox/ports';
+import { startProvider } from '@secagg/sandbox/provider';
+import { eventually } from '@secagg/sandbox/wait';
 import { parse } from 'yaml';
 import { workspace } from './examples';
 

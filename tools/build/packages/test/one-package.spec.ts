@@ -2,7 +2,7 @@
 import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { litellmProgram } from '@secagg/testbed/litellm';
+import { litellmProgram } from '@secagg/sandbox/litellm';
 import { workspace } from './examples';
 import { createProject, environment, packWorkspace, run } from './installed-package';
 import { followLitellmGuide } from './litellm-guide';

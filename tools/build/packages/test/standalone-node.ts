@@ -8,7 +8,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { generateIdentityKey } from '@secagg/crypto';
 import { bundled } from '@secagg/testbed/bundles';
-import { ServiceProcess } from '@secagg/testbed/processes';
+import { ServiceProcess } from '@secagg/sandbox/processes';
 
 /** Starts the node before the tests of the calling block. Its coordinator is unavailable, so it runs no rounds. */
 export function useStandaloneNode(): { url: string; readonly token: string } {

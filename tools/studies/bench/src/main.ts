@@ -3,7 +3,7 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { isMainThread, workerData } from 'node:worker_threads';
-import { outputFile, runTool, toolCommand } from '@secagg/testbed/command-line';
+import { outputFile, runTool, toolCommand } from '@secagg/sandbox/command-line';
 import { machine, machineLine } from '@secagg/testbed/measure';
 import { Bench, type Note } from './bench';
 import { figures } from './figures';

@@ -8,7 +8,7 @@ import {
   type RoundConfig,
   type RoundLayout,
 } from '@secagg/schema';
-import { gaussianFrom } from '@secagg/testbed/random';
+import { gaussianFrom } from '@secagg/sandbox/random';
 import { CheckedFleet, DELTA_INVERSE, type Plan } from './checked-fleet';
 
 export interface CheckedRoundsOptions {

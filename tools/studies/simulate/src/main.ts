@@ -1,6 +1,6 @@
 import { writeFileSync } from 'node:fs';
 import { isMainThread, workerData } from 'node:worker_threads';
-import { runTool } from '@secagg/testbed/command-line';
+import { runTool } from '@secagg/sandbox/command-line';
 import { runAccuracy } from './accuracy/command';
 import { isAccuracy, parseAccuracyOptions } from './accuracy/options';
 import { machine } from '@secagg/testbed/measure';

@@ -2,7 +2,7 @@
 import { availableParallelism } from 'node:os';
 import { pieces, suiteNames } from '@secagg/crypto';
 import { type RoundConfig } from '@secagg/schema';
-import { numberFrom, oneOf, outputFile, toolCommand, wholeNumber } from '@secagg/testbed/command-line';
+import { numberFrom, oneOf, outputFile, toolCommand, wholeNumber } from '@secagg/sandbox/command-line';
 import { hasThreadClock } from './meter';
 import { type RoutingOptions } from './routing/scenario';
 

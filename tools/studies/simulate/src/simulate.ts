@@ -5,7 +5,7 @@
 import { type LocalFleet, publishedResult, type PublishedResult, verifyEvidence } from '@secagg/protocol';
 import { type ClusterPolicy, layoutDimension, type RoundConfig } from '@secagg/schema';
 import { median } from '@secagg/testbed/measure';
-import { hashSeed, uniform } from '@secagg/testbed/random';
+import { hashSeed, uniform } from '@secagg/sandbox/random';
 import { catalogueFor } from './catalogue';
 import { CheckedFleet, DELTA_INVERSE, type Plan } from './checked-fleet';
 import { sendInvalid } from './invalid-inputs';

@@ -2,7 +2,7 @@
 import { mkdtempSync, readdirSync, rmSync, statSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { UnsafeDraw } from '@secagg/testbed/random';
+import { UnsafeDraw } from '@secagg/sandbox/random';
 import { type FleetKind } from '@secagg/testbed/crashes/terms';
 import { epochMessage } from '@secagg/schema';
 import { FleetChurn } from '@secagg/testbed/crashes/fleet-churn';

@@ -4,8 +4,8 @@ import { writeCoordinatorConfig, writeNodeConfig } from '@secagg/testbed/crashes
 import { type CrashFleet } from '@secagg/testbed/crashes/crash-fleet';
 import { emptyWorld, type World } from '@secagg/testbed/crashes/world';
 import { forwardRequest, TestProxy } from '@secagg/testbed/proxy';
-import { type UnsafeDraw } from '@secagg/testbed/random';
-import { type Ending, ServiceProcess } from '@secagg/testbed/processes';
+import { type UnsafeDraw } from '@secagg/sandbox/random';
+import { type Ending, ServiceProcess } from '@secagg/sandbox/processes';
 import { type Role } from './points';
 import { readFileTree, losePower } from './power/power-loss';
 import { wrapInStrace } from './power/strace';

@@ -1,7 +1,7 @@
 /** Entry point of the crash test. */
 import { writeFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
-import { runTool } from '@secagg/testbed/command-line';
+import { runTool } from '@secagg/sandbox/command-line';
 import { crashTest, type CrashTestReport } from './crash-test';
 import { type CrashTestCommand, parseCommandLine } from './options';
 import { crashPoints } from './points';

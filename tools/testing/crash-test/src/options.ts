@@ -1,5 +1,5 @@
 /** Command-line options of the crash test. */
-import { outputFile, toolCommand, wholeNumber } from '@secagg/testbed/command-line';
+import { outputFile, toolCommand, wholeNumber } from '@secagg/sandbox/command-line';
 
 const command = () =>
   toolCommand(

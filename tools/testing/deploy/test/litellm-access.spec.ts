@@ -1,6 +1,6 @@
 /** A differential test: a call for `best` must have the same outcome as a call that names the selected model. */
 import { randomUUID } from 'node:crypto';
-import { deployment, HOOK_CALLBACK } from '@secagg/testbed/litellm';
+import { deployment, HOOK_CALLBACK } from '@secagg/sandbox/litellm';
 import { describeWithLitellm, LitellmRig, MASTER_KEY, promptFor, type Route, ROUTES } from './support/litellm-rig';
 
 const PRICED = { input_cost_per_token: 1e-9, output_cost_per_token: 1e-9 };

@@ -3,7 +3,7 @@ import { spawn } from 'node:child_process';
 import { cpSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { freePort } from '@secagg/testbed/ports';
+import { freePort } from '@secagg/sandbox/ports';
 import { findExecutable, workspace } from '../src/files';
 
 jest.setTimeout(600_000);

@@ -56,7 +56,7 @@ import {
   voteBodyMessage,
   voteMessage,
 } from '@secagg/schema';
-import { unsafeSeededRandom } from '@secagg/testbed/random';
+import { unsafeSeededRandom } from '@secagg/sandbox/random';
 import { Recorder, recordFleet, recordTotal } from './fleet-messages';
 import { decodeCached } from './mutate/message';
 import { type Tree } from './mutate/values';

@@ -1,6 +1,6 @@
 /** Feeds inputs to targets and checks that every failure is a `SecaggError` with a problem code. */
 import { type Bytes, SecaggError } from '@secagg/schema';
-import { UnsafeDraw } from '@secagg/testbed/random';
+import { UnsafeDraw } from '@secagg/sandbox/random';
 import { fingerprint } from './fingerprint';
 import { type Target } from './targets/target';
 

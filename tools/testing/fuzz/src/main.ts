@@ -4,7 +4,7 @@ import { availableParallelism } from 'node:os';
 import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { isMainThread } from 'node:worker_threads';
-import { runTool } from '@secagg/testbed/command-line';
+import { runTool } from '@secagg/sandbox/command-line';
 import { type Finding, type TargetReport } from './fuzz';
 import { type FuzzCommand, parseCommandLine } from './options';
 import { fuzzRoutes, type RouteReport } from './routes/fuzz-routes';

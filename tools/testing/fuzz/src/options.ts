@@ -1,5 +1,5 @@
 /** Command-line options of the fuzzer. */
-import { numberFrom, outputFile, toolCommand, wholeNumber } from '@secagg/testbed/command-line';
+import { numberFrom, outputFile, toolCommand, wholeNumber } from '@secagg/sandbox/command-line';
 
 const command = () =>
   toolCommand(

@@ -16,7 +16,7 @@ import { FORGERS } from '@secagg/testbed/crashes/crash-fleet';
 import { submit, verifyOpenRound } from '@secagg/testbed/crashes/inject';
 import { playRound } from '@secagg/testbed/crashes/run-round';
 import { retryUntil, type World } from '@secagg/testbed/crashes/world';
-import { random } from '@secagg/testbed/random';
+import { random } from '@secagg/sandbox/random';
 
 /** Returns the report that a member signs in place of its honest report. */
 export type ReportFilter = (honest: Report, opened: OpenedViews) => Report;

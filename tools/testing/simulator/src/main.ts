@@ -1,7 +1,7 @@
 /** Entry point of the simulator. */
 import { availableParallelism } from 'node:os';
 import { fileURLToPath } from 'node:url';
-import { runTool } from '@secagg/testbed/command-line';
+import { runTool } from '@secagg/sandbox/command-line';
 import { injectBugs } from './commands/inject-bugs';
 import { runSeeds } from './commands/run-seeds';
 import { shrink } from './commands/shrink';

@@ -1,5 +1,5 @@
 /** Command-line options of the simulator. */
-import { outputFile, toolCommand, wholeNumber } from '@secagg/testbed/command-line';
+import { outputFile, toolCommand, wholeNumber } from '@secagg/sandbox/command-line';
 import { InvalidArgumentError } from 'commander';
 import { calm, type Mix } from './faults/mix';
 

@@ -12,7 +12,7 @@ import { renewEpoch, renewFleet } from '@secagg/testbed/crashes/operator';
 import { playRound, type RoundKind } from '@secagg/testbed/crashes/run-round';
 import { type FleetKind, fleetTerms, isVerified } from '@secagg/testbed/crashes/terms';
 import { emptyWorld, retryUntil, fetchStatus, subject, type World } from '@secagg/testbed/crashes/world';
-import { UnsafeDraw } from '@secagg/testbed/random';
+import { UnsafeDraw } from '@secagg/sandbox/random';
 import { InputAttacks } from './input-attacks';
 import { scenes, type Stage } from './scenes';
 

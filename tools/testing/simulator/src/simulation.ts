@@ -3,7 +3,7 @@ import { existsSync, mkdtempSync, readdirSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type FleetKind, isVerified } from '@secagg/testbed/crashes/terms';
-import { UnsafeDraw } from '@secagg/testbed/random';
+import { UnsafeDraw } from '@secagg/sandbox/random';
 import { count, type Coverage, emptyCoverage, messageKind, tableNames } from './coverage';
 import { Chaos } from './faults/chaos';
 import { type Mix, selectMix } from './faults/mix';

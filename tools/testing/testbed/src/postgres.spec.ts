@@ -1,7 +1,7 @@
 import { spawnSync } from 'node:child_process';
 import pg from 'pg';
 import { TestPostgres } from './postgres';
-import { listChildren, getCpuSeconds } from './processes';
+import { listChildren, getCpuSeconds } from '@secagg/sandbox/processes';
 
 it('recovers committed data after a kill and cleans up afterwards', async () => {
   const server = TestPostgres.start('on-disk');

@@ -4,7 +4,7 @@ import { randomInt } from 'node:crypto';
 import { chmodSync, chownSync, existsSync, mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { listChildren, getCpuSeconds } from './processes';
+import { listChildren, getCpuSeconds } from '@secagg/sandbox/processes';
 
 const needed = ['initdb', 'pg_ctl', 'createdb', 'psql', 'postgres'];
 

@@ -1,12 +1,12 @@
 /** Simulates routing on generated traffic, to show what a gateway gains from many rounds of a larger fleet. */
 import { SCORED_SHARE } from '@secagg/routing';
 import { DEFAULT_ROUND_PLAN } from '@secagg/schema';
-import { createDrawnRounds } from '@secagg/testbed/quality/drawn-rounds';
-import { generateWorkload } from '@secagg/testbed/quality/generated-workload';
-import { type FleetSettings } from '@secagg/testbed/quality/fleet-settings';
-import { runFleet } from '@secagg/testbed/quality/run-fleet';
-import { measureModel, type PolicyResult } from '@secagg/testbed/quality/workload';
-import { uniform } from '@secagg/testbed/random';
+import { createDrawnRounds } from '@secagg/sandbox/quality/drawn-rounds';
+import { generateWorkload } from '@secagg/sandbox/quality/generated-workload';
+import { type FleetSettings } from '@secagg/sandbox/quality/fleet-settings';
+import { runFleet } from '@secagg/sandbox/quality/run-fleet';
+import { measureModel, type PolicyResult } from '@secagg/sandbox/quality/workload';
+import { uniform } from '@secagg/sandbox/random';
 import { layOut } from './table';
 
 const SETTINGS: FleetSettings = {

@@ -62,8 +62,8 @@ import {
   type WorkItem,
   workMessage,
 } from '@secagg/schema';
-import { random } from '@secagg/testbed/random';
-import { eventually } from '@secagg/testbed/wait';
+import { random } from '@secagg/sandbox/random';
+import { eventually } from '@secagg/sandbox/wait';
 import { CoordinatorDouble } from '../../support/coordinator-double';
 import { TestFleet, type TestFleetOptions } from '../../support/fleet';
 import { type LogLine, NodeProcess } from '../../support/node-process';

@@ -1,5 +1,5 @@
 import { type Measure } from '@secagg/schema';
-import { gaussianFrom, uniform } from '@secagg/testbed/random';
+import { gaussianFrom, uniform } from '@secagg/sandbox/random';
 import { type GroupStatistic } from './group-statistics';
 import { FALSE_ALARM_RATE, judgeGroups } from './examine';
 

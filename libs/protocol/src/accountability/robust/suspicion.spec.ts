@@ -1,4 +1,4 @@
-import { uniform } from '@secagg/testbed/random';
+import { uniform } from '@secagg/sandbox/random';
 import { evolveSuspicion, noSuspicion, suspects, type SuspicionEvent, type SuspicionState } from './cluster-record';
 
 const random = uniform(4);

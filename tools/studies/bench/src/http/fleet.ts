@@ -3,7 +3,7 @@
  * routers.
  */
 import { clusterTerms, type Identity } from '@secagg/protocol';
-import { FleetFolder } from '@secagg/testbed/fleet';
+import { FleetFolder } from '@secagg/sandbox/fleet';
 
 /** Benchmarks add noise but must not be limited by a privacy budget. */
 const UNLIMITED = Number.MAX_SAFE_INTEGER;

@@ -9,7 +9,7 @@ import { setTimeout as pause } from 'node:timers/promises';
 import { type RouterNodeClient } from '@secagg/client';
 import { roundConfigMessage } from '@secagg/schema';
 import { median } from '@secagg/testbed/measure';
-import { eventually } from '@secagg/testbed/wait';
+import { eventually } from '@secagg/sandbox/wait';
 import Libsql from 'libsql';
 import { request } from 'undici';
 import { type HttpCluster, keys } from './cluster';

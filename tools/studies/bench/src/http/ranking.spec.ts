@@ -1,7 +1,7 @@
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { ServiceProcess } from '@secagg/testbed/processes';
+import { ServiceProcess } from '@secagg/sandbox/processes';
 import { useNode } from './ranking';
 
 const directory = mkdtempSync(join(tmpdir(), 'secagg-bench-'));

@@ -1,8 +1,8 @@
 /** Measures the server-side time that a node needs to rank twenty models. */
 import { RouterNodeClient } from '@secagg/client';
 import { median, quantile } from '@secagg/testbed/measure';
-import { type ServiceProcess } from '@secagg/testbed/processes';
-import { eventually } from '@secagg/testbed/wait';
+import { type ServiceProcess } from '@secagg/sandbox/processes';
+import { eventually } from '@secagg/sandbox/wait';
 import { request } from 'undici';
 import { type HttpCluster, type RecordMetric } from './cluster';
 

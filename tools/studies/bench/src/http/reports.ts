@@ -1,7 +1,7 @@
 /** Measures a node's CPU time per LiteLLM batch, and its ranking latency while batches arrive. */
 import { setTimeout as pause } from 'node:timers/promises';
 import { quantile } from '@secagg/testbed/measure';
-import { getCpuSeconds } from '@secagg/testbed/processes';
+import { getCpuSeconds } from '@secagg/sandbox/processes';
 import { request } from 'undici';
 import { type HttpCluster, type RecordMetric } from './cluster';
 import { rankOnce, reportModels, startNode, useNode } from './ranking';

@@ -12,9 +12,9 @@ import { closeSync, mkdtempSync, openSync, readSync, rmSync, writeFileSync, writ
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
-import { outputFile, runTool, toolCommand, wholeNumber } from '@secagg/testbed/command-line';
+import { outputFile, runTool, toolCommand, wholeNumber } from '@secagg/sandbox/command-line';
 import { machine, machineLine, quantile } from '@secagg/testbed/measure';
-import { shuffle } from '@secagg/testbed/random';
+import { shuffle } from '@secagg/sandbox/random';
 import { CoordinatorClient } from '@secagg/client';
 import { type OpenRound, roundConfigMessage } from '@secagg/schema';
 import { type FleetView, type Identity } from '@secagg/protocol';

@@ -4,7 +4,7 @@ import { once } from 'node:events';
 import { rmSync } from 'node:fs';
 import { createServer } from 'node:http';
 import { createInterface } from 'node:readline';
-import { getPort } from '@secagg/testbed/ports';
+import { getPort } from '@secagg/sandbox/ports';
 import Database from 'libsql';
 import { Pool } from 'undici';
 

@@ -6,7 +6,7 @@
  */
 import { median } from '@secagg/testbed/measure';
 import { type TestPostgres } from '@secagg/testbed/postgres';
-import { getCpuSeconds, type ServiceProcess } from '@secagg/testbed/processes';
+import { getCpuSeconds, type ServiceProcess } from '@secagg/sandbox/processes';
 import pg from 'pg';
 import { HttpCluster, type HttpRound, type Scripts, type RecordMetric } from '../http/cluster';
 import { type BenchFleet } from '../http/fleet';

@@ -2,9 +2,9 @@
 import { CoordinatorClient } from '@secagg/client';
 import { auditTranscript, clusterTerms, type Identity } from '@secagg/protocol';
 import { decodeVector, MAX_VECTOR_LENGTH, type PartyId, type RoundConfig, roundConfigMessage } from '@secagg/schema';
-import { FleetFolder } from '@secagg/testbed/fleet';
-import { ServiceProcess } from '@secagg/testbed/processes';
-import { eventually } from '@secagg/testbed/wait';
+import { FleetFolder } from '@secagg/sandbox/fleet';
+import { ServiceProcess } from '@secagg/sandbox/processes';
+import { eventually } from '@secagg/sandbox/wait';
 import { type Scripts } from '../http/cluster';
 import { getProfilingOptions } from '../profile';
 

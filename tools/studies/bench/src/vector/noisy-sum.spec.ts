@@ -1,4 +1,4 @@
-import { gaussianFrom, uniform } from '@secagg/testbed/random';
+import { gaussianFrom, uniform } from '@secagg/sandbox/random';
 import { checkNoisySum } from './noisy-sum';
 
 const LENGTH = 10_000;

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { RouterNodeClient, type VectorRound } from '@secagg/client';
 import { MAX_VECTOR_LENGTH, type RoundConfig } from '@secagg/schema';
 import { median } from '@secagg/testbed/measure';
-import { getCpuSeconds } from '@secagg/testbed/processes';
+import { getCpuSeconds } from '@secagg/sandbox/processes';
 import { request } from 'undici';
 import { type RecordMetric, type Scripts } from '../http/cluster';
 import { NODES, VectorCluster } from './cluster';

@@ -1,4 +1,4 @@
-import { OBSERVATION_COLUMNS, type PricedObservation, parsePricedRow, readRows } from '@secagg/testbed/rows-file';
+import { OBSERVATION_COLUMNS, type PricedObservation, parsePricedRow, readRows } from '@secagg/sandbox/rows-file';
 import { publish } from '../publish';
 import { tables } from './tables';
 import { type AccuracyOptions } from './options';

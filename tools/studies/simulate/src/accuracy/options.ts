@@ -1,5 +1,5 @@
 /** Command-line options of the `accuracy` scenario. */
-import { outputFile, toolCommand, wholeNumber } from '@secagg/testbed/command-line';
+import { outputFile, toolCommand, wholeNumber } from '@secagg/sandbox/command-line';
 
 /** Returns whether the arguments select this scenario, which has its own options. */
 export const isAccuracy = (args: readonly string[]): boolean =>

@@ -1,9 +1,9 @@
 /** Command-line options of the `quality` scenario. */
 import { SCORED_SHARE } from '@secagg/routing';
 import { DEFAULT_ROUND_PLAN, getAdaptiveMinimum } from '@secagg/schema';
-import { numberFrom, oneOf, outputFile, toolCommand, wholeNumber } from '@secagg/testbed/command-line';
-import { type InputLimits } from '@secagg/testbed/quality/drawn-rounds';
-import { FORGERY_KINDS } from '@secagg/testbed/quality/forged-scores';
+import { numberFrom, oneOf, outputFile, toolCommand, wholeNumber } from '@secagg/sandbox/command-line';
+import { type InputLimits } from '@secagg/sandbox/quality/drawn-rounds';
+import { FORGERY_KINDS } from '@secagg/sandbox/quality/forged-scores';
 import { InvalidArgumentError } from 'commander';
 import { FOLDS } from './read-workload';
 

@@ -4,8 +4,8 @@ import { join } from 'node:path';
 import { gunzipSync } from 'node:zlib';
 import { DEFAULT_TASKS, modelSchema } from '@secagg/schema';
 import { findTask, SAFE_TASKS } from '@secagg/tasks';
-import { type Prompt, type Workload } from '@secagg/testbed/quality/workload';
-import { hashSeed } from '@secagg/testbed/random';
+import { type Prompt, type Workload } from '@secagg/sandbox/quality/workload';
+import { hashSeed } from '@secagg/sandbox/random';
 import { z } from 'zod';
 
 /** The number of parts into which the prompts are split. One of them is held out for testing. */

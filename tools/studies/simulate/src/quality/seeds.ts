@@ -1,5 +1,5 @@
 /** Repeats a policy with several seeds, and reports means with standard errors. */
-import { type FleetResult } from '@secagg/testbed/quality/run-fleet';
+import { type FleetResult } from '@secagg/sandbox/quality/run-fleet';
 
 export interface MeanResult extends FleetResult {
   readonly net_by_seed: readonly number[];

@@ -1,14 +1,14 @@
 import { routeRequestSchema } from '@secagg/routing';
 import { DEFAULT_ROUND_PLAN } from '@secagg/schema';
-import { createDrawnRounds, getDefaultFields, getRho, type RunRound } from '@secagg/testbed/quality/drawn-rounds';
-import { createFalseReports } from '@secagg/testbed/quality/false-reports';
-import { createForgedScores } from '@secagg/testbed/quality/forged-scores';
-import { generateWorkload } from '@secagg/testbed/quality/generated-workload';
-import { type FleetSettings } from '@secagg/testbed/quality/fleet-settings';
-import { runFleet } from '@secagg/testbed/quality/run-fleet';
-import { Knowledge, StudyRouter } from '@secagg/testbed/quality/study-router';
-import { measureModel } from '@secagg/testbed/quality/workload';
-import { uniform } from '@secagg/testbed/random';
+import { createDrawnRounds, getDefaultFields, getRho, type RunRound } from '@secagg/sandbox/quality/drawn-rounds';
+import { createFalseReports } from '@secagg/sandbox/quality/false-reports';
+import { createForgedScores } from '@secagg/sandbox/quality/forged-scores';
+import { generateWorkload } from '@secagg/sandbox/quality/generated-workload';
+import { type FleetSettings } from '@secagg/sandbox/quality/fleet-settings';
+import { runFleet } from '@secagg/sandbox/quality/run-fleet';
+import { Knowledge, StudyRouter } from '@secagg/sandbox/quality/study-router';
+import { measureModel } from '@secagg/sandbox/quality/workload';
+import { uniform } from '@secagg/sandbox/random';
 import { CheckedRounds } from '../checked-rounds';
 import { averageRuns, listSeeds } from './seeds';
 

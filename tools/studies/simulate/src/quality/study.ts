@@ -1,12 +1,12 @@
 /** Compares single models with gateways that learn alone, through rounds, and from pooled plaintext (docs/value.md). */
 import { randomUUID } from 'node:crypto';
-import { createDrawnRounds } from '@secagg/testbed/quality/drawn-rounds';
-import { createFalseReports } from '@secagg/testbed/quality/false-reports';
-import { type FleetSettings } from '@secagg/testbed/quality/fleet-settings';
-import { createForgedScores } from '@secagg/testbed/quality/forged-scores';
-import { type FleetResult, runFleet } from '@secagg/testbed/quality/run-fleet';
-import { measureModel, type StudyModel, type Workload } from '@secagg/testbed/quality/workload';
-import { hashSeed, uniform } from '@secagg/testbed/random';
+import { createDrawnRounds } from '@secagg/sandbox/quality/drawn-rounds';
+import { createFalseReports } from '@secagg/sandbox/quality/false-reports';
+import { type FleetSettings } from '@secagg/sandbox/quality/fleet-settings';
+import { createForgedScores } from '@secagg/sandbox/quality/forged-scores';
+import { type FleetResult, runFleet } from '@secagg/sandbox/quality/run-fleet';
+import { measureModel, type StudyModel, type Workload } from '@secagg/sandbox/quality/workload';
+import { hashSeed, uniform } from '@secagg/sandbox/random';
 import { type PolicyName, type QualityOptions } from './options';
 import { averageRuns, listSeeds, type MeanResult } from './seeds';
 

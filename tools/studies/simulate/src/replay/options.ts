@@ -1,5 +1,5 @@
 /** Command-line options of the `routing` scenario when it replays outcomes from a file. */
-import { numberBetween, outputFile, toolCommand, wholeNumber } from '@secagg/testbed/command-line';
+import { numberBetween, outputFile, toolCommand, wholeNumber } from '@secagg/sandbox/command-line';
 
 /** Returns whether the arguments select a replay, which has its own options. */
 export const isReplay = (args: readonly string[]): boolean =>

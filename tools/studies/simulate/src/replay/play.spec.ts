@@ -1,4 +1,4 @@
-import { uniform } from '@secagg/testbed/random';
+import { uniform } from '@secagg/sandbox/random';
 import { always, federated, local, oracle, pooled } from './policies';
 import {
   bestOverall,

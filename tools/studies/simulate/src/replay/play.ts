@@ -3,7 +3,7 @@
  * file, and each choice is compared with the best possible one.
  */
 import { type RewardObservation } from '@secagg/schema';
-import { uniform } from '@secagg/testbed/random';
+import { uniform } from '@secagg/sandbox/random';
 import { type Draw, type Outcomes } from './read-outcomes';
 
 export interface PlayOptions {

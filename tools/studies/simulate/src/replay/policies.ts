@@ -21,7 +21,7 @@ import {
   type SummedRound,
 } from '@secagg/priors';
 import { defaultFields, joinKey, type RewardObservation } from '@secagg/schema';
-import { uniform } from '@secagg/testbed/random';
+import { uniform } from '@secagg/sandbox/random';
 import { DELTA_INVERSE } from '../checked-fleet';
 import { type CheckedRound, CheckedRounds } from '../checked-rounds';
 import { lateRouters, type Policy, type Trial } from './play';

@@ -6,7 +6,7 @@ import {
   parsePricedRow,
   readRows,
   type Row as FileRow,
-} from '@secagg/testbed/rows-file';
+} from '@secagg/sandbox/rows-file';
 
 /** The outcome of one request on one model. */
 export interface Outcome {

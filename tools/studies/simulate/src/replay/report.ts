@@ -1,6 +1,6 @@
 /** Compares the regret and cost of routing policies on real outcomes, averaged over several trials. */
 import { rhoToEpsilon } from '@secagg/dp-noise';
-import { hashSeed } from '@secagg/testbed/random';
+import { hashSeed } from '@secagg/sandbox/random';
 import { always, federated, local, oracle, pooled, getRhoPerRound } from './policies';
 import {
   bestOverall,

@@ -1,5 +1,5 @@
 /** Compares routing policies on synthetic outcomes, with six models and routers that mostly see their own tasks. */
-import { uniform } from '@secagg/testbed/random';
+import { uniform } from '@secagg/sandbox/random';
 import { runPolicy, type Policy, type Request, type Trial } from '../replay/play';
 import { federated, local, pooled } from '../replay/policies';
 import { type Outcome } from '../replay/read-outcomes';

@@ -1,4 +1,4 @@
-import { UnsafeDraw } from '@secagg/testbed/random';
+import { UnsafeDraw } from '@secagg/sandbox/random';
 import { type CrashPoint } from '../points';
 import { type World } from '@secagg/testbed/crashes/world';
 import { type KillOrder, matrixOrders, randomOrders } from './order';

@@ -1,5 +1,5 @@
 /** Decides which process to kill next, and at which crash point. */
-import { type UnsafeDraw } from '@secagg/testbed/random';
+import { type UnsafeDraw } from '@secagg/sandbox/random';
 import { type CrashPoint, crashPoints, type Need } from '../points';
 import { getProcessesByRole } from '../create-fixture';
 import { type World } from '@secagg/testbed/crashes/world';

@@ -1,5 +1,5 @@
 /** The proxy configuration of litellm.spec.ts, with one model for each case that affects eligibility or prices. */
-import { deployment, HOOK_CALLBACK } from '@secagg/testbed/litellm';
+import { deployment, HOOK_CALLBACK } from '@secagg/sandbox/litellm';
 import { MASTER_KEY } from './litellm-rig';
 
 const CAPABLE = { supports_vision: true, supports_function_calling: true, supports_response_schema: true };

@@ -5,10 +5,10 @@ import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { json } from 'node:stream/consumers';
 import { setTimeout as pause } from 'node:timers/promises';
-import { callLitellm, type Litellm, litellmProgram, startLitellm } from '@secagg/testbed/litellm';
-import { listen } from '@secagg/testbed/ports';
-import { type Behaviour, type Provider, startProvider } from '@secagg/testbed/provider';
-import { eventually } from '@secagg/testbed/wait';
+import { callLitellm, type Litellm, litellmProgram, startLitellm } from '@secagg/sandbox/litellm';
+import { listen } from '@secagg/sandbox/ports';
+import { type Behaviour, type Provider, startProvider } from '@secagg/sandbox/provider';
+import { eventually } from '@secagg/sandbox/wait';
 import { deployPath, run } from '../../src/files';
 
 if (litellmProgram === undefined) process.stderr.write('SKIPPED: LiteLLM is not installed (.ci/install-programs)\n');

@@ -2,7 +2,7 @@
  * Combines the mutation strategies. A message is mutated as raw bytes, as a decoded value, or through a nested message.
  */
 import { decodeCanonical } from '@secagg/schema';
-import { type UnsafeDraw } from '@secagg/testbed/random';
+import { type UnsafeDraw } from '@secagg/sandbox/random';
 import { mutateBytes } from './bytes';
 import { mutateValue, type Tree } from './values';
 

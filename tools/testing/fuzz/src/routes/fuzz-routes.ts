@@ -3,8 +3,8 @@ import { connect } from 'node:net';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { ServiceProcess } from '@secagg/testbed/processes';
-import { random, UnsafeDraw } from '@secagg/testbed/random';
+import { ServiceProcess } from '@secagg/sandbox/processes';
+import { random, UnsafeDraw } from '@secagg/sandbox/random';
 import {
   type Bytes,
   type ClusterHash,
@@ -17,8 +17,8 @@ import {
 } from '@secagg/schema';
 import { CoordinatorClient } from '@secagg/client';
 import { buildContribution, clusterTerms, verifyAnnouncement, verifyEpoch } from '@secagg/protocol';
-import { FleetFolder } from '@secagg/testbed/fleet';
-import { eventually } from '@secagg/testbed/wait';
+import { FleetFolder } from '@secagg/sandbox/fleet';
+import { eventually } from '@secagg/sandbox/wait';
 import { type Finding, type TargetReport } from '../fuzz';
 import { type Fixture } from '../fixture';
 import { type Description, makeRequest, type RawRequest, listRoutes } from './requests';

@@ -1,6 +1,6 @@
 /** Generates malformed and unusual HTTP requests. */
 import { type Bytes } from '@secagg/schema';
-import { type UnsafeDraw } from '@secagg/testbed/random';
+import { type UnsafeDraw } from '@secagg/sandbox/random';
 import { mutateMessage } from '../mutate/message';
 import {
   aliases,

@@ -1,7 +1,7 @@
 /** Generates inputs that pass signature checks, by mutating a message and re-signing it with the sender's real key. */
 import { domainHash } from '@secagg/crypto';
 import { type Bytes, contributionMessage, headerMessage, type Message, signedMessage } from '@secagg/schema';
-import { type UnsafeDraw } from '@secagg/testbed/random';
+import { type UnsafeDraw } from '@secagg/sandbox/random';
 import { mutateMessage } from '../mutate/message';
 import { envelope, getMessages, type Fixture } from '../fixture';
 

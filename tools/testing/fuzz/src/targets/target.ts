@@ -1,6 +1,6 @@
 /** A function under test that processes messages from a peer. */
 import { type Bytes } from '@secagg/schema';
-import { type UnsafeDraw } from '@secagg/testbed/random';
+import { type UnsafeDraw } from '@secagg/sandbox/random';
 
 export interface Target {
   readonly name: string;

@@ -3,7 +3,7 @@ import { type Forgery } from '@secagg/crypto';
 import { rhoToBudgetUnits } from '@secagg/dp-noise';
 import { clusterTerms, type FleetDocuments, type Identity } from '@secagg/protocol';
 import { type PartyId } from '@secagg/schema';
-import { DAY_MS, FleetFolder } from '../fleet';
+import { DAY_MS, FleetFolder } from '@secagg/sandbox/fleet';
 import { type FleetKind, fleetTerms, isVerified, MAX_REQUESTS_PER_ROUTER } from './terms';
 
 const ROUTERS = 6;

@@ -6,7 +6,7 @@ import { askToEnrol, encodeEvidence, invite, issueCertificate, signDocument } fr
 import { enrolmentRequestMessage, type PartyId, receiptMessage } from '@secagg/schema';
 import { generateIdentityKey } from '@secagg/crypto';
 import { type World } from './world';
-import { random } from '../random';
+import { random } from '@secagg/sandbox/random';
 import { type CrashFleet } from './crash-fleet';
 
 const TIMEOUT_MS = 2000;

@@ -1,4 +1,4 @@
-/** Starts, monitors and stops services as child processes, for tests and tools. */
+/** Starts, monitors and stops services as child processes, for the demo, the tools and the tests. */
 import { type ChildProcess, spawn } from 'node:child_process';
 import { closeSync, existsSync, openSync, readdirSync, readFileSync } from 'node:fs';
 import { createInterface } from 'node:readline';
