@@ -44,7 +44,7 @@ import { findExhaustedBudget } from './rounds/vector-budget';
 import { VectorService } from './rounds/vector-service';
 import { createOperations } from './routes';
 import { MAX_PAYLOADS_BYTES } from './routes/ingest';
-import { type RoutingFeedback } from './routing/feedback';
+import { type BatchOutcome } from './observations/messages';
 import { RoutingService } from './routing/routing-service';
 import { checkExposure, checkValues, ModelsInUse } from './setup-warnings';
 import { type Warning } from './warnings';
@@ -130,7 +130,8 @@ function wire(node: Node, stores: Stores, token: StartFiles['token'], { registry
   const router: Router = {
     ...node,
     store,
-    observations: withIngestListener({ ...observations, prepare }, (feedback) => {
+    observations: withIngestListener({ ...observations, prepare }, ({ feedback, compared = [] }) => {
+      routing.usage.addComparedScores(compared);
       if (feedback) routing.learn(feedback);
       for (const { model, failure } of feedback?.outcomes ?? []) if (!failure) modelsInUse.add(model);
       priors.changed();
@@ -210,11 +211,13 @@ function wire(node: Node, stores: Stores, token: StartFiles['token'], { registry
   };
 }
 
+type Ingested = Pick<BatchOutcome, 'feedback' | 'compared'>;
+
 /** Wraps the store so that a listener runs after each ingested batch, before the client gets its response. */
-function withIngestListener(store: ObservationStore, listener: (feedback?: RoutingFeedback) => void): ObservationStore {
-  const notify = async <T extends { readonly feedback?: RoutingFeedback }>(pending: Promise<T>): Promise<T> => {
+function withIngestListener(store: ObservationStore, listener: (result: Ingested) => void): ObservationStore {
+  const notify = async <T extends Ingested>(pending: Promise<T>): Promise<T> => {
     const result = await pending;
-    listener(result.feedback);
+    listener(result);
     return result;
   };
   return { ...store, accept: (batch) => notify(store.accept(batch)), ingest: (step) => notify(store.ingest(step)) };

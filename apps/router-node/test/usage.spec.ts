@@ -37,7 +37,7 @@ describe('after scores show that a cheap model is better', () => {
     expect(await get('/v1/rank/usage')).toMatchObject({
       requests: 4,
       cost: { requests: 4, chosen_usd: expect.closeTo(0.004, 9), default_usd: expect.closeTo(0.04, 9) },
-      quality: { chosen: expect.closeTo(0.9, 1), default: expect.closeTo(0.6, 1) },
+      quality: { measured: false, default: expect.closeTo(0.6, 1) },
       models: [{ model: 'cheap-model', requests: 4 }],
       scores: { received: 600 },
     });

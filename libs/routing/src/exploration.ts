@@ -23,6 +23,10 @@ export interface Draw {
   readonly baseline: number;
   /** The probability that the request was scored. */
   readonly scoredShare: number;
+  /** True if the request would have received the default model instead of the routed model. */
+  readonly isPreview?: boolean;
+  /** Returns the model that routing would choose if costs counted this many times as much. */
+  readonly findRouted?: (costWeight: number) => number;
 }
 
 /**

@@ -4,3 +4,5 @@ export { computePublishedPriors, computePublishedPriorsInSteps, type PublishedPr
 export { type FleetAdvice, fleetAdviceSchema } from './schemas';
 export { drawIndex, tabulateTrial, TRIAL_FRACTION } from './trial';
 export { INITIAL_MAX_COST_RATIO } from './ceiling';
+export { type Draw } from './exploration';
+export { type ComparedScore, type Comparison } from './gain-totals';

@@ -5,8 +5,8 @@ import { type CandidateEstimate } from './usage-totals';
 const HOUR_MS = 3_600_000;
 const NOW = Date.parse('2031-03-10T12:30:00Z');
 
-const small = { model: 'small', expected_cost_usd: 0.001, expected_quality: 0.7, expected_quality_sd: 0.03 };
-const large = { model: 'large', expected_cost_usd: 0.01, expected_quality: 0.8, expected_quality_sd: 0.04 };
+const small = { model: 'small', expected_cost_usd: 0.001, expected_quality: 0.7 };
+const large = { model: 'large', expected_cost_usd: 0.01, expected_quality: 0.8 };
 
 function route(
   ledger: UsageLedger,
@@ -34,19 +34,10 @@ describe('when three of four requests leave the default model', () => {
     expect(report.cost).toEqual({ requests: 4, chosen_usd: expect.closeTo(0.013), default_usd: expect.closeTo(0.04) });
   });
 
-  it('counts only the moved requests as uncertain', () => {
-    expect(report.quality).toEqual({
-      requests: 4,
-      chosen: expect.closeTo(0.725, 6),
-      default: expect.closeTo(0.8, 6),
-      difference_sd: expect.closeTo(0.75 * 0.05, 6),
-    });
+  it('claims no difference in quality without randomised scores', () => {
+    expect(report.quality).toMatchObject({ measured: false, difference_sd: 0.5, default: expect.closeTo(0.8, 6) });
+    expect(report.quality?.chosen).toBe(report.quality?.default);
   });
-});
-
-it('does not become more certain with more requests', () => {
-  const { quality } = route(new UsageLedger(), [small, large], { times: 10_000 }).report('day', NOW);
-  expect(quality?.difference_sd).toBeCloseTo(0.05, 6);
 });
 
 it('never counts an unknown price as a saving', () => {
@@ -81,6 +72,22 @@ describe('saving', () => {
     const restarted = route(new UsageLedger(), [small, large]);
     restarted.restore(await save(route(new UsageLedger(), [small, large], { times: 2 })));
     expect(restarted.report('day', NOW)).toMatchObject({ requests: 3, cost: { requests: 3 } });
+  });
+
+  it('opens the totals that earlier releases stored', () => {
+    const body =
+      '{"withDefault":2,"costRequests":2,"chosenUsd":0.002,"defaultUsd":0.02,"qualityRequests":2,"chosenQuality":1.4,' +
+      '"defaultQuality":1.6,"scoresRequested":1,"scoresReceived":1,"models":[["small",{"requests":2,"chosenSd":0.06,' +
+      '"defaultSd":0}],["large",{"requests":0,"chosenSd":0,"defaultSd":0.08}]]}';
+    const ledger = new UsageLedger();
+    ledger.restore([{ hour: Math.floor(NOW / HOUR_MS), body }]);
+    expect(usageReportSchema.parse(ledger.report('day', NOW))).toMatchObject({
+      with_default: 2,
+      cost: { requests: 2, chosen_usd: 0.002, default_usd: 0.02 },
+      quality: { chosen: 0.8, default: 0.8, measured: false },
+      scores: { requested: 1, received: 1 },
+      models: [{ model: 'small', requests: 2 }],
+    });
   });
 
   it('writes only the hours that changed', async () => {

@@ -1,9 +1,11 @@
 /** Records by hour where requests were routed, and compares the result with always using the default model. */
+import { type Draw } from './exploration';
+import { describeGain } from './gain-estimate';
+import { addDraw, addScore, type ComparedScore, type Comparison } from './gain-totals';
 import { type UsagePeriod, type UsageReport } from './usage-schemas';
 import {
   addDecision,
   type CandidateEstimate,
-  computeDifferenceSd,
   createTotals,
   mergeTotals,
   OTHER_MODELS,
@@ -66,7 +68,26 @@ export class UsageLedger {
     if (count > 0) this.change(nowMs).scoresReceived += count;
   }
 
-  report(period: UsagePeriod, nowMs: number): UsageReport {
+  /**
+   * Counts a request that the estimate of quality covers.
+   * @param draw undefined if the request was not scored
+   * @returns what `addComparedScore` needs when the score arrives
+   * @internal
+   */
+  addComparable(draw: Draw | undefined, nowMs: number): Comparison | undefined {
+    const { gain } = this.change(nowMs);
+    gain.covered += 1;
+    return draw && addDraw(gain, draw, Math.floor(nowMs / HOUR_MS));
+  }
+
+  /** Adds a score to the hour of its request. @internal */
+  addComparedScore(score: ComparedScore, nowMs: number): void {
+    const { hour } = score.comparison;
+    if (hour > nowMs / HOUR_MS - USAGE_RETENTION_HOURS) addScore(this.change(hour * HOUR_MS).gain, score);
+  }
+
+  /** @param isPreview adds what routing would have done */
+  report(period: UsagePeriod, nowMs: number, isPreview = false): UsageReport {
     const { intervals, hours } = PERIODS[period];
     const first = Math.floor(nowMs / HOUR_MS / hours) - intervals + 1;
     const all = createTotals();
@@ -89,10 +110,12 @@ export class UsageLedger {
         by_interval: counts,
       }))
       .sort((a, b) => b.requests - a.requests);
+    const compared = compareWithDefault(all);
     return {
       period,
       requests: sum(models.map(({ requests }) => requests)),
-      ...compareWithDefault(all),
+      ...compared,
+      ...describeGain(all, compared.cost, isPreview),
       scores: { requested: all.scoresRequested, received: all.scoresReceived },
       intervals: Array.from({ length: intervals }, (_, i) => new Date((first + i) * hours * HOUR_MS).toISOString()),
       models,
@@ -142,22 +165,13 @@ export class UsageLedger {
 
 const sum = (values: readonly number[]): number => values.reduce((total, value) => total + value, 0);
 
-function compareWithDefault(totals: UsageTotals): Pick<UsageReport, 'with_default' | 'cost' | 'quality'> {
-  const { costRequests, qualityRequests } = totals;
+function compareWithDefault(totals: UsageTotals): Pick<UsageReport, 'with_default' | 'cost'> {
+  const { costRequests } = totals;
   return {
     with_default: totals.withDefault,
     cost:
       costRequests > 0
         ? { requests: costRequests, chosen_usd: totals.chosenUsd, default_usd: totals.defaultUsd }
-        : null,
-    quality:
-      qualityRequests > 0
-        ? {
-            requests: qualityRequests,
-            chosen: totals.chosenQuality / qualityRequests,
-            default: totals.defaultQuality / qualityRequests,
-            difference_sd: computeDifferenceSd(totals),
-          }
         : null,
   };
 }

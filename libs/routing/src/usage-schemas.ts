@@ -7,6 +7,22 @@ const count = z.int().min(0);
 export const usagePeriodSchema = z.enum(['day', 'week', 'month']);
 export type UsagePeriod = z.infer<typeof usagePeriodSchema>;
 
+/** The mean score with the chosen models and with the default model, estimated from randomised requests. */
+const qualitySchema = z.looseObject({
+  /** The number of requests that the estimate covers. */
+  requests: count,
+  chosen: z.number(),
+  default: z.number(),
+  /** The standard deviation of `chosen - default`. */
+  difference_sd: z.number().min(0),
+  /** False if there are too few scores. `chosen` then equals `default`, and `difference_sd` is 0.5. */
+  measured: z.boolean().optional(),
+  /** The number of scores on which the estimate rests. */
+  scores: count.optional(),
+  /** Roughly how many more scores it takes to confirm the difference, or to narrow its margin to 0.02. */
+  scores_needed: count.optional(),
+});
+
 export const usageReportSchema = z.looseObject({
   period: usagePeriodSchema,
   /** The number of routed requests, excluding shadow requests. */
@@ -15,16 +31,21 @@ export const usageReportSchema = z.looseObject({
   with_default: count,
   /** The estimated cost of the requests for which both models had a price, or null if there were none. */
   cost: z.looseObject({ requests: count, chosen_usd: z.number(), default_usd: z.number() }).nullable(),
-  /** The estimated mean quality of the requests for which both models had an estimate, or null if there were none. */
-  quality: z
-    .looseObject({
-      requests: count,
-      chosen: z.number(),
-      default: z.number(),
-      /** The standard deviation of `chosen - default`. */
-      difference_sd: z.number().min(0),
-    })
-    .nullable(),
+  /** Null until the node has scores. */
+  quality: qualitySchema.nullable(),
+  /** What routing would have done. It is present only if the node runs a preview. */
+  preview: z.looseObject({ quality: qualitySchema.nullable(), cost_ratio: z.number().nullable() }).optional(),
+  /** The expected bill, as a multiple of the default model's, and gain in quality under other ceilings or none. */
+  forecasts: z
+    .array(
+      z.looseObject({
+        max_cost_ratio: z.number().nullable(),
+        cost_ratio: z.number(),
+        gain: z.number(),
+        gain_sd: z.number(),
+      }),
+    )
+    .optional(),
   /** The number of requests that the node marked for scoring, and the number of scores that it received. */
   scores: z.looseObject({ requested: count, received: count }),
   /** The start of each hour (for `day`) or day of the period, oldest first. */

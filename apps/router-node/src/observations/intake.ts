@@ -80,6 +80,7 @@ export class Intake {
     } catch (error) {
       this.rows.recount();
       this.tables.ownKeyLimit.reset();
+      this.tables.compared.drain();
       // If the transaction could not begin, reject everything pending. Otherwise the caller would retry forever.
       for (const { reject } of group.length > 0 ? group : this.pending.splice(0)) reject(error);
     }

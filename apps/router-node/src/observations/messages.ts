@@ -3,6 +3,7 @@ import { type IngestAnswer } from '@secagg/client';
 import { type ExitCode, HostFault } from '@secagg/host';
 import { type IngestSource } from '@secagg/metrics';
 import { type BuiltContribution, type Identity } from '@secagg/protocol';
+import { type ComparedScore } from '@secagg/routing/internal';
 import { type OpenRound, type ProblemCode, type RoundConfig, SecaggError } from '@secagg/schema';
 import { type Config } from '../config';
 import { type RoutingFeedback } from '../routing/feedback';
@@ -126,6 +127,7 @@ export interface IngestProgress {
   /** Present after the body has been read or has failed. Every row counted as accepted is durable. */
   readonly result?: IngestResult;
   readonly feedback?: RoutingFeedback;
+  readonly compared?: readonly ComparedScore[];
 }
 
 export interface IngestResult {
@@ -146,6 +148,7 @@ export interface BatchOutcome {
   readonly answer: IngestAnswer;
   readonly notes: ValueNotes;
   readonly feedback?: RoutingFeedback;
+  readonly compared?: readonly ComparedScore[];
 }
 
 /** An error in a form that can cross threads. Structured cloning would drop an `Error`'s class and custom fields. */

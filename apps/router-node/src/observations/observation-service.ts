@@ -116,13 +116,19 @@ export class ObservationService {
   async accept(batch: RawBatch): Promise<BatchOutcome & Pick<StoreStatus, 'isFullOfUnlisted'>> {
     const accepted = this.intake.accept(batch);
     this.flush();
-    return { ...(await accepted), isFullOfUnlisted: this.intake.rows.isFullOfUnlisted };
+    return { ...(await accepted), ...this.drainCompared(), isFullOfUnlisted: this.intake.rows.isFullOfUnlisted };
   }
 
   /** Processes the next part of a streamed body. Storage errors propagate to the caller. */
   async ingest(step: IngestStep): Promise<IngestProgress> {
     const progress = await this.batches.step(step);
-    return { ...progress, isFullOfUnlisted: this.intake.rows.isFullOfUnlisted };
+    return { ...progress, ...this.drainCompared(), isFullOfUnlisted: this.intake.rows.isFullOfUnlisted };
+  }
+
+  /** Every joined score is committed by now, because a transaction never spans an `await`. */
+  private drainCompared(): Pick<BatchOutcome, 'compared'> {
+    const compared = this.tables.compared.drain();
+    return compared.length > 0 ? { compared } : {};
   }
 
   private async acceptRows(rows: readonly IncomingRow[]): Promise<readonly RowOutcome[]> {

@@ -19,7 +19,7 @@ export interface IntakeLimits {
 
 export type IntakeTables = Pick<
   ObservationTables,
-  'observations' | 'reservoir' | 'catalogue' | 'requests' | 'own' | 'ownKeyLimit' | 'trial' | 'routed'
+  'observations' | 'reservoir' | 'catalogue' | 'requests' | 'own' | 'ownKeyLimit' | 'trial' | 'routed' | 'compared'
 >;
 
 export class RowAdder {
@@ -45,7 +45,7 @@ export class RowAdder {
   }
 
   add(rows: readonly IncomingRow[]): RowOutcome[] {
-    const { observations, reservoir, catalogue, requests, own, ownKeyLimit, trial } = this.tables;
+    const { observations, reservoir, catalogue, requests, own, ownKeyLimit, trial, compared } = this.tables;
     const nowMs = this.now();
     const waiting = this.countWaiting();
     const reports = requests.reports(rows.flatMap((row) => (row.kind === 'observation' && row.ids) || []));
@@ -92,6 +92,7 @@ export class RowAdder {
       statistics.set(key, parts.set(part, addStatistics(parts.get(part) ?? noOwnStatistics, added)));
 
       const isRouted = observation.ranking_id !== undefined;
+      compared.add(observation, ids && id, nowMs);
       const draw = isRouted ? this.admitToTrial(observation) : observations.draw();
       if (draw === undefined) {
         if (ids) {
@@ -139,6 +140,7 @@ export class RowAdder {
     const { observations, requests, routed } = this.tables;
     if (id === undefined) return;
     routed.mark(id);
+    this.tables.compared.add(observation, id, this.now());
     const draw = this.admitToTrial(observation);
     const earlier = draw === undefined ? undefined : observations.unsampled.withdraw(id);
     if (!earlier) return;

@@ -63,15 +63,16 @@ export class RoutingService {
         request.candidates.map((model) => aliasedKey(aliases, joinKey(model, request.task))),
       ));
     const context = { priors, nowMs: now(), random: drawUniform };
-    const { answer, isEligible, trialCoin } = this.pipeline.decide(request, context, this.priors.forTrial);
+    const { answer, isEligible, trialCoin, draw } = this.pipeline.decide(request, context, this.priors.forTrial);
     if (request.taken !== undefined) return answer;
     this.usage.addDecision(answer, request.default_model);
+    const comparison = draw || isEligible ? this.usage.addComparable(draw) : undefined;
     this.coverage.addRanking();
     // This call fails only if the store has stopped, and then the node exits anyway.
     if (isEligible) this.store.addEligible().catch(() => undefined);
     // The store's thread compares this time with the system clock.
     return Object.assign(answer, {
-      ranking_id: this.rankingIds.create(aliases.model(answer.best), trialCoin, Date.now()),
+      ranking_id: this.rankingIds.create(aliases.model(answer.best), trialCoin, Date.now(), comparison),
     });
   }
 

@@ -1,6 +1,7 @@
 /** Tracks what routing has cost and whether scores are arriving, and saves the totals regularly. */
 import { pause } from '@secagg/client';
 import { type RouteAnswer, type ScoreStatus, UsageLedger, type UsagePeriod, type UsageReport } from '@secagg/routing';
+import { type ComparedScore, type Comparison, type Draw } from '@secagg/routing/internal';
 import { type Logger } from 'pino';
 import { type ObservationStore } from '../observations/observation-service';
 
@@ -31,6 +32,14 @@ export class UsageService {
     const model = requests.has(answer.best) || requests.size < MAX_COUNTED_MODELS ? answer.best : '';
     requests.set(model, (requests.get(model) ?? 0) + 1);
     if (answer.score_requested === true) this.counters.scoresRequested += 1;
+  }
+
+  addComparable(draw: Draw | undefined): Comparison | undefined {
+    return this.ledger.addComparable(draw, this.now());
+  }
+
+  addComparedScores(scores: readonly ComparedScore[]): void {
+    for (const score of scores) this.ledger.addComparedScore(score, this.now());
   }
 
   addScores(count: number): void {

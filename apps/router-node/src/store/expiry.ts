@@ -34,6 +34,7 @@ export function dropSomeExpired(
       observations.unsampled.dropSomeOlder(Math.max(observedBeforeMs, reportedBeforeMs), oldestRememberedId),
       observations.dropSomeOlder(observedBeforeMs),
       tables.trial.dropSomeExpired(nowMs),
+      tables.compared.dropSomeExpired(reportedBeforeMs),
     ].every(Boolean);
     const after = observations.counts();
     const expired = before.waiting - after.waiting;

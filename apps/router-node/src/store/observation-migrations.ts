@@ -182,4 +182,12 @@ export const observationMigrations: readonly Migration[] = [
       -- example_bound: the L2 norm to which the trainer clipped each example, with the privacy unit example.
       ALTER TABLE local_vector ADD COLUMN example_bound REAL;
     `,
+  `
+      -- The randomised requests of the savings report. nonce: from the ranking id. body: the weights and the score.
+      CREATE TABLE compared_request (
+        id INTEGER PRIMARY KEY AUTOINCREMENT, nonce BLOB NOT NULL UNIQUE, observation INTEGER, ranked_at_ms INTEGER NOT NULL, body TEXT NOT NULL
+      );
+      CREATE INDEX compared_request_by_observation ON compared_request (observation);
+      CREATE INDEX compared_request_by_age ON compared_request (ranked_at_ms);
+    `,
 ].map((sql, before) => ({ number: before + 1, sql }));

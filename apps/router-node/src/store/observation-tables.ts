@@ -5,6 +5,7 @@ import { splitSignalKey } from '@secagg/schema';
 import { aliasedKey, type Aliases, type AliasRules, createAliases } from '../aliases';
 import { type RankingIds } from './ranking-ids';
 import { Claims } from './claims';
+import { ComparedRequests } from './compared-requests';
 import { LocalSignalTable } from './local-signal';
 import { LocalVectorTable } from './local-vector';
 import { observationMigrations, OBSERVATIONS_FILE } from './observation-migrations';
@@ -49,7 +50,8 @@ export function openObservationTables({ dataDir, cluster = '', hash, groupAccess
     const localSignal = new LocalSignalTable(database, sealed);
     const localVector = new LocalVectorTable(database, sealed, cluster);
     const routed = new RoutedRequests(database, observations);
-    const requests = new ReportedRequests(database, observations, hash, sealed, own, routed);
+    const compared = new ComparedRequests(database, sealed, options.rankingIds);
+    const requests = new ReportedRequests(database, observations, hash, sealed, own, routed, compared);
     return {
       observations,
       localSignal,
@@ -58,6 +60,7 @@ export function openObservationTables({ dataDir, cluster = '', hash, groupAccess
       reservoir,
       trial,
       routed,
+      compared,
       claims: new Claims(database, observations, reservoir, [localSignal, localVector], own, trial),
       catalogue,
       ownKeyLimit: new OwnKeyLimit(database, own, catalogue),

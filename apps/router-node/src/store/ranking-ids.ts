@@ -1,27 +1,35 @@
 /**
  * Creates and reads the ids that a gateway copies from a ranking into its reports.
  *
- * The id of a trial request is its coin and time, encrypted with AES-256-GCM and bound to the drawn model. Every other
- * id consists of random bytes of the same length. Without the node's identity key, an id therefore reveals nothing and
- * cannot be turned into a trial id, and the node needs no state to recognise its ids after a restart.
+ * The id of a scored request is encrypted with AES-256-GCM and bound to the drawn model. It contains the time, the coin
+ * if the request is in the trial, and the weights for the savings report. Every other id consists of random bytes of
+ * the same length. Without the node's identity key, an id therefore reveals nothing and cannot be turned into a trial
+ * id, and the node needs no state to recognise its ids after a restart.
  */
 import { createCipheriv, createDecipheriv, createSecretKey, hkdfSync, type KeyObject, randomBytes } from 'node:crypto';
+import { type Comparison } from '@secagg/routing/internal';
 
 const NONCE_BYTES = 12;
-const COIN_BYTES = 4;
+/** The offsets of the encrypted fields. The flags state which of the coin and the comparison are present. */
+const AT = { flags: 0, coin: 1, time: 5, hour: 11, belief: 15, servedWeight: 19, routedWeight: 23, end: 27 };
+const [HAS_COIN, HAS_COMPARISON] = [1, 2];
 const TIME_BYTES = 6;
 const TAG_BYTES = 16;
-const ID_BYTES = NONCE_BYTES + COIN_BYTES + TIME_BYTES + TAG_BYTES;
+const ID_BYTES = NONCE_BYTES + AT.end + TAG_BYTES;
 const KEY_INFO = 'secagg/v1/ranking-id';
 
 /** A coin is stored as an integer below this number. */
-export const COIN_RANGE = 2 ** (8 * COIN_BYTES);
+export const COIN_RANGE = 2 ** 32;
+/** A ranking id is valid for this long, and its nonce is remembered for as long. */
+export const ID_LIFETIME_MS = 24 * 3_600_000;
 
-/** The content of a trial request's id. */
-interface TrialTicket {
+/** The content of a scored request's id. */
+interface Ticket {
   /** Unique to the ranking. */
   readonly nonce: Uint8Array;
-  readonly coin: number;
+  /** Undefined if the request is not in the trial. */
+  readonly coin: number | undefined;
+  readonly comparison: Comparison | undefined;
   readonly rankedAtMs: number;
 }
 
@@ -36,18 +44,22 @@ export class RankingIds {
    * @param model the chosen model, under the fleet's name
    * @param trialCoin in [0, 1), or undefined if the request is not in the trial
    */
-  create(model: string, trialCoin: number | undefined, nowMs: number): string {
-    if (trialCoin === undefined) return randomBytes(ID_BYTES).toString('base64url');
-    const content = Buffer.alloc(COIN_BYTES + TIME_BYTES);
-    content.writeUIntBE(Math.floor(trialCoin * COIN_RANGE), 0, COIN_BYTES);
-    content.writeUIntBE(nowMs, COIN_BYTES, TIME_BYTES);
+  create(model: string, trialCoin: number | undefined, nowMs: number, comparison?: Comparison): string {
+    if (trialCoin === undefined && !comparison) return randomBytes(ID_BYTES).toString('base64url');
+    const content = Buffer.alloc(AT.end);
+    content[AT.flags] = (trialCoin === undefined ? 0 : HAS_COIN) | (comparison ? HAS_COMPARISON : 0);
+    content.writeUInt32BE(Math.floor((trialCoin ?? 0) * COIN_RANGE), AT.coin);
+    content.writeUIntBE(nowMs, AT.time, TIME_BYTES);
+    content.writeUInt32BE(comparison?.hour ?? 0, AT.hour);
+    for (const name of ['belief', 'servedWeight', 'routedWeight'] as const)
+      content.writeFloatBE(comparison?.[name] ?? 0, AT[name]);
     const nonce = randomBytes(NONCE_BYTES);
     const cipher = createCipheriv('aes-256-gcm', this.key, nonce).setAAD(Buffer.from(model));
     return Buffer.concat([nonce, cipher.update(content), cipher.final(), cipher.getAuthTag()]).toString('base64url');
   }
 
-  /** Returns undefined unless this node created the id for a trial request with this model. */
-  read(id: string, model: string): TrialTicket | undefined {
+  /** Returns undefined unless this node created the id for a scored request with this model. */
+  read(id: string, model: string): Ticket | undefined {
     const bytes = Buffer.from(id, 'base64url');
     if (bytes.length !== ID_BYTES) return undefined;
     const nonce = bytes.subarray(0, NONCE_BYTES);
@@ -59,6 +71,17 @@ export class RankingIds {
     } catch {
       return undefined;
     }
-    return { nonce, coin: content.readUIntBE(0, COIN_BYTES), rankedAtMs: content.readUIntBE(COIN_BYTES, TIME_BYTES) };
+    const comparison = {
+      hour: content.readUInt32BE(AT.hour),
+      belief: content.readFloatBE(AT.belief),
+      servedWeight: content.readFloatBE(AT.servedWeight),
+      routedWeight: content.readFloatBE(AT.routedWeight),
+    };
+    return {
+      nonce,
+      coin: content[AT.flags] & HAS_COIN ? content.readUInt32BE(AT.coin) : undefined,
+      comparison: content[AT.flags] & HAS_COMPARISON ? comparison : undefined,
+      rankedAtMs: content.readUIntBE(AT.time, TIME_BYTES),
+    };
   }
 }

@@ -3,6 +3,7 @@ import { createHash, hash as digestOf } from 'node:crypto';
 import { type Database } from '@secagg/journal/sqlite';
 import { addStatistics, noOwnStatistics, scored, statisticsOf } from '@secagg/priors';
 import { SecaggError } from '@secagg/schema';
+import { type ComparedRequests } from './compared-requests';
 import { type ObservationRow, type ObservationTable } from './observations';
 import { type OwnRequests } from './own-requests';
 import { type RequestIds } from './request-ids';
@@ -26,6 +27,7 @@ export class ReportedRequests {
     private readonly sealed: RowSeal,
     private readonly own: Pick<OwnRequests, 'amend'>,
     private readonly routed: Pick<RoutedRequests, 'has' | 'mark'>,
+    private readonly compared: Pick<ComparedRequests, 'score' | 'move'>,
   ) {
     this.recount();
   }
@@ -37,6 +39,7 @@ export class ReportedRequests {
 
   move(from: number, to: number): void {
     this.database.run('UPDATE reported_request SET observation = ? WHERE observation = ?', to, from);
+    this.compared.move(from, to);
   }
 
   /** Removes and returns the score that arrived before its request, if there is one. */
@@ -101,6 +104,7 @@ export class ReportedRequests {
   }
 
   private join(observation: number, quality: number): 'accepted' | 'taken' {
+    this.compared.score(observation, quality);
     const joined = this.observations.score(observation, quality);
     if (!joined) return 'taken';
     this.own.amend(joined.key, scored(joined.before, quality), joined.receivedAtMs, joined.caller);

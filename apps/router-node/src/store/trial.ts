@@ -5,10 +5,8 @@
  * other row, so other rows never displace it, and a limit on the draw selects the trial rows below a sampling rate.
  */
 import { type Database } from '@secagg/journal/sqlite';
-import { COIN_RANGE, type RankingIds } from './ranking-ids';
+import { COIN_RANGE, ID_LIFETIME_MS, type RankingIds } from './ranking-ids';
 
-/** A ranking id is valid for this long, and its nonce is remembered for as long. */
-const ID_LIFETIME_MS = 24 * 3_600_000;
 const ROWS_PER_STEP = 5000;
 /** The natural logarithm of the tolerated probability that a sampled round has more rows than it can take. */
 const LOG_OVERFLOW_PROBABILITY = -64 * Math.LN2;
@@ -47,7 +45,7 @@ export class TrialTable {
    */
   admit(id: string, model: string, nowMs: number): number | undefined {
     const ticket = this.ids?.read(id, model);
-    if (!ticket) return undefined;
+    if (ticket?.coin === undefined) return undefined;
     const { nonce, coin, rankedAtMs } = ticket;
     const closedAtMs = this.database.get('SELECT trial_closed_at_ms FROM state')?.[0] as number;
     if (rankedAtMs <= Math.max(closedAtMs, nowMs - ID_LIFETIME_MS)) return undefined;

@@ -1,0 +1,99 @@
+/**
+ * Estimates routing's gain with the doubly robust estimator (Dudík, Langford and Li, "Doubly Robust Policy Evaluation
+ * and Learning", 2011): the gain that the node believed in, corrected by how wrong its beliefs were on randomised
+ * requests. The default model and the other models are each normalised by the weights of their own scores, so a model
+ * that loses more of its scores does not bias the result.
+ */
+import { ASSUMED_QUALITY } from '@secagg/priors';
+import { type Contrast, type GainTotals, type Policy, type Side } from './gain-totals';
+import { type UsageReport } from './usage-schemas';
+import { type UsageTotals } from './usage-totals';
+
+/** The default model and the other models each need this many scores, because the interval is a normal approximation. */
+const MIN_SCORES = 20;
+/** Without an estimate, the interval must include every possible difference. */
+const UNMEASURED_SD = 0.5;
+/** With this many scores, the margin is typically five points. */
+const TYPICAL_SCORES_NEEDED = 2000;
+/** A smaller difference is not worth waiting for. */
+const SMALLEST_USEFUL_GAIN = 0.02;
+const FORECAST_CEILINGS = [0.1, 0.25, 0.5, 1, 2, 4, 8, 16];
+
+type Quality = NonNullable<UsageReport['quality']>;
+type Forecast = NonNullable<UsageReport['forecasts']>[number];
+
+export function describeGain(
+  { gain, qualityRequests, defaultQuality }: UsageTotals,
+  cost: UsageReport['cost'],
+  isPreview: boolean,
+): Pick<UsageReport, 'quality' | 'preview' | 'forecasts'> {
+  const believed = qualityRequests > 0 ? defaultQuality / qualityRequests : ASSUMED_QUALITY;
+  const describe = (contrast: Contrast): Quality | null =>
+    qualityRequests + countScores(contrast) > 0 ? estimateQuality(gain, contrast, believed) : null;
+  const ratio = cost && cost.default_usd > 0 && gain.defaultUsd > 0 ? cost.chosen_usd / cost.default_usd : null;
+  const previewRatio = ratio === null ? null : forecastCostRatio(gain, gain.routed, ratio);
+  return {
+    quality: describe(gain.served),
+    ...(isPreview && { preview: { quality: describe(gain.routed), cost_ratio: previewRatio } }),
+    forecasts: ratio === null ? [] : forecastCeilings(gain, ratio),
+  };
+}
+
+const countScores = ({ others, baseline }: Contrast): number => others.scores + baseline.scores;
+const getMeanError = ({ error, weight }: Side): number => error / weight;
+const getVariance = ({ squaredError, weight }: Side): number => Math.max(0, squaredError) / weight ** 2;
+const isMeasured = ({ sampled }: GainTotals, { others, baseline }: Contrast): boolean =>
+  sampled > 0 && Math.min(others.scores, baseline.scores) >= MIN_SCORES;
+
+/** Corrects a policy's believed gain by the errors that the scores of `contrast` revealed. */
+function estimateGain({ sampled }: GainTotals, { others, baseline }: Contrast, { believedGain, moved }: Policy) {
+  return {
+    gain: (believedGain + moved * (getMeanError(others) - getMeanError(baseline))) / sampled,
+    sd: (moved / sampled) * Math.sqrt(getVariance(others) + getVariance(baseline)),
+  };
+}
+
+/** @param believedDefault the level to report until there are enough scores for an estimate */
+function estimateQuality(totals: GainTotals, contrast: Contrast, believedDefault: number): Quality {
+  const scores = countScores(contrast);
+  const common = { requests: totals.covered, scores };
+  if (!isMeasured(totals, contrast)) {
+    const needed = Math.max(MIN_SCORES, TYPICAL_SCORES_NEEDED - scores);
+    const unknown = { chosen: believedDefault, default: believedDefault, difference_sd: UNMEASURED_SD };
+    return { ...common, ...unknown, measured: false, scores_needed: needed };
+  }
+  const { gain, sd } = estimateGain(totals, contrast, contrast);
+  const difference = clamp(gain, -1, 1);
+  // Noise can put a level outside the scale. Moving both levels preserves their difference.
+  const level = totals.defaultQuality / totals.sampled + getMeanError(contrast.baseline);
+  const baseline = clamp(level, Math.max(0, -difference), Math.min(1, 1 - difference));
+  const shortfall = ((2 * sd) / Math.max(Math.abs(gain), SMALLEST_USEFUL_GAIN)) ** 2 - 1;
+  const estimate = { chosen: baseline + difference, default: baseline, difference_sd: sd };
+  return { ...common, ...estimate, measured: true, scores_needed: Math.max(0, Math.ceil(scores * shortfall)) };
+}
+
+/** Returns the bill with `policy` as a multiple of the default model's, given that multiple for the served models. */
+const forecastCostRatio = (totals: GainTotals, policy: Policy, servedRatio: number): number =>
+  Math.max(0, servedRatio + (policy.extraUsd - totals.served.extraUsd) / totals.defaultUsd);
+
+/** Forecasts the gain under the ceilings that would change routing, lowest first, and then without a ceiling. */
+function forecastCeilings(totals: GainTotals, servedRatio: number): Forecast[] {
+  if (!isMeasured(totals, totals.routed)) return [];
+  const points = totals.alternatives.map((policy) => ({
+    ratio: forecastCostRatio(totals, policy, servedRatio),
+    ...estimateGain(totals, totals.routed, policy),
+  }));
+  const limited = FORECAST_CEILINGS.flatMap((ceiling) => {
+    const cheaper = points.findIndex(({ ratio }) => ratio <= ceiling);
+    if (cheaper <= 0) return [];
+    // A node meets a ceiling between two points by alternating between their policies.
+    const [low, high] = [points[cheaper], points[cheaper - 1]];
+    const share = (ceiling - low.ratio) / (high.ratio - low.ratio);
+    const [gain, sd] = [low.gain + share * (high.gain - low.gain), low.sd + share * (high.sd - low.sd)];
+    return [{ max_cost_ratio: ceiling, cost_ratio: ceiling, gain, gain_sd: sd }];
+  });
+  const [{ ratio, gain, sd }] = points;
+  return [...limited, { max_cost_ratio: null, cost_ratio: ratio, gain, gain_sd: sd }];
+}
+
+const clamp = (value: number, low: number, high: number): number => Math.min(high, Math.max(low, value));

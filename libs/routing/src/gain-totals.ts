@@ -1,0 +1,110 @@
+/**
+ * Accumulates the evidence for routing's gain over the default model (docs/savings.md). The totals are plain numbers,
+ * so that the totals of several hours can be added.
+ */
+import { ASSUMED_QUALITY } from '@secagg/priors';
+import { type Draw } from './exploration';
+
+/** The factors on cost with which the forecast repeats routing. The factor 1 stands for routing without a ceiling. */
+export const FORECAST_COST_WEIGHTS: readonly number[] = [1, 3, 10, 30, 100, 1000];
+
+/** What a score needs in order to count. It is fixed before the answer exists. */
+export interface Comparison {
+  /** The hour of the draw, since the Unix epoch. */
+  readonly hour: number;
+  /** The quality that the node expected of the drawn model. */
+  readonly belief: number;
+  /** The importance weights for `served` and `routed`. They are negative if the default model was drawn. */
+  readonly servedWeight: number;
+  readonly routedWeight: number;
+}
+
+/** The score of a compared request. */
+export interface ComparedScore {
+  readonly comparison: Comparison;
+  readonly quality: number;
+  /** The earlier score that this score replaces. */
+  readonly before?: number | undefined;
+}
+
+/** Sums over scores. An error is a score minus the belief. */
+const createSide = () => ({ scores: 0, weight: 0, error: 0, squaredError: 0 });
+export type Side = ReturnType<typeof createSide>;
+
+/** How a way of choosing models differs from the default model, according to the node's beliefs. */
+const createPolicy = () => ({ believedGain: 0, moved: 0, extraUsd: 0 });
+export type Policy = ReturnType<typeof createPolicy>;
+
+const createContrast = () => ({ ...createPolicy(), others: createSide(), baseline: createSide() });
+export type Contrast = ReturnType<typeof createContrast>;
+
+/** Every draw stands for the `1 / scoredShare` requests from which it was sampled. */
+export const createGainTotals = () => ({
+  /** The exact number of requests that could have been drawn. */
+  covered: 0,
+  sampled: 0,
+  defaultQuality: 0,
+  defaultUsd: 0,
+  /** The models that requests received. */
+  served: createContrast(),
+  /** The models that routing chose. They differ from `served` only in a preview. */
+  routed: createContrast(),
+  alternatives: FORECAST_COST_WEIGHTS.map(createPolicy),
+});
+export type GainTotals = ReturnType<typeof createGainTotals>;
+
+/** Adds every number in `from` to the number at the same path in `into`. */
+export function addNumbers(into: object, from: object): void {
+  const target = into as Record<string, number | object>;
+  for (const [name, value] of Object.entries(from) as [string, number | object][])
+    if (typeof value === 'number') (target[name] as number) += value;
+    else addNumbers(target[name] as object, value);
+}
+
+/** Adds what is known before the score arrives. */
+export function addDraw(totals: GainTotals, draw: Draw, hour: number): Comparison {
+  const { options, probabilities, drawn, baseline, scoredShare } = draw;
+  const beliefs = options.map(({ expected_quality: quality }) => quality ?? ASSUMED_QUALITY);
+  const costs = options.map(({ expected_cost_usd: usd }) => usd);
+  const defaultUsd = costs[baseline];
+  totals.sampled += 1 / scoredShare;
+  totals.defaultQuality += beliefs[baseline] / scoredShare;
+  totals.defaultUsd += (defaultUsd ?? 0) / scoredShare;
+
+  /** Adds the policy that explores as usual and otherwise uses `usual`. Returns the weight of the drawn model. */
+  const addPolicy = (policy: Policy, usual: number): number => {
+    const shifts = probabilities.map(
+      (probability, i) => scoredShare * probability + (i === usual ? 1 - scoredShare : 0) - Number(i === baseline),
+    );
+    shifts.forEach((shift, i) => {
+      policy.believedGain += (shift * beliefs[i]) / scoredShare;
+      if (defaultUsd !== null) policy.extraUsd += (shift * (costs[i] ?? defaultUsd)) / scoredShare;
+    });
+    policy.moved -= shifts[baseline] / scoredShare;
+    return shifts[drawn] / (probabilities[drawn] * scoredShare);
+  };
+  FORECAST_COST_WEIGHTS.forEach((weight, i) =>
+    addPolicy(totals.alternatives[i], draw.findRouted?.(weight) ?? draw.routed),
+  );
+  return {
+    hour,
+    belief: beliefs[drawn],
+    servedWeight: addPolicy(totals.served, draw.isPreview ? baseline : draw.routed),
+    routedWeight: addPolicy(totals.routed, draw.routed),
+  };
+}
+
+export function addScore({ served, routed }: GainTotals, { comparison, quality, before }: ComparedScore): void {
+  const add = (contrast: Contrast, signedWeight: number, score: number, count: number): void => {
+    const [side, weight] = [signedWeight < 0 ? contrast.baseline : contrast.others, Math.abs(signedWeight)];
+    const error = weight * (score - comparison.belief);
+    addNumbers(side, { scores: count, weight: count * weight, error: count * error, squaredError: count * error ** 2 });
+  };
+  for (const [contrast, weight] of [
+    [served, comparison.servedWeight],
+    [routed, comparison.routedWeight],
+  ] as const) {
+    if (before !== undefined) add(contrast, weight, before, -1);
+    add(contrast, weight, quality, 1);
+  }
+}
