@@ -109,7 +109,8 @@ const nodeZones = nodeLayers.slice(0, -1).flatMap((layer, index) => {
           patterns: [
             {
               regex: `^${prefix}(${higher.join('|')})(/|$)`,
-              message: 'this module is in a higher layer of the node; move the shared code down (docs/architecture.md)',
+              message:
+                'this module is in a higher layer of the node; move the shared code down (apps/router-node/README.md)',
             },
           ],
         },

@@ -33,6 +33,12 @@ function mergeRows(rows) {
   return [...found.values()];
 }
 
+/** The settings that most operators need. They are listed first, in this order. */
+const ESSENTIAL = {
+  'router-node': ['scoredShare', 'fleetAdvice', 'aliasesFile', 'budgetRho', 'host', 'port', 'tokenFile'],
+  coordinator: ['clusters', 'databaseUrl'],
+};
+
 const ALL = 'all services';
 const TITLES = {
   [ALL]: 'Every service',
@@ -72,7 +78,25 @@ async function text() {
     // `secagg` reads only environment variables.
     .map((row) => ({ ...row, name: (row.of === 'secagg' && row.variable) || row.field || row.variable }))
     .sort((a, b) => a.name.localeCompare(b.name));
-  return sections(TITLES, settings, (own) => own.map(formatItem).join('\n'));
+  const essential = Object.entries(ESSENTIAL).flatMap(([of, names]) =>
+    names.map((name) => {
+      const row = settings.find((setting) => setting.of === of && setting.name === name);
+      if (!row) throw new Error(`ESSENTIAL lists ${name}, which is not a setting of the ${of}`);
+      return row;
+    }),
+  );
+  const formatList = (rows) => rows.map(formatItem).join('\n');
+  return [
+    '## Essential settings',
+    'The default follows the name of each setting, and the allowed values are in brackets.',
+    sections({ 'router-node': 'For a node', coordinator: 'For a coordinator' }, essential, formatList),
+    '## Other settings',
+    sections(
+      TITLES,
+      settings.filter((row) => !essential.includes(row)),
+      formatList,
+    ),
+  ].join('\n\n');
 }
 
 function formatItem(row) {

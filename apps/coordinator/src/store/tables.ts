@@ -1,5 +1,5 @@
 /**
- * The table types for Kysely (see docs/data-model.md). The connections ensure that integers are safe integers and that
+ * The table types for Kysely (see apps/coordinator/README.md). The connections ensure that integers are safe integers and that
  * bytes are Uint8Arrays.
  */
 import { type Bytes, type PartyId, type RoundPhase } from '@secagg/schema';

@@ -52,10 +52,10 @@ function copy(from: string, to: string): void {
 }
 const relocatePath = (text: string): string => text.replace(/^\/(etc|var)\//, `${fleet.folder}/$1/`);
 
-/** Returns the configuration shown in docs/operations/set-up.md, without `dataDir`, which the unit sets. */
+/** Returns the configuration shown in docs/fleet.md, without `dataDir`, which the unit sets. */
 function documentedConfig(): object {
-  const page = readFileSync(join(workspace, 'docs/operations/set-up.md'), 'utf8');
-  const [, text] = /^## 3\. [\s\S]*?^( {4}\{\n[\s\S]*?^ {4}\}\n)/m.exec(page) ?? [];
+  const page = readFileSync(join(workspace, 'docs/fleet.md'), 'utf8');
+  const [, text] = /^### The coordinator\n[\s\S]*?^( {4}\{\n[\s\S]*?^ {4}\}\n)/m.exec(page) ?? [];
   const { dataDir, ...config } = JSON.parse(text.replace('<hash>', cluster)) as { dataDir: string };
   expect(dataDir).toBe('/var/lib/secagg');
   return { ...config, port: 0 };

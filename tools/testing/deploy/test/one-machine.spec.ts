@@ -1,6 +1,6 @@
 /** Runs the commands in docs/deploy.md, "A monitored fleet of four on one machine", changing only the ports. */
 import { spawn } from 'node:child_process';
-import { cpSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import { cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { freePort } from '@secagg/sandbox/ports';
@@ -8,21 +8,15 @@ import { findExecutable, workspace } from '../src/files';
 
 jest.setTimeout(600_000);
 
-const MAX_COMMANDS = 12;
 /** The ports in the documentation. The test replaces them because they may be in use. */
 const PORTS = ['8400', '8500', '8501', '8502', '8503', '9090', '9400', '9500', '9501', '9502', '9503'];
 const page = readFileSync(join(workspace, 'docs/deploy.md'), 'utf8');
-const [first, last, [renew]] = page
+const [[start], checks, [renew]] = page
   .split('## A monitored fleet of four on one machine\n')[1]
   .split('\n## ')[0]
   .split('```sh\n')
   .slice(1)
   .map((text) => text.split('\n```')[0].split('\n'));
-
-it(`needs at most ${MAX_COMMANDS} commands`, () => {
-  expect(first.length + last.length).toBeGreaterThan(5);
-  expect(first.length + last.length).toBeLessThanOrEqual(MAX_COMMANDS);
-});
 
 (findExecutable('prometheus') ? it : it.skip)('publishes a result that Prometheus can see', async () => {
   const directory = mkdtempSync(join(tmpdir(), 'secagg-one-machine-'));
@@ -32,9 +26,11 @@ it(`needs at most ${MAX_COMMANDS} commands`, () => {
     text.replace(/\b(8400|850[0-3]|9090|9400|950[0-3])\b/g, (port) => ports.get(port) ?? port);
   try {
     cpSync(join(workspace, 'deploy'), join(directory, 'deploy'), { recursive: true, dereference: true });
-    symlinkSync(join(workspace, 'dist'), join(directory, 'dist'));
+    const cli = `#!/bin/sh\nexec "${process.execPath}" "${join(workspace, 'dist/tools/cli/main.js')}" "$@"\n`;
+    writeFileSync(join(directory, 'secagg'), cli, { mode: 0o755 });
     const change = (path: string, changed: (text: string) => string) =>
       writeFileSync(join(directory, path), changed(readFileSync(join(directory, path), 'utf8')));
+    change('deploy/one-machine.sh', remapPorts);
     change('deploy/prometheus/prometheus.yml', (text) => remapPorts(text.replace(/_interval: 30s/g, '_interval: 1s')));
     // Give a loaded machine more time to contribute. Rounds are more frequent, but spend the same budget per day.
     change('deploy/compose/coordinator.json', (text) =>
@@ -44,20 +40,20 @@ it(`needs at most ${MAX_COMMANDS} commands`, () => {
         .replace('120000,', '60000,')
         .replace('0.034', '0.024'),
     );
-    const [build, ...start] = first;
-    expect(build).toBe('npm run build');
-    const loop = (first: string) => [0, 1, 2, 3].map((i) => ports.get(`${first}${i}`)).join(' ');
-    const commands = start.map((line) =>
-      remapPorts(line.replace('=850$i', '=${PORTS[i]}').replace('=950$i', '=${MONITORS[i]}')),
-    );
-    const [result, query, status, end] = last.map(remapPorts);
-    const doctor =
-      'SECAGG_ID=router-0 SECAGG_IDENTITY_KEY_FILE=fleet/parties/router-0/identity.key node dist/tools/cli/main.js doctor --json';
+    const [result, query, status, end] = checks.map(remapPorts);
+    const { clusters } = JSON.parse(readFileSync(join(directory, 'deploy/compose/coordinator.json'), 'utf8')) as {
+      clusters: [{ cluster: string }];
+    };
+    const doctor = [
+      `SECAGG_ID=router-0 SECAGG_CLUSTER=${clusters[0].cluster}`,
+      remapPorts('SECAGG_COORDINATOR_URL=http://127.0.0.1:8400 SECAGG_PORT=8500'),
+      'SECAGG_AUTHORITY_KEY_FILE=fleet/authority.pub SECAGG_IDENTITY_KEY_FILE=fleet/parties/router-0/identity.key',
+      'secagg doctor --json',
+    ].join(' ');
     const script = [
-      `PORTS=(${loop('850')}) MONITORS=(${loop('950')})`,
-      ...commands,
+      start,
       // Poll with curl first, because starting the CLI repeatedly would take CPU time from the nodes.
-      `until curl -sf ${remapPorts('http://127.0.0.1:8400')}/v1/clusters/$SECAGG_CLUSTER/rounds/latest | grep -q published; do sleep 1; done`,
+      `until curl -sf ${remapPorts('http://127.0.0.1:8400')}/v1/clusters/${clusters[0].cluster}/rounds/latest | grep -q published; do sleep 1; done`,
       `until ${result} > result.json 2> result.log; do sleep 1; done`,
       `until ${query} > query.json && grep -q published query.json; do sleep 1; done`,
       `${status} > status.txt`,
@@ -70,8 +66,7 @@ it(`needs at most ${MAX_COMMANDS} commands`, () => {
       end,
       'wait',
     ];
-    // The documented commands rely on the coordinator's default port, so override it through the environment.
-    const environment = { ...process.env, SECAGG_PORT: ports.get('8400') };
+    const environment = { ...process.env, PATH: `${directory}:${process.env.PATH}` };
     const shell = spawn('bash', ['-c', script.join('\n')], {
       cwd: directory,
       env: environment,
