@@ -34,8 +34,8 @@ async function rank(caller: DirectCaller, request: RequestRank): Promise<Ranking
   const task = request.task ?? answer.task;
   const observe: Ranking['observe'] = ({ model = request.taken ?? best, ...outcome }) => {
     // Private state orders the fallbacks, and one of them may have the same alias as a trial's model.
-    const id = ranking_id && (model === best ? ranking_id : 'private');
-    return caller.callJson('post-observations', { json: { ...outcome, model, task, ranking_id: id } });
+    const link = model === best ? { ranking_id } : { fallback_of: ranking_id };
+    return caller.callJson('post-observations', { json: { ...outcome, model, task, ...link } });
   };
   // The method is not enumerable, so that the ranking can still be cloned and compared as plain data.
   return Object.defineProperty(answer, 'observe', { value: observe }) as Ranking;

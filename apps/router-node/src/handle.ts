@@ -33,7 +33,7 @@ export interface Ranking extends RequestRankAnswer {
    * again for each fallback.
    */
   observe(
-    outcome: Omit<RewardObservation, 'model' | 'task' | 'ranking_id'> & { readonly model?: string },
+    outcome: Omit<RewardObservation, 'model' | 'task' | 'ranking_id' | 'fallback_of'> & { readonly model?: string },
   ): Promise<IngestAnswer>;
 }
 

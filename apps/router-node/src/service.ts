@@ -202,6 +202,7 @@ function wire(node: Node, stores: Stores, token: StartFiles['token'], { registry
         (signal) => watchPlan(router, signal),
         (signal) => priors.run(signal),
         (signal) => routing.usage.run(signal),
+        (signal) => routing.saveCosts(signal),
         (signal) => followTotals(router, signal),
         (signal) => enforceRetention(router, signal),
         (signal) => (committee ? committee.run(signal) : warnWithoutStoreKey(node, signal)),

@@ -1,6 +1,9 @@
-/** Predicts what a request costs with each candidate, and what a correct answer to it is worth. */
+/** Predicts what each candidate will bill, and what a correct answer is worth (docs/costs.md). */
+import { type Prior } from '@secagg/priors';
 import { type Estimates } from '@secagg/priors/internal';
-import { type ParsedRequest, type Preference } from './schemas';
+import { DEFAULT_PROFILE, type Profile } from './cost-profiles';
+import { applyPrice, applyRates, type TokenUsage } from './prices';
+import { type ParsedRequest, type Preference, type Price } from './schemas';
 
 /**
  * The value of a correct answer in US dollars, per token of prompt and typical answer. With `balanced`, a request of
@@ -13,44 +16,144 @@ const ANSWER_USD_PER_TOKEN: Readonly<Record<Preference, number>> = {
 };
 
 /** The length of a prompt or an answer about which nothing is known. */
-const ASSUMED_TOKENS = 300;
+export const ASSUMED_TOKENS = 300;
 /** A model without a price is assumed to cost at least this much, and at least as much as any other candidate. */
 const ASSUMED_USD_PER_TOKEN = 5e-6;
+/** A mean cost per token contradicts a list price if it has this many requests, and differs by this many deviations. */
+const MIN_BILLS = 5;
+const BILL_DEVIATIONS = 2;
 
 type CostRequest = Pick<
   ParsedRequest,
   'candidates' | 'prices' | 'prefer' | 'answer_usd' | 'input_tokens' | 'max_output_tokens'
 >;
 
-export interface CandidateCost {
-  /** Null if the price is neither given nor observed. */
-  readonly expectedUsd: number | null;
-  /** The cost as a fraction of the value of a correct answer. It is also defined if the price is unknown. */
-  readonly relative: number;
-  /** The mean of the input and output price, or undefined if the price is unknown. */
-  readonly usdPerToken: number | undefined;
+/** What earlier bills predict about one request to one model. */
+export interface Forecast {
+  readonly profile: Profile;
+  readonly isFirstTurn: boolean;
+  /** The share of the prompt that the model will read from its cache. */
+  readonly read: number;
+  /** The share that it would read if it had also answered the preceding requests. */
+  readonly warmRead: number;
 }
 
-/** @param priors the priors of `request.candidates`, in the same order */
-export function estimateCosts(request: CostRequest, priors: readonly (Estimates | undefined)[]): CandidateCost[] {
-  const { prices = {}, input_tokens: input = ASSUMED_TOKENS, max_output_tokens: maxOutput = Infinity } = request;
-  const lengths = priors.flatMap((prior) => prior?.output_tokens ?? []).sort((a, b) => a - b);
-  const typicalOutput = Math.min(maxOutput, lengths[(lengths.length - 1) >> 1] ?? ASSUMED_TOKENS);
-  const size = Math.max(1, input + typicalOutput);
-  const answerUsd = request.answer_usd ?? size * ANSWER_USD_PER_TOKEN[request.prefer ?? 'balanced'];
+const LIST_FORECAST: Forecast = { profile: DEFAULT_PROFILE, isFirstTurn: true, read: 0, warmRead: 0 };
 
-  const known = request.candidates.map((model, i) => {
-    const output = Math.min(maxOutput, priors[i]?.output_tokens ?? typicalOutput);
-    const observed = priors[i]?.cost_usd_per_token?.mean;
-    if (!Object.hasOwn(prices, model))
-      return observed === undefined ? undefined : { usd: (input + output) * observed, usdPerToken: observed };
-    const { input_usd_per_token: inputPrice, output_usd_per_token: outputPrice } = prices[model];
-    return { usd: input * inputPrice + output * outputPrice, usdPerToken: (inputPrice + outputPrice) / 2 };
+/** The amounts are null if the price is neither given nor observed. */
+export interface CandidateCost {
+  /** The bill for this request. */
+  readonly expectedUsd: number | null;
+  /** `expectedUsd`, or a cautious guess if that is null. */
+  readonly assumedUsd: number;
+  /** The bill for this request if the model had also answered the preceding requests, and cached their prompts. */
+  readonly warmUsd: number | null;
+  /** What the choice commits to: `warmUsd`, and on a first turn also the later turns. */
+  readonly conversationUsd: number | null;
+  /** `conversationUsd` as a fraction of the value of correct answers. It is also defined if the price is unknown. */
+  readonly relative: number;
+  /** The list price, or else the observed cost per token. */
+  readonly price: Price | undefined;
+  /** The mean of the input and output price. */
+  readonly usdPerToken: number | undefined;
+  readonly outputTokens: number;
+}
+
+/** `priors` and `forecasts` are in the order of `request.candidates`. */
+export function estimateCosts(
+  request: CostRequest,
+  priors: readonly (Estimates | undefined)[],
+  forecasts: readonly Forecast[] = [],
+): CandidateCost[] {
+  const { candidates, input_tokens: estimate = ASSUMED_TOKENS, max_output_tokens: maxOutput = Infinity } = request;
+  const lengths = priors.flatMap((prior) => prior?.output_tokens ?? []);
+  const typicalOutput = Math.min(maxOutput, findMedian(lengths) ?? ASSUMED_TOKENS);
+  const size = Math.max(1, estimate + typicalOutput);
+  // The value uses the typical conversation, so that a model gains nothing from needing more turns.
+  const firstTurns = forecasts.filter(({ isFirstTurn }) => isFirstTurn).map(({ profile }) => profile);
+  const turns = 1 + (findMedian(firstTurns.map((profile) => profile.turns)) ?? 0);
+  const laterSizes = firstTurns.map((profile) => profile.turns * estimate + profile.growth + profile.laterOutput);
+  const totalSize = size + (findMedian(laterSizes) ?? 0);
+  const valueUsd =
+    request.answer_usd === undefined
+      ? totalSize * ANSWER_USD_PER_TOKEN[request.prefer ?? 'balanced']
+      : turns * request.answer_usd;
+
+  let [highestUsd, highestConversationUsd] = [size * ASSUMED_USD_PER_TOKEN, totalSize * ASSUMED_USD_PER_TOKEN];
+  const costs = candidates.map((model, i) => {
+    const outputTokens = Math.min(maxOutput, priors[i]?.output_tokens ?? typicalOutput);
+    const price = findListPrice(request, model) ?? toFlatPrice(priors[i]);
+    if (!price) return { outputTokens };
+    const { profile, isFirstTurn, read, warmRead } = forecasts[i] ?? LIST_FORECAST;
+    const input = estimate * (isFirstTurn ? profile.firstInput : profile.laterInput);
+    const usd = predictCall(price, profile, { input, output: outputTokens }, read);
+    const warmUsd = predictCall(price, profile, { input, output: outputTokens }, warmRead);
+    const conversationUsd = warmUsd + (isFirstTurn ? predictLaterTurns(price, profile, estimate) : 0);
+    highestUsd = Math.max(highestUsd, usd);
+    highestConversationUsd = Math.max(highestConversationUsd, conversationUsd);
+    return { outputTokens, price, usd, warmUsd, conversationUsd };
   });
-  const assumedUsd = known.reduce((highest, cost) => Math.max(highest, cost?.usd ?? 0), size * ASSUMED_USD_PER_TOKEN);
-  return known.map((cost) => ({
-    expectedUsd: cost?.usd ?? null,
-    relative: (cost?.usd ?? assumedUsd) / answerUsd,
-    usdPerToken: cost?.usdPerToken,
+  return costs.map(({ outputTokens, price, usd, warmUsd, conversationUsd }) => ({
+    expectedUsd: usd ?? null,
+    assumedUsd: usd ?? highestUsd,
+    warmUsd: warmUsd ?? null,
+    conversationUsd: conversationUsd ?? null,
+    relative: (conversationUsd ?? highestConversationUsd) / valueUsd,
+    price,
+    usdPerToken: price && (price.input_usd_per_token + price.output_usd_per_token) / 2,
+    outputTokens,
   }));
+}
+
+/** Uses only the request, and nothing that the node has learned. */
+export const estimateListCosts = (request: CostRequest): CandidateCost[] => estimateCosts(request, []);
+
+export const findListPrice = ({ prices }: CostRequest, model: string): Price | undefined =>
+  prices && Object.hasOwn(prices, model) ? prices[model] : undefined;
+
+function toFlatPrice(prior: Estimates | undefined): Price | undefined {
+  const mean = prior?.cost_usd_per_token?.mean;
+  return mean === undefined ? undefined : { input_usd_per_token: mean, output_usd_per_token: mean };
+}
+
+const findMedian = (values: number[]): number | undefined => values.sort((a, b) => a - b)[(values.length - 1) >> 1];
+
+type Lengths = Pick<TokenUsage, 'input' | 'output'>;
+
+function splitPrompt({ input, output }: Lengths, read: number, write: number): TokenUsage {
+  const cacheRead = input * Math.min(1, read);
+  return { input, output, cacheRead, cacheWrite: (input - cacheRead) * Math.min(1, write) };
+}
+
+/** @param read the share of the prompt that is read from the cache */
+export const predictCall = (price: Price, profile: Profile, lengths: Lengths, read: number): number =>
+  profile.correction * applyPrice(price, splitPrompt(lengths, read, profile.write));
+
+/**
+ * Returns the bill for all turns after the first.
+ * @param estimate the gateway's estimate of the first prompt's size
+ * @param shape the profile that determines the number and the size of the turns
+ */
+export function predictLaterTurns(price: Price, profile: Profile, estimate: number, shape = profile): number {
+  const lengths = { input: shape.turns * estimate * shape.firstInput + shape.growth, output: shape.laterOutput };
+  const usage = splitPrompt(lengths, profile.laterRead, profile.write);
+  return profile.correction * profile.tierMarkup * applyRates(price, usage);
+}
+
+/**
+ * Corrects a list price with the node's own mean cost per token, for calls that are not linked to their rankings. The
+ * mean does not reveal the mix of input and output, so it counts only as far as no mix can explain it.
+ */
+export function forecastFromPrior(price: Price | undefined, prior: Prior | undefined): Forecast {
+  const own = prior?.own ?? (prior?.rounds === 0 ? prior : undefined);
+  const observed = own?.cost_usd_per_token;
+  if (!price || !prior || !observed || prior.own_requests < MIN_BILLS) return LIST_FORECAST;
+  const rates = [price, ...(price.tiers ?? [])].flatMap((tier) => [
+    tier.input_usd_per_token,
+    tier.output_usd_per_token,
+  ]);
+  const explained = Math.min(Math.max(...rates), Math.max(Math.min(...rates), observed.mean));
+  if (explained === 0 || Math.abs(observed.mean - explained) <= BILL_DEVIATIONS * observed.standard_deviation)
+    return LIST_FORECAST;
+  return { ...LIST_FORECAST, profile: { ...DEFAULT_PROFILE, correction: observed.mean / explained } };
 }

@@ -2,7 +2,7 @@
 import { type Candidate } from './selection';
 
 /** Providers cache a prompt for about this long, and only if it is about this large. */
-const CACHE_TTL_MS = 300_000;
+export const CACHE_TTL_MS = 300_000;
 const MIN_CACHED_TOKENS = 2048;
 /** The number of turns between attempts to return doubles up to this limit. */
 const MAX_TURNS_BETWEEN_RETURNS = 15;
@@ -49,5 +49,6 @@ export function chooseHome(
 ): Candidate | undefined {
   if (!home || !fallback || fallback.breaker || !losesCache || inputTokens < MIN_CACHED_TOKENS) return home;
   // A lost cache costs one full prompt, which a cheaper model repays in later turns.
-  return (home.entry.expected_cost_usd ?? Infinity) < (fallback.entry.expected_cost_usd ?? 0) ? home : undefined;
+  const [homeUsd, fallbackUsd] = [home, fallback].map(({ entry }) => entry.expected_conversation_cost_usd);
+  return (homeUsd ?? Infinity) < (fallbackUsd ?? 0) ? home : undefined;
 }

@@ -20,6 +20,11 @@ export class FairMap<Value extends { readonly owner: string | undefined }> {
     return this.maps.reduce((total, { size }) => total + size, 0);
   }
 
+  /** Lists the oldest value first. */
+  values(): Value[] {
+    return [...this.maps].reverse().flatMap((map) => [...map.values()]);
+  }
+
   get(key: string): Value | undefined {
     return this.maps.find((map) => map.has(key))?.get(key);
   }

@@ -6,3 +6,5 @@ export { drawIndex, tabulateTrial, TRIAL_FRACTION } from './trial';
 export { INITIAL_MAX_COST_RATIO } from './ceiling';
 export { type Draw } from './exploration';
 export { type ComparedScore, type Comparison } from './gain-totals';
+export { type Bill, type BilledCall, BillLedger, type Quote } from './bill-ledger';
+export { type TokenUsage } from './prices';

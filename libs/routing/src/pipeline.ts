@@ -3,6 +3,7 @@ import { type Random } from '@secagg/priors';
 import { joinKey } from '@secagg/schema';
 import { AffinityTable, type AnsweredTurn, type KeyedHash } from './affinity';
 import { matchCandidateNames } from './candidate-names';
+import { type Forecast } from './cost';
 import { DecisionLog, listCompared, MAX_DECISIONS } from './decision-log';
 import { type Draw, mixTables, moveToFront, tabulateExploration } from './exploration';
 import { chooseHome } from './detour';
@@ -51,6 +52,8 @@ export interface RoutingContext {
   readonly nowMs: number;
   /** Selects the requests to score, and the models to explore. Callers must not be able to predict it. */
   readonly random: Random;
+  /** @internal What the node has learned from bills, in the order of the candidates. */
+  readonly forecasts?: readonly Forecast[] | undefined;
 }
 
 /** A ranking, and its part in the trial. Only `answer` may be shown to the gateway. */
@@ -127,7 +130,7 @@ export class RoutingPipeline {
 
     const findPrior = (model: string) => context.priors.get(joinKey(this.resolveModel(model), task));
     const retries = this.retries.prepare(request.candidates, task, findPrior, nowMs);
-    const scored = scoreCandidates(request, retries.findPrior, context.random, this.fleetAdvice);
+    const scored = scoreCandidates(request, retries.findPrior, context.random, this.fleetAdvice, context.forecasts);
     const candidates = scored.ranking.map((entry) => this.checkHealth(entry, caller, nowMs));
     const lookup = conversation && this.affinity.lookUp(request.caller, conversation, nowMs, task);
     const current = this.findCandidate(candidates, lookup?.model);
@@ -239,10 +242,11 @@ export class RoutingPipeline {
     caller: string | undefined,
     candidates: readonly Candidate[],
     retries: RequestRetries,
-    { nowMs, random }: RoutingContext,
+    { nowMs, random, forecasts }: RoutingContext,
   ): Candidate | undefined {
     const findBest = (findPrior: FindPrior): string =>
-      scoreCandidates({ ...request, exploration: 'mean' }, findPrior, random, this.fleetAdvice).ranking[0].model;
+      scoreCandidates({ ...request, exploration: 'mean' }, findPrior, random, this.fleetAdvice, forecasts).ranking[0]
+        .model;
     const isBlocked = (name: string): boolean => {
       const circuit = this.health.findCircuit(this.resolveModel(name));
       const breaker = circuit?.findOpenBreaker(caller, nowMs);

@@ -45,8 +45,23 @@ const usdPerToken = z
   });
 const tokens = z.int().min(0).max(1e9);
 
+const ratesSchema = z.strictObject({
+  input_usd_per_token: usdPerToken,
+  output_usd_per_token: usdPerToken,
+  /** The prices of prompt tokens that are read from or written to the cache. The default is the input price. */
+  cache_read_usd_per_token: usdPerToken.optional(),
+  cache_write_usd_per_token: usdPerToken.optional(),
+});
+export type Rates = z.infer<typeof ratesSchema>;
+
 /** The gateway's price for a model. A price of 0 means that the model is free. Omit a price that is unknown. */
-export const priceSchema = z.strictObject({ input_usd_per_token: usdPerToken, output_usd_per_token: usdPerToken });
+export const priceSchema = ratesSchema.extend({
+  /** Prices that apply to all tokens of a call whose prompt is larger than `above_input_tokens`. */
+  tiers: z
+    .array(ratesSchema.extend({ above_input_tokens: tokens }))
+    .max(8)
+    .optional(),
+});
 export type Price = z.infer<typeof priceSchema>;
 
 /** A ranking request with the additional fields that utility, exploration, affinity and health use. */
@@ -95,6 +110,8 @@ export const routeEntrySchema = rankAnswerSchema.shape.ranking.element.extend({
   health: healthSchema,
   /** The expected cost of this request, or null if the model's price is neither given nor observed. */
   expected_cost_usd: z.number().nullable(),
+  /** The cost that models are compared by: this request with a warm cache and, on a first turn, all later turns. */
+  expected_conversation_cost_usd: z.number().nullable().optional(),
   /** The expected score of an answer and its standard deviation, or null if no candidate has been scored. */
   expected_quality: z.number().nullable(),
   expected_quality_sd: z.number().nullable(),

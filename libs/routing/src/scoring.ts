@@ -1,7 +1,7 @@
 /** Orders the candidates of a request by preference, regardless of affinity and health (docs/routing.md, "Utility"). */
 import { type Prior, type Random, rank, rankRequestSchema, sampleNormal, summariseBeta } from '@secagg/priors';
 import { type Estimates } from '@secagg/priors/internal';
-import { estimateCosts } from './cost';
+import { estimateCosts, findListPrice, type Forecast, forecastFromPrior } from './cost';
 import { getAdvisedEstimates, getOwnEstimates, isVetoed, type OwnView } from './fleet-advice';
 import { estimateQualities, type QualityBelief } from './quality-beliefs';
 import { type FleetAdvice, type ParsedRequest, type RouteEntry } from './schemas';
@@ -57,9 +57,12 @@ export function scoreCandidates(
   findPrior: (model: string) => Prior | undefined,
   random: Random,
   advice: FleetAdvice = 'follow',
+  learned?: readonly Forecast[],
 ): ScoredCandidates {
   const { candidates } = request;
   const priors = candidates.map(findPrior);
+  const forecasts =
+    learned ?? candidates.map((model, i) => forecastFromPrior(findListPrice(request, model), priors[i]));
   const isCustom = hasCustomScore(request);
   const usesScores = !isCustom && priors.some(isModelScored);
   const estimates = priors.map((prior, i) =>
@@ -69,10 +72,10 @@ export function scoreCandidates(
       isProtected: usesScores || candidates[i] === request.default_model,
     }),
   );
-  const advised = orderCandidates(request, estimates, random);
+  const advised = orderCandidates(request, estimates, forecasts, random);
   if (advice === 'follow' || !usesScores || !priors.some((prior) => prior?.own)) return advised;
 
-  const own = orderCandidates(request, priors.map(getOwnEstimates), random);
+  const own = orderCandidates(request, priors.map(getOwnEstimates), forecasts, random);
   const describe = ({ model }: RouteEntry): OwnView => {
     const i = candidates.indexOf(model);
     const { getUtility, quality } = own.assessments[i];
@@ -102,11 +105,12 @@ const hasCustomScore = ({ weights, worth }: ParsedRequest): boolean => weights !
 function orderCandidates(
   request: ParsedRequest,
   priors: readonly (Estimates | undefined)[],
+  forecasts: readonly Forecast[],
   random: Random,
 ): ScoredCandidates & { readonly assessments: readonly Assessment[] } {
   const { candidates, exploration } = request;
   const hasScores = priors.some(isModelScored);
-  const unsorted = assess(request, priors, hasScores, random);
+  const unsorted = assess(request, priors, forecasts, hasScores, random);
   const assessments = [...unsorted];
   const preferred = assessments.find(({ entry }) => entry.model === request.default_model);
   const isCustom = hasCustomScore(request);
@@ -164,13 +168,14 @@ function orderCandidates(
 function assess(
   request: ParsedRequest,
   priors: readonly (Estimates | undefined)[],
+  forecasts: readonly Forecast[],
   hasScores: boolean,
   random: Random,
 ): Assessment[] {
   const { task, candidates, weights = SUCCESS_ONLY, worth, exploration, deviations } = request;
   const positions = new Map(candidates.map((model, i) => [model, i]));
   const get = (key: string) => priors[positions.get(key.slice(0, key.lastIndexOf(':'))) ?? -1];
-  const costs = estimateCosts(request, priors);
+  const costs = estimateCosts(request, priors, forecasts);
   const qualities = estimateQualities(
     priors,
     costs.map(({ usdPerToken }) => usdPerToken),
@@ -188,6 +193,7 @@ function assess(
     const entry = ranked as RouteEntry;
     entry.health = 'healthy';
     entry.expected_cost_usd = costs[i].expectedUsd;
+    entry.expected_conversation_cost_usd = costs[i].conversationUsd;
     entry.expected_quality = hasScores ? qualities[i].mean : null;
     entry.expected_quality_sd = hasScores ? qualities[i].sd : null;
     const getUtility = (quality: number): number => reliability * quality - costs[i].relative;

@@ -4,7 +4,7 @@
  */
 import { type Random } from '@secagg/priors';
 import { joinKey } from '@secagg/schema';
-import { estimateCosts } from './cost';
+import { estimateListCosts } from './cost';
 import { type PublishedPriors } from './published-priors';
 import { estimateQualities } from './quality-beliefs';
 import { type ParsedRequest } from './schemas';
@@ -41,7 +41,7 @@ export function tabulateTrial(
 ): number[] {
   const { task, candidates, prices, prefer, answer_usd: answerUsd } = request;
   // The draw ignores the request's size. Otherwise some models would be scored mostly on long, difficult prompts.
-  const costs = estimateCosts(answerUsd === undefined ? { candidates, prices, prefer } : request, []);
+  const costs = estimateListCosts(answerUsd === undefined ? { candidates, prices, prefer } : request);
   const qualities = estimateQualities(
     candidates.map((model) => published.byKey.get(joinKey(resolveModel(model), task))),
     costs.map(({ usdPerToken }) => usdPerToken),

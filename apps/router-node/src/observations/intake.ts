@@ -8,6 +8,7 @@ import { type Aliases } from '../aliases';
 import { type BatchOutcome, MAX_BATCH, type RawBatch } from './messages';
 import { type IntakeLimits, type IntakeTables, RowAdder } from './row-adder';
 import { idsOfPlain, type IncomingRow, type RowOutcome } from './rows';
+import { readObservationUsage } from './token-usage';
 import { countValues } from './values';
 
 /** The size limit of one commit, which bounds how long other jobs wait behind it. */
@@ -122,7 +123,9 @@ export class Intake {
 const toIncomingRow = (observation: RewardObservation) =>
   ({
     kind: 'observation',
-    observation,
+    // A fallback was routed, so it must stay out of rounds.
+    observation: observation.fallback_of === undefined ? observation : { ...observation, ranking_id: 'private' },
+    call: { usage: readObservationUsage(observation) },
     ...(observation.id === undefined ? {} : { ids: idsOfPlain(observation.id) }),
   }) as const satisfies IncomingRow;
 

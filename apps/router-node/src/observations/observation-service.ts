@@ -239,6 +239,14 @@ export class ObservationService {
     return this.once('other', () => this.tables.usage.put(hours));
   }
 
+  loadCosts(): Promise<string | undefined> {
+    return this.once('other', () => this.tables.costs.read());
+  }
+
+  saveCosts(text: string): Promise<void> {
+    return this.once('other', () => this.tables.costs.put(text));
+  }
+
   learnRounds(change: RoundsChange): Promise<void> {
     return this.once('other', () => this.priorMaker.learn(change));
   }

@@ -1,6 +1,7 @@
 /** Reads request bodies as they stream in, holding only one chunk of each in memory. */
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { type CallOutcome } from '@secagg/routing';
+import { type BilledCall } from '@secagg/routing/internal';
 import { SecaggError } from '@secagg/schema';
 import { annotatePayload, annotateSpan } from '../routing/call-details';
 import { FeedbackCollector } from '../routing/feedback';
@@ -93,6 +94,7 @@ export class IngestSession {
   readonly feedback = new FeedbackCollector();
   private readonly pending: { readonly index: number; readonly row: IncomingRow }[] = [];
   private readonly localFailures: CallOutcome[] = [];
+  private readonly judgeCalls: BilledCall[] = [];
   private notes: ValueNotes[] = [];
 
   constructor(
@@ -109,7 +111,7 @@ export class IngestSession {
     try {
       for await (const rows of this.read(piece, end === 'whole')) {
         for (const row of rows) this.takeRow(row);
-        if (this.pending.length + this.localFailures.length > MAX_BATCH) await this.commit();
+        if (this.pending.length + this.localFailures.length + this.judgeCalls.length > MAX_BATCH) await this.commit();
       }
     } catch (error) {
       if (!(error instanceof SecaggError)) throw error;
@@ -131,6 +133,7 @@ export class IngestSession {
       const mapped = this.map(parsed.value);
       for (const row of Array.isArray(mapped) ? (mapped as readonly Row[]) : [mapped as Row]) {
         if (row.kind === 'skip' && row.localFailure) this.localFailures.push(row.localFailure);
+        if (row.kind === 'skip' && row.judgeCall) this.judgeCalls.push(row.judgeCall);
         if (row.kind === 'skip') this.answer.skip(row.reason);
         else this.pending.push({ index, row });
       }
@@ -142,6 +145,7 @@ export class IngestSession {
 
   private async commit(): Promise<void> {
     for (const failure of this.localFailures.splice(0)) this.feedback.addLocalFailure(failure);
+    for (const call of this.judgeCalls.splice(0)) this.feedback.addJudgeCall(call);
     while (this.pending.length > 0) {
       const rows = this.pending.splice(0, ROWS_PER_COMMIT);
       const incoming = rows.map(({ row }) => row);

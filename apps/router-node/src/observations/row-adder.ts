@@ -84,7 +84,7 @@ export class RowAdder {
       const earlyScore = ids && requests.takeScore(ids);
       const observation = earlyScore === undefined ? row.observation : { quality: earlyScore, ...row.observation };
       const key = signalKey(observation.model, observation.task);
-      const outputTokens = row.call?.outputTokens;
+      const outputTokens = row.call?.usage?.output;
       const added = statisticsOf(outputTokens ? { ...observation, output_tokens: outputTokens } : observation);
       const caller = hashCaller(row.call?.caller ?? observation.requester);
       const parts = statistics.get(key) ?? new Map<string, OwnStatistics>();

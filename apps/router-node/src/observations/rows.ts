@@ -1,5 +1,6 @@
 /** Defines the common row types that every ingest format is mapped to. */
 import { type AnsweredTurn, type CallOutcome } from '@secagg/routing';
+import { type BilledCall, type TokenUsage } from '@secagg/routing/internal';
 import { type RewardObservation, missingFieldMessage, SecaggError, withoutNulls } from '@secagg/schema';
 import { describeFirstIssue } from '@secagg/schema/internal';
 import { z } from 'zod';
@@ -54,6 +55,8 @@ interface SkippedRow {
   readonly reason: SkipReason;
   /** A failure that counts for model health at this node, but never for the fleet. */
   readonly localFailure?: CallOutcome;
+  /** A call to the judge, which counts only as spending. */
+  readonly judgeCall?: BilledCall;
 }
 
 export type Row = IncomingRow | SkippedRow;
@@ -197,6 +200,6 @@ export interface CallDetails extends Pick<
   'caller' | 'endedAtMs' | 'failure' | 'requestId' | 'firstContentMs'
 > {
   readonly answer?: AnsweredTurn | undefined;
-  /** The length of a successful answer. It is added to the node's own statistics. */
-  readonly outputTokens?: number | undefined;
+  /** A count is 0 if it is unknown. The length of a successful answer is added to the node's own statistics. */
+  readonly usage?: TokenUsage | undefined;
 }

@@ -117,6 +117,8 @@ export async function observationThread(
     publishedPriors: call('publishedPriors'),
     loadUsage: call('loadUsage'),
     saveUsage: call('saveUsage'),
+    loadCosts: call('loadCosts'),
+    saveCosts: call('saveCosts'),
     learnRounds: call('learnRounds'),
     priors: call('priors'),
     provisionalPriors: call('provisionalPriors'),

@@ -13,10 +13,11 @@ import {
 } from '../observations/fields';
 import { epochSeconds, readError, readName } from '../observations/litellm';
 import { type Names } from '../observations/names';
-import { readUsage } from '../observations/otlp/conventions';
+import { readSpanUsage } from '../observations/otlp/conventions';
 import { readAttributes } from '../observations/otlp/format';
 import { describeFailedSpan, type GenAiSettings } from '../observations/otlp/gen-ai';
 import { type Row, type SkipReason } from '../observations/rows';
+import { readPayloadUsage } from '../observations/token-usage';
 import { readCaller } from './caller';
 import { readFirstContentMs, readSilence } from './silence';
 
@@ -36,15 +37,15 @@ export function annotatePayload(row: Row, value: unknown, names: Names): Row {
   if (model === undefined || start === undefined || end === undefined) return row;
   const endedAtMs = end * 1000;
   const requestId = toRequestId(asObject(payload.secagg)?.request_id) ?? toRequestId(payload.litellm_call_id);
+  const usage = readPayloadUsage(payload);
   if (row.kind === 'observation' && row.observation.success) {
     const answer = readAnswer(payload, { model, caller, endedAtMs });
-    const outputTokens = readTokenCount(payload.completion_tokens);
     const firstContentMs = readFirstContentMs(payload, { start, end });
-    return { ...row, call: { caller, endedAtMs, answer, outputTokens, requestId, firstContentMs } };
+    return { ...row, call: { caller, endedAtMs, answer, usage, requestId, firstContentMs } };
   }
 
   const failure = isCooldown ? 'rate_limit' : findCause(readError(payload));
-  if (row.kind === 'observation') return { ...row, call: { caller, endedAtMs, failure } };
+  if (row.kind === 'observation') return { ...row, call: { caller, endedAtMs, failure, usage } };
   const callId = toRequestId(payload.id) ?? toRequestId(payload.litellm_call_id) ?? '';
   const isSilent = row.reason === 'client_gone';
   // A waiting call is reported repeatedly with later ends, and must count once.
@@ -69,14 +70,12 @@ export function annotateSpan(row: Row, value: unknown, settings: GenAiSettings):
   const [startedAtMs, endedAtMs] = [span.startTimeUnixNano, span.endTimeUnixNano].map(
     (nanoseconds) => (asNumber(nanoseconds) ?? NaN) / 1e6,
   );
-  if (row.kind === 'observation' && row.observation.success) {
-    const outputTokens = readTokenCount(readUsage(readAttributes(asList(span.attributes))).output);
-    return { ...row, call: { caller, endedAtMs, outputTokens } };
-  }
+  const usage = readSpanUsage(readAttributes(asList(span.attributes)));
+  if (row.kind === 'observation' && row.observation.success) return { ...row, call: { caller, endedAtMs, usage } };
 
   const { model, requester, error } = describeFailedSpan(span, settings);
   const failure = findCause(error);
-  if (row.kind === 'observation') return { ...row, call: { caller, endedAtMs, failure } };
+  if (row.kind === 'observation') return { ...row, call: { caller, endedAtMs, failure, usage } };
   if (model === undefined) return row;
   const id = `span:${toRequestId(formatSpanId(span.spanId))}:${model}:${startedAtMs}`;
   const outcome = { model, caller: caller ?? requester, failure, latencyMs: endedAtMs - startedAtMs, endedAtMs, id };
@@ -106,11 +105,6 @@ function readAnswer(payload: JsonObject, call: AnsweredTurn): AnsweredTurn | und
       .flatMap((id) => readId(id) ?? []),
   );
   return { ...call, session: readId(session), opening: readId(opening), responseIds, portableIds };
-}
-
-function readTokenCount(value: unknown): number | undefined {
-  const tokens = asNumber(value) ?? 0;
-  return tokens > 0 && tokens <= 1e9 ? tokens : undefined;
 }
 
 /** Accepts exactly the ids that `/v1/rank` accepts. */

@@ -3,11 +3,14 @@
  * travels to the main thread with the response. Nothing flows back, so routing state never affects what a round counts.
  */
 import { type AnsweredTurn, type CallOutcome, condenseOutcomes } from '@secagg/routing';
-import { type IncomingRow, type RowOutcome } from '../observations/rows';
+import { type BilledCall } from '@secagg/routing/internal';
+import { type IncomingRow, type ObservationRow, type RowOutcome } from '../observations/rows';
 
 export interface RoutingFeedback {
   readonly outcomes: readonly CallOutcome[];
   readonly answers: readonly AnsweredTurn[];
+  /** The routed calls that have a cost or tokens, and the calls to the judge. */
+  readonly calls: readonly BilledCall[];
   /** The number of quality scores, whether they came with an observation or separately. */
   readonly scores: number;
   /** The numbers of observations with and without a ranking id. */
@@ -17,12 +20,17 @@ export interface RoutingFeedback {
 export class FeedbackCollector {
   private outcomes: CallOutcome[] = [];
   private answers: AnsweredTurn[] = [];
+  private readonly calls: BilledCall[] = [];
   private scores = 0;
   private reports = { withId: 0, withoutId: 0 };
 
   /** Adds a failure that makes a model unusable at this gateway, but is not an observation for the fleet. */
   addLocalFailure(outcome: CallOutcome): void {
     this.outcomes.push(outcome);
+  }
+
+  addJudgeCall(call: BilledCall): void {
+    this.calls.push(call);
   }
 
   /** Adds rows that the store has processed, except those that it recognised as duplicates. */
@@ -35,6 +43,8 @@ export class FeedbackCollector {
       // A span of the same call may have been counted first, and spans do not identify conversations.
       if (call?.answer) this.answers.push(call.answer);
       if (observation.ranking_id !== undefined) this.reports.withId += 1;
+      const billed = toBilledCall(row, results[index] === 'duplicate');
+      if (billed) this.calls.push(billed);
       if (results[index] === 'duplicate') return;
       if (observation.ranking_id === undefined) this.reports.withoutId += 1;
       this.outcomes.push({
@@ -56,13 +66,29 @@ export class FeedbackCollector {
     const feedback = {
       outcomes: condenseOutcomes(this.outcomes),
       answers: this.answers,
+      calls: this.calls.splice(0),
       scores: this.scores,
       reports: this.reports,
     };
     [this.outcomes, this.answers, this.scores] = [[], [], 0];
     this.reports = { withId: 0, withoutId: 0 };
-    return feedback.outcomes.length + feedback.answers.length + feedback.scores + feedback.reports.withId > 0
+    return feedback.outcomes.length +
+      feedback.answers.length +
+      feedback.calls.length +
+      feedback.scores +
+      feedback.reports.withId >
+      0
       ? { feedback }
       : {};
   }
+}
+
+function toBilledCall({ observation, call }: ObservationRow, isRepeated: boolean): BilledCall | undefined {
+  const { model, success, cost_usd: costUsd, fallback_of: rankingId = observation.ranking_id } = observation;
+  const usage = call?.usage?.input ? call.usage : undefined;
+  // Providers charge for a failed call only if it produced something.
+  const isBilled = success ? costUsd !== undefined || usage : costUsd || usage?.output;
+  return rankingId !== undefined && isBilled
+    ? { kind: 'answer', rankingId, model, costUsd, usage, isRepeated }
+    : undefined;
 }

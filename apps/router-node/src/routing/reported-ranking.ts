@@ -1,5 +1,5 @@
 /** Copies the ranking id of a LiteLLM payload or a span into its observation. */
-import { asList, asObject, asText } from '../observations/fields';
+import { asList, asNumber, asObject, asText } from '../observations/fields';
 import { withMetadataPrefixes } from '../observations/otlp/conventions';
 import { readAttributes } from '../observations/otlp/format';
 import { type Row } from '../observations/rows';
@@ -11,11 +11,20 @@ const ATTRIBUTES: ReadonlySet<unknown> = new Set([...ID_ATTRIBUTES, SPEND_LOGS_A
 /** LiteLLM formats the attribute as a Python dictionary. A value that is not a plain string matches without a group. */
 const SPEND_LOGS_ENTRY = new RegExp(`["']${SPEND_LOGS_FIELD}["']: ?(?:["']([\\w-]{1,256})["'])?`);
 const PRIVATE = 'private';
+const MAX_COST_USD = 1e6;
+/** The hook reports the cost of its judge under this call type, which nodes of earlier releases skip. */
+const JUDGE_CALL_TYPE = 'secagg_judge';
 
 export function addPayloadRankingId(row: Row, value: unknown): Row {
-  const { secagg, metadata } = asObject(value) ?? {};
+  const { secagg, metadata, call_type: type, model, response_cost: cost } = asObject(value) ?? {};
+  const { ranking_id: id, fallback_of: fallbackOf } = asObject(secagg) ?? {};
+  if (row.kind === 'skip' && type === JUDGE_CALL_TYPE) {
+    const costUsd = asNumber(cost) ?? NaN;
+    const judgeCall = { kind: 'judge', rankingId: toId(id), model: toId(model), costUsd } as const;
+    return costUsd >= 0 && costUsd <= MAX_COST_USD ? { ...row, judgeCall } : row;
+  }
   const spendLogs = asObject(asObject(metadata)?.spend_logs_metadata);
-  return withRankingId(row, asObject(secagg)?.ranking_id ?? spendLogs?.[SPEND_LOGS_FIELD]);
+  return withRankingId(row, id ?? spendLogs?.[SPEND_LOGS_FIELD], asText(fallbackOf));
 }
 
 export function addSpanRankingId(row: Row, span: unknown): Row {
@@ -29,8 +38,10 @@ export function addSpanRankingId(row: Row, span: unknown): Row {
 }
 
 /** An unusable id still shows that the request was routed, so the request must stay out of rounds. */
-function withRankingId(row: Row, id: unknown): Row {
+const toId = (id: unknown): string => (typeof id === 'string' && id.length <= 256 ? id : PRIVATE);
+
+function withRankingId(row: Row, id: unknown, fallbackOf?: string): Row {
   if (row.kind !== 'observation' || id === undefined || id === null) return row;
-  const rankingId = typeof id === 'string' && id.length <= 256 ? id : PRIVATE;
-  return { ...row, observation: { ...row.observation, ranking_id: rankingId } };
+  const ids = { ranking_id: toId(id), ...(fallbackOf && { fallback_of: toId(fallbackOf) }) };
+  return { ...row, observation: { ...row.observation, ...ids } };
 }

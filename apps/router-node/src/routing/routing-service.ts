@@ -8,6 +8,7 @@ import {
   RoutingPipeline,
   type RoutingStatus,
 } from '@secagg/routing';
+import { BillLedger } from '@secagg/routing/internal';
 import { joinKey } from '@secagg/schema';
 import { type PriorCache } from '../beliefs/prior-cache';
 import { type Node } from '../node';
@@ -17,6 +18,7 @@ import { type RequesterHash, requesterHash } from '../store/row-seal';
 import { type RoutingFeedback } from './feedback';
 import { RankingCoverage } from './ranking-coverage';
 import { RankingIds } from '../store/ranking-ids';
+import { saveCostsRegularly } from './saved-costs';
 import { drawUniform } from './secret-random';
 import { UsageService } from './usage-service';
 
@@ -29,13 +31,17 @@ export class RoutingService {
   readonly coverage: RankingCoverage;
   private readonly rankingIds: RankingIds;
   private readonly pipeline: RoutingPipeline;
+  private readonly bills: BillLedger;
   private readonly hashCaller: RequesterHash;
   private pendingRemovals: OutageFailures[] = [];
 
   constructor(
     private readonly node: Pick<Node, 'config' | 'aliases' | 'log' | 'now' | 'random' | 'context'>,
     private readonly priors: Pick<PriorCache, 'current' | 'forTrial' | 'findPriors' | 'changed' | 'callers'>,
-    private readonly store: Pick<ObservationStore, 'addEligible' | 'removeOutageFailures' | 'loadUsage' | 'saveUsage'>,
+    private readonly store: Pick<
+      ObservationStore,
+      'addEligible' | 'removeOutageFailures' | 'loadUsage' | 'saveUsage' | 'loadCosts' | 'saveCosts'
+    >,
   ) {
     this.usage = new UsageService(store, node.now, node.log);
     this.coverage = new RankingCoverage(node.now);
@@ -43,9 +49,12 @@ export class RoutingService {
     this.hashCaller = requesterHash(node.context.identity.secretKey);
     // The key is never persisted, because the tables that it protects exist only in memory.
     const key = createSecretKey(node.random(32));
+    const hash = (text: string) => createHmac('sha256', key).update(text).digest().toString('base64', 0, HASH_BYTES);
+    const resolveModel = (model: string) => node.aliases.model(model);
+    this.bills = new BillLedger({ hash, hashCaller: this.hashCaller, resolveModel });
     this.pipeline = new RoutingPipeline({
-      hash: (text) => createHmac('sha256', key).update(text).digest().toString('base64', 0, HASH_BYTES),
-      resolveModel: (model) => node.aliases.model(model),
+      hash,
+      resolveModel,
       affinityTtlHours: node.config.affinityTtlHours,
       affinityEntries: node.config.affinityEntries,
       scoredShare: node.config.scoredShare,
@@ -62,7 +71,9 @@ export class RoutingService {
       (await this.priors.findPriors(
         request.candidates.map((model) => aliasedKey(aliases, joinKey(model, request.task))),
       ));
-    const context = { priors, nowMs: now(), random: drawUniform };
+    const nowMs = now();
+    const quote = this.bills.quote(request, (model) => priors.get(joinKey(aliases.model(model), request.task)), nowMs);
+    const context = { priors, nowMs, random: drawUniform, forecasts: quote.forecasts };
     const { answer, isEligible, trialCoin, draw } = this.pipeline.decide(request, context, this.priors.forTrial);
     if (request.taken !== undefined) return answer;
     this.usage.addDecision(answer, request.default_model);
@@ -71,12 +82,12 @@ export class RoutingService {
     // This call fails only if the store has stopped, and then the node exits anyway.
     if (isEligible) this.store.addEligible().catch(() => undefined);
     // The store's thread compares this time with the system clock.
-    return Object.assign(answer, {
-      ranking_id: this.rankingIds.create(aliases.model(answer.best), trialCoin, Date.now(), comparison),
-    });
+    const rankingId = this.rankingIds.create(aliases.model(answer.best), trialCoin, Date.now(), comparison);
+    quote.accept(rankingId, answer.best);
+    return Object.assign(answer, { ranking_id: rankingId });
   }
 
-  learn({ outcomes, answers, scores, reports }: RoutingFeedback): void {
+  learn({ outcomes, answers, calls, scores, reports }: RoutingFeedback): void {
     const nowMs = this.node.now();
     const { current, callers } = this.priors;
     const findCallerPriors = (caller: string) => current && callers.selectForReport(current, this.hashCaller(caller));
@@ -87,8 +98,13 @@ export class RoutingService {
     );
     this.pipeline.record(keyed, { priors: current?.index ?? NO_PRIORS, nowMs }, findCallerPriors);
     for (const answer of answers) this.pipeline.recordAnswer(answer, nowMs);
+    for (const call of calls) this.bills.settle(call, nowMs);
     this.usage.addScores(scores);
     this.coverage.addReports(reports);
+  }
+
+  saveCosts(signal: AbortSignal): Promise<void> {
+    return saveCostsRegularly(this.bills.profiles, this.store, this.node.log, signal);
   }
 
   getStatus(): RoutingStatus {

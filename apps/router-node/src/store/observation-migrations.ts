@@ -190,4 +190,8 @@ export const observationMigrations: readonly Migration[] = [
       CREATE INDEX compared_request_by_observation ON compared_request (observation);
       CREATE INDEX compared_request_by_age ON compared_request (ranked_at_ms);
     `,
+  `
+      -- What the node has learned from bills.
+      CREATE TABLE cost_profiles (id INTEGER PRIMARY KEY CHECK (id = 1), body TEXT NOT NULL);
+    `,
 ].map((sql, before) => ({ number: before + 1, sql }));

@@ -15,6 +15,7 @@ import { OwnRequests } from './own-requests';
 import { AcceptedBatches, ReportedRequests } from './reported-requests';
 import { Reservoir } from './reservoir';
 import { RoutedRequests } from './routed-requests';
+import { CostProfileTable } from './cost-profiles';
 import { RoutingUsageTable } from './routing-usage';
 import { openRowSeal, type RequesterHash, type RowSealOptions } from './row-seal';
 import { TrialTable } from './trial';
@@ -66,6 +67,7 @@ export function openObservationTables({ dataDir, cluster = '', hash, groupAccess
       ownKeyLimit: new OwnKeyLimit(database, own, catalogue),
       requests,
       own,
+      costs: new CostProfileTable(database, sealed),
       usage: new RoutingUsageTable(database, sealed),
       renaming: (rules: AliasRules) => new Renaming(database, observations, requests, own, rules),
       transaction: <T>(work: () => T): T => database.transaction(work),

@@ -57,7 +57,7 @@ export class ObservationTable {
   }
 
   rowOf(
-    { requester, id: _name, ranking_id: _ranking, ...held }: RewardObservation,
+    { requester, id: _name, ranking_id: _ranking, fallback_of: _fallback, ...held }: RewardObservation,
     draw = this.draw(),
   ): ObservationRow {
     return {

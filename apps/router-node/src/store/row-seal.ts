@@ -21,6 +21,7 @@ const SEALED_TABLES = [
   'own_requests',
   'own_part',
   'routing_usage',
+  'cost_profiles',
   'compared_request',
 ] as const;
 type SealedTable = (typeof SEALED_TABLES)[number];

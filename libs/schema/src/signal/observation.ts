@@ -27,6 +27,11 @@ export const RewardObservation = z
     tokens: wholeNumber(0, 1e9).optional(),
     /** The length of the answer, including reasoning. It is used to predict costs, and never leaves the node. */
     output_tokens: wholeNumber(0, 1e9).optional(),
+    /** The parts of the prompt that the provider read from its cache and wrote to it. They never leave the node. */
+    cache_read_tokens: wholeNumber(0, 1e9).optional(),
+    cache_write_tokens: wholeNumber(0, 1e9).optional(),
+    /** The part of the answer that was reasoning. It never leaves the node. */
+    reasoning_tokens: wholeNumber(0, 1e9).optional(),
     /**
      * Identifies the end user, in 1 to 256 characters. It is used only to limit each requester's requests per round.
      * The node hashes it on arrival, and never stores or sends the original.
@@ -42,6 +47,8 @@ export const RewardObservation = z
      * Such a request enters a round only if the node drew it for the trial. Omit it if the caller named the model.
      */
     ranking_id: z.string().min(1).max(256).optional(),
+    /** For a fallback: the id of the ranking to which its cost belongs. It implies the `ranking_id` `private`. */
+    fallback_of: z.string().min(1).max(256).optional(),
   })
   .refine((observation) => observation.model.length + 1 + observation.task.length <= MAX_KEY_LENGTH, {
     error: `the key model:task must not exceed ${MAX_KEY_LENGTH} characters`,

@@ -2,8 +2,10 @@
  * The attribute names of model calls in OpenTelemetry's current and earlier conventions, LiteLLM, OpenInference,
  * OpenLLMetry, the Vercel AI SDK and Langfuse.
  */
+import { type TokenUsage } from '@secagg/routing/internal';
 import { asNumber, asObject } from '../fields';
 import { isCallType } from '../litellm';
+import { readUsageDetails, toTokenUsage } from '../token-usage';
 import { type Attributes, findScalar, readStructure } from './format';
 
 /** In each list, the first attribute that the span has is used. */
@@ -32,7 +34,28 @@ export const NAMES = {
     'llm.token_count.completion',
     'ai.usage.outputTokens',
   ],
-  reasoning: ['gen_ai.usage.reasoning.output_tokens', 'gen_ai.usage.reasoning_tokens'],
+  cacheRead: [
+    'gen_ai.usage.cache_read.input_tokens',
+    'gen_ai.usage.cache_read_input_tokens',
+    'llm.token_count.prompt_details.cache_read',
+    'ai.usage.inputTokenDetails.cacheReadTokens',
+    'ai.usage.cachedInputTokens',
+  ],
+  cacheWrite: [
+    'gen_ai.usage.cache_creation.input_tokens',
+    'gen_ai.usage.cache_write.input_tokens',
+    'gen_ai.usage.cache_creation_input_tokens',
+    'llm.token_count.prompt_details.cache_write',
+    'ai.usage.inputTokenDetails.cacheWriteTokens',
+  ],
+  reasoning: [
+    'gen_ai.usage.reasoning.output_tokens',
+    'gen_ai.usage.reasoning_tokens',
+    'llm.usage.reasoning_tokens',
+    'llm.token_count.completion_details.reasoning',
+    'ai.usage.outputTokenDetails.reasoningTokens',
+    'ai.usage.reasoningTokens',
+  ],
   tokens: ['gen_ai.usage.total_tokens', 'llm.usage.total_tokens', 'llm.token_count.total'],
   requester: ['litellm.end_user.id', 'metadata.user_api_key_end_user_id'],
   key: ['metadata.user_api_key_hash'],
@@ -89,4 +112,27 @@ export function readUsage(attributes: Attributes): Usage {
       asNumber(langfuseCost.total) ??
       sum(asNumber(langfuseCost.input), asNumber(langfuseCost.output)),
   };
+}
+
+/** Returns the counts that determine the price of a call. */
+export function readSpanUsage(attributes: Attributes): TokenUsage {
+  const { input, output, tokens } = readUsage(attributes);
+  const langfuse = asObject(readStructure(attributes, 'langfuse.observation.usage_details')) ?? {};
+  const details = readUsageDetails(langfuse);
+  const cacheRead =
+    findScalar(attributes, NAMES.cacheRead) ?? langfuse.input_cached_tokens ?? langfuse.input_cache_read;
+  const cacheWrite = findScalar(attributes, NAMES.cacheWrite) ?? langfuse.input_cache_creation;
+  const reasoning =
+    findScalar(attributes, NAMES.reasoning) ?? langfuse.output_reasoning_tokens ?? langfuse.output_reasoning;
+  const parts = {
+    cacheRead: cacheRead ?? details.cacheRead,
+    cacheWrite: cacheWrite ?? details.cacheWrite,
+    reasoning: reasoning ?? details.reasoning,
+  };
+  // In Langfuse's own format, every token is in exactly one count.
+  const isDisjoint = langfuse.input !== undefined && findScalar(attributes, NAMES.input) === undefined;
+  const total = isDisjoint
+    ? [input, output, ...Object.values(parts)].reduce((sum: number, count) => sum + (asNumber(count) ?? 0), 0)
+    : (findScalar(attributes, NAMES.tokens) ?? tokens);
+  return toTokenUsage({ input, output, total, ...parts });
 }

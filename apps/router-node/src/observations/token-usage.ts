@@ -1,0 +1,50 @@
+/** Reconciles the token counts of a call, because reporters disagree on whether totals include their parts. */
+import { type TokenUsage } from '@secagg/routing/internal';
+import { type RewardObservation } from '@secagg/schema';
+import { asNumber, asObject, type JsonObject } from './fields';
+
+type ReportedTokens = Partial<Record<keyof TokenUsage | 'reasoning' | 'total', unknown>>;
+
+function readCount(value: unknown): number {
+  const count = asNumber(value) ?? 0;
+  return count > 0 && count <= 1e9 ? count : 0;
+}
+
+/** A count that is missing or impossible becomes 0. */
+export function toTokenUsage(reported: ReportedTokens): TokenUsage {
+  const { input: prompt, output: answer, cacheRead: read, cacheWrite: write } = reported;
+  const counts = [prompt, answer, read, write, reported.reasoning, reported.total].map(readCount);
+  const [input, output, cacheRead, cacheWrite, reasoning, total] = counts;
+  const [cached, unexplained] = [cacheRead + cacheWrite, total - input - output];
+  // Anthropic's own count of the input excludes the cache. Some providers count reasoning only in the total.
+  const wholeInput =
+    cached > input || unexplained >= cached + reasoning || unexplained === cached ? input + cached : input;
+  const wholeOutput = Math.max(reasoning > output ? output + reasoning : output, input > 0 ? total - wholeInput : 0);
+  return { input: wholeInput, output: wholeOutput, cacheRead, cacheWrite };
+}
+
+/** Reads the details of a usage object in the format of OpenAI's chat or Responses API, or of Anthropic's API. */
+export function readUsageDetails(usage: JsonObject): ReportedTokens {
+  const input = asObject(usage.prompt_tokens_details ?? usage.input_tokens_details);
+  const output = asObject(usage.completion_tokens_details ?? usage.output_tokens_details);
+  return {
+    cacheRead: usage.cache_read_input_tokens || input?.cached_tokens,
+    cacheWrite: usage.cache_creation_input_tokens || input?.cache_creation_tokens,
+    reasoning: output?.reasoning_tokens,
+  };
+}
+
+export function readPayloadUsage(payload: JsonObject): TokenUsage {
+  const usage = asObject(asObject(payload.metadata)?.usage_object) ?? asObject(asObject(payload.response)?.usage);
+  const { prompt_tokens: input, completion_tokens: output, total_tokens: total } = payload;
+  return toTokenUsage({ input, output, total, ...readUsageDetails(usage ?? {}) });
+}
+
+/** The size of the prompt is known only if the observation has both the total and the length of the answer. */
+export function readObservationUsage(observation: RewardObservation): TokenUsage | undefined {
+  const { tokens = 0, output_tokens: output, reasoning_tokens: reasoning = 0 } = observation;
+  if (output === undefined) return undefined;
+  const { cache_read_tokens: cacheRead, cache_write_tokens: cacheWrite } = observation;
+  const wholeOutput = reasoning > output ? output + reasoning : output;
+  return toTokenUsage({ input: tokens - wholeOutput, output: wholeOutput, cacheRead, cacheWrite });
+}

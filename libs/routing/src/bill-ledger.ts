@@ -1,0 +1,173 @@
+/**
+ * Links reported calls to their rankings, in order to learn from their bills and to compare them with the default
+ * model (docs/costs.md). Everything here is private state, which must not influence the trial.
+ */
+import { type Prior } from '@secagg/priors';
+import { type KeyedHash } from './affinity';
+import { BoundedMap } from './bounded-map';
+import {
+  ASSUMED_TOKENS,
+  type CandidateCost,
+  estimateCosts,
+  findListPrice,
+  type Forecast,
+  forecastFromPrior,
+} from './cost';
+import { CostProfiles, identifyTraffic } from './cost-profiles';
+import { CACHE_TTL_MS } from './detour';
+import { FairMap } from './fair-map';
+import { getOwnEstimates } from './fleet-advice';
+import { applyPrice, type TokenUsage } from './prices';
+import {
+  type ConversationCosts,
+  estimateDefaultCost,
+  learnFromCall,
+  type Offer,
+  type RankedRequest,
+  selectRead,
+} from './ranked-request';
+import { type ParsedRequest, type Price } from './schemas';
+
+/** A call that was made because of a ranking. */
+export interface BilledCall {
+  readonly rankingId: string;
+  /** The name under which the model's outcomes are counted. */
+  readonly model: string;
+  readonly kind: 'answer' | 'judge';
+  readonly costUsd?: number | undefined;
+  readonly usage?: TokenUsage | undefined;
+  /** True if the call was reported before, possibly without its ranking id. */
+  readonly isRepeated?: boolean | undefined;
+}
+
+export interface Bill extends Pick<BilledCall, 'rankingId' | 'model' | 'kind'> {
+  /** The reported cost, or else the price of the reported tokens. Undefined if the model has no price. */
+  readonly billedUsd: number | undefined;
+  /**
+   * What the default model would have billed instead. It is 0 for the judge, and for a fallback after a billed call.
+   * Undefined if the ranking is unknown or has no default model with a price.
+   */
+  readonly defaultUsd: number | undefined;
+  /** For the first bill of a ranking: `expectedUsd` of the chosen model, and `warmUsd` of the default model. */
+  readonly replaces?: { readonly usd: number | null; readonly defaultUsd: number | null } | undefined;
+}
+
+/** The expected costs of one request. */
+export interface Quote {
+  /** Both lists begin with the candidates, in order. A default model that is not a candidate follows them. */
+  readonly forecasts: readonly Forecast[];
+  readonly costs: readonly CandidateCost[];
+  readonly defaultCost: CandidateCost | undefined;
+  /** Records the choice, so that `settle` recognises its calls. */
+  accept(rankingId: string, chosen: string): void;
+}
+
+export interface BillLedgerOptions {
+  /** Hashes conversation ids. */
+  readonly hash: KeyedHash;
+  /** Hashes caller ids, with a key that survives a restart. */
+  readonly hashCaller: KeyedHash;
+  readonly resolveModel: (candidate: string) => string;
+}
+
+/** At least half of each number is retained. */
+const MAX_RANKINGS = 20_000;
+const MAX_CONVERSATIONS = 20_000;
+const MAX_MODEL_ENTRIES = 10_000;
+/** First prompts below, between and above these sizes are different kinds of traffic. Providers cache from 1,024. */
+const SIZE_LIMITS = [1024, 16_384, 131_072];
+/** Cannot be the name of a model. */
+const JUDGE = '';
+
+export class BillLedger {
+  readonly profiles = new CostProfiles();
+  private readonly rankings = new BoundedMap<RankedRequest>(MAX_RANKINGS);
+  private readonly conversations = new FairMap<ConversationCosts>(MAX_CONVERSATIONS);
+  /** When each task and each model–task pair last had a request. */
+  private readonly usedAtMs = new BoundedMap<number>(MAX_MODEL_ENTRIES);
+  /** The latest list price of each model, for fallbacks. */
+  private readonly prices = new BoundedMap<Price>(MAX_MODEL_ENTRIES);
+
+  constructor(private readonly options: BillLedgerOptions) {}
+
+  quote(request: ParsedRequest, findPrior: (candidate: string) => Prior | undefined, nowMs: number): Quote {
+    const { task, caller, default_model: defaultModel, input_tokens: estimate = ASSUMED_TOKENS } = request;
+    const owner = caller === undefined ? undefined : this.options.hashCaller(caller);
+    const { key, isFirstTurn, ongoing } = this.findConversation(request);
+    const sizeClass = SIZE_LIMITS.filter((limit) => estimate >= limit).length;
+    const traffic = ongoing?.traffic ?? identifyTraffic(owner, `${sizeClass}:${task}`);
+    const isRecent = (name: string): boolean => nowMs - (this.usedAtMs.get(name) ?? -Infinity) < CACHE_TTL_MS;
+    const isWarm = (model: string): boolean =>
+      isFirstTurn ? isRecent(`${model}:${task}`) : (ongoing?.latestModel ?? model) === model;
+    const isActive = !isFirstTurn || isRecent(task);
+
+    this.profiles.refresh(nowMs);
+    const names = [...new Set([...request.candidates, defaultModel ?? request.candidates[0]])];
+    const [models, priors] = [names.map(this.options.resolveModel), names.map(findPrior)];
+    const forecasts = models.map((model, i): Forecast => {
+      const price = findListPrice(request, names[i]);
+      if (price) this.prices.set(model, price);
+      const profile = this.profiles.find(traffic, model) ?? forecastFromPrior(price, priors[i]).profile;
+      const [read, warmRead] = [isWarm(model), isActive].map((warm) => profile[selectRead(isFirstTurn, warm)]);
+      return { profile, isFirstTurn, read, warmRead };
+    });
+    const costs = estimateCosts({ ...request, candidates: names }, priors.map(getOwnEstimates), forecasts);
+    const describe = (name: string, amount: 'expectedUsd' | 'warmUsd'): Offer => {
+      const i = names.indexOf(name);
+      const { price, outputTokens, [amount]: usd } = costs[i];
+      return { model: models[i], price, isListed: findListPrice(request, name) !== undefined, outputTokens, usd };
+    };
+
+    const accept = (rankingId: string, name: string): void => {
+      const chosen = describe(name, 'expectedUsd');
+      const conversation = isFirstTurn ? { owner, traffic, estimate, latestModel: chosen.model, turns: 0 } : ongoing;
+      this.rankings.set(rankingId, {
+        ...{ traffic, estimate, isFirstTurn, isActive, conversation, chosen, billed: [] },
+        isWarm: isWarm(chosen.model),
+        baseline: defaultModel === undefined ? undefined : describe(defaultModel, 'warmUsd'),
+      });
+      this.usedAtMs.set(task, nowMs);
+      this.usedAtMs.set(`${chosen.model}:${task}`, nowMs);
+      if (!conversation || key === undefined) return;
+      conversation.latestModel = chosen.model;
+      this.conversations.set(key, conversation);
+    };
+    return { forecasts, costs, defaultCost: costs[names.indexOf(defaultModel as string)], accept };
+  }
+
+  /** Learns from a call, and returns its bill. Returns undefined if the call has been counted already. */
+  settle(call: BilledCall, nowMs: number): Bill | undefined {
+    const { rankingId, model, kind, costUsd, usage } = call;
+    const ranked = this.rankings.get(rankingId);
+    const payee = kind === 'judge' ? JUDGE : model;
+    const isKnown = ranked?.billed.includes(payee) === true;
+    // A ranking has at most one call to the judge.
+    if (isKnown ? call.isRepeated || kind === 'judge' : call.isRepeated && !ranked) return undefined;
+    const [firstAnswer] = ranked?.billed.filter((name) => name !== JUDGE) ?? [];
+    if (!isKnown) ranked?.billed.push(payee);
+    if (kind === 'judge') return { rankingId, model, kind, billedUsd: costUsd, defaultUsd: 0 };
+
+    const offer = model === ranked?.chosen.model ? ranked.chosen : undefined;
+    const listPrice = offer ? (offer.isListed ? offer.price : undefined) : this.prices.get(model);
+    const price = listPrice ?? offer?.price;
+    const correction = (ranked && this.profiles.find(ranked.traffic, model)?.correction) ?? 1;
+    const billedUsd = costUsd ?? (price && usage && correction * applyPrice(price, usage));
+    if (!ranked) return { rankingId, model, kind, billedUsd, defaultUsd: undefined };
+
+    const { chosen, baseline } = ranked;
+    const estimatedUsd = model === baseline?.model ? billedUsd : estimateDefaultCost(this.profiles, ranked, call);
+    learnFromCall(this.profiles, ranked, call, listPrice, nowMs);
+    const defaultUsd = estimatedUsd !== undefined && (firstAnswer ?? model) !== model ? 0 : estimatedUsd;
+    const replaces = firstAnswer === undefined ? { usd: chosen.usd, defaultUsd: baseline?.usd ?? null } : undefined;
+    return { rankingId, model, kind, billedUsd, defaultUsd, replaces };
+  }
+
+  private findConversation({ caller, conversation = {} }: ParsedRequest) {
+    const { session, opening, continues = [], first_turn: isFirst } = conversation;
+    const id = session ?? opening;
+    const key = id === undefined ? undefined : this.options.hash(JSON.stringify([caller ?? null, id]));
+    // Every request of a session stays on its model, but a repeated opening begins a new conversation.
+    const ongoing = key === undefined || (isFirst && session === undefined) ? undefined : this.conversations.get(key);
+    return { key, ongoing, isFirstTurn: !ongoing && isFirst !== false && continues.length === 0 };
+  }
+}

@@ -1,0 +1,195 @@
+/** Learns how each caller's traffic uses each model: prompt sizes, the cache, conversations and deviations in price. */
+import { z } from 'zod';
+import { blend, pool, type Pooled, type PoolingRule, type Traffic } from './cost-pooling';
+import { FairMap } from './fair-map';
+
+const FULL_CALLS = 5;
+/** Conversations differ much more from each other than calls do. */
+const FULL_CONVERSATIONS = 20;
+
+const RULES = {
+  /** The billed size of a first or later prompt, relative to the gateway's estimate. */
+  firstInput: { assumed: 1, fullCount: FULL_CALLS },
+  laterInput: { assumed: 1, fullCount: FULL_CALLS },
+  /** The share of a first or later prompt that is read from the cache, if the model answered the preceding requests. */
+  firstRead: { assumed: 0, fullCount: FULL_CALLS },
+  laterRead: { assumed: 0, fullCount: FULL_CALLS },
+  /** The same share if it did not. */
+  coldRead: { assumed: 0, fullCount: FULL_CALLS },
+  /** The share of the rest of the prompt that is written to the cache. */
+  write: { assumed: 0, fullCount: FULL_CALLS },
+  /** The bill, relative to the list price of the same tokens. */
+  correction: { assumed: 1, fullCount: FULL_CALLS, isOfModel: true },
+  /** The list price of later turns, relative to their price without tiers. */
+  tierMarkup: { assumed: 1, fullCount: FULL_CALLS, isOfModel: true },
+  /** Totals over the later turns of a conversation: their number, prompt tokens beyond the first prompt, and output. */
+  turns: { assumed: 0, fullCount: FULL_CONVERSATIONS },
+  growth: { assumed: 0, fullCount: FULL_CONVERSATIONS },
+  laterOutput: { assumed: 0, fullCount: FULL_CONVERSATIONS },
+} as const satisfies Record<string, PoolingRule>;
+
+type Quantity = keyof typeof RULES;
+type ConversationQuantity = 'turns' | 'growth' | 'laterOutput';
+export type CallQuantity = Exclude<Quantity, ConversationQuantity>;
+export type Profile = Readonly<Record<Quantity, number>>;
+
+const QUANTITIES = Object.keys(RULES) as Quantity[];
+export const DEFAULT_PROFILE = Object.fromEntries(QUANTITIES.map((name) => [name, RULES[name].assumed])) as Profile;
+
+/** At least half of this many combinations of traffic and model are retained. */
+const MAX_CELLS = 2000;
+const HALF_LIFE_MS = 7 * 86_400_000;
+/** A mean over calls follows about this many of the latest, so that it adapts quickly to a new price or prompt. */
+const CALL_WINDOW = 100;
+/** One call counts as at most this multiple of the current estimate. */
+const MAX_SURPRISE = 4;
+/** The busiest caller is not bounded until the others have this many calls, so that test calls are harmless. */
+const MIN_OTHER_CALLS = 10;
+/** Pooling takes time in proportion to the number of cells. For each cell, it waits this long or for this many calls. */
+const POOL_AFTER = { ms: 20, calls: 20 };
+
+const amount = z.number().min(0);
+const cellSchema = z.object({
+  owner: z.string().optional(),
+  kind: z.string(),
+  model: z.string(),
+  /** The time at which the weights were last reduced for age. */
+  atMs: z.number(),
+  /** For each quantity: the weighted sum, the total weight and the number of measurements. */
+  totals: z.record(z.string(), z.tuple([amount, amount, amount])),
+});
+type Cell = z.infer<typeof cellSchema> & { readonly owner: string | undefined };
+
+export const identifyTraffic = (owner: string | undefined, kind: string): Traffic => ({
+  owner,
+  kind,
+  key: `${owner ?? ''}\n${kind}`,
+});
+
+export class CostProfiles {
+  private readonly cells = new FairMap<Cell>(MAX_CELLS);
+  private pooled: Partial<Record<Quantity, Pooled>> = {};
+  private pooledAtMs = -Infinity;
+  private unpooledCalls = 0;
+  private knownModels = new Set<string>();
+
+  /** Returns the profile, or undefined if there are no measurements of the model or of this kind of traffic. */
+  find(traffic: Traffic, model: string): Profile | undefined {
+    const cell = this.cells.get(`${traffic.key}\n${model}`);
+    if (!cell && !this.knownModels.has(model) && !this.pooled.firstInput?.byKind.has(traffic.kind)) return undefined;
+    const profile = { ...DEFAULT_PROFILE };
+    for (const name of QUANTITIES) profile[name] = this.estimate(name, traffic, model, cell);
+    return profile;
+  }
+
+  /** @param weight the relative importance of the call, such as the size of its prompt */
+  addCall(
+    traffic: Traffic,
+    model: string,
+    values: Partial<Record<CallQuantity, number>>,
+    weight: number,
+    nowMs: number,
+  ): void {
+    const cell = this.useCell(traffic, model, nowMs);
+    for (const [name, value] of Object.entries(values) as [CallQuantity, number][]) {
+      if (!Number.isFinite(value)) continue;
+      const limit = MAX_SURPRISE * Math.max(1, this.estimate(name, traffic, model, cell));
+      const totals = add(cell, name, weight * Math.min(value, limit), weight, 1);
+      if (totals[2] > CALL_WINDOW) scale(totals, CALL_WINDOW / totals[2]);
+    }
+    this.unpooledCalls += 1;
+  }
+
+  /** Adds a first turn (`started` is 1, and the values are 0) or a later turn (`started` is 0). */
+  addTurn(
+    traffic: Traffic,
+    model: string,
+    values: Record<ConversationQuantity, number>,
+    started: number,
+    nowMs: number,
+  ): void {
+    const cell = this.useCell(traffic, model, nowMs);
+    for (const [name, value] of Object.entries(values)) add(cell, name, value, started, started);
+  }
+
+  /** Updates what the cells share with each other, if that is due. */
+  refresh(nowMs: number): void {
+    const { size } = this.cells;
+    const isDue =
+      Math.abs(nowMs - this.pooledAtMs) >= POOL_AFTER.ms * size || this.unpooledCalls >= POOL_AFTER.calls * size;
+    if (this.unpooledCalls === 0 || !isDue) return;
+    [this.pooledAtMs, this.unpooledCalls] = [nowMs, 0];
+    const cells = this.cells.values().map((cell) => ({ cell, traffic: identifyTraffic(cell.owner, cell.kind) }));
+    for (const { cell } of cells) age(cell, nowMs);
+    this.knownModels = new Set(cells.map(({ cell }) => cell.model));
+    const exempt = findSoleCaller(cells.map(({ cell }) => cell));
+    for (const name of QUANTITIES) {
+      const measurements = cells.flatMap(({ cell: { model, totals }, traffic }) => {
+        const [sum, weight, count] = totals[name] ?? [];
+        return weight > 0 ? { traffic, model, mean: sum / weight, count } : [];
+      });
+      this.pooled[name] = pool(measurements, RULES[name], (owner) => owner !== undefined && owner !== exempt);
+    }
+  }
+
+  serialize(): string {
+    return JSON.stringify(this.cells.values());
+  }
+
+  /** Replaces cells with those that an earlier process serialised. Unreadable cells are learned again. */
+  restore(text: string): void {
+    for (const cell of z.array(cellSchema).safeParse(JSON.parse(text)).data ?? [])
+      this.cells.set(`${identifyTraffic(cell.owner, cell.kind).key}\n${cell.model}`, { owner: undefined, ...cell });
+    [this.pooledAtMs, this.unpooledCalls] = [-Infinity, 1];
+  }
+
+  private estimate(name: Quantity, traffic: Traffic, model: string, cell: Cell | undefined): number {
+    const { assumed, fullCount } = RULES[name];
+    const totals = cell?.totals[name];
+    if (totals && totals[2] >= fullCount) return totals[0] / totals[1];
+    const pooled = this.pooled[name];
+    const level = pooled?.byTraffic.get(traffic.key) ?? pooled?.byKind.get(traffic.kind) ?? assumed;
+    const predicted = level * (pooled?.effects.get(model) ?? 1);
+    return totals && totals[1] > 0 ? blend(predicted, totals[0] / totals[1], totals[2], fullCount) : predicted;
+  }
+
+  private useCell({ owner, kind, key }: Traffic, model: string, nowMs: number): Cell {
+    const cell = this.cells.get(`${key}\n${model}`) ?? { owner, kind, model, atMs: nowMs, totals: {} };
+    this.cells.set(`${key}\n${model}`, cell);
+    age(cell, nowMs);
+    return cell;
+  }
+}
+
+function add(cell: Cell, name: string, sum: number, weight: number, count: number): Cell['totals'][string] {
+  const totals = (cell.totals[name] ??= [0, 0, 0]);
+  totals[0] += sum;
+  totals[1] += weight;
+  totals[2] += count;
+  return totals;
+}
+
+function scale(totals: number[], factor: number): void {
+  for (let i = 0; i < totals.length; i++) totals[i] *= factor;
+}
+
+/** Reduces the weights at most once an hour. */
+function age(cell: Cell, nowMs: number): void {
+  const elapsedMs = nowMs - cell.atMs;
+  if (Math.abs(elapsedMs) < 3_600_000) return;
+  for (const totals of Object.values(cell.totals)) scale(totals, 2 ** -(Math.max(0, elapsedMs) / HALF_LIFE_MS));
+  cell.atMs = nowMs;
+}
+
+/** Returns the caller that has made nearly all calls, if there is one. */
+function findSoleCaller(cells: readonly Cell[]): string | undefined {
+  const calls = new Map<string | undefined, number>();
+  let total = 0;
+  for (const { owner, totals } of cells) {
+    const count = (totals.firstInput?.[2] ?? 0) + (totals.laterInput?.[2] ?? 0);
+    calls.set(owner, (calls.get(owner) ?? 0) + count);
+    total += count;
+  }
+  const [busiest] = [...calls].sort((a, b) => b[1] - a[1]);
+  return busiest && total - busiest[1] < MIN_OTHER_CALLS ? busiest[0] : undefined;
+}

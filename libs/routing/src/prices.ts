@@ -1,0 +1,30 @@
+/** Applies a list price to the tokens of a call. */
+import { type Price, type Rates } from './schemas';
+
+export interface TokenUsage {
+  /** The whole prompt, including the tokens that were read from or written to the provider's cache. */
+  readonly input: number;
+  /** The whole answer, including reasoning. */
+  readonly output: number;
+  readonly cacheRead: number;
+  readonly cacheWrite: number;
+}
+
+export function applyRates(rates: Rates, { input, output, cacheRead, cacheWrite }: TokenUsage): number {
+  const { input_usd_per_token: inputRate } = rates;
+  return (
+    (input - cacheRead - cacheWrite) * inputRate +
+    cacheRead * (rates.cache_read_usd_per_token ?? inputRate) +
+    cacheWrite * (rates.cache_write_usd_per_token ?? inputRate) +
+    output * rates.output_usd_per_token
+  );
+}
+
+/** The highest tier that the prompt exceeds applies to all tokens of the call. */
+export function applyPrice(price: Price, usage: TokenUsage): number {
+  let [rates, threshold]: [Rates, number] = [price, -1];
+  for (const tier of price.tiers ?? [])
+    if (usage.input > tier.above_input_tokens && tier.above_input_tokens > threshold)
+      [rates, threshold] = [tier, tier.above_input_tokens];
+  return applyRates(rates, usage);
+}
