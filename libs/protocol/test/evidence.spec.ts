@@ -34,7 +34,8 @@ import {
   signedCertificate,
   verifyEvidence,
 } from '../src';
-import { checkStanding, startEpoch } from '../src/core/coordinator';
+import { startEpoch } from '../src/core/coordinator/epochs';
+import { checkStanding } from '../src/core/coordinator/standing';
 import { roundBinding } from '../src/core/round/verified-round';
 import { MaliciousMember, getVoteSecret } from './support/malicious-member';
 import { catchCode, now, quietFleet, random, Scenario } from './support/scenario';

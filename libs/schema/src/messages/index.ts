@@ -1,19 +1,7 @@
 export * from './define';
 export * from './epoch';
 export * from './evidence';
-export {
-  clusterHash,
-  fleetId,
-  isStrictlyIncreasing,
-  maxCommittee,
-  maxPieces,
-  partyId,
-  protocolVersion,
-  type Signed,
-  signedMessage,
-  signedSchema,
-  type PrivacyUnit,
-} from './fields';
+export { type Signed, signedMessage, type PrivacyUnit } from './fields';
 export * from './fleet';
 export * from './freshness';
 export * from './operator';
@@ -21,13 +9,9 @@ export * from './round';
 export * from './total';
 export {
   type AttestedOutcome,
-  attestedOutcomeMessage,
   type DecisionProof,
-  decisionProofMessage,
   type HeaderLeaf,
   type InclusionProof,
-  inclusionProofMessage,
-  MAX_TRANSCRIPT_BYTES,
   type Standing,
   type Transcript,
   transcriptMessage,

@@ -4,4 +4,4 @@ export { createClusterHash } from './cluster-hash';
 export * from './key';
 export * from './observation';
 export * from './request-signal';
-export { createSignalSchema, FederatedRewardSignal, MAX_SIGNAL_KEYS, parseSignal, RewardSignal } from './signal';
+export { FederatedRewardSignal, parseSignal, RewardSignal } from './signal';
