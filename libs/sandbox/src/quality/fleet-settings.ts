@@ -2,6 +2,7 @@
 import { type Preference } from '@secagg/routing';
 import { type FleetAdvice } from '@secagg/routing/internal';
 import { type RequestBatch } from './request-batch';
+import { type Prompt } from './workload';
 
 export interface FleetSettings {
   readonly routers: number;
@@ -28,4 +29,8 @@ export interface FleetSettings {
   readonly harshRouters?: number;
   /** A model that joins the catalogue and the candidates only after some rounds. */
   readonly newModel?: { readonly name: string; readonly afterRounds: number } | undefined;
+  /** The first router serves no requests in this many periods. */
+  readonly firstRouterJoinsAfter?: number;
+  /** Called for each request of a tracked router, with the position of the chosen model. */
+  readonly onRequest?: (prompt: Prompt, model: number, router: number, period: number) => void;
 }

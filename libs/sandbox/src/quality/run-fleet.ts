@@ -145,6 +145,7 @@ class Fleet {
   /** @param choices the model for each prompt of the traffic if the request is not scored */
   private serveRequests(id: number, router: StudyRouter, choices: readonly string[], tally: Tally): RequestBatch {
     const { random, settings, workload } = this;
+    if (id === 0 && this.period < (settings.firstRouterJoinsAfter ?? 0)) return [];
     const batch = new BatchBuilder(workload.models);
     for (let i = 0; i < settings.requests; i++) {
       const index = Math.floor(random() * workload.traffic.length);
@@ -152,6 +153,7 @@ class Fleet {
       const scored = random() < settings.scoredShare ? this.routeScored(router, prompt) : undefined;
       const at = this.findModel(scored?.model ?? choices[index]);
       tally.add(prompt, at);
+      settings.onRequest?.(prompt, at, id, this.period);
       const outcome = this.drawOutcome(scored && prompt.correct[at]);
       batch.add(prompt, at, outcome);
       if (scored?.trialCoin !== undefined) this.contribute(id, scored.trialCoin, prompt, at, outcome);

@@ -17,7 +17,7 @@ describe('simulate options', () => {
     });
     expect(parseCommandLine(['--scenario', 'routing'])).toMatchObject({
       scenario: 'routing',
-      routing: { routers: 50, rounds: 12, requestsPerRouter: 40 },
+      routing: { routers: 50, rounds: 12, requests: 1000 },
     });
   });
 

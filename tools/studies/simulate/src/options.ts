@@ -65,7 +65,7 @@ const command = () =>
       'minimum participants per group (default: half of the expected number)',
       wholeNumber(1, 1_000_000),
     )
-    .option('--requests <r>', 'requests per router (default: 50, or 40 for routing)', wholeNumber(0, 1000))
+    .option('--requests <r>', 'requests per router (default: 50, or 1000 for routing)', wholeNumber(0, 1000))
     .option('--check <what>', 'with "requests", routers prove that their inputs are valid', oneOf('none', 'requests'))
     .option('--invalid <k>', 'participants that send an invalid input; requires --check requests', wholeNumber(0, 1000))
     .option('--rho <x>', 'privacy cost of a round', numberFrom(1e-6, 1e3), 0.1)
@@ -114,7 +114,7 @@ export function parseCommandLine(args: readonly string[]): CommandLine {
   const { committee: size, threshold, worlds, json, scenario, ...given } = program.opts<Given>();
   pieces(size, threshold);
   const defaults =
-    scenario === 'routing' ? { routers: 50, rounds: 12, requests: 40 } : { routers: 300, rounds: 1, requests: 50 };
+    scenario === 'routing' ? { routers: 50, rounds: 12, requests: 1000 } : { routers: 300, rounds: 1, requests: 50 };
   const { routers, rounds, requests: requestsPerRouter, ...rest } = { ...defaults, ...given };
   if (routers < size) program.error(`error: --routers must be at least the committee size (${size}), got ${routers}`);
   if ((rest.minParticipants ?? 1) > routers)
@@ -130,6 +130,6 @@ export function parseCommandLine(args: readonly string[]): CommandLine {
     json,
     scenario,
     simulation: { ...rest, routers, rounds, requestsPerRouter, threads, committee: { size, threshold } },
-    routing: { routers, rounds, requestsPerRouter: Math.max(1, requestsPerRouter), seed, worlds },
+    routing: { routers, rounds, requests: Math.max(1, requestsPerRouter), seed, worlds },
   };
 }

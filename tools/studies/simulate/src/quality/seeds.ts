@@ -36,9 +36,10 @@ export function averageRuns(runs: readonly FleetResult[], alone?: readonly Fleet
   };
 }
 
-const getMean = (values: readonly number[]): number => values.reduce((sum, value) => sum + value, 0) / values.length;
+export const getMean = (values: readonly number[]): number =>
+  values.reduce((sum, value) => sum + value, 0) / values.length;
 
-function getStandardError(values: readonly number[]): number | undefined {
+export function getStandardError(values: readonly number[]): number | undefined {
   if (values.length < 2) return undefined;
   const mean = getMean(values);
   return Math.sqrt(getMean(values.map((value) => (value - mean) ** 2)) / (values.length - 1));

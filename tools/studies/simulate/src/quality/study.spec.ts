@@ -1,6 +1,6 @@
 import { routeRequestSchema } from '@secagg/routing';
 import { DEFAULT_ROUND_PLAN } from '@secagg/schema';
-import { createDrawnRounds, getDefaultFields, getRho, type RunRound } from '@secagg/sandbox/quality/drawn-rounds';
+import { createDrawnRounds, getRho, type RunRound } from '@secagg/sandbox/quality/drawn-rounds';
 import { createFalseReports } from '@secagg/sandbox/quality/false-reports';
 import { createForgedScores } from '@secagg/sandbox/quality/forged-scores';
 import { generateWorkload } from '@secagg/sandbox/quality/generated-workload';
@@ -9,7 +9,7 @@ import { runFleet } from '@secagg/sandbox/quality/run-fleet';
 import { Knowledge, StudyRouter } from '@secagg/sandbox/quality/study-router';
 import { measureModel } from '@secagg/sandbox/quality/workload';
 import { uniform } from '@secagg/sandbox/random';
-import { CheckedRounds } from '../checked-rounds';
+import { createCheckedRounds } from '../checked-rounds';
 import { averageRuns, listSeeds } from './seeds';
 
 const { epsilon } = DEFAULT_ROUND_PLAN;
@@ -138,13 +138,9 @@ describe('with verified inputs', () => {
 it('draws the same noise as real rounds have', () => {
   const keys = Array.from({ length: 100 }, (_, i) => `m${i}:t`).sort();
   const observation = { model: 'm1', task: 't', success: true, latency_s: 1, quality: 1 };
-  const byRouter = Array.from({ length: 6 }, () => [observation, observation]);
-  const plan = { routers: 6, minParticipants: 5, keys, fields: getDefaultFields(keys.length), maxRequests: 10 };
-  const real = new CheckedRounds({ ...plan, rho: getRho(epsilon), seed: 'tie' }).run(byRouter);
-  const drawn = createDrawnRounds({ epsilon, honestRouters: 4 }, uniform(5))(
-    keys,
-    byRouter.map(() => [{ observation, count: 2 }]),
-  );
+  const byRouter = Array.from({ length: 6 }, () => [{ observation, count: 2 }]);
+  const real = createCheckedRounds({ routers: 6, maxRequests: 10, rho: getRho(epsilon), seed: 'tie' })(keys, byRouter);
+  const drawn = createDrawnRounds({ epsilon, honestRouters: 5 }, uniform(5))(keys, byRouter);
   expect(drawn.vectors).toEqual(real.vectors);
   expect(drawn.noiseVariance / real.noiseVariance).toBeCloseTo(1, 3);
   for (const { sums, noiseVariance } of [real, drawn])

@@ -85,7 +85,7 @@ export function runStudy(workload: Workload, options: QualityOptions) {
 }
 export type QualityReport = ReturnType<typeof runStudy>;
 
-function findDefaultModel(models: readonly StudyModel[], wanted: string | undefined): string {
+export function findDefaultModel(models: readonly StudyModel[], wanted?: string): string {
   const names = models.map(({ name }) => name);
   if (wanted !== undefined && !names.includes(wanted))
     throw new Error(`unknown default model ${wanted}; expected one of ${names.join(', ')}`);

@@ -1,7 +1,7 @@
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { type ReadOptions, readOutcomes } from '../../src/replay/read-outcomes';
+import { type ReadOptions, readOutcomes } from '../../src/routing/read-outcomes';
 
 /** Writes `text` to a temporary CSV file and reads its outcomes. */
 export function parseOutcomes(text: string, options?: ReadOptions) {

@@ -1,5 +1,6 @@
 /** Reads real outcomes of several models on several tasks from a file, so that routing choices can be replayed. */
 import { signalKey } from '@secagg/schema';
+import { type Prompt, type Workload } from '@secagg/sandbox/quality/workload';
 import {
   type Columns,
   OBSERVATION_COLUMNS,
@@ -8,50 +9,27 @@ import {
   type Row as FileRow,
 } from '@secagg/sandbox/rows-file';
 
-/** The outcome of one request on one model. */
-export interface Outcome {
-  /** A score from 0 to 1. Partial credit is treated as the probability of success. */
-  readonly score: number;
-  readonly costUsd: number;
-  readonly tokens: number;
-  readonly latencyS: number;
-}
-
-/** A request and its outcome on each model, in the order of `models`. */
-export interface Draw {
-  readonly task: number;
-  readonly outcomes: readonly Outcome[];
-}
-
 export interface Outcomes {
-  /** `models` and `tasks` are sorted in increasing order. */
-  readonly models: readonly string[];
-  readonly tasks: readonly string[];
-  /**
-   * Whether all models answered the same prompts. If not, a request is just a task, and each model's outcome is sampled
-   * from its rows for that task.
-   */
+  /** The models are sorted by name. Every prompt serves as traffic and as a test. */
+  readonly workload: Workload;
+  readonly tasks: number;
+  /** Whether all models answered the same prompts. If not, a prompt combines unrelated rows of the same task. */
   readonly paired: boolean;
   readonly rows: number;
-  /** Mean outcomes by model and task. */
-  readonly truth: readonly (readonly Mean[])[];
-  /** Mean outcome of each model over the request distribution. */
-  readonly overall: readonly Mean[];
-  /** @param next returns uniform random numbers in [0, 1) */
-  draw(next: () => number): Draw;
 }
 
-export interface Mean {
-  readonly score: number;
-  readonly costUsd: number;
-}
-
-interface Row extends Outcome {
+/** The outcome of one request on one model. */
+interface Row {
   /** The row's location in the file, for error messages. */
   readonly place: string;
   readonly prompt?: string;
   readonly model: string;
   readonly task: string;
+  /** From 0 to 1. */
+  readonly score: number;
+  readonly costUsd: number;
+  readonly inputTokens: number;
+  readonly outputTokens: number;
 }
 
 export interface ReadOptions {
@@ -81,11 +59,15 @@ export function readOutcomes(path: string, { coarse = false }: ReadOptions = {})
     const models = distinct(rows.map(({ model }) => model));
     if (models.length < 2) throw new Error('expected at least 2 models to choose between, got 1');
     const tasks = distinct(rows.map(({ task }) => task));
-    return isPaired ? buildPairedOutcomes(rows, models, tasks) : buildUnpairedOutcomes(rows, models, tasks);
+    const answers = isPaired ? groupByPrompt(rows, models) : combineRows(rows, models, tasks);
+    return { workload: createWorkload(answers, models), tasks: tasks.length, paired: isPaired, rows: rows.length };
   } catch (error) {
     throw new Error(`${path}: ${error instanceof Error ? error.message : String(error)}`, { cause: error });
   }
 }
+
+/** A ranking request rejects higher prices. */
+const MAX_USD_PER_TOKEN = 0.01;
 
 const distinct = (values: readonly string[]): string[] => [...new Set(values)].sort();
 
@@ -117,17 +99,18 @@ function pairedRow(row: FileRow): Row {
     task,
     score: Math.max(0, number('score', 1, -1)),
     costUsd: number('cost_usd', 1e6),
-    tokens: number('input_tokens', 1e9) + number('output_tokens', 1e9),
-    latencyS: 1,
+    inputTokens: number('input_tokens', 1e9),
+    outputTokens: number('output_tokens', 1e9),
   };
 }
 
 function observedRow(row: FileRow): Row {
-  const { model, task, success, cost_usd: costUsd, tokens, latency_s: latencyS } = parsePricedRow(row);
-  return { place: row.place, model, task, score: Number(success), costUsd, tokens, latencyS };
+  const { model, task, success, cost_usd: costUsd, tokens } = parsePricedRow(row);
+  return { place: row.place, model, task, score: Number(success), costUsd, inputTokens: 0, outputTokens: tokens };
 }
 
-function buildPairedOutcomes(rows: readonly Row[], models: readonly string[], tasks: readonly string[]): Outcomes {
+/** Returns the answers to each prompt, in the order of the models. */
+function groupByPrompt(rows: readonly Row[], models: readonly string[]): Row[][] {
   const prompts = new Map<string, Map<string, Row>>();
   for (const row of rows) {
     const name = row.prompt as string;
@@ -140,69 +123,48 @@ function buildPairedOutcomes(rows: readonly Row[], models: readonly string[], ta
       throw new Error(`${row.place}: prompt ${name} has a different task in ${other.place}`);
     answers.set(row.model, row);
   }
-  const taskAt = positions(tasks);
-  const draws = [...prompts].map(([name, answers]): Draw => {
+  return [...prompts].map(([name, answers]) => {
     const [first] = answers.values();
-    const outcomes = models.map((model) => {
+    return models.map((model) => {
       const answer = answers.get(model);
       if (!answer) throw new Error(`${first.place}: prompt ${name} has no row for model ${model}`);
       return answer;
     });
-    return { task: taskAt.get(first.task) as number, outcomes };
   });
-  return {
-    ...means(rows, models, tasks),
-    paired: true,
-    draw: (next) => draws[Math.floor(draws.length * next())],
-  };
 }
 
-const positions = (names: readonly string[]): ReadonlyMap<string, number> => new Map(names.map((name, i) => [name, i]));
-
-function buildUnpairedOutcomes(rows: readonly Row[], models: readonly string[], tasks: readonly string[]): Outcomes {
-  const cells = groupRows(rows, models, tasks);
-  const taskAt = positions(tasks);
-  const rowTasks = rows.map(({ task }) => taskAt.get(task) as number);
-  return {
-    ...means(rows, models, tasks),
-    paired: false,
-    draw: (next) => {
-      const task = rowTasks[Math.floor(rowTasks.length * next())];
-      return { task, outcomes: cells.map((byTask) => byTask[task][Math.floor(byTask[task].length * next())]) };
-    },
-  };
-}
-
-/** Groups rows by model and task. Fails at the first empty pair, so that a sparse file cannot allocate a huge table. */
-function groupRows(rows: readonly Row[], models: readonly string[], tasks: readonly string[]): Row[][][] {
-  const found = new Map<string, Row[]>();
+/** Combines the nth row of each model on a task into one prompt. A model with fewer rows repeats them. */
+function combineRows(rows: readonly Row[], models: readonly string[], tasks: readonly string[]): Row[][] {
+  const byKey = new Map<string, Row[]>();
   for (const row of rows) {
     const key = signalKey(row.model, row.task);
-    const cell = found.get(key);
-    if (cell) cell.push(row);
-    else found.set(key, [row]);
+    if (!byKey.get(key)?.push(row)) byKey.set(key, [row]);
   }
-  return models.map((model) =>
-    tasks.map((task) => {
-      const cell = found.get(signalKey(model, task));
-      if (!cell) throw new Error(`the file has no row for model ${model} on task ${task}`);
-      return cell;
-    }),
-  );
+  return tasks.flatMap((task) => {
+    const byModel = models.map((model) => {
+      const found = byKey.get(signalKey(model, task));
+      if (!found) throw new Error(`the file has no row for model ${model} on task ${task}`);
+      return found;
+    });
+    const length = Math.max(...byModel.map((found) => found.length));
+    return Array.from({ length }, (_, i) => byModel.map((found) => found[i % found.length]));
+  });
 }
 
-function means(rows: readonly Row[], models: readonly string[], tasks: readonly string[]) {
-  const cells = groupRows(rows, models, tasks);
-  const truth = cells.map((byTask) => byTask.map(averageRows));
-  const share = tasks.map((_, task) => cells.reduce((sum, byTask) => sum + byTask[task].length, 0) / rows.length);
-  const overall = truth.map((byTask) => ({
-    score: byTask.reduce((sum, { score }, task) => sum + share[task] * score, 0),
-    costUsd: byTask.reduce((sum, { costUsd }, task) => sum + share[task] * costUsd, 0),
+/** The file has no price list, so each model's price is its average cost per token. */
+function createWorkload(answers: readonly Row[][], names: readonly string[]): Workload {
+  const prompts = answers.map((byModel): Prompt => ({
+    task: byModel[0].task,
+    inputTokens: byModel[0].inputTokens,
+    correct: byModel.map(({ score }) => score),
+    outputTokens: byModel.map(({ outputTokens }) => outputTokens),
+    costUsd: byModel.map(({ costUsd }) => costUsd),
   }));
-  return { models, tasks, rows: rows.length, truth, overall };
+  const models = names.map((name, i) => {
+    const usd = prompts.reduce((sum, { costUsd }) => sum + costUsd[i], 0);
+    const tokens = prompts.reduce((sum, { inputTokens, outputTokens }) => sum + inputTokens + outputTokens[i], 0);
+    const usdPerToken = Math.min(MAX_USD_PER_TOKEN, usd / Math.max(1, tokens));
+    return { name, price: { input_usd_per_token: usdPerToken, output_usd_per_token: usdPerToken } };
+  });
+  return { models, traffic: prompts, test: prompts };
 }
-
-const averageRows = (rows: readonly Row[]): Mean => ({
-  score: rows.reduce((sum, { score }) => sum + score, 0) / rows.length,
-  costUsd: rows.reduce((sum, { costUsd }) => sum + costUsd, 0) / rows.length,
-});

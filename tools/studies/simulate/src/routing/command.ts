@@ -2,8 +2,8 @@ import { basename, extname } from 'node:path';
 import { DOCUMENTED_EPSILONS, publish, table } from '../publish';
 import { type ReplayCommand } from './options';
 import { readOutcomes } from './read-outcomes';
+import { EPSILONS } from './run-policy';
 import {
-  EPSILONS,
   type Estimate,
   type InputReport,
   type PolicyReport,
@@ -34,7 +34,7 @@ export const runReplay = (command: ReplayCommand): 0 | 2 =>
 const read = (file: string, coarse: boolean): ReplayInput => ({
   name: basename(file, extname(file)),
   coarse,
-  outcomes: readOutcomes(file, { coarse }),
+  ...readOutcomes(file, { coarse }),
 });
 
 /** Plots regret against epsilon, with one row of panels per input. */
@@ -86,7 +86,7 @@ export const replayPlot = (report: ReplayReport): string =>
       title: formatTitle(input),
       panels: [
         panel('all routers', 'regret per request', input, ({ regret }) => regret),
-        panel('routers that join late', `in ${firstRounds('their', report)}`, input, ({ lateRegret }) => lateRegret),
+        panel('a router that joins late', 'in its first round', input, ({ lateRegret }) => lateRegret),
         panel('a new best model', 'after its release', input, ({ newModelRegret }) => newModelRegret),
       ],
     })),
@@ -122,11 +122,11 @@ export function selectDocumentedRows(report: ReplayReport): ReplayReport {
 /** Formats the report as Markdown tables. */
 export const replayTables = (report: ReplayReport): string =>
   [
-    `${report.routers} routers (${report.lateRouters} of them join halfway through), ` +
+    `${report.routers} routers (one of them joins halfway through), ` +
       `${report.rounds} rounds, ${report.requestsPerRound} requests per router per round, ` +
       `one success worth USD ${report.successWorthUsd}; means over ${report.worlds} trials, with standard errors.`,
     pricesTable(report.inputs[0]),
-    ...report.inputs.map((input) => inputTable(input, report)),
+    ...report.inputs.map(inputTable),
   ].join('\n\n') + '\n';
 
 const formatTitle = ({ name, coarse }: Pick<InputReport, 'name' | 'coarse'>): string =>
@@ -145,7 +145,7 @@ function pricesTable({ policies }: InputReport): string {
   );
 }
 
-function inputTable(input: InputReport, report: ReplayReport): string {
+function inputTable(input: InputReport): string {
   const models = input.models.map(
     ({ model, score, costUsd }) =>
       `\`${model}\` succeeds at ${percent(score)} for USD ${(1000 * costUsd).toPrecision(2)}`,
@@ -163,7 +163,7 @@ function inputTable(input: InputReport, report: ReplayReport): string {
         'reduction from local',
         'success',
         'USD per 1000',
-        `late router, ${firstRounds('its', report)}`,
+        'late router, its first round',
         'new model, after release',
       ],
       input.policies.map((policy) => [
@@ -188,9 +188,6 @@ function formatPolicy({ knows, model, epsilon }: PolicyReport): string {
     pooled: 'pooled in plaintext',
   }[knows];
 }
-
-const firstRounds = (whose: string, { coldRounds }: ReplayReport): string =>
-  coldRounds === 1 ? `${whose} first round` : `${whose} first ${coldRounds} rounds`;
 
 const formatEstimate = ({ mean, standardError }: Estimate): string => `${fixed(mean)}${plusMinus(standardError)}`;
 

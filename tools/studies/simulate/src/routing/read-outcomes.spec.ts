@@ -16,34 +16,25 @@ const observed = (...lines: string[]) => [observedHeader, ...lines].join('\n');
 describe('paired outcomes', () => {
   it('groups rows by prompt regardless of their order', () => {
     const outcomes = parseOutcomes(paired(...good));
-    expect(outcomes).toMatchObject({ models: ['m1', 'm2'], tasks: ['a', 'b'], paired: true, rows: 4 });
-    expect(outcomes.truth.map((byTask) => byTask.map(({ score }) => score))).toEqual([
-      [1, 0],
-      [0, 0.5],
+    expect(outcomes).toMatchObject({ tasks: 2, paired: true, rows: 4 });
+    expect(outcomes.workload.traffic).toEqual([
+      { task: 'a', inputTokens: 10, correct: [1, 0], outputTokens: [5, 9], costUsd: [0.001, 0.002] },
+      { task: 'b', inputTokens: 7, correct: [0, 0.5], outputTokens: [2, 1], costUsd: [0.001, 0.002] },
     ]);
-    expect(outcomes.overall).toEqual([
-      { score: 0.5, costUsd: 0.001 },
-      { score: 0.25, costUsd: 0.002 },
+    expect(outcomes.workload.models).toMatchObject([
+      { name: 'm1', price: { input_usd_per_token: 0.002 / 24 } },
+      { name: 'm2', price: { output_usd_per_token: 0.004 / 27 } },
     ]);
-    expect(outcomes.draw(() => 0)).toEqual({
-      task: 0,
-      outcomes: [expect.objectContaining({ score: 1, tokens: 15 }), expect.objectContaining({ score: 0, tokens: 19 })],
-    });
-    expect(outcomes.draw(() => 0.99)).toMatchObject({ task: 1, outcomes: [{ score: 0 }, { score: 0.5 }] });
   });
 
   it('accepts reordered columns, a byte order mark and CRLF', () => {
     const text = `\uFEFFcost_usd,model,prompt,task,score,output_tokens,input_tokens\r\n1,m1,p,t,1,1,1\r\n2,m2,p,t,0,1,1\r\n`;
-    expect(parseOutcomes(text).overall).toEqual([
-      { score: 1, costUsd: 1 },
-      { score: 0, costUsd: 2 },
-    ]);
+    expect(parseOutcomes(text).workload.traffic).toMatchObject([{ correct: [1, 0], costUsd: [1, 2] }]);
   });
 
   it('replaces colons in tasks and clamps negative scores', () => {
     const outcomes = parseOutcomes(paired('p,x_Games: Board,m1,-0.03,1,1,1', 'p,x_Games: Board,m2,1,1,1,1'));
-    expect(outcomes.tasks).toEqual(['x_Games- Board']);
-    expect(outcomes.truth[0][0].score).toBe(0);
+    expect(outcomes.workload.traffic).toMatchObject([{ task: 'x_Games- Board', correct: [0, 1] }]);
   });
 
   it('merges tasks with the coarse option', () => {
@@ -55,10 +46,9 @@ describe('paired outcomes', () => {
       'r,y,m1,1,1,1,1',
       'r,y,m2,1,1,1,1',
     ];
-    expect(parseOutcomes(paired(...rows)).tasks).toEqual(['x_a', 'x_b', 'y']);
-    const { tasks, truth } = parseOutcomes(paired(...rows), { coarse: true });
-    expect(tasks).toEqual(['x', 'y']);
-    expect(truth[0][0].score).toBe(0.5);
+    expect(parseOutcomes(paired(...rows)).tasks).toBe(3);
+    const { traffic } = parseOutcomes(paired(...rows), { coarse: true }).workload;
+    expect(traffic.map(({ task }) => task)).toEqual(['x', 'x', 'y']);
   });
 
   it.each([
@@ -89,12 +79,14 @@ describe('paired outcomes', () => {
 });
 
 describe('unpaired observations', () => {
-  it("samples each model's outcome from its rows for the task", () => {
+  it('combines the rows of a task into prompts', () => {
     const outcomes = parseOutcomes(observed(...observedRows, 'x,m1,a,0,3,4,1.5,0.001'));
-    expect(outcomes).toMatchObject({ models: ['m1', 'm2'], tasks: ['a', 'b'], paired: false, rows: 5 });
-    expect(outcomes.truth[0][0]).toEqual({ score: 0.5, costUsd: 0.001 });
-    expect(outcomes.draw(() => 0)).toMatchObject({ task: 0, outcomes: [{ score: 1, latencyS: 1.5 }, { score: 0 }] });
-    expect(outcomes.draw(() => 0.5).task).toBe(1);
+    expect(outcomes).toMatchObject({ tasks: 2, paired: false, rows: 5 });
+    expect(outcomes.workload.traffic).toMatchObject([
+      { task: 'a', correct: [1, 0], outputTokens: [7, 7] },
+      { task: 'a', correct: [0, 0] },
+      { task: 'b', correct: [0, 1] },
+    ]);
   });
 
   it.each([

@@ -19,12 +19,12 @@ const command = () =>
       [],
     )
     .option('--coarse <file>', 'like --input, but truncates task names at the first underscore', files, [])
-    .option('--routers <n>', 'number of routers; a tenth of them join halfway through', wholeNumber(5, 10_000), 40)
+    .option('--routers <n>', 'number of routers; one of them joins halfway through', wholeNumber(5, 10_000), 40)
     .option('--rounds <k>', 'number of rounds', wholeNumber(2, 1000), 6)
-    .option('--requests <r>', 'requests per router per round', wholeNumber(1, 1000), 40)
+    .option('--requests <r>', 'requests per router per round', wholeNumber(1, 1000), 1000)
     .option(
       '--success-worth <usd>',
-      'value of a successful request in USD, which is weighed against its cost',
+      'value of a correct answer in USD, which the regret weighs against its cost',
       numberBetween(0, 1e6),
       0.1,
     )

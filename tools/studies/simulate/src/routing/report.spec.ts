@@ -1,10 +1,6 @@
-import { EPSILONS, estimate, type Estimate, type InputReport, type PolicyReport, type ReplayReport } from './report';
+import { type Estimate, type InputReport, type PolicyReport, type ReplayReport } from './report';
 import { selectDocumentedRows, replayPlot, replayTables } from './command';
-
-it('computes a standard error only for two or more values', () => {
-  expect(estimate([1, 2, 3, 4])).toEqual({ mean: 2.5, standardError: Math.sqrt(5 / 3) / 2 });
-  expect(estimate([2])).toEqual({ mean: 2, standardError: NaN });
-});
+import { EPSILONS } from './run-policy';
 
 const of = (mean: number, standardError = 0.001): Estimate => ({ mean, standardError });
 const policy = (knows: PolicyReport['knows'], regret: number, others: Partial<PolicyReport> = {}): PolicyReport => ({
@@ -45,7 +41,7 @@ const input: InputReport = {
 const report: ReplayReport = {
   checked: true,
   routers: 40,
-  lateRouters: 4,
+  lateRouters: 1,
   coldRounds: 1,
   rounds: 6,
   requestsPerRound: 40,
@@ -86,7 +82,7 @@ it('keeps the best fixed model and selected epsilons for documentation', () => {
 
 it('draws three panels per input and escapes names', () => {
   const svg = replayPlot(report);
-  expect(svg.match(/routers that join late/g)).toHaveLength(2);
+  expect(svg.match(/a router that joins late/g)).toHaveLength(2);
   expect(svg).toContain('x &lt;y&gt;');
   expect(svg).not.toContain('NaN');
   expect(

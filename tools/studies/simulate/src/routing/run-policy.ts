@@ -1,0 +1,86 @@
+/** Measures the regret of gateways that use the product's routing pipeline, on the quality study's simulated fleet. */
+import { rhoToEpsilon } from '@secagg/dp-noise';
+import { unamplifiedRho } from '@secagg/dp-noise/internal';
+import { SCORED_SHARE } from '@secagg/routing';
+import { createDrawnRounds, getRho, type RunRound, SAMPLING_RATE } from '@secagg/sandbox/quality/drawn-rounds';
+import { type FleetSettings } from '@secagg/sandbox/quality/fleet-settings';
+import { runFleet } from '@secagg/sandbox/quality/run-fleet';
+import { type Workload } from '@secagg/sandbox/quality/workload';
+import { hashSeed, uniform } from '@secagg/sandbox/random';
+import { DELTA_INVERSE } from '../checked-fleet';
+import { createCheckedRounds } from '../checked-rounds';
+import { findDefaultModel } from '../quality/study';
+import { RegretMeter } from './regret-meter';
+
+/** The total privacy costs of all rounds that the study compares. */
+export const EPSILONS = [0.5, 1, 2, 4, 8] as const;
+
+/** The number of routers that compute their own priors and are measured. The others only contribute. */
+const TRACKED_ROUTERS = 6;
+
+export interface TrialOptions {
+  readonly routers: number;
+  readonly rounds: number;
+  /** Requests per router per round. */
+  readonly requests: number;
+  /** The value of a correct answer, which the regret weighs against its cost. Routers do not know it. */
+  readonly successWorthUsd: number;
+  /** Seeds the keys and noise. Without it, they come from the operating system's generator. */
+  readonly seed?: string | undefined;
+  /** Samples the noise instead of running the protocol, which is much slower. */
+  readonly drawNoise?: boolean;
+}
+
+/** What routers learn from: their own requests, all requests in plaintext, or rounds with this total epsilon. */
+export type Learning = 'local' | 'pooled' | number;
+
+export const getEpsilonOfRound = (epsilon: number, rounds: number): number =>
+  rhoToEpsilon(getRho(epsilon) / rounds, 1 / DELTA_INVERSE);
+
+/**
+ * Runs a fleet in which one router joins halfway through.
+ * @param trial names the trial, and seeds its traffic
+ * @param newModel a model that also becomes available only halfway through
+ */
+export function runPolicy(
+  workload: Workload,
+  options: TrialOptions,
+  learning: Learning,
+  trial: string,
+  newModel?: string,
+) {
+  const { routers, rounds, requests, successWorthUsd } = options;
+  const meter = new RegretMeter(workload, successWorthUsd, Math.floor(rounds / 2));
+  const settings: FleetSettings = {
+    ...{ routers, rounds, requests, answerUsd: successWorthUsd, trackedRouters: TRACKED_ROUTERS },
+    ...{ sampled: false, fleetAdvice: 'verify', scoredShare: SCORED_SHARE, wrongScores: 0 },
+    defaultModel: findDefaultModel(workload.models.filter(({ name }) => name !== newModel)),
+    newModel: newModel === undefined ? undefined : { name: newModel, afterRounds: meter.halfTime },
+    firstRouterJoinsAfter: meter.halfTime,
+    onRequest: meter.add,
+  };
+  let countVariance = 0;
+  const measureNoise =
+    (runRound: RunRound): RunRound =>
+    (keys, byRouter) => {
+      const round = runRound(keys, byRouter);
+      countVariance += round.noiseVariance / round.layout.fields[0].scale ** 2;
+      return round;
+    };
+  const name = `${trial} ${learning} ${newModel}`;
+  const sharing = typeof learning === 'number' ? measureNoise(createRounds(options, learning, name)) : learning;
+  runFleet(workload, settings, sharing, uniform(hashSeed(`${options.seed ?? ''} ${trial}`)));
+  return { ...meter.summarise(), countNoise: Math.sqrt(countVariance) };
+}
+
+/** The rounds have the noise of sampled rounds, which a fleet uses for routing, but there is one in every period. */
+function createRounds(options: TrialOptions, totalEpsilon: number, name: string): RunRound {
+  const { routers, rounds, requests, seed } = options;
+  const epsilon = getEpsilonOfRound(totalEpsilon, rounds);
+  const named = seed === undefined ? undefined : `${seed} ${name}`;
+  const rho = unamplifiedRho(getRho(epsilon), { rate: SAMPLING_RATE, delta: 1 / DELTA_INVERSE });
+  if (!options.drawNoise) return createCheckedRounds({ routers, maxRequests: requests, rho, seed: named });
+  // The checked rounds assume one colluder too.
+  const plan = { epsilon, honestRouters: routers - 1, isSampled: true };
+  return createDrawnRounds(plan, named === undefined ? Math.random : uniform(hashSeed(named)));
+}
