@@ -46,6 +46,8 @@ interface Binding {
   detour?: Detour | undefined;
   /** True if the first turn explored or probed this model, until the model answers or the next turn begins. */
   isTentative?: boolean;
+  /** True if the spending ceiling moved the conversation to this model, until the model answers. */
+  isRelocated?: boolean;
   /** True for a response id that does not tie the conversation to the model. */
   isPortable?: boolean;
 }
@@ -56,6 +58,10 @@ export interface AffinityLookup {
   readonly model: string | undefined;
   /** Defined if the model is a fallback that the conversation is free to leave. */
   readonly wayBack: WayBack | undefined;
+  /** Returns true unless the conversation may depend on a stored response or on reasoning from its model. */
+  isMovable(): boolean;
+  /** Moves the conversation for good, so that it does not return to its earlier model. */
+  relocate(model: string): void;
   /**
    * Binds the conversation to the model that was chosen for the request.
    * @param topRanked the model that a new conversation uses unless it is unhealthy or the request explores
@@ -86,7 +92,9 @@ export class AffinityTable {
     const stored = key === undefined ? undefined : this.read(this.conversations, key, nowMs);
     const isNew = stored && isFirstTurn && session === undefined && !isInUse(stored, nowMs, task);
     const binding = isNew ? undefined : stored;
-    const current = this.findResponseModel(caller, continues, nowMs) ?? binding?.model;
+    const responseModel = this.findResponseModel(caller, continues, nowMs);
+    // After a relocation, the known response ids are the earlier model's until the next answer is reported.
+    const current = binding?.isRelocated ? binding.model : (responseModel ?? binding?.model);
     const detour = binding?.detour;
     const isFree = detour && current === detour.fallback && !this.isTied(caller, continues, detour.fallback, nowMs);
     // After a return, the latest response id is still the fallback's until the next answer is reported.
@@ -94,6 +102,15 @@ export class AffinityTable {
     return {
       model: hasReturned ? detour.home : current,
       wayBack: isFree && !hasReturned ? findWayBack(detour, binding.usedAtMs, nowMs) : undefined,
+      // A fast agent sends its next turn before the report of the last, so the earlier ids stand for an unknown one.
+      isMovable: () =>
+        continues.length === 0 ||
+        (responseModel !== undefined && !continues.some((id) => this.isTiedBy(caller, id, responseModel, nowMs))),
+      relocate: (model) => {
+        if (key === undefined) return;
+        const moved = createBinding(this.hashCaller(caller), model, nowMs);
+        this.conversations.set(key, { ...moved, isContinued: !isFirstTurn, isRelocated: true });
+      },
       bind: (model, topRanked) => {
         if (key === undefined) return;
         const next = binding?.model === model ? binding : createBinding(this.hashCaller(caller), model, nowMs);
@@ -132,6 +149,7 @@ export class AffinityTable {
     if (isHome) binding.detour = undefined;
     if (binding?.model === model) {
       binding.isTentative = false;
+      binding.isRelocated = false;
       return;
     }
     const hasLeft = binding && !isHome && !binding.isTentative;
@@ -144,10 +162,13 @@ export class AffinityTable {
 
   /** An unknown latest id may belong to an answer that has not been reported yet, so it also counts as a tie. */
   private isTied(caller: string | undefined, ids: readonly string[], model: string, nowMs: number): boolean {
-    return ids.some((id, index) => {
-      const binding = this.read(this.responses, this.hashId(caller, 'response', id), nowMs);
-      return binding ? binding.model === model && !binding.isPortable : index === ids.length - 1;
-    });
+    return ids.some((id, index) => this.isTiedBy(caller, id, model, nowMs) ?? index === ids.length - 1);
+  }
+
+  /** Returns undefined if the id is unknown. */
+  private isTiedBy(caller: string | undefined, id: string, model: string, nowMs: number): boolean | undefined {
+    const binding = this.read(this.responses, this.hashId(caller, 'response', id), nowMs);
+    return binding && binding.model === model && !binding.isPortable;
   }
 
   /** Prefer the latest id, because older ids may come from a model that the conversation no longer uses. */

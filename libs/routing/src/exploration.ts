@@ -32,6 +32,7 @@ export interface Draw {
 /**
  * Returns the probability with which the node's own exploration draws each candidate: Thompson sampling among the
  * healthy candidates, with a minimum for the compared candidates.
+ * @param isHealthy also false for a candidate that the spending ceiling cannot afford
  * @param compared the positions of the routed model and of the default model, if the default model is healthy
  */
 export function tabulateExploration(

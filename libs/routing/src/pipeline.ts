@@ -3,13 +3,15 @@ import { type Random } from '@secagg/priors';
 import { joinKey } from '@secagg/schema';
 import { AffinityTable, type AnsweredTurn, type KeyedHash } from './affinity';
 import { matchCandidateNames } from './candidate-names';
-import { type Forecast } from './cost';
+import { SpendingCeiling } from './ceiling';
+import { type CandidateCost, estimateListCosts, type Forecast } from './cost';
 import { DecisionLog, listCompared, MAX_DECISIONS } from './decision-log';
 import { type Draw, mixTables, moveToFront, tabulateExploration } from './exploration';
 import { chooseHome } from './detour';
 import { HealthTracker, type Priors } from './health';
 import { type CallOutcome, type OutageFailures } from './outcomes';
 import { type PublishedPriors } from './published-priors';
+import { RequestBudget } from './request-budget';
 import { type FindPrior, type RequestRetries, RetrySchedule } from './retries';
 import {
   type Conversation,
@@ -19,9 +21,9 @@ import {
   type RoutingDecision,
   type RoutingStatus,
 } from './schemas';
-import { scoreCandidates } from './scoring';
+import { scoreCandidates, type ScoredCandidates } from './scoring';
 import { type Candidate, selectCandidate } from './selection';
-import { drawIndex, isEligibleForTrial, tabulateTrial, TRIAL_FRACTION } from './trial';
+import { drawIndex, drawTrial } from './trial';
 
 /** The default share of requests with `can_score` whose answer the gateway is asked to score. */
 export const SCORED_SHARE = 0.05;
@@ -41,6 +43,8 @@ export interface RoutingOptions {
   readonly scoredShare?: number;
   /** Whether the field `own` of the priors can veto the fleet's choice (`verify`). The default is `follow`. */
   readonly fleetAdvice?: FleetAdvice;
+  /** Limits the predicted spending to this multiple of the default model's cost. By default there is no limit. */
+  readonly maxCostRatio?: number | undefined;
   /** Receives failures that were caused by an outage, so that you can remove them from your local statistics. */
   readonly onOutageFailures?: (failures: OutageFailures[]) => void;
 }
@@ -54,6 +58,8 @@ export interface RoutingContext {
   readonly random: Random;
   /** @internal What the node has learned from bills, in the order of the candidates. */
   readonly forecasts?: readonly Forecast[] | undefined;
+  /** @internal What earlier bills predict for the default model, even if it is not a candidate. */
+  readonly defaultCost?: CandidateCost | undefined;
 }
 
 /** A ranking, and its part in the trial. Only `answer` may be shown to the gateway. */
@@ -83,6 +89,8 @@ export interface Decision {
  * ```
  */
 export class RoutingPipeline {
+  /** @internal The node corrects the ceiling's predictions with the bills. */
+  readonly ceiling: SpendingCeiling | undefined;
   private readonly affinity: AffinityTable;
   private readonly health: HealthTracker;
   private readonly retries: RetrySchedule;
@@ -97,6 +105,7 @@ export class RoutingPipeline {
     this.hash = options.hash;
     this.scoredShare = options.scoredShare ?? SCORED_SHARE;
     this.fleetAdvice = options.fleetAdvice;
+    this.ceiling = options.maxCostRatio === undefined ? undefined : new SpendingCeiling(options.maxCostRatio);
     this.resolveModel = options.resolveModel ?? ((model) => model);
     this.affinity = new AffinityTable(this.hash, { ttlMs: affinityTtlHours * 3_600_000, maxEntries: affinityEntries });
     this.retries = new RetrySchedule(this.resolveModel);
@@ -119,29 +128,31 @@ export class RoutingPipeline {
     const caller = request.caller === undefined ? undefined : this.hash(request.caller);
 
     // The trial draws first, so that not even the order of the random numbers depends on private state.
-    const coin = request.can_score === true && !shadow ? random() : 1;
-    const isScored = coin < this.scoredShare;
-    const isEligible = published !== undefined && isEligibleForTrial(request);
-    const trialTable = isEligible && isScored ? tabulateTrial(request, published, this.resolveModel) : undefined;
-    const trialModel =
-      trialTable && coin < TRIAL_FRACTION * this.scoredShare
-        ? request.candidates[drawIndex(trialTable, random)]
-        : undefined;
+    const { isScored, scoredShare, isEligible, trialTable, trialModel, trialCoin } = drawTrial(request, random, {
+      published,
+      scoredShare: this.scoredShare,
+      maxCostRatio: this.ceiling?.ratio,
+      resolveModel: this.resolveModel,
+    });
 
     const findPrior = (model: string) => context.priors.get(joinKey(this.resolveModel(model), task));
     const retries = this.retries.prepare(request.candidates, task, findPrior, nowMs);
-    const scored = scoreCandidates(request, retries.findPrior, context.random, this.fleetAdvice, context.forecasts);
-    const candidates = scored.ranking.map((entry) => this.checkHealth(entry, caller, nowMs));
+    const scored = this.score(request, retries.findPrior, context);
+    const preferred = scored.ranking.map((entry) => this.checkHealth(entry, caller, nowMs));
+    const budget = this.openBudget(request, scored, context);
+    const candidates = budget?.arrange(preferred) ?? preferred;
     const lookup = conversation && this.affinity.lookUp(request.caller, conversation, nowMs, task);
     const current = this.findCandidate(candidates, lookup?.model);
+    const isTooCostly = current && budget?.allows(current.entry.model, 'continue') === false && lookup?.isMovable();
     const mayProbe = !shadow && trialModel === undefined;
     const way = lookup?.wayBack;
+    const home = way && chooseHome(way, this.findCandidate(candidates, way.home), current, request.input_tokens);
     const routed = selectCandidate(candidates, {
-      current,
-      home: way && chooseHome(way, this.findCandidate(candidates, way.home), current, request.input_tokens),
+      current: isTooCostly ? undefined : current,
+      home: home?.isAffordable ? home : undefined,
       claimRetry: () => (mayProbe ? this.claimRetry(request, caller, candidates, retries, context) : undefined),
       claimProbe: (breaker) => mayProbe && breaker.claimProbe(caller, nowMs),
-      isDefault: scored.isDefault,
+      isDefault: scored.isDefault && candidates[0] === preferred[0],
     });
     const isNew = lookup?.model === undefined && !isContinuation(conversation);
     const mayExplore = isScored && isNew && (routed.reason === 'ranked' || routed.reason === 'default');
@@ -149,14 +160,18 @@ export class RoutingPipeline {
     let [explored, draw]: [string | undefined, Draw | undefined] = [trialModel, undefined];
     if (prospects) {
       const options = prospects.map(({ entry }) => entry);
-      const isHealthy = options.map((option) => !candidates.find(({ entry }) => entry === option)?.breaker);
       const first = options.indexOf(routed.order[0].entry);
-      const baseline = options.findIndex(({ model }, i) => model === request.default_model && isHealthy[i]);
-      const ownTable = tabulateExploration(prospects, isHealthy, baseline < 0 ? [] : [first, baseline]);
+      const isOpen = options.map(
+        ({ model }, i) =>
+          i === first ||
+          (!candidates.find(({ entry }) => entry.model === model)?.breaker &&
+            budget?.allows(model, model === request.default_model ? 'continue' : 'explore') !== false),
+      );
+      const baseline = options.findIndex(({ model }, i) => model === request.default_model && isOpen[i]);
+      const ownTable = tabulateExploration(prospects, isOpen, baseline < 0 ? [] : [first, baseline]);
       explored ??= options[drawIndex(ownTable, random)].model;
       const [probabilities, drawn] = [mixTables(ownTable, trialTable), request.candidates.indexOf(explored)];
-      if (baseline >= 0)
-        draw = { options, probabilities, drawn, routed: first, baseline, scoredShare: this.scoredShare };
+      if (baseline >= 0) draw = { options, probabilities, drawn, routed: first, baseline, scoredShare };
     }
     const { order, reason } = explored === undefined ? routed : moveToFront(routed, explored);
 
@@ -168,8 +183,10 @@ export class RoutingPipeline {
     const [best, ...fallbacks] = ranking.map(({ model }) => model);
     // A trial request ignores the conversation's model, but must not move the conversation.
     const isDetour = trialModel !== undefined && lookup?.model !== undefined && order[0] !== current;
-    if (!shadow && !isDetour)
+    if (!shadow && !isDetour && isTooCostly && order[0] !== current) lookup?.relocate(best);
+    else if (!shadow && !isDetour)
       lookup?.bind(best, { model: candidates[0].entry.model, isHealthy: !candidates[0].breaker });
+    if (!shadow) budget?.book(best, reason === 'ranked' || reason === 'default' ? preferred : [], order[0] === current);
     if (!shadow) retries.noteChosen(best, caller);
     if (!shadow && !order[0].breaker) this.health.useCircuit(this.resolveModel(best)).noteChosen(nowMs);
     this.decisions.add(
@@ -177,7 +194,7 @@ export class RoutingPipeline {
         task,
         model: best,
         reason,
-        top_ranked: candidates[0].entry.model,
+        top_ranked: preferred[0].entry.model,
         candidates: candidates.length,
         unhealthy: candidates.filter(({ breaker }) => breaker).map(({ entry }) => entry.model),
         switched_from: order[0] === current || isDetour || best === way?.home ? null : (lookup?.model ?? null),
@@ -194,7 +211,7 @@ export class RoutingPipeline {
       fallbacks,
       ...(shadow && { agrees: taken === best }),
     };
-    return { answer, isEligible, trialCoin: trialModel === undefined ? undefined : coin, draw };
+    return { answer, isEligible, trialCoin, draw };
   }
 
   /**
@@ -231,10 +248,32 @@ export class RoutingPipeline {
     return this.decisions.list(limit);
   }
 
+  private score(request: ParsedRequest, findPrior: FindPrior, { random, forecasts }: RoutingContext): ScoredCandidates {
+    return scoreCandidates(request, findPrior, random, this.fleetAdvice, forecasts, this.ceiling?.costWeight);
+  }
+
+  /** Returns undefined if there is no ceiling, or no default model to compare with. */
+  private openBudget(
+    request: ParsedRequest,
+    { costs }: ScoredCandidates,
+    context: RoutingContext,
+  ): RequestBudget | undefined {
+    const { candidates, default_model: model } = request;
+    if (!this.ceiling || model === undefined) return undefined;
+    const byName = new Map(candidates.map((name, i) => [name, costs[i]]));
+    const cost = context.defaultCost ?? byName.get(model) ?? estimateListCosts({ ...request, candidates: [model] })[0];
+    return new RequestBudget(this.ceiling, byName, { model, cost }, context.nowMs);
+  }
+
   private checkHealth(entry: Candidate['entry'], caller: string | undefined, nowMs: number): Candidate {
     const circuit = this.health.findCircuit(this.resolveModel(entry.model));
     const breaker = circuit?.findOpenBreaker(caller, nowMs);
-    return { entry, breaker, wasInUse: breaker !== undefined && circuit?.wasInUse(breaker) === true };
+    return {
+      entry,
+      breaker,
+      wasInUse: breaker !== undefined && circuit?.wasInUse(breaker) === true,
+      isAffordable: true,
+    };
   }
 
   private claimRetry(
@@ -242,11 +281,11 @@ export class RoutingPipeline {
     caller: string | undefined,
     candidates: readonly Candidate[],
     retries: RequestRetries,
-    { nowMs, random, forecasts }: RoutingContext,
+    context: RoutingContext,
   ): Candidate | undefined {
+    const { nowMs } = context;
     const findBest = (findPrior: FindPrior): string =>
-      scoreCandidates({ ...request, exploration: 'mean' }, findPrior, random, this.fleetAdvice, forecasts).ranking[0]
-        .model;
+      this.score({ ...request, exploration: 'mean' }, findPrior, context).ranking[0].model;
     const isBlocked = (name: string): boolean => {
       const circuit = this.health.findCircuit(this.resolveModel(name));
       const breaker = circuit?.findOpenBreaker(caller, nowMs);
@@ -256,7 +295,7 @@ export class RoutingPipeline {
     if (model === undefined) return undefined;
     // If the model's breaker is open, the breaker sends the probes. It does so only for a model that is in use.
     this.health.useCircuit(this.resolveModel(model)).noteChosen(nowMs);
-    return candidates.find(({ entry, breaker }) => entry.model === model && !breaker);
+    return candidates.find(({ entry, breaker, isAffordable }) => entry.model === model && !breaker && isAffordable);
   }
 
   /** A report may name a model differently from the request, so aliases are compared if no name matches. */

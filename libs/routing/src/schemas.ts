@@ -80,6 +80,8 @@ export const routeRequestSchema = rankRequestSchema.extend({
   max_output_tokens: tokens.optional(),
   /** True if the gateway will have the answer scored when the response sets `score_requested`. */
   can_score: z.boolean().optional(),
+  /** The expected cost of scoring the answer, from list prices. A spending ceiling uses it to limit the scores. */
+  score_cost_usd: z.number().min(0).max(1_000_000).optional(),
   /** An opaque caller id, such as the hash of an API key. It scopes affinity and caller-specific failures. */
   caller: id.optional(),
   conversation: conversationSchema.optional(),

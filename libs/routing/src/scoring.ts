@@ -1,7 +1,7 @@
 /** Orders the candidates of a request by preference, regardless of affinity and health (docs/routing.md, "Utility"). */
 import { type Prior, type Random, rank, rankRequestSchema, sampleNormal, summariseBeta } from '@secagg/priors';
 import { type Estimates } from '@secagg/priors/internal';
-import { estimateCosts, findListPrice, type Forecast, forecastFromPrior } from './cost';
+import { type CandidateCost, estimateCosts, findListPrice, type Forecast, forecastFromPrior } from './cost';
 import { getAdvisedEstimates, getOwnEstimates, isVetoed, type OwnView } from './fleet-advice';
 import { estimateQualities, type QualityBelief } from './quality-beliefs';
 import { type FleetAdvice, type ParsedRequest, type RouteEntry } from './schemas';
@@ -26,6 +26,8 @@ export interface ScoredCandidates {
   readonly ranking: RouteEntry[];
   /** True if the default model is first only because the evidence against it is insufficient. */
   readonly isDefault: boolean;
+  /** In the order of the request. */
+  readonly costs: readonly CandidateCost[];
   /** In the order of the request. Undefined if the request defines its own score or exploration. */
   readonly listProspects: (() => Prospect[]) | undefined;
   /** Draws the candidates in a random order of promise. The pipeline uses `listProspects` instead. */
@@ -49,15 +51,20 @@ interface Assessment {
   /** Returns the expected gain of the request, in correct answers. */
   getUtility(quality: number): number;
   readonly reliability: number;
+  readonly cost: CandidateCost;
 }
 
-/** With `verify`, the fleet proposes the first candidate, and the node's own scores decide everything else. */
+/**
+ * With `verify`, the fleet proposes the first candidate, and the node's own scores decide everything else.
+ * @param costWeight multiplies the costs in the order and in exploration, but not in the entries' `score`
+ */
 export function scoreCandidates(
   request: ParsedRequest,
   findPrior: (model: string) => Prior | undefined,
   random: Random,
   advice: FleetAdvice = 'follow',
   learned?: readonly Forecast[],
+  costWeight = 1,
 ): ScoredCandidates {
   const { candidates } = request;
   const priors = candidates.map(findPrior);
@@ -72,10 +79,10 @@ export function scoreCandidates(
       isProtected: usesScores || candidates[i] === request.default_model,
     }),
   );
-  const advised = orderCandidates(request, estimates, forecasts, random);
+  const advised = orderCandidates(request, estimates, forecasts, random, costWeight);
   if (advice === 'follow' || !usesScores || !priors.some((prior) => prior?.own)) return advised;
 
-  const own = orderCandidates(request, priors.map(getOwnEstimates), forecasts, random);
+  const own = orderCandidates(request, priors.map(getOwnEstimates), forecasts, random, costWeight);
   const describe = ({ model }: RouteEntry): OwnView => {
     const i = candidates.indexOf(model);
     const { getUtility, quality } = own.assessments[i];
@@ -92,6 +99,7 @@ export function scoreCandidates(
   return {
     ranking: [proposal, ...convert(own.ranking).filter((entry) => entry !== proposal)],
     isDefault: advised.isDefault,
+    costs: advised.costs,
     listProspects:
       listProspects &&
       (() => listProspects().map((prospect, i) => ({ ...prospect, entry: advised.assessments[i].entry }))),
@@ -107,10 +115,11 @@ function orderCandidates(
   priors: readonly (Estimates | undefined)[],
   forecasts: readonly Forecast[],
   random: Random,
+  costWeight: number,
 ): ScoredCandidates & { readonly assessments: readonly Assessment[] } {
   const { candidates, exploration } = request;
   const hasScores = priors.some(isModelScored);
-  const unsorted = assess(request, priors, forecasts, hasScores, random);
+  const unsorted = assess(request, priors, forecasts, hasScores, random, costWeight);
   const assessments = [...unsorted];
   const preferred = assessments.find(({ entry }) => entry.model === request.default_model);
   const isCustom = hasCustomScore(request);
@@ -139,6 +148,7 @@ function orderCandidates(
   const order = preferred ? new Set([...better, preferred, ...assessments]) : assessments;
   const isUnsupported =
     isUnknown || (isAutomatic && !usesUtility) || assessments[0].entry.score > (preferred?.entry.score ?? 0);
+  if (usesUtility) for (const { entry, cost } of assessments) entry.score += (costWeight - 1) * cost.relative;
 
   const listProspects = (): Prospect[] => {
     // The draw ignores the request's size. Otherwise some models would be scored mostly on long, difficult prompts.
@@ -146,7 +156,7 @@ function orderCandidates(
     const costs = estimateCosts(answerUsd === undefined ? { candidates, prices, prefer } : request, priors);
     return unsorted.map(({ entry, quality, reliability }, i) => ({
       entry,
-      mean: reliability * quality.mean - costs[i].relative,
+      mean: reliability * quality.mean - costWeight * costs[i].relative,
       sd: Math.max(TIE_TOLERANCE, reliability * EXPLORATION_SPREAD * quality.sd),
     }));
   };
@@ -158,6 +168,7 @@ function orderCandidates(
   return {
     ranking: Array.from(order, ({ entry }) => entry),
     isDefault: preferred !== undefined && better.length === 0 && isUnsupported,
+    costs: unsorted.map(({ cost }) => cost),
     listProspects: isAutomatic ? listProspects : undefined,
     explore: isAutomatic ? explore : undefined,
     assessments: unsorted,
@@ -171,6 +182,7 @@ function assess(
   forecasts: readonly Forecast[],
   hasScores: boolean,
   random: Random,
+  costWeight: number,
 ): Assessment[] {
   const { task, candidates, weights = SUCCESS_ONLY, worth, exploration, deviations } = request;
   const positions = new Map(candidates.map((model, i) => [model, i]));
@@ -196,9 +208,9 @@ function assess(
     entry.expected_conversation_cost_usd = costs[i].conversationUsd;
     entry.expected_quality = hasScores ? qualities[i].mean : null;
     entry.expected_quality_sd = hasScores ? qualities[i].sd : null;
-    const getUtility = (quality: number): number => reliability * quality - costs[i].relative;
+    const getUtility = (quality: number): number => reliability * quality - costWeight * costs[i].relative;
     const isScored = isModelScored(priors[i]);
-    assessments[i] = { entry, success, quality: qualities[i], isScored, getUtility, reliability };
+    assessments[i] = { entry, success, quality: qualities[i], isScored, getUtility, reliability, cost: costs[i] };
   }
   return assessments;
 }

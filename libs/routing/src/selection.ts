@@ -9,6 +9,8 @@ export interface Candidate {
   readonly breaker: Breaker | undefined;
   /** True if the model received routed traffic before its breaker opened. */
   readonly wasInUse: boolean;
+  /** False if the spending ceiling leaves the model only as a last resort. */
+  isAffordable: boolean;
 }
 
 export interface Selection {
@@ -54,7 +56,7 @@ export function selectCandidate(candidates: readonly Candidate[], rules: Selecti
   const firstHealthy = healthy.length > 0 ? candidates.indexOf(healthy[0]) : candidates.length;
   const probeTargets = current
     ? [current]
-    : candidates.filter(({ wasInUse }, index) => wasInUse || index < firstHealthy);
+    : candidates.filter(({ wasInUse, isAffordable }, index) => (wasInUse && isAffordable) || index < firstHealthy);
   const probe = probeTargets.find(({ breaker }) => breaker && claimProbe(breaker));
   const retried = probe ?? (current ? undefined : claimRetry());
   if (retried) return select(retried, 'probe');

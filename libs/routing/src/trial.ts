@@ -8,6 +8,7 @@ import { estimateListCosts } from './cost';
 import { type PublishedPriors } from './published-priors';
 import { estimateQualities } from './quality-beliefs';
 import { type ParsedRequest } from './schemas';
+import { limitScoredShare, limitTrialModels } from './trial-limits';
 
 /** The fraction of the scored requests that are in the trial. */
 export const TRIAL_FRACTION = 0.5;
@@ -21,8 +22,44 @@ const GRID_CELLS = 64;
 /** With this slope, the logistic function is within 0.01 of the normal distribution function. */
 const LOGISTIC_SLOPE = 1.702;
 
+export interface TrialSettings {
+  /** Steers the trial. If it is undefined, there is no trial. */
+  readonly published: PublishedPriors | undefined;
+  readonly scoredShare: number;
+  readonly maxCostRatio: number | undefined;
+  readonly resolveModel?: (candidate: string) => string;
+}
+
+export interface TrialDraw {
+  readonly isScored: boolean;
+  /** The probability that the request is scored, if it has `can_score`. */
+  readonly scoredShare: number;
+  readonly isEligible: boolean;
+  /** Defined if an eligible request is scored. */
+  readonly trialTable?: readonly number[];
+  /** The model and the coin are defined if the request is in the trial. */
+  readonly trialModel?: string;
+  readonly trialCoin?: number;
+}
+
+/** Decides whether a request is scored, whether it is in the trial, and which model the trial gives it. */
+export function drawTrial(request: ParsedRequest, random: Random, settings: TrialSettings): TrialDraw {
+  const { published, maxCostRatio: ratio } = settings;
+  const coin = request.can_score === true && request.taken === undefined ? random() : 1;
+  const isLimited = ratio !== undefined && coin < settings.scoredShare;
+  const scoredShare = isLimited ? limitScoredShare(request, ratio, settings.scoredShare) : settings.scoredShare;
+  const isScored = coin < scoredShare;
+  const isEligible = published !== undefined && isEligibleForTrial(request);
+  if (!isScored || !isEligible) return { isScored, scoredShare, isEligible };
+  const trialShare = TRIAL_FRACTION * scoredShare;
+  const allowed = isLimited ? limitTrialModels(request, ratio, trialShare) : request.candidates;
+  const trialTable = tabulateTrial(request, published, settings.resolveModel, allowed);
+  const drawn = coin < trialShare && { trialModel: request.candidates[drawIndex(trialTable, random)], trialCoin: coin };
+  return { isScored, scoredShare, isEligible, trialTable, ...drawn };
+}
+
 /** Returns true if the request may enter the trial. The request alone decides, and not the affinity table. */
-export function isEligibleForTrial(request: ParsedRequest): boolean {
+function isEligibleForTrial(request: ParsedRequest): boolean {
   const { continues = [], session, opening, first_turn: isFirstTurn } = request.conversation ?? {};
   const isNew = continues.length === 0 && (isFirstTurn ?? (session === undefined && opening === undefined));
   const isAutomatic = request.weights === undefined && request.worth === undefined && request.exploration === 'mean';
@@ -33,15 +70,19 @@ export function isEligibleForTrial(request: ParsedRequest): boolean {
  * Returns the probability with which the trial draws each candidate: Thompson sampling on the published quality and the
  * list price, with each probability cut to 25%. With few candidates, the result is therefore close to uniform.
  * @param resolveModel maps a candidate to its name in the rounds
+ * @param candidates the candidates that the trial may draw. The others get a probability of 0.
  */
 export function tabulateTrial(
   request: ParsedRequest,
   published: PublishedPriors,
   resolveModel: (candidate: string) => string = (model) => model,
+  candidates = request.candidates,
 ): number[] {
-  const { task, candidates, prices, prefer, answer_usd: answerUsd } = request;
+  const { task, prices, prefer, answer_usd: answerUsd } = request;
   // The draw ignores the request's size. Otherwise some models would be scored mostly on long, difficult prompts.
-  const costs = estimateListCosts(answerUsd === undefined ? { candidates, prices, prefer } : request);
+  const costs = estimateListCosts(
+    answerUsd === undefined ? { candidates, prices, prefer } : { ...request, candidates },
+  );
   const qualities = estimateQualities(
     candidates.map((model) => published.byKey.get(joinKey(resolveModel(model), task))),
     costs.map(({ usdPerToken }) => usdPerToken),
@@ -52,7 +93,8 @@ export function tabulateTrial(
     qualities.map(({ sd }) => SPREAD * Math.hypot(sd, MIN_QUALITY_SD)),
   ).map((probability) => Math.min(probability, MAX_MODEL_SHARE));
   const excess = 1 - sum(capped);
-  return capped.map((probability) => probability + excess / capped.length);
+  const table = new Map(candidates.map((model, i) => [model, capped[i] + excess / capped.length]));
+  return request.candidates.map((model) => table.get(model) ?? 0);
 }
 
 /** Draws an index from a table of probabilities, with exactly one random number. */

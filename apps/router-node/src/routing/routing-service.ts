@@ -59,6 +59,7 @@ export class RoutingService {
       affinityEntries: node.config.affinityEntries,
       scoredShare: node.config.scoredShare,
       fleetAdvice: node.config.fleetAdvice,
+      maxCostRatio: node.config.maxCostRatio,
       onOutageFailures: (failures) => this.scheduleRemoval(failures),
     });
   }
@@ -73,7 +74,7 @@ export class RoutingService {
       ));
     const nowMs = now();
     const quote = this.bills.quote(request, (model) => priors.get(joinKey(aliases.model(model), request.task)), nowMs);
-    const context = { priors, nowMs, random: drawUniform, forecasts: quote.forecasts };
+    const context = { priors, nowMs, random: drawUniform, forecasts: quote.forecasts, defaultCost: quote.defaultCost };
     const { answer, isEligible, trialCoin, draw } = this.pipeline.decide(request, context, this.priors.forTrial);
     if (request.taken !== undefined) return answer;
     this.usage.addDecision(answer, request.default_model);

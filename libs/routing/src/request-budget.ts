@@ -1,0 +1,83 @@
+/** Decides which candidates of one request the spending ceiling can afford. */
+import { type SpendingCeiling } from './ceiling';
+import { type CandidateCost } from './cost';
+import { type Candidate } from './selection';
+
+/** Routing leaves this share of the maximum credit to exploration, and running conversations may overdraw by as much. */
+const RESERVED_SHARE = 0.25;
+
+/** `continue` is for a model that is costly to give up: that of a conversation, or the default model in a comparison. */
+type Purpose = 'route' | 'explore' | 'continue';
+
+export class RequestBudget {
+  private readonly limits: Readonly<Record<Purpose, number>>;
+  private readonly defaultUsd: number;
+  private readonly defaultConversationUsd: number;
+
+  /** @param costs the costs of the candidates, by name */
+  constructor(
+    private readonly ceiling: SpendingCeiling,
+    private readonly costs: ReadonlyMap<string, CandidateCost>,
+    private readonly baseline: { readonly model: string; readonly cost: CandidateCost },
+    private readonly nowMs: number,
+  ) {
+    this.defaultUsd = baseline.cost.warmUsd ?? 0;
+    this.defaultConversationUsd = baseline.cost.conversationUsd ?? 0;
+    const reserve = RESERVED_SHARE * ceiling.maxCredit;
+    const free = ceiling.credit - ceiling.getCommitted(nowMs);
+    // Any multiple of a free default model is zero, so its requests must not use the credit of other requests.
+    this.limits =
+      this.defaultUsd > 0
+        ? { route: free - reserve, explore: free, continue: ceiling.credit + reserve }
+        : { route: 0, explore: 0, continue: 0 };
+  }
+
+  allows(model: string, purpose: Purpose): boolean {
+    return this.computePremium(model) <= Math.max(0, this.limits[purpose]);
+  }
+
+  /** Moves the candidates that routing cannot afford to the end, cheapest first. They remain as a last resort. */
+  arrange(candidates: readonly Candidate[]): Candidate[] {
+    const [affordable, others]: Candidate[][] = [[], []];
+    for (const candidate of candidates) {
+      candidate.isAffordable = this.allows(candidate.entry.model, 'route');
+      (candidate.isAffordable ? affordable : others).push(candidate);
+    }
+    others.sort((a, b) => this.predict(a.entry.model).conversationUsd - this.predict(b.entry.model).conversationUsd);
+    return affordable.concat(others);
+  }
+
+  /**
+   * Books the predicted cost of the chosen model.
+   * @param preferred the candidates in order of preference, or none if the ranking did not decide the choice
+   * @param isLaterTurn true if the conversation was already using the model
+   */
+  book(model: string, preferred: readonly Candidate[], isLaterTurn: boolean): void {
+    if (this.baseline.cost.expectedUsd === null) return;
+    const { ceiling, defaultUsd, nowMs } = this;
+    const { usd } = this.predict(model);
+    // A model that even the full credit cannot afford must not raise the price of the others.
+    const reach = (1 - RESERVED_SHARE) * ceiling.maxCredit;
+    const wanted = preferred.find(({ entry, breaker }) => !breaker && this.computePremium(entry.model) <= reach);
+    const deniedUsd = wanted ? Math.max(0, this.predict(wanted.entry.model).usd - usd) : 0;
+    ceiling.addRequest(defaultUsd);
+    ceiling.charge({ usd, defaultUsd }, nowMs, deniedUsd);
+    const callPremium = Math.max(0, usd - ceiling.target * defaultUsd);
+    ceiling.commit((isLaterTurn ? 0 : Math.max(0, this.computePremium(model))) - callPremium, nowMs);
+  }
+
+  /** Returns the credit that the model needs, for this call or for the whole conversation. */
+  private computePremium(model: string): number {
+    const { target } = this.ceiling;
+    if (model === this.baseline.model && target >= 1) return 0;
+    const { usd, conversationUsd } = this.predict(model);
+    return Math.max(usd - target * this.defaultUsd, conversationUsd - target * this.defaultConversationUsd);
+  }
+
+  /** If the default model has no price, it counts as free, and so do the other models without a price. */
+  private predict(model: string): { readonly usd: number; readonly conversationUsd: number } {
+    const cost = this.costs.get(model) as CandidateCost;
+    const assumedUsd = this.baseline.cost.expectedUsd === null ? 0 : cost.assumedUsd;
+    return { usd: cost.expectedUsd ?? assumedUsd, conversationUsd: cost.conversationUsd ?? assumedUsd };
+  }
+}
