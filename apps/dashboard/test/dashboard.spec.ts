@@ -56,6 +56,11 @@ withBrowser('the dashboard', () => {
     for (const text of texts) await page.getByText(text).first().waitFor();
   };
 
+  /** Opens the collapsed sections of a node's page, or closes them again. */
+  const toggleDetails = async (page: Page): Promise<void> => {
+    for (const title of ['Model health and latest', 'Fleet, rounds and privacy']) await page.getByText(title).click();
+  };
+
   it('logs in with a valid token', async () => {
     const { page } = coordinator;
     await page.getByLabel('Your token').waitFor();
@@ -85,6 +90,7 @@ withBrowser('the dashboard', () => {
     routerUrls.push(await fleet.startRouter('router-0'));
     router = await openPage(context, `${routerUrls[0]}/dashboard/`);
     await logIn(router.page);
+    await toggleDetails(router.page);
     await expectText(router.page, 'It has not participated in a round yet.', 'No charges yet', 'No data yet');
     expect(await findPageProblems(router.page, 'router-empty')).toEqual([]);
   });
@@ -180,6 +186,7 @@ withBrowser('the dashboard', () => {
     await expectText(page, '4 of 4', 'Members recompute the result', 'Connected');
     expect(await findPageProblems(page, 'coordinator')).toEqual([]);
 
+    await toggleDetails(router.page);
     await expectText(
       router.page,
       'This router is participating in rounds',
@@ -214,15 +221,18 @@ withBrowser('the dashboard', () => {
 
   it('compares routing with the default model', async () => {
     await fleet.reportScores(routerUrls[0]);
-    for (const requests of [40, 90, 60]) {
-      await fleet.route(routerUrls[0], requests);
+    for (let hour = 0; hour < 3; hour++) {
+      await fleet.route(routerUrls[0], 150, true);
       fleet.advanceClock(HOUR_MS);
     }
-    const panel = router.page.getByRole('region', { name: 'Compared with your default model' });
-    await panel.getByText(/\d+% less/).waitFor();
-    await panel.getByText(/± [\d.]+ points/).waitFor();
-    await expectText(router.page, "The fleet's rounds contain no scores above their noise.");
-    expect(await findPageProblems(router.page, 'router-savings')).toEqual([]);
+    const { page } = router;
+    const panel = page.getByRole('region', { name: 'Compared with your default model' });
+    for (const text of [/^Routing has saved/, /±\s[\d.]+ points/, 'With a ceiling of', 'It covers 450 of 450 requests'])
+      await panel.getByText(text).first().waitFor();
+    await expectText(page, "The fleet's rounds contain no scores above their noise.");
+    await toggleDetails(page);
+    expect(await findPageProblems(page, 'router-savings')).toEqual([]);
+    expect(await page.evaluate('document.documentElement.scrollHeight')).toBeLessThan(1300);
   });
 
   it('reports failures and the suggested fixes', async () => {
@@ -252,6 +262,7 @@ withBrowser('the dashboard', () => {
 
   it('shows an unhealthy model and the latest routing decisions', async () => {
     const model = await fleet.simulateOutage(routerUrls[0]);
+    await toggleDetails(router.page);
     await expectText(router.page, `Routing is avoiding ${model} because of errors or timeouts.`, 'highest score');
     expect(await findPageProblems(router.page, 'router-outage')).toEqual([]);
   });

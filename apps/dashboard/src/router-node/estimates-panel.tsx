@@ -12,7 +12,7 @@ const POLL_MS = 15_000;
 const SOURCES = { private: 'Fleet and own data', published: 'Fleet data only' };
 
 /** @param latest The latest verified round. The priors are fetched again when it changes. */
-export function EstimatesPanel({ latest }: { latest: number | undefined }) {
+export function EstimatesPanel({ latest, isStandalone }: { latest: number | undefined; isStandalone: boolean }) {
   const [chosen, setChosen] = useState<TrendMeasure>();
   const [kind, setKind] = useState<PriorsPack['kind']>('private');
   const pack = usePolled<PriorsPack>(`/v1/priors?kind=${kind}`, POLL_MS, latest);
@@ -24,7 +24,7 @@ export function EstimatesPanel({ latest }: { latest: number | undefined }) {
       aside={
         <>
           <Select name="Measure" value={measure} options={MEASURE_LABELS} onChange={setChosen} />
-          <Select name="Source" value={kind} options={SOURCES} onChange={setKind} />
+          {isStandalone ? null : <Select name="Source" value={kind} options={SOURCES} onChange={setKind} />}
         </>
       }
     >

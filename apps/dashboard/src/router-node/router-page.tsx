@@ -1,6 +1,5 @@
 /** The node's dashboard page: what routing saves, the node's contributions and the fleet's results. */
 import {
-  type BudgetHistoryPage,
   type PublishedSignal,
   type RouterNodeStatus,
   type RoutingDecisions,
@@ -8,28 +7,31 @@ import {
   type UsageReport,
 } from '@secagg/client';
 import { type Session } from '@secagg/http';
+import { type ComponentChildren } from 'preact';
 import { useEffect, useState } from 'preact/hooks';
 import { useNow, usePolled } from '../api/request';
-import { Aggregate } from '../parts/aggregate';
-import { formatCount, formatDate, formatDuration, formatRelativeTime, truncateId } from '../parts/format';
+import { formatCount, formatDate, formatDuration } from '../parts/format';
 import { PageHeader } from '../parts/page-header';
 import { type DueItem, Verdict } from '../parts/verdict';
 import { hasQuality } from '../parts/signal-rows';
-import { AdvicePanel } from './advice-panel';
 import { EstimatesPanel } from './estimates-panel';
 import { listScoreWarnings, SavingsPanel } from './savings-panel';
 import { TrafficPanel } from './traffic-panel';
-import { LedgerPanel } from './ledger-panel';
+import { FleetPanels, SLOW_POLL_MS } from './fleet-panels';
 import { DecisionsPanel, HealthPanel, listHealthWarnings } from './routing-panels';
-import { Empty, Panel, Status, type Tone } from '../parts/panel';
 
 const STATUS_POLL_MS = 3000;
-const SLOW_POLL_MS = 60_000;
 
 const summaries = {
   good: 'This router is participating in rounds',
   due: 'This router is participating but needs attention',
   bad: 'This router cannot participate in rounds',
+};
+
+const standaloneSummaries = {
+  good: 'This router is running',
+  due: 'This router is running but needs attention',
+  bad: 'This router is not ready',
 };
 
 interface Props {
@@ -47,46 +49,43 @@ export function RouterPage({ session, onLogOut, onExpired }: Props) {
   }, [problem, onExpired]);
   const latest = status?.signal_round ?? undefined;
   const signal = usePolled<PublishedSignal>(latest === undefined ? undefined : '/v1/signal', SLOW_POLL_MS, latest);
-  const [period, setPeriod] = useState<UsagePeriod>('day');
+  const [period, setPeriod] = useState<UsagePeriod>('month');
   const usage = usePolled<UsageReport>(`/v1/rank/usage?period=${period}`, STATUS_POLL_MS);
   const decisions = usePolled<RoutingDecisions>('/v1/rank/decisions?limit=5', STATUS_POLL_MS);
   const [lastParticipation] = status?.participations ?? [];
-  const ledger = usePolled<BudgetHistoryPage>(
-    '/v1/budget/history?limit=20',
-    SLOW_POLL_MS,
-    lastParticipation && `${lastParticipation.round} ${lastParticipation.state}`,
-  );
   return (
     <>
       <PageHeader service={session.id} session={session} onLogOut={onLogOut} />
       <main id="content">
         {status ? (
           <>
+            <SavingsPanel usage={usage} period={period} onPeriod={setPeriod} />
             <Verdict
-              words={lastParticipation ? summaries : { ...summaries, good: 'This router is ready for its first round' }}
+              words={
+                status.standalone
+                  ? standaloneSummaries
+                  : lastParticipation
+                    ? summaries
+                    : { ...summaries, good: 'This router is ready for its first round' }
+              }
               due={listDueItems(status, !session.needs_login, hasQuality(signal.data))}
               isAway={problem !== undefined}
             >
-              {lastParticipation
-                ? `It last participated in round ${lastParticipation.round}.`
-                : 'It has not participated in a round yet.'}
-              {status.coordinator.last_contact && !status.coordinator.reachable
-                ? ' The coordinator last responded ' +
-                  `${formatDuration(now - Date.parse(status.coordinator.last_contact))} ago.`
-                : ''}
+              {describeMembership(status, now)}
             </Verdict>
             <div class="grid">
-              <SavingsPanel usage={usage} period={period} onPeriod={setPeriod} />
               <TrafficPanel usage={usage} />
-              {status.fleet_advice ? <AdvicePanel advice={status.fleet_advice} /> : null}
+              <EstimatesPanel latest={latest} isStandalone={status.standalone === true} />
+            </div>
+            <Details title="Model health and latest decisions">
               <HealthPanel models={status.routing?.models ?? []} now={now} />
               <DecisionsPanel decisions={decisions} />
-              <EstimatesPanel latest={latest} />
-              <ContributionsPanel status={status} />
-              <LedgerPanel privacy={status.privacy} history={ledger} now={now} />
-              <Aggregate signal={signal} isEmpty={latest === undefined} />
-              <CertificatePanel status={status} now={now} />
-            </div>
+            </Details>
+            {status.standalone ? null : (
+              <Details title="Fleet, rounds and privacy">
+                <FleetPanels status={status} signal={signal} now={now} />
+              </Details>
+            )}
           </>
         ) : (
           <p class="loading">{problem ? 'The node is not responding. Retrying …' : 'Loading …'}</p>
@@ -96,102 +95,22 @@ export function RouterPage({ session, onLogOut, onExpired }: Props) {
   );
 }
 
-/** The router's participation in one round, as shown in the contributions panel. */
-type Participation = RouterNodeStatus['participations'][number];
-
-const states: Record<Participation['state'], { readonly tone: Tone; readonly word: string }> = {
-  prepared: { tone: 'busy', word: 'Sending' },
-  sent: { tone: 'busy', word: 'Awaiting outcome' },
-  included: { tone: 'good', word: 'Included' },
-  left_out: { tone: 'due', word: 'Excluded' },
-  aborted: { tone: 'due', word: 'Round aborted' },
-  undecided: { tone: 'due', word: 'Round undecided' },
-};
-
-const ContributionsPanel = ({ status: { observations, participations, privacy } }: { status: RouterNodeStatus }) => (
-  <Panel id="given" title="Contributions">
-    <p class="fact">
-      <strong>{formatCount(observations.waiting)}</strong> requests are waiting for a round
-      {observations.taken > 0 ? `; ${formatCount(observations.taken)} are in rounds with no outcome yet` : ''}.
-    </p>
-    {participations.length === 0 ? (
-      <Empty title="No rounds yet">The node will join the next round that its limits and the fleet policy allow.</Empty>
-    ) : (
-      <ul class="rows">
-        {participations.map(({ round, state }) => (
-          <li key={round}>
-            <span>Round {round}</span>
-            <Status tone={states[state].tone}>{states[state].word}</Status>
-          </li>
-        ))}
-      </ul>
-    )}
-    <p class="note">
-      Each round receives an encrypted sum
-      {typeof privacy?.without_noise === 'number' ? ', which in at least one round had no noise' : ' with noise'}.
-      Individual requests never leave this router.
-    </p>
-  </Panel>
+const Details = ({ title, children }: { title: string; children: ComponentChildren }) => (
+  <details class="more">
+    <summary>{title}</summary>
+    <div class="grid">{children}</div>
+  </details>
 );
 
-/** Shows the node's identity in the fleet, as certified by the authority. */
-const CertificatePanel = ({ status, now }: { status: RouterNodeStatus; now: number }) => {
-  const { certificate, fleet, cluster, cluster_name: name, committee, totals } = status;
-  return (
-    <Panel id="standing" title="Certificate">
-      {certificate ? (
-        <dl class="facts">
-          <div>
-            <dt>Valid until</dt>
-            <dd>
-              {certificate.is_due ? (
-                <Status tone="due">{formatDate(certificate.ends)}</Status>
-              ) : (
-                formatDate(certificate.ends)
-              )}
-            </dd>
-          </div>
-          <div>
-            <dt>Issued to</dt>
-            <dd>
-              {status.id} of {certificate.organisation}
-            </dd>
-          </div>
-          <div>
-            <dt>Fleet</dt>
-            <dd>{fleet}</dd>
-          </div>
-          <div>
-            <dt>Cluster</dt>
-            <dd>{name ?? <code>{truncateId(cluster)}</code>}</dd>
-          </div>
-          <div>
-            <dt>Committee</dt>
-            <dd>
-              {committee && committee.seats.length > 0
-                ? `member in epoch ${Math.max(...committee.seats)}`
-                : 'not a member'}
-            </dd>
-          </div>
-          {totals ? (
-            <div>
-              <dt>Other cohorts</dt>
-              <dd>
-                {totals.newest
-                  ? `latest total ${formatRelativeTime(totals.newest, now)}, ${formatCount(totals.kept)} stored`
-                  : 'no totals yet'}
-              </dd>
-            </div>
-          ) : null}
-        </dl>
-      ) : (
-        <Empty title="This node has no certificate on the roster">
-          Ask the fleet's authority to approve this node. Until then, it collects observations but sends nothing.
-        </Empty>
-      )}
-    </Panel>
-  );
-};
+function describeMembership(
+  { standalone, participations: [last], coordinator }: RouterNodeStatus,
+  now: number,
+): string {
+  if (standalone) return 'It learns from your own traffic, and shares nothing.';
+  const round = last ? `It last participated in round ${last.round}.` : 'It has not participated in a round yet.';
+  if (!coordinator.last_contact || coordinator.reachable) return round;
+  return `${round} The coordinator last responded ${formatDuration(now - Date.parse(coordinator.last_contact))} ago.`;
+}
 
 /**
  * Lists the actions required from the node's operator, most urgent first.

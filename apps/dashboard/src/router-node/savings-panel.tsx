@@ -4,7 +4,9 @@ import { type Polled } from '../api/request';
 import { formatCount, formatPercent, formatUsd } from '../parts/format';
 import { Empty, Loaded, Panel } from '../parts/panel';
 import { Select } from '../parts/select';
+import { Table } from '../parts/table';
 import { type DueItem } from '../parts/verdict';
+import { describeCostChange, describeRatio, formatGain, selectOutcome, summarise, toPoints } from './savings-summary';
 
 const PERIODS: Record<UsagePeriod, string> = { day: 'Last 24 hours', week: 'Last 7 days', month: 'Last 30 days' };
 
@@ -40,8 +42,7 @@ export const SavingsPanel = ({ usage, period, onPeriod }: Props) => (
 );
 
 function Comparison({ report }: { report: UsageReport }) {
-  const { requests, cost, quality, scores } = report;
-  if (requests === 0)
+  if (report.requests === 0)
     return (
       <Empty title="No requests routed in this period">
         Send requests to <code>best</code>, or call <code>/v1/rank</code>, to see what routing saves.
@@ -54,66 +55,98 @@ function Comparison({ report }: { report: UsageReport }) {
         default model is the target of <code>best</code> in <code>model_group_alias</code>.
       </Empty>
     );
-  const describeCoverage = (compared: number): string =>
-    compared < requests ? `, for ${formatCount(compared)} of ${formatCount(requests)} requests` : '';
+  const { cost, quality } = selectOutcome(report);
   return (
     <>
-      <dl class="headlines">
-        <div>
-          <dt>Estimated cost</dt>
-          <dd>
-            <strong>{cost ? describeCostChange(cost) : 'Not known'}</strong>
-            {cost
-              ? `${formatUsd(cost.chosen_usd)} against ${formatUsd(cost.default_usd)}${describeCoverage(cost.requests)}`
-              : 'The price of the chosen or the default model is missing.'}
-          </dd>
-        </div>
-        <div>
-          <dt>Estimated quality</dt>
-          <dd>
-            <strong>{quality ? describeQualityChange(quality) : 'Not known'}</strong>
-            {quality
-              ? `${toPoints(quality.chosen)} against ${toPoints(quality.default)} points out of 100` +
-                describeCoverage(quality.requests)
-              : 'No answers have been scored yet.'}
-          </dd>
-        </div>
-      </dl>
-      <dl class="facts">
-        <div>
-          <dt>Requests routed</dt>
-          <dd>{formatCount(requests)}</dd>
-        </div>
-        <div>
-          <dt>Scores requested</dt>
-          <dd>{formatCount(scores.requested)}</dd>
-        </div>
-        <div>
-          <dt>Scores received</dt>
-          <dd>{formatCount(scores.received)}</dd>
-        </div>
-      </dl>
+      <p class="answer">{summarise(report)}</p>
+      {report.preview ? (
+        <p class="fact">
+          <strong>This is a preview.</strong> Only scored requests leave the default model
+          {report.cost ? `, and your actual bill is ${formatUsd(report.cost.chosen_usd)}` : ''}. Remove the setting{' '}
+          <code>preview</code> to start routing.
+        </p>
+      ) : null}
+      <div class="figures">
+        <dl class="headlines">
+          <div>
+            <dt>{report.preview ? 'Expected cost' : 'Billed cost'}</dt>
+            <dd>
+              <strong>{cost ? describeCostChange(cost) : 'Not known'}</strong>
+              {cost
+                ? `${formatUsd(cost.chosen_usd)}, against an estimated ${formatUsd(cost.default_usd)} with the default model.`
+                : 'The price of the chosen or the default model is missing.'}
+              {listCostNotes(report).map((note) => ` ${note}`)}
+            </dd>
+          </div>
+          <div>
+            <dt>Quality</dt>
+            <dd>
+              <strong>
+                {quality?.measured
+                  ? formatGain(quality.chosen - quality.default, quality.difference_sd)
+                  : 'Not known yet'}
+              </strong>
+              {quality?.measured ? `${toPoints(quality.chosen)} against ${toPoints(quality.default)} out of 100. ` : ''}
+              {describeScores(report)}
+            </dd>
+          </div>
+        </dl>
+        <Forecasts report={report} />
+      </div>
       <p class="note">
-        Both sides are the node's estimates at the time of each request. Costs exclude judging, retries and cache
-        discounts. The margin is two standard deviations.
+        Quality is estimated from scored requests whose model was drawn at random, with a 95% interval.
+        {quality ? ` It covers ${formatCount(quality.requests)} of ${formatCount(report.requests)} requests.` : ''} It
+        excludes later turns of conversations, failed calls, and requests that cannot be scored.
       </p>
     </>
   );
 }
 
-const toPoints = (quality: number): string => (100 * quality).toFixed(1);
-
-function describeCostChange({ chosen_usd: chosen, default_usd: baseline }: NonNullable<UsageReport['cost']>): string {
-  if (baseline === 0) return chosen === 0 ? 'The same' : `${formatUsd(chosen)} more`;
-  const ratio = chosen / baseline;
-  if (Math.abs(ratio - 1) < 0.005) return 'The same';
-  if (ratio >= 2) return `${ratio.toFixed(1)} times as much`;
-  return ratio < 1 ? `${formatPercent(1 - ratio)} less` : `${formatPercent(ratio - 1)} more`;
+function listCostNotes({ cost, requests }: UsageReport): string[] {
+  if (!cost) return [];
+  const notes: [amount: unknown, describe: (usd: string) => string][] = [
+    [cost.judge_usd, (usd) => `The judge accounts for ${usd}.`],
+    [cost.unbilled_usd, (usd) => `${usd} is predicted, because no cost has been reported for it.`],
+    [cost.excess_usd, (usd) => `Spending exceeded the ceiling by ${usd}.`],
+    [cost.uncompared_usd, (usd) => `Another ${usd} went to requests without a priced default model.`],
+  ];
+  // Amounts below 1% of the bill are mostly calls in progress.
+  const shown = notes.flatMap(([usd, describe]) =>
+    typeof usd === 'number' && usd > 0.01 * cost.chosen_usd ? describe(formatUsd(usd)) : [],
+  );
+  const coverage = `The comparison covers ${formatPercent(cost.requests / requests)} of the requests.`;
+  return cost.requests < 0.99 * requests ? [...shown, coverage] : shown;
 }
 
-function describeQualityChange(quality: NonNullable<UsageReport['quality']>): string {
-  const difference = quality.chosen - quality.default;
-  const [size, margin] = [toPoints(Math.abs(difference)), toPoints(2 * quality.difference_sd)];
-  if (Number(size) === 0 && Number(margin) === 0) return 'The same';
-  return `${difference < 0 ? '−' : '+'}${size} ± ${margin} points`;
+function describeScores({ quality, scores: { requested, received } }: UsageReport): string {
+  const usable = quality?.scores ?? 0;
+  const hint = usable === 0 && received > 0 ? ' A score counts only if its report repeats the ranking id.' : '';
+  return `${formatCount(usable)} usable scores, of ${formatCount(requested)} requested.${hint}`;
+}
+
+/** Shows the two nearest ceilings on each side of the present cost, and no ceiling. */
+function Forecasts({ report }: { report: UsageReport }) {
+  const { forecasts = [], max_cost_ratio: ceiling } = report;
+  const { cost } = selectOutcome(report);
+  if (forecasts.length === 0 || !cost) return null;
+  const others = forecasts.filter(({ max_cost_ratio: other }) => other !== null && other !== ceiling);
+  const cheaper = others.filter(({ cost_ratio: ratio }) => ratio < cost.chosen_usd / cost.default_usd);
+  const rows = [...cheaper.slice(-2), ...others.slice(cheaper.length).slice(0, 2), ...forecasts.slice(-1)];
+  return (
+    <div>
+      <Table
+        panel="savings"
+        rows={rows}
+        keyOf={({ max_cost_ratio: ratio }) => String(ratio)}
+        columns={[
+          { title: 'With a ceiling of', kind: 'head', cell: ({ max_cost_ratio: ratio }) => ratio ?? 'none' },
+          { title: 'Expected cost', kind: 'number', cell: ({ cost_ratio: ratio }) => describeRatio(ratio) },
+          { title: 'Expected quality', kind: 'number', cell: ({ gain, gain_sd: sd }) => formatGain(gain, sd) },
+        ]}
+      />
+      <p class="note">
+        Your ceiling (<code>maxCostRatio</code>) is {typeof ceiling === 'number' ? ceiling : 'not set'}.
+      </p>
+    </div>
+  );
 }

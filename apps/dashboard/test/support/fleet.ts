@@ -101,6 +101,8 @@ export class DashboardFleet extends FleetFolder {
       sendSpreadMs: 0,
       pollWaitMs: 1000,
       retryMaxMs: 200,
+      // The savings report needs many scores.
+      scoredShare: 0.6,
     });
   }
 
@@ -134,10 +136,7 @@ export class DashboardFleet extends FleetFolder {
   /** Reports scored requests, in which a cheap model is good at one task, and waits until the priors include them. */
   async reportScores(url: string): Promise<void> {
     const client = new RouterNodeClient({ url, token: this.token });
-    const scored = generateTraffic(0).map((row, i) => {
-      const rate = row.model === 'atlas-pro' ? 0.86 : row.model === 'open-70b' && row.task === 'general' ? 0.93 : 0.6;
-      return { ...row, success: true, quality: (i * GOLDEN_RATIO) % 1 < rate ? 1 : 0 };
-    });
+    const scored = generateTraffic(0).map((row, i) => ({ ...row, success: true, quality: scoreAnswer(row, i) }));
     await client.postObservations(scored, CALL_OPTIONS);
     await eventually('the scores are in the priors', async () => {
       const { ranking } = await client.rank(
@@ -150,7 +149,7 @@ export class DashboardFleet extends FleetFolder {
   }
 
   /** Routes requests with prices, and with the most expensive model as the default. */
-  async route(url: string, count: number): Promise<void> {
+  async route(url: string, count: number, isReported = false): Promise<void> {
     const client = new RouterNodeClient({ url, token: this.token });
     const prices = Object.fromEntries(
       Object.entries(USD_PER_TOKEN).map(([model, usd]) => [
@@ -159,8 +158,15 @@ export class DashboardFleet extends FleetFolder {
       ]),
     );
     const request = { candidates: Object.keys(MODELS), default_model: 'atlas-pro', prices, can_score: true };
-    for (let i = 0; i < count; i++)
-      await client.rank({ ...request, task: i % 3 === 0 ? 'writing' : 'general' }, CALL_OPTIONS);
+    const rows: RewardObservation[] = [];
+    for (let i = 0; i < count; i++) {
+      const task = i % 3 === 0 ? 'writing' : 'general';
+      const answer = await client.rank({ ...request, task }, CALL_OPTIONS);
+      const row = { model: answer.best, task, success: true, latency_s: 1, ranking_id: answer.ranking_id };
+      const quality = answer.score_requested ? scoreAnswer(row, i) : undefined;
+      rows.push({ ...row, quality, cost_usd: answer.ranking[0].expected_cost_usd ?? undefined });
+    }
+    if (isReported) await client.postObservations(rows, CALL_OPTIONS);
     await client.close();
   }
 
@@ -244,6 +250,11 @@ export class DashboardFleet extends FleetFolder {
     this.processes.set(id, started);
     return started.url;
   }
+}
+
+function scoreAnswer({ model, task }: Pick<RewardObservation, 'model' | 'task'>, i: number): number {
+  const rate = model === 'atlas-pro' ? 0.86 : model === 'open-70b' && task === 'general' ? 0.93 : 0.6;
+  return Number((i * GOLDEN_RATIO) % 1 < rate);
 }
 
 /** Generates one day of requests for every model and task. `open-70b` improves each day. */

@@ -1,0 +1,38 @@
+import { type UsageReport } from '@secagg/client';
+import { summarise } from './savings-summary';
+
+const createQuality = (gain: number, sd: number, needed = 0, measured = true) => ({
+  ...{ requests: 1000, chosen: 0.75 + gain, default: 0.75, difference_sd: sd },
+  ...{ measured, scores_needed: needed },
+});
+const createCost = (usd: number, defaultUsd = 100) => ({ requests: 1000, chosen_usd: usd, default_usd: defaultUsd });
+
+it.each<[string, Partial<UsageReport>, string]>([
+  [
+    'a clear gain',
+    { cost: createCost(190), quality: createQuality(0.05, 0.01) },
+    'Routing has cost $90.00 more than your default model (1.9 times as much), with better answers (+5.0 ± 2.0 points).',
+  ],
+  [
+    'a clear loss',
+    { cost: createCost(40), quality: createQuality(-0.05, 0.01) },
+    'Routing has saved $60.00 (60% of the bill), with worse answers (−5.0 ± 2.0 points).',
+  ],
+  [
+    'a narrow interval around zero',
+    { cost: createCost(100), quality: createQuality(0.001, 0.005) },
+    'Routing has cost the same as your default model, with no measurable change in quality (+0.1 ± 1.0 points).',
+  ],
+  ['a wide interval around zero', { quality: createQuality(0.05, 0.04, 2345) }, 'too early to tell'],
+  ['too few scores', { quality: createQuality(0, 0.5, 1987, false) }, 'about 2,000 more scores'],
+  ['no scores', { quality: null }, 'no answers have been scored'],
+  ['a free default model', { cost: createCost(3, 0) }, 'cost $3.00 more than your default model, '],
+  [
+    'a preview',
+    { cost: createCost(101), preview: { cost_ratio: 0.3, quality: createQuality(0.05, 0.01) } },
+    'Routing would have saved $70.00 (70% of the bill), with better answers',
+  ],
+])('summarises %s', (_, fields, sentence) => {
+  const report = { cost: null, quality: null, ...fields } as UsageReport;
+  expect(summarise(report).replaceAll('\u00a0', ' ')).toContain(sentence);
+});

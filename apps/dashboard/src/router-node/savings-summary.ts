@@ -1,0 +1,53 @@
+/** Puts the usage report into words for a reader who decides whether routing is worth its cost. */
+import { type UsageReport } from '@secagg/client';
+import { formatCount, formatPercent, formatUsd } from '../parts/format';
+
+type Quality = NonNullable<UsageReport['quality']>;
+type Cost = Pick<NonNullable<UsageReport['cost']>, 'chosen_usd' | 'default_usd'>;
+
+/** Returns what routing did or, in a preview, what it would have done. */
+export function selectOutcome({ cost, quality, preview }: UsageReport): { cost: Cost | null; quality: Quality | null } {
+  if (!preview) return { cost, quality };
+  const { cost_ratio: ratio } = preview;
+  return {
+    cost: cost && ratio !== null ? { chosen_usd: ratio * cost.default_usd, default_usd: cost.default_usd } : null,
+    quality: preview.quality,
+  };
+}
+
+/** Returns one sentence that states the cost and the effect on quality, or why the effect is not known yet. */
+export function summarise(report: UsageReport): string {
+  const { cost, quality } = selectOutcome(report);
+  const subject = report.preview ? 'Routing would have' : 'Routing has';
+  const money = cost ? `${subject} ${describeBill(cost)}` : 'The cost of routing is not known';
+  if (!quality) return `${money}, and its effect on quality is not known, because no answers have been scored.`;
+  const gain = quality.chosen - quality.default;
+  const figure = formatGain(gain, quality.difference_sd);
+  if (quality.measured && Math.abs(gain) > 2 * quality.difference_sd)
+    return `${money}, with ${gain > 0 ? 'better' : 'worse'} answers (${figure}).`;
+  if (!quality.scores_needed) return `${money}, with no measurable change in quality (${figure}).`;
+  const needed = formatCount(Number(quality.scores_needed.toPrecision(quality.scores_needed < 1000 ? 1 : 2)));
+  return `${money}, but it is too early to tell whether quality changes: that takes about ${needed} more scores.`;
+}
+
+function describeBill(cost: Cost): string {
+  const [change, extra] = [describeCostChange(cost), cost.chosen_usd - cost.default_usd];
+  if (change === 'The same') return 'cost the same as your default model';
+  if (extra < 0) return `saved ${formatUsd(-extra)} (${formatPercent(-extra / cost.default_usd)} of the bill)`;
+  return `cost ${formatUsd(extra)} more than your default model${cost.default_usd > 0 ? ` (${change})` : ''}`;
+}
+
+export const describeCostChange = ({ chosen_usd: chosen, default_usd: baseline }: Cost): string =>
+  baseline > 0 ? describeRatio(chosen / baseline) : chosen > 0 ? `${formatUsd(chosen)} more` : 'The same';
+
+export function describeRatio(ratio: number): string {
+  if (Math.abs(ratio - 1) < 0.005) return 'The same';
+  if (ratio >= 1.5) return `${ratio.toFixed(1)} times as much`;
+  return ratio < 1 ? `${formatPercent(1 - ratio)} less` : `${formatPercent(ratio - 1)} more`;
+}
+
+export const toPoints = (quality: number): string => (100 * quality).toFixed(1);
+
+/** Uses no-break spaces, so that a line never ends between a value and its margin. */
+export const formatGain = (gain: number, sd: number): string =>
+  `${gain < 0 ? '−' : '+'}${toPoints(Math.abs(gain))}\u00a0±\u00a0${toPoints(2 * sd)} points`;
