@@ -1,5 +1,6 @@
 /** Runs the `quality` scenario and writes its table and plot. */
-import { element, drawing, label } from '../plot/svg';
+import { type PolicyResult } from '@secagg/sandbox/quality/workload';
+import { renderSvg } from '../plot';
 import { publish, table } from '../publish';
 import { type QualityOptions } from './options';
 import { readWorkload } from './read-workload';
@@ -23,50 +24,26 @@ const formatTable = ({ policies }: QualityReport): string =>
 const formatMean = (mean: number, error: number | undefined): string =>
   error === undefined ? mean.toFixed(1) : `${mean.toFixed(2)} ± ${error.toFixed(2)}`;
 
-const [LEFT, TOP, WIDTH, HEIGHT] = [55, 35, 680, 380];
-/** The approximate size of a model's label. A label moves to the left of its point if it would cover another. */
-const LABEL = { width: 100, height: 11 };
-
 /** Plots correctness against cost, on a logarithmic axis. */
 function drawPlot({ models, policies: { local, fleet } }: QualityReport): string {
-  const all = [...models, local, fleet].filter((point) => point !== undefined);
-  const logCost = (usd: number): number => Math.log10(Math.max(usd, 0.001));
-  const [costs, rates] = [all.map(({ usd_per_1000: usd }) => logCost(usd)), all.map(({ correct }) => correct)];
-  const [minCost, maxCost] = [Math.min(...costs) - 0.2, Math.max(...costs) + 0.5];
-  const [minRate, maxRate] = [5 * Math.floor(Math.min(...rates) / 5), 5 * Math.floor(Math.max(...rates) / 5) + 5];
-  const x = (log: number): number => LEFT + (WIDTH * (log - minCost)) / (maxCost - minCost);
-  const y = (rate: number): number => TOP + (HEIGHT * (maxRate - rate)) / (maxRate - minRate);
-  const grid: string[] = [];
-  for (let rate = minRate; rate <= maxRate; rate += 5)
-    grid.push(
-      element('line', { x1: LEFT, x2: LEFT + WIDTH, y1: y(rate), y2: y(rate), stroke: '#ddd' }),
-      label(LEFT - 6, y(rate) + 4, `${rate}%`, { 'text-anchor': 'end' }),
-    );
-  for (let log = Math.ceil(minCost); log <= maxCost; log++)
-    grid.push(
-      element('line', { x1: x(log), x2: x(log), y1: TOP, y2: TOP + HEIGHT, stroke: '#ddd' }),
-      label(x(log), TOP + HEIGHT + 16, String(Number(`1e${log}`)), { 'text-anchor': 'middle' }),
-    );
-  const drawPoint = (point: (typeof all)[number], name: string, fill: string, isPolicy = false): string[] => {
-    const [cx, cy] = [x(logCost(point.usd_per_1000)), y(point.correct)];
-    const isCrowded = models.some((other) => {
-      const gap = x(logCost(other.usd_per_1000)) - cx;
-      return gap > 0 && gap < LABEL.width && Math.abs(y(other.correct) - cy) < LABEL.height;
-    });
-    const isLeft = isPolicy || isCrowded;
-    const style = { ...(isLeft && { 'text-anchor': 'end' }), ...(isPolicy && { 'font-weight': 'bold' }) };
-    return [
-      element('circle', { cx, cy, r: isPolicy ? 6 : 3.5, fill }),
-      label(cx + (isLeft ? -10 : 7), cy + 4, name, { fill, ...style }),
-    ];
-  };
-  return drawing(LEFT + WIDTH + 15, TOP + HEIGHT + 45, [
-    element('rect', { width: '100%', height: '100%', fill: '#fff' }),
-    label(LEFT, 20, 'Correct answers on held-out prompts', { 'font-size': 13, 'font-weight': 'bold' }),
-    label(LEFT + WIDTH / 2, TOP + HEIGHT + 35, 'USD per 1,000 requests', { 'text-anchor': 'middle' }),
-    ...grid,
-    ...models.flatMap((model) => drawPoint(model, model.model, '#555')),
-    ...(local ? drawPoint(local, 'learning alone', '#c2570c', true) : []),
-    ...(fleet ? drawPoint(fleet, 'with the fleet', '#1d5fd1', true) : []),
-  ]);
+  const toPoint = (name: string, { usd_per_1000: usd, correct }: PolicyResult, color: string, isPolicy = true) => ({
+    ...{ name, value: [Math.max(usd, 0.001), correct], symbolSize: isPolicy ? 12 : 7, itemStyle: { color } },
+    label: isPolicy ? ({ color, position: 'left', fontWeight: 'bold' } as const) : { color },
+  });
+  return renderSvg(750, 460, {
+    title: { text: 'Correct answers on held-out prompts', top: 5, textStyle: { fontSize: 15 } },
+    grid: { left: 55, right: 30, top: 45, bottom: 50 },
+    xAxis: { type: 'log', name: 'USD per 1,000 requests', nameLocation: 'middle', nameGap: 28 },
+    yAxis: { scale: true, axisLabel: { formatter: '{value}%' } },
+    series: {
+      type: 'scatter',
+      label: { show: true, position: 'right', formatter: '{b}', fontSize: 11 },
+      labelLayout: { moveOverlap: 'shiftY' },
+      data: [
+        ...models.map((model) => toPoint(model.model, model, '#555', false)),
+        ...(local ? [toPoint('learning alone', local, '#c2570c')] : []),
+        ...(fleet ? [toPoint('with the fleet', fleet, '#1d5fd1')] : []),
+      ],
+    },
+  });
 }

@@ -11,8 +11,7 @@ import {
   replayReport,
   type ReplayReport,
 } from './report';
-import { linearAxis, logAxisWithTicks } from '../plot/axis';
-import { drawSheet, type Panel, type Series } from '../plot/panel';
+import { drawPanels, type Panel, type Series } from '../plot';
 
 /**
  * Replays the outcomes in the input files.
@@ -37,67 +36,31 @@ const read = (file: string, coarse: boolean): ReplayInput => ({
   ...readOutcomes(file, { coarse }),
 });
 
-/** Plots regret against epsilon, with one row of panels per input. */
-const FEDERATED = '#0b5fa5';
-const LOCAL = '#d1495b';
-const POOLED = '#2a9d8f';
-const ALWAYS = '#888';
-
-type Value = (policy: PolicyReport) => Estimate;
-
-function series({ policies }: InputReport, value: Value): Series[] {
-  /** Draws a policy that does not depend on epsilon as a horizontal line. */
-  const level = (policy: PolicyReport | undefined, colour: string, dashed = false): Series[] =>
-    policy ? [{ colour, dashed, points: EPSILONS.map((epsilon) => [epsilon, value(policy).mean] as const) }] : [];
-  const always = policies.filter(({ knows }) => knows === 'always');
-  const best = always.reduce((a, b) => (value(b).mean < value(a).mean ? b : a));
-  const federated = policies.filter(({ knows }) => knows === 'federated');
-  const found = (knows: PolicyReport['knows']) => policies.find((policy) => policy.knows === knows);
-  return [
-    ...level(best, ALWAYS, true),
-    ...level(found('local'), LOCAL),
-    ...level(found('pooled'), POOLED),
-    {
-      colour: FEDERATED,
-      points: federated.map((policy) => [policy.epsilon as number, value(policy).mean] as const),
-      bars: federated.map((policy) => value(policy).standardError),
-    },
+function createPanel(input: InputReport, note: string, value: (policy: PolicyReport) => Estimate): Panel {
+  const list = (knows: PolicyReport['knows']): number[] =>
+    input.policies.filter((policy) => policy.knows === knows).map((policy) => value(policy).mean);
+  /** Draws the best of the policies that do not depend on epsilon as a horizontal line. */
+  const level = (knows: PolicyReport['knows']): number[] => EPSILONS.map(() => Math.min(...list(knows)));
+  const series: Series[] = [
+    { name: 'local only', colour: '#d1495b', values: level('local') },
+    { name: 'federated', colour: '#0b5fa5', values: list('federated') },
+    { name: 'pooled in plaintext', colour: '#2a9d8f', values: level('pooled') },
+    { name: 'best fixed model', colour: '#888', values: level('always'), dashed: true },
   ];
+  return { title: formatTitle(input), note, scale: 'linear', series };
 }
 
-function panel(title: string, note: string, input: InputReport, value: Value): Panel {
-  const lines = series(input, value);
-  const values = lines.flatMap(({ points, bars }) => points.map(([, y], i) => (y ?? 0) + (bars?.[i] || 0)));
-  return {
-    title,
-    note,
-    x: logAxisWithTicks(EPSILONS),
-    xLabel: 'total epsilon',
-    y: linearAxis(values),
-    tick: String,
-    series: lines,
-  };
-}
-
-export const replayPlot = (report: ReplayReport): string =>
-  drawSheet({
-    title: `Regret on real outcomes against epsilon: ${report.routers} routers, ${report.rounds * report.requestsPerRound} requests each`,
-    rows: report.inputs.map((input) => ({
-      title: formatTitle(input),
-      panels: [
-        panel('all routers', 'regret per request', input, ({ regret }) => regret),
-        panel('a router that joins late', 'in its first round', input, ({ lateRegret }) => lateRegret),
-        panel('a new best model', 'after its release', input, ({ newModelRegret }) => newModelRegret),
-      ],
-    })),
-    legend: [
-      { text: 'local only', colour: LOCAL },
-      { text: 'federated (± s.e.)', colour: FEDERATED },
-      { text: 'pooled in plaintext', colour: POOLED },
-      { text: 'best fixed model', colour: ALWAYS, dashed: true },
-    ],
-    perLine: 4,
-  });
+/** Plots regret against the total epsilon, with one row of panels per input. */
+export const replayPlot = ({ routers, rounds, requestsPerRound, inputs }: ReplayReport): string =>
+  drawPanels(
+    `Regret per request against total epsilon: ${routers} routers, ${rounds * requestsPerRound} requests each`,
+    EPSILONS,
+    inputs.flatMap((input) => [
+      createPanel(input, 'all routers', ({ regret }) => regret),
+      createPanel(input, 'a router that joins late, in its first round', ({ lateRegret }) => lateRegret),
+      createPanel(input, 'a new best model, after its release', ({ newModelRegret }) => newModelRegret),
+    ]),
+  );
 
 /**
  * Reduces a report to the rows shown in the documentation: selected epsilons, only the best fixed-model baseline, and

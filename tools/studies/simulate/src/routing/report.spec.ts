@@ -85,10 +85,4 @@ it('draws three panels per input and escapes names', () => {
   expect(svg.match(/a router that joins late/g)).toHaveLength(2);
   expect(svg).toContain('x &lt;y&gt;');
   expect(svg).not.toContain('NaN');
-  expect(
-    replayPlot({
-      ...report,
-      inputs: [{ ...input, policies: input.policies.map((row) => ({ ...row, regret: of(row.regret.mean, NaN) })) }],
-    }),
-  ).not.toContain('NaN');
 });
