@@ -227,10 +227,16 @@ export function multiply(out: usize, a: usize, b: usize, n: u32, p: u32, negInve
   }
 }
 
-/** Computes out[i] = a[i] + b[i] mod p. All values are below p. */
+/** Computes out[i] = a[i] + b[i] mod p. All values are below p, and n is a multiple of 4. */
 export function add(out: usize, a: usize, b: usize, n: u32, p: u32): void {
-  for (let k: usize = 0; k < <usize>n << 2; k += 4)
-    store<u32>(out + k, fold1(load<u32>(a + k) + load<u32>(b + k), p));
+  if (ASC_FEATURE_SIMD) {
+    const pp = i32x4.splat(p);
+    for (let k: usize = 0; k < <usize>n << 2; k += 16)
+      v128.store(out + k, fold(v128.add<u32>(v128.load(a + k), v128.load(b + k)), pp));
+  } else {
+    for (let k: usize = 0; k < <usize>n << 2; k += 4)
+      store<u32>(out + k, fold1(load<u32>(a + k) + load<u32>(b + k), p));
+  }
 }
 
 /** Computes out[i] = a[i] - b[i] mod p. All values are below p. */
@@ -474,23 +480,31 @@ export function pack(out: usize, residues: usize, n: u32): void {
   }
 }
 
-/** Inverse of {@link pack}. Returns 0 if every residue is below p, and 1 otherwise. */
+/**
+ * Inverse of {@link pack}. Returns 0 if every residue is below p, and 1 otherwise. May read up to 3 bytes past the end
+ * of the input.
+ */
 export function unpack(out: usize, packed: usize, n: u32, p: u32): u32 {
-  let from = packed;
-  let tooLarge: u32 = 0;
-  const mask: u64 = 0x3ffffff;
-  for (let k: usize = 0; k < <usize>n << 2; k += 16, from += 13) {
-    const low = load<u64>(from);
-    const high = <u64>load<u32>(from, 8) | (<u64>load<u8>(from, 12) << 32);
-    const r0 = <u32>(low & mask);
-    const r1 = <u32>((low >> 26) & mask);
-    const r2 = <u32>((low >> 52) | ((high << 12) & mask));
-    const r3 = <u32>(high >> 14);
-    tooLarge |= u32(r0 >= p) | u32(r1 >= p) | u32(r2 >= p) | u32(r3 >= p);
-    store<u32>(out + k, r0);
-    store<u32>(out + k, r1, 4);
-    store<u32>(out + k, r2, 8);
-    store<u32>(out + k, r3, 12);
+  // Residue i of a group starts at bit 2i of byte 3i. Shifting those four bytes left by 6 - 2i drops the bits above it,
+  // and shifting right by 6 drops the bits below.
+  const end = out + (<usize>n << 2);
+  if (ASC_FEATURE_SIMD) {
+    const spread = i8x16(0, 1, 2, 3, 3, 4, 5, 6, 6, 7, 8, 9, 9, 10, 11, 12);
+    const shifts = i32x4(64, 16, 4, 1);
+    let largest = i32x4.splat(0);
+    for (; out < end; out += 16, packed += 13) {
+      const residues = v128.shr<u32>(v128.mul<u32>(v128.swizzle(v128.load(packed), spread), shifts), 6);
+      largest = v128.max<u32>(largest, residues);
+      v128.store(out, residues);
+    }
+    return u32(v128.any_true(v128.ge<u32>(largest, i32x4.splat(p))));
   }
+  let tooLarge: u32 = 0;
+  for (; out < end; packed += 13)
+    for (let i: u32 = 0; i < 4; i++, out += 4) {
+      const residue = (load<u32>(packed + 3 * i) << (6 - 2 * i)) >> 6;
+      tooLarge |= u32(residue >= p);
+      store<u32>(out, residue);
+    }
   return tooLarge;
 }

@@ -9,7 +9,7 @@ import { expandElement } from './encrypt';
 import { gaussian } from './encrypt';
 import { rlweParameters, rlweShape, type RlweSuiteName, sumBound } from './parameters';
 import { getRing } from './ring';
-import { RlweSum } from './rlwe-cipher';
+import { RlweSum } from './sum';
 
 const random: RandomBytes = (length) => new Uint8Array(randomBytes(length));
 const BITS = 29;

@@ -3,9 +3,10 @@ import { randomBytes } from 'node:crypto';
 import { type RandomBytes } from '@secagg/schema';
 import { encryptRlwe, encryptWith, type RlweContext } from './encrypt';
 import { type KernelKind } from '../kernel';
-import { rlweParameters, rlweShape, type RlweSuiteName, sumBound } from './parameters';
+import { pack } from '../pad/words';
+import { RESIDUE_BITS, rlweParameters, rlweShape, type RlweSuiteName, sumBound } from './parameters';
 import { Ring } from './ring';
-import { RlweSum } from './rlwe-cipher';
+import { checkResidues, RlweSum } from './sum';
 
 const random: RandomBytes = (length) => new Uint8Array(randomBytes(length));
 const [epochHash, configHash] = [random(32), random(32)];
@@ -118,6 +119,39 @@ describe.each(['rlwe-2048', 'rlwe-4096'] as const)('%s', (suite) => {
       expect(() => encryptRlwe(context, new Float64Array(100).fill(value), random)).toThrow(
         expect.objectContaining({ code: 'invalid' }),
       );
+  });
+
+  describe.each(['simd', 'scalar'] as const)('when one residue equals its prime, on the %s kernel', (kind) => {
+    const context = makeContext(suite, 40, 17, 5);
+    const { coefficients } = context.shape;
+    const { primes } = rlweParameters[suite];
+    const encode = (residue: (p: number, index: number) => number): Uint8Array => {
+      const residues = Float64Array.from({ length: primes.length * coefficients }, (_, index) =>
+        residue(primes[Math.floor(index / coefficients)], index),
+      );
+      return pack(residues, RESIDUE_BITS);
+    };
+    const largest = encode((p) => p - 1);
+    const invalid = Array.from({ length: primes.length * coefficients }, (_, wrong) =>
+      encode((p, index) => (index === wrong ? p : 1)),
+    );
+    const notCanonical = expect.objectContaining({ code: 'not_canonical' });
+
+    it('rejects the ciphertext and leaves the sum unchanged', () => {
+      const sum = new RlweSum(context, new Ring(rlweParameters[suite], kind));
+      sum.addPacked(largest);
+      for (const ciphertext of invalid) {
+        expect(() => sum.addPacked(ciphertext)).toThrow(notCanonical);
+        expect(() => sum.subtractPacked(ciphertext)).toThrow(notCanonical);
+      }
+      sum.addPacked(largest);
+      expect(sum.toPacked()).toEqual(encode((p) => p - 2));
+    });
+
+    it('rejects the ciphertext without a sum', () => {
+      checkResidues(context, largest);
+      for (const ciphertext of invalid) expect(() => checkResidues(context, ciphertext)).toThrow(notCanonical);
+    });
   });
 
   it('produces the same bytes on both kernels from the same randomness', () => {

@@ -6,7 +6,7 @@ import { expandElement } from '../../src/rlwe/encrypt';
 import { rlweParameters, rlweShape, type RlweShape, type RlweSuiteName } from '../../src/rlwe/parameters';
 import { minimalRoot, Ring } from '../../src/rlwe/ring';
 import { Seal, type SealCiphertext } from './seal-client';
-import { RlweSum } from '../../src/rlwe/rlwe-cipher';
+import { RlweSum } from '../../src/rlwe/sum';
 
 const random: RandomBytes = (length) => new Uint8Array(randomBytes(length));
 const [epochHash, configHash] = [random(32), random(32)];
