@@ -311,6 +311,12 @@ export function addWords(sums: usize, packed: usize, count: u32, bits: u32): voi
       v128.store(sums, v128.add<u64>(v128.load(sums), two));
     }
   } else {
+    if (ASC_FEATURE_SIMD && bits == 16)
+      for (; sums + 32 <= end; sums += 32, packed += 8) {
+        const four = v128.load_ext<u16>(packed);
+        v128.store(sums, v128.add<u64>(v128.load(sums), i64x2.extend_low_i32x4_u(four)));
+        v128.store(sums, v128.add<u64>(v128.load(sums, 16), i64x2.extend_high_i32x4_u(four)), 16);
+      }
     const mask = maskOf(bits);
     for (let bit: usize = 0; sums < end; sums += 8, bit += bits)
       store<u64>(sums, load<u64>(sums) + ((load<u64>(packed + (bit >> 3)) >> (<u64>bit & 7)) & mask));

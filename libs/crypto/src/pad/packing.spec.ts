@@ -46,16 +46,16 @@ describe('vector packing', () => {
   it.each([1, 7, 8, 15, 16, 17, 31, 32, 33, 40, 42, 47, 48])(
     'preserves %i-bit words across block boundaries',
     (bits) => {
-      const dimension = 9001;
+      const dimension = 17_001;
       const words = Float64Array.from({ length: dimension }, (_, i) => (i * 2654435761 * 1013) % 2 ** bits);
       const packed = pack(words, bits);
       expect(packed.length).toBe(packedLength(dimension, bits));
       expect(unpack(packed, bits, dimension)).toEqual(words);
-      const whole = packByDefinition([...words.subarray(4090, 4106)].map(BigInt), bits);
-      // Words 4088 and 4096 start on a byte boundary for every word size.
-      expect([...pack(words.subarray(4090, 4106), bits)]).toEqual(whole);
-      expect([...unpack(packed.subarray((4088 * bits) / 8, (4104 * bits) / 8), bits, 16)]).toEqual([
-        ...words.subarray(4088, 4104),
+      const whole = packByDefinition([...words.subarray(16_378, 16_394)].map(BigInt), bits);
+      // Words 16,376 and 16,384 start on a byte boundary for every word size.
+      expect([...pack(words.subarray(16_378, 16_394), bits)]).toEqual(whole);
+      expect([...unpack(packed.subarray((16_376 * bits) / 8, (16_392 * bits) / 8), bits, 16)]).toEqual([
+        ...words.subarray(16_376, 16_392),
       ]);
     },
   );

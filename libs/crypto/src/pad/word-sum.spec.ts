@@ -85,7 +85,7 @@ describe('WordSum', () => {
     [40, 3],
     [48, 3],
   ] as const)('sums %i-bit words across several blocks', (bits, limbs) => {
-    const dimension = 10007;
+    const dimension = 33_013;
     const key = randomBytes(32);
     const sum = new WordSum(dimension, bits, limbs);
     sum.addKeystream(key);
@@ -98,7 +98,7 @@ describe('WordSum', () => {
 
   it('adds a batch of keystreams of any size', () => {
     const keys = Array.from({ length: 131 }, (_, i) => new Uint8Array(32).fill(i));
-    const [together, oneByOne] = [new WordSum(5000, 40), new WordSum(5000, 40)];
+    const [together, oneByOne] = [new WordSum(17_000, 40), new WordSum(17_000, 40)];
     together.addKeystreams(keys);
     for (const key of keys) oneByOne.addKeystream(key);
     expect(together.toPacked()).toEqual(oneByOne.toPacked());

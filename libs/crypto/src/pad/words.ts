@@ -20,9 +20,10 @@ const MAX_DIMENSION = 2 ** 24;
 
 /**
  * The number of words that the kernel processes at a time. It is a multiple of 8, so that every block starts on a byte
- * boundary of a packed vector.
+ * boundary of a packed vector. Each block of a keystream costs one call into OpenSSL, so a block is as large as fits in
+ * the processor's second-level cache.
  */
-const BLOCK_WORDS = 2048;
+const BLOCK_WORDS = 16_384;
 /** How far the kernel may read or write past the end of a vector. */
 const MARGIN_BYTES = 16;
 
