@@ -12,6 +12,8 @@ const MAX_DEPTH = 32;
 const TEXT_CACHE_SIZE = 4096;
 const MAX_CACHED_TEXT_BYTES = 64;
 const textCache = new Array<string>(TEXT_CACHE_SIZE).fill('');
+/** A reusable array of character codes for each length, so that building a string allocates nothing else. */
+const codesByLength = Array.from({ length: MAX_CACHED_TEXT_BYTES + 1 }, (_, length) => Array.from({ length }, () => 0));
 
 const utf8 = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });
 
@@ -153,13 +155,14 @@ export class CborReader {
 
   /** Builds a short ASCII string, which is twice as fast as calling the UTF-8 decoder. */
   private readAscii(start: number, end: number): string {
-    const codes = new Array<number>(end - start);
+    const codes = codesByLength[end - start];
     for (let i = start; i < end; i++) codes[i - start] = this.bytes[i];
     return String.fromCharCode.apply(null, codes);
   }
 
   private isAt(start: number, ascii: string): boolean {
-    for (let i = 0; i < ascii.length; i++) if (this.bytes[start + i] !== ascii.charCodeAt(i)) return false;
+    // Compare from the end, because the keys of a catalogue share long prefixes.
+    for (let i = ascii.length - 1; i >= 0; i--) if (this.bytes[start + i] !== ascii.charCodeAt(i)) return false;
     return true;
   }
 

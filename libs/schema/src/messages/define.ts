@@ -101,5 +101,5 @@ function remembered<T>(decode: (bytes: Bytes) => T): (bytes: Bytes) => T {
 function freeze(value: unknown): void {
   if (typeof value !== 'object' || value === null || value instanceof Uint8Array) return;
   Object.freeze(value);
-  for (const inner of Object.values(value)) freeze(inner);
+  for (const inner of Array.isArray(value) ? value : Object.values(value)) freeze(inner);
 }

@@ -10,7 +10,8 @@ export const MAX_KEY_LENGTH = 200;
  * Categories that could grow with a new Unicode version are listed by code point, so that validity is the same on every
  * runtime.
  */
-const FORBIDDEN = /[\p{Cc}\p{Cs}\u2028\u2029\u202a-\u202e\u2066-\u2069]/u;
+const FORBIDDEN_CLASS = String.raw`\p{Cc}\p{Cs}\u2028\u2029\u202a-\u202e\u2066-\u2069`;
+const FORBIDDEN = new RegExp(`[${FORBIDDEN_CLASS}]`, 'u');
 
 /**
  * Expresses the same rule as a portable JSON Schema pattern.
@@ -19,10 +20,10 @@ const FORBIDDEN = /[\p{Cc}\p{Cs}\u2028\u2029\u202a-\u202e\u2066-\u2069]/u;
 const patternWithout = (also = ''): string =>
   `^[^${also}\\u0000-\\u001f\\u007f-\\u009f\\ud800-\\udfff\\u2028\\u2029\\u202a-\\u202e\\u2066-\\u2069]*$`;
 
-const isKey = (key: string): boolean => {
-  const colon = key.lastIndexOf(':');
-  return key.length <= MAX_KEY_LENGTH && colon > 0 && colon < key.length - 1 && !FORBIDDEN.test(key);
-};
+/** Matches a model, the last colon and a task in one pass, because an announcement can list 65,536 keys. */
+const KEY = new RegExp(`^[^${FORBIDDEN_CLASS}]+:[^:${FORBIDDEN_CLASS}]+$`, 'u');
+
+const isKey = (key: string): boolean => key.length <= MAX_KEY_LENGTH && KEY.test(key);
 
 /**
  * The schema of a signal key: a model–task pair written as `model:task`, from 3 to 200 UTF-16 code units long. The last
