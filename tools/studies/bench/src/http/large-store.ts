@@ -95,8 +95,11 @@ async function runRound(cluster: HttpCluster, client: RouterNodeClient, url: str
   await cluster.untilPublished(round);
   await eventually('the node to be included in the result', () => isAt('included'), LIMIT_MS);
   const { participations, observations } = await client.status();
-  if (participations.length !== before + 1 || observations.waiting < STORED)
-    throw new Error('the node has an unexpected number of participations or waiting observations after the round');
+  if (participations.length !== before + 1)
+    throw new Error(`expected ${before + 1} participations after round ${round}, got ${participations.length}`);
+  // A published round deletes every observation of its catalogue, so only the others must remain.
+  if (observations.waiting < STORED - LISTED)
+    throw new Error(`expected at least ${STORED - LISTED} waiting observations, got ${observations.waiting}`);
 }
 
 /** Builds a LiteLLM batch, which is about ten megabytes including the prompts. */
