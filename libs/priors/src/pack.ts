@@ -79,6 +79,8 @@ export const priorsPackSchema = z.object({
    * packs.
    */
   totals: z.array(roundSource).optional(),
+  /** The node's setting `fleetAdvice`, with which `LocalPriors` ranks. Only present in `private` packs. */
+  fleet_advice: z.enum(['verify', 'follow']).optional(),
   priors: z.array(priorSchema),
 });
 export type PriorsPack = z.output<typeof priorsPackSchema>;

@@ -1,14 +1,9 @@
 /** In-process ranking for gateways. Priors are fetched when they change, so ranking needs no HTTP request. */
 import { randomBytes } from 'node:crypto';
-import {
-  indexPriors,
-  type PriorIndex,
-  type PriorsPack,
-  rank,
-  type RankAnswer,
-  type RankRequest,
-  rankRequestSchema,
-} from '@secagg/priors';
+import { indexPriors, type PriorIndex, type PriorsPack, type RankAnswer } from '@secagg/priors';
+import { type RouteRequest, routeRequestSchema, scoreCandidates } from '@secagg/routing';
+import { matchCandidateNames } from '@secagg/routing/internal';
+import { joinKey } from '@secagg/schema';
 import { pause } from '../http/backoff';
 import { type RouterNodeClient } from './router-node-client';
 
@@ -70,11 +65,16 @@ export class LocalPriors {
   }
 
   /**
-   * Ranks models like `POST /v1/rank`, but without a network request. Before the first fetch, all models have the same
-   * prior.
+   * Scores the candidates as `POST /v1/rank` does, but without a network request. The result does not depend on what
+   * only the node tracks: model health, conversations, exploration, observed bills and the spending ceiling. Before
+   * the first fetch, all models have the same prior.
    * @throws ZodError if the request is invalid.
    */
-  rank(request: RankRequest): RankAnswer {
-    return rank(this.cached?.index ?? new Map(), rankRequestSchema.parse(request), uniform);
+  rank(request: RouteRequest): RankAnswer {
+    const parsed = matchCandidateNames(routeRequestSchema.parse(request));
+    const findPrior = (model: string) => this.cached?.index.get(joinKey(model, parsed.task));
+    const { ranking } = scoreCandidates(parsed, findPrior, uniform, this.pack?.fleet_advice);
+    const best = ranking[0].model;
+    return { ranking, best, ...(parsed.taken !== undefined && { agrees: parsed.taken === best }) };
   }
 }
