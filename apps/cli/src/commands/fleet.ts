@@ -14,6 +14,7 @@ import { command, group } from '../command';
 import { signRequests } from '../enrolment/approve-command';
 import { importSigned } from '../enrolment/offline-transfer';
 import { addCoordinator } from '../enrolment/first-coordinator';
+import { warnAboutInterval } from '../enrolment/first-plan';
 import { makeDirectory } from '../files';
 import { type FleetDirectory, type FleetRecord } from '../fleet-directory';
 import { coordinatorOption, coordinatorUrl, fleetDir } from '../fleet-lookup';
@@ -67,16 +68,22 @@ export const fleetCommand = () =>
       // Validate the policy first, so that nothing is written if it is rejected.
       const next = preparePolicy(authority, {}, undefined, { ...options, unit });
       checkMaxParticipants(options, next.terms.clusters[0].min_participants_per_group);
-      const withAdvice = (description: object): object =>
-        'vector' in content ? addVectorAdvice(description, next.terms.clusters[0], content, options) : description;
+      // With --rounds, the policy's limit per round applies, and it never exceeds the budget.
+      const epsilon = (options.rounds === undefined ? options.epsilon : (options.budgetEpsilon ?? 8)) ?? 1;
+      const withAdvice = (description: { readonly warnings?: string[] }): object => {
+        const [policy] = next.terms.clusters;
+        if ('vector' in content) return addVectorAdvice(description, policy, content, options);
+        const late = options.everyS === undefined ? [] : warnAboutInterval(policy, epsilon, options.everyS);
+        return late.length === 0
+          ? description
+          : { ...description, warnings: [...(description.warnings ?? []), ...late] };
+      };
       if (options.dryRun) return withAdvice(describePolicy(next));
       makeDirectory(directory.path);
       return directory.withLock(() => {
         directory.create(authority);
         const saved = withAdvice(savePolicy(directory, next));
         if (url === undefined) return saved;
-        // With --rounds, the policy's limit per round applies, and it never exceeds the budget.
-        const epsilon = options.rounds === undefined ? options.epsilon : (options.budgetEpsilon ?? 8);
         return { ...saved, coordinator: addCoordinator(directory, authority, next.terms, url, content, epsilon) };
       });
     }),

@@ -114,5 +114,19 @@ const inviteCommand = () =>
           return { id, roles, join: `secagg join ${shellQuote(url)} ${token}` };
         }),
       );
-      return { ends_at: new Date(notAfterMs).toISOString(), invitations };
+      const result = { ends_at: new Date(notAfterMs).toISOString(), invitations };
+      // Scripts read the JSON without passing --json, so only a terminal gets the text.
+      return process.stdout.isTTY ? new CommandResult(result, formatInvitations(result)) : result;
     });
+
+interface Invitations {
+  readonly ends_at: string;
+  readonly invitations: readonly { readonly id: string; readonly join: string }[];
+}
+
+const formatInvitations = ({ ends_at: expires, invitations }: Invitations): string =>
+  [
+    `Send each operator their command, as you would send a password. The invitations expire at ${expires}.`,
+    ...invitations.map(({ id, join }) => `${id}:\nnpx ${join} --start`),
+    'When they have run it, admit them with: npx secagg routers approve --all',
+  ].join('\n\n');

@@ -28,7 +28,7 @@ export const addVectorOptions = <Arguments extends unknown[], Options>(command: 
     .option('--round-s <n>', 'seconds for which a vector round collects contributions (initially 30)', positiveCount)
     .option(
       '--every-s <n>',
-      'start a vector round at this interval in seconds (initially, only `secagg round start` starts one)',
+      'seconds between rounds (initially 6 hours, a day if sampled, and for vectors only on `secagg round start`)',
       positiveCount,
     );
 export type VectorOptions = OptionsOf<typeof addVectorOptions>;
@@ -41,15 +41,14 @@ export interface VectorSettings {
   readonly trigger?: object;
 }
 
-const hasVectorOptions = ({
-  vectorLength,
-  l2Bound,
-  maxExamples,
-  maxParticipants,
-  roundS,
-  everyS,
-}: VectorOptions): boolean =>
-  [vectorLength, l2Bound, maxExamples, maxParticipants, roundS, everyS].some((value) => value !== undefined);
+/** The same for a cluster that aggregates reward signals. */
+export interface SignalSettings {
+  readonly models: readonly string[];
+  readonly trigger?: object;
+}
+
+const hasVectorOptions = ({ vectorLength, l2Bound, maxExamples, maxParticipants, roundS }: VectorOptions): boolean =>
+  [vectorLength, l2Bound, maxExamples, maxParticipants, roundS].some((value) => value !== undefined);
 
 /**
  * Converts the options to settings.
@@ -83,15 +82,18 @@ export function chooseFirstContent(
     readonly unit?: string;
     readonly verifiedInputs?: unknown;
   },
-): { readonly models: readonly string[] } | VectorSettings {
-  const { coordinator, models = [], unit = 'router' } = options;
+): SignalSettings | VectorSettings {
+  const { coordinator, models = [], unit = 'router', everyS } = options;
   if (!hasVectorOptions(options)) {
     if ((coordinator === undefined) !== (models.length === 0))
       throw new UsageError(
         '--coordinator and --models must be used together; for vectors, use --vector-length instead of --models',
       );
     if (unit === 'example') throw new UsageError('--unit example requires --vector-length and --l2-bound');
-    return { models };
+    if (everyS === undefined) return { models };
+    if (coordinator === undefined) throw new UsageError('--every-s requires --coordinator');
+    checkRange('--every-s', everyS, 1, MAX_INTERVAL_SECONDS);
+    return { models, trigger: { kind: 'interval', everyMs: everyS * 1000, sampledEveryMs: everyS * 1000 } };
   }
   const settings = createVectorSettings(
     unit === 'example' ? { maxExamples: DEFAULT_MAX_EXAMPLES, ...options } : options,

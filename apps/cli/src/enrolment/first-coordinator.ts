@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { type Authority, type PolicyTerms } from '@secagg/protocol';
 import { SAMPLED_ROUND_VERSION } from '@secagg/schema/internal';
 import { certify, signNextRoster } from '../authority';
-import { type VectorSettings } from '../commands/vector-options';
+import { type SignalSettings, type VectorSettings } from '../commands/vector-options';
 import { jsonText, writeSecret } from '../files';
 import { type FleetDirectory } from '../fleet-directory';
 import { createFirstPlan, createFirstVectorPlan } from './first-plan';
@@ -21,8 +21,8 @@ export function addCoordinator(
   authority: Authority,
   { clusters: [cluster], suites, protocol_versions: versions }: PolicyTerms,
   url: string,
-  content: { readonly models: readonly string[] } | VectorSettings,
-  epsilon = 1,
+  content: SignalSettings | VectorSettings,
+  epsilon: number,
 ): string {
   for (const id of ['coordinator', 'operator'] as const) {
     const { publicKey, secretKey } = directory.partyKey(id);
@@ -47,7 +47,7 @@ export function addCoordinator(
         name: Object.keys(directory.record().clusters)[0],
         ...('vector' in content
           ? { ...createFirstVectorPlan(cluster, epsilon), ...content }
-          : { ...content, ...createFirstPlan(cluster, suites, epsilon, versions?.includes(SAMPLED_ROUND_VERSION)) }),
+          : { ...createFirstPlan(cluster, suites, epsilon, versions?.includes(SAMPLED_ROUND_VERSION)), ...content }),
       },
     ],
   };

@@ -56,6 +56,20 @@ export function createFirstVectorPlan(policy: ClusterPolicy, maxEpsilon: number)
   };
 }
 
+/** Warns if the budget cannot pay for a round of signals in every interval. */
+export function warnAboutInterval(policy: ClusterPolicy, maxEpsilon: number, everySeconds: number): string[] {
+  const { budget_window_days: days, budget_rho_units: budget } = policy;
+  if (policy.unsafe_no_noise || policy.budget_protects === 'event' || days === 0) return [];
+  const rounds = Math.floor(
+    unitsToRho(budget) / planCost(policy, Math.min(maxEpsilon, DEFAULT_ROUND_PLAN.epsilon)).rho,
+  );
+  if (rounds * everySeconds >= days * 86_400) return [];
+  return [
+    `the budget pays for only ${rounds} rounds in ${days} days, so the coordinator will space them further apart ` +
+      `than ${everySeconds} s; pass a longer --every-s or a lower --epsilon`,
+  ];
+}
+
 /** Limits the cost of a round to what the policy allows. */
 function planCost(policy: ClusterPolicy, epsilon: number): { readonly rho: number; readonly cost: object } {
   const wantedUnits = rhoToBudgetUnits(epsilonToRho(epsilon, DELTA));
