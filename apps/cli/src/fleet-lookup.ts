@@ -23,7 +23,7 @@ export const fleetDir = (description = 'fleet directory'): TypedOption<{ readonl
     // An empty variable is treated as unset.
     .argParser((text) => new FleetDirectory(text === '' ? 'fleet' : parseText(text)));
 
-const getDefaultFleet = (): FleetDirectory => new FleetDirectory(cliSettings(process.env).fleetDir);
+export const getDefaultFleet = (): FleetDirectory => new FleetDirectory(cliSettings(process.env).fleetDir);
 
 /** Parses a cluster's name in the fleet directory, or its hash. */
 export function cluster(text: string): ClusterHash {

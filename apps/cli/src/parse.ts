@@ -41,6 +41,9 @@ export const count = (text: string): number => (/^\d{1,15}$/.test(text) ? Number
 export const positiveCount = (text: string): number =>
   /^\d{1,15}$/.test(text) && Number(text) > 0 ? Number(text) : rejectValue('a whole number of at least 1');
 
+export const listenPort = (text: string): number =>
+  /^\d{1,5}$/.test(text) && Number(text) > 0 && Number(text) <= 65_535 ? Number(text) : rejectValue('from 1 to 65535');
+
 /**
  * Parses the limits on requests and on scored requests that routers must prove. There is no default, because limits
  * protect routing only if they are close to the honest traffic.

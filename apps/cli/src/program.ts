@@ -22,6 +22,7 @@ import { privacyCommand } from './commands/privacy';
 import { roundCommand } from './commands/round';
 import { routersCommand } from './commands/routers';
 import { settingsCommand } from './commands/settings';
+import { startCommand } from './commands/start';
 import { statusCommand } from './commands/status';
 import { suspicionCommand } from './commands/suspicion';
 import { totalCommand } from './commands/total';
@@ -42,6 +43,7 @@ export async function runCli(args: readonly string[], terminal: Output): Promise
     'Secure aggregation of reward signals: manage fleets, run and audit rounds, and plan privacy budgets',
   ).version(version, '--version', 'print the version');
   const commands = [
+    startCommand,
     statusCommand,
     doctorCommand,
     fleetCommand,

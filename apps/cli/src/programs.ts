@@ -4,7 +4,7 @@ import { existsSync, realpathSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { Command } from 'commander';
-import { type Output, CommandError } from './output';
+import { CommandError } from './output';
 
 const programs = {
   coordinator: ['apps/coordinator', 'start a coordinator'],
@@ -38,9 +38,8 @@ export const programCommands = (): Command[] =>
   );
 
 /** Runs a node as a child process and forwards signals to it until it exits. */
-export async function runNode(config: string, output: Output): Promise<void> {
+export async function runNode(config: string): Promise<void> {
   const path = findExecutable('router-node');
-  output.err('starting the router-node; it will join rounds once its certificate is on the roster');
   // Do not pass on a local operator's store key. The node's configuration names its own.
   const { SECAGG_STORE_KEY: _key, SECAGG_STORE_KEY_FILE: _file, ...environment } = process.env;
   const child = spawn(process.execPath, [path], { env: { ...environment, SECAGG_CONFIG: config }, stdio: 'inherit' });

@@ -44,6 +44,13 @@ describe('configuration', () => {
     expect(catchConfigError({ ...needed, SECAGG_BUDGET_PROTECTS: 'user' })).toContain('SECAGG_BUDGET_PROTECTS');
   });
 
+  it('requires the settings of a fleet only if the node is not standalone', () => {
+    const { SECAGG_CLUSTER: _cluster, SECAGG_COORDINATOR_URL: _url, SECAGG_AUTHORITY_KEY_FILE: _key, ...own } = needed;
+    expect(readConfig({ ...own, SECAGG_STANDALONE: 'true' }).standalone).toBe(true);
+    expect(catchConfigError({ ...own, SECAGG_DATA_DIR: '' }).match(/is missing/g)).toHaveLength(4);
+    expect(catchConfigError({ ...needed, SECAGG_STANDALONE: 'true' }).match(/must not be set/g)).toHaveLength(3);
+  });
+
   it('defaults to loopback, required noise and per-request privacy', () => {
     expect(readConfig(needed)).toMatchObject({
       host: '127.0.0.1',

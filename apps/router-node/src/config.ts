@@ -27,21 +27,33 @@ export const named = (field: keyof Config): string => settingName(field);
 const milliseconds = (least: number) => count(least, 86_400_000);
 const attribute = z.string().min(1).max(256);
 
+/** The settings that every member of a fleet needs, and that a standalone node must not have. */
+const FLEET_SETTINGS = ['cluster', 'coordinatorUrl', 'authorityKeyFile'] as const;
+const UNLESS_STANDALONE = 'Required unless standalone is true.';
+/** Stands in for the cluster of a standalone node in its status and its priors. */
+const NO_CLUSTER = clusterHash.parse('0'.repeat(16));
+
 const settings = z.strictObject({
   id: partyId.describe("This node's router id on the roster."),
-  cluster: clusterHash.describe('Hash of the cluster whose rounds the node joins.'),
+  standalone: z
+    .boolean()
+    .describe('Set to true to run without a fleet and learn only from your own gateway, as `secagg start` does.')
+    .optional(),
+  cluster: clusterHash.describe(`Hash of the cluster whose rounds the node joins. ${UNLESS_STANDALONE}`).optional(),
   clusterName: z
     .string()
     .min(1)
     .max(256)
     .describe("Display name of the cluster in the log and on the node's page.")
     .optional(),
-  coordinatorUrl: serviceUrl.meta({
-    description:
-      'URL of the coordinator: http(s)://[user:password@]host[:port][/prefix]. Credentials are sent with Basic ' +
-      'authentication and are never logged.',
-    kind: 'secret',
-  }),
+  coordinatorUrl: serviceUrl
+    .meta({
+      description:
+        'URL of the coordinator: http(s)://[user:password@]host[:port][/prefix]. Credentials are sent with Basic ' +
+        `authentication and are never logged. ${UNLESS_STANDALONE}`,
+      kind: 'secret',
+    })
+    .optional(),
   coordinatorCaFile: path(
     'PEM file of certificate authorities to trust for an https coordinator, instead of the system defaults.',
   ).optional(),
@@ -59,7 +71,9 @@ const settings = z.strictObject({
   identityKeyFile: path(
     'File with the Ed25519 seed: sealed under the store key, 32 raw bytes, or hexadecimal. Mode 0600 or 0400.',
   ),
-  authorityKeyFile: path("File with the fleet authority's Ed25519 public key, as 32 raw bytes or hexadecimal."),
+  authorityKeyFile: path(
+    `File with the fleet authority's Ed25519 public key, as 32 raw bytes or hexadecimal. ${UNLESS_STANDALONE}`,
+  ).optional(),
   enrolmentFile: path(
     'Certificate request written by `secagg join`. The node sends it until it appears on the roster.',
   ).optional(),
@@ -275,6 +289,17 @@ const settings = z.strictObject({
 });
 
 export const configSchema = settings
+  .superRefine(
+    (config, context) => {
+      for (const name of FLEET_SETTINGS) {
+        if (Boolean(config.standalone) === (config[name] === undefined)) continue;
+        const message = config.standalone ? 'must not be set if standalone is true' : 'is missing';
+        context.addIssue({ code: 'custom', path: [name], message });
+      }
+    },
+    // Also run if other settings are invalid, so that one error lists every problem.
+    { when: ({ value }) => typeof value === 'object' && value !== null },
+  )
   .refine(({ budgetProtects, privacyUnit }) => budgetProtects !== 'event' || privacyUnit === 'request', {
     path: ['budgetProtects'],
     error:
@@ -284,7 +309,8 @@ export const configSchema = settings
   .refine(({ parentUrl, parentKey }) => (parentUrl === undefined) === (parentKey === undefined), {
     path: ['parentKey'],
     error: 'must be set if and only if parentUrl is set',
-  });
+  })
+  .transform(({ cluster = NO_CLUSTER, ...config }) => ({ ...config, cluster }));
 export type Config = z.infer<typeof configSchema>;
 /** The settings as they appear in a configuration file. */
 export type RouterNodeSettings = z.input<typeof configSchema>;

@@ -1,7 +1,7 @@
 /** Reads the keys and other files that the node needs at start-up. Every error names the setting and the file. */
 import { randomFillSync } from 'node:crypto';
 import { readFileSync } from 'node:fs';
-import { type AtRest, sealIdentityKey, secretBytes } from '@secagg/crypto';
+import { type AtRest, generateIdentityKey, sealIdentityKey, secretBytes } from '@secagg/crypto';
 import {
   ConfigError,
   Faults,
@@ -44,7 +44,12 @@ export async function readStartFiles(
   const faults = new Faults();
   // Read both keys together, because a sealed identity key cannot be checked without the store key.
   const keys = await faults.attempt(() => readOwnKeys(config, environment, warn));
-  const authorityKey = await faults.attempt(() => readPublicKey(named('authorityKeyFile'), authorityKeyFile));
+  const authorityKey = await faults.attempt(() =>
+    // A standalone node trusts no authority. The private half of this key is discarded, so no document verifies.
+    authorityKeyFile === undefined
+      ? generateIdentityKey((length) => randomFillSync(new Uint8Array(length))).publicKey
+      : readPublicKey(named('authorityKeyFile'), authorityKeyFile),
+  );
   const ca = await faults.attempt(() =>
     coordinatorCaFile === undefined
       ? undefined

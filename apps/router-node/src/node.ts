@@ -50,7 +50,8 @@ export function createNode(
   const identity = new OwnIdentity(config.id, config.identityKeyFile, file, storeKey?.sealing);
   const contact = new CoordinatorContact(now, config.retryMaxMs);
   const client = new CoordinatorClient({
-    url: config.coordinatorUrl,
+    // A standalone node does not start the loops that use this client.
+    url: config.coordinatorUrl ?? 'http://coordinator.invalid',
     // Each followed round uses one connection for its long poll.
     connections: 32,
     onDate: (atMs) => contact.recordResponseDate(atMs),
@@ -58,7 +59,7 @@ export function createNode(
     environment,
   });
   const metrics = createMetrics({ app: 'router-node', processMetrics: ownsProcess });
-  metrics.clustersKnown([config.cluster]);
+  metrics.clustersKnown(config.standalone ? [] : [config.cluster]);
   return {
     config,
     environment,

@@ -52,11 +52,13 @@ export class Readiness {
 
   /** Returns the known reasons why this node is not ready, without accessing the disk. */
   problems(): Problem[] {
-    const { fleet, contact, now } = this.router;
+    const { config, fleet, contact, now } = this.router;
+    const ofStore = this.isWritable ? [] : [unwritable];
+    if (config.standalone) return ofStore;
     const { view } = fleet;
     const freshness = fleet.freshness();
     return [
-      ...(this.isWritable ? [] : [unwritable]),
+      ...ofStore,
       ...(view && freshness
         ? [...documentProblems(view, freshness, now()), ...this.findDocumentProblems(view)]
         : [withoutDocuments]),

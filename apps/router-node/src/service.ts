@@ -56,6 +56,8 @@ const PLAN_EVERY_MS = 3_600_000;
 /** A node that may accept vectors validates them against the plan, so it must notice a change sooner. */
 const VECTOR_PLAN_EVERY_MS = 30_000;
 
+type Loop = (signal: AbortSignal) => Promise<void>;
+
 export interface RouterNodeOptions extends HostOptions {
   /** The bundle of observations-worker.ts. By default, it is next to this module. */
   readonly workerScript?: URL | string;
@@ -95,7 +97,8 @@ async function openNode(
   const { metrics, direct, vectors, face, monitors, loops, checkReadiness } = wire(node, stores, files.token, context);
   await start(metrics, direct, { name: 'vector calls', stop: () => vectors.close() }, face, monitors, loops);
   const address = face.address();
-  logger.info({ ...address, coordinator: parseServiceUrl(config.coordinatorUrl).shown }, 'router-node listening');
+  const coordinator = config.coordinatorUrl && parseServiceUrl(config.coordinatorUrl).shown;
+  logger.info({ ...address, coordinator }, 'router-node listening');
   return { address, checkReadiness, methods: createDirectCalls(direct, vectors) };
 }
 
@@ -176,6 +179,21 @@ function wire(node: Node, stores: Stores, token: StartFiles['token'], { registry
   };
   const page = new URL('./dashboard/', import.meta.url);
   const operations = createOperations(sources, { logins, page }, refreshGauges);
+  const fleetLoops: Loop[] = [
+    (signal) => participant.run(signal),
+    (signal) => freshness.run(signal),
+    (signal) => new Enrolment(node).run(signal),
+    (signal) => watchPlan(router, signal),
+    (signal) => (committee ? committee.run(signal) : warnWithoutStoreKey(node, signal)),
+  ];
+  const ownLoops: Loop[] = [
+    (signal) => readiness.run(signal),
+    (signal) => priors.run(signal),
+    (signal) => routing.usage.run(signal),
+    (signal) => routing.saveCosts(signal),
+    (signal) => followTotals(router, signal),
+    (signal) => enforceRetention(router, signal),
+  ];
   return {
     metrics: registry && registration('shared metrics', () => metrics.addTo(registry, refreshGauges)),
     vectors: router.vectors,
@@ -193,22 +211,7 @@ function wire(node: Node, stores: Stores, token: StartFiles['token'], { registry
       metrics,
       largestBodyBytes: Math.max(MAX_PAYLOADS_BYTES, fleetDocumentsMessage.maxBytes),
     }),
-    loops: loops(
-      [
-        (signal) => participant.run(signal),
-        (signal) => freshness.run(signal),
-        (signal) => new Enrolment(node).run(signal),
-        (signal) => readiness.run(signal),
-        (signal) => watchPlan(router, signal),
-        (signal) => priors.run(signal),
-        (signal) => routing.usage.run(signal),
-        (signal) => routing.saveCosts(signal),
-        (signal) => followTotals(router, signal),
-        (signal) => enforceRetention(router, signal),
-        (signal) => (committee ? committee.run(signal) : warnWithoutStoreKey(node, signal)),
-      ],
-      onFailure,
-    ),
+    loops: loops(config.standalone ? ownLoops : [...fleetLoops, ...ownLoops], onFailure),
   };
 }
 

@@ -97,6 +97,9 @@ function tryOpenIdentity(storeKey: AtRest, content: Uint8Array, id: PartyId): Ui
   }
 }
 
+/** The id of a node that `secagg start` set up. The node takes the id in its invitation when it joins a fleet. */
+export const STANDALONE_ID = 'standalone';
+
 export interface KeyFiles {
   readonly id: PartyId;
   readonly identityKeyFile: string;

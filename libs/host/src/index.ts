@@ -38,6 +38,7 @@ export {
   readOwnKeys,
   readStoreKey,
   replaceKeyFile,
+  STANDALONE_ID,
   type StoreKey,
   takeStoreKey,
   wipeStoreKey,

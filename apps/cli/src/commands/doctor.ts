@@ -7,10 +7,8 @@ import { CoordinatorClient, RouterNodeClient } from '@secagg/client';
 import {
   commonVariables,
   ConfigError,
-  contactProblem,
   HostFault,
   listenHost,
-  readCertificates,
   readIdentityFile,
   readPublicKey,
   readSettings,
@@ -18,30 +16,20 @@ import {
   settingName,
   takeStoreKey,
 } from '@secagg/host';
-import {
-  certificateProblem,
-  clusterUnknown,
-  documentProblems,
-  type FleetView,
-  freshnessOf,
-  nameProblems,
-  verifyFleet,
-} from '@secagg/protocol';
-import { type PartyId, partyId, SecaggError } from '@secagg/schema';
+import { type PartyId, partyId } from '@secagg/schema';
 import { z } from 'zod';
 import { version } from '../../package.json';
 import { command } from '../command';
+import { checkCoordinator, COORDINATOR_TITLE } from '../doctor/coordinator';
 import { fault, type Finding, ok } from '../doctor/finding';
 import { checkLitellm, type NodeAddress } from '../doctor/litellm';
 import { MAX_OUTPUT_TOKENS, parseProxyUrl, readProxyKey } from '../doctor/litellm-proxy';
 import { listWarnings } from '../doctor/node-warnings';
+import { getConfigPath, STANDALONE_DIRECTORY } from '../enrolment/node-directory';
 import { describeFailure } from '../failure';
 import { CommandResult, ExitWithStatus, UsageError } from '../output';
 import { positiveCount, serviceUrl } from '../parse';
 import { readToken, tokenFile, withClient } from '../services';
-
-const problemToFinding = ({ reason, detail, action }: { reason: string; detail: string; action: string }): Finding =>
-  fault(reason, detail, action);
 
 const DEFAULT_NODE_URL = 'http://127.0.0.1:8500';
 /** The hook waits up to 10 seconds between attempts to deliver a report. */
@@ -101,7 +89,7 @@ async function examine(
   const { keys, found } = await checkKeys(setUp);
   const port = await checkPort(setUp);
   // If the service is a running coordinator, query it directly.
-  const own = port.runs && setUp.cluster === undefined ? getServiceUrl(setUp) : undefined;
+  const own = port.runs && !isNode(setUp) ? getServiceUrl(setUp) : undefined;
   const url = coordinator ?? setUp.coordinatorUrl ?? own;
   return [
     ok('versions', `secagg ${version}, Node ${process.versions.node}`),
@@ -120,7 +108,7 @@ function findNode(url: string | undefined, file: string | undefined): NodeAddres
   const token = file === undefined ? undefined : readToken(file);
   if (url !== undefined) return { url, token };
   const { setUp } = readSetUp();
-  if (setUp.cluster !== undefined && setUp.port) {
+  if (isNode(setUp) && setUp.port) {
     return { url: getServiceUrl(setUp), token: token ?? readOwnToken(setUp) };
   }
   const { ROUTER_NODE_URL: hookUrl, ROUTER_NODE_TOKEN: hookToken } = process.env;
@@ -137,6 +125,7 @@ const path = () => z.string().min(1).meta({ kind: 'path' }).optional();
 const schema = z.looseObject({
   id: partyId.optional(),
   cluster: z.string().optional(),
+  standalone: z.boolean().optional(),
   coordinatorUrl: z.string().meta({ kind: 'secret' }).optional(),
   coordinatorCaFile: path(),
   host: listenHost.default('127.0.0.1'),
@@ -155,9 +144,12 @@ type SetUp = z.output<typeof schema>;
  */
 function readSetUp(): { readonly setUp: SetUp; readonly found: Finding[] } {
   try {
-    const { config } = readSettings(schema, process.env, { others: commonVariables, shared: true, file: true });
-    // Use the service's default port. Only nodes have a `cluster` setting.
-    const { port = config.cluster === undefined ? 8400 : 8500 } = config;
+    const read = (configFile?: string): SetUp =>
+      readSettings(schema, process.env, { others: commonVariables, shared: true, file: true, configFile }).config;
+    // If the environment configures no service, check the node that `secagg start` set up here.
+    const [configured, ownNode] = [read(), getConfigPath(STANDALONE_DIRECTORY)];
+    const config = isConfigured(configured) || !existsSync(ownNode) ? configured : read(ownNode);
+    const { port = isNode(config) ? 8500 : 8400 } = config;
     return { setUp: isConfigured(config) ? { ...config, port } : config, found: [] };
   } catch (error) {
     if (!(error instanceof ConfigError)) throw error;
@@ -166,6 +158,8 @@ function readSetUp(): { readonly setUp: SetUp; readonly found: Finding[] } {
 }
 
 const settingErrorToFinding = (line: string): Finding => fault('settings', line.trim(), 'correct this setting');
+
+const isNode = ({ cluster, standalone }: SetUp): boolean => cluster !== undefined || standalone === true;
 
 /** Returns true if the environment configures a service. */
 const isConfigured = ({ cluster, coordinatorUrl, dataDir, identityKeyFile, authorityKeyFile }: SetUp): boolean =>
@@ -228,7 +222,6 @@ async function checkKeys({ id = 'coordinator' as PartyId, groupAccess, ...files 
   const authorityKey = await reading('authority_key', 'authorityKeyFile', readPublicKey);
   return { keys: { identity, authorityKey }, found };
 }
-type Keys = Awaited<ReturnType<typeof checkKeys>>['keys'];
 
 function checkDataDirectory({ dataDir }: SetUp): Finding[] {
   if (dataDir === undefined) return [];
@@ -266,7 +259,6 @@ async function checkPort(setUp: SetUp): Promise<{ readonly runs: boolean; readon
 
 // Network checks
 
-const TITLE = 'Secagg coordinator';
 const once = { attempts: 1 };
 
 const getServiceUrl = ({ host, port }: SetUp): string =>
@@ -278,132 +270,13 @@ const getServiceUrl = ({ host, port }: SetUp): string =>
  */
 function queryService(setUp: SetUp): Promise<Finding[] | undefined> {
   const url = getServiceUrl(setUp);
-  const warnings =
-    setUp.cluster === undefined
-      ? withClient(new CoordinatorClient({ url }), async (client) =>
-          (await client.service(once)).title === TITLE ? [] : undefined,
-        )
-      : withClient(new RouterNodeClient({ url, token: readOwnToken(setUp) }), async (client) => {
-          const status = await client.status(once);
-          return status.id === setUp.id ? listWarnings(status) : undefined;
-        });
+  const warnings = !isNode(setUp)
+    ? withClient(new CoordinatorClient({ url }), async (client) =>
+        (await client.service(once)).title === COORDINATOR_TITLE ? [] : undefined,
+      )
+    : withClient(new RouterNodeClient({ url, token: readOwnToken(setUp) }), async (client) => {
+        const status = await client.status(once);
+        return status.id === setUp.id ? listWarnings(status) : undefined;
+      });
   return warnings.catch(() => undefined);
-}
-
-/** Queries the coordinator and checks this party against its responses. */
-async function checkCoordinator(url: string, setUp: SetUp, { identity, authorityKey }: Keys): Promise<Finding[]> {
-  const { coordinatorCaFile: file } = setUp;
-  const ca = file === undefined ? undefined : readCertificates(settingName('coordinatorCaFile'), file);
-  let datedMs: number | undefined;
-  const client = new CoordinatorClient({ url, ca, onDate: (ms) => (datedMs = ms) });
-  return withClient(client, async () => {
-    const askedMs = Date.now();
-    const { title, version } = await client.service(once);
-    const clock = { datedMs, askedMs, answeredMs: Date.now() };
-    if (title !== TITLE) {
-      const action = `set ${settingName('coordinatorUrl')} to the coordinator's URL`;
-      return [fault('coordinator_not_secagg', `expected a coordinator at this URL, found a ${title}`, action)];
-    }
-    const reached = ok('coordinator', `responds with API version ${version}`);
-    const documents = await client.fleet();
-    if (!authorityKey) return [reached];
-    const view = verifyFleet(authorityKey, documents);
-    return [
-      reached,
-      ...checkClock(clock, view),
-      ...checkDocuments(view),
-      ...(identity ? checkMembership(view, identity, setUp) : []),
-      ...(await checkSchedule(client, view, setUp)),
-      ...(await checkFleet(client, setUp)),
-    ];
-  }).catch((error: unknown) => {
-    if (!(error instanceof SecaggError)) throw error;
-    return [problemToFinding(contactProblem(error))];
-  });
-}
-
-/** The resolution of the Date header. */
-const SECOND_MS = 1000;
-
-/** @param clock the Date header of the coordinator's response, and the local times of the request and the response */
-function checkClock(
-  clock: { datedMs?: number; askedMs: number; answeredMs: number },
-  { policy }: FleetView,
-): Finding[] {
-  const { datedMs, askedMs, answeredMs } = clock;
-  if (datedMs === undefined) return [];
-  const offsetMs = datedMs + SECOND_MS / 2 - (askedMs + answeredMs) / 2;
-  const errorMs = (SECOND_MS + answeredMs - askedMs) / 2;
-  const seconds = (ms: number) => `${(ms / 1000).toFixed(1)} s`;
-  const ahead = offsetMs < 0 ? 'ahead of' : 'behind';
-  const detail = `this clock is ${seconds(Math.abs(offsetMs))} ${ahead} the coordinator's, give or take ${seconds(errorMs)}; the policy tolerates ${seconds(policy.clock_tolerance_ms)}`;
-  return Math.abs(offsetMs) - errorMs > policy.clock_tolerance_ms
-    ? [fault('clock_off', detail, 'synchronise both clocks with NTP (timedatectl set-ntp true)')]
-    : [ok('clock', detail)];
-}
-
-function checkDocuments(view: FleetView): Finding[] {
-  // Check only for expiry. The services check the freshness statement, because they store the latest one.
-  const ended = documentProblems(view, freshnessOf({ view }, Date.now()), Date.now()).filter(
-    ({ reason }) => reason === 'documents_expired',
-  );
-  if (ended.length > 0) return ended.map(problemToFinding);
-  const until = ({ version, not_after_ms: ms }: { version: number; not_after_ms: number }) =>
-    `${version} until ${new Date(ms).toISOString().slice(0, 10)}`;
-  return [ok('documents', `policy ${until(view.policy)}, roster ${until(view.roster)}`)];
-}
-
-function checkMembership(view: FleetView, identity: NonNullable<Keys['identity']>, { cluster }: SetUp): Finding[] {
-  const role = cluster === undefined ? 'coordinator' : 'router';
-  const problem = certificateProblem(view, identity, role, Date.now());
-  const certificate = view.certificates.get(identity.id);
-  const dates = certificate
-    ? `from ${new Date(certificate.not_before_ms).toISOString()} until ${new Date(certificate.not_after_ms).toISOString()}`
-    : '';
-  if (problem)
-    return [problemToFinding(dates ? { ...problem, detail: `${problem.detail}; it is valid ${dates}` } : problem)];
-  const standing = ok('certificate', `${identity.id} is on the roster with this key, ${dates}`);
-  if (cluster === undefined) return [standing];
-  const policy = view.policy.clusters.find((each) => each.cluster === cluster);
-  if (!policy) return [standing, problemToFinding(clusterUnknown(view, cluster, settingName('cluster')))];
-  return [
-    standing,
-    ok('cluster', 'is listed in the policy'),
-    ...nameProblems(view, policy, Date.now()).map(problemToFinding),
-  ];
-}
-
-/** Reports problems that the coordinator sees as blocking rounds. Documents and plans are checked separately. */
-async function checkFleet(client: CoordinatorClient, setUp: SetUp): Promise<Finding[]> {
-  const { due, clusters } = await client.overview();
-  const reported = due.filter(
-    ({ reason, severity }) => reason === 'routers_decline' || (reason === 'members_idle' && severity === 'broken'),
-  );
-  const withoutSpare = clusters.filter(
-    ({ cluster, routers, needed }) => routers === needed && (setUp.cluster ?? cluster) === cluster,
-  );
-  return [
-    ...reported.map(problemToFinding),
-    ...withoutSpare.map(({ needed }) => ({
-      ...ok('no_spare_router', `a round needs all ${needed} routers of the cluster, so it aborts if one node is down`),
-      action: 'add a router, or lower both --min-participants in the policy and minParticipantsPerGroup in the plan',
-    })),
-  ];
-}
-
-/** Reports whether the coordinator expects the budget to cover the schedule. */
-async function checkSchedule(client: CoordinatorClient, view: FleetView, { cluster }: SetUp): Promise<Finding[]> {
-  const clusters = view.policy.clusters.filter((each) => cluster === undefined || each.cluster === cluster);
-  const budgets = await Promise.all(clusters.map((each) => client.budget(each.cluster)));
-  return budgets.flatMap((budget) => {
-    if (!budget) return [];
-    const { warnings, refusal, rho, outlook } = budget;
-    const action = 'choose a schedule that fits the budget (secagg privacy plan)';
-    if (warnings.length > 0) return warnings.map((warning) => fault('schedule', warning, action));
-    if (refusal)
-      return [fault(refusal.code, `no round before ${refusal.available_at ?? 'the policy changes'}`, action)];
-    const left = `${Math.round((100 * rho.remaining) / rho.budget)}% is left`;
-    const until = outlook?.runs_out ? `, projected to last until ${outlook.runs_out}` : '';
-    return [ok('schedule', `the budget lasts for the configured rounds; ${left}${until}`)];
-  });
 }

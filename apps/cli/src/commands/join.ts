@@ -5,26 +5,35 @@ import { text as readAll } from 'node:stream/consumers';
 import { type CoordinatorClient, parseServiceUrl } from '@secagg/client';
 import { shellQuote } from '@secagg/host';
 import { askToEnrol, type FleetView, hex, parseInvitation, sameBytes, verifyFleet } from '@secagg/protocol';
-import { INITIAL_MAX_COST_RATIO } from '@secagg/routing/internal';
 import {
   type ClusterPolicy,
   enrolmentMessage,
   enrolmentRequestMessage,
   invitationMessage,
   type InvitationToken,
+  type PartyId,
   SecaggError,
 } from '@secagg/schema';
 import { command } from '../command';
 import { isCertified } from '../enrolment/approve';
+import {
+  describeCeiling,
+  getConfigPath,
+  isStandalone,
+  NEW_NODE_SETTINGS,
+  type NodeSettings,
+  readNodeSettings,
+  readStandaloneKey,
+  STANDALONE_DIRECTORY,
+  writeNodeSettings,
+} from '../enrolment/node-directory';
 import { partyKey } from '../enrolment/party-key';
 import { runNode } from '../programs';
-import { jsonText, ignoreSecretsInGit, makeDirectory, readJson, replaceFile, replaceSecret } from '../files';
+import { ignoreSecretsInGit, makeDirectory, replaceFile } from '../files';
 import { readAuthorityKey } from '../fleet-directory';
 import { CommandError } from '../output';
-import { oneOf, positiveCount, serviceUrl } from '../parse';
+import { listenPort, oneOf, serviceUrl } from '../parse';
 import { withCoordinator } from '../services';
-
-const PORT = 8500;
 
 export const joinCommand = () =>
   command(
@@ -38,12 +47,11 @@ export const joinCommand = () =>
       'invitation from `secagg routers invite`, or - to read it from standard input',
       (text: string) => text,
     )
-    .option('--dir <directory>', "directory for keys, configuration and data (default: the router's name)")
     .option(
-      '--port <n>',
-      'loopback port for the node to listen on (default: the configured port, or 8500)',
-      positiveCount,
+      '--dir <directory>',
+      "directory for keys, configuration and data (default: that of `secagg start` if there is one, or else the router's name)",
     )
+    .option('--port <n>', 'loopback port for the node to listen on (default: the configured port, or 8500)', listenPort)
     .option(
       '--unit <unit>',
       "pass 'example' to accept a fleet whose privacy relies on your trainer's clipping",
@@ -57,7 +65,8 @@ export const joinCommand = () =>
       const joined = await join(url, token, options);
       if (!start) return { ...joined, start: formatStartCommand(joined.config) };
       output.out(JSON.stringify(joined, null, 2));
-      return runNode(joined.config, output);
+      output.err('starting the router-node; it will join rounds once its certificate is on the roster');
+      return runNode(joined.config);
     });
 
 const formatStartCommand = (config: string): string => `SECAGG_CONFIG=${shellQuote(config)} secagg router-node`;
@@ -69,7 +78,7 @@ const join = (
 ) =>
   withCoordinator(url, async (client) => {
     const { id, fleet, cluster } = invitationMessage.decode(token.invitation.body);
-    const directory = resolve(dir ?? id);
+    const directory = resolve(dir ?? chooseDirectory(id));
     const at = (name: string) => pathOf(directory, name);
     const present = await fetchVerifiedFleet(client, url, token.authority);
     const hasAuthorityKey = existsSync(at('authority.pub'));
@@ -80,20 +89,27 @@ const join = (
     if (!sameBytes(known, present.authorityKey))
       throw new CommandError(`${directory} belongs to another fleet; choose a different directory with --dir`);
     const policy = present.policy.clusters.find((entry) => entry.cluster === cluster);
-    const unit = existsSync(at('router-node.json')) && !accepted ? {} : chooseUnit(policy, accepted);
+    const before = readNodeSettings(directory);
+    const wasStandalone = isStandalone(before);
+    const unit = before && !wasStandalone && !accepted ? {} : chooseUnit(policy, accepted);
     makeDirectory(directory);
     ignoreSecretsInGit(directory);
-    const secretKey = await partyKey(directory, id);
-    const request = askToEnrol(token, secretKey);
-    if (!hasAuthorityKey) replaceFile(at('authority.pub'), Buffer.from(`${hex(token.authority)}\n`));
-    replaceFile(at('enrolment.cbor'), enrolmentRequestMessage.encode(request));
-    const config = at('router-node.json');
-    writeConfiguration(config, { id, cluster, clusterName: token.cluster_name, coordinatorUrl: url, port, ...unit });
-    const warnings = policy ? listRequiredConsent(policy) : [];
+    const standaloneKey = wasStandalone ? readStandaloneKey(directory, id) : undefined;
+    const request = askToEnrol(token, standaloneKey?.secretKey ?? (await partyKey(directory, id)));
     const enrolment = enrolmentMessage.decode(request.body);
     // An admitted router skips enrolment, so it can change its port or coordinator even after its invitation expires.
     const isAdmitted = isCertified(present, enrolment);
-    if (!isAdmitted) await client.enrol(request);
+    // A working standalone node must stay unchanged if the coordinator rejects the invitation.
+    if (wasStandalone && !isAdmitted) await client.enrol(request);
+    standaloneKey?.reseal();
+    if (!hasAuthorityKey) replaceFile(at('authority.pub'), Buffer.from(`${hex(token.authority)}\n`));
+    replaceFile(at('enrolment.cbor'), enrolmentRequestMessage.encode(request));
+    const changes = { coordinatorUrl: url, ...(port !== undefined && { port }), ...unit };
+    writeNodeSettings(directory, buildSettings(before, { id, cluster, clusterName: token.cluster_name }, changes));
+    if (!wasStandalone && !isAdmitted) await client.enrol(request);
+    const config = getConfigPath(directory);
+    const warnings = policy ? listRequiredConsent(policy) : [];
+    if (wasStandalone) warnings.push('if the standalone node is still running, restart it to connect it to the fleet');
     const next = isAdmitted
       ? 'start or restart the router-node; it is already on the roster'
       : 'ask the fleet authority to run secagg routers approve';
@@ -108,13 +124,6 @@ const join = (
       ...(warnings.length > 0 && { warnings }),
     };
   });
-
-function describeCeiling(path: string): string {
-  const { maxCostRatio } = readJson(path) as { maxCostRatio?: number };
-  return maxCostRatio === undefined
-    ? 'none; set maxCostRatio in the configuration to limit what routing may spend'
-    : `${maxCostRatio} times the cost of your default model; change it with maxCostRatio in the configuration`;
-}
 
 /** Returns the node's setting for the privacy unit. The unit `example` needs the operator's consent. */
 function chooseUnit(policy: ClusterPolicy | undefined, accepted: 'example' | undefined): { privacyUnit?: string } {
@@ -156,30 +165,18 @@ async function fetchVerifiedFleet(client: CoordinatorClient, url: string, known:
   }
 }
 
+/** Continues with the node that `secagg start` set up in the working directory, unless that node is another router. */
+function chooseDirectory(id: PartyId): string {
+  const settings = existsSync(id) ? undefined : readNodeSettings(STANDALONE_DIRECTORY);
+  return isStandalone(settings) || settings?.id === id ? STANDALONE_DIRECTORY : id;
+}
+
 /**
- * Writes the node's configuration. An existing file may have been edited by hand, so only its coordinator URL and port
- * are updated.
+ * Returns the node's configuration. A member's file may have been edited by hand, so only the settings in `changes` are
+ * updated. A standalone node also retains its own settings.
  */
-function writeConfiguration(
-  path: string,
-  { port, ...found }: { coordinatorUrl: string; port?: number; [field: string]: unknown },
-): void {
-  const paths = {
-    dataDir: 'data',
-    identityKeyFile: 'identity.key',
-    storeKeyFile: 'store.key',
-    authorityKeyFile: 'authority.pub',
-    enrolmentFile: 'enrolment.cbor',
-  };
-  const { coordinatorUrl, privacyUnit } = found;
-  const config = existsSync(path)
-    ? {
-        ...(readJson(path) as object),
-        coordinatorUrl,
-        ...(port === undefined ? {} : { port }),
-        ...(privacyUnit === undefined ? {} : { privacyUnit }),
-      }
-    : { ...found, port: port ?? PORT, fleetAdvice: 'verify', maxCostRatio: INITIAL_MAX_COST_RATIO, ...paths };
-  // The URL may contain a password.
-  replaceSecret(path, jsonText(config));
+function buildSettings(before: NodeSettings | undefined, membership: object, changes: object): NodeSettings {
+  if (before && !isStandalone(before)) return { ...before, ...changes };
+  const { standalone: _standalone, ...own } = before ?? (NEW_NODE_SETTINGS as NodeSettings);
+  return { ...own, ...membership, ...changes, authorityKeyFile: 'authority.pub', enrolmentFile: 'enrolment.cbor' };
 }

@@ -1,24 +1,48 @@
+import { resolve } from 'node:path';
 import { CoordinatorClient, type Overview, ParentClient, type ParentCohorts } from '@secagg/client';
 import { SecaggError } from '@secagg/schema';
 import { command } from '../command';
-import { clusterName, coordinatorUrl, urlArgument } from '../fleet-lookup';
+import {
+  NEW_NODE_SETTINGS,
+  type NodeSettings,
+  readNodeSettings,
+  STANDALONE_DIRECTORY,
+} from '../enrolment/node-directory';
+import { clusterName, coordinatorUrl, getDefaultFleet, urlArgument } from '../fleet-lookup';
 import { CommandResult, ExitWithStatus } from '../output';
-import { withClient } from '../services';
+import { withClient, withRouterNode } from '../services';
 
 const DEGRADED = 2;
 
 export const statusCommand = () =>
   command(
     'status',
-    'summarise a fleet or a parent of cohorts; exits with status 0 if it is healthy, 2 if it needs ' +
-      'attention, and 1 if it is unreachable',
+    'summarise a fleet, a parent of cohorts or the node of `secagg start`; exits with status 0 if it is healthy, 2 ' +
+      'if it needs attention, and 1 if it is unreachable',
   )
     .argument(...urlArgument)
-    .action((url) =>
-      fetchReport(coordinatorUrl(url)).catch((error: unknown) => {
+    .action((url) => {
+      const hasFleet = url !== undefined || getDefaultFleet().findRecord() !== undefined;
+      const node = hasFleet ? undefined : readNodeSettings(STANDALONE_DIRECTORY);
+      return (node ? fetchNodeReport(node) : fetchReport(coordinatorUrl(url))).catch((error: unknown) => {
         throw new ExitWithStatus(1, error);
-      }),
-    );
+      });
+    });
+
+async function fetchNodeReport({ port = NEW_NODE_SETTINGS.port, tokenFile }: NodeSettings): Promise<CommandResult> {
+  const url = `http://127.0.0.1:${Number(port)}`;
+  const token = typeof tokenFile === 'string' ? resolve(STANDALONE_DIRECTORY, tokenFile) : undefined;
+  const status = await withRouterNode(url, token, (node) => node.status());
+  const { id, standalone, not_ready: problems = [], warnings = [], scores } = status;
+  return answer(problems.length === 0, status, (state) => [
+    `node ${id}: ${state}`,
+    '',
+    `fleet      ${standalone ? 'none' : (status.fleet ?? 'not contacted yet')}`,
+    `last day   ${scores?.routed_requests ?? 0} requests routed, ${scores?.received ?? 0} scores received`,
+    `page       ${url}/dashboard/`,
+    ...[...problems, ...warnings].flatMap(({ detail, action }) => ['', `  ${detail}`, `    -> ${action}`]),
+  ]);
+}
 
 async function fetchReport(url: string): Promise<CommandResult> {
   try {

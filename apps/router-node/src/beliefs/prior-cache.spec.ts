@@ -76,6 +76,7 @@ async function computePriors(rounds: readonly KnownRound[], ownRequests: Record<
     {
       cluster: CLUSTER as never,
       parentUrl: 'https://parent.example.org',
+      fleetAdvice: 'follow',
       priorHalfLifeHours: 72,
       priorAgeLimitHours: 168,
       priorMinRequests: 10,

@@ -47,14 +47,21 @@ interface CurrentPriors extends PriorSets {
 
 type Settings = Pick<
   Config,
-  'cluster' | 'parentUrl' | 'priorExploration' | 'priorHalfLifeHours' | 'priorAgeLimitHours' | 'priorMinRequests'
+  | 'cluster'
+  | 'parentUrl'
+  | 'priorExploration'
+  | 'priorHalfLifeHours'
+  | 'priorAgeLimitHours'
+  | 'priorMinRequests'
+  | 'standalone'
+  | 'fleetAdvice'
 >;
 type End = NonNullable<PriorsPart['end']>;
 type Store = Pick<ObservationStore, 'priors' | 'provisionalPriors' | 'publishedPriors' | 'learnRounds'>;
 
 export class PriorCache {
   current: CurrentPriors | undefined;
-  /** Steers the trial. It changes only with the rounds, and is undefined for a moment after startup. */
+  /** Steers the trial. It changes only with the rounds, and is undefined at startup and without a fleet. */
   forTrial: PublishedPriors | undefined;
   private trialUpdate = Promise.resolve();
   private version = 0;
@@ -158,6 +165,8 @@ export class PriorCache {
 
   /** Runs apart from `refresh`, whose schedule depends on the gateway's reports. */
   private updateForTrial(): void {
+    // The trial serves only the fleet's rounds, so a standalone node explores with all of its scored requests.
+    if (this.config.standalone) return;
     this.trialUpdate = this.trialUpdate
       .then(async () => void (this.forTrial = await this.observations.publishedPriors(this.options)))
       .catch((error: unknown) => {
@@ -250,6 +259,7 @@ export class PriorCache {
       problems: listProblems(isPrivate ? own : undefined, rounds, nowMs - ageLimitMs),
       rounds: [...rounds],
       ...(isPrivate && totals.length > 0 ? { totals: [...totals] } : {}),
+      ...(isPrivate && { fleet_advice: this.config.fleetAdvice }),
     };
   }
 }

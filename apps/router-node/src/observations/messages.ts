@@ -80,6 +80,7 @@ const SETTINGS = [
   'requesterAttribute',
   'requestsPerRequester',
   'requestWindowHours',
+  'standalone',
   'taskAttribute',
 ] as const satisfies readonly (keyof Config)[];
 export type ObservationSettings = Pick<Config, (typeof SETTINGS)[number]>;

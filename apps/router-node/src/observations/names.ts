@@ -28,17 +28,19 @@ export interface Names {
   task(models: readonly string[], given: string | undefined, hints?: TaskHints): NamedTask;
 }
 
-/** @param isListed Whether the catalogue contains a model–task pair. Only listed tasks are detected. */
+/** @param isListed Whether the catalogue contains a model–task pair. In a fleet, only listed tasks are detected. */
 export function createNames(
   aliases: Aliases,
-  { defaultTask, foundTasks }: Pick<Config, 'defaultTask' | 'foundTasks'>,
+  { defaultTask, foundTasks, standalone }: Pick<Config, 'defaultTask' | 'foundTasks' | 'standalone'>,
   isListed: (key: string) => boolean,
 ): Names {
   const wanted = foundTasks.filter((name) => name !== 'none');
   const task: Names['task'] = (models, given, { messages, found } = {}) => {
     if (given !== undefined) return { task: aliases.task(given), origin: 'given' };
     const isTaskListed = (name: string): boolean =>
-      models.some((model) => isListed(joinKey(aliases.model(model), aliases.task(name))));
+      standalone === true
+        ? wanted.some((task) => task === name)
+        : models.some((model) => isListed(joinKey(aliases.model(model), aliases.task(name))));
     // `findTask` does not read the text if the catalogue lists none of the wanted tasks.
     const detected = found ?? findTask(messages, wanted.filter(isTaskListed));
     return detected !== undefined && isTaskListed(detected)

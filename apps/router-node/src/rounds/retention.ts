@@ -10,6 +10,14 @@ const STARTUP_POLL_MS = 1000;
 
 type Contact = Pick<CoordinatorContact, 'isClockConfirmed' | 'clockOffsetSeconds' | 'lastContactMs' | 'lastProblem'>;
 
+/** A standalone node keeps time like a node whose coordinator is unreachable. */
+const NO_CONTACT: Contact = {
+  isClockConfirmed: false,
+  clockOffsetSeconds: undefined,
+  lastContactMs: undefined,
+  lastProblem: 'no coordinator',
+};
+
 /**
  * The clock used to expire data. A system clock that jumps ahead must not make all data look old, so this clock
  * advances only as fast as the monotonic clock unless the coordinator confirms the system time.
@@ -37,8 +45,8 @@ export class RetentionClock {
 }
 
 export async function enforceRetention(router: Router, signal: AbortSignal): Promise<void> {
-  const { contact, observations, store, log, now } = router;
-  const clock = new RetentionClock(contact, now);
+  const { config, contact, observations, store, log, now } = router;
+  const clock = new RetentionClock(config.standalone ? NO_CONTACT : contact, now);
   for (;;) {
     const nowMs = clock.now();
     try {

@@ -44,6 +44,7 @@ async function buildStatus({ router, participant, readiness, member }: StatusSou
     fleet: known ? getRouterState(router).view.fleet : null,
     cluster: config.cluster,
     cluster_name: config.clusterName,
+    ...(config.standalone && { standalone: true }),
     now: new Date(router.now()).toISOString(),
     not_ready: readiness.problems().map((problem) => ({ ...problem })),
     warnings: router.warnings.list(),

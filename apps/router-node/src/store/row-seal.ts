@@ -4,7 +4,7 @@
  */
 import { createHmac } from 'node:crypto';
 import { type AtRest, hkdfExpand, hkdfExtract, wipe } from '@secagg/crypto';
-import { exitCodes, HostFault, type StoreKey } from '@secagg/host';
+import { exitCodes, HostFault, STANDALONE_ID, type StoreKey } from '@secagg/host';
 import { type Database, type SqlValue } from '@secagg/journal/sqlite';
 import { type RandomBytes, SecaggError } from '@secagg/schema';
 import { failpoint } from '../failpoint';
@@ -49,7 +49,7 @@ export const unsealed: RowSeal = {
 };
 
 /**
- * Seals any rows that are unencrypted or under the previous key.
+ * Seals any rows that are unencrypted, under the previous key, or bound to the id that the node had without a fleet.
  * @throws {@link HostFault} if the rows are sealed under any other key
  */
 export function openRowSeal(database: Database, options: RowSealOptions | undefined): RowSeal {
@@ -63,22 +63,23 @@ export function openRowSeal(database: Database, options: RowSealOptions | undefi
     return unsealed;
   }
   const { storeKey, router, random } = options;
-  const digestKey = stored ? openDigestKey(options, stored) : random(32);
+  const owner = stored && opens(storeKey.sealing, stored, digestContext(STANDALONE_ID)) ? STANDALONE_ID : router;
+  const digestKey = stored ? openDigestKey({ ...options, router: owner }, stored) : random(32);
   const seal = rowSeal(storeKey.sealing, router, digestKey);
   const before = storeKey.previous?.sealing;
-  const isUnchanged = stored ? before && opens(before, stored, digestContext(router)) : true;
-  if (isUnchanged)
+  const needsSealing = !stored || owner !== router || (before && opens(before, stored, digestContext(router)));
+  if (needsSealing)
     database.transaction(() => {
       const sealed = storeKey.sealing.seal(digestKey, digestContext(router));
       database.run('INSERT OR REPLACE INTO digest_key (id, sealed) VALUES (1, ?)', sealed);
-      sealRows(database, before && stored ? rowSeal(before, router, digestKey) : unsealed, seal);
+      sealRows(database, stored ? rowSeal(storeKey.sealing, owner, digestKey) : unsealed, seal);
       // Digests use a separate key, which does not change when the store key is rotated.
       if (!stored) keyDigests(database, seal);
       failpoint('in-durable:observations-sealed');
     });
   failpoint('after-durable:observations-sealed');
   // secure_delete overwrites old content, but the write-ahead log still has it, even from a run that crashed here.
-  if (isUnchanged || before) database.checkpoint();
+  if (needsSealing || before) database.checkpoint();
   return seal;
 }
 

@@ -107,6 +107,8 @@ export const routerNodeStatusSchema = z.looseObject({
   cluster: z.string(),
   /** The cluster's display name, if the node's configuration sets one. */
   cluster_name: z.string().optional(),
+  /** True if the node runs without a fleet. `cluster` is then a placeholder. */
+  standalone: z.boolean().optional(),
   /** The current time on the node's clock. */
   now: z.iso.datetime().optional(),
   /** The reasons why the node is not ready, as reported by `/readyz`. Empty if the node is ready. */

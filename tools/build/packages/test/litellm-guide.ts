@@ -20,7 +20,7 @@ function readCommands(heading: string): string[] {
 
 /** Returns the output of the guide's `secagg doctor` command. Rejects if any command fails. */
 export async function followLitellmGuide(cwd: string, environment: NodeJS.ProcessEnv): Promise<string> {
-  const [coordinatorPort, nodePort] = [await freePort(), await freePort()];
+  const nodePort = await freePort();
   const nodeUrl = `http://127.0.0.1:${nodePort}`;
   const options = { cwd, env: environment };
   const run = async (command: string) => (await promisify(exec)(command, options)).stdout;
@@ -37,14 +37,11 @@ export async function followLitellmGuide(cwd: string, environment: NodeJS.Proces
   let litellm: Litellm | undefined;
   try {
     let output = '';
-    for (const documented of readCommands('Quick start')) {
-      const command = documented
-        .replace(':8400', `:${coordinatorPort}`)
-        .replace('INVITATION-OF-ROUTER-0', () => `${/secagg join \S+ ([^\s"]+)/.exec(output)?.[1]} --port ${nodePort}`);
-      if (command.endsWith(' &')) await start(command.slice(0, -2));
+    for (const command of readCommands('Quick start')) {
+      if (command.endsWith(' &')) await start(`${command.slice(0, -2)} --port ${nodePort}`);
       else output = await run(command);
     }
-    // The last command, `litellm init`, prints the settings as its second paragraph.
+    // `litellm init` prints the settings as its second paragraph.
     const settings = parse(output.split('\n\n')[1]) as object;
     const models = ['gpt-4o', 'gpt-4o-mini'].map((name) => deployment(name, provider.url));
     litellm = await startLitellm({
@@ -55,9 +52,7 @@ export async function followLitellmGuide(cwd: string, environment: NodeJS.Proces
       environment: { ROUTER_NODE_URL: nodeUrl, ROUTER_NODE_TIMEOUT_MS: '10000' },
     });
     const [doctor] = readCommands('Check the setup');
-    return await run(
-      `${doctor.replace('YOUR-KEY', KEY).replace('http://127.0.0.1:4000', litellm.url)} --node ${nodeUrl}`,
-    );
+    return await run(doctor.replace('YOUR-KEY', KEY).replace('http://127.0.0.1:4000', litellm.url));
   } finally {
     await litellm?.process.stop();
     provider.close();

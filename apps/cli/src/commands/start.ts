@@ -1,0 +1,43 @@
+/** The `start` command, which sets up and runs a single node that needs no fleet. */
+import { command } from '../command';
+import {
+  describeCeiling,
+  getConfigPath,
+  NEW_NODE_SETTINGS,
+  readNodeSettings,
+  STANDALONE_DIRECTORY,
+  STANDALONE_PARTY,
+  writeNodeSettings,
+} from '../enrolment/node-directory';
+import { partyKey } from '../enrolment/party-key';
+import { ignoreSecretsInGit, makeDirectory, withFileLock } from '../files';
+import { listenPort, parseText } from '../parse';
+import { runNode } from '../programs';
+
+export const startCommand = () =>
+  command('start', 'set up a node that needs no fleet, unless the directory already has one, and run it')
+    .option('--dir <directory>', 'directory for keys, configuration and data', parseText, STANDALONE_DIRECTORY)
+    .option('--port <n>', 'loopback port to listen on (default: the configured port, or 8500)', listenPort)
+    .action(async ({ dir: directory, port }, output) => {
+      const config = getConfigPath(directory);
+      makeDirectory(directory);
+      if (await withFileLock(directory, () => setUp(directory, port)))
+        output.err(
+          `Wrote ${config}. The node learns only from your gateway until you run \`secagg join\`.\n` +
+            `Spending ceiling: ${describeCeiling(config)}.\n` +
+            `See the results at http://127.0.0.1:${port ?? NEW_NODE_SETTINGS.port}/dashboard/.`,
+        );
+      return runNode(config);
+    });
+
+/** Returns true if the node is new. */
+async function setUp(directory: string, port: number | undefined): Promise<boolean> {
+  const before = readNodeSettings(directory);
+  if (!before) {
+    ignoreSecretsInGit(directory);
+    await partyKey(directory, STANDALONE_PARTY);
+  }
+  const settings = before ?? { id: STANDALONE_PARTY, standalone: true, ...NEW_NODE_SETTINGS };
+  if (!before || port !== undefined) writeNodeSettings(directory, { ...settings, ...(port !== undefined && { port }) });
+  return !before;
+}

@@ -1,0 +1,155 @@
+/** Checks the coordinator, and this party against the fleet's documents. */
+import { CoordinatorClient } from '@secagg/client';
+import { contactProblem, readCertificates, settingName } from '@secagg/host';
+import {
+  certificateProblem,
+  clusterUnknown,
+  documentProblems,
+  type FleetView,
+  freshnessOf,
+  type Identity,
+  nameProblems,
+  verifyFleet,
+} from '@secagg/protocol';
+import { SecaggError } from '@secagg/schema';
+import { withClient } from '../services';
+import { fault, type Finding, ok } from './finding';
+
+export const COORDINATOR_TITLE = 'Secagg coordinator';
+const once = { attempts: 1 };
+
+/** The settings of the service that is being checked. Only a node has a cluster. */
+interface SetUp {
+  readonly cluster?: string | undefined;
+  readonly coordinatorCaFile?: string | undefined;
+}
+
+interface Keys {
+  readonly identity: Identity | undefined;
+  readonly authorityKey: Uint8Array | undefined;
+}
+
+const problemToFinding = ({ reason, detail, action }: { reason: string; detail: string; action: string }): Finding =>
+  fault(reason, detail, action);
+
+/** Queries the coordinator and checks this party against its responses. */
+export async function checkCoordinator(
+  url: string,
+  setUp: SetUp,
+  { identity, authorityKey }: Keys,
+): Promise<Finding[]> {
+  const { coordinatorCaFile: file } = setUp;
+  const ca = file === undefined ? undefined : readCertificates(settingName('coordinatorCaFile'), file);
+  let datedMs: number | undefined;
+  const client = new CoordinatorClient({ url, ca, onDate: (ms) => (datedMs = ms) });
+  return withClient(client, async () => {
+    const askedMs = Date.now();
+    const { title, version } = await client.service(once);
+    const clock = { datedMs, askedMs, answeredMs: Date.now() };
+    if (title !== COORDINATOR_TITLE) {
+      const action = `set ${settingName('coordinatorUrl')} to the coordinator's URL`;
+      return [fault('coordinator_not_secagg', `expected a coordinator at this URL, found a ${title}`, action)];
+    }
+    const reached = ok('coordinator', `responds with API version ${version}`);
+    const documents = await client.fleet();
+    if (!authorityKey) return [reached];
+    const view = verifyFleet(authorityKey, documents);
+    return [
+      reached,
+      ...checkClock(clock, view),
+      ...checkDocuments(view),
+      ...(identity ? checkMembership(view, identity, setUp) : []),
+      ...(await checkSchedule(client, view, setUp)),
+      ...(await checkFleet(client, setUp)),
+    ];
+  }).catch((error: unknown) => {
+    if (!(error instanceof SecaggError)) throw error;
+    return [problemToFinding(contactProblem(error))];
+  });
+}
+
+/** The resolution of the Date header. */
+const SECOND_MS = 1000;
+
+/** @param clock the Date header of the coordinator's response, and the local times of the request and the response */
+function checkClock(
+  clock: { datedMs?: number; askedMs: number; answeredMs: number },
+  { policy }: FleetView,
+): Finding[] {
+  const { datedMs, askedMs, answeredMs } = clock;
+  if (datedMs === undefined) return [];
+  const offsetMs = datedMs + SECOND_MS / 2 - (askedMs + answeredMs) / 2;
+  const errorMs = (SECOND_MS + answeredMs - askedMs) / 2;
+  const seconds = (ms: number) => `${(ms / 1000).toFixed(1)} s`;
+  const ahead = offsetMs < 0 ? 'ahead of' : 'behind';
+  const detail = `this clock is ${seconds(Math.abs(offsetMs))} ${ahead} the coordinator's, give or take ${seconds(errorMs)}; the policy tolerates ${seconds(policy.clock_tolerance_ms)}`;
+  return Math.abs(offsetMs) - errorMs > policy.clock_tolerance_ms
+    ? [fault('clock_off', detail, 'synchronise both clocks with NTP (timedatectl set-ntp true)')]
+    : [ok('clock', detail)];
+}
+
+function checkDocuments(view: FleetView): Finding[] {
+  // Check only for expiry. The services check the freshness statement, because they store the latest one.
+  const ended = documentProblems(view, freshnessOf({ view }, Date.now()), Date.now()).filter(
+    ({ reason }) => reason === 'documents_expired',
+  );
+  if (ended.length > 0) return ended.map(problemToFinding);
+  const until = ({ version, not_after_ms: ms }: { version: number; not_after_ms: number }) =>
+    `${version} until ${new Date(ms).toISOString().slice(0, 10)}`;
+  return [ok('documents', `policy ${until(view.policy)}, roster ${until(view.roster)}`)];
+}
+
+function checkMembership(view: FleetView, identity: Identity, { cluster }: SetUp): Finding[] {
+  const role = cluster === undefined ? 'coordinator' : 'router';
+  const problem = certificateProblem(view, identity, role, Date.now());
+  const certificate = view.certificates.get(identity.id);
+  const dates = certificate
+    ? `from ${new Date(certificate.not_before_ms).toISOString()} until ${new Date(certificate.not_after_ms).toISOString()}`
+    : '';
+  if (problem)
+    return [problemToFinding(dates ? { ...problem, detail: `${problem.detail}; it is valid ${dates}` } : problem)];
+  const standing = ok('certificate', `${identity.id} is on the roster with this key, ${dates}`);
+  if (cluster === undefined) return [standing];
+  const policy = view.policy.clusters.find((each) => each.cluster === cluster);
+  if (!policy) return [standing, problemToFinding(clusterUnknown(view, cluster, settingName('cluster')))];
+  return [
+    standing,
+    ok('cluster', 'is listed in the policy'),
+    ...nameProblems(view, policy, Date.now()).map(problemToFinding),
+  ];
+}
+
+/** Reports problems that the coordinator sees as blocking rounds. Documents and plans are checked separately. */
+async function checkFleet(client: CoordinatorClient, setUp: SetUp): Promise<Finding[]> {
+  const { due, clusters } = await client.overview();
+  const reported = due.filter(
+    ({ reason, severity }) => reason === 'routers_decline' || (reason === 'members_idle' && severity === 'broken'),
+  );
+  const withoutSpare = clusters.filter(
+    ({ cluster, routers, needed }) => routers === needed && (setUp.cluster ?? cluster) === cluster,
+  );
+  return [
+    ...reported.map(problemToFinding),
+    ...withoutSpare.map(({ needed }) => ({
+      ...ok('no_spare_router', `a round needs all ${needed} routers of the cluster, so it aborts if one node is down`),
+      action: 'add a router, or lower both --min-participants in the policy and minParticipantsPerGroup in the plan',
+    })),
+  ];
+}
+
+/** Reports whether the coordinator expects the budget to cover the schedule. */
+async function checkSchedule(client: CoordinatorClient, view: FleetView, { cluster }: SetUp): Promise<Finding[]> {
+  const clusters = view.policy.clusters.filter((each) => cluster === undefined || each.cluster === cluster);
+  const budgets = await Promise.all(clusters.map((each) => client.budget(each.cluster)));
+  return budgets.flatMap((budget) => {
+    if (!budget) return [];
+    const { warnings, refusal, rho, outlook } = budget;
+    const action = 'choose a schedule that fits the budget (secagg privacy plan)';
+    if (warnings.length > 0) return warnings.map((warning) => fault('schedule', warning, action));
+    if (refusal)
+      return [fault(refusal.code, `no round before ${refusal.available_at ?? 'the policy changes'}`, action)];
+    const left = `${Math.round((100 * rho.remaining) / rho.budget)}% is left`;
+    const until = outlook?.runs_out ? `, projected to last until ${outlook.runs_out}` : '';
+    return [ok('schedule', `the budget lasts for the configured rounds; ${left}${until}`)];
+  });
+}
