@@ -14,6 +14,9 @@ process.env.TMPDIR = directory;
 process.once('exit', () => rmSync(directory, { recursive: true, force: true }));
 
 module.exports = {
+  // The workspace is one Jest project, because each project would transform and resolve the shared libraries again.
+  preset: './jest.preset.cjs',
+  roots: ['<rootDir>/apps', '<rootDir>/libs', '<rootDir>/tools'],
   // The timeout is meant to catch hangs, so it is long enough for slow tests on a busy machine.
   testTimeout: 300_000,
   // A worker with a large heap can need more than the default 500 ms to exit on a busy machine.
@@ -23,10 +26,4 @@ module.exports = {
   coverageProvider: 'v8',
   coverageReporters: ['text-summary', 'html', 'lcovonly'],
   coverageDirectory: '<rootDir>/coverage',
-  projects: [
-    '<rootDir>/apps/*/jest.config.cjs',
-    '<rootDir>/libs/*/jest.config.cjs',
-    '<rootDir>/apps/cli/demo/jest.config.cjs',
-    '<rootDir>/tools/*/*/jest.config.cjs',
-  ],
 };

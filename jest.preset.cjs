@@ -1,8 +1,8 @@
-// The preset for every project's jest.config.cjs.
+// How specs are loaded. jest.config.cjs and .ci/ai-7 share these settings.
 const { join } = require('node:path');
 
 module.exports = {
-  testEnvironment: 'node',
+  testEnvironment: join(__dirname, 'tools/testing/jest-environment.cjs'),
   // Global lookups are slow in Jest's sandbox, so pass the globals that no spec replaces as module parameters.
   // `Buffer` cannot be one of them, because Express and other packages declare a constant with that name.
   sandboxInjectedGlobals: [
@@ -20,6 +20,8 @@ module.exports = {
       {
         jsc: { parser: { syntax: 'typescript' }, target: 'es2022', transform: {} },
         module: { type: 'commonjs' },
+        // Inline source maps would triple the text that V8 has to read.
+        sourceMaps: true,
         swcrc: false,
       },
     ],

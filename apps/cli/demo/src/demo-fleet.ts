@@ -123,7 +123,6 @@ export class DemoFleet extends FleetFolder {
       script,
       environment: { SECAGG_CONFIG: this.at(`${name}.json`), ...environment },
       logFile: this.at(`${name}.log`),
-      nodeOptions: ['--enable-source-maps'],
       outlives: this.options.keep,
     });
     this.processes.set(name, process);

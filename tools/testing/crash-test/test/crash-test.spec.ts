@@ -37,8 +37,7 @@ const run = async (args: string[], services = scripts) => {
 function alter(script: string, name: string, replacements: readonly [from: RegExp, to: string][]): string {
   const directory = join(script, `../../${name}-${process.pid}`);
   cpSync(join(script, '..'), directory, { recursive: true });
-  altered.push(directory);
-  for (const file of readdirSync(directory)) if (file.endsWith('.compiled')) rmSync(join(directory, file));
+  altered.push(directory, `${directory}.compiled`);
   const files = readdirSync(directory).filter((file) => file.endsWith('.cjs'));
   for (const [from, to] of replacements) {
     const found = files.filter((file) => from.test(readFileSync(join(directory, file), 'utf8')));

@@ -91,8 +91,9 @@ describe('tools/build/copy-changed.mjs', () => {
 });
 
 it('gives every project with specs the test, lint and typecheck targets', () => {
-  const incomplete = trackedFiles('*/jest.config.cjs')
+  const incomplete = trackedFiles('*/project.json')
     .map(dirname)
+    .filter((project) => trackedFiles(`${project}/src/*.spec.ts`, `${project}/test/*.spec.ts`).length > 0)
     .filter((project) => {
       const { targets = {} } = JSON.parse(readText(`${project}/project.json`)) as { targets?: object };
       const hasTargets = ['test', 'lint', 'typecheck'].every((name) => name in targets);

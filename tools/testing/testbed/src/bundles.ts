@@ -1,6 +1,5 @@
 /** Bundles the services and the CLI from the current sources, so that tests never run a stale build. */
-import { spawnSync } from 'node:child_process';
-import { existsSync, readdirSync, renameSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import { copyFileSync, existsSync, readdirSync, renameSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
 import { build, type Plugin, stop } from 'esbuild';
 
@@ -16,23 +15,6 @@ const directories = {
 const bundles = new Map<string, Promise<string>>();
 /** Old bundles are retained for this long, because another test run may still be using them. */
 const KEPT_MS = 3_600_000;
-
-/**
- * Loads the bundle, which includes its packages, with a V8 code cache. This halves the startup time, and the tests
- * start about a thousand processes.
- */
-const LAUNCHER = `
-  const { existsSync, readFileSync, writeFileSync } = require('node:fs');
-  const { Script } = require('node:vm');
-  const program = __filename.replace(/js$/, 'cjs');
-  const compiled = program + '.compiled';
-  const cachedData = existsSync(compiled) ? readFileSync(compiled) : undefined;
-  const code = readFileSync(program, 'utf8').replace(/^#!/, '//');
-  const source = '(function (require, module, exports, __filename, __dirname) {' + code + '\\n})';
-  const script = new Script(source, { filename: program, cachedData });
-  if (process.env.WRITE_COMPILED) process.on('exit', () => writeFileSync(compiled, script.createCachedData()));
-  script.runInThisContext()(require, module, exports, program, __dirname);
-`;
 
 /**
  * Bundles an app on first use and caches the result.
@@ -60,8 +42,7 @@ function lastChange(path: string): number {
 async function bundle(app: keyof typeof directories, kind: string, plugins: readonly Plugin[]): Promise<string> {
   const sources = new Set(['libs', 'apps', 'tools/testing/testbed/src', 'package-lock.json', directories[app]]);
   const newest = Math.max(...[...sources].map((path) => lastChange(join(workspace, path))));
-  // A code cache is valid only for the version of Node.js that wrote it.
-  const directory = join(cache, app, `${kind}-${process.version}-${newest}`);
+  const directory = join(cache, app, `${kind}-${newest}`);
   const main = join(directory, 'main.js');
   if (existsSync(directory)) return main;
   const source = join(workspace, directories[app], 'src');
@@ -84,12 +65,8 @@ async function bundle(app: keyof typeof directories, kind: string, plugins: read
     plugins: [...plugins],
   }).finally(stop);
   writeFileSync(join(making, 'package.json'), '{ "type": "commonjs" }');
-  for (const name of programs) {
-    const launcher = join(making, name.replace(/ts$/, 'js'));
-    writeFileSync(launcher, LAUNCHER);
-    // Fill the code cache. Without a configuration or worker data, the script exits right after loading.
-    spawnSync(process.execPath, [launcher, '--check-config'], { env: { WRITE_COMPILED: '1' } });
-  }
+  for (const name of programs)
+    copyFileSync(join(__dirname, 'load-bundle.cjs'), join(making, name.replace(/ts$/, 'js')));
   try {
     renameSync(making, directory);
   } catch {

@@ -9,6 +9,7 @@
 import { type IncomingMessage, type ServerResponse } from 'node:http';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { setTimeout as pause } from 'node:timers/promises';
 import { signMessage } from '@secagg/crypto';
 import {
   type CheckedHeader,
@@ -75,6 +76,8 @@ const { off } = jest.requireActual<{ off: Set<string> }>('../../../../../libs/pr
 export const HONEST = ['router-0', 'router-1', 'router-2'] as const;
 export const ACCOMPLICE = 'router-3';
 export const VICTIM = 'router-4';
+
+const WORK_POLL_MS = 1000;
 
 type RoundItem = Exclude<WorkItem, { kind: 'seat' | 'sign-epoch' }>;
 type Part = 'reports' | 'votes' | 'answers' | 'transfers';
@@ -510,10 +513,7 @@ export class AttackHarness {
       return true;
     }
     if (url.pathname === '/v1/committee/work') {
-      const id = url.searchParams.get('member') as string;
-      const work = this.asked.get(id);
-      this.asked.delete(id);
-      setTimeout(() => (work ? response.writeHead(200).end(work) : response.writeHead(204).end()), work ? 0 : 30);
+      void this.sendWork(url.searchParams.get('member') as string, response);
       return true;
     }
     if (part === 'views') {
@@ -537,6 +537,16 @@ export class AttackHarness {
       return true;
     }
     return false;
+  }
+
+  /** Holds a member's poll until there is work for it, as a real coordinator would. */
+  private async sendWork(id: string, response: ServerResponse): Promise<void> {
+    const endMs = performance.now() + WORK_POLL_MS;
+    while (this.isScripted && !this.asked.has(id) && performance.now() < endMs) await pause(15);
+    if (response.destroyed) return;
+    const work = this.asked.get(id);
+    this.asked.delete(id);
+    response.writeHead(work ? 200 : 204).end(work);
   }
 
   private async capture(key: string, part: Part, request: IncomingMessage): Promise<void> {

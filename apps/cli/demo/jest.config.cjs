@@ -1,1 +1,0 @@
-module.exports = { displayName: 'demo', preset: '../../../jest.preset.cjs' };

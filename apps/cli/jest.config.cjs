@@ -1,1 +1,0 @@
-module.exports = { displayName: 'cli', preset: '../../jest.preset.cjs', roots: ['<rootDir>/src', '<rootDir>/test'] };

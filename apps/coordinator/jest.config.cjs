@@ -1,1 +1,0 @@
-module.exports = { displayName: 'coordinator', preset: '../../jest.preset.cjs' };

@@ -1,1 +1,0 @@
-module.exports = { displayName: 'dashboard', preset: '../../jest.preset.cjs' };

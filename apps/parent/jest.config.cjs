@@ -1,1 +1,0 @@
-module.exports = { displayName: 'parent', preset: '../../jest.preset.cjs' };

@@ -1,1 +1,0 @@
-module.exports = { displayName: 'router-node', preset: '../../jest.preset.cjs' };

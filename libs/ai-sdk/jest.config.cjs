@@ -1,1 +1,0 @@
-module.exports = { displayName: 'ai-sdk', preset: '../../jest.preset.cjs' };

@@ -1,1 +1,0 @@
-module.exports = { displayName: 'crypto', preset: '../../jest.preset.cjs' };

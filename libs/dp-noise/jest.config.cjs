@@ -1,1 +1,0 @@
-module.exports = { displayName: 'dp-noise', preset: '../../jest.preset.cjs' };

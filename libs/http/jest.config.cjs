@@ -1,1 +1,0 @@
-module.exports = { displayName: 'http', preset: '../../jest.preset.cjs' };

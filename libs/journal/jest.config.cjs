@@ -1,1 +1,0 @@
-module.exports = { displayName: 'journal', preset: '../../jest.preset.cjs' };

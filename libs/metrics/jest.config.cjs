@@ -1,1 +1,0 @@
-module.exports = { displayName: 'metrics', preset: '../../jest.preset.cjs' };

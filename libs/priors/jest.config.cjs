@@ -1,1 +1,0 @@
-module.exports = { displayName: 'priors', preset: '../../jest.preset.cjs' };

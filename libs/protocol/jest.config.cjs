@@ -1,1 +1,0 @@
-module.exports = { displayName: 'protocol', preset: '../../jest.preset.cjs' };

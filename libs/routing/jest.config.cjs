@@ -1,1 +1,0 @@
-module.exports = { displayName: 'routing', preset: '../../jest.preset.cjs' };

@@ -1,1 +1,0 @@
-module.exports = { displayName: 'sandbox', preset: '../../jest.preset.cjs' };

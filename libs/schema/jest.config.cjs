@@ -1,1 +1,0 @@
-module.exports = { displayName: 'schema', preset: '../../jest.preset.cjs' };

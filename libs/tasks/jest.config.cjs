@@ -1,1 +1,0 @@
-module.exports = { displayName: 'tasks', preset: '../../jest.preset.cjs' };

@@ -1,1 +1,0 @@
-module.exports = { displayName: 'simulate', preset: '../../../jest.preset.cjs' };

@@ -1,1 +1,0 @@
-module.exports = { displayName: 'task-weights', preset: '../../../jest.preset.cjs' };

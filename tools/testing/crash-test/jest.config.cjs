@@ -1,1 +1,0 @@
-module.exports = { displayName: 'crash-test', preset: '../../../jest.preset.cjs' };

@@ -1,1 +1,0 @@
-module.exports = { displayName: 'deploy', preset: '../../../jest.preset.cjs' };

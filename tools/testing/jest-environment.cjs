@@ -1,0 +1,37 @@
+/**
+ * Jest's Node.js environment, with each module compiled once per worker instead of once per spec file. Every spec still
+ * evaluates its own copy of each module in its own context, and only the bytecode is shared.
+ */
+const { setFlagsFromString } = require('node:v8');
+const vm = require('node:vm');
+const { TestEnvironment } = require('jest-environment-node');
+
+// Optimise only very hot functions, because most specs finish before the compiler's work has paid off. Later
+// versions of Node.js do not have this flag.
+if (process.version.startsWith('v20.')) setFlagsFromString('--interrupt-budget=700000');
+
+const { compileFunction } = vm;
+/** The latest compilation of each file. */
+const compiled = new Map();
+
+/** Replaces `vm.compileFunction`, whose result belongs to one context, with a script that runs in any context. */
+function compileOnce(code, parameters, options) {
+  if (!options?.parsingContext) return compileFunction(code, parameters, options);
+  const { filename, parsingContext } = options;
+  const head = `(function (${parameters.join(', ')}) {`;
+  let entry = compiled.get(filename);
+  if (entry?.code !== code || entry.head !== head) {
+    const source = `${head}\n${code.replace(/^#!/, '//')}\n})`;
+    entry = { code, head, script: new vm.Script(source, { filename, lineOffset: -1 }) };
+    compiled.set(filename, entry);
+  }
+  return entry.script.runInContext(parsingContext);
+}
+
+module.exports = class extends TestEnvironment {
+  constructor(config, context) {
+    super(config, context);
+    // Coverage is reported by character offset, which the wrapper would shift.
+    if (!config.globalConfig.collectCoverage) vm.compileFunction = compileOnce;
+  }
+};

@@ -1,1 +1,0 @@
-module.exports = { displayName: 'repository', preset: '../../../jest.preset.cjs' };

@@ -1,1 +1,0 @@
-module.exports = { displayName: 'second-auditor', preset: '../../../jest.preset.cjs' };

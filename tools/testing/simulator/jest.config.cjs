@@ -1,1 +1,0 @@
-module.exports = { displayName: 'simulator', preset: '../../../jest.preset.cjs' };

@@ -1,1 +1,0 @@
-module.exports = { displayName: 'testbed', preset: '../../../jest.preset.cjs' };

@@ -1,1 +1,0 @@
-module.exports = { displayName: 'vectors', preset: '../../../jest.preset.cjs' };
