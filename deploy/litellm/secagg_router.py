@@ -285,6 +285,8 @@ class Choice(NamedTuple):
     scorer: str | None = None
     # Reports repeat this id. The node keeps a routed call without a valid id out of every round.
     ranking_id: str = "private"
+    # For a fallback, the id of the ranking to which its cost belongs.
+    fallback_of: str | None = None
     # The code of the problem that prevented a ranking.
     problem: str | None = None
 
@@ -321,6 +323,8 @@ class Attempt(ResponseObserver):
         # True if the call was reported as a successful answer of a provider.
         self.is_answered = False
         self.is_judge_call = False
+        # For a call to the judge, the choice whose answer it grades.
+        self.graded_choice: Choice | None = None
         # Unlike LiteLLM's call id, the caller cannot choose this id.
         self.score_id = secrets.token_hex(16) if choice and choice.scorer == "judge" else None
         # The request after all guardrails, as LiteLLM passed it to the provider. It is recorded only for the judge.
@@ -1017,6 +1021,8 @@ class ProxyModels:
         self.by_id: dict[str, Json] = {}
         self.groups: dict[str, list[Json]] = {}
         self.wildcards: list[Json] = []
+        # The cache of `describe_prices`.
+        self.prices: dict[tuple[Any, ...], Json | None] = {}
         for entry in map(dict, deployments):
             self.by_id[as_object(entry.get("model_info")).get("id", "")] = entry
             name = entry["model_name"]
@@ -1875,6 +1881,15 @@ def forbids_logging(caller: Caller) -> bool:
 # prices.py: Reads the prices of the proxy's models.
 
 PRICE_FIELDS = ("input_cost_per_token", "output_cost_per_token")
+# The node's name for each rate, and LiteLLM's.
+RATE_FIELDS = {
+    "input_usd_per_token": "input_cost_per_token",
+    "output_usd_per_token": "output_cost_per_token",
+    "cache_read_usd_per_token": "cache_read_input_token_cost",
+    "cache_write_usd_per_token": "cache_creation_input_token_cost",
+}
+TIER_FIELD = re.compile(r"input_cost_per_token(_above_(\d{1,6})(k?)_tokens)")
+MAX_TIERS = 8
 # The node rejects higher prices, because they are almost certainly prices per million tokens.
 MAX_USD_PER_TOKEN = 0.01
 
@@ -1884,7 +1899,8 @@ class Price(NamedTuple):
     output_usd_per_token: float
 
 
-def _find_deployment_price(deployment: Json) -> Price | None:
+def _list_price_sources(deployment: Json) -> tuple[list[Json], list[Json]]:
+    """Returns the operator's settings and the entries of LiteLLM's price list, each in order of precedence."""
     parameters, info = deployment["litellm_params"], as_object(deployment.get("model_info"))
     model = info.get("base_model") or parameters["model"]
     provider, _, bare_model = model.partition("/")
@@ -1892,10 +1908,15 @@ def _find_deployment_price(deployment: Json) -> Price | None:
     # Another provider's price for a model of the same name does not apply.
     if provider not in str(listed[1].get("litellm_provider")):
         listed.pop()
+    return [parameters, info], listed
+
+
+def _find_deployment_price(deployment: Json) -> Price | None:
+    declared, listed = _list_price_sources(deployment)
     amounts = []
     for field in PRICE_FIELDS:
         # LiteLLM's list has 0 for unknown prices, so only the operator can declare a model free.
-        values = [parameters.get(field), info.get(field), *(entry.get(field) or None for entry in listed)]
+        values = [*(entry.get(field) for entry in declared), *(entry.get(field) or None for entry in listed)]
         amount = parse_amount(next((value for value in values if value is not None), None))
         if amount is None or not check_price(amount, deployment["model_name"]):
             return None
@@ -1918,6 +1939,40 @@ def find_price(candidate: Candidate) -> Price | None:
     """Returns the highest prices among a model's deployments, or None if one of them is unknown."""
     prices = [price for price in map(_find_deployment_price, candidate.deployments) if price]
     return Price(*map(max, zip(*prices))) if len(prices) == len(candidate.deployments) else None
+
+
+def _read_rates(fields: Json, suffix: str = "") -> Json:
+    amounts = {name: parse_amount(fields.get(field + suffix)) for name, field in RATE_FIELDS.items()}
+    return {name: usd for name, usd in amounts.items() if usd is not None and usd <= MAX_USD_PER_TOKEN}
+
+
+def _describe_price(candidate: Candidate) -> Json | None:
+    price = find_price(candidate)
+    if price is None:
+        return None
+    declared, listed = _list_price_sources(max(candidate.deployments, key=lambda d: _find_deployment_price(d) or ()))
+    # The list's cache prices and tiers do not apply to a price that the operator has declared.
+    sources = declared if any(entry.get(PRICE_FIELDS[0]) is not None for entry in declared) else declared + listed
+    fields = {name: value for entry in reversed(sources) for name, value in entry.items() if value is not None}
+    rates = {**_read_rates(fields), **price._asdict()}
+    tiers = [
+        {**rates, **_read_rates(fields, match[1]), "above_input_tokens": int(match[2]) * (1000 if match[3] else 1)}
+        for match in filter(None, map(TIER_FIELD.fullmatch, fields))
+    ]
+    return {**rates, "tiers": tiers[:MAX_TIERS]} if tiers else rates
+
+
+def describe_prices(candidates: list[Candidate]) -> Json:
+    """Returns the field `prices` of a ranking request. The prices are cached as long as the proxy's models are."""
+    cache, prices = get_models().prices, {}
+    for candidate in candidates:
+        # Callers in different teams or regions may use different deployments of one model.
+        key = (candidate.name, *[as_object(entry.get("model_info")).get("id") for entry in candidate.deployments])
+        if key not in cache:
+            cache[key] = _describe_price(candidate)
+        if cache[key]:
+            prices[candidate.name] = cache[key]
+    return prices
 
 
 # ----------------------------------------------------------------------------------------------------------------------
@@ -1983,6 +2038,7 @@ async def call_judge(grading: Grading, prompt: JudgePrompt, graded: Attempt, ori
     }
     call = Attempt(path)
     call.is_judge_call = True
+    call.graded_choice = graded.choice
 
     async def stay_connected() -> Message:
         await asyncio.Event().wait()
@@ -2366,6 +2422,7 @@ NEWER_FIELDS = (
     *("caller", "conversation", "default_model"),
     *("prefer", "prices", "input_tokens", "max_output_tokens", "can_score"),
 )
+PRICE_DETAILS = ("cache_read_usd_per_token", "cache_write_usd_per_token", "tiers")
 OLD_NODE_RETRY_S = 60.0
 CATALOGUE_CACHE_S = 60.0
 RANKING_PROBLEMS = {
@@ -2454,6 +2511,10 @@ class Ranker:
         if self._omitted_until.get("prefer", 0) > now:
             # Such a node ranks by success rate, and explores only on request.
             request.setdefault("exploration", "thompson")
+        has_details = self._omitted_until.get("price details", 0) <= now
+        if not has_details and "prices" in request:
+            prices = request["prices"].items()
+            request["prices"] = {model: {name: price[name] for name in Price._fields} for model, price in prices}
         seconds = settings.timeout_s if self._is_warm else max(settings.timeout_s, FIRST_RANK_TIMEOUT_S)
         timeout = aiohttp.ClientTimeout(total=seconds)
         async with self._get_session().post(
@@ -2465,6 +2526,8 @@ class Ranker:
             return decode_object(content)
         named = re.findall(rb"\w+", content.partition(b"Unrecognized key")[2])
         unknown = [name for name in NEWER_FIELDS if name in request and name.encode() in named]
+        if has_details and any(name.encode() in named for name in PRICE_DETAILS):
+            unknown.append("price details")
         if unknown:
             warn_once(f"the router-node is too old to use {', '.join(unknown)} when it ranks models: upgrade it")
             self._omitted_until.update(dict.fromkeys(unknown, time.monotonic() + OLD_NODE_RETRY_S))
@@ -2512,9 +2575,8 @@ class Plan(NamedTuple):
 
 def _describe_cost(candidates: list[Candidate], caller: Caller, settings: Settings) -> Json:
     """Returns the fields of a ranking request with which the node weighs quality against cost."""
-    prices = {candidate.name: find_price(candidate) for candidate in candidates}
     fields: Json = {
-        "prices": {name: price._asdict() for name, price in prices.items() if price},
+        "prices": describe_prices(candidates),
         "input_tokens": min(caller.needs.input_tokens, MAX_TOKENS),
     }
     if caller.needs.output_tokens > 0:
@@ -2704,6 +2766,10 @@ PAYLOAD_FIELDS = (
     *("id", "trace_id", "call_type", "cache_hit", "stream", "status", "startTime", "endTime", "model", "model_id"),
     *("response_cost", "prompt_tokens", "completion_tokens", "total_tokens", "request_tags", "end_user"),
 )
+USAGE_FIELDS = (
+    *("cache_read_input_tokens", "cache_creation_input_tokens", "prompt_tokens_details", "completion_tokens_details"),
+    *("input_tokens_details", "output_tokens_details"),
+)
 CALLER_FIELDS = ("user_api_key_hash", "user_api_key_user_id", "user_api_key_team_id")
 COOLDOWN_MESSAGE = re.compile("No deployments available|Deployment over (?:user-)?defined")
 ABANDONED = {"error_code": 499, "error_class": "ClientDisconnected"}
@@ -2716,7 +2782,9 @@ def build_row(payload: Json, call_id: Any, attempt: Attempt | None) -> Json:
     # The payload's `model_group` is the name that the caller sent, which may be an alias.
     row["model_group"] = find_model_group(payload.get("model_id")) or payload.get("model_group")
     metadata = as_object(payload.get("metadata"))
+    usage = as_object(metadata.get("usage_object") or as_object(payload.get("response")).get("usage"))
     row["metadata"] = {
+        "usage_object": {name: usage[name] for name in USAGE_FIELDS if usage.get(name)},
         "user_api_key_hash": identify_caller(*map(metadata.get, CALLER_FIELDS)),
         # The caller controls this object, and the node gives a meaning to its other fields.
         "spend_logs_metadata": {"task": as_object(metadata.get("spend_logs_metadata")).get("task")},
@@ -2746,6 +2814,16 @@ def build_row(payload: Json, call_id: Any, attempt: Attempt | None) -> Json:
     return row
 
 
+def build_judge_row(payload: Json, graded: Choice) -> Json:
+    """Reports only the cost of a call to the judge. Nodes of earlier releases skip a row with this call type."""
+    return {
+        "call_type": "secagg_judge",
+        "model": payload.get("model_group") or payload.get("model"),
+        "response_cost": payload.get("response_cost"),
+        "secagg": {"ranking_id": graded.fallback_of or graded.ranking_id},
+    }
+
+
 def describe_error(code: Any, kind: Any, message: Any) -> Json:
     # The message of an authentication error can quote the provider's key.
     text = "" if str(code) == "401" else str(message or "")
@@ -2754,6 +2832,8 @@ def describe_error(code: Any, kind: Any, message: Any) -> Json:
 
 def _describe_choice(choice: Choice, payload: Json, model: Any) -> Json:
     fields: Json = {"ranking_id": choice.ranking_id}
+    if choice.fallback_of:
+        fields["fallback_of"] = choice.fallback_of
     if choice.conversation is None:
         return fields
     # The node has already bound the conversation, and an exploration must not move a session that is in progress.
@@ -2837,6 +2917,8 @@ class Reporter:
         attempt = find_attempt(event)
         # If a guardrail rejects a call before the hook has seen it, only the context identifies the attempt.
         if getattr(attempt or current_attempt.get(), "is_judge_call", False):
+            if attempt and attempt.graded_choice and payload.get("response_cost"):
+                self.sender.add(build_judge_row(payload, attempt.graded_choice))
             return
         # The proxy also logs the calls that it rejects, with a model name from the caller's unverified metadata.
         error = event.get("exception") if payload.get("status") == "failure" else None
@@ -3266,8 +3348,9 @@ class Exchange:
             tried.add(candidate.name)
             reason = plan.choice.reason if candidate.name == plan.choice.model and len(tried) == 1 else "fallback"
             # Private state orders the fallbacks, and one of them may have the same alias as a trial's model.
-            ranking_id = plan.choice.ranking_id if len(tried) == 1 else "private"
-            choice = plan.choice._replace(model=candidate.name, reason=reason, ranking_id=ranking_id)
+            choice = plan.choice._replace(model=candidate.name, reason=reason)
+            if len(tried) > 1:
+                choice = choice._replace(ranking_id="private", fallback_of=choice.ranking_id)
             attempt, submission = self._prepare(choice)
             attempt.inherited = inherited
             submission.allow_fallback(self._hook.settings, bool(body.get("stream")))

@@ -69,6 +69,8 @@ class Choice(NamedTuple):
     scorer: str | None = None
     # Reports repeat this id. The node keeps a routed call without a valid id out of every round.
     ranking_id: str = "private"
+    # For a fallback, the id of the ranking to which its cost belongs.
+    fallback_of: str | None = None
     # The code of the problem that prevented a ranking.
     problem: str | None = None
 
@@ -105,6 +107,8 @@ class Attempt(ResponseObserver):
         # True if the call was reported as a successful answer of a provider.
         self.is_answered = False
         self.is_judge_call = False
+        # For a call to the judge, the choice whose answer it grades.
+        self.graded_choice: Choice | None = None
         # Unlike LiteLLM's call id, the caller cannot choose this id.
         self.score_id = secrets.token_hex(16) if choice and choice.scorer == "judge" else None
         # The request after all guardrails, as LiteLLM passed it to the provider. It is recorded only for the judge.

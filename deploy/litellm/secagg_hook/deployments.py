@@ -50,6 +50,8 @@ class ProxyModels:
         self.by_id: dict[str, Json] = {}
         self.groups: dict[str, list[Json]] = {}
         self.wildcards: list[Json] = []
+        # The cache of `describe_prices`.
+        self.prices: dict[tuple[Any, ...], Json | None] = {}
         for entry in map(dict, deployments):
             self.by_id[as_object(entry.get("model_info")).get("id", "")] = entry
             name = entry["model_name"]

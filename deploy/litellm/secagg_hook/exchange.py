@@ -173,8 +173,9 @@ class Exchange:
             tried.add(candidate.name)
             reason = plan.choice.reason if candidate.name == plan.choice.model and len(tried) == 1 else "fallback"
             # Private state orders the fallbacks, and one of them may have the same alias as a trial's model.
-            ranking_id = plan.choice.ranking_id if len(tried) == 1 else "private"
-            choice = plan.choice._replace(model=candidate.name, reason=reason, ranking_id=ranking_id)
+            choice = plan.choice._replace(model=candidate.name, reason=reason)
+            if len(tried) > 1:
+                choice = choice._replace(ranking_id="private", fallback_of=choice.ranking_id)
             attempt, submission = self._prepare(choice)
             attempt.inherited = inherited
             submission.allow_fallback(self._hook.settings, bool(body.get("stream")))

@@ -80,6 +80,7 @@ async def call_judge(grading: Grading, prompt: JudgePrompt, graded: Attempt, ori
     }
     call = Attempt(path)
     call.is_judge_call = True
+    call.graded_choice = graded.choice
 
     async def stay_connected() -> Message:
         await asyncio.Event().wait()

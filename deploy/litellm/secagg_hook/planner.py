@@ -13,7 +13,7 @@ from .eligibility import list_eligible
 from .judge import Judge
 from .judge_call import Grading
 from .messages import excerpt_user_messages
-from .prices import find_price
+from .prices import describe_prices
 from .ranker import Ranker
 from .settings import BOOLEANS, Settings
 from .values import MAX_CANDIDATES, MAX_TOKENS, Json
@@ -31,9 +31,8 @@ class Plan(NamedTuple):
 
 def _describe_cost(candidates: list[Candidate], caller: Caller, settings: Settings) -> Json:
     """Returns the fields of a ranking request with which the node weighs quality against cost."""
-    prices = {candidate.name: find_price(candidate) for candidate in candidates}
     fields: Json = {
-        "prices": {name: price._asdict() for name, price in prices.items() if price},
+        "prices": describe_prices(candidates),
         "input_tokens": min(caller.needs.input_tokens, MAX_TOKENS),
     }
     if caller.needs.output_tokens > 0:

@@ -2,15 +2,25 @@
 
 from __future__ import annotations
 
+import re
 from typing import NamedTuple
 
 import litellm
 
-from .deployments import Candidate
+from .deployments import Candidate, get_models
 from .diagnostics import report_problem
 from .values import Json, as_object, parse_amount
 
 PRICE_FIELDS = ("input_cost_per_token", "output_cost_per_token")
+# The node's name for each rate, and LiteLLM's.
+RATE_FIELDS = {
+    "input_usd_per_token": "input_cost_per_token",
+    "output_usd_per_token": "output_cost_per_token",
+    "cache_read_usd_per_token": "cache_read_input_token_cost",
+    "cache_write_usd_per_token": "cache_creation_input_token_cost",
+}
+TIER_FIELD = re.compile(r"input_cost_per_token(_above_(\d{1,6})(k?)_tokens)")
+MAX_TIERS = 8
 # The node rejects higher prices, because they are almost certainly prices per million tokens.
 MAX_USD_PER_TOKEN = 0.01
 
@@ -20,7 +30,8 @@ class Price(NamedTuple):
     output_usd_per_token: float
 
 
-def _find_deployment_price(deployment: Json) -> Price | None:
+def _list_price_sources(deployment: Json) -> tuple[list[Json], list[Json]]:
+    """Returns the operator's settings and the entries of LiteLLM's price list, each in order of precedence."""
     parameters, info = deployment["litellm_params"], as_object(deployment.get("model_info"))
     model = info.get("base_model") or parameters["model"]
     provider, _, bare_model = model.partition("/")
@@ -28,10 +39,15 @@ def _find_deployment_price(deployment: Json) -> Price | None:
     # Another provider's price for a model of the same name does not apply.
     if provider not in str(listed[1].get("litellm_provider")):
         listed.pop()
+    return [parameters, info], listed
+
+
+def _find_deployment_price(deployment: Json) -> Price | None:
+    declared, listed = _list_price_sources(deployment)
     amounts = []
     for field in PRICE_FIELDS:
         # LiteLLM's list has 0 for unknown prices, so only the operator can declare a model free.
-        values = [parameters.get(field), info.get(field), *(entry.get(field) or None for entry in listed)]
+        values = [*(entry.get(field) for entry in declared), *(entry.get(field) or None for entry in listed)]
         amount = parse_amount(next((value for value in values if value is not None), None))
         if amount is None or not check_price(amount, deployment["model_name"]):
             return None
@@ -54,3 +70,37 @@ def find_price(candidate: Candidate) -> Price | None:
     """Returns the highest prices among a model's deployments, or None if one of them is unknown."""
     prices = [price for price in map(_find_deployment_price, candidate.deployments) if price]
     return Price(*map(max, zip(*prices))) if len(prices) == len(candidate.deployments) else None
+
+
+def _read_rates(fields: Json, suffix: str = "") -> Json:
+    amounts = {name: parse_amount(fields.get(field + suffix)) for name, field in RATE_FIELDS.items()}
+    return {name: usd for name, usd in amounts.items() if usd is not None and usd <= MAX_USD_PER_TOKEN}
+
+
+def _describe_price(candidate: Candidate) -> Json | None:
+    price = find_price(candidate)
+    if price is None:
+        return None
+    declared, listed = _list_price_sources(max(candidate.deployments, key=lambda d: _find_deployment_price(d) or ()))
+    # The list's cache prices and tiers do not apply to a price that the operator has declared.
+    sources = declared if any(entry.get(PRICE_FIELDS[0]) is not None for entry in declared) else declared + listed
+    fields = {name: value for entry in reversed(sources) for name, value in entry.items() if value is not None}
+    rates = {**_read_rates(fields), **price._asdict()}
+    tiers = [
+        {**rates, **_read_rates(fields, match[1]), "above_input_tokens": int(match[2]) * (1000 if match[3] else 1)}
+        for match in filter(None, map(TIER_FIELD.fullmatch, fields))
+    ]
+    return {**rates, "tiers": tiers[:MAX_TIERS]} if tiers else rates
+
+
+def describe_prices(candidates: list[Candidate]) -> Json:
+    """Returns the field `prices` of a ranking request. The prices are cached as long as the proxy's models are."""
+    cache, prices = get_models().prices, {}
+    for candidate in candidates:
+        # Callers in different teams or regions may use different deployments of one model.
+        key = (candidate.name, *[as_object(entry.get("model_info")).get("id") for entry in candidate.deployments])
+        if key not in cache:
+            cache[key] = _describe_price(candidate)
+        if cache[key]:
+            prices[candidate.name] = cache[key]
+    return prices

@@ -10,6 +10,7 @@ from contextlib import suppress
 import aiohttp
 
 from .diagnostics import explain_error, log, warn_once
+from .prices import Price
 from .problems import problems
 from .settings import KEEP_ALIVE_S, Settings
 from .values import Json, decode_object, encode_json
@@ -23,6 +24,7 @@ NEWER_FIELDS = (
     *("caller", "conversation", "default_model"),
     *("prefer", "prices", "input_tokens", "max_output_tokens", "can_score"),
 )
+PRICE_DETAILS = ("cache_read_usd_per_token", "cache_write_usd_per_token", "tiers")
 OLD_NODE_RETRY_S = 60.0
 CATALOGUE_CACHE_S = 60.0
 RANKING_PROBLEMS = {
@@ -111,6 +113,10 @@ class Ranker:
         if self._omitted_until.get("prefer", 0) > now:
             # Such a node ranks by success rate, and explores only on request.
             request.setdefault("exploration", "thompson")
+        has_details = self._omitted_until.get("price details", 0) <= now
+        if not has_details and "prices" in request:
+            prices = request["prices"].items()
+            request["prices"] = {model: {name: price[name] for name in Price._fields} for model, price in prices}
         seconds = settings.timeout_s if self._is_warm else max(settings.timeout_s, FIRST_RANK_TIMEOUT_S)
         timeout = aiohttp.ClientTimeout(total=seconds)
         async with self._get_session().post(
@@ -122,6 +128,8 @@ class Ranker:
             return decode_object(content)
         named = re.findall(rb"\w+", content.partition(b"Unrecognized key")[2])
         unknown = [name for name in NEWER_FIELDS if name in request and name.encode() in named]
+        if has_details and any(name.encode() in named for name in PRICE_DETAILS):
+            unknown.append("price details")
         if unknown:
             warn_once(f"the router-node is too old to use {', '.join(unknown)} when it ranks models: upgrade it")
             self._omitted_until.update(dict.fromkeys(unknown, time.monotonic() + OLD_NODE_RETRY_S))

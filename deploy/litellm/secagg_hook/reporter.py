@@ -12,7 +12,7 @@ from starlette.exceptions import HTTPException
 from .attempt import Attempt, AttemptTimeout, current_attempt, find_attempt, is_provider_error, is_unsupported_parameter
 from .overrides import has_caller_timeout, is_caller_controlled
 from .ranker import Ranker
-from .rows import ABANDONED, add_stream_times, build_failure_row, build_row, describe_error
+from .rows import ABANDONED, add_stream_times, build_failure_row, build_judge_row, build_row, describe_error
 from .sender import SHUTDOWN_TIMEOUT_S, Sender
 from .settings import Settings
 from .values import Json, as_object, filter_ids
@@ -35,6 +35,8 @@ class Reporter:
         attempt = find_attempt(event)
         # If a guardrail rejects a call before the hook has seen it, only the context identifies the attempt.
         if getattr(attempt or current_attempt.get(), "is_judge_call", False):
+            if attempt and attempt.graded_choice and payload.get("response_cost"):
+                self.sender.add(build_judge_row(payload, attempt.graded_choice))
             return
         # The proxy also logs the calls that it rejects, with a model name from the caller's unverified metadata.
         error = event.get("exception") if payload.get("status") == "failure" else None

@@ -20,6 +20,10 @@ PAYLOAD_FIELDS = (
     *("id", "trace_id", "call_type", "cache_hit", "stream", "status", "startTime", "endTime", "model", "model_id"),
     *("response_cost", "prompt_tokens", "completion_tokens", "total_tokens", "request_tags", "end_user"),
 )
+USAGE_FIELDS = (
+    *("cache_read_input_tokens", "cache_creation_input_tokens", "prompt_tokens_details", "completion_tokens_details"),
+    *("input_tokens_details", "output_tokens_details"),
+)
 CALLER_FIELDS = ("user_api_key_hash", "user_api_key_user_id", "user_api_key_team_id")
 COOLDOWN_MESSAGE = re.compile("No deployments available|Deployment over (?:user-)?defined")
 ABANDONED = {"error_code": 499, "error_class": "ClientDisconnected"}
@@ -32,7 +36,9 @@ def build_row(payload: Json, call_id: Any, attempt: Attempt | None) -> Json:
     # The payload's `model_group` is the name that the caller sent, which may be an alias.
     row["model_group"] = find_model_group(payload.get("model_id")) or payload.get("model_group")
     metadata = as_object(payload.get("metadata"))
+    usage = as_object(metadata.get("usage_object") or as_object(payload.get("response")).get("usage"))
     row["metadata"] = {
+        "usage_object": {name: usage[name] for name in USAGE_FIELDS if usage.get(name)},
         "user_api_key_hash": identify_caller(*map(metadata.get, CALLER_FIELDS)),
         # The caller controls this object, and the node gives a meaning to its other fields.
         "spend_logs_metadata": {"task": as_object(metadata.get("spend_logs_metadata")).get("task")},
@@ -62,6 +68,16 @@ def build_row(payload: Json, call_id: Any, attempt: Attempt | None) -> Json:
     return row
 
 
+def build_judge_row(payload: Json, graded: Choice) -> Json:
+    """Reports only the cost of a call to the judge. Nodes of earlier releases skip a row with this call type."""
+    return {
+        "call_type": "secagg_judge",
+        "model": payload.get("model_group") or payload.get("model"),
+        "response_cost": payload.get("response_cost"),
+        "secagg": {"ranking_id": graded.fallback_of or graded.ranking_id},
+    }
+
+
 def describe_error(code: Any, kind: Any, message: Any) -> Json:
     # The message of an authentication error can quote the provider's key.
     text = "" if str(code) == "401" else str(message or "")
@@ -70,6 +86,8 @@ def describe_error(code: Any, kind: Any, message: Any) -> Json:
 
 def _describe_choice(choice: Choice, payload: Json, model: Any) -> Json:
     fields: Json = {"ranking_id": choice.ranking_id}
+    if choice.fallback_of:
+        fields["fallback_of"] = choice.fallback_of
     if choice.conversation is None:
         return fields
     # The node has already bound the conversation, and an exploration must not move a session that is in progress.

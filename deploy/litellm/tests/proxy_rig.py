@@ -19,9 +19,9 @@ class Mock(BaseHTTPRequestHandler):
     def log_message(self, *args):
         pass
 
-    def reply(self, value, kind="application/json"):
+    def reply(self, value, kind="application/json", status=200):
         content = (value if isinstance(value, str) else json.dumps(value)).encode()
-        self.send_response(200)
+        self.send_response(status)
         self.send_header("content-type", kind)
         self.send_header("content-length", str(len(content)))
         self.end_headers()
@@ -35,7 +35,10 @@ class Mock(BaseHTTPRequestHandler):
         if self.path == "/v1/rank":
             rig.rankings.append(body)
             best = rig.best if rig.best in body["candidates"] else body["candidates"][0]
-            self.reply({"best": best, "task": "chat", "reason": "ranked", **rig.answer})
+            if rig.is_old and any(len(price) > 2 for price in body["prices"].values()):
+                self.reply({"detail": 'prices.x: Unrecognized key: "cache_read_usd_per_token"'}, status=422)
+            else:
+                self.reply({"best": best, "task": "chat", "reason": "ranked", **rig.answer})
         elif self.path == "/v1/warnings":
             rig.warnings.extend(body["warnings"])
             self.reply({})
@@ -65,7 +68,7 @@ class Mock(BaseHTTPRequestHandler):
             self.reply("".join(f"data: {event}\n\n" for event in [*events, "[DONE]"]), "text/event-stream")
         else:
             choices = [{"index": 0, "message": message, "text": "Hello", "finish_reason": "stop"}]
-            usage = {"prompt_tokens": 9, "completion_tokens": 2, "total_tokens": 11}
+            usage = {"prompt_tokens": 9, "completion_tokens": 2, "total_tokens": 11, **rig.usage}
             self.reply({**head, "object": "chat.completion", "choices": choices, "usage": usage})
 
 
@@ -81,6 +84,7 @@ class ProxyRig:
 
     def reset(self):
         self.best, self.answer, self.silent, self.catalogue = "large", {}, set(), []
+        self.is_old, self.usage = False, {}
         self.rankings, self.rows, self.warnings, self.calls = [], [], [], []
 
     def deploy(self, name, model, **parameters):
@@ -138,7 +142,7 @@ class ProxyRig:
 
     def wait_for_rows(self, tag, count=1):
         def find():
-            return [row for row in self.rows if tag in (row["request_tags"] or ())]
+            return [row for row in self.rows if tag in (row.get("request_tags") or ())]
 
         self.wait_for(lambda: len(find()) >= count)
         return find()

@@ -9,6 +9,9 @@ import pytest
 from proxy_rig import ProxyRig
 
 from secagg_hook import diagnostics, internals
+from secagg_hook.deployments import Candidate
+from secagg_hook.judge_spend import JudgeBudget
+from secagg_hook.prices import describe_prices
 from secagg_hook.problems import problems
 from secagg_hook.settings import Settings
 
@@ -257,6 +260,7 @@ def test_silent_model_times_out_and_the_call_falls_back(rig, configure, expire_t
     rows = [(row["model_group"], row["error_information"]["error_class"] or None) for row in rig.wait_for_rows(tag, 2)]
     assert rows == [("large", kind), ("small", None)]
     assert [row["secagg"]["ranking_id"] for row in rig.wait_for_rows(tag, 2)] == ["id-1", "private"]
+    assert [row["secagg"].get("fallback_of") for row in rig.wait_for_rows(tag, 2)] == [None, "id-1"]
 
 
 def test_timeout_without_fallback_is_an_error_that_litellm_logs(rig, configure, expire_timers, monkeypatch):
@@ -475,3 +479,49 @@ def test_access_group_does_not_unlock_the_default_model_for_unrouted_calls(rig):
     key = UserAPIKeyAuth(models=["best"], access_group_ids=["embeddings"])
     with pytest.raises(HTTPException, match="403"):
         rig.run(protect_default_model({"model": "best", "metadata": {}}, key))
+
+
+def test_reports_cached_and_reasoning_tokens(rig):
+    rig.usage = {"prompt_tokens_details": {"cached_tokens": 7}, "completion_tokens_details": {"reasoning_tokens": 1}}
+    rig.call(metadata={"tags": ["cached"]})
+    usage = rig.wait_for_rows("cached")[0]["metadata"]["usage_object"]
+    assert usage["prompt_tokens_details"]["cached_tokens"] == 7
+    assert usage["completion_tokens_details"]["reasoning_tokens"] == 1
+
+
+def test_omits_price_details_for_a_node_that_rejects_them(rig, monkeypatch):
+    monkeypatch.setattr(rig.hook.ranker, "_omitted_until", {})
+    rig.is_old = True
+    assert [read_choice(rig.call()) for _ in range(2)] == [(200, "large", "ranked")] * 2
+    assert [len(ranking["prices"]["reasoner"]) for ranking in rig.rankings] == [3, 2, 2]
+
+
+def test_reports_the_cost_of_the_judge(rig, configure, monkeypatch, tmp_path):
+    from secagg_hook.attachment import _record_sent_requests
+
+    monkeypatch.setattr(*internals._locate("prepare_call"), internals.find_internal("prepare_call"))
+    _record_sent_requests()
+    configure(JUDGE="reasoner")
+    monkeypatch.setattr(rig.hook.judge, "_budget", JudgeBudget(str(tmp_path / "spend.db"), 100))
+    rig.answer = {"ranking_id": "id-1", "score_requested": True}
+    rig.call()
+    [row] = rig.wait_for(lambda: [row for row in rig.rows if row["call_type"] == "secagg_judge"])
+    assert (row["secagg"], row["response_cost"]) == ({"ranking_id": "id-1"}, pytest.approx(9 * 1.25e-6 + 2 * 1e-5))
+
+
+def describe_price(model, **parameters):
+    deployment = {"model_name": "m", "litellm_params": {"model": model, **parameters}}
+    return describe_prices([Candidate("m", "m", [deployment])])["m"]
+
+
+def test_price_has_the_cache_rates_and_tiers_of_the_list(rig):
+    rates = ("input_usd_per_token", "output_usd_per_token", "cache_read_usd_per_token", "cache_write_usd_per_token")
+    assert describe_price("anthropic/claude-sonnet-4-20250514") == {
+        **dict(zip(rates, (3e-6, 15e-6, 3e-7, 3.75e-6))),
+        "tiers": [{**dict(zip(rates, (6e-6, 22.5e-6, 6e-7, 7.5e-6))), "above_input_tokens": 200_000}],
+    }
+
+
+def test_declared_price_ignores_the_details_of_the_list(rig):
+    price = describe_price("anthropic/claude-sonnet-4-20250514", input_cost_per_token=0, output_cost_per_token="1e-6")
+    assert price == {"input_usd_per_token": 0, "output_usd_per_token": 1e-6}

@@ -14,11 +14,17 @@ export interface WrappableModel {
   doStream(options: never): PromiseLike<unknown>;
 }
 
+/** Prices in US dollars per million tokens. The prices of the cache default to `input`. */
+export type Rates = Readonly<{ input: number; output: number; cacheRead?: number; cacheWrite?: number }>;
+
 /** A model with its price and capabilities. A capability that you omit is unknown. */
 export interface ModelEntry<Model extends WrappableModel = WrappableModel> {
   readonly model: Model;
   /** Use 0 for a free model. If you omit the price, it is unknown. */
-  readonly usdPerMillionTokens?: { readonly input: number; readonly output: number };
+  readonly usdPerMillionTokens?: Rates & {
+    /** Up to 8 prices that apply to all tokens of a call whose prompt is larger than `aboveInputTokens`. */
+    readonly tiers?: readonly (Rates & { readonly aboveInputTokens: number })[];
+  };
   /** The size of the context window, which must hold the prompt, the tools and the requested output. */
   readonly contextTokens?: number;
   readonly maxOutputTokens?: number;
@@ -102,10 +108,25 @@ export interface Candidate extends Omit<ModelEntry, 'model'> {
 const MAX_MODELS = 200;
 const MAX_ID_LENGTH = 4096;
 const MAX_USD_PER_MILLION = 1e9;
+const MAX_TIERS = 8;
 
 type Rule = readonly [expected: string, isValid: (value: unknown) => boolean];
 
 const isPrice = (value: unknown) => typeof value === 'number' && value >= 0 && value <= MAX_USD_PER_MILLION;
+const areRates = ({ input, output, cacheRead, cacheWrite }: Partial<Rates>): boolean =>
+  [input, output, cacheRead ?? 0, cacheWrite ?? 0].every(isPrice);
+const isTier = (tier: { aboveInputTokens?: unknown } | null): boolean =>
+  !!tier &&
+  areRates(tier as Partial<Rates>) &&
+  Number.isInteger(tier.aboveInputTokens) &&
+  isPrice(tier.aboveInputTokens);
+const listPrice: Rule = [
+  `{ input, output, cacheRead?, cacheWrite?, tiers? } with non-negative numbers, and up to ${MAX_TIERS} tiers with input, output and aboveInputTokens`,
+  (value) => {
+    const tiers = (value as { tiers?: unknown }).tiers ?? [];
+    return areRates(value as Rates) && Array.isArray(tiers) && tiers.length <= MAX_TIERS && tiers.every(isTier);
+  },
+];
 const flag: Rule = ['true or false', (value) => typeof value === 'boolean'];
 const positive: Rule = [
   'a positive integer',
@@ -124,10 +145,7 @@ const checkedElsewhere: Rule = ['', () => true];
 const CALL_RULES = { task: id, session: id, caller: id, prefer: preference, canScore: flag };
 const ENTRY_RULES = {
   model: checkedElsewhere,
-  usdPerMillionTokens: [
-    '{ input, output } with non-negative numbers',
-    (value) => isPrice((value as { input?: unknown }).input) && isPrice((value as { output?: unknown }).output),
-  ],
+  usdPerMillionTokens: listPrice,
   ...{ contextTokens: positive, maxOutputTokens: positive },
   ...{ tools: flag, images: flag, files: flag, structuredOutput: flag, reasoning: flag },
   ...{ attemptTimeoutMs: positive, firstTokenTimeoutMs: positive },

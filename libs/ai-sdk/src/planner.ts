@@ -2,6 +2,7 @@
 import { filterCapable, measureNeeds } from './capabilities';
 import { type Conversation, excerptUserMessages, findPreviousResponseId, identifyConversation } from './conversation';
 import { type Candidate, readCallOptions, type RoutedModelOptions, type RoutingCallOptions } from './options';
+import { listPrices } from './prices';
 import { type Ranker, type Ranking } from './ranker';
 import { type CallOptions } from './sdk-types';
 
@@ -64,10 +65,3 @@ export class Planner {
       this.responseOwners.delete(this.responseOwners.keys().next().value as string);
   }
 }
-
-const listPrices = (candidates: readonly Candidate[]): object =>
-  Object.fromEntries(
-    candidates.flatMap(({ name, usdPerMillionTokens: price }) =>
-      price ? [[name, { input_usd_per_token: price.input / 1e6, output_usd_per_token: price.output / 1e6 }]] : [],
-    ),
-  );

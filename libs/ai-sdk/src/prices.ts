@@ -1,5 +1,5 @@
-/** Detects prices that were entered in the wrong unit. */
-import { type Candidate } from './options';
+/** Checks, converts and applies the prices of models. */
+import { type Candidate, type Rates } from './options';
 import { type Problem } from './problems';
 
 /** A price per token is far below this range. The node rejects prices above it. */
@@ -7,8 +7,10 @@ const MIN_USD_PER_MILLION = 0.001;
 const MAX_USD_PER_MILLION = 10_000;
 
 function hasPlausiblePrice({ usdPerMillionTokens: price }: Candidate): boolean {
-  const highest = price ? Math.max(price.input, price.output) : 0;
-  return highest === 0 || (highest >= MIN_USD_PER_MILLION && highest <= MAX_USD_PER_MILLION);
+  return (price ? [price, ...(price.tiers ?? [])] : []).every(({ input, output, cacheRead, cacheWrite }) => {
+    const highest = Math.max(input, output, cacheRead ?? 0, cacheWrite ?? 0);
+    return highest === 0 || (highest >= MIN_USD_PER_MILLION && highest <= MAX_USD_PER_MILLION);
+  });
 }
 
 /** Treats implausible prices as unknown, because they would distort every choice and the reported costs. */
@@ -21,4 +23,35 @@ export function dropImplausiblePrices(all: readonly Candidate[]): { candidates: 
   const detail = `ignoring the implausible price of ${names.join(', ')}`;
   const action = `set usdPerMillionTokens to US dollars per million tokens (0, or ${MIN_USD_PER_MILLION} to ${MAX_USD_PER_MILLION})`;
   return { candidates, problem: { code: 'invalid_setting', detail, action } };
+}
+
+const perToken = (usd: number | undefined): number | undefined => (typeof usd === 'number' ? usd / 1e6 : undefined);
+
+const describeRates = ({ input, output, cacheRead, cacheWrite }: Rates): object => ({
+  input_usd_per_token: perToken(input),
+  output_usd_per_token: perToken(output),
+  cache_read_usd_per_token: perToken(cacheRead),
+  cache_write_usd_per_token: perToken(cacheWrite),
+});
+
+/** Returns the field `prices` of a ranking request. */
+export const listPrices = (candidates: readonly Candidate[]): object =>
+  Object.fromEntries(
+    candidates.flatMap(({ name, usdPerMillionTokens: price }) => {
+      const tiers = price?.tiers?.map((tier) => ({
+        ...describeRates(tier),
+        above_input_tokens: tier.aboveInputTokens,
+      }));
+      return price ? [[name, { ...describeRates(price), tiers }]] : [];
+    }),
+  );
+
+/** @param tokens `input` includes the tokens that were read from or written to the cache */
+export function computeCost(price: NonNullable<Candidate['usdPerMillionTokens']>, tokens: Required<Rates>): number {
+  const exceeded = (price.tiers ?? []).filter((tier) => tokens.input > tier.aboveInputTokens);
+  const rates = exceeded.sort((a, b) => b.aboveInputTokens - a.aboveInputTokens)[0] ?? price;
+  const uncached = Math.max(0, tokens.input - tokens.cacheRead - tokens.cacheWrite);
+  const cached =
+    tokens.cacheRead * (rates.cacheRead ?? rates.input) + tokens.cacheWrite * (rates.cacheWrite ?? rates.input);
+  return (uncached * rates.input + cached + tokens.output * rates.output) / 1e6;
 }

@@ -26,6 +26,7 @@ const FIRST_TIMEOUT_MS = 1000;
 const NEWER_FIELDS = 'caller conversation default_model prefer prices input_tokens max_output_tokens can_score'.split(
   ' ',
 );
+const PRICE_DETAILS = ['cache_read_usd_per_token', 'cache_write_usd_per_token', 'tiers'];
 const OLD_NODE_RETRY_MS = 60_000;
 
 const TIMED_OUT: Problem = {
@@ -94,14 +95,18 @@ export class Ranker {
     const fields = Object.entries(request).filter(
       ([name, value]) => value !== undefined && value !== null && (this.omittedUntilMs.get(name) ?? 0) <= nowMs,
     );
+    const hasDetails = (this.omittedUntilMs.get('price details') ?? 0) <= nowMs;
+    const omitDetails = (name: string, value: unknown) => (PRICE_DETAILS.includes(name) ? undefined : value);
+    const body = JSON.stringify(Object.fromEntries(fields), hasDetails ? undefined : omitDetails);
     const timeoutMs = this.isWarm ? this.timeoutMs : Math.max(this.timeoutMs, FIRST_TIMEOUT_MS);
     try {
-      return await this.node.post('/v1/rank', JSON.stringify(Object.fromEntries(fields)), timeoutMs);
+      return await this.node.post('/v1/rank', body, timeoutMs);
     } catch (error) {
       const named = error instanceof NodeError ? /Unrecognized key.*/.exec(error.detail)?.[0] : undefined;
       const unknown = fields
         .map(([name]) => name)
         .filter((name) => NEWER_FIELDS.includes(name) && named?.includes(`"${name}"`));
+      if (hasDetails && PRICE_DETAILS.some((name) => named?.includes(`"${name}"`))) unknown.push('price details');
       if (unknown.length === 0) throw error;
       if (this.omittedUntilMs.size === 0)
         this.node.warn(`the node is too old to use ${unknown.join(', ')}: upgrade it`);

@@ -6,6 +6,7 @@ import { type Attempt, type Outcome } from './attempt';
 import { excerptUserMessages, isPortable, listReplyIds } from './conversation';
 import { describeFailure } from './failures';
 import { type Candidate } from './options';
+import { computeCost } from './prices';
 import { type GenerateResult, type Part } from './sdk-types';
 
 /** A longer response is not sent, and therefore not validated. */
@@ -24,6 +25,7 @@ export async function buildReport(attempt: Attempt, outcome: Outcome, endedAtMs:
     request_id: plan.requestId,
     // Private state orders the fallbacks, and one of them may have the same alias as a trial's model.
     ranking_id: (candidate.name === ranking?.best ? ranking.ranking_id : undefined) ?? PRIVATE_ID,
+    fallback_of: candidate.name === ranking?.best ? undefined : ranking?.ranking_id,
     first_content_s: isStream ? (toElapsed(attempt.firstContentAtMs) ?? null) : undefined,
   };
   const common = {
@@ -53,7 +55,7 @@ export async function buildReport(attempt: Attempt, outcome: Outcome, endedAtMs:
   return {
     ...common,
     status: 'success',
-    ...describeUsage(result, candidate),
+    ...describeUsage(result, candidate, common.metadata),
     model_parameters: {
       response_format: { type: isJson ? 'json_object' : 'text' },
       tools: call.tools?.map(({ name }) => ({ function: { name } })),
@@ -68,14 +70,20 @@ export async function buildReport(attempt: Attempt, outcome: Outcome, endedAtMs:
   };
 }
 
-function describeUsage({ usage }: GenerateResult, { usdPerMillionTokens: price }: Candidate): object {
+function describeUsage({ usage }: GenerateResult, { usdPerMillionTokens: price }: Candidate, metadata: object): object {
   const [input, output] = [usage?.inputTokens.total, usage?.outputTokens.total];
   if (input === undefined || output === undefined) return {};
-  const tokens = { prompt_tokens: input, completion_tokens: output };
+  const [cacheRead, cacheWrite] = [usage?.inputTokens.cacheRead ?? 0, usage?.inputTokens.cacheWrite ?? 0];
+  const details = {
+    cache_read_input_tokens: cacheRead,
+    cache_creation_input_tokens: cacheWrite,
+    completion_tokens_details: { reasoning_tokens: usage?.outputTokens.reasoning },
+  };
+  const tokens = { prompt_tokens: input, completion_tokens: output, metadata: { ...metadata, usage_object: details } };
   if (!price) return tokens;
   // The node accepts a cost of 0 only together with an explicit price.
   const entry = { mode: 'chat', input_cost_per_token: price.input / 1e6, output_cost_per_token: price.output / 1e6 };
-  const cost = input * entry.input_cost_per_token + output * entry.output_cost_per_token;
+  const cost = computeCost(price, { input, output, cacheRead, cacheWrite });
   return { ...tokens, response_cost: cost, model_map_information: { model_map_value: entry } };
 }
 

@@ -219,3 +219,57 @@ it.each([
   expect(Object.keys(rig.rankRequests[0].prices as object)).toHaveLength(count);
   expect(rig.warnings).toEqual(count ? [] : [expect.stringContaining('implausible price of first')]);
 });
+
+describe('with cache prices and a tier', () => {
+  const tier = { aboveInputTokens: 1000, input: 6, output: 20, cacheRead: 0.5 };
+  const entry = { usdPerMillionTokens: { input: 3, output: 15, cacheRead: 0.25, cacheWrite: 4, tiers: [tier] } };
+  const report = async (total: number) => {
+    const usage = {
+      inputTokens: { total, cacheRead: 800, cacheWrite: 100 },
+      outputTokens: { total: 10, reasoning: 4 },
+    };
+    const rig = setUp(returning({ usage }), entry);
+    await rig.generate();
+    return (await rig.listReports())[0];
+  };
+
+  it.each([
+    [1000, 100 * 3 + 800 * 0.25 + 100 * 4 + 10 * 15],
+    [1001, 101 * 6 + 800 * 0.5 + 100 * 6 + 10 * 20],
+  ])('reports the cost of a prompt of %d tokens', async (total, millionths) => {
+    expect((await report(total)).response_cost).toBeCloseTo(millionths / 1e6, 12);
+  });
+
+  it('reports the cached and reasoning tokens', async () => {
+    expect((await report(1000)).metadata).toEqual({
+      spend_logs_metadata: {},
+      usage_object: {
+        cache_read_input_tokens: 800,
+        cache_creation_input_tokens: 100,
+        completion_tokens_details: { reasoning_tokens: 4 },
+      },
+    });
+  });
+
+  it('omits the details for a node that rejects them', async () => {
+    const prices: object[] = [];
+    const rank = async (request: { prices: { first: object } }) => {
+      prices.push(request.prices.first);
+      if (!('tiers' in request.prices.first)) return { best: 'first', ranking: [] };
+      throw Object.assign(new Error('prices.first: Unrecognized key: "tiers"'), { code: 'invalid' });
+    };
+    const rig = setUp({}, entry, { node: { rank, reportLitellm: async () => ({}), score: async () => ({}) } });
+    await rig.generate();
+    await rig.generate();
+    const plain = { input_usd_per_token: 3e-6, output_usd_per_token: 15e-6 };
+    const tiers = [expect.objectContaining({ above_input_tokens: 1000, cache_read_usd_per_token: 0.5e-6 })];
+    expect(prices).toEqual([expect.objectContaining({ cache_write_usd_per_token: 4e-6, tiers }), plain, plain]);
+  });
+});
+
+it('names the ranking that a fallback belongs to', async () => {
+  const rig = setUp(returning(finish('error')));
+  rig.ranking.ranking_id = 'id-1';
+  await rig.generate();
+  expect((await rig.listReports())[1].secagg).toMatchObject({ ranking_id: 'private', fallback_of: 'id-1' });
+});

@@ -36,7 +36,10 @@ export interface CallOptions {
 
 export interface Ending {
   readonly finishReason?: { readonly unified: string; readonly raw?: string };
-  readonly usage?: Readonly<Record<'inputTokens' | 'outputTokens', { readonly total?: number }>>;
+  readonly usage?: {
+    readonly inputTokens: Readonly<{ total?: number; cacheRead?: number; cacheWrite?: number }>;
+    readonly outputTokens: Readonly<{ total?: number; reasoning?: number }>;
+  };
   readonly providerMetadata?: ByProvider;
 }
 
