@@ -20,13 +20,14 @@ const partOfUndici = {
 
 /**
  * Loads CommonJS packages with `require`. On `import`, Node.js first scans the source for exports, which costs half a
- * second and 10 MB at startup.
+ * second and 10 MB at startup. Importing a built-in module evaluates its lazy exports: `node:http` then loads a second
+ * copy of undici for `WebSocket`.
  */
 const required = {
   name: 'required',
   setup(build) {
     build.onResolve(
-      { filter: /^(commander|libsql|pg|pino|prom-client|protobufjs|router|undici\/.*)$/ },
+      { filter: /^(commander|express|libsql|pg|pino|prom-client|protobufjs|undici\/.*|node:.*)$/ },
       ({ path, namespace }) => (namespace === 'required' ? { path, external: true } : { path, namespace: 'required' }),
     );
     build.onLoad({ filter: /./, namespace: 'required' }, ({ path }) => ({

@@ -6,6 +6,6 @@ if (major < 20 || (major === 20 && minor < 19)) {
   process.stderr.write(`secagg: Node.js 20.19 or later is required, but this is ${process.versions.node}\n`);
   process.exitCode = 1;
 } else {
-  void import('./run').then(({ run }) => run());
+  void import('./launch').then(({ launch }) => launch(process.argv.slice(2)));
 }
 export {};

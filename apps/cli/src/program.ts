@@ -19,6 +19,7 @@ import { loginCommand } from './commands/login';
 import { namesCommand } from './commands/names';
 import { priorsCommand } from './commands/priors';
 import { privacyCommand } from './commands/privacy';
+import { programCommands } from './commands/programs';
 import { roundCommand } from './commands/round';
 import { routersCommand } from './commands/routers';
 import { settingsCommand } from './commands/settings';
@@ -30,7 +31,6 @@ import { describeFailure, USAGE } from './failure';
 import { withClusterNames } from './fleet-lookup';
 import { ExitWithStatus, type Output, sanitiseOutput } from './output';
 import { parseText } from './parse';
-import { programCommands } from './programs';
 
 /**
  * Runs one command line and returns the exit status: 0 for success, 1 for a rejected request or failed check, 2 for

@@ -1,55 +1,55 @@
 /** The package's other executables, which the build places next to this one. */
-import { spawn } from 'node:child_process';
 import { existsSync, realpathSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { pathToFileURL } from 'node:url';
-import { Command } from 'commander';
 import { CommandError } from './output';
 
-const programs = {
+export const programs = {
   coordinator: ['apps/coordinator', 'start a coordinator'],
   'router-node': ['apps/router-node', 'start the node for one gateway'],
   parent: ['apps/parent', 'start the service that adds up the rounds of several fleets'],
   demo: ['tools/demo', 'run a demo round with a coordinator and seven router-nodes on this machine'],
 } as const;
 
-function findExecutable(name: keyof typeof programs): string {
-  const path = join(dirname(realpathSync(process.argv[1])), '../..', programs[name][0], 'main.js');
+export type ProgramName = keyof typeof programs;
+
+/** The first argument of the child process that sets a node up for its parent. See launch.ts. */
+export const SET_UP_FOR_PARENT = '--set-up-for-parent';
+
+export const locateProgram = (name: ProgramName): string =>
+  join(dirname(realpathSync(process.argv[1])), '../..', programs[name][0], 'main.js');
+
+function requireProgram(name: ProgramName): string {
+  const path = locateProgram(name);
   if (!existsSync(path)) throw new CommandError(`${path} is missing; build it first with npm run build`);
   return path;
 }
 
-/**
- * Creates commands such as `secagg coordinator`, which run another executable in this process with the remaining
- * arguments.
- */
-export const programCommands = (): Command[] =>
-  (Object.keys(programs) as (keyof typeof programs)[]).map((name) =>
-    new Command(name)
-      .description(`${programs[name][1]}; run secagg ${name} --help for its options`)
-      .helpOption(false)
-      .allowUnknownOption()
-      .argument('[options...]')
-      .action(async () => {
-        const path = findExecutable(name);
-        process.argv = [process.argv[0], path, ...process.argv.slice(process.argv.indexOf(name) + 1)];
-        await import(pathToFileURL(path).href);
-      }),
-  );
+/** Loads another executable, which then owns this process: its signals and its exit status. */
+export async function runProgram(name: ProgramName, args: readonly string[] = []): Promise<void> {
+  const path = requireProgram(name);
+  process.argv = [process.argv[0], path, ...args];
+  await import(pathToFileURL(path).href);
+}
 
-/** Runs a node as a child process and forwards signals to it until it exits. */
+/**
+ * Turns the command into a running node. Call it last, because it returns before the node has started. If the node
+ * fails, the command reports the node's exit status and exits with status 1.
+ * @param config the path of the node's configuration file
+ */
 export async function runNode(config: string): Promise<void> {
-  const path = findExecutable('router-node');
+  requireProgram('router-node');
+  if (process.argv[2] === SET_UP_FOR_PARENT) return new Promise((resolve) => process.send?.(config, () => resolve()));
   // Do not pass on a local operator's store key. The node's configuration names its own.
-  const { SECAGG_STORE_KEY: _key, SECAGG_STORE_KEY_FILE: _file, ...environment } = process.env;
-  const child = spawn(process.execPath, [path], { env: { ...environment, SECAGG_CONFIG: config }, stdio: 'inherit' });
-  const forward = (signal: NodeJS.Signals) => child.kill(signal);
-  const signals = ['SIGTERM', 'SIGINT', 'SIGHUP'] as const;
-  for (const signal of signals) process.on(signal, forward);
-  const code = await new Promise<number | null>((done, fail) => child.once('exit', done).once('error', fail));
-  for (const signal of signals) process.off(signal, forward);
-  if (code !== 0)
-    throw new CommandError(
-      code === null ? 'the router-node was killed by a signal' : `the router-node exited with status ${code}`,
-    );
+  delete process.env.SECAGG_STORE_KEY;
+  delete process.env.SECAGG_STORE_KEY_FILE;
+  process.env.SECAGG_CONFIG = config;
+  const isJson = process.argv.includes('--json');
+  process.once('exit', (status) => {
+    if (status === 0) return;
+    const message = `the router-node exited with status ${status}`;
+    process.stderr.write(`${isJson ? JSON.stringify({ code: 'refused', message }) : `secagg: refused: ${message}`}\n`);
+    process.exitCode = 1;
+  });
+  await runProgram('router-node');
 }

@@ -59,7 +59,7 @@ export const joinCommand = () =>
     )
     .option('--start', 'start the node after joining')
     .action(async (url, invitation, { start, ...options }, output) => {
-      // With --start, this process lives as long as the node, so hide the invitation from the process list.
+      // Hide the invitation from the process list.
       process.title = 'secagg join';
       const token = parseInvitation(invitation === '-' ? await readAll(process.stdin) : invitation);
       const joined = await join(url, token, options);

@@ -1,0 +1,43 @@
+/**
+ * Decides which code this process loads. Node.js cannot unload a module, so a process that becomes a service must never
+ * load the commands, which would occupy about 15 MB for as long as the service runs.
+ */
+import { fork } from 'node:child_process';
+import { once } from 'node:events';
+import { existsSync } from 'node:fs';
+import { locateProgram, runNode, runProgram, SET_UP_FOR_PARENT } from './programs';
+
+const SERVICES = ['coordinator', 'router-node', 'parent'] as const;
+
+export async function launch(args: readonly string[]): Promise<void> {
+  const [name, ...options] = args;
+  const service = SERVICES.find((known) => known === name);
+  if (service && options.length === 0 && existsSync(locateProgram(service))) return runProgram(service);
+  if (name === 'start' || (name === 'join' && options.includes('--start'))) return setUpAndRunNode(args);
+  if (name === SET_UP_FOR_PARENT) exitWithParent();
+  const { run } = await import('./run');
+  return run(name === SET_UP_FOR_PARENT ? options : args);
+}
+
+/** Runs the command in a child process. If the command calls `runNode`, this process then becomes the node. */
+async function setUpAndRunNode(args: readonly string[]): Promise<void> {
+  // Hide an invitation from the process list.
+  process.title = `secagg ${args[0]}`;
+  const child = fork(process.argv[1], [SET_UP_FOR_PARENT, ...args]);
+  let config: string | undefined;
+  child.on('message', (message) => {
+    // Node.js and preloaded modules may send messages of their own.
+    if (typeof message === 'string') config = message;
+  });
+  const [status, signal] = (await once(child, 'close')) as [number, NodeJS.Signals | null];
+  if (signal) process.kill(process.pid, signal);
+  else if (status === 0 && config !== undefined) await runNode(config);
+  else process.exitCode = status;
+}
+
+/** Makes a signal that terminates the parent also stop the command. */
+function exitWithParent(): void {
+  if (!process.connected) process.exit(1);
+  process.once('disconnect', () => process.exit(1));
+  process.channel?.unref();
+}
