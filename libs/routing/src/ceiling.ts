@@ -5,6 +5,7 @@
  * capped, so no period can exceed the ceiling by more than the cap, however much was saved before it. A shadow price,
  * `costWeight`, rises until routing wants no more than it earns, which directs the money to the best upgrades.
  */
+import { type Bill } from './bill-ledger';
 
 /** The ceiling that `secagg join` writes into a new configuration. */
 export const INITIAL_MAX_COST_RATIO = 2;
@@ -87,6 +88,17 @@ export class SpendingCeiling {
     const step = (PRICE_GAIN * CREDIT_REQUESTS * (premium + deniedUsd)) / maxCredit;
     const logWeight = this.logWeight + clamp(step, -MAX_PRICE_STEP, MAX_PRICE_STEP);
     this.logWeight = clamp(logWeight, 0, Math.log(MAX_COST_WEIGHT));
+  }
+
+  /** Replaces a request's prediction with its bill, or adds the bill of a fallback or of the judge. */
+  settle(
+    { billedUsd, defaultUsd, replaces }: Pick<Bill, 'billedUsd' | 'defaultUsd' | 'replaces'>,
+    nowMs: number,
+  ): void {
+    if (billedUsd === undefined || defaultUsd === undefined) return;
+    // A prediction was booked only if the default model had a price. The guess for an unpriced model is not refunded.
+    const booked = replaces?.defaultUsd === null ? undefined : replaces;
+    this.charge({ usd: billedUsd - (booked?.usd ?? 0), defaultUsd: defaultUsd - (booked?.defaultUsd ?? 0) }, nowMs);
   }
 
   /** Returns the credit that is set aside for the later turns of conversations on expensive models. */

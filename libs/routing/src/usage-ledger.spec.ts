@@ -31,7 +31,11 @@ describe('when three of four requests leave the default model', () => {
   });
 
   it('compares the cost with the default model', () => {
-    expect(report.cost).toEqual({ requests: 4, chosen_usd: expect.closeTo(0.013), default_usd: expect.closeTo(0.04) });
+    expect(report.cost).toMatchObject({
+      requests: 4,
+      chosen_usd: expect.closeTo(0.013),
+      default_usd: expect.closeTo(0.04),
+    });
   });
 
   it('claims no difference in quality without randomised scores', () => {

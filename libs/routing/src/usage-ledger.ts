@@ -1,7 +1,9 @@
 /** Records by hour where requests were routed, and compares the result with always using the default model. */
+import { type Bill } from './bill-ledger';
 import { type Draw } from './exploration';
 import { describeGain } from './gain-estimate';
 import { addDraw, addScore, type ComparedScore, type Comparison } from './gain-totals';
+import { addBill, addPrediction, describeSpending } from './spending-totals';
 import { type UsagePeriod, type UsageReport } from './usage-schemas';
 import {
   addDecision,
@@ -54,14 +56,32 @@ export class UsageLedger {
   private readonly hours = new Map<number, UsageTotals>();
   private readonly changed = new Set<number>();
 
-  addDecision({ ranking, score_requested }: RoutedAnswer, defaultModel: string | undefined, nowMs: number): void {
+  /** @param maxCostRatio the spending ceiling, above which the report shows an excess */
+  constructor(private readonly maxCostRatio?: number) {}
+
+  /** @param defaultUsd what the default model would cost, if that differs from its entry or it has none */
+  addDecision(
+    { ranking, score_requested }: RoutedAnswer,
+    defaultModel: string | undefined,
+    nowMs: number,
+    defaultUsd?: number | null,
+  ): void {
     const totals = this.change(nowMs);
-    addDecision(
-      totals,
-      ranking[0],
-      ranking.find(({ model }) => model === defaultModel),
-    );
+    const baseline = ranking.find(({ model }) => model === defaultModel);
+    addDecision(totals, ranking[0], baseline);
+    const prediction = { usd: ranking[0].expected_cost_usd, defaultUsd: defaultUsd ?? baseline?.expected_cost_usd };
+    addPrediction(totals, prediction, this.maxCostRatio);
     if (score_requested === true) totals.scoresRequested += 1;
+  }
+
+  /** @internal */
+  addBill(bill: Bill, nowMs: number): void {
+    addBill(this.change(nowMs), bill, this.maxCostRatio);
+  }
+
+  /** Records the spending ceiling's debt, so that it is saved with the hour's totals. @internal */
+  setDebt(usd: number, nowMs: number): void {
+    this.change(nowMs).debtUsd = usd;
   }
 
   addScores(count: number, nowMs: number): void {
@@ -92,10 +112,12 @@ export class UsageLedger {
     const first = Math.floor(nowMs / HOUR_MS / hours) - intervals + 1;
     const all = createTotals();
     const series = new Map<string, number[]>();
+    const overByDay = new Array<number>(intervals).fill(0);
     for (const [hour, totals] of this.hours) {
       const index = Math.floor(hour / hours) - first;
       if (index < 0 || index >= intervals) continue;
       mergeTotals(all, totals);
+      overByDay[period === 'day' ? 0 : index] += totals.overUsd;
       for (const [model, { requests }] of totals.models) {
         if (requests === 0) continue;
         const counts = series.get(model) ?? new Array<number>(intervals).fill(0);
@@ -110,12 +132,14 @@ export class UsageLedger {
         by_interval: counts,
       }))
       .sort((a, b) => b.requests - a.requests);
-    const compared = compareWithDefault(all);
+    const cost = describeSpending(all, sum(overByDay.filter((usd) => usd > 0)));
     return {
       period,
       requests: sum(models.map(({ requests }) => requests)),
-      ...compared,
-      ...describeGain(all, compared.cost, isPreview),
+      with_default: all.withDefault,
+      cost,
+      max_cost_ratio: this.maxCostRatio ?? null,
+      ...describeGain(all, cost, isPreview),
       scores: { requested: all.scoresRequested, received: all.scoresReceived },
       intervals: Array.from({ length: intervals }, (_, i) => new Date((first + i) * hours * HOUR_MS).toISOString()),
       models,
@@ -165,13 +189,8 @@ export class UsageLedger {
 
 const sum = (values: readonly number[]): number => values.reduce((total, value) => total + value, 0);
 
-function compareWithDefault(totals: UsageTotals): Pick<UsageReport, 'with_default' | 'cost'> {
-  const { costRequests } = totals;
-  return {
-    with_default: totals.withDefault,
-    cost:
-      costRequests > 0
-        ? { requests: costRequests, chosen_usd: totals.chosenUsd, default_usd: totals.defaultUsd }
-        : null,
-  };
+/** Returns the spending ceiling's debt at the end of the stored hours, which must be sorted by time. */
+export function findStoredDebt(stored: readonly StoredUsage[]): { usd: number; atMs: number } | undefined {
+  const last = stored.at(-1);
+  return last && { usd: parseTotals(last.body).debtUsd, atMs: last.hour * HOUR_MS };
 }

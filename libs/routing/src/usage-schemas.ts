@@ -29,8 +29,26 @@ export const usageReportSchema = z.looseObject({
   requests: count,
   /** The number of requests whose `default_model` was a candidate. Only these can be compared. */
   with_default: count,
-  /** The estimated cost of the requests for which both models had a price, or null if there were none. */
-  cost: z.looseObject({ requests: count, chosen_usd: z.number(), default_usd: z.number() }).nullable(),
+  /** The cost of the requests for which both models had a price, or null if there were none. */
+  cost: z
+    .looseObject({
+      requests: count,
+      /** The reported costs, including fallbacks and the judge, plus `unbilled_usd`. */
+      chosen_usd: z.number(),
+      /** The estimate for the default model. */
+      default_usd: z.number(),
+      /** The part of `chosen_usd` that the judge cost. */
+      judge_usd: z.number().optional(),
+      /** The part of `chosen_usd` that is a prediction, because no cost has been reported for the request. */
+      unbilled_usd: z.number().optional(),
+      /** The reported cost of the other routed calls. It is not part of `chosen_usd`. */
+      uncompared_usd: z.number().optional(),
+      /** What was spent above the ceiling, summed over the days of the period. */
+      excess_usd: z.number().optional(),
+    })
+    .nullable(),
+  /** The spending ceiling, as a multiple of the default model's cost, or null if there is none. */
+  max_cost_ratio: z.number().nullable().optional(),
   /** Null until the node has scores. */
   quality: qualitySchema.nullable(),
   /** What routing would have done. It is present only if the node runs a preview. */

@@ -1,5 +1,6 @@
 /** Totals over a set of routing decisions. They contain no text and no caller or conversation ids. */
 import { addNumbers, createGainTotals, type GainTotals } from './gain-totals';
+import { SPENDING_COUNTERS } from './spending-totals';
 
 /** The estimates for one candidate at the time of a decision. */
 export interface CandidateEstimate {
@@ -14,9 +15,7 @@ interface ModelTotals {
 
 const COUNTERS = [
   'withDefault',
-  'costRequests',
-  'chosenUsd',
-  'defaultUsd',
+  ...SPENDING_COUNTERS,
   'qualityRequests',
   'defaultQuality',
   'scoresRequested',
@@ -54,12 +53,6 @@ export function addDecision(totals: UsageTotals, chosen: CandidateEstimate, base
   useModel(totals, chosen.model, MAX_MODELS).requests += 1;
   if (!baseline) return;
   totals.withDefault += 1;
-  // An unknown value is never counted as zero, so a request is compared only if both models have the value.
-  if (isNumber(chosen.expected_cost_usd) && isNumber(baseline.expected_cost_usd)) {
-    totals.costRequests += 1;
-    totals.chosenUsd += chosen.expected_cost_usd;
-    totals.defaultUsd += baseline.expected_cost_usd;
-  }
   if (!isNumber(baseline.expected_quality)) return;
   totals.qualityRequests += 1;
   totals.defaultQuality += baseline.expected_quality;

@@ -2,6 +2,7 @@
 import { createHmac, createSecretKey } from 'node:crypto';
 import {
   type OutageFailures,
+  type ParsedRequest,
   type Priors,
   type RouteAnswer,
   type RoutingDecision,
@@ -15,6 +16,7 @@ import { type Node } from '../node';
 import { aliasedKey } from '../aliases';
 import { type ObservationStore } from '../observations/observation-service';
 import { type RequesterHash, requesterHash } from '../store/row-seal';
+import { checkCeiling, checkExcess } from './ceiling-warnings';
 import { type RoutingFeedback } from './feedback';
 import { RankingCoverage } from './ranking-coverage';
 import { RankingIds } from '../store/ranking-ids';
@@ -36,14 +38,13 @@ export class RoutingService {
   private pendingRemovals: OutageFailures[] = [];
 
   constructor(
-    private readonly node: Pick<Node, 'config' | 'aliases' | 'log' | 'now' | 'random' | 'context'>,
+    private readonly node: Pick<Node, 'config' | 'aliases' | 'log' | 'now' | 'random' | 'context' | 'warnings'>,
     private readonly priors: Pick<PriorCache, 'current' | 'forTrial' | 'findPriors' | 'changed' | 'callers'>,
     private readonly store: Pick<
       ObservationStore,
       'addEligible' | 'removeOutageFailures' | 'loadUsage' | 'saveUsage' | 'loadCosts' | 'saveCosts'
     >,
   ) {
-    this.usage = new UsageService(store, node.now, node.log);
     this.coverage = new RankingCoverage(node.now);
     this.rankingIds = new RankingIds(node.context.identity.secretKey);
     this.hashCaller = requesterHash(node.context.identity.secretKey);
@@ -62,6 +63,8 @@ export class RoutingService {
       maxCostRatio: node.config.maxCostRatio,
       onOutageFailures: (failures) => this.scheduleRemoval(failures),
     });
+    this.usage = new UsageService(store, node.now, node.log, this.pipeline.ceiling);
+    if (this.pipeline.ceiling) node.warnings.watch(() => checkExcess(this.usage.report('day')));
   }
 
   async route(request: Parameters<RoutingPipeline['route']>[0]): Promise<RouteAnswer & { ranking_id?: string }> {
@@ -77,7 +80,8 @@ export class RoutingService {
     const context = { priors, nowMs, random: drawUniform, forecasts: quote.forecasts, defaultCost: quote.defaultCost };
     const { answer, isEligible, trialCoin, draw } = this.pipeline.decide(request, context, this.priors.forTrial);
     if (request.taken !== undefined) return answer;
-    this.usage.addDecision(answer, request.default_model);
+    this.usage.addDecision(answer, request.default_model, quote.defaultCost?.warmUsd);
+    this.warnAboutCeiling(request);
     const comparison = draw || isEligible ? this.usage.addComparable(draw) : undefined;
     this.coverage.addRanking();
     // This call fails only if the store has stopped, and then the node exits anyway.
@@ -99,7 +103,10 @@ export class RoutingService {
     );
     this.pipeline.record(keyed, { priors: current?.index ?? NO_PRIORS, nowMs }, findCallerPriors);
     for (const answer of answers) this.pipeline.recordAnswer(answer, nowMs);
-    for (const call of calls) this.bills.settle(call, nowMs);
+    for (const call of calls) {
+      const bill = this.bills.settle(call, nowMs);
+      if (bill) this.usage.addBill(bill);
+    }
     this.usage.addScores(scores);
     this.coverage.addReports(reports);
   }
@@ -114,6 +121,12 @@ export class RoutingService {
 
   listDecisions(limit: number): RoutingDecision[] {
     return this.pipeline.listDecisions(limit);
+  }
+
+  private warnAboutCeiling(request: ParsedRequest): void {
+    const { maxCostRatio, scoredShare } = this.node.config;
+    const warning = maxCostRatio && checkCeiling(request, maxCostRatio, scoredShare);
+    if (warning) this.node.warnings.raise(warning);
   }
 
   private findCurrentPriors(caller: string | undefined): Priors | undefined {

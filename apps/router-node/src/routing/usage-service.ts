@@ -1,7 +1,21 @@
 /** Tracks what routing has cost and whether scores are arriving, and saves the totals regularly. */
 import { pause } from '@secagg/client';
-import { type RouteAnswer, type ScoreStatus, UsageLedger, type UsagePeriod, type UsageReport } from '@secagg/routing';
-import { type ComparedScore, type Comparison, type Draw } from '@secagg/routing/internal';
+import {
+  type RouteAnswer,
+  type ScoreStatus,
+  type StoredUsage,
+  UsageLedger,
+  type UsagePeriod,
+  type UsageReport,
+} from '@secagg/routing';
+import {
+  type Bill,
+  findStoredDebt,
+  type SpendingCeiling,
+  type ComparedScore,
+  type Comparison,
+  type Draw,
+} from '@secagg/routing/internal';
 import { type Logger } from 'pino';
 import { type ObservationStore } from '../observations/observation-service';
 
@@ -17,21 +31,31 @@ const SCORE_ADVICE =
 export class UsageService {
   /** Counters since the node started, for metrics. Models beyond the limit share the empty name. */
   readonly counters = { requests: new Map<string, number>(), scoresRequested: 0, scoresReceived: 0 };
-  private readonly ledger = new UsageLedger();
+  private readonly ledger: UsageLedger;
   private isRestored = false;
 
   constructor(
     private readonly store: Pick<ObservationStore, 'loadUsage' | 'saveUsage'>,
     private readonly now: () => number,
     private readonly log: Logger,
-  ) {}
+    private readonly ceiling?: SpendingCeiling,
+  ) {
+    this.ledger = new UsageLedger(ceiling?.ratio);
+  }
 
-  addDecision(answer: RouteAnswer, defaultModel: string | undefined): void {
-    this.ledger.addDecision(answer, defaultModel, this.now());
+  addDecision(answer: RouteAnswer, defaultModel: string | undefined, defaultUsd?: number | null): void {
+    this.ledger.addDecision(answer, defaultModel, this.now(), defaultUsd);
+    this.recordDebt();
     const { requests } = this.counters;
     const model = requests.has(answer.best) || requests.size < MAX_COUNTED_MODELS ? answer.best : '';
     requests.set(model, (requests.get(model) ?? 0) + 1);
     if (answer.score_requested === true) this.counters.scoresRequested += 1;
+  }
+
+  addBill(bill: Bill): void {
+    this.ledger.addBill(bill, this.now());
+    this.ceiling?.settle(bill, this.now());
+    this.recordDebt();
   }
 
   addComparable(draw: Draw | undefined): Comparison | undefined {
@@ -66,11 +90,21 @@ export class UsageService {
     } while (!signal.aborted);
   }
 
+  private recordDebt(): void {
+    if (this.ceiling) this.ledger.setDebt(Math.max(0, -this.ceiling.credit), this.now());
+  }
+
+  private restore(stored: readonly StoredUsage[]): void {
+    this.ledger.restore(stored);
+    const debt = findStoredDebt(stored);
+    if (debt) this.ceiling?.restoreDebt(debt.usd, debt.atMs);
+    this.isRestored = true;
+  }
+
   private async synchronize(): Promise<void> {
     try {
       // Saving before restoring would overwrite the stored totals of the current hour.
-      if (!this.isRestored) this.ledger.restore(await this.store.loadUsage());
-      this.isRestored = true;
+      if (!this.isRestored) this.restore(await this.store.loadUsage());
       await this.ledger.save((hours) => this.store.saveUsage(hours));
     } catch (error) {
       this.log.warn({ error }, 'failed to load or save the routing usage totals; retrying later');

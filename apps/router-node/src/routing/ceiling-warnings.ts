@@ -1,0 +1,53 @@
+/** Explains why the spending ceiling does not work as the operator expects (docs/spending.md). */
+import { type ParsedRequest, type UsageReport } from '@secagg/routing';
+import { limitScoredShare } from '@secagg/routing/internal';
+import { type Warning } from '../warnings';
+
+/** The ceiling's promise covers a day with this many requests, and has this tolerance. */
+const MIN_REQUESTS = 1000;
+const TOLERANCE = 0.05;
+
+/** Checks whether the ceiling can be applied to a request as usual. */
+export function checkCeiling(request: ParsedRequest, maxCostRatio: number, scoredShare: number): Warning | undefined {
+  const { default_model: model, prices = {} } = request;
+  if (model === undefined)
+    return {
+      code: 'ceiling_without_default',
+      detail: 'the spending ceiling does not apply to requests that name no default model',
+      action: 'send default_model in ranking requests, or remove maxCostRatio',
+    };
+  if (!Object.hasOwn(prices, model))
+    return {
+      code: 'ceiling_default_unpriced',
+      detail:
+        `the default model ${model} has no list price, so the spending ceiling cannot limit the models that have ` +
+        'none either, and treats the default model as free until reports show its cost',
+      action: "set the models' prices in the gateway, or remove maxCostRatio",
+    };
+  if (prices[model].input_usd_per_token + prices[model].output_usd_per_token === 0)
+    return {
+      code: 'ceiling_default_free',
+      detail: `the default model ${model} is free, so the spending ceiling allows only free models and a free judge`,
+      action: 'give the model the price that it costs you to run, or remove maxCostRatio',
+    };
+  if (limitScoredShare(request, maxCostRatio, scoredShare) < scoredShare / 2)
+    return {
+      code: 'ceiling_limits_scores',
+      detail: `the judge is expensive compared with ${model}, so the spending ceiling allows under half of the scores`,
+      action: 'use a cheaper judge, or raise maxCostRatio',
+    };
+  return undefined;
+}
+
+/** @param day the report of the last 24 hours */
+export function checkExcess({ cost, max_cost_ratio: ratio }: UsageReport): Warning[] {
+  const excessUsd = cost?.excess_usd ?? 0;
+  if (!cost || !ratio || cost.requests < MIN_REQUESTS || excessUsd <= TOLERANCE * ratio * cost.default_usd) return [];
+  return [
+    {
+      code: 'ceiling_exceeded',
+      detail: `routing spent USD ${Number(excessUsd.toPrecision(3))} more than the spending ceiling in the last 24 hours`,
+      action: 'check whether the default model was down or ineligible, and whether a candidate is cheap enough',
+    },
+  ];
+}
