@@ -222,6 +222,12 @@ const settings = z.strictObject({
     .max(1)
     .default(SCORED_SHARE)
     .describe('Share of ranking requests with `can_score` whose answer the gateway is asked to score.'),
+  preview: z
+    .boolean()
+    .default(false)
+    .describe(
+      'Leaves every request that is not scored on its default model, and reports what routing would gain and cost.',
+    ),
   fleetAdvice: fleetAdviceSchema
     .default('follow')
     .describe(

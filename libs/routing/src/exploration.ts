@@ -2,10 +2,11 @@
  * Chooses the model of a scored request from an explicit table of probabilities. The savings report divides by these
  * probabilities, so nothing may override a draw.
  */
+import { type Random } from '@secagg/priors';
 import { type RouteEntry } from './schemas';
 import { type Prospect } from './scoring';
 import { type Candidate, type Selection } from './selection';
-import { computeWinProbabilities, TRIAL_FRACTION } from './trial';
+import { computeWinProbabilities, drawIndex, TRIAL_FRACTION } from './trial';
 
 /** The routed model and the default model each get at least this share, because the savings report compares them. */
 const MIN_COMPARED_SHARE = 0.2;
@@ -24,39 +25,63 @@ export interface Draw {
   /** The probability that the request was scored. */
   readonly scoredShare: number;
   /** True if the request would have received the default model instead of the routed model. */
-  readonly isPreview?: boolean;
+  readonly isPreview: boolean;
   /** Returns the model that routing would choose if costs counted this many times as much. */
-  readonly findRouted?: (costWeight: number) => number;
+  readonly findRouted: (costWeight: number) => number;
+}
+
+interface DrawRules {
+  readonly routed: string;
+  /** The default model, if the node's own exploration may draw it. */
+  readonly baseline: string | undefined;
+  /** Returns true if the model is healthy and affordable. */
+  readonly isOpen: (model: string) => boolean;
+  /** Defined if the request is eligible for the trial. */
+  readonly trialTable: readonly number[] | undefined;
+  /** Defined if the request is in the trial. */
+  readonly trialModel: string | undefined;
+}
+
+/** Draws a model unless the trial has drawn one. In both cases, the probabilities are those of the mixture. */
+export function drawModel(
+  prospects: readonly Prospect[],
+  { isOpen, trialTable, trialModel, ...rules }: DrawRules,
+  random: Random,
+): Pick<Draw, 'options' | 'probabilities' | 'drawn' | 'routed' | 'baseline'> {
+  const options = prospects.map(({ entry }) => entry);
+  const locate = (name: string | undefined): number => options.findIndex(({ model }) => model === name);
+  const [routed, baseline] = [locate(rules.routed), locate(rules.baseline)];
+  const open = options.map(({ model }) => isOpen(model));
+  const own = tabulateExploration(prospects, open, baseline < 0 ? [] : [routed, baseline]);
+  const probabilities = trialTable?.map((share, i) => TRIAL_FRACTION * share + (1 - TRIAL_FRACTION) * own[i]) ?? own;
+  const drawn = trialModel === undefined ? drawIndex(own, random) : locate(trialModel);
+  return { options, probabilities, drawn, routed, baseline };
 }
 
 /**
  * Returns the probability with which the node's own exploration draws each candidate: Thompson sampling among the
- * healthy candidates, with a minimum for the compared candidates.
- * @param isHealthy also false for a candidate that the spending ceiling cannot afford
- * @param compared the positions of the routed model and of the default model, if the default model is healthy
+ * open candidates, with a minimum for the compared candidates.
+ * @param isOpen also false for a candidate that the spending ceiling cannot afford
+ * @param compared the positions of the routed model and of the default model
  */
-export function tabulateExploration(
+function tabulateExploration(
   prospects: readonly Prospect[],
-  isHealthy: readonly boolean[],
+  isOpen: readonly boolean[],
   compared: readonly number[],
 ): number[] {
-  const healthy = prospects.filter((_, i) => isHealthy[i]);
+  const open = prospects.filter((_, i) => isOpen[i]);
   const wins = computeWinProbabilities(
-    healthy.map(({ mean }) => mean),
-    healthy.map(({ sd }) => sd),
+    open.map(({ mean }) => mean),
+    open.map(({ sd }) => sd),
   );
   let next = 0;
-  const table = prospects.map((_, i) => (isHealthy[i] ? wins[next++] : 0));
+  const table = prospects.map((_, i) => (isOpen[i] ? wins[next++] : 0));
   const reserved = table.map((_, i) => (compared.includes(i) ? MIN_COMPARED_SHARE : 0));
   // Each candidate retains the same fraction of what it has above its minimum.
   const surplus = table.map((share, i) => Math.max(0, share - reserved[i]));
   const scale = (1 - sum(reserved)) / sum(surplus);
   return surplus.map((share, i) => reserved[i] + scale * share);
 }
-
-/** Returns the probabilities of a scored request before the coin assigns it to the trial or to the node. */
-export const mixTables = (own: readonly number[], trial: readonly number[] | undefined): readonly number[] =>
-  trial?.map((share, i) => TRIAL_FRACTION * share + (1 - TRIAL_FRACTION) * own[i]) ?? own;
 
 /** Puts a model first, whatever its health. The reason is the same for the trial and for the node's own exploration. */
 export function moveToFront(selection: Selection, model: string): Selection {

@@ -65,7 +65,7 @@ export function addNumbers(into: object, from: object): void {
 export function addDraw(totals: GainTotals, draw: Draw, hour: number): Comparison {
   const { options, probabilities, drawn, baseline, scoredShare } = draw;
   const beliefs = options.map(({ expected_quality: quality }) => quality ?? ASSUMED_QUALITY);
-  const costs = options.map(({ expected_cost_usd: usd }) => usd);
+  const costs = options.map((option) => option.expected_conversation_cost_usd ?? option.expected_cost_usd);
   const defaultUsd = costs[baseline];
   totals.sampled += 1 / scoredShare;
   totals.defaultQuality += beliefs[baseline] / scoredShare;
@@ -83,9 +83,7 @@ export function addDraw(totals: GainTotals, draw: Draw, hour: number): Compariso
     policy.moved -= shifts[baseline] / scoredShare;
     return shifts[drawn] / (probabilities[drawn] * scoredShare);
   };
-  FORECAST_COST_WEIGHTS.forEach((weight, i) =>
-    addPolicy(totals.alternatives[i], draw.findRouted?.(weight) ?? draw.routed),
-  );
+  FORECAST_COST_WEIGHTS.forEach((weight, i) => addPolicy(totals.alternatives[i], draw.findRouted(weight)));
   return {
     hour,
     belief: beliefs[drawn],

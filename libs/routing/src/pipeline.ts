@@ -6,7 +6,7 @@ import { matchCandidateNames } from './candidate-names';
 import { SpendingCeiling } from './ceiling';
 import { type CandidateCost, estimateListCosts, type Forecast } from './cost';
 import { DecisionLog, listCompared, MAX_DECISIONS } from './decision-log';
-import { type Draw, mixTables, moveToFront, tabulateExploration } from './exploration';
+import { type Draw, drawModel, moveToFront } from './exploration';
 import { chooseHome } from './detour';
 import { HealthTracker, type Priors } from './health';
 import { type CallOutcome, type OutageFailures } from './outcomes';
@@ -23,7 +23,7 @@ import {
 } from './schemas';
 import { scoreCandidates, type ScoredCandidates } from './scoring';
 import { type Candidate, selectCandidate } from './selection';
-import { drawIndex, drawTrial } from './trial';
+import { drawTrial } from './trial';
 
 /** The default share of requests with `can_score` whose answer the gateway is asked to score. */
 export const SCORED_SHARE = 0.05;
@@ -45,6 +45,8 @@ export interface RoutingOptions {
   readonly fleetAdvice?: FleetAdvice;
   /** Limits the predicted spending to this multiple of the default model's cost. By default there is no limit. */
   readonly maxCostRatio?: number | undefined;
+  /** If true, requests stay on their default model unless they are scored or the default model is unhealthy. */
+  readonly preview?: boolean;
   /** Receives failures that were caused by an outage, so that you can remove them from your local statistics. */
   readonly onOutageFailures?: (failures: OutageFailures[]) => void;
 }
@@ -69,7 +71,9 @@ export interface Decision {
   readonly isEligible: boolean;
   /** The secret coin of a trial request, which is uniform in [0, 1) over all eligible requests. Otherwise undefined. */
   readonly trialCoin: number | undefined;
-  /** Defined if the request is scored, and could have been drawn for both the routed model and the default model. */
+  /** True if the request could have been drawn for both the routed model and the default model, had it been scored. */
+  readonly isComparable: boolean;
+  /** Defined if the request is comparable and scored. */
   readonly draw: Draw | undefined;
 }
 
@@ -97,6 +101,7 @@ export class RoutingPipeline {
   private readonly decisions = new DecisionLog();
   private readonly hash: KeyedHash;
   private readonly scoredShare: number;
+  private readonly isPreview: boolean;
   private readonly fleetAdvice: FleetAdvice | undefined;
   private readonly resolveModel: (candidate: string) => string;
 
@@ -104,6 +109,7 @@ export class RoutingPipeline {
     const { affinityTtlHours = DEFAULT_AFFINITY_TTL_HOURS, affinityEntries = DEFAULT_AFFINITY_ENTRIES } = options;
     this.hash = options.hash;
     this.scoredShare = options.scoredShare ?? SCORED_SHARE;
+    this.isPreview = options.preview ?? false;
     this.fleetAdvice = options.fleetAdvice;
     this.ceiling = options.maxCostRatio === undefined ? undefined : new SpendingCeiling(options.maxCostRatio);
     this.resolveModel = options.resolveModel ?? ((model) => model);
@@ -140,39 +146,50 @@ export class RoutingPipeline {
     const scored = this.score(request, retries.findPrior, context);
     const preferred = scored.ranking.map((entry) => this.checkHealth(entry, caller, nowMs));
     const budget = this.openBudget(request, scored, context);
-    const candidates = budget?.arrange(preferred) ?? preferred;
+    const affordable = budget?.arrange(preferred) ?? preferred;
+    const baseline = affordable.find(({ entry }) => entry.model === request.default_model);
+    const held = this.isPreview && !shadow ? baseline : undefined;
+    const candidates = held ? [held, ...affordable.filter((candidate) => candidate !== held)] : affordable;
     const lookup = conversation && this.affinity.lookUp(request.caller, conversation, nowMs, task);
     const current = this.findCandidate(candidates, lookup?.model);
-    const isTooCostly = current && budget?.allows(current.entry.model, 'continue') === false && lookup?.isMovable();
+    const isTooCostly =
+      current && current !== held && budget?.allows(current.entry.model, 'continue') === false && lookup?.isMovable();
     const mayProbe = !shadow && trialModel === undefined;
+    const mayLeave = !held || isScored;
     const way = lookup?.wayBack;
     const home = way && chooseHome(way, this.findCandidate(candidates, way.home), current, request.input_tokens);
     const routed = selectCandidate(candidates, {
       current: isTooCostly ? undefined : current,
-      home: home?.isAffordable ? home : undefined,
-      claimRetry: () => (mayProbe ? this.claimRetry(request, caller, candidates, retries, context) : undefined),
-      claimProbe: (breaker) => mayProbe && breaker.claimProbe(caller, nowMs),
-      isDefault: scored.isDefault && candidates[0] === preferred[0],
+      home: home?.isAffordable || home === held ? home : undefined,
+      claimRetry: () =>
+        mayProbe && mayLeave ? this.claimRetry(request, caller, candidates, retries, context) : undefined,
+      claimProbe: (breaker) => mayProbe && (mayLeave || breaker === held.breaker) && breaker.claimProbe(caller, nowMs),
+      isDefault: held !== undefined || (scored.isDefault && candidates[0] === preferred[0]),
     });
     const isNew = lookup?.model === undefined && !isContinuation(conversation);
-    const mayExplore = isScored && isNew && (routed.reason === 'ranked' || routed.reason === 'default');
-    const prospects = mayExplore ? scored.listProspects?.() : undefined;
-    let [explored, draw]: [string | undefined, Draw | undefined] = [trialModel, undefined];
-    if (prospects) {
-      const options = prospects.map(({ entry }) => entry);
-      const first = options.indexOf(routed.order[0].entry);
-      const isOpen = options.map(
-        ({ model }, i) =>
-          i === first ||
-          (!candidates.find(({ entry }) => entry.model === model)?.breaker &&
-            budget?.allows(model, model === request.default_model ? 'continue' : 'explore') !== false),
-      );
-      const baseline = options.findIndex(({ model }, i) => model === request.default_model && isOpen[i]);
-      const ownTable = tabulateExploration(prospects, isOpen, baseline < 0 ? [] : [first, baseline]);
-      explored ??= options[drawIndex(ownTable, random)].model;
-      const [probabilities, drawn] = [mixTables(ownTable, trialTable), request.candidates.indexOf(explored)];
-      if (baseline >= 0) draw = { options, probabilities, drawn, routed: first, baseline, scoredShare };
-    }
+    const mayExplore = isNew && scored.listProspects && (routed.reason === 'ranked' || routed.reason === 'default');
+    const usual = affordable.find(({ breaker }) => !breaker) ?? affordable[0];
+    const isOpen = (model: string): boolean => {
+      const candidate = candidates.find(({ entry }) => entry.model === model) as Candidate;
+      if (candidate.breaker) return false;
+      if (candidate === usual || candidate === held) return true;
+      return budget?.allows(model, candidate === baseline ? 'continue' : 'explore') !== false;
+    };
+    const isComparable = Boolean(
+      mayExplore && request.can_score && !shadow && baseline && isOpen(baseline.entry.model),
+    );
+    const compared = { routed: usual.entry.model, baseline: isComparable ? request.default_model : undefined };
+    const table =
+      isScored && mayExplore
+        ? drawModel(scored.listProspects(), { ...compared, isOpen, trialTable, trialModel }, random)
+        : undefined;
+    const explored = table ? request.candidates[table.drawn] : trialModel;
+    const findRouted = (costWeight: number): number => {
+      const { ranking } = this.score(request, retries.findPrior, context, costWeight);
+      const first = ranking.find((entry) => !this.checkHealth(entry, caller, nowMs).breaker) ?? ranking[0];
+      return request.candidates.indexOf(first.model);
+    };
+    const draw = table && isComparable ? { ...table, scoredShare, isPreview: this.isPreview, findRouted } : undefined;
     const { order, reason } = explored === undefined ? routed : moveToFront(routed, explored);
 
     // `scoreCandidates` created these entries for this request, so modifying them is safe. Copying them is much slower.
@@ -186,7 +203,10 @@ export class RoutingPipeline {
     if (!shadow && !isDetour && isTooCostly && order[0] !== current) lookup?.relocate(best);
     else if (!shadow && !isDetour)
       lookup?.bind(best, { model: candidates[0].entry.model, isHealthy: !candidates[0].breaker });
-    if (!shadow) budget?.book(best, reason === 'ranked' || reason === 'default' ? preferred : [], order[0] === current);
+    // A preview charges the ceiling as if it were routing, so that it shows what routing would do under that ceiling.
+    const booked = order[0] === held && explored === undefined ? usual.entry.model : best;
+    if (!shadow)
+      budget?.book(booked, reason === 'ranked' || reason === 'default' ? preferred : [], order[0] === current);
     if (!shadow) retries.noteChosen(best, caller);
     if (!shadow && !order[0].breaker) this.health.useCircuit(this.resolveModel(best)).noteChosen(nowMs);
     this.decisions.add(
@@ -211,7 +231,7 @@ export class RoutingPipeline {
       fallbacks,
       ...(shadow && { agrees: taken === best }),
     };
-    return { answer, isEligible, trialCoin, draw };
+    return { answer, isEligible, trialCoin, isComparable, draw };
   }
 
   /**
@@ -248,8 +268,13 @@ export class RoutingPipeline {
     return this.decisions.list(limit);
   }
 
-  private score(request: ParsedRequest, findPrior: FindPrior, { random, forecasts }: RoutingContext): ScoredCandidates {
-    return scoreCandidates(request, findPrior, random, this.fleetAdvice, forecasts, this.ceiling?.costWeight);
+  private score(
+    request: ParsedRequest,
+    findPrior: FindPrior,
+    { random, forecasts }: RoutingContext,
+    costWeight = this.ceiling?.costWeight,
+  ): ScoredCandidates {
+    return scoreCandidates(request, findPrior, random, this.fleetAdvice, forecasts, costWeight);
   }
 
   /** Returns undefined if there is no ceiling, or no default model to compare with. */

@@ -61,10 +61,11 @@ export class RoutingService {
       scoredShare: node.config.scoredShare,
       fleetAdvice: node.config.fleetAdvice,
       maxCostRatio: node.config.maxCostRatio,
+      preview: node.config.preview,
       onOutageFailures: (failures) => this.scheduleRemoval(failures),
     });
     this.usage = new UsageService(store, node.now, node.log, this.pipeline.ceiling);
-    if (this.pipeline.ceiling) node.warnings.watch(() => checkExcess(this.usage.report('day')));
+    if (this.pipeline.ceiling && !node.config.preview) node.warnings.watch(() => checkExcess(this.usage.report('day')));
   }
 
   async route(request: Parameters<RoutingPipeline['route']>[0]): Promise<RouteAnswer & { ranking_id?: string }> {
@@ -78,11 +79,15 @@ export class RoutingService {
     const nowMs = now();
     const quote = this.bills.quote(request, (model) => priors.get(joinKey(aliases.model(model), request.task)), nowMs);
     const context = { priors, nowMs, random: drawUniform, forecasts: quote.forecasts, defaultCost: quote.defaultCost };
-    const { answer, isEligible, trialCoin, draw } = this.pipeline.decide(request, context, this.priors.forTrial);
+    const { answer, isEligible, trialCoin, isComparable, draw } = this.pipeline.decide(
+      request,
+      context,
+      this.priors.forTrial,
+    );
     if (request.taken !== undefined) return answer;
     this.usage.addDecision(answer, request.default_model, quote.defaultCost?.warmUsd);
     this.warnAboutCeiling(request);
-    const comparison = draw || isEligible ? this.usage.addComparable(draw) : undefined;
+    const comparison = isComparable ? this.usage.addComparable(draw) : undefined;
     this.coverage.addRanking();
     // This call fails only if the store has stopped, and then the node exits anyway.
     if (isEligible) this.store.addEligible().catch(() => undefined);

@@ -1,0 +1,89 @@
+/** Measures how well one node's savings report estimates the true gain of its routing (docs/savings.md). */
+import { routeRequestSchema, RoutingPipeline, UsageLedger, type UsageReport } from '@secagg/routing';
+import { computePublishedPriors } from '@secagg/routing/internal';
+import { BatchBuilder } from '@secagg/sandbox/quality/request-batch';
+import { Knowledge, PRIOR_OPTIONS } from '@secagg/sandbox/quality/study-router';
+import { type Workload } from '@secagg/sandbox/quality/workload';
+import { hashSeed, type Uniform, uniform } from '@secagg/sandbox/random';
+
+const START_MS = Date.UTC(2026, 0, 1);
+const PERIOD_MS = 6 * 3_600_000;
+const EQUAL_QUALITY = 0.75;
+/** The default model loses fewer of its scores than the others, which would bias a plain average of the scores. */
+const LOST_SCORES = { baseline: 0.02, others: 0.1 };
+
+export interface ReportSettings {
+  readonly defaultModel: string;
+  readonly rounds: number;
+  readonly requests: number;
+  readonly scored: number;
+  readonly maxCostRatio?: number | undefined;
+  readonly preview?: boolean;
+}
+
+/** Returns the workload with the same prices and lengths, but with models that are equally good. */
+export const makeEqual = (workload: Workload): Workload => ({
+  ...workload,
+  traffic: workload.traffic.map((prompt) => ({ ...prompt, correct: prompt.correct.map(() => EQUAL_QUALITY) })),
+});
+
+/** Routes every request through the node's pipeline and ledger. The trial runs as it does before the first round. */
+export function runNode(
+  { models, traffic }: Workload,
+  settings: ReportSettings,
+  random: Uniform,
+): { report: UsageReport; trueGain: number } {
+  const { defaultModel, rounds, requests, scored: scoredShare, maxCostRatio, preview } = settings;
+  const candidates = models.map(({ name }) => name);
+  const prices = Object.fromEntries(models.map(({ name, price }) => [name, price]));
+  const request = routeRequestSchema.parse({
+    task: 'general',
+    candidates,
+    prices,
+    default_model: defaultModel,
+    can_score: true,
+  });
+  const pipeline = new RoutingPipeline({ hash: (text) => text, scoredShare, maxCostRatio, preview });
+  const [ledger, knowledge] = [new UsageLedger(), new Knowledge()];
+  const published = computePublishedPriors([], PRIOR_OPTIONS);
+  const baseline = candidates.indexOf(defaultModel);
+  let [nowMs, gain] = [START_MS, 0];
+  for (let period = 0; period < rounds; period++) {
+    const [priors, batch] = [knowledge.computePriors(nowMs), new BatchBuilder(models)];
+    for (let i = 0; i < requests; i++) {
+      nowMs += PERIOD_MS / requests;
+      const prompt = traffic[Math.floor(random() * traffic.length)];
+      Object.assign(request, { task: prompt.task, input_tokens: prompt.inputTokens });
+      const { answer, isComparable, draw } = pipeline.decide(request, { priors, nowMs, random }, published);
+      const model = candidates.indexOf(answer.best);
+      gain += prompt.correct[model] - prompt.correct[baseline];
+      ledger.addDecision(answer, defaultModel, nowMs);
+      const comparison = isComparable ? ledger.addComparable(draw, nowMs) : undefined;
+      const isScored = answer.score_requested && random() >= LOST_SCORES[model === baseline ? 'baseline' : 'others'];
+      const quality = Number(random() < prompt.correct[model]);
+      if (isScored && comparison) ledger.addComparedScore({ comparison, quality }, nowMs);
+      batch.add(prompt, model, isScored ? quality : 'unscored');
+    }
+    knowledge.addRequests(batch.build(), nowMs - PERIOD_MS / 2);
+  }
+  return { report: ledger.report('month', nowMs, preview), trueGain: gain / (rounds * requests) };
+}
+
+/** All results are in points, except for `coverage`, which is the percentage of intervals that contain the truth. */
+export function measureReport(workload: Workload, settings: ReportSettings, seeds: readonly string[]) {
+  const runs = seeds.map((seed) => {
+    const { report, trueGain } = runNode(workload, settings, uniform(hashSeed(`${seed} report`)));
+    const { chosen = 0, default: baseline = 0, difference_sd: sd = Infinity } = report.quality ?? {};
+    return { trueGain, error: chosen - baseline - trueGain, margin: 2 * sd };
+  });
+  const average = (read: (run: (typeof runs)[number]) => number): number =>
+    (100 * runs.reduce((sum, run) => sum + read(run), 0)) / runs.length;
+  const bias = average(({ error }) => error);
+  return {
+    true_gain: average(({ trueGain }) => trueGain),
+    bias,
+    bias_se: Math.sqrt((100 * average(({ error }) => error ** 2) - bias ** 2) / runs.length),
+    margin: average(({ margin }) => margin),
+    coverage: average(({ error, margin }) => Number(Math.abs(error) <= margin)),
+  };
+}
