@@ -24,7 +24,7 @@ export function routingUsageMetrics(instruments: Instruments) {
   );
   const cost = instruments.gauge(
     'router_routing_cost_usd',
-    'Estimated cost of the requests of the last 24 hours, with the chosen models and with the default model',
+    'Cost of the requests of the last 24 hours: billed with the chosen models and the judge, and estimated with the default model',
     ['choice'],
   );
   const quality = instruments.gauge(
@@ -34,7 +34,7 @@ export function routingUsageMetrics(instruments: Instruments) {
   );
   const difference = instruments.gauge(
     'router_routing_quality_difference',
-    'Estimated quality of the chosen models minus that of the default model: the mean, and two standard deviations lower and upper',
+    'Estimated quality of the chosen models minus that of the default model: the mean, and the lower and upper ends of its 95% interval',
     ['estimate'],
   );
   return {

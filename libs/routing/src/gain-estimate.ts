@@ -79,10 +79,17 @@ const forecastCostRatio = (totals: GainTotals, policy: Policy, servedRatio: numb
 /** Forecasts the gain under the ceilings that would change routing, lowest first, and then without a ceiling. */
 function forecastCeilings(totals: GainTotals, servedRatio: number): Forecast[] {
   if (!isMeasured(totals, totals.routed)) return [];
-  const points = totals.alternatives.map((policy) => ({
+  const routed = totals.alternatives.map((policy) => ({
     ratio: forecastCostRatio(totals, policy, servedRatio),
+    isBelievedWorse: policy.believedGain < 0,
     ...estimateGain(totals, totals.routed, policy),
   }));
+  // Under a ceiling near 1, a node explores less and stays on the default model, instead of moving to worse models.
+  const kept = routed.filter(({ ratio, isBelievedWorse }, i) => i === 0 || ratio < 1 || !isBelievedWorse);
+  const needsDefault = kept.every(({ ratio, isBelievedWorse }) => ratio > 1 || isBelievedWorse) && kept[0].ratio > 1;
+  const points = needsDefault
+    ? [...kept.filter(({ ratio }) => ratio > 1), { ratio: 1, gain: 0, sd: 0 }, ...kept.filter(({ ratio }) => ratio < 1)]
+    : kept;
   const limited = FORECAST_CEILINGS.flatMap((ceiling) => {
     const cheaper = points.findIndex(({ ratio }) => ratio <= ceiling);
     if (cheaper <= 0) return [];

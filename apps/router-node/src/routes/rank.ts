@@ -73,12 +73,12 @@ export const getRankDecisions = ({ routing }: Pick<Router, 'routing'>): Operatio
     handle: async ({ query: { limit } }) => jsonReply({ decisions: routing.listDecisions(limit) }),
   });
 
-export const getRankUsage = ({ routing }: Pick<Router, 'routing'>): Operation =>
+export const getRankUsage = ({ routing, config }: Pick<Router, 'routing' | 'config'>): Operation =>
   defineOperation({
     id: 'get-rank-usage',
     path: '/v1/rank/usage',
-    summary: 'Reports where requests were routed, and their estimated cost and quality compared with the default model',
+    summary: 'Reports where requests were routed, and their cost and estimated quality compared with the default model',
     query: { period: usagePeriodSchema.default('day').describe('the last 24 hours, 7 days or 30 days') },
     replies: { 200: describeReply(json(usageReportSchema), 'The totals, and the requests by model and interval') },
-    handle: async ({ query: { period } }) => jsonReply(routing.usage.report(period)),
+    handle: async ({ query: { period } }) => jsonReply(routing.usage.report(period, config.preview)),
   });

@@ -71,8 +71,8 @@ export class UsageService {
     this.counters.scoresReceived += count;
   }
 
-  report(period: UsagePeriod): UsageReport {
-    return this.ledger.report(period, this.now());
+  report(period: UsagePeriod, isPreview = false): UsageReport {
+    return this.ledger.report(period, this.now(), isPreview);
   }
 
   getScoreStatus(): ScoreStatus {

@@ -32,8 +32,8 @@ describe('a longer run', () => {
   });
 
   it('forecasts what a lower ceiling would buy', () => {
-    const { gain = NaN, gain_sd: sd = 0 } = free.report.forecasts?.find(({ cost_ratio: ratio }) => ratio === 4) ?? {};
-    expect(Math.abs(gain - limited.trueGain)).toBeLessThan(2 * sd);
+    const { gain = NaN } = free.report.forecasts?.find(({ cost_ratio: ratio }) => ratio === 4) ?? {};
+    expect(Math.abs(gain - limited.trueGain)).toBeLessThan(0.05);
     expect(gain).toBeLessThan(free.report.forecasts?.at(-1)?.gain ?? NaN);
   });
 });
