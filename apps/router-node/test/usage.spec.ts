@@ -1,6 +1,7 @@
 /** Tests the savings report, the score status and their metrics on a real node. */
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { usageReportSchema } from '@secagg/routing';
 import { eventually } from '@secagg/sandbox/wait';
 import { useTestNode } from './support/running-node';
 
@@ -56,6 +57,31 @@ describe('after scores show that a cheap model is better', () => {
       decisions: [{ compared: [{ model: 'cheap-model' }, { model: 'costly-model', expected_cost_usd: 0.01 }] }],
     });
   });
+});
+
+it('estimates a previewed gain from scores that arrive after a restart', async () => {
+  const restart = async () => {
+    await node.stop();
+    await node.start({ SECAGG_PREVIEW: 'true', SECAGG_SCORED_SHARE: '1' });
+  };
+  await restart();
+  const rows = [];
+  for (let i = 0; i < 200; i++) {
+    const { best: model, ranking_id } = (await post('/v1/rank', { ...request, can_score: true })).json ?? {};
+    rows.push({ ...observation, id: `request-${i}`, model, ranking_id });
+  }
+  await post('/v1/observations', rows);
+  await restart();
+  const scores = rows.map(({ id, model }) => ({ id, quality: model === 'cheap-model' ? 0.9 : 0.6 }));
+  for (let i = 0; i < 2; i++) await post('/v1/scores', scores);
+  await eventually('the stored totals are loaded', async () => (await get('/v1/rank/usage')).requests === 200);
+  const share = rows.filter(({ model }) => model === 'cheap-model').length / rows.length;
+  const { quality, preview } = usageReportSchema.parse(await get('/v1/rank/usage'));
+  expect(quality).toMatchObject({ requests: 200, scores: 200, measured: true, default: expect.closeTo(0.6, 3) });
+  expect(Math.abs((quality?.chosen ?? NaN) - 0.6 - 0.3 * share)).toBeLessThan(0.06);
+  expect(preview?.quality?.measured).toBe(true);
+  const { text } = await node.call('GET', '/metrics');
+  expect(text).toContain(`router_routing_quality{choice="chosen"} ${quality?.chosen}\n`);
 });
 
 it('retains the totals across a restart', async () => {

@@ -4,10 +4,22 @@ import { renderSvg } from '../plot';
 import { publish, table } from '../publish';
 import { type QualityOptions } from './options';
 import { readWorkload } from './read-workload';
+import { checkReport } from './report-study';
 import { type QualityReport, runStudy } from './study';
 
 export const runQuality = (options: QualityOptions): number =>
-  publish('quality', options, () => runStudy(readWorkload(options), options), formatTable, drawPlot);
+  options.checkReport
+    ? publish(
+        'report',
+        options,
+        () => checkReport(readWorkload(options), options),
+        formatAccuracy,
+        () => '',
+      )
+    : publish('quality', options, () => runStudy(readWorkload(options), options), formatTable, drawPlot);
+
+const formatAccuracy = (result: Record<string, number>): string =>
+  table(Object.keys(result), [Object.values(result).map((value) => value.toFixed(2))]);
 
 const formatTable = ({ policies }: QualityReport): string =>
   table(

@@ -56,6 +56,11 @@ const command = () =>
     .option('--forge <kind>', `replace the scores of every round: ${FORGERY_KINDS}`)
     .option('--harsh <k>', 'routers that judge harshly and use only the three best models', wholeNumber(0, 999), 0)
     .option('--policies <names>', 'policies to simulate, separated by commas', parsePolicies, POLICIES)
+    .option(
+      '--check-report <models>',
+      "measure the accuracy of one node's savings report instead",
+      oneOf('real', 'equal'),
+    )
     .option('--seed <s>', 'seed for traffic, exploration and noise (default: random)')
     .option('--seeds <n>', 'number of runs to average, with consecutive seeds', wholeNumber(1, 1000), 1)
     .option('--json <file>', 'write the results as JSON', outputFile)

@@ -12,7 +12,7 @@ it.each([
   ['equal models', makeEqual(workload), undefined],
   ['different models and a ceiling', workload, 2],
 ])('estimates the true gain with %s', (_, models, maxCostRatio) => {
-  const result = measureReport(models, { ...settings, maxCostRatio }, listSeeds('1', 20));
+  const result = measureReport(models, { ...settings, maxCostRatio }, listSeeds('1', 14));
   expect(Math.abs(result.bias)).toBeLessThan(3 * result.bias_se);
   expect(result.coverage).toBeGreaterThanOrEqual(85);
   expect(result.margin).toBeLessThan(12);

@@ -1,10 +1,14 @@
 /** Measures how well one node's savings report estimates the true gain of its routing (docs/savings.md). */
+import { randomUUID } from 'node:crypto';
 import { routeRequestSchema, RoutingPipeline, UsageLedger, type UsageReport } from '@secagg/routing';
 import { computePublishedPriors } from '@secagg/routing/internal';
 import { BatchBuilder } from '@secagg/sandbox/quality/request-batch';
 import { Knowledge, PRIOR_OPTIONS } from '@secagg/sandbox/quality/study-router';
 import { type Workload } from '@secagg/sandbox/quality/workload';
 import { hashSeed, type Uniform, uniform } from '@secagg/sandbox/random';
+import { type QualityOptions } from './options';
+import { listSeeds } from './seeds';
+import { findDefaultModel } from './study';
 
 const START_MS = Date.UTC(2026, 0, 1);
 const PERIOD_MS = 6 * 3_600_000;
@@ -87,3 +91,10 @@ export function measureReport(workload: Workload, settings: ReportSettings, seed
     coverage: average(({ error, margin }) => Number(Math.abs(error) <= margin)),
   };
 }
+
+export const checkReport = (workload: Workload, options: QualityOptions) =>
+  measureReport(
+    options.checkReport === 'equal' ? makeEqual(workload) : workload,
+    { ...options, defaultModel: findDefaultModel(workload.models, options.defaultModel) },
+    listSeeds(options.seed ?? randomUUID(), options.seeds),
+  );
