@@ -53,7 +53,7 @@ export function drawPanels(title: string, epsilons: readonly number[], panels: r
         ...{ textStyle: { fontSize: 12 }, subtextStyle: { fontSize: 10 } },
       })),
     ],
-    legend: { bottom: 5 },
+    legend: { bottom: 5, itemGap: 14 },
     grid: panels.map((_, i) => ({ ...locate(i, 40), width: CELL.width - 70, height: CELL.height - 95 })),
     xAxis: panels.map((_, gridIndex) => ({
       ...{ gridIndex, data: epsilons.map(String), boundaryGap: false },

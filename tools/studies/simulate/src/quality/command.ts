@@ -38,10 +38,15 @@ const formatMean = (mean: number, error: number | undefined): string =>
 
 /** Plots correctness against cost, on a logarithmic axis. */
 function drawPlot({ models, policies: { local, fleet } }: QualityReport): string {
-  const toPoint = (name: string, { usd_per_1000: usd, correct }: PolicyResult, color: string, isPolicy = true) => ({
-    ...{ name, value: [Math.max(usd, 0.001), correct], symbolSize: isPolicy ? 12 : 7, itemStyle: { color } },
-    label: isPolicy ? ({ color, position: 'left', fontWeight: 'bold' } as const) : { color },
+  const toPoint = (name: string, result: PolicyResult, color: string, position: 'left' | 'right' | 'top') => ({
+    ...{ name, value: [Math.max(result.usd_per_1000, 0.001), result.correct] },
+    ...{ itemStyle: { color }, label: { color, position } },
   });
+  /** A label moves to the left of its point if it would cover another. */
+  const isCrowded = ({ usd_per_1000: usd, correct }: PolicyResult): boolean =>
+    models.some(
+      (other) => other.usd_per_1000 > usd && other.usd_per_1000 < 4 * usd && Math.abs(other.correct - correct) < 1,
+    );
   return renderSvg(750, 460, {
     title: { text: 'Correct answers on held-out prompts', top: 5, textStyle: { fontSize: 15 } },
     grid: { left: 55, right: 30, top: 45, bottom: 50 },
@@ -49,12 +54,11 @@ function drawPlot({ models, policies: { local, fleet } }: QualityReport): string
     yAxis: { scale: true, axisLabel: { formatter: '{value}%' } },
     series: {
       type: 'scatter',
-      label: { show: true, position: 'right', formatter: '{b}', fontSize: 11 },
-      labelLayout: { moveOverlap: 'shiftY' },
+      label: { show: true, formatter: '{b}', fontSize: 11 },
       data: [
-        ...models.map((model) => toPoint(model.model, model, '#555', false)),
-        ...(local ? [toPoint('learning alone', local, '#c2570c')] : []),
-        ...(fleet ? [toPoint('with the fleet', fleet, '#1d5fd1')] : []),
+        ...models.map((model) => toPoint(model.model, model, '#555', isCrowded(model) ? 'left' : 'right')),
+        ...(local ? [toPoint('learning alone', local, '#c2570c', 'left')] : []),
+        ...(fleet ? [toPoint('with the fleet', fleet, '#1d5fd1', 'top')] : []),
       ],
     },
   });
