@@ -17,18 +17,6 @@ const withPage = {
 };
 
 /**
- * Bundles only the used parts of kysely's 300 modules, which saves 11 MB of memory. kysely remains a package dependency
- * so that its licence is installed.
- */
-const partOfKysely = {
-  name: 'kysely',
-  setup(build) {
-    const path = join(__dirname, '../../node_modules/kysely/dist/esm/index.js');
-    build.onResolve({ filter: /^kysely$/ }, () => ({ path, sideEffects: false }));
-  },
-};
-
-/**
  * Escapes characters outside Latin-1. A single one, for example in a regex, doubles the memory that V8 uses for the
  * source.
  */
@@ -61,5 +49,5 @@ module.exports = {
   // V8 keeps the source in memory, and removing comments and indentation shrinks it by a third.
   minifyWhitespace: true,
   lineLimit: 120,
-  plugins: [separateWorkers, withPage, partOfKysely, ...split.plugins, latin1],
+  plugins: [separateWorkers, withPage, ...split.plugins, latin1],
 };

@@ -1,5 +1,20 @@
-/** esbuild options for the services and the CLI. */
+/** esbuild options for the programs in the `secagg` package. */
 const { join } = require('node:path');
+const { dependencies, optionalDependencies } = require('../../package.json');
+const { copyLicences } = require('./bundled-licences.cjs');
+
+/**
+ * Bundles the used parts of every package that is not installed with `secagg` (docs/adr/0085). Nx would otherwise leave
+ * all packages external.
+ */
+const withDevDependencies = {
+  name: 'dev-dependencies',
+  setup({ initialOptions: options, onEnd }) {
+    options.external = Object.keys({ ...dependencies, ...optionalDependencies });
+    options.metafile = true;
+    onEnd(({ metafile }) => metafile && copyLicences(metafile, options.outdir ?? join(options.outfile, '..')));
+  },
+};
 
 /** Omits undici's fetch and WebSocket support, which the programs do not use. This saves 7 MB and 80 ms at startup. */
 const partOfUndici = {
@@ -49,11 +64,12 @@ const partOfZod = {
 };
 
 module.exports = {
-  packages: 'external',
+  // Prefer ES modules, from which esbuild can drop unused code.
+  mainFields: ['module', 'main'],
   // Code splitting lets an entry point install signal handlers, or check the Node.js version, before it loads the rest.
   splitting: true,
   chunkNames: '[name]-[hash]',
   // The call is optional, because the CLI must reach its version check on a Node.js that lacks the function.
   banner: { js: "const require = process.getBuiltinModule?.('node:module').createRequire(import.meta.url);" },
-  plugins: [partOfUndici, required, partOfZod],
+  plugins: [withDevDependencies, partOfUndici, required, partOfZod],
 };

@@ -1,5 +1,6 @@
 /** Tests the trace that an OpenTelemetry collector receives from all processes in a round. */
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
+import { join } from 'node:path';
 import { listen, getPort } from '@secagg/sandbox/ports';
 import { eventually } from '@secagg/sandbox/wait';
 import { TrialFleet } from './support/trial-fleet';
@@ -37,6 +38,8 @@ beforeAll(async () => {
   collector = createServer((request, response) => void receive(request, response));
   await listen(collector);
   fleet = new TrialFleet(ids);
+  // Use the shipped programs, which load OpenTelemetry from their own chunks.
+  fleet.program = (app) => join(__dirname, '../../../dist/apps', app, 'main.js');
 });
 afterAll(async () => {
   await fleet.remove();

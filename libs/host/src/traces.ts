@@ -54,15 +54,9 @@ export async function startTraces(
 ): Promise<Traces> {
   if (!isEnabled(environment)) return noTraces;
   const protocol = environment.OTEL_EXPORTER_OTLP_TRACES_PROTOCOL || environment.OTEL_EXPORTER_OTLP_PROTOCOL;
-  const [{ ROOT_CONTEXT, trace, TraceFlags }, sdk, resources, { OTLPTraceExporter }] = await Promise.all([
-    import('@opentelemetry/api'),
-    import('@opentelemetry/sdk-trace-node'),
-    import('@opentelemetry/resources'),
-    protocol === 'http/json'
-      ? import('@opentelemetry/exporter-trace-otlp-http')
-      : import('@opentelemetry/exporter-trace-otlp-proto'),
-  ]);
-  const exporter = new OTLPTraceExporter({ url: getTracesUrl(environment) });
+  const { ROOT_CONTEXT, trace, TraceFlags, sdk, resources, JsonExporter, ProtobufExporter } =
+    await import('./opentelemetry');
+  const exporter = new (protocol === 'http/json' ? JsonExporter : ProtobufExporter)({ url: getTracesUrl(environment) });
   const send = exporter.export.bind(exporter);
   let isFailing = false;
   exporter.export = (spans, done) =>

@@ -3,9 +3,10 @@
  * process never loads two copies of a class or cache, and entry points that re-export its public names. Portable
  * libraries also have a separate build for browsers, which Node.js never loads.
  */
-import { copyFileSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { copyFileSync, mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { build, transform } from 'esbuild';
+import { copyLicences } from '../../bundled-licences.cjs';
 import { root } from '../../declarations.mjs';
 import { buildBrowserModules } from './browser.mjs';
 import portableLibraries from './portable-libraries.cjs';
@@ -99,14 +100,5 @@ export async function buildLibrary(name, directory, declarations) {
   writeFileSync(join(directory, 'package.json'), `${JSON.stringify(manifest, null, 2)}\n`);
   copyFileSync(join(root, `libs/${name}/README.md`), join(directory, 'README.md'));
   copyFileSync(join(root, 'LICENSE'), join(directory, 'LICENSE'));
-  const licences = collectLicences(Object.keys(metafile.inputs));
-  if (licences) writeFileSync(join(directory, 'LICENSES-OF-OTHERS'), licences);
-}
-
-/** Collects the licences of the bundled packages. */
-function collectLicences(inputs) {
-  const packages = new Set(inputs.flatMap((path) => /^node_modules\/(?:@[^/]+\/)?[^/]+/.exec(path)?.[0] ?? []));
-  return [...packages]
-    .map((path) => `${readJson(`${path}/package.json`).name}\n\n${readFileSync(join(root, path, 'LICENSE'), 'utf8')}`)
-    .join('\n');
+  copyLicences(metafile, directory);
 }

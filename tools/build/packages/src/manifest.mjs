@@ -23,8 +23,8 @@ export function listImports(metafiles) {
 
 function getVersionRange(name) {
   if (name.startsWith('@secagg/')) return readJson(`libs/${name.slice(8)}/package.json`).version;
-  const version = workspace.dependencies[name];
-  if (!version) throw new Error(`${name} is imported but missing from the dependencies in the root package.json`);
+  const version = workspace.dependencies[name] ?? workspace.devDependencies[name];
+  if (!version) throw new Error(`${name} is imported but missing from the root package.json`);
   return exact.test(name) ? version : `^${version}`;
 }
 

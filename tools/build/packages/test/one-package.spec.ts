@@ -44,6 +44,13 @@ it('installs all programs from git or a tarball and runs a round', async () => {
   expect(await run(cloned, 'npx', 'secagg', 'demo', ...demo)).toContain('audit: VERIFIED');
 });
 
+it('installs at most 90 MB, with the licences of bundled packages', async () => {
+  const megabytes = Number.parseInt(await run(projects.tarball, 'du', '-sm', 'node_modules'));
+  expect(megabytes).toBeLessThanOrEqual(90);
+  const licences = readdirSync(join(projects.tarball, 'node_modules/secagg/dist/apps/coordinator/licenses'));
+  expect(licences).toEqual(expect.arrayContaining(['@opentelemetry', 'kysely', 'zod']));
+});
+
 (litellmProgram === undefined ? describe.skip : describe)('the LiteLLM guide', () => {
   it.each(['tarball', 'git'] as const)('leads from a %s install to a routed call', async (source) => {
     expect(await followLitellmGuide(projects[source], environment)).toMatch(/litellm_routing.*litellm_report/s);
