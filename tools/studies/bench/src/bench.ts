@@ -1,13 +1,11 @@
 /** Runs the measurements. Benchmarks that need the same simulation share a single run. */
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
 import { median } from '@secagg/testbed/measure';
 import { TestPostgres } from '@secagg/testbed/postgres';
-import { HttpCluster, type Scripts, type RecordMetric } from './http/cluster';
+import { HttpCluster } from './http/cluster';
 import { BenchFleet } from './http/fleet';
 import { replicaRatio } from './postgres/replicas';
 import { getProfilingOptions } from './profile';
+import { type RecordMetric, type Scripts, withCluster } from './services';
 import { runSimulator, type SimulatorFigures } from './subprocess';
 
 export interface Note {
@@ -82,12 +80,13 @@ export class Bench {
   async replicaRatio(n: number): Promise<number> {
     const server = TestPostgres.start('on-disk');
     if (!server) throw new Error('PostgreSQL is not installed');
-    const directory = mkdtempSync(join(tmpdir(), 'secagg-bench-'));
     try {
-      return await replicaRatio(server, new BenchFleet(directory, n), this.scripts, this.note);
+      return await withCluster(
+        (directory) => new HttpCluster(new BenchFleet(directory, n), this.scripts, false, server.createDatabase()),
+        (cluster) => replicaRatio(server, cluster, this.note),
+      );
     } finally {
       server.stop();
-      rmSync(directory, { recursive: true, force: true });
     }
   }
 
@@ -96,19 +95,10 @@ export class Bench {
     return this.withCluster(4, (cluster) => measure(cluster, this.note));
   }
 
-  private async withCluster<T>(
-    routers: number,
-    use: (cluster: HttpCluster) => Promise<T>,
-    inspected = false,
-  ): Promise<T> {
-    const directory = mkdtempSync(join(tmpdir(), 'secagg-bench-'));
-    const cluster = new HttpCluster(new BenchFleet(directory, routers), this.scripts, inspected);
-    try {
-      await cluster.begin();
-      return await use(cluster);
-    } finally {
-      await cluster.stop();
-      rmSync(directory, { recursive: true, force: true });
-    }
+  private withCluster<T>(routers: number, use: (cluster: HttpCluster) => Promise<T>, inspected = false): Promise<T> {
+    return withCluster(
+      (directory) => new HttpCluster(new BenchFleet(directory, routers), this.scripts, inspected),
+      use,
+    );
   }
 }

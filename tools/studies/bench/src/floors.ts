@@ -38,14 +38,21 @@ function cpuMs(times: number, run: () => unknown): number {
   return Math.min(...series);
 }
 
+/** Returns functions that sign and verify a message of about the size of a contribution's header. */
+export function prepareSignature(): Record<'sign' | 'verify', () => unknown> {
+  const { publicKey, secretKey } = generateIdentityKey((length) => new Uint8Array(randomBytes(length)));
+  const [domain, message] = [{ type: 'floor', fleet: 'bench' }, randomBytes(600)];
+  const sign = () => signMessage(secretKey, domain, message);
+  const signature = sign();
+  return { sign, verify: () => verifyMessage(publicKey, domain, signature, message) };
+}
+
 let measured: Floors | undefined;
 
 /** Measures the floors on first use and caches the result. */
 export function floors(): Floors {
   if (measured) return measured;
-  const { publicKey, secretKey } = generateIdentityKey((length) => new Uint8Array(randomBytes(length)));
-  const [domain, message] = [{ type: 'floor', fleet: 'bench' }, randomBytes(600)];
-  const signature = signMessage(secretKey, domain, message);
+  const { sign, verify } = prepareSignature();
   const [own, other] = [generateKeyPairSync('x25519'), generateKeyPairSync('x25519')];
   const pair: { privateKey: KeyObject; publicKey: KeyObject } = {
     privateKey: own.privateKey,
@@ -56,8 +63,8 @@ export function floors(): Floors {
   const nonce = Buffer.alloc(16);
   const to = Buffer.alloc(MEGABYTE);
   measured = {
-    sign: cpuMs(500, () => signMessage(secretKey, domain, message)),
-    verify: cpuMs(500, () => verifyMessage(publicKey, domain, signature, message)),
+    sign: cpuMs(500, sign),
+    verify: cpuMs(500, verify),
     exchange: cpuMs(500, () => diffieHellman(pair)),
     aes: cpuMs(20, () => createCipheriv('aes-256-ctr', key, nonce).update(bytes)),
     hash: cpuMs(20, () => createHash('sha256').update(bytes).digest()),

@@ -12,7 +12,7 @@ import { loadCommand } from './load/command';
 import { measureInSubprocess } from './subprocess';
 import { samplePace, watchPace } from './pace';
 import { describeProfiles } from './profile';
-import { header, isWorse, line } from './table';
+import { cells, header, isWorse, line, noteLine } from './table';
 import { createResult, getUnit, type Result } from './targets';
 
 const self = fileURLToPath(import.meta.url);
@@ -77,15 +77,12 @@ async function run({ json, only, compare, profile }: Options): Promise<number> {
       // Omit a benchmark that cannot be measured, because any substitute value would be misleading.
       const message = error instanceof Error ? error.message : String(error);
       problems.push(message.startsWith(name) ? message : `${name}: ${message}`);
-      console.log(`${name.padEnd(46)}${'-'.padStart(10)}`);
+      console.log(cells(name, ['-']));
     }
   }
   if (slowedBy) bench.notes.push({ name: 'machine_slowed_by_others', value: slowedBy() });
   const notes = bench.notes.map((note) => ({ ...note, unit: getUnit(note.name) }));
-  for (const { name, value, unit } of notes)
-    console.log(
-      `${name.padEnd(46)}${(+value.toPrecision(3)).toLocaleString('en').padStart(10)}${''.padStart(20)}  ${unit}`,
-    );
+  for (const note of notes) console.log(noteLine(note));
   if (json !== undefined) writeFileSync(json, `${JSON.stringify({ machine: measuredOn, results, notes }, null, 2)}\n`);
   if (profile !== undefined) for (const text of describeProfiles(profile)) console.log(text);
   for (const problem of problems) console.error(`\n${problem}`);

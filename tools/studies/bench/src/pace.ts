@@ -2,10 +2,9 @@
  * Tracks how the speed of a fixed workload varies over time. On a shared CPU it can vary by 50% or more, which affects
  * the results as much as the code does.
  */
-import { randomBytes } from 'node:crypto';
 import { Worker } from 'node:worker_threads';
-import { generateIdentityKey, signMessage, verifyMessage } from '@secagg/crypto';
 import { median } from '@secagg/testbed/measure';
+import { prepareSignature } from './floors';
 
 const EVERY_MS = 200;
 /** Enough samples for two hours. */
@@ -29,12 +28,10 @@ export function watchPace(script: string): () => number {
 }
 
 export function samplePace(samples: Float64Array): void {
-  const { publicKey, secretKey } = generateIdentityKey((length) => new Uint8Array(randomBytes(length)));
-  const [domain, message] = [{ type: 'pace', fleet: 'bench' }, randomBytes(600)];
-  const signature = signMessage(secretKey, domain, message);
+  const { verify } = prepareSignature();
   const once = (): number => {
     const startMs = performance.now();
-    verifyMessage(publicKey, domain, signature, message);
+    verify();
     return performance.now() - startMs;
   };
   setInterval(() => {

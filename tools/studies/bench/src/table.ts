@@ -5,7 +5,7 @@ const show = (value: number): string => String(+value.toPrecision(3));
 
 const columns = ['measured', 'target', 'stretch', 'floor', 'ratio', 'before'];
 const width = 10;
-const cells = (name: string, values: readonly string[]): string =>
+export const cells = (name: string, values: readonly string[]): string =>
   name.padEnd(46) + values.map((value) => value.padStart(width)).join('');
 
 export const header = [cells('benchmark', columns), '-'.repeat(46 + width * columns.length)].join('\n');
@@ -24,3 +24,7 @@ export function line(result: Result, rising?: boolean, before?: number): string 
   const worse = before !== undefined && isWorse(value, before, rising) ? ', WORSE' : '';
   return `${cells(name, shown)}  ${unit.padEnd(6)}${verdict}${worse}`;
 }
+
+/** Formats a metric that has no target. */
+export const noteLine = ({ name, value, unit }: Pick<Result, 'name' | 'value' | 'unit'>): string =>
+  `${cells(name, [(+value.toPrecision(3)).toLocaleString('en'), '', ''])}  ${unit}`;

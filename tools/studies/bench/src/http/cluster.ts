@@ -1,25 +1,12 @@
 /** Runs a coordinator and committee members as separate processes, and drives rounds through their HTTP API. */
 import { once } from 'node:events';
-import { CoordinatorClient } from '@secagg/client';
-import { auditTranscript } from '@secagg/protocol';
 import { type OpenRound, roundConfigMessage } from '@secagg/schema';
-import { ServiceProcess } from '@secagg/sandbox/processes';
-import { eventually } from '@secagg/sandbox/wait';
+import { type ServiceProcess } from '@secagg/sandbox/processes';
 import { WebSocket } from 'undici';
+import { type Scripts, Services } from '../services';
 import { prepareContributions, type Prepared } from './contributions';
-import { getProfilingOptions } from '../profile';
 import { type BenchFleet } from './fleet';
 import { Sender } from './sender';
-
-export interface Scripts {
-  readonly coordinator: string;
-  readonly routerNode: string;
-  /** The directory to which the processes write CPU profiles. */
-  readonly profiles?: string | undefined;
-}
-
-/** Records a metric that has no target. */
-export type RecordMetric = (name: string, value: number) => void;
 
 export interface RoundOptions {
   /** The coordinators that receive the contributions. Defaults to the first coordinator. */
@@ -47,19 +34,14 @@ export interface HttpRound {
 
 /** The same catalogue size that the simulator uses for d = 1024: 205 model–task pairs with 5 fields each. */
 export const keys = Array.from({ length: 205 }, (_, i) => `model:task-${String(i).padStart(3, '0')}`);
-const CONNECTIONS = 32;
-/** The timeout is long because every party first verifies thousands of certificates. */
-const EPOCH_TIMEOUT_MS = 180_000;
 /** Rounds close as soon as they are full, so only a failed round reaches this deadline. */
 const DURATION_MS = 600_000;
 
-export class HttpCluster {
+export class HttpCluster extends Services<BenchFleet> {
   readonly coordinator: ServiceProcess;
   members: readonly ServiceProcess[] = [];
-  private readonly services: ServiceProcess[] = [];
   /** Coordinators that have been warmed up. */
   private readonly warm = new Set<ServiceProcess>();
-  private client: CoordinatorClient | undefined;
   /** The URL of the coordinator's inspector. */
   private inspector: string | undefined;
 
@@ -68,11 +50,12 @@ export class HttpCluster {
    * @param databaseUrl a PostgreSQL database that several coordinators can share; defaults to a local file
    */
   constructor(
-    readonly fleet: BenchFleet,
-    private readonly scripts: Scripts,
+    fleet: BenchFleet,
+    scripts: Scripts,
     private readonly inspected = false,
     private readonly databaseUrl?: string,
   ) {
+    super(fleet, scripts);
     this.coordinator = this.startCoordinator('coordinator');
   }
 
@@ -104,29 +87,16 @@ export class HttpCluster {
         undecidedTimeoutMs: 300_000,
       },
     };
-    return this.start(
-      name,
-      this.scripts.coordinator,
-      fleet.configureCoordinator(settings, name),
-      this.inspected ? ['--inspect=127.0.0.1:0'] : [],
-    );
+    return this.start(name, this.scripts.coordinator, fleet.configureCoordinator(settings, name), {
+      nodeOptions: this.inspected ? ['--inspect=127.0.0.1:0'] : [],
+      onLine: (line) => {
+        this.inspector ??= /Debugger listening on (ws:\S+)/.exec(line)?.[1];
+      },
+    });
   }
 
-  async startRouter(id: string, settings: object = {}): Promise<ServiceProcess> {
-    return this.start(
-      id,
-      this.scripts.routerNode,
-      this.fleet.configureRouter(id, await this.coordinator.url, settings),
-    );
-  }
-
-  /** Starts the members and waits until the first epoch is active. */
   async begin(): Promise<void> {
-    const client = new CoordinatorClient({ url: await this.coordinator.url, connections: CONNECTIONS });
-    this.client = client;
-    this.members = await Promise.all(this.fleet.members.map(({ id }) => this.startRouter(id)));
-    for (const member of this.members) await member.url;
-    await eventually('an epoch', async () => (await client.currentEpoch()) !== undefined, EPOCH_TIMEOUT_MS);
+    this.members = await this.startNodes(this.fleet.members.map(({ id }) => id));
   }
 
   /** Announces a round that closes after `n` contributions, even if other rounds are open. */
@@ -191,11 +161,6 @@ export class HttpCluster {
     for (const member of this.members) member.signal(signal);
   }
 
-  get api(): CoordinatorClient {
-    if (!this.client) throw new Error('the cluster has not been started; call begin() first');
-    return this.client;
-  }
-
   /** Returns the coordinator's current or peak resident set size, in MB. */
   memoryMb(field: 'VmRSS' | 'VmHWM'): number {
     const found = this.coordinator.memoryMb(field);
@@ -211,45 +176,14 @@ export class HttpCluster {
     return this.memoryMb('VmRSS');
   }
 
-  async stop(): Promise<void> {
-    await this.client?.close();
-    // Node.js writes a CPU profile only on a clean exit.
-    const { profiles } = this.scripts;
-    await Promise.all(this.services.map((service) => (profiles ? service.stop() : service.kill())));
-  }
-
-  async untilPublished(round: number): Promise<void> {
-    for (;;) {
-      const status = await this.api.roundStatus(this.fleet.cluster, round, { waitMs: 25_000 });
-      if (status?.phase === 'published') return;
-      if (status?.phase === 'aborted' || status?.phase === 'undecided')
-        throw new Error(`expected the round to be published, got ${status.phase}`);
-    }
-  }
-
   /** Throws unless the round published the sum of the contributions that were sent. */
   async check(round: number, { sum }: Pick<Prepared, 'sum'>, n: number): Promise<void> {
-    const transcript = await this.api.transcript(this.fleet.cluster, round);
-    const audited = auditTranscript(this.fleet.view.authorityKey, transcript);
+    const audited = await this.audit(round);
     if (audited.kind !== 'opened' || audited.sums.length !== 1 || audited.sums[0].size !== n)
       throw new Error(`expected the round to open a single sum of ${n} contributions`);
     const { values } = audited.sums[0];
     if (sum.some((value, i) => value !== values[i]))
       throw new Error('the published sum is not the sum of the vectors and noise that were sent');
-  }
-
-  private start(name: string, script: string, config: string, options: readonly string[] = []): ServiceProcess {
-    const service = new ServiceProcess({
-      name,
-      script,
-      environment: { SECAGG_CONFIG: config },
-      nodeOptions: [...getProfilingOptions(this.scripts.profiles, name), ...options],
-      onLine: (line) => {
-        this.inspector ??= /Debugger listening on (ws:\S+)/.exec(line)?.[1];
-      },
-    });
-    this.services.push(service);
-    return service;
   }
 }
 

@@ -4,9 +4,8 @@
  */
 import { clusterTerms, type Identity } from '@secagg/protocol';
 import { FleetFolder } from '@secagg/sandbox/fleet';
+import { UNLIMITED_BUDGET } from '../services';
 
-/** Benchmarks add noise but must not be limited by a privacy budget. */
-const UNLIMITED = Number.MAX_SAFE_INTEGER;
 export const COMMITTEE = { size: 7, threshold: 3 } as const;
 
 export class BenchFleet extends FleetFolder {
@@ -29,8 +28,7 @@ export class BenchFleet extends FleetFolder {
           // Committee members are dedicated parties that do not contribute.
           members: this.routers.map(({ id }) => id).sort(),
           min_participants_per_group: 2,
-          max_round_rho_units: UNLIMITED,
-          budget_rho_units: UNLIMITED,
+          ...UNLIMITED_BUDGET,
         }),
       ],
       committee: { candidates: this.members.map(({ id }) => id), ...COMMITTEE },

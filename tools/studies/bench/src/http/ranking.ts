@@ -4,7 +4,8 @@ import { median, quantile } from '@secagg/testbed/measure';
 import { type ServiceProcess } from '@secagg/sandbox/processes';
 import { eventually } from '@secagg/sandbox/wait';
 import { request } from 'undici';
-import { type HttpCluster, type RecordMetric } from './cluster';
+import { type RecordMetric } from '../services';
+import { type HttpCluster } from './cluster';
 
 const CANDIDATES = 20;
 const TASKS = 7;

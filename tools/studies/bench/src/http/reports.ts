@@ -3,7 +3,8 @@ import { setTimeout as pause } from 'node:timers/promises';
 import { quantile } from '@secagg/testbed/measure';
 import { getCpuSeconds } from '@secagg/sandbox/processes';
 import { request } from 'undici';
-import { type HttpCluster, type RecordMetric } from './cluster';
+import { type RecordMetric } from '../services';
+import { type HttpCluster } from './cluster';
 import { rankOnce, reportModels, startNode, useNode } from './ranking';
 
 const ROWS = 100;

@@ -8,9 +8,7 @@
  *
  * The committee is suspended during timed sections, because its seven members would run on other machines.
  */
-import { closeSync, mkdtempSync, openSync, readSync, rmSync, writeFileSync, writeSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { closeSync, openSync, readSync, writeFileSync, writeSync } from 'node:fs';
 import { setTimeout as pause } from 'node:timers/promises';
 import { outputFile, runTool, toolCommand, wholeNumber } from '@secagg/sandbox/command-line';
 import { machine, machineLine, quantile } from '@secagg/testbed/measure';
@@ -18,7 +16,8 @@ import { shuffle } from '@secagg/sandbox/random';
 import { CoordinatorClient } from '@secagg/client';
 import { type OpenRound, roundConfigMessage } from '@secagg/schema';
 import { type FleetView, type Identity } from '@secagg/protocol';
-import { HttpCluster, type Scripts } from '../http/cluster';
+import { HttpCluster } from '../http/cluster';
+import { type Scripts, withCluster } from '../services';
 import { diskFloor, httpFloor, serveEmptyHandler } from './floor';
 import { prepareContributions } from '../http/contributions';
 import { BenchFleet } from '../http/fleet';
@@ -64,14 +63,12 @@ const TRANSCRIPT_KEPT_MS = 11_000;
 /** Routers per round in the overload phase. */
 const ROUND_SIZE = 10_000;
 
-async function runLoad(options: LoadOptions, programs: Programs): Promise<Figures> {
+function runLoad(options: LoadOptions, programs: Programs): Promise<Figures> {
   const { routers, seconds, factor, overloadSeconds } = options;
-  const directory = mkdtempSync(join(tmpdir(), 'secagg-load-'));
   const total = Math.round((factor * routers * overloadSeconds) / seconds);
-  const fleet = new BenchFleet(directory, Math.max(routers, PEAK_CONTRIBUTIONS, Math.min(ROUND_SIZE, total)));
-  const cluster = new HttpCluster(fleet, programs, true);
-  try {
-    await cluster.begin();
+  const size = Math.max(routers, PEAK_CONTRIBUTIONS, Math.min(ROUND_SIZE, total));
+  const create = (directory: string) => new HttpCluster(new BenchFleet(directory, size), programs, true);
+  return withCluster(create, async (cluster) => {
     const client = new CoordinatorClient({ url: await cluster.coordinator.url, connections: MAX_SOCKETS });
     try {
       const steady = await steadyPhase(cluster, client, options);
@@ -81,15 +78,12 @@ async function runLoad(options: LoadOptions, programs: Programs): Promise<Figure
         ...steady,
         peak_per_s: peak,
         ...overload,
-        ...(await floorPhase(programs, directory, steady.body_bytes, peak)),
+        ...(await floorPhase(programs, cluster.fleet.at('floor.db'), steady.body_bytes, peak)),
       };
     } finally {
       await client.close();
     }
-  } finally {
-    await cluster.stop();
-    rmSync(directory, { recursive: true, force: true });
-  }
+  });
 }
 
 async function steadyPhase(
@@ -224,10 +218,10 @@ async function overloadPhase(
   };
 }
 
-async function floorPhase({ self }: Programs, directory: string, bytes: number, peak: number): Promise<Figures> {
+async function floorPhase({ self }: Programs, database: string, bytes: number, peak: number): Promise<Figures> {
   const http = await httpFloor(self, bytes, PEAK_CONNECTIONS);
-  const disk = diskFloor(join(directory, 'floor.db'), bytes, PEAK_CONNECTIONS);
-  const alone = diskFloor(join(directory, 'floor.db'), bytes, 1);
+  const disk = diskFloor(database, bytes, PEAK_CONNECTIONS);
+  const alone = diskFloor(database, bytes, 1);
   console.log(
     `floor, ${bytes} bytes each: ${http.toFixed(0)} requests per second to an empty handler, ` +
       `${disk.toFixed(0)} durable inserts per second in groups of ${PEAK_CONNECTIONS} (${alone.toFixed(0)} ungrouped)`,

@@ -8,8 +8,8 @@ import { median } from '@secagg/testbed/measure';
 import { type TestPostgres } from '@secagg/testbed/postgres';
 import { getCpuSeconds, type ServiceProcess } from '@secagg/sandbox/processes';
 import pg from 'pg';
-import { HttpCluster, type HttpRound, type Scripts, type RecordMetric } from '../http/cluster';
-import { type BenchFleet } from '../http/fleet';
+import { type HttpCluster, type HttpRound } from '../http/cluster';
+import { type RecordMetric } from '../services';
 
 const MAX_REPLICAS = 3;
 /** A multiple of the number of replicas, so that each runs alone equally often. */
@@ -21,46 +21,35 @@ const BATCH = 32;
  * Returns the median ratio of the three-replica rate to the one-replica rate. Also records both median rates, the CPU
  * time per contribution of each party, and the range of the ratios.
  */
-export async function replicaRatio(
-  server: TestPostgres,
-  fleet: BenchFleet,
-  scripts: Scripts,
-  note: RecordMetric,
-): Promise<number> {
-  const cluster = new HttpCluster(fleet, scripts, false, server.createDatabase());
-  try {
-    await cluster.begin();
-    const others = Array.from({ length: MAX_REPLICAS - 1 }, (_, i) => cluster.startCoordinator(`replica-${i}`));
-    const replicas = [cluster.coordinator, ...others];
-    const take = (through: readonly ServiceProcess[]): Promise<HttpRound> =>
-      cluster.run(fleet.routers.length, {
-        through,
-        idle: [...replicas.filter((replica) => !through.includes(replica)), ...cluster.members],
-        cpuSeconds: () => [sumCpuSeconds(through), server.cpuSeconds(), getCpuSeconds(process.pid)],
-      });
-    // Warm up all replicas.
-    await take(replicas);
-    const [ones, threes]: [HttpRound[], HttpRound[]] = [[], []];
-    for (let repetition = 0; repetition < REPETITIONS; repetition++) {
-      ones.push(await take([replicas[repetition % MAX_REPLICAS]]));
-      threes.push(await take(replicas));
-    }
-    const rate = ({ ingestPerSecond }: HttpRound) => ingestPerSecond;
-    for (const [count, rounds] of [[1, ones] as const, [MAX_REPLICAS, threes] as const]) {
-      const name = `ingest_postgres_${count}`;
-      note(`${name}_per_s`, median(rounds.map(rate)));
-      for (const [i, party] of ['', 'database_', 'sender_'].entries())
-        note(`${name}_${party}cpu_ms`, median(rounds.map(({ cpuMs }) => cpuMs[i])));
-    }
-    const floor = await bareInserts(server.createDatabase(), ones[0].bytes, BATCH);
-    note('floor_postgres_insert_per_s', floor);
-    const ratios = threes.map((three, i) => rate(three) / rate(ones[i]));
-    note('ingest_postgres_ratio_least', Math.min(...ratios));
-    note('ingest_postgres_ratio_most', Math.max(...ratios));
-    return median(ratios);
-  } finally {
-    await cluster.stop();
+export async function replicaRatio(server: TestPostgres, cluster: HttpCluster, note: RecordMetric): Promise<number> {
+  const others = Array.from({ length: MAX_REPLICAS - 1 }, (_, i) => cluster.startCoordinator(`replica-${i}`));
+  const replicas = [cluster.coordinator, ...others];
+  const take = (through: readonly ServiceProcess[]): Promise<HttpRound> =>
+    cluster.run(cluster.fleet.routers.length, {
+      through,
+      idle: [...replicas.filter((replica) => !through.includes(replica)), ...cluster.members],
+      cpuSeconds: () => [sumCpuSeconds(through), server.cpuSeconds(), getCpuSeconds(process.pid)],
+    });
+  // Warm up all replicas.
+  await take(replicas);
+  const [ones, threes]: [HttpRound[], HttpRound[]] = [[], []];
+  for (let repetition = 0; repetition < REPETITIONS; repetition++) {
+    ones.push(await take([replicas[repetition % MAX_REPLICAS]]));
+    threes.push(await take(replicas));
   }
+  const rate = ({ ingestPerSecond }: HttpRound) => ingestPerSecond;
+  for (const [count, rounds] of [[1, ones] as const, [MAX_REPLICAS, threes] as const]) {
+    const name = `ingest_postgres_${count}`;
+    note(`${name}_per_s`, median(rounds.map(rate)));
+    for (const [i, party] of ['', 'database_', 'sender_'].entries())
+      note(`${name}_${party}cpu_ms`, median(rounds.map(({ cpuMs }) => cpuMs[i])));
+  }
+  const floor = await bareInserts(server.createDatabase(), ones[0].bytes, BATCH);
+  note('floor_postgres_insert_per_s', floor);
+  const ratios = threes.map((three, i) => rate(three) / rate(ones[i]));
+  note('ingest_postgres_ratio_least', Math.min(...ratios));
+  note('ingest_postgres_ratio_most', Math.max(...ratios));
+  return median(ratios);
 }
 
 const sumCpuSeconds = (services: readonly ServiceProcess[]): number =>

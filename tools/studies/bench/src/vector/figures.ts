@@ -1,5 +1,7 @@
 /** Defines the end-to-end benchmarks of vector rounds. */
 import { type Bench } from '../bench';
+import { withCluster } from '../services';
+import { VectorCluster } from './cluster';
 import { measureVectorRounds } from './rounds';
 
 const SUITES = [
@@ -14,5 +16,8 @@ export const vectorFigures = SUITES.map(([prefix, suite]) => ({
   stretch: 6.5,
   alone: true as const,
   measure: ({ scripts, notes }: Bench) =>
-    measureVectorRounds(scripts, suite, (name, value) => void notes.push({ name: `${prefix}_${name}`, value })),
+    withCluster(
+      (directory) => new VectorCluster(directory, scripts, suite),
+      (cluster) => measureVectorRounds(cluster, (name, value) => void notes.push({ name: `${prefix}_${name}`, value })),
+    ),
 }));

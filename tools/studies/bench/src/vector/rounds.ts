@@ -1,14 +1,11 @@
 /** Measures rounds of 100,000 elements over HTTP, from the start of a round until every caller has the sum. */
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
 import { RouterNodeClient, type VectorRound } from '@secagg/client';
-import { MAX_VECTOR_LENGTH, type RoundConfig } from '@secagg/schema';
+import { MAX_VECTOR_LENGTH } from '@secagg/schema';
 import { median } from '@secagg/testbed/measure';
 import { getCpuSeconds } from '@secagg/sandbox/processes';
 import { request } from 'undici';
-import { type RecordMetric, type Scripts } from '../http/cluster';
-import { NODES, VectorCluster } from './cluster';
+import { type RecordMetric } from '../services';
+import { NODES, type VectorCluster } from './cluster';
 import { checkNoisySum } from './noisy-sum';
 
 const ROUNDS = 3;
@@ -54,16 +51,9 @@ const createVector = (): Float64Array =>
  * Returns the median duration of a round in seconds, and records the CPU time that a round costs each process. Two
  * callers use JSON, and the others use binary bodies. Throws if any sum is incorrect.
  */
-export async function measureVectorRounds(
-  scripts: Scripts,
-  suite: RoundConfig['suite'],
-  record: RecordMetric,
-): Promise<number> {
-  const directory = mkdtempSync(join(tmpdir(), 'secagg-bench-'));
-  const cluster = new VectorCluster(directory, scripts, suite);
+export async function measureVectorRounds(cluster: VectorCluster, record: RecordMetric): Promise<number> {
   const callers: Caller[] = [];
   try {
-    await cluster.begin();
     for (const [i, node] of cluster.nodes.entries())
       callers.push((i % 2 === 0 ? createBinaryCaller : createJsonCaller)(await node.url));
     const rounds: MeasuredRound[] = [];
@@ -73,8 +63,6 @@ export async function measureVectorRounds(
     return median(rounds.map(({ seconds }) => seconds));
   } finally {
     await Promise.all(callers.map((caller) => caller.close()));
-    await cluster.stop();
-    rmSync(directory, { recursive: true, force: true });
   }
 }
 
