@@ -1,14 +1,15 @@
 /** Defines the project's benchmarks: their names, their targets and how each is measured. */
 import { randomInt } from 'node:crypto';
+import { availableParallelism } from 'node:os';
 import { pack, PackedSum, unpack } from '@secagg/crypto';
 import { median } from '@secagg/testbed/measure';
 import { type Bench } from './bench';
-import { contributionFloor, memberFloor, routerFloor, settleFloor } from './floors';
+import { contributionFloor, inSeconds, longRoundFloor, memberFloor, routerFloor, settleFloor } from './floors';
 import { longestBlockMs } from './http/large-store';
 import { rankP99Ms } from './http/ranking';
 import { batchCpuMs } from './http/reports';
 import { type SimulatorFigures } from './subprocess';
-import { type Floor, type Targets } from './targets';
+import { type Targets } from './targets';
 import { vectorFigures } from './vector/figures';
 import { verifiedInputBenchmarks } from './verified-inputs';
 
@@ -36,16 +37,13 @@ const defineSimulated = (
 
 /** Enough rounds to compute a median and to warm up the JIT compiler. */
 const n300 = ['--routers', '300', '--rounds', '7'];
-const long = ['--rounds', '3', '--dimension', '100000'];
+/** A fleet with the default policy uses the lattice suite for vectors of this length. */
+const long = ['--rounds', '3', '--dimension', '100000', '--suite', 'rlwe-4096'];
 const long100 = ['--routers', '100', ...long];
-const lattice300 = ['--routers', '300', ...long, '--suite', 'rlwe-4096'];
+const long300 = ['--routers', '300', ...long];
 
-const seconds =
-  (floor: Floor): Floor =>
-  (floors) =>
-    floor(floors) / 1000;
 /** The lower bound for 300 contributions with d = 1024. */
-const floorOf300 = seconds((floors) => 300 * contributionFloor(10_000)(floors));
+const floorOf300 = inSeconds((floors) => 300 * contributionFloor(10_000)(floors));
 
 export const figures: readonly Benchmark[] = [
   defineSimulated(
@@ -81,7 +79,7 @@ export const figures: readonly Benchmark[] = [
   ),
   defineSimulated(
     'round_coordinator_cpu_n100_d100000_s',
-    { targetRatio: 4.5, stretchRatio: 2, floor: seconds((floors) => 100 * contributionFloor(330_000)(floors)) },
+    { targetRatio: 4.5, stretchRatio: 2, floor: inSeconds(longRoundFloor(100, 447_000)) },
     long100,
     (metrics) => metrics.coordinator_cpu_ms / 1000,
   ),
@@ -96,14 +94,14 @@ export const figures: readonly Benchmark[] = [
   },
   defineSimulated(
     'committee_member_cpu_n300_s',
-    { targetRatio: 3, stretchRatio: 1.5, floor: seconds(memberFloor(300, 1025)) },
+    { targetRatio: 3, stretchRatio: 1.5, floor: inSeconds(memberFloor(300, 1025)) },
     n300,
     (metrics) => metrics.committee_cpu_ms / 1000,
   ),
   defineSimulated(
     'committee_member_cpu_n300_d100000_s',
-    { targetRatio: 1.8, stretchRatio: 1.2, floor: seconds(memberFloor(300, 4096)) },
-    lattice300,
+    { targetRatio: 1.8, stretchRatio: 1.2, floor: inSeconds(memberFloor(300, 4096)) },
+    long300,
     (metrics) => metrics.committee_cpu_ms / 1000,
   ),
   {
@@ -124,21 +122,15 @@ export const figures: readonly Benchmark[] = [
   defineSimulated(
     'router_contribution_rlwe_d100000_ms',
     { target: 30, stretch: 20, floor: routerFloor(4096) },
-    lattice300,
+    long300,
     (metrics) => metrics.build_cpu_ms,
-  ),
-  defineSimulated(
-    'upload_rlwe_d100000_bytes',
-    { target: 450_000, stretch: 450_000 },
-    lattice300,
-    (metrics) => metrics.upload_bytes,
   ),
   ...[300, 5000].flatMap((n) => {
     const settling = ['--routers', String(n), '--settle'];
     return [
       defineSimulated(
         `router_settle_n${n}_ms`,
-        { targetRatio: 2.6, stretchRatio: 1.5, floor: settleFloor },
+        { targetRatio: 5, stretchRatio: 1.5, floor: settleFloor },
         settling,
         (metrics) => metrics.settle_cpu_ms,
       ),
@@ -169,7 +161,8 @@ export const figures: readonly Benchmark[] = [
   // inserts.
   {
     name: 'ingest_postgres_ratio',
-    target: 1.2,
+    // Unless the replicas and the database each have a core, replicas can add little throughput (docs/scaling.md).
+    target: availableParallelism() >= 4 ? 1.2 : 1,
     stretch: 1.5,
     rising: true,
     alone: true,

@@ -18,11 +18,14 @@ export interface Floors {
   readonly verify: number;
   /** One X25519 key exchange with an already imported key. */
   readonly exchange: number;
-  /** `aes` and `hash` are measured per megabyte (10^6 bytes). */
+  /** Encrypting one megabyte (10^6 bytes). Node.js returns the output in newly allocated memory. */
   readonly aes: number;
+  /** Hashing one megabyte. */
   readonly hash: number;
   /** Copying one megabyte, which is a lower bound for adding it to a sum. */
   readonly copy: number;
+  /** Writing one megabyte to new memory, which the operating system must first map and clear. */
+  readonly allocate: number;
 }
 
 const MEGABYTE = 1_000_000;
@@ -62,13 +65,16 @@ export function floors(): Floors {
   const key = randomBytes(32);
   const nonce = Buffer.alloc(16);
   const to = Buffer.alloc(MEGABYTE);
+  // Retain the outputs. The allocator would otherwise reuse their memory in some runs, which cuts the time to a third.
+  const outputs: Buffer[] = [];
   measured = {
     sign: cpuMs(500, sign),
     verify: cpuMs(500, verify),
     exchange: cpuMs(500, () => diffieHellman(pair)),
-    aes: cpuMs(20, () => createCipheriv('aes-256-ctr', key, nonce).update(bytes)),
+    aes: cpuMs(20, () => outputs.push(createCipheriv('aes-256-ctr', key, nonce).update(bytes))),
     hash: cpuMs(20, () => createHash('sha256').update(bytes).digest()),
     copy: cpuMs(500, () => to.set(bytes)),
+    allocate: cpuMs(20, () => outputs.push(Buffer.from(bytes))),
   };
   return measured;
 }
@@ -89,9 +95,16 @@ export const routerFloor = (words: number) => (floor: Floors) =>
 export const contributionFloor = (bytes: number) => (floor: Floors) =>
   floor.verify + floor.sign + (bytes / MEGABYTE) * (floor.hash + floor.copy);
 
+/** For long vectors, a coordinator also spends much of a round writing the ciphertexts into the transcript. */
+export const longRoundFloor = (routers: number, bytes: number) => (floor: Floors) =>
+  routers * (contributionFloor(bytes)(floor) + (bytes / MEGABYTE) * floor.allocate);
+
 /** A member verifies and decrypts every contribution, and generates the keystreams of its pieces. */
 export const memberFloor = (routers: number, words: number) => (floor: Floors) =>
   routers * (floor.verify + floor.exchange + HELD * keystream(words) * (floor.aes + floor.copy));
 
 /** A router verifies a quorum of votes and the attestations of t members. */
 export const settleFloor = (floor: Floors): number => (5 + 3) * floor.verify;
+
+/** Converts a floor from milliseconds to seconds. */
+export const inSeconds = (floor: (floors: Floors) => number) => (floors: Floors) => floor(floors) / 1000;

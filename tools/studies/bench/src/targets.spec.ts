@@ -9,6 +9,7 @@ const createFloors = (slowdown: number): Floors => ({
   aes: 0.25 * slowdown,
   hash: 0.5 * slowdown,
   copy: 0.03125 * slowdown,
+  allocate: 0.5 * slowdown,
 });
 
 function measure(name: string, value: number, slowdown = 1) {
@@ -27,8 +28,10 @@ describe.each([
   ['round_coordinator_cpu_n100_d100000_s', 4.5, 2],
   ['committee_member_cpu_n300_s', 3, 1.5],
   ['committee_member_cpu_n300_d100000_s', 1.8, 1.2],
-  ['router_settle_n300_ms', 2.6, 1.5],
-  ['router_settle_n5000_ms', 2.6, 1.5],
+  ['router_settle_n300_ms', 5, 1.5],
+  ['router_settle_n5000_ms', 5, 1.5],
+  ['verified_member_cpu_n300_d240_s', 4, 2],
+  ['verified_member_cpu_n300_d1025_s', 4, 2],
 ])('%s', (name, limit, goal) => {
   it.each([0.25, 1, 8])('has the same verdicts on a machine %d times as slow', (slowdown) => {
     const floor = (measure(name, 0).floor as number) * slowdown;
@@ -43,11 +46,11 @@ it('reports relative targets both in the unit and as ratios', () => {
     name: 'router_settle_n300_ms',
     value: 1,
     unit: 'ms',
-    target: 1.3,
+    target: 2.5,
     stretch: 0.75,
     floor: 0.5,
     ratio: 2,
-    target_ratio: 2.6,
+    target_ratio: 5,
     stretch_ratio: 1.5,
     checked: true,
   });

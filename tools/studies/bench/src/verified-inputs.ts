@@ -1,14 +1,16 @@
 /** The benchmarks of verified inputs: 300 routers with a 3-of-7 committee, compared with a Prio3 client. */
 import { type Bench } from './bench';
+import { inSeconds, memberFloor } from './floors';
 import { measurePrio3 } from './prio3';
 import { type SimulatorFigures } from './subprocess';
 
+/** `streamWords` is the length of a piece's keystream to confirm a proof, plus its length to compute the answer. */
 const SIZES = [
-  { dimension: 240, routerMs: 10, uploadBytes: 30_000, memberSeconds: 0.5 },
-  { dimension: 1025, routerMs: 25, uploadBytes: 80_000, memberSeconds: 1 },
+  { dimension: 240, routerMs: 10, uploadBytes: 30_000, streamWords: 3193 + 1737 },
+  { dimension: 1025, routerMs: 25, uploadBytes: 80_000, streamWords: 9641 + 7390 },
 ];
 
-export const verifiedInputBenchmarks = SIZES.flatMap(({ dimension, routerMs, uploadBytes, memberSeconds }) => {
+export const verifiedInputBenchmarks = SIZES.flatMap(({ dimension, routerMs, uploadBytes, streamWords }) => {
   const simulate = (bench: Bench): SimulatorFigures =>
     bench.simulate(['--routers', '300', '--dimension', String(dimension), '--check', 'requests']);
   return [
@@ -26,8 +28,9 @@ export const verifiedInputBenchmarks = SIZES.flatMap(({ dimension, routerMs, upl
     },
     {
       name: `verified_member_cpu_n300_d${dimension}_s`,
-      target: memberSeconds,
-      stretch: memberSeconds / 2,
+      targetRatio: 4,
+      stretchRatio: 2,
+      floor: inSeconds(memberFloor(300, streamWords)),
       measure: (bench: Bench) => simulate(bench).committee_cpu_ms / 1000,
     },
     {
