@@ -1,6 +1,7 @@
 /** Exports for Secagg's own projects. They are not public, and may change in any release. */
 export { canBeAccidental } from './accountability/evidence/verify-evidence';
 export { whileCounted } from './core/round/budget';
+export { isCheaperThanPad } from './core/round/choose-suite';
 export { isSameDecision } from './core/round/decision';
 export { getSampling, PPM } from './core/round/privacy';
 export {

@@ -29,7 +29,7 @@ import { CommandError, UsageError } from '../output';
 import { list } from '../parse';
 import { withCoordinator } from '../services';
 import { signRequest } from './operator';
-import { warnAboutDuration, warnAboutSchedule } from './vector-advice';
+import { warnAboutDuration, warnAboutSchedule, warnAboutSuites } from './vector-advice';
 import { addVectorOptions, createVectorSettings, type VectorOptions, type VectorSettings } from './vector-options';
 
 /** A cluster in the configuration file. The coordinator validates the remaining fields. */
@@ -176,6 +176,7 @@ async function setVector(
   const signed = directory.document('policy') && directory.policy().clusters.find((entry) => entry.cluster === wanted);
   const warnings = [
     ...(vector ? warnAboutDuration({ vector, durationMs }) : []),
+    ...(signed && vector ? warnAboutSuites(directory.policy(), vector.length) : []),
     ...(signed ? warnAboutSchedule(signed, options.everyS) : []),
   ];
   return { cluster: name, vector, ...(warnings.length > 0 && { warnings }) };

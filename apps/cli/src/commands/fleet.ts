@@ -72,7 +72,7 @@ export const fleetCommand = () =>
       const epsilon = (options.rounds === undefined ? options.epsilon : (options.budgetEpsilon ?? 8)) ?? 1;
       const withAdvice = (description: { readonly warnings?: string[] }): object => {
         const [policy] = next.terms.clusters;
-        if ('vector' in content) return addVectorAdvice(description, policy, content, options);
+        if ('vector' in content) return addVectorAdvice(description, next.terms, content, options);
         const late = options.everyS === undefined ? [] : warnAboutInterval(policy, epsilon, options.everyS);
         return late.length === 0
           ? description

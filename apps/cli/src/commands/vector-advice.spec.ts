@@ -7,9 +7,11 @@ import { json, secagg } from '../../test/support/secagg';
 const root = mkdtempSync(join(tmpdir(), 'secagg-vector-advice-'));
 afterAll(() => rmSync(root, { recursive: true, force: true }));
 
-const initArguments = (options: string) => [
+const initArguments = (options: string, length = 640) => [
   ...['fleet', 'init', 'f', '--json', '--dir', join(mkdtempSync(join(root, 'fleet-')), 'fleet')],
-  ...`--cluster eu --coordinator http://127.0.0.1:8400 --vector-length 640 --l2-bound 1 ${options}`.trim().split(' '),
+  ...`--cluster eu --coordinator http://127.0.0.1:8400 --vector-length ${length} --l2-bound 1 ${options}`
+    .trim()
+    .split(' '),
 ];
 
 describe('with a total epsilon and a number of rounds', () => {
@@ -31,6 +33,19 @@ it.each([
   ['--unit example --rounds 5', /must raise maxRoundRho/],
 ])('warns about the options "%s"', async (options, warning) => {
   expect((await json(...initArguments(options))).warnings).toEqual([expect.stringMatching(warning)]);
+});
+
+it.each([
+  ['', 640, undefined],
+  ['', 100_000, undefined],
+  ['--suites pad', 16_383, undefined],
+  ['--suites pad', 16_384, 'rlwe-4096'],
+  ['--suites rlwe-4096', 640, 'pad'],
+  ['--suites rlwe-2048', 100_000, undefined],
+  ['--sealing xwing', 100_000, undefined],
+])('with "%s" and %i elements, recommends the suite %s', async (options, length, suite) => {
+  const { warnings } = await json(...initArguments(options, length));
+  expect(/the suite (\S+)/.exec(String(warnings))?.[1]).toBe(suite);
 });
 
 it.each([

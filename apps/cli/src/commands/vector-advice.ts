@@ -1,5 +1,7 @@
 /** Predicts the accuracy of a vector cluster, and warns about plans that cannot work. */
 import { rhoToEpsilon, unitsToRho } from '@secagg/dp-noise';
+import { type PolicyTerms } from '@secagg/protocol';
+import { isCheaperThanPad } from '@secagg/protocol/internal';
 import { type ClusterPolicy } from '@secagg/schema';
 import { DAY_MS } from '../authority';
 import { type VectorSettings } from './vector-options';
@@ -26,6 +28,16 @@ export function warnAboutDuration({ vector, durationMs }: Pick<VectorSettings, '
   ];
 }
 
+/** Warns if the policy excludes the suite that is cheaper for this length, which the coordinator would select. */
+export function warnAboutSuites({ suites, sealing_suites: [sealing] }: PolicyTerms, length: number): string[] {
+  const isLong = isCheaperThanPad('rlwe-4096', length);
+  if (suites.some((suite) => (isLong ? suite !== 'pad' : suite === 'pad'))) return [];
+  // A lattice suite would undermine post-quantum sealing.
+  if (isLong && sealing === 'hpke-xwing-sha256-aes256gcm') return [];
+  const cheaper = isLong ? 'rlwe-4096 needs much less CPU time on the committee' : 'pad makes smaller contributions';
+  return [`for ${length} elements, the suite ${cheaper}; allow it in the policy with --suites pad,rlwe-4096`];
+}
+
 /** Warns if rounds at the policy's maximum cost would use up the budget long before it refills. */
 export function warnAboutSchedule(policy: ClusterPolicy, everySeconds: number | undefined): string[] {
   const rounds = countRounds(policy);
@@ -44,17 +56,18 @@ const countRounds = (policy: ClusterPolicy): number =>
 /** Adds the plan of a new vector fleet and its warnings to the description of its policy. */
 export function addVectorAdvice(
   description: { readonly warnings?: string[] },
-  policy: ClusterPolicy,
+  terms: PolicyTerms,
   settings: VectorSettings,
   { everyS, rounds }: { readonly everyS?: number; readonly rounds?: number },
 ): object {
+  const [policy] = terms.clusters;
   const { length, l2Bound, maxExamples } = settings.vector;
   const { maxParticipants: participants = policy.min_participants_per_group } = settings;
   const rho = unitsToRho(Math.min(policy.max_round_rho_units, policy.budget_rho_units));
   const honest = policy.min_participants_per_group - policy.min_assumed_colluders;
   const sum = policy.unsafe_no_noise ? 0 : l2Bound * Math.sqrt(participants / (2 * rho * honest));
   const noiseNorm = (sum * Math.sqrt(length)) / (participants * (maxExamples ?? 1));
-  const warnings = [...(description.warnings ?? []), ...warnAboutDuration(settings)];
+  const warnings = [...(description.warnings ?? []), ...warnAboutDuration(settings), ...warnAboutSuites(terms, length)];
   // An operator who states the number of rounds expects the budget to end with them.
   if (rounds === undefined) warnings.push(...warnAboutSchedule(policy, everyS));
   if (noiseNorm > l2Bound)

@@ -10,6 +10,11 @@ type SuiteName = RoundConfig['suite'];
  */
 const LATTICE_BREAK_EVEN = 4;
 
+export function isCheaperThanPad(suite: SuiteName, dimension: number): boolean {
+  const { keyWords } = suiteByName(suite);
+  return keyWords !== null && dimension >= LATTICE_BREAK_EVEN * keyWords;
+}
+
 /**
  * The maximum size of a transcript, which is stored as a single value. SQLite accepts up to 10^9 bytes and a PostgreSQL
  * message up to 2^30. Readers accept more (`MAX_TRANSCRIPT_BYTES`).
@@ -35,12 +40,8 @@ export function chooseSuite(allowed: readonly SuiteName[], shape: TranscriptShap
     const problem = `${transcript} can reach ${gigabytes} GB, but the database limit is 1 GB`;
     throw new SecaggError('invalid', problem, { path: 'maxParticipants' });
   }
-  const worthIt = (name: SuiteName): boolean => {
-    const { keyWords } = suiteByName(name);
-    return keyWords !== null && dimension >= LATTICE_BREAK_EVEN * keyWords;
-  };
   const plain = fitting.find((name) => suiteByName(name).keyWords === null);
-  return fitting.find(worthIt) ?? plain ?? fitting[0] ?? allowed[0];
+  return fitting.find((name) => isCheaperThanPad(name, dimension)) ?? plain ?? fitting[0] ?? allowed[0];
 }
 
 /** Space for the fleet documents, epoch certificate, announcement, reports and decision, which total at most 42 MiB. */
