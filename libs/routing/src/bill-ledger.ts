@@ -36,6 +36,10 @@ export interface BilledCall {
   readonly kind: 'answer' | 'judge';
   readonly costUsd?: number | undefined;
   readonly usage?: TokenUsage | undefined;
+  /** True if the gateway answered from its own cache, as it would have done for the default model. */
+  readonly isFree?: boolean | undefined;
+  /** The id by which a later request can continue from the provider's stored response. */
+  readonly responseId?: string | undefined;
   /** True if the call was reported before, possibly without its ranking id. */
   readonly isRepeated?: boolean | undefined;
 }
@@ -76,13 +80,12 @@ const MAX_CONVERSATIONS = 20_000;
 const MAX_MODEL_ENTRIES = 10_000;
 /** First prompts below, between and above these sizes are different kinds of traffic. Providers cache from 1,024. */
 const SIZE_LIMITS = [1024, 16_384, 131_072];
-/** Cannot be the name of a model. */
-const JUDGE = '';
 
 export class BillLedger {
   readonly profiles = new CostProfiles();
   private readonly rankings = new BoundedMap<RankedRequest>(MAX_RANKINGS);
   private readonly conversations = new FairMap<ConversationCosts>(MAX_CONVERSATIONS);
+  private readonly responses = new BoundedMap<ConversationCosts>(MAX_CONVERSATIONS);
   /** When each task and each model–task pair last had a request. */
   private readonly usedAtMs = new BoundedMap<number>(MAX_MODEL_ENTRIES);
   /** The latest list price of each model, for fallbacks. */
@@ -93,7 +96,7 @@ export class BillLedger {
   quote(request: ParsedRequest, findPrior: (candidate: string) => Prior | undefined, nowMs: number): Quote {
     const { task, caller, default_model: defaultModel, input_tokens: estimate = ASSUMED_TOKENS } = request;
     const owner = caller === undefined ? undefined : this.options.hashCaller(caller);
-    const { key, isFirstTurn, ongoing } = this.findConversation(request);
+    const { key, previous, isFirstTurn, ongoing } = this.findConversation(request);
     const sizeClass = SIZE_LIMITS.filter((limit) => estimate >= limit).length;
     const traffic = ongoing?.traffic ?? identifyTraffic(owner, `${sizeClass}:${task}`);
     const isRecent = (name: string): boolean => nowMs - (this.usedAtMs.get(name) ?? -Infinity) < CACHE_TTL_MS;
@@ -122,7 +125,14 @@ export class BillLedger {
       const chosen = describe(name, 'expectedUsd');
       const conversation = isFirstTurn ? { owner, traffic, estimate, latestModel: chosen.model, turns: 0 } : ongoing;
       this.rankings.set(rankingId, {
-        ...{ traffic, estimate, isFirstTurn, isActive, conversation, chosen, billed: [] },
+        traffic,
+        estimate,
+        isFirstTurn,
+        isActive,
+        conversation,
+        previous,
+        chosen,
+        billed: [],
         isWarm: isWarm(chosen.model),
         baseline: defaultModel === undefined ? undefined : describe(defaultModel, 'warmUsd'),
       });
@@ -137,29 +147,37 @@ export class BillLedger {
 
   /** Learns from a call, and returns its bill. Returns undefined if the call has been counted already. */
   settle(call: BilledCall, nowMs: number): Bill | undefined {
-    const { rankingId, model, kind, costUsd, usage } = call;
+    const { rankingId, model, kind, costUsd, usage, isRepeated } = call;
     const ranked = this.rankings.get(rankingId);
-    const payee = kind === 'judge' ? JUDGE : model;
-    const isKnown = ranked?.billed.includes(payee) === true;
-    // A ranking has at most one call to the judge.
-    if (isKnown ? call.isRepeated || kind === 'judge' : call.isRepeated && !ranked) return undefined;
-    const [firstAnswer] = ranked?.billed.filter((name) => name !== JUDGE) ?? [];
-    if (!isKnown) ranked?.billed.push(payee);
-    if (kind === 'judge') return { rankingId, model, kind, billedUsd: costUsd, defaultUsd: 0 };
+    if (kind === 'judge') {
+      if (ranked?.isJudged) return undefined;
+      if (ranked) ranked.isJudged = true;
+      return { rankingId, model, kind, billedUsd: costUsd, defaultUsd: 0 };
+    }
+    if (isRepeated && (!ranked || ranked.billed.includes(model))) return undefined;
 
     const offer = model === ranked?.chosen.model ? ranked.chosen : undefined;
-    const listPrice = offer ? (offer.isListed ? offer.price : undefined) : this.prices.get(model);
+    const listPrice = offer && !offer.isListed ? undefined : (offer?.price ?? this.prices.get(model));
     const price = listPrice ?? offer?.price;
     const correction = (ranked && this.profiles.find(ranked.traffic, model)?.correction) ?? 1;
-    const billedUsd = costUsd ?? (price && usage && correction * applyPrice(price, usage));
+    const billedUsd = call.isFree ? 0 : (costUsd ?? (price && usage && correction * applyPrice(price, usage)));
     if (!ranked) return { rankingId, model, kind, billedUsd, defaultUsd: undefined };
 
-    const { chosen, baseline } = ranked;
-    const estimatedUsd = model === baseline?.model ? billedUsd : estimateDefaultCost(this.profiles, ranked, call);
-    learnFromCall(this.profiles, ranked, call, listPrice, nowMs);
-    const defaultUsd = estimatedUsd !== undefined && (firstAnswer ?? model) !== model ? 0 : estimatedUsd;
-    const replaces = firstAnswer === undefined ? { usd: chosen.usd, defaultUsd: baseline?.usd ?? null } : undefined;
+    const { chosen, baseline, billed } = ranked;
+    const replaces = billed.length === 0 ? { usd: chosen.usd, defaultUsd: baseline?.usd ?? null } : undefined;
+    if (!billed.includes(model)) billed.push(model);
+    this.linkResponses(ranked, call.responseId);
+    let defaultUsd = model === baseline?.model ? billedUsd : estimateDefaultCost(this.profiles, ranked, call);
+    if (defaultUsd !== undefined && (call.isFree || model !== billed[0])) defaultUsd = 0;
+    if (!call.isFree) learnFromCall(this.profiles, ranked, call, listPrice, nowMs);
     return { rankingId, model, kind, billedUsd, defaultUsd, replaces };
+  }
+
+  /** The previous answer may have been reported only after this turn was ranked. */
+  private linkResponses(ranked: RankedRequest, responseId: string | undefined): void {
+    if (ranked.previous !== undefined) ranked.conversation ??= this.responses.get(ranked.previous);
+    if (ranked.conversation && responseId !== undefined)
+      this.responses.set(this.options.hash(responseId), ranked.conversation);
   }
 
   private findConversation({ caller, conversation = {} }: ParsedRequest) {
@@ -167,7 +185,15 @@ export class BillLedger {
     const id = session ?? opening;
     const key = id === undefined ? undefined : this.options.hash(JSON.stringify([caller ?? null, id]));
     // Every request of a session stays on its model, but a repeated opening begins a new conversation.
-    const ongoing = key === undefined || (isFirst && session === undefined) ? undefined : this.conversations.get(key);
-    return { key, ongoing, isFirstTurn: !ongoing && isFirst !== false && continues.length === 0 };
+    const known = key === undefined || (isFirst && session === undefined) ? undefined : this.conversations.get(key);
+    // A request that continues a stored response does not repeat the opening.
+    const previous = known || continues.length === 0 ? undefined : this.options.hash(continues[continues.length - 1]);
+    const ongoing = previous === undefined ? known : this.responses.get(previous);
+    return {
+      key: previous === undefined ? key : undefined,
+      previous,
+      ongoing,
+      isFirstTurn: !ongoing && isFirst !== false && continues.length === 0,
+    };
   }
 }

@@ -1,6 +1,6 @@
 /** Learns how each caller's traffic uses each model: prompt sizes, the cache, conversations and deviations in price. */
 import { z } from 'zod';
-import { blend, pool, type Pooled, type PoolingRule, type Traffic } from './cost-pooling';
+import { blend, type Measurement, pool, type Pooled, type PoolingRule, type Traffic } from './cost-pooling';
 import { FairMap } from './fair-map';
 
 const FULL_CALLS = 5;
@@ -46,7 +46,9 @@ const MAX_SURPRISE = 4;
 /** The busiest caller is not bounded until the others have this many calls, so that test calls are harmless. */
 const MIN_OTHER_CALLS = 10;
 /** Pooling takes time in proportion to the number of cells. For each cell, it waits this long or for this many calls. */
-const POOL_AFTER = { ms: 20, calls: 20 };
+const POOL_AFTER = { ms: 50, calls: 20 };
+/** One request pools about this many values, or one quantity, so that no ranking waits for long. */
+const CELLS_PER_REFRESH = 1000;
 
 const amount = z.number().min(0);
 const cellSchema = z.object({
@@ -68,7 +70,8 @@ export const identifyTraffic = (owner: string | undefined, kind: string): Traffi
 
 export class CostProfiles {
   private readonly cells = new FairMap<Cell>(MAX_CELLS);
-  private pooled: Partial<Record<Quantity, Pooled>> = {};
+  private readonly pooled: Partial<Record<Quantity, Pooled>> = {};
+  private pooling: Generator<void> | undefined;
   private pooledAtMs = -Infinity;
   private unpooledCalls = 0;
   private knownModels = new Set<string>();
@@ -112,24 +115,17 @@ export class CostProfiles {
     for (const [name, value] of Object.entries(values)) add(cell, name, value, started, started);
   }
 
-  /** Updates what the cells share with each other, if that is due. */
+  /** Does a small part of the work of updating what the cells share with each other, if that is due. */
   refresh(nowMs: number): void {
     const { size } = this.cells;
     const isDue =
       Math.abs(nowMs - this.pooledAtMs) >= POOL_AFTER.ms * size || this.unpooledCalls >= POOL_AFTER.calls * size;
-    if (this.unpooledCalls === 0 || !isDue) return;
-    [this.pooledAtMs, this.unpooledCalls] = [nowMs, 0];
-    const cells = this.cells.values().map((cell) => ({ cell, traffic: identifyTraffic(cell.owner, cell.kind) }));
-    for (const { cell } of cells) age(cell, nowMs);
-    this.knownModels = new Set(cells.map(({ cell }) => cell.model));
-    const exempt = findSoleCaller(cells.map(({ cell }) => cell));
-    for (const name of QUANTITIES) {
-      const measurements = cells.flatMap(({ cell: { model, totals }, traffic }) => {
-        const [sum, weight, count] = totals[name] ?? [];
-        return weight > 0 ? { traffic, model, mean: sum / weight, count } : [];
-      });
-      this.pooled[name] = pool(measurements, RULES[name], (owner) => owner !== undefined && owner !== exempt);
+    if (!this.pooling && this.unpooledCalls > 0 && isDue) {
+      [this.pooledAtMs, this.unpooledCalls] = [nowMs, 0];
+      this.pooling = this.poolInSteps(nowMs);
     }
+    for (let work = 0; this.pooling && work < CELLS_PER_REFRESH; work += size)
+      if (this.pooling.next().done) this.pooling = undefined;
   }
 
   serialize(): string {
@@ -141,6 +137,23 @@ export class CostProfiles {
     for (const cell of z.array(cellSchema).safeParse(JSON.parse(text)).data ?? [])
       this.cells.set(`${identifyTraffic(cell.owner, cell.kind).key}\n${cell.model}`, { owner: undefined, ...cell });
     [this.pooledAtMs, this.unpooledCalls] = [-Infinity, 1];
+  }
+
+  private *poolInSteps(nowMs: number): Generator<void> {
+    const cells = this.cells.values();
+    const traffics = cells.map(({ owner, kind }) => identifyTraffic(owner, kind));
+    for (const cell of cells) age(cell, nowMs);
+    this.knownModels = new Set(cells.map(({ model }) => model));
+    const exempt = findSoleCaller(cells);
+    for (const name of QUANTITIES) {
+      yield;
+      const measurements: Measurement[] = [];
+      cells.forEach(({ model, totals: { [name]: totals } }, i) => {
+        if (totals?.[1] > 0)
+          measurements.push({ traffic: traffics[i], model, mean: totals[0] / totals[1], count: totals[2] });
+      });
+      this.pooled[name] = pool(measurements, RULES[name], (owner) => owner !== undefined && owner !== exempt);
+    }
   }
 
   private estimate(name: Quantity, traffic: Traffic, model: string, cell: Cell | undefined): number {

@@ -36,12 +36,15 @@ export interface RankedRequest {
   readonly isActive: boolean;
   readonly isWarm: boolean;
   /** Undefined if the node has not seen the first turn. */
-  readonly conversation: ConversationCosts | undefined;
+  conversation: ConversationCosts | undefined;
+  /** The hash of the stored response that the request continues. */
+  readonly previous: string | undefined;
   readonly chosen: Offer;
   /** The default model. */
   readonly baseline: Offer | undefined;
   /** The models whose calls have been reported. */
   readonly billed: string[];
+  isJudged?: boolean;
 }
 
 interface Call {
@@ -88,7 +91,7 @@ export function learnFromCall(
     profiles.addTurn(traffic, model, { turns: 0, growth: 0, laterOutput: 0 }, 1, nowMs);
   } else if (!isFirstTurn && model === first.model && conversation.turns++ < MAX_TURNS)
     profiles.addTurn(
-      traffic,
+      conversation.traffic,
       model,
       { turns: 1, growth: Math.max(0, input - first.input), laterOutput: output },
       0,

@@ -94,7 +94,7 @@ export class IngestSession {
   readonly feedback = new FeedbackCollector();
   private readonly pending: { readonly index: number; readonly row: IncomingRow }[] = [];
   private readonly localFailures: CallOutcome[] = [];
-  private readonly judgeCalls: BilledCall[] = [];
+  private readonly billedCalls: BilledCall[] = [];
   private notes: ValueNotes[] = [];
 
   constructor(
@@ -111,7 +111,7 @@ export class IngestSession {
     try {
       for await (const rows of this.read(piece, end === 'whole')) {
         for (const row of rows) this.takeRow(row);
-        if (this.pending.length + this.localFailures.length + this.judgeCalls.length > MAX_BATCH) await this.commit();
+        if (this.pending.length + this.localFailures.length + this.billedCalls.length > MAX_BATCH) await this.commit();
       }
     } catch (error) {
       if (!(error instanceof SecaggError)) throw error;
@@ -133,7 +133,7 @@ export class IngestSession {
       const mapped = this.map(parsed.value);
       for (const row of Array.isArray(mapped) ? (mapped as readonly Row[]) : [mapped as Row]) {
         if (row.kind === 'skip' && row.localFailure) this.localFailures.push(row.localFailure);
-        if (row.kind === 'skip' && row.judgeCall) this.judgeCalls.push(row.judgeCall);
+        if (row.kind === 'skip' && row.billedCall) this.billedCalls.push(row.billedCall);
         if (row.kind === 'skip') this.answer.skip(row.reason);
         else this.pending.push({ index, row });
       }
@@ -145,7 +145,7 @@ export class IngestSession {
 
   private async commit(): Promise<void> {
     for (const failure of this.localFailures.splice(0)) this.feedback.addLocalFailure(failure);
-    for (const call of this.judgeCalls.splice(0)) this.feedback.addJudgeCall(call);
+    for (const call of this.billedCalls.splice(0)) this.feedback.addBilledCall(call);
     while (this.pending.length > 0) {
       const rows = this.pending.splice(0, ROWS_PER_COMMIT);
       const incoming = rows.map(({ row }) => row);

@@ -55,8 +55,8 @@ interface SkippedRow {
   readonly reason: SkipReason;
   /** A failure that counts for model health at this node, but never for the fleet. */
   readonly localFailure?: CallOutcome;
-  /** A call to the judge, which counts only as spending. */
-  readonly judgeCall?: BilledCall;
+  /** A call to the judge or an answer from the gateway's cache, which counts only for spending. */
+  readonly billedCall?: BilledCall;
 }
 
 export type Row = IncomingRow | SkippedRow;

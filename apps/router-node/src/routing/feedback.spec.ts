@@ -11,8 +11,7 @@ import { removeOutageFailures } from './outage-removal';
 const HOUR_MS = 1_800_000_000_000;
 const directory = useTestFolder();
 
-/** Ingests one body and returns the callers of the outcomes that reach the circuit breaker. */
-async function readCallers(source: 'litellm' | 'traces', body: unknown) {
+async function ingest(source: 'litellm' | 'traces', body: unknown) {
   const config = { taskAttribute: 'secagg.task', requesterAttribute: 'tenant', defaultTask: 'general', foundTasks: [] };
   const names = createNames(createAliases(NO_ALIASES), config, () => false);
   const batches = new OpenBatches(config as Partial<ObservationStoreOptions['config']> as never, names, {
@@ -21,8 +20,32 @@ async function readCallers(source: 'litellm' | 'traces', body: unknown) {
   const start = { source, format: 'json' as const, bounds: DEFAULT_BOUNDS };
   const pieces = [new TextEncoder().encode(JSON.stringify(body))];
   const { feedback } = await batches.step({ id: 1, start, pieces, end: 'whole' });
-  return feedback?.outcomes.map(({ caller }) => caller);
+  return feedback;
 }
+
+/** Returns the callers of the outcomes that reach the circuit breaker. */
+const readCallers = async (source: 'litellm' | 'traces', body: unknown) =>
+  (await ingest(source, body))?.outcomes.map(({ caller }) => caller);
+
+describe('the calls that count as spending', () => {
+  const call = { model_group: 'm', status: 'success', startTime: HOUR_MS, endTime: HOUR_MS, response_cost: 2 };
+  const secagg = { ranking_id: 'id-1' };
+
+  it.each([
+    ['a routed call', { secagg }, { kind: 'answer', costUsd: 2 }],
+    ['a fallback', { secagg: { ranking_id: 'private', fallback_of: 'id-1' } }, { kind: 'answer', costUsd: 2 }],
+    ['the judge', { secagg, call_type: 'secagg_judge' }, { kind: 'judge', costUsd: 2 }],
+    ['a cached answer', { secagg, cache_hit: true }, { isFree: true }],
+  ])('include %s', async (_, fields, billed) => {
+    expect((await ingest('litellm', [{ ...call, ...fields }]))?.calls).toMatchObject([
+      { rankingId: 'id-1', ...billed },
+    ]);
+  });
+
+  it('exclude a call that named its model, and one that failed', async () => {
+    expect((await ingest('litellm', [call, { ...call, secagg, status: 'failure' }]))?.calls).toEqual([]);
+  });
+});
 
 describe.each(['400', '404', '429', '500'])('when a call fails with status %s', (status) => {
   const createPayloads = (fields: object) => [

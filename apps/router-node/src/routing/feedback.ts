@@ -29,7 +29,7 @@ export class FeedbackCollector {
     this.outcomes.push(outcome);
   }
 
-  addJudgeCall(call: BilledCall): void {
+  addBilledCall(call: BilledCall): void {
     this.calls.push(call);
   }
 
@@ -89,6 +89,6 @@ function toBilledCall({ observation, call }: ObservationRow, isRepeated: boolean
   // Providers charge for a failed call only if it produced something.
   const isBilled = success ? costUsd !== undefined || usage : costUsd || usage?.output;
   return rankingId !== undefined && isBilled
-    ? { kind: 'answer', rankingId, model, costUsd, usage, isRepeated }
+    ? { kind: 'answer', rankingId, model, costUsd, usage, responseId: call?.answer?.responseIds?.at(-1), isRepeated }
     : undefined;
 }

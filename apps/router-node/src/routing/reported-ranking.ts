@@ -20,9 +20,14 @@ export function addPayloadRankingId(row: Row, value: unknown): Row {
   const { ranking_id: id, fallback_of: fallbackOf } = asObject(secagg) ?? {};
   if (row.kind === 'skip' && type === JUDGE_CALL_TYPE) {
     const costUsd = asNumber(cost) ?? NaN;
-    const judgeCall = { kind: 'judge', rankingId: toId(id), model: toId(model), costUsd } as const;
-    return costUsd >= 0 && costUsd <= MAX_COST_USD ? { ...row, judgeCall } : row;
+    const billedCall = { kind: 'judge', rankingId: toId(id), model: toId(model), costUsd } as const;
+    return costUsd >= 0 && costUsd <= MAX_COST_USD ? { ...row, billedCall } : row;
   }
+  if (row.kind === 'skip' && row.reason === 'cache_hit' && asText(id))
+    return {
+      ...row,
+      billedCall: { kind: 'answer', rankingId: toId(fallbackOf ?? id), model: toId(model), isFree: true },
+    };
   const spendLogs = asObject(asObject(metadata)?.spend_logs_metadata);
   return withRankingId(row, id ?? spendLogs?.[SPEND_LOGS_FIELD], asText(fallbackOf));
 }

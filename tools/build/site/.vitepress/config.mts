@@ -75,6 +75,7 @@ export default defineConfig({
         'docs/connect-your-router',
         'docs/operations/configuration',
         'docs/routing',
+        'docs/costs',
         'docs/savings',
         'docs/dashboard',
         'docs/operations/troubleshooting',
