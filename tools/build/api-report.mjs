@@ -5,83 +5,33 @@
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { Command } from 'commander';
-import { CompilerState, Extractor, ExtractorConfig, ExtractorLogLevel } from '@microsoft/api-extractor';
+import { CompilerState } from '@microsoft/api-extractor';
 import { declare, root } from './declarations.mjs';
+import { configureExtractor, runExtractor } from './extractor.mjs';
+import { libraries as published } from './packages/src/library.mjs';
 
-const libraries = [
-  'schema',
-  'crypto',
-  'dp-noise',
-  'journal',
-  'protocol',
-  'metrics',
-  'priors',
-  'routing',
-  'tasks',
-  'client',
-  'ai-sdk',
-];
+/** The journal is not published, but its types are part of the protocol library's API. */
+const libraries = [...published, 'journal'];
 const types = join(root, 'tmp/api');
 const getEntryPoint = (name) => join(types, 'libs', name, 'src/index.d.ts');
 
-function configure(name) {
-  const reportFolder = join(root, 'libs', name);
-  return ExtractorConfig.prepare({
-    configObjectFullPath: join(root, `libs/${name}/api-extractor.json`),
-    packageJsonFullPath: join(root, 'package.json'),
-    configObject: {
-      projectFolder: root,
-      mainEntryPointFilePath: getEntryPoint(name),
-      newlineKind: 'lf',
-      compiler: {
-        overrideTsconfig: {
-          compilerOptions: {
-            target: 'es2022',
-            module: 'esnext',
-            moduleResolution: 'bundler',
-            strict: true,
-            skipLibCheck: true,
-            types: ['node'],
-            paths: {
-              ...Object.fromEntries(libraries.map((library) => [`@secagg/${library}`, [getEntryPoint(library)]])),
-              '@secagg/*/internal': [join(types, 'libs/*/src/internal.d.ts')],
-            },
-          },
-          include: [join(types, 'libs')],
-        },
-      },
-      apiReport: {
-        enabled: true,
-        reportFileName: `secagg-${name}`,
-        reportFolder,
-        reportTempFolder: join(types, 'reports', name),
-        includeForgottenExports: false,
-      },
-      docModel: { enabled: false },
-      dtsRollup: { enabled: false },
-      tsdocMetadata: { enabled: false },
-      messages: {
-        compilerMessageReporting: { default: { logLevel: 'error' } },
-        extractorMessageReporting: { default: { logLevel: 'none' } },
-        tsdocMessageReporting: { default: { logLevel: 'none' } },
-      },
+const configure = (name) =>
+  configureExtractor(types, getEntryPoint(name), libraries, {
+    apiReport: {
+      enabled: true,
+      reportFileName: `secagg-${name}`,
+      reportFolder: join(root, 'libs', name),
+      reportTempFolder: join(types, 'reports', name),
+      includeForgottenExports: false,
     },
   });
-}
 
 /**
  * Checks a library's report, or regenerates it if `update` is set.
  * @returns whether the report is now up to date
  */
 function report(name, compilerState, update) {
-  const { apiReportChanged, succeeded } = Extractor.invoke(configure(name), {
-    compilerState,
-    localBuild: update,
-    showVerboseMessages: false,
-    messageCallback: (message) => {
-      if (message.logLevel !== ExtractorLogLevel.Error) message.handled = true;
-    },
-  });
+  const { apiReportChanged, succeeded } = runExtractor(configure(name), { compilerState, localBuild: update });
   return update ? succeeded : succeeded && !apiReportChanged;
 }
 

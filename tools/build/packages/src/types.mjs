@@ -1,8 +1,7 @@
 /** Bundles a library's type declarations into one file. */
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { Extractor, ExtractorConfig, ExtractorLogLevel } from '@microsoft/api-extractor';
-import { root } from '../../declarations.mjs';
+import { configureExtractor, runExtractor } from '../../extractor.mjs';
 
 /**
  * Exposes the published libraries as packages, so that they remain imports while all other declarations are inlined.
@@ -18,47 +17,9 @@ export function asPackages(directory, libraries, declarations) {
 
 export function rollUpTypes(entry, out) {
   const directory = dirname(dirname(dirname(dirname(entry))));
-  const config = ExtractorConfig.prepare({
-    configObjectFullPath: join(directory, 'api-extractor.json'),
-    packageJsonFullPath: join(root, 'package.json'),
-    configObject: {
-      projectFolder: directory,
-      mainEntryPointFilePath: entry,
-      newlineKind: 'lf',
-      compiler: {
-        overrideTsconfig: {
-          compilerOptions: {
-            target: 'es2022',
-            module: 'esnext',
-            moduleResolution: 'bundler',
-            strict: true,
-            skipLibCheck: true,
-            types: ['node'],
-            typeRoots: [join(root, 'node_modules/@types')],
-            paths: {
-              '@secagg/journal': [join(directory, 'libs/journal/src/index.d.ts')],
-              '@secagg/*/internal': [join(directory, 'libs/*/src/internal.d.ts')],
-            },
-          },
-          files: [entry],
-        },
-      },
-      apiReport: { enabled: false },
-      docModel: { enabled: false },
-      tsdocMetadata: { enabled: false },
-      dtsRollup: { enabled: true, untrimmedFilePath: out },
-      messages: {
-        compilerMessageReporting: { default: { logLevel: 'error' } },
-        extractorMessageReporting: { default: { logLevel: 'none' } },
-        tsdocMessageReporting: { default: { logLevel: 'none' } },
-      },
-    },
+  const config = configureExtractor(directory, entry, ['journal'], {
+    dtsRollup: { enabled: true, untrimmedFilePath: out },
   });
-  const { succeeded } = Extractor.invoke(config, {
-    localBuild: true,
-    messageCallback: (message) => {
-      if (message.logLevel !== ExtractorLogLevel.Error) message.handled = true;
-    },
-  });
+  const { succeeded } = runExtractor(config, { localBuild: true });
   if (!succeeded) throw new Error(`failed to bundle the type declarations of ${entry}`);
 }

@@ -111,10 +111,7 @@ describe('replaying real outcomes', () => {
     });
     const [oracle] = first.figures.inputs[0].policies;
     expect(oracle).toMatchObject({ knows: 'oracle', regret: { mean: 0, standardError: 0 } });
-    // The document contains a subset of the rows printed to the console.
-    const extractRows = (text: string): string[] => text.split('\n').filter((line) => line.startsWith('|'));
-    expect(extractRows(first.markdown).length).toBeGreaterThan(6);
-    expect(extractRows(first.stdout)).toEqual(expect.arrayContaining(extractRows(first.markdown)));
+    expect(first.markdown).toContain(first.stdout.trim());
     expect(first.svg).toMatch(/^<svg /);
     expect(run('second')).toEqual(first);
   });

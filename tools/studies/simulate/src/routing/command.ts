@@ -1,5 +1,5 @@
 import { basename, extname } from 'node:path';
-import { DOCUMENTED_EPSILONS, publish, table } from '../publish';
+import { publish, table } from '../publish';
 import { type ReplayCommand } from './options';
 import { readOutcomes } from './read-outcomes';
 import { EPSILONS } from './run-policy';
@@ -26,7 +26,7 @@ export const runReplay = (command: ReplayCommand): 0 | 2 =>
       const all = [...input.map((file) => read(file, false)), ...coarse.map((file) => read(file, true))];
       return replayReport(all, command, (what) => console.error(what));
     },
-    (report, forDocument) => replayTables(forDocument ? selectDocumentedRows(report) : report),
+    replayTables,
     replayPlot,
   );
 
@@ -61,26 +61,6 @@ export const replayPlot = ({ routers, rounds, requestsPerRound, inputs }: Replay
       createPanel(input, 'a new best model, after its release', ({ newModelRegret }) => newModelRegret),
     ]),
   );
-
-/**
- * Reduces a report to the rows shown in the documentation: selected epsilons, only the best fixed-model baseline, and
- * each input once. The plot still uses the full report.
- */
-export function selectDocumentedRows(report: ReplayReport): ReplayReport {
-  const names = report.inputs.map(({ name }) => name);
-  const different = report.inputs.filter(({ name }, i) => names.indexOf(name) === i);
-  const inputs = different.map((input) => {
-    const always = input.policies.filter(({ knows }) => knows === 'always').map(({ regret }) => regret.mean);
-    const policies = input.policies.filter(
-      ({ knows, epsilon, regret }) =>
-        knows !== 'oracle' &&
-        (knows !== 'always' || regret.mean === Math.min(...always)) &&
-        (epsilon === undefined || DOCUMENTED_EPSILONS.includes(epsilon)),
-    );
-    return { ...input, policies };
-  });
-  return { ...report, inputs };
-}
 
 /** Formats the report as Markdown tables. */
 export const replayTables = (report: ReplayReport): string =>

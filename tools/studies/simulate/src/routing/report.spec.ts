@@ -1,5 +1,5 @@
 import { type Estimate, type InputReport, type PolicyReport, type ReplayReport } from './report';
-import { selectDocumentedRows, replayPlot, replayTables } from './command';
+import { replayPlot, replayTables } from './command';
 import { EPSILONS } from './run-policy';
 
 const of = (mean: number, standardError = 0.001): Estimate => ({ mean, standardError });
@@ -63,21 +63,6 @@ it('tabulates the regret reduction with its standard error', () => {
   });
   expect(single).toContain('| 0.0800 |');
   expect(single).not.toContain('NaN');
-});
-
-it('keeps the best fixed model and selected epsilons for documentation', () => {
-  const policies = [policy('always', 0.05, { model: 'a' }), ...input.policies];
-  const { inputs } = selectDocumentedRows({ ...report, inputs: [{ ...input, policies }, input] });
-  const [{ policies: left }] = inputs;
-  expect(inputs).toHaveLength(1);
-  expect(left.map(({ knows, model, epsilon }) => [knows, model ?? epsilon])).toEqual([
-    ['always', 'b'],
-    ['local', undefined],
-    ['federated', 0.5],
-    ['federated', 1],
-    ['federated', 4],
-    ['pooled', undefined],
-  ]);
 });
 
 it('draws three panels per input and escapes names', () => {
