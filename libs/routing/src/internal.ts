@@ -4,7 +4,7 @@ export { computePublishedPriors, computePublishedPriorsInSteps, type PublishedPr
 export { type FleetAdvice, fleetAdviceSchema } from './schemas';
 export { drawIndex, tabulateTrial, TRIAL_FRACTION } from './trial';
 export { INITIAL_MAX_COST_RATIO, SpendingCeiling } from './ceiling';
-export { limitScoredShare } from './trial-limits';
+export { limitScoredShare, limitTrialModels } from './trial-limits';
 export { findStoredDebt } from './usage-ledger';
 export { type Draw } from './exploration';
 export { type ComparedScore, type Comparison } from './gain-totals';

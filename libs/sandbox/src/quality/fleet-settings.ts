@@ -15,6 +15,8 @@ export interface FleetSettings {
   /** True for a sampled round once a day. Otherwise there is an ordinary round in every period. */
   readonly sampled: boolean;
   readonly fleetAdvice: FleetAdvice;
+  /** The nodes' spending ceiling, if they have one. */
+  readonly maxCostRatio?: number | undefined;
   /** The share of requests whose answer is scored. */
   readonly scoredShare: number;
   /** The share of scores that are inverted. */

@@ -5,10 +5,12 @@ import { type RoundEvidence } from '@secagg/priors';
 import { DEFAULT_ROUND_PLAN, DEFAULT_TASKS, joinKey } from '@secagg/schema';
 import { SAMPLED_ROUND_INTERVAL_MS } from '@secagg/schema/internal';
 import { type Uniform } from '../random';
+import { BilledRouter, type Period, type Routed } from './billed-router';
 import { type RunRound, SAMPLING_RATE } from './drawn-rounds';
 import { type FleetSettings } from './fleet-settings';
 import { BatchBuilder, type Outcome, type RequestBatch } from './request-batch';
 import { Knowledge, PRIOR_OPTIONS, StudyRouter } from './study-router';
+import { TrafficMeter, type TrafficResult } from './traffic-meter';
 import { TrialMember } from './trial-member';
 import { measureModel, type PolicyResult, type Prompt, Tally, type Workload } from './workload';
 
@@ -22,21 +24,29 @@ const HARSH = { acceptedShare: 0.6, models: 3 };
 /** How routers learn from each other: not at all, from all requests in plaintext, or through rounds. */
 export type Sharing = 'local' | 'pooled' | RunRound;
 
+/** Routes the prompt at an index of the traffic, for the router with an id. */
+type RouteTraffic = (id: number, index: number, nowMs: number) => Routed;
+
 export interface FleetResult extends PolicyResult {
-  /** The share of unscored test prompts that each model receives after the last round. */
+  /** The share of test prompts that each model receives after the last round. Only with a ceiling are some scored. */
   readonly shares: Readonly<Record<string, number>>;
   /** The net result of the routers' own traffic in each period, while they were learning. */
   readonly net_by_round: readonly number[];
+  /** That traffic in all periods, compared with the default model. */
+  readonly traffic: TrafficResult;
 }
 
 export function runFleet(workload: Workload, settings: FleetSettings, sharing: Sharing, random: Uniform): FleetResult {
   const fleet = new Fleet(workload, settings, sharing, random);
   const netByRound = Array.from({ length: settings.rounds }, () => fleet.runPeriod().net);
-  return { ...fleet.measure(), net_by_round: netByRound };
+  return { ...fleet.measure(), net_by_round: netByRound, traffic: fleet.meter.summarise(settings.answerUsd) };
 }
 
 class Fleet {
+  readonly meter: TrafficMeter;
   private period = 0;
+  /** The routers that have a spending ceiling, by id. Their state lasts from one period to the next. */
+  private readonly billed: BilledRouter[] = [];
   /** One entry for each tracked router, or a single entry if they pool their requests. */
   private readonly knowledge: Knowledge[];
   private readonly positions: ReadonlyMap<string, number>;
@@ -55,6 +65,7 @@ class Fleet {
     const length = sharing === 'pooled' ? 1 : Math.min(settings.routers, settings.trackedRouters);
     this.knowledge = Array.from({ length }, () => new Knowledge());
     this.positions = new Map(workload.models.map(({ name }, i) => [name, i]));
+    this.meter = new TrafficMeter(this.findModel(settings.defaultModel));
     if (typeof sharing === 'function') this.published = computePublishedPriors([], PRIOR_OPTIONS);
   }
 
@@ -62,11 +73,10 @@ class Fleet {
     const { sharing, knowledge, published } = this;
     const { malicious, sampled } = this.settings;
     const tally = new Tally();
-    const routers = this.createRouters();
-    const choices = routers.map((router) => router.routeUnscored(this.workload.traffic));
+    const routers = this.listPeriods().map((period) => this.createTrafficRouter(period));
     const honest = this.settings.routers - (malicious?.routers ?? 0);
     const batches = Array.from({ length: sharing === 'pooled' ? honest : routers.length }, (_, i) =>
-      this.serveRequests(i, routers[i % routers.length], choices[i % routers.length], tally),
+      this.serveRequests(i, routers[i % routers.length], tally),
     );
     if (published) this.serveUntracked(honest, published);
     const falseReports = malicious ? new Array<RequestBatch>(malicious.routers).fill(malicious.reports) : [];
@@ -83,20 +93,29 @@ class Fleet {
   }
 
   /** Routes the test prompts through every tracked router. The result includes the scored requests, which may explore. */
-  measure(): Omit<FleetResult, 'net_by_round'> {
+  measure(): PolicyResult & Pick<FleetResult, 'shares'> {
     const { test, models } = this.workload;
-    const { scoredShare, answerUsd } = this.settings;
-    const routers = this.createRouters();
+    const { scoredShare, answerUsd, maxCostRatio } = this.settings;
+    const periods = this.listPeriods();
     const tally = new Tally();
     const shares = Object.fromEntries(models.map(({ name }) => [name, 0]));
-    for (const router of routers)
-      router.routeUnscored(test).forEach((model, i) => {
-        tally.add(test[i], this.findModel(model), (1 - scoredShare) / routers.length);
-        shares[model] += 1 / (routers.length * test.length);
-      });
-    test.forEach((prompt, i) =>
-      tally.add(prompt, this.findModel(this.routeScored(routers[i % routers.length], prompt).model), scoredShare),
-    );
+    const add = (prompt: Prompt, model: string, weight: number): void => {
+      tally.add(prompt, this.findModel(model), weight / periods.length);
+      shares[model] += 1 / (periods.length * test.length);
+    };
+    if (maxCostRatio === undefined) {
+      const routers = periods.map((period) => this.createRouter(period));
+      for (const router of routers)
+        router.routeUnscored(test).forEach((model, i) => add(test[i], model, 1 - scoredShare));
+      test.forEach((prompt, i) =>
+        tally.add(prompt, this.findModel(this.routeScored(routers[i % routers.length], prompt).model), scoredShare),
+      );
+    } else
+      for (const [id, period] of periods.entries()) {
+        // The ceiling adapts to recent requests, so the prompts must not arrive sorted by their source.
+        const shuffled = test.map((prompt) => ({ prompt, key: this.random() })).sort((a, b) => a.key - b.key);
+        for (const { prompt } of shuffled) add(prompt, this.useBilled(id).serve(prompt, period, this.nowMs).model, 1);
+      }
     return { ...tally.summarise(answerUsd), shares };
   }
 
@@ -130,33 +149,50 @@ class Fleet {
     });
   }
 
-  private createRouters(): StudyRouter[] {
-    const request = this.createRequest();
-    return this.knowledge.map(
-      (knowledge) =>
-        new StudyRouter(request, knowledge.computePriors(this.nowMs), this.random, this.settings.fleetAdvice),
-    );
+  private listPeriods(): Period[] {
+    const [request, { published }] = [this.createRequest(), this];
+    return this.knowledge.map((knowledge) => ({ request, priors: knowledge.computePriors(this.nowMs), published }));
+  }
+
+  private createRouter({ request, priors }: Period): StudyRouter {
+    return new StudyRouter(request, priors, this.random, this.settings.fleetAdvice);
+  }
+
+  private useBilled(id: number): BilledRouter {
+    return (this.billed[id] ??= new BilledRouter(this.settings, (name) => this.findModel(name), this.random));
+  }
+
+  private createTrafficRouter(period: Period): RouteTraffic {
+    const { traffic } = this.workload;
+    if (this.settings.maxCostRatio !== undefined)
+      return (id, index, nowMs) => this.useBilled(id).serve(traffic[index], period, nowMs);
+    const router = this.createRouter(period);
+    const choices = router.routeUnscored(traffic);
+    return (_id, index) =>
+      this.random() < this.settings.scoredShare
+        ? { ...this.routeScored(router, traffic[index]), isScored: true }
+        : { model: choices[index], isScored: false };
   }
 
   private routeScored(router: StudyRouter, prompt: Prompt): { model: string; trialCoin?: number | undefined } {
     return this.published ? router.decide(prompt, this.published) : { model: router.route(prompt, true) };
   }
 
-  /** @param choices the model for each prompt of the traffic if the request is not scored */
-  private serveRequests(id: number, router: StudyRouter, choices: readonly string[], tally: Tally): RequestBatch {
+  private serveRequests(id: number, route: RouteTraffic, tally: Tally): RequestBatch {
     const { random, settings, workload } = this;
     if (id === 0 && this.period < (settings.firstRouterJoinsAfter ?? 0)) return [];
     const batch = new BatchBuilder(workload.models);
     for (let i = 0; i < settings.requests; i++) {
       const index = Math.floor(random() * workload.traffic.length);
       const prompt = workload.traffic[index];
-      const scored = random() < settings.scoredShare ? this.routeScored(router, prompt) : undefined;
-      const at = this.findModel(scored?.model ?? choices[index]);
+      const { model, isScored, trialCoin } = route(id, index, this.nowMs + (PERIOD_MS * i) / settings.requests);
+      const at = this.findModel(model);
+      this.meter.add(prompt, at, id);
       tally.add(prompt, at);
       settings.onRequest?.(prompt, at, id, this.period);
-      const outcome = this.drawOutcome(scored && prompt.correct[at]);
+      const outcome = this.drawOutcome(isScored ? prompt.correct[at] : undefined);
       batch.add(prompt, at, outcome);
-      if (scored?.trialCoin !== undefined) this.contribute(id, scored.trialCoin, prompt, at, outcome);
+      if (trialCoin !== undefined) this.contribute(id, trialCoin, prompt, at, outcome);
     }
     return batch.build();
   }
@@ -164,8 +200,8 @@ class Fleet {
   /** Only trial requests enter a round, so the other requests of these routers need not be simulated. */
   private serveUntracked(honest: number, published: PublishedPriors): void {
     const { random, settings, workload } = this;
-    const usual = new TrialMember(this.createRequest(), published, random);
-    const harsh = new TrialMember(this.createRequest(this.listMostAccurate()), published, random);
+    const usual = new TrialMember(this.createRequest(), published, random, settings);
+    const harsh = new TrialMember(this.createRequest(this.listMostAccurate()), published, random, settings);
     for (let id = this.knowledge.length; id < honest; id++) {
       const isHarsh = id >= honest - (settings.harshRouters ?? 0);
       for (let i = 0; i < settings.requests; i++) {

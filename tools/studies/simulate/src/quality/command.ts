@@ -21,7 +21,21 @@ export const runQuality = (options: QualityOptions): number =>
 const formatAccuracy = (result: Record<string, number>): string =>
   table(Object.keys(result), [Object.values(result).map((value) => value.toFixed(2))]);
 
-const formatTable = ({ policies }: QualityReport): string =>
+const formatTable = (report: QualityReport): string =>
+  `${formatPolicies(report)}\n\nall traffic while learning, compared with the default model:\n${formatTraffic(report)}`;
+
+const formatTraffic = ({ policies }: QualityReport): string =>
+  table(
+    ['policy', 'correct', 'net', 'bill', 'highest bill of 1,000 requests'],
+    Object.entries(policies).flatMap(([name, result]) => {
+      if (!('traffic' in result)) return [];
+      const { traffic, traffic_se: errors } = result;
+      const gains = (['correct_gain', 'net_gain'] as const).map((key) => formatMean(traffic[key], errors[key]));
+      return [[name, ...gains, `${traffic.cost_ratio.toFixed(2)}x`, `${traffic.peak_cost_ratio.toFixed(2)}x`]];
+    }),
+  );
+
+const formatPolicies = ({ policies }: QualityReport): string =>
   table(
     ['policy', 'correct %', 'USD per 1,000', 'net', 'gain over local'],
     Object.entries(policies).map(([name, result]) => [

@@ -1,5 +1,6 @@
 /** Command-line options of the `quality` scenario. */
 import { SCORED_SHARE } from '@secagg/routing';
+import { INITIAL_MAX_COST_RATIO } from '@secagg/routing/internal';
 import { DEFAULT_ROUND_PLAN, getAdaptiveMinimum } from '@secagg/schema';
 import { numberFrom, oneOf, outputFile, toolCommand, wholeNumber } from '@secagg/sandbox/command-line';
 import { type InputLimits } from '@secagg/sandbox/quality/drawn-rounds';
@@ -26,6 +27,8 @@ function parseLimits(text: string): InputLimits {
   throw new InvalidArgumentError('Expected <requests>,<scores> such as 2000,200, with no more scores than requests.');
 }
 
+const parseCeiling = (text: string): number | 'none' => (text === 'none' ? text : numberFrom(0.001, 1000)(text));
+
 const command = () =>
   toolCommand('simulate --scenario quality', 'Measures the quality and cost of routing alone and with a fleet.')
     .requiredOption('--data <dir>', 'directory with models.json and open.jsonl.gz')
@@ -42,6 +45,12 @@ const command = () =>
     .option('--rounds <k>', 'number of six-hour periods', wholeNumber(0, 112), 28)
     .option('--unsampled', 'run an ordinary round in every period, instead of a sampled round once a day')
     .option('--fleet-advice <mode>', "the nodes' setting fleetAdvice", oneOf('verify', 'follow'), 'verify' as const)
+    .option(
+      '--max-cost-ratio <r>',
+      "the nodes' spending ceiling, or none",
+      parseCeiling,
+      INITIAL_MAX_COST_RATIO as number,
+    )
     .option('--epsilon <e>', 'privacy cost of a round', numberFrom(0.01, 10), DEFAULT_ROUND_PLAN.epsilon as number)
     .option('--scored <p>', 'share of answers that are scored', numberFrom(0, 1), SCORED_SHARE as number)
     .option('--wrong-scores <p>', 'share of scores that are inverted', numberFrom(0, 1), 0)

@@ -8,6 +8,8 @@ export interface MeanResult extends FleetResult {
   /** `net` minus the net of learning alone, if that policy was simulated too. */
   readonly gain?: number;
   readonly gain_se?: number;
+  /** The standard errors of the differences in `traffic`. Its `peak_cost_ratio` is the highest of all seeds. */
+  readonly traffic_se: { readonly correct_gain?: number; readonly net_gain?: number };
 }
 
 /** Counts up from a numeric seed, so that each run can be repeated on its own. */
@@ -33,6 +35,16 @@ export function averageRuns(runs: readonly FleetResult[], alone?: readonly Fleet
     ),
     net_by_round: runs[0].net_by_round.map((_, i) => average((run) => run.net_by_round[i])),
     net_by_seed: nets,
+    traffic: {
+      correct_gain: average(({ traffic }) => traffic.correct_gain),
+      net_gain: average(({ traffic }) => traffic.net_gain),
+      cost_ratio: average(({ traffic }) => traffic.cost_ratio),
+      peak_cost_ratio: Math.max(...runs.map(({ traffic }) => traffic.peak_cost_ratio)),
+    },
+    traffic_se: {
+      correct_gain: getStandardError(runs.map(({ traffic }) => traffic.correct_gain)),
+      net_gain: getStandardError(runs.map(({ traffic }) => traffic.net_gain)),
+    },
   };
 }
 

@@ -101,7 +101,15 @@ it('contributes 2.5% of the requests once a day, tracked or not', () => {
 });
 
 it('reports the mean gain over seeds with its standard error', () => {
-  const toRun = (net: number) => ({ net, correct: net, usd_per_1000: 1, shares: { a: 1 }, net_by_round: [net] });
+  const traffic = { correct_gain: 0, net_gain: 0, cost_ratio: 1, peak_cost_ratio: 1 };
+  const toRun = (net: number) => ({
+    net,
+    correct: net,
+    usd_per_1000: 1,
+    shares: { a: 1 },
+    net_by_round: [net],
+    traffic,
+  });
   const result = averageRuns([71, 75].map(toRun), [70, 72].map(toRun));
   expect(result).toMatchObject({ net: 73, net_se: 2, gain: 2, gain_se: 1, net_by_round: [73] });
   expect([listSeeds('9', 2), listSeeds('a', 2)]).toEqual([
