@@ -25,7 +25,7 @@ const HARSH = { acceptedShare: 0.6, models: 3 };
 export type Sharing = 'local' | 'pooled' | RunRound;
 
 /** Routes the prompt at an index of the traffic, for the router with an id. */
-type RouteTraffic = (id: number, index: number, nowMs: number) => Routed;
+type RouteTraffic = (id: number, index: number) => Routed;
 
 export interface FleetResult extends PolicyResult {
   /** The share of test prompts that each model receives after the last round. Only with a ceiling are some scored. */
@@ -165,7 +165,7 @@ class Fleet {
   private createTrafficRouter(period: Period): RouteTraffic {
     const { traffic } = this.workload;
     if (this.settings.maxCostRatio !== undefined)
-      return (id, index, nowMs) => this.useBilled(id).serve(traffic[index], period, nowMs);
+      return (id, index) => this.useBilled(id).serve(traffic[index], period, this.nowMs);
     const router = this.createRouter(period);
     const choices = router.routeUnscored(traffic);
     return (_id, index) =>
@@ -185,7 +185,7 @@ class Fleet {
     for (let i = 0; i < settings.requests; i++) {
       const index = Math.floor(random() * workload.traffic.length);
       const prompt = workload.traffic[index];
-      const { model, isScored, trialCoin } = route(id, index, this.nowMs + (PERIOD_MS * i) / settings.requests);
+      const { model, isScored, trialCoin } = route(id, index);
       const at = this.findModel(model);
       this.meter.add(prompt, at, id);
       tally.add(prompt, at);
