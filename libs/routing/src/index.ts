@@ -1,4 +1,4 @@
-export { type RoutingContext, type RoutingOptions, RoutingPipeline } from './pipeline';
+export { type RoutingOptions, RoutingPipeline } from './pipeline';
 export {
   type RouteAnswer,
   type RouteRequest,
@@ -6,6 +6,7 @@ export {
   type RoutingDecision,
   type RoutingStatus,
 } from './schemas';
+export { type RoutingContext } from './request-router';
 export { type CallOutcome, type Silence } from './outcomes';
 export { type AnsweredTurn, type KeyedHash } from './affinity';
 export { UsageLedger } from './usage-ledger';

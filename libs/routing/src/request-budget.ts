@@ -5,6 +5,8 @@ import { type Candidate } from './selection';
 
 /** Routing leaves this share of the maximum credit to exploration, and running conversations may overdraw by as much. */
 const RESERVED_SHARE = 0.25;
+/** One call may need at most this share of the maximum credit, because a long answer can cost many times the mean. */
+const MAX_CALL_SHARE = 0.25;
 
 /** `continue` is for a model that is costly to give up: that of a conversation, or the default model in a comparison. */
 type Purpose = 'route' | 'explore' | 'continue';
@@ -33,7 +35,8 @@ export class RequestBudget {
   }
 
   allows(model: string, purpose: Purpose): boolean {
-    return this.computePremium(model) <= Math.max(0, this.limits[purpose]);
+    const isCovered = this.computePremium(model) <= Math.max(0, this.limits[purpose]);
+    return isCovered && (purpose === 'continue' || this.isWithinReach(model));
   }
 
   /** Moves the candidates that routing cannot afford to the end, cheapest first. They remain as a last resort. */
@@ -57,13 +60,20 @@ export class RequestBudget {
     const { ceiling, defaultUsd, nowMs } = this;
     const { usd } = this.predict(model);
     // A model that even the full credit cannot afford must not raise the price of the others.
-    const reach = (1 - RESERVED_SHARE) * ceiling.maxCredit;
-    const wanted = preferred.find(({ entry, breaker }) => !breaker && this.computePremium(entry.model) <= reach);
+    const wanted = preferred.find(({ entry, breaker }) => !breaker && this.isWithinReach(entry.model));
     const deniedUsd = wanted ? Math.max(0, this.predict(wanted.entry.model).usd - usd) : 0;
     ceiling.addRequest(defaultUsd);
     ceiling.charge({ usd, defaultUsd }, nowMs, deniedUsd);
     const callPremium = Math.max(0, usd - ceiling.target * defaultUsd);
     ceiling.commit((isLaterTurn ? 0 : Math.max(0, this.computePremium(model))) - callPremium, nowMs);
+  }
+
+  /** Returns true if routing could choose the model with the maximum credit. */
+  private isWithinReach(model: string): boolean {
+    const { maxCredit, target } = this.ceiling;
+    const premium = this.computePremium(model);
+    const callPremium = Math.min(premium, this.predict(model).usd - target * this.defaultUsd);
+    return callPremium <= MAX_CALL_SHARE * maxCredit && premium <= (1 - RESERVED_SHARE) * maxCredit;
   }
 
   /** Returns the credit that the model needs, for this call or for the whole conversation. */

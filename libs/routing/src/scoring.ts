@@ -10,6 +10,8 @@ const SUCCESS_ONLY = rankRequestSchema.shape.weights.parse(undefined);
 
 /** A candidate replaces the default model if its utility is higher by this many standard deviations. */
 const UTILITY_DEVIATIONS = 0.35;
+/** A spending ceiling puts clearly better models out of reach, so an apparent gain is more often noise. */
+const CEILING_UTILITY_DEVIATIONS = 1.5;
 /** Without scores, its success rate must be higher by this margin plus this many standard deviations. */
 const SUCCESS_MARGIN = 0.02;
 const SUCCESS_DEVIATIONS = 2;
@@ -56,7 +58,7 @@ interface Assessment {
 
 /**
  * With `verify`, the fleet proposes the first candidate, and the node's own scores decide everything else.
- * @param costWeight multiplies the costs in the order and in exploration, but not in the entries' `score`
+ * @param costWeight is given under a spending ceiling. It multiplies the costs, except in the entries' `score`.
  */
 export function scoreCandidates(
   request: ParsedRequest,
@@ -64,7 +66,7 @@ export function scoreCandidates(
   random: Random,
   advice: FleetAdvice = 'follow',
   learned?: readonly Forecast[],
-  costWeight = 1,
+  costWeight?: number,
 ): ScoredCandidates {
   const { candidates } = request;
   const priors = candidates.map(findPrior);
@@ -115,8 +117,10 @@ function orderCandidates(
   priors: readonly (Estimates | undefined)[],
   forecasts: readonly Forecast[],
   random: Random,
-  costWeight: number,
+  ceilingWeight: number | undefined,
 ): ScoredCandidates & { readonly assessments: readonly Assessment[] } {
+  const costWeight = ceilingWeight ?? 1;
+  const margin = ceilingWeight === undefined ? UTILITY_DEVIATIONS : CEILING_UTILITY_DEVIATIONS;
   const { candidates, exploration } = request;
   const hasScores = priors.some(isModelScored);
   const unsorted = assess(request, priors, forecasts, hasScores, random, costWeight);
@@ -142,7 +146,7 @@ function orderCandidates(
     if (!usesUtility) return isClearlyMoreReliable(candidate, current);
     // The quality of an unscored model is only assumed, so a lower price is not a reason to move to it.
     const hasEvidence = candidate.isScored || isClearlyMoreReliable(candidate, current);
-    return hasEvidence && hasClearlyHigherUtility(candidate, current);
+    return hasEvidence && hasClearlyHigherUtility(candidate, current, margin);
   };
   const better = preferred ? assessments.filter((candidate) => beatsDefault(candidate, preferred)) : [];
   const order = preferred ? new Set([...better, preferred, ...assessments]) : assessments;
@@ -224,8 +228,8 @@ function compareUtilities(a: Assessment, b: Assessment): number {
 
 const isModelScored = (prior: Estimates | undefined): boolean => Boolean(prior?.quality) && !prior?.model_unscored;
 
-const hasClearlyHigherUtility = (a: Assessment, b: Assessment): boolean =>
-  a.entry.score - b.entry.score > UTILITY_DEVIATIONS * Math.hypot(a.quality.sd, b.quality.sd);
+const hasClearlyHigherUtility = (a: Assessment, b: Assessment, deviations: number): boolean =>
+  a.entry.score - b.entry.score > deviations * Math.hypot(a.quality.sd, b.quality.sd);
 
 const isClearlyMoreReliable = ({ success: a }: Assessment, { success: b }: Assessment): boolean =>
   a.mean - b.mean > SUCCESS_MARGIN + SUCCESS_DEVIATIONS * Math.hypot(a.standard_deviation, b.standard_deviation);

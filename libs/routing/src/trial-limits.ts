@@ -9,7 +9,7 @@ import { type ParsedRequest } from './schemas';
 const TRIAL_SHARE = 0.35;
 const JUDGE_SHARE = 0.25;
 /** One draw may exceed the ceiling by the allowance of at most this many requests of the reference size. */
-const MAX_DRAW_REQUESTS = 10;
+const MAX_DRAW_REQUESTS = 8;
 /** Prompts up to this size all count as the reference size, so that models are scored on similar prompts. */
 const LARGE_PROMPT_TOKENS = 2000;
 /** A judge costs the most in proportion if answers are short, so its limit assumes an answer of this length. */
