@@ -26,6 +26,7 @@ const identity = (text: string): string => text;
 export class BilledRouter {
   private readonly bills = new BillLedger({ hash: identity, hashCaller: identity, resolveModel: identity });
   private readonly pipeline: RoutingPipeline;
+  private readonly answersByKey = new Map<string, number>();
 
   /** @param findModel returns the position of a model in the lists of a prompt */
   constructor(
@@ -52,6 +53,19 @@ export class BilledRouter {
     const usage = { input, output: prompt.outputTokens[at], cacheRead: 0, cacheWrite: 0 };
     const bill = this.bills.settle({ kind: 'answer', rankingId, model, costUsd: prompt.costUsd[at], usage }, nowMs);
     if (bill) this.pipeline.ceiling?.settle(bill, nowMs);
+    this.learnLength(joinKey(model, task), priors, usage.output);
     return { model, isScored, trialCoin: trialCoin && trialCoin / this.settings.scoredShare };
+  }
+
+  /**
+   * A node recomputes its priors within seconds, but the study only once per period. The ceiling compares models by the
+   * length of their answers, so the study updates that estimate in between.
+   */
+  private learnLength(key: string, priors: Priors, tokens: number): void {
+    const count = (this.answersByKey.get(key) ?? 0) + 1;
+    this.answersByKey.set(key, count);
+    const prior = priors.get(key);
+    for (const estimates of [prior, prior?.own])
+      if (estimates?.output_tokens !== undefined) estimates.output_tokens += (tokens - estimates.output_tokens) / count;
   }
 }

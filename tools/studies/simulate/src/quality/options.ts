@@ -97,6 +97,7 @@ export function parseQualityOptions(args: readonly string[]) {
     );
   return {
     ...options,
+    maxCostRatio: options.maxCostRatio === 'none' ? undefined : options.maxCostRatio,
     tracked,
     minParticipants,
     firstMinParticipants: options.minParticipants ?? INITIAL_MINIMUM,

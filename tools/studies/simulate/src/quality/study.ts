@@ -31,7 +31,7 @@ export function runStudy(workload: Workload, options: QualityOptions) {
     trackedRouters: options.tracked,
     sampled: !options.unsampled && !options.verifiedInputs,
     fleetAdvice: options.fleetAdvice,
-    maxCostRatio: options.maxCostRatio === 'none' ? undefined : options.maxCostRatio,
+    maxCostRatio: options.maxCostRatio,
     harshRouters: options.harsh,
     scoredShare: options.scored,
     wrongScores: options.wrongScores,
