@@ -272,7 +272,7 @@ export class FleetFolder {
     return this.at('data', id);
   }
 
-  private configure(id: string, settings: object): string {
+  protected configure(id: string, settings: object): string {
     // Create only the parent, because the process creates its own data directory.
     mkdirSync(this.at('data'), { recursive: true, mode: 0o700 });
     const common = {

@@ -1,12 +1,15 @@
 /** A temporary fleet for one demo run: its documents, keys and configuration files, and one process per party. */
-import { writeFileSync } from 'node:fs';
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
 import { CoordinatorClient, RouterNodeClient } from '@secagg/client';
 import { atRest, sealIdentityKey } from '@secagg/crypto';
 import { rhoToBudgetUnits } from '@secagg/dp-noise';
 import { clusterTerms, type Identity } from '@secagg/protocol';
 import { type PartyId, type Role } from '@secagg/schema';
 import { DAY_MS, FleetFolder } from '@secagg/sandbox/fleet';
-import { ServiceProcess } from '@secagg/sandbox/processes';
+import { cleanUpOnExit, Launcher } from '@secagg/sandbox/launcher';
+import { type Litellm, type LitellmOptions, startLitellm } from '@secagg/sandbox/litellm';
 import { random } from '@secagg/sandbox/random';
 import { type DemoOptions } from './options';
 import { type DemoPlan } from './plan';
@@ -20,7 +23,6 @@ export interface Scripts {
 const BUDGETED_ROUNDS = 30;
 /** Limits concurrent starts, because starting more processes than there are cores only slows each of them down. */
 const MAX_CONCURRENT_STARTS = 4;
-const STOP_LIMIT_MS = 8_000;
 const QUARANTINE_ROUNDS = 10;
 
 export class DemoFleet extends FleetFolder {
@@ -33,20 +35,26 @@ export class DemoFleet extends FleetFolder {
   readonly operator: Identity;
   /** The dashboard login token. */
   readonly token: string;
-  /** The latest process of each party. The coordinator is first. */
-  readonly processes = new Map<string, ServiceProcess>();
+  /** Has one process for each party. The coordinator is first. */
+  readonly launcher = new Launcher();
+  private readonly proxies: Litellm[] = [];
+  private readonly removeExitHandlers = cleanUpOnExit((wasInterrupted) => {
+    this.launcher.signalAll('SIGKILL');
+    // SIGKILL would leave the workers of a proxy running.
+    for (const { process } of this.proxies) process.signal('SIGTERM');
+    if (wasInterrupted) this.removeFiles();
+  });
   coordinator!: CoordinatorClient;
   private readonly clients = new Map<string, RouterNodeClient>();
   /** The time it took to start all processes. */
   startedInMs = 0;
 
   constructor(
-    folder: string,
     readonly options: DemoOptions & { readonly verifiedInputs?: boolean },
     readonly plan: DemoPlan,
     private readonly scripts: Scripts,
   ) {
-    super({ name: 'demo', folder });
+    super({ name: 'demo', folder: mkdtempSync(join(tmpdir(), 'secagg-demo-')) });
     this.routers = Array.from({ length: options.routers }, (_, i) => `router-${i}` as PartyId);
     this.members = this.routers.slice(0, options.committee);
     this.budgetRho = plan.rho * Math.max(BUDGETED_ROUNDS, options.rounds);
@@ -118,39 +126,48 @@ export class DemoFleet extends FleetFolder {
 
   /** Starts a process and resolves to its URL. If the process exits instead, rejects with the end of its log. */
   private startProcess(name: string, script: string, environment?: Readonly<Record<string, string>>): Promise<string> {
-    const process = new ServiceProcess({
-      name,
-      script,
-      environment: { SECAGG_CONFIG: this.at(`${name}.json`), ...environment },
-      logFile: this.at(`${name}.log`),
-      outlives: this.options.keep,
-    });
-    this.processes.set(name, process);
-    return process.url;
+    const options = { environment, logFile: this.at(`${name}.log`), outlives: this.options.keep };
+    return this.launcher.start(name, script, this.at(`${name}.json`), options).url;
   }
 
-  process(id: string): ServiceProcess {
-    return getStarted(this.processes, id);
+  /** Starts a LiteLLM proxy whose hook uses the given router's node. */
+  async startProxy(id: string, options: Omit<LitellmOptions, 'folder'>): Promise<Litellm> {
+    // On a busy machine the default of 50 ms would send some calls to the default model.
+    const hook = { ROUTER_NODE_URL: await this.launcher.get(id).url, ROUTER_NODE_TIMEOUT_MS: '5000' };
+    const environment = { ...hook, ...options.environment };
+    const proxy = await startLitellm({ ...options, environment, folder: mkdtempSync(this.at('litellm-')) });
+    this.proxies.push(proxy);
+    return proxy;
   }
 
   router(id: string): RouterNodeClient {
-    return getStarted(this.clients, id);
+    const client = this.clients.get(id);
+    if (!client) throw new Error(`${id} was not started`);
+    return client;
   }
 
-  isRunning = (id: string): boolean => this.process(id).isRunning;
+  isRunning = (id: string): boolean => this.launcher.get(id).isRunning;
 
-  /** Kills all processes without waiting. Used when the demo is about to exit. */
-  killAll = (): void => {
-    for (const process of this.processes.values()) process.signal('SIGKILL');
-  };
-
-  async closeClients(): Promise<void> {
-    await Promise.all([this.coordinator?.close(), ...[...this.clients.values()].map((client) => client.close())]);
+  /** Lets the demo exit while the processes continue to run. */
+  async detach(): Promise<void> {
+    await this.closeClients();
+    this.removeExitHandlers();
+    for (const process of this.launcher.processes.values()) process.release();
   }
 
   async stop(): Promise<void> {
-    await Promise.all(this.routers.map((id) => this.process(id).stop(STOP_LIMIT_MS)));
-    await this.process('coordinator').stop(STOP_LIMIT_MS);
+    await this.closeClients();
+    await Promise.all(this.proxies.map(({ process }) => process.stop()));
+    await this.launcher.killAll();
+    this.removeExitHandlers();
+  }
+
+  removeFiles(): void {
+    rmSync(this.folder, { recursive: true, force: true, maxRetries: 5 });
+  }
+
+  private async closeClients(): Promise<void> {
+    await Promise.all([this.coordinator?.close(), ...[...this.clients.values()].map((client) => client.close())]);
   }
 
   private coordinatorSettings() {
@@ -196,10 +213,4 @@ export class DemoFleet extends FleetFolder {
       sendSpreadMs: 200,
     };
   }
-}
-
-function getStarted<T>(all: ReadonlyMap<string, T>, id: string): T {
-  const one = all.get(id);
-  if (one === undefined) throw new Error(`${id} was not started`);
-  return one;
 }

@@ -1,6 +1,5 @@
 /** Runs the demo: creates a fleet, starts its processes, runs the rounds and reports the result. */
-import { existsSync, mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { existsSync, mkdirSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
 import { shellQuote } from '@secagg/host';
 import { hex } from '@secagg/protocol';
@@ -54,15 +53,7 @@ export async function runDemo(options: DemoOptions, { scripts, print }: ToolCont
   const startedAt = Date.now();
   if (options.transcript !== undefined) checkTranscriptFolder(options.transcript);
   const rows = loadRows(options, print);
-  const folder = mkdtempSync(join(tmpdir(), 'secagg-demo-'));
-  const fleet = new DemoFleet(folder, options, makePlan(rows, options), scripts);
-  const abandon = (): never => {
-    fleet.killAll();
-    rmSync(folder, { recursive: true, force: true });
-    process.exit(130);
-  };
-  // Kill the child processes however the demo exits. --keep removes the exit handler later.
-  process.once('exit', fleet.killAll).once('SIGINT', abandon).once('SIGTERM', abandon).once('SIGHUP', abandon);
+  const fleet = new DemoFleet(options, makePlan(rows, options), scripts);
   const say = createProgressPrinter(print, startedAt);
   let status: number;
   try {
@@ -80,23 +71,18 @@ export async function runDemo(options: DemoOptions, { scripts, print }: ToolCont
       for (const line of choices ? ['', ...formatChoices(router, choices, truth)] : []) print(line);
     }
     if (options.input === undefined) for (const line of ['', ...formatRoutingComparison()]) print(line);
-    for (const line of kept ? ['', ...describeKept(kept, fleet, round)] : []) print(line);
+    if (kept) {
+      for (const line of ['', ...describeKept(kept, fleet, round)]) print(line);
+      await fleet.detach();
+      return status;
+    }
   } catch (error) {
     print(`FAILED: ${error instanceof Error ? error.message : String(error)}`);
-    print(`logs are kept in ${folder}`);
-    fleet.killAll();
-    return 1;
-  } finally {
-    await fleet.closeClients();
-  }
-  if (options.keep) {
-    process.off('exit', fleet.killAll);
-    for (const process of fleet.processes.values()) process.release();
-    return status;
+    status = 1;
   }
   await fleet.stop();
-  if (status === 0) rmSync(folder, { recursive: true, force: true });
-  else print(`logs are kept in ${folder}`);
+  if (status === 0) fleet.removeFiles();
+  else print(`logs are kept in ${fleet.folder}`);
   return status;
 }
 
@@ -122,7 +108,7 @@ export async function startFleet({ fleet, say }: Demo, crashing: readonly string
   const { options, routers, members } = fleet;
   await fleet.start(crashing);
   timings.processes_started_ms = fleet.startedInMs;
-  say(`started a coordinator at ${await fleet.process('coordinator').url} and ${routers.length} router-nodes`);
+  say(`started a coordinator at ${await fleet.launcher.get('coordinator').url} and ${routers.length} router-nodes`);
   const began = Date.now();
   const problem = () => 'timed out waiting for the first epoch';
   await pollUntil(fleet, 'coordinator', EPOCH_TIMEOUT_MS, problem, () => fleet.coordinator.currentEpoch());
@@ -262,8 +248,8 @@ function buildJsonResult(fleet: DemoFleet, reports: readonly RoundReport[], timi
 const SECAGG = process.env.npm_lifecycle_event === 'demo' ? 'npm run secagg --' : 'npx secagg';
 
 /** Lists the processes that `--keep` leaves running. */
-async function listRunningProcesses({ processes, cluster }: DemoFleet) {
-  const running = [...processes.values()].filter(({ isRunning }) => isRunning);
+async function listRunningProcesses({ launcher, cluster }: DemoFleet) {
+  const running = [...launcher.processes.values()].filter(({ isRunning }) => isRunning);
   const described = running.map(async ({ name: id, url, pid }) => {
     const role = id === 'coordinator' ? 'coordinator' : 'router-node';
     return { id, role, url: await url, pid };

@@ -3,10 +3,7 @@
  * serves two models that are good at different tasks. Callers of two gateways choose a model themselves, and callers of
  * the third request `best`.
  */
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
-import { deployment, HOOK_CALLBACK, type Litellm, startLitellm } from '@secagg/sandbox/litellm';
+import { callLitellm, deployment, HOOK_CALLBACK, type Litellm } from '@secagg/sandbox/litellm';
 import { type ProviderCall, startProvider } from '@secagg/sandbox/provider';
 import { eventually } from '@secagg/sandbox/wait';
 import { type ToolContext } from './demo';
@@ -70,8 +67,7 @@ export async function runGateways(callback: string, { scripts, print }: ToolCont
   const rows = MODELS.flatMap((model) =>
     [...TASKS, 'general'].map((task) => ({ model, task, success: true, latency_s: 1, cost_usd: 0, tokens: 1 })),
   );
-  const folder = mkdtempSync(join(tmpdir(), 'secagg-gateways-'));
-  const fleet = new DemoFleet(folder, options, makePlan(rows, options), scripts);
+  const fleet = new DemoFleet(options, makePlan(rows, options), scripts);
   const provider = await startProvider(createProvider());
   const config = {
     model_list: MODELS.map((model) => deployment(model, provider.url)),
@@ -79,19 +75,12 @@ export async function runGateways(callback: string, { scripts, print }: ToolCont
     router_settings: { model_group_alias: { best: MODELS[0] }, num_retries: 0, disable_cooldowns: true },
   };
   const gateways: Litellm[] = [];
-  const killAll = () => {
-    fleet.killAll();
-    for (const { process } of gateways) process.signal('SIGKILL');
-  };
-  process.once('exit', killAll);
   try {
     await fleet.start([]);
     print('started a coordinator and three router-nodes');
     for (const id of fleet.routers) {
       await eventually('a catalogue', async () => (await fleet.router(id).status()).names?.catalogue === 'planned');
-      const own = join(folder, `litellm-${id}`);
-      const environment = { ROUTER_NODE_URL: await fleet.process(id).url, ROUTER_NODE_TIMEOUT_MS: '5000' };
-      gateways.push(await startLitellm({ folder: own, config, modules: [callback], environment }));
+      gateways.push(await fleet.startProxy(id, { config, modules: [callback] }));
     }
     print('started a LiteLLM proxy for each node');
 
@@ -128,12 +117,9 @@ export async function runGateways(callback: string, { scripts, print }: ToolCont
     print(`${Math.round(100 * share)}% went to the better model for their task (target: ${100 * TARGET_SHARE}%)`);
     return share >= TARGET_SHARE ? 0 : 1;
   } finally {
-    await fleet.closeClients();
     provider.close();
-    killAll();
-    process.off('exit', killAll);
-    await Promise.all(gateways.map(({ process }) => process.ended));
-    rmSync(folder, { recursive: true, force: true, maxRetries: 5 });
+    await fleet.stop();
+    fleet.removeFiles();
   }
 }
 
@@ -146,23 +132,14 @@ const createCalls = (task: Task, count: number, model: string): Call[] =>
   Array.from({ length: count }, (_, i) => ({ model, prompt: PROMPTS[task][i % PROMPTS[task].length] }));
 
 /** @returns the model selected for each call */
-async function callAll({ url }: Litellm, calls: readonly Call[]): Promise<(string | null)[]> {
+async function callAll(gateway: Litellm, calls: readonly Call[]): Promise<(string | null)[]> {
   const left = [...calls];
   const chosen: (string | null)[] = [];
   const work = async (): Promise<void> => {
     for (let next = left.pop(); next; next = left.pop()) {
-      const response = await fetch(`${url}/v1/chat/completions`, {
-        method: 'POST',
-        headers: { 'content-type': 'application/json' },
-        // Fallbacks would hide a wrong first choice.
-        body: JSON.stringify({
-          model: next.model,
-          messages: [{ role: 'user', content: next.prompt }],
-          disable_fallbacks: true,
-        }),
-      });
-      await response.arrayBuffer();
-      chosen.push(response.headers.get('x-secagg-model'));
+      // Fallbacks would hide a wrong first choice.
+      const body = { model: next.model, messages: [{ role: 'user', content: next.prompt }], disable_fallbacks: true };
+      chosen.push((await callLitellm(gateway, '/v1/chat/completions', body)).model);
     }
   };
   await Promise.all(Array.from({ length: CONCURRENCY }, work));

@@ -1,9 +1,6 @@
 /** One gateway for the LiteLLM demos: a real node and real LiteLLM proxies in front of a mock provider. */
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
 import { type RouterNodeClient } from '@secagg/client';
-import { deployment, HOOK_CALLBACK, type Litellm, startLitellm } from '@secagg/sandbox/litellm';
+import { deployment, HOOK_CALLBACK, type Litellm } from '@secagg/sandbox/litellm';
 import { type Behaviour, type Provider, startProvider } from '@secagg/sandbox/provider';
 import { eventually } from '@secagg/sandbox/wait';
 import { DemoFleet, type Scripts } from './demo-fleet';
@@ -28,28 +25,24 @@ export class LitellmGateway {
   provider!: Provider;
   node!: RouterNodeClient;
   nodeUrl = '';
-  private readonly folder = mkdtempSync(join(tmpdir(), 'secagg-gateway-'));
   private readonly fleet: DemoFleet;
-  private readonly proxies: Litellm[] = [];
 
   constructor(scripts: Scripts) {
     const options = parseOptions(FLEET);
     const rows = GATEWAY_MODELS.map((model) => ({ model, task: 'general', success: true, latency_s: 1 }));
-    this.fleet = new DemoFleet(this.folder, options, makePlan(rows, options), scripts);
+    this.fleet = new DemoFleet(options, makePlan(rows, options), scripts);
   }
 
   async start(): Promise<void> {
-    process.once('exit', this.abort);
     this.provider = await startProvider(({ model }) => this.behaviours[model] ?? `An answer from ${model}.`);
     await this.fleet.start([]);
     const [id] = this.fleet.routers;
     this.node = this.fleet.router(id);
-    this.nodeUrl = await this.fleet.process(id).url;
+    this.nodeUrl = await this.fleet.launcher.get(id).url;
   }
 
-  async startProxy({ callback, workers = 1, environment }: ProxyOptions): Promise<Litellm> {
-    const proxy = await startLitellm({
-      folder: mkdtempSync(join(this.folder, 'litellm-')),
+  startProxy({ callback, workers = 1, environment }: ProxyOptions): Promise<Litellm> {
+    return this.fleet.startProxy(this.fleet.routers[0], {
       config: {
         model_list: GATEWAY_MODELS.map((model) => deployment(model, this.provider.url)),
         general_settings: { master_key: GATEWAY_HEADERS.authorization.slice('Bearer '.length) },
@@ -58,12 +51,9 @@ export class LitellmGateway {
         router_settings: { model_group_alias: { best: GATEWAY_MODELS[0] }, num_retries: 0 },
       },
       modules: callback ? [callback] : [],
-      // On a busy machine the default of 50 ms would send some calls to the default model.
-      environment: { ROUTER_NODE_URL: this.nodeUrl, ROUTER_NODE_TIMEOUT_MS: '5000', ...environment },
+      environment,
       workers,
     });
-    this.proxies.push(proxy);
-    return proxy;
   }
 
   /** Reports 300 calls for each model at a task, with the given success rates, and waits until the node uses them. */
@@ -95,16 +85,7 @@ export class LitellmGateway {
   async stop(): Promise<void> {
     // A proxy does not exit while it waits for a call that hangs.
     this.provider?.close();
-    await Promise.all(this.proxies.map(({ process }) => process.stop()));
-    await this.fleet.closeClients();
-    this.abort();
-    process.off('exit', this.abort);
-    rmSync(this.folder, { recursive: true, force: true, maxRetries: 5 });
+    await this.fleet.stop();
+    this.fleet.removeFiles();
   }
-
-  private readonly abort = (): void => {
-    this.fleet.killAll();
-    // SIGKILL would leave the workers of a proxy running.
-    for (const { process } of this.proxies) process.signal('SIGTERM');
-  };
 }

@@ -88,7 +88,7 @@ export async function pollUntil<T>(
   for (const deadline = Date.now() + limitMs; ; await pause(50)) {
     const answer = await ask();
     if (answer !== undefined) return answer;
-    if (Date.now() > deadline) throw new Error(`${problem()}\n${fleet.process(party).lastWords(12)}`);
+    if (Date.now() > deadline) throw new Error(`${problem()}\n${fleet.launcher.get(party).lastWords(12)}`);
   }
 }
 
@@ -146,7 +146,7 @@ export async function runRound(
   const { phase: outcome } = await waitForOutcome(fleet, round);
   const finishedAt = Date.now();
   for (const id of dropouts.beforeAnswer) {
-    await Promise.race([fleet.process(id).ended, pause(2000)]);
+    await Promise.race([fleet.launcher.get(id).ended, pause(2000)]);
     say(
       `${id} ` +
         (fleet.isRunning(id)
@@ -217,7 +217,7 @@ export async function startRound(fleet: DemoFleet): Promise<number> {
 async function killAfterAnnouncement({ fleet, say }: Demo, { afterAnnouncement }: Dropouts): Promise<void> {
   if (afterAnnouncement.length === 0) return;
   await pause(300);
-  await Promise.all(afterAnnouncement.map((id) => fleet.process(id).kill()));
+  await Promise.all(afterAnnouncement.map((id) => fleet.launcher.get(id).kill()));
   say(`killed ${[...afterAnnouncement].sort().join(', ')}`);
 }
 

@@ -1,15 +1,14 @@
 /** Runs a coordinator and its nodes as processes with a test-controlled clock, and generates daily traffic. */
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { CoordinatorClient, RouterNodeClient } from '@secagg/client';
 import { rhoToBudgetUnits } from '@secagg/dp-noise';
-import { clusterTerms, type Identity, signDocument } from '@secagg/protocol';
-import { operatorRequestMessage, type RewardObservation, signedMessage } from '@secagg/schema';
-import { random } from '@secagg/sandbox/random';
+import { clusterTerms, type Identity } from '@secagg/protocol';
+import { type RewardObservation, signedMessage } from '@secagg/schema';
 import { DAY_MS, FleetFolder } from '@secagg/sandbox/fleet';
 import { eventually } from '@secagg/sandbox/wait';
-import { ServiceProcess } from '@secagg/sandbox/processes';
+import { Launcher } from '@secagg/sandbox/launcher';
 
 const apps = resolve(__dirname, '../../../../dist/apps');
 /** A generous timeout for heavily loaded machines. */
@@ -29,7 +28,7 @@ export const ROUND_MS = 30 * 60_000;
 export class DashboardFleet extends FleetFolder {
   /** The login token for the coordinator and all nodes. */
   readonly token: string;
-  private readonly processes = new Map<string, ServiceProcess>();
+  private readonly launcher = new Launcher();
   private aheadMs = 0;
 
   readonly routers = ['router-0', 'router-1', 'router-2', 'router-3'];
@@ -108,10 +107,7 @@ export class DashboardFleet extends FleetFolder {
 
   /** Returns a login link like the one that `secagg login link` prints. */
   loginLink(): string {
-    const { fleet } = this.authority;
-    const { id: operator, secretKey } = this.operator;
-    const terms = { v: 1, fleet, operator, nonce: random(16), issued_at_ms: Date.now(), action: 'log-in' } as const;
-    const signed = signedMessage.encode(signDocument(operatorRequestMessage, fleet, terms, secretKey));
+    const signed = signedMessage.encode(this.request(this.operator, { action: 'log-in' }));
     return `${this.coordinatorUrl}/dashboard/#login=${Buffer.from(signed).toString('base64url')}`;
   }
 
@@ -217,38 +213,23 @@ export class DashboardFleet extends FleetFolder {
   advanceClock(ms: number): void {
     this.aheadMs += ms;
     this.write('clock', String(this.aheadMs));
-    for (const item of this.processes.values()) item.signal('SIGUSR2');
+    this.launcher.signalAll('SIGUSR2');
   }
 
   async kill(id: string): Promise<void> {
-    await this.processes.get(id)?.kill();
+    await this.launcher.processes.get(id)?.kill();
   }
 
   async stop(): Promise<void> {
-    await Promise.all([...this.processes.keys()].map((id) => this.kill(id)));
+    await this.launcher.killAll();
     rmSync(this.folder, { recursive: true, force: true });
   }
 
   private async serve(id: string, app: string, settings: object): Promise<string> {
-    const dataDir = this.at('data', id);
-    mkdirSync(dataDir, { recursive: true, mode: 0o700 });
-    const config = this.at(`${id}.json`);
-    const common = {
-      id,
-      port: 0,
-      dataDir,
-      identityKeyFile: this.keyFile(id),
-      authorityKeyFile: this.at('authority.pub'),
-    };
-    writeFileSync(config, JSON.stringify({ ...common, ...settings }));
-    const started = new ServiceProcess({
-      name: id,
-      script: join(apps, app, 'main.js'),
-      environment: { SECAGG_CONFIG: config, TEST_CLOCK_FILE: this.at('clock') },
+    return this.launcher.start(id, join(apps, app, 'main.js'), this.configure(id, settings), {
+      environment: { TEST_CLOCK_FILE: this.at('clock') },
       nodeOptions: ['--import', join(__dirname, 'clock.mjs')],
-    });
-    this.processes.set(id, started);
-    return started.url;
+    }).url;
   }
 }
 

@@ -34,8 +34,6 @@ export async function crashTest(command: CrashTestCommand, { scripts, print }: T
   const startedMs = Date.now();
   const root = mkdtempSync(join(tmpdir(), 'secagg-crash-test-'));
   const reports: FleetReport[] = [];
-  let killAll = () => undefined as void;
-  const release = killOnExit(() => killAll());
   const say = (text: string) => print(`[${((Date.now() - startedMs) / 1000).toFixed(1).padStart(6)} s] ${text}`);
   const tally = new Tally((text) => command.verbose && say(`killed ${text}`));
   const run = async (
@@ -57,9 +55,6 @@ export async function crashTest(command: CrashTestCommand, { scripts, print }: T
       keep: command.keep,
       seed: `${command.seed}/${number}`,
       folder: join(root, `fleet-${number}`),
-      onStarted: (kill) => {
-        killAll = kill;
-      },
     });
     reports.push(report);
     say(
@@ -83,26 +78,10 @@ export async function crashTest(command: CrashTestCommand, { scripts, print }: T
       randomOrders(new UnsafeDraw(`${command.seed}/kills/${number}`), () => tally.kills >= target),
     );
   }
-  release();
   const report = buildReport(command, tally, reports, (Date.now() - startedMs) / 1000);
   if (report.failures === 0 && !command.keep) rmSync(root, { recursive: true, force: true });
   else print(`databases and logs are in ${root}`);
   return report;
-}
-
-/** Kills all child processes when this process exits for any reason. Returns a function that removes the handlers. */
-function killOnExit(killAll: () => void): () => void {
-  const signals = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const;
-  const abandon = () => {
-    killAll();
-    process.exit(130);
-  };
-  process.once('exit', killAll);
-  for (const signal of signals) process.once(signal, abandon);
-  return () => {
-    process.off('exit', killAll);
-    for (const signal of signals) process.off(signal, abandon);
-  };
 }
 
 const noFailure = (reports: readonly FleetReport[]): boolean => reports.every(({ problems }) => problems.length === 0);

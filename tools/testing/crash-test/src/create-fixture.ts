@@ -5,7 +5,8 @@ import { type CrashFleet } from '@secagg/testbed/crashes/crash-fleet';
 import { emptyWorld, type World } from '@secagg/testbed/crashes/world';
 import { forwardRequest, TestProxy } from '@secagg/testbed/proxy';
 import { type UnsafeDraw } from '@secagg/sandbox/random';
-import { type Ending, ServiceProcess } from '@secagg/sandbox/processes';
+import { Launcher } from '@secagg/sandbox/launcher';
+import { type Ending, type ServiceProcess } from '@secagg/sandbox/processes';
 import { type Role } from './points';
 import { readFileTree, losePower } from './power/power-loss';
 import { wrapInStrace } from './power/strace';
@@ -18,6 +19,7 @@ export interface Scripts {
 
 export interface CrashWorld extends World {
   readonly scripts: Scripts;
+  readonly launcher: Launcher;
   readonly subjects: ReadonlyMap<string, Subject>;
   /** Gives the nodes a stable address for the coordinator across restarts. */
   readonly proxy: TestProxy;
@@ -45,8 +47,9 @@ export async function createWorld(
   });
   const world = emptyWorld<Subject>(fleet, draw, proxy.origin, say, (problem) => say(`FAILED: ${problem}`));
   const { subjects, fail } = world;
+  const launcher = new Launcher();
   const add = (name: string, script: string, configFile: string) =>
-    subjects.set(name, new Subject(name, script, { configFile, traceFile, fleet }, fail));
+    subjects.set(name, new Subject(name, script, { configFile, traceFile, fleet, launcher }, fail));
   add('coordinator', scripts.coordinator, writeCoordinatorConfig(fleet, settings.coordinator));
   for (const id of fleet.routers) add(id, scripts.routerNode, writeNodeConfig(fleet, id, proxy.origin, settings.nodes));
   const end = async () => {
@@ -54,7 +57,7 @@ export async function createWorld(
     await world.closeClients();
     await proxy.stop();
   };
-  return { ...world, scripts, proxy, traceFile, end };
+  return { ...world, scripts, launcher, proxy, traceFile, end };
 }
 
 export const getProcessesByRole = ({ fleet }: Pick<World, 'fleet'>): Readonly<Record<Role, readonly string[]>> => ({
@@ -83,7 +86,7 @@ class Subject {
   constructor(
     readonly name: string,
     private readonly script: string,
-    private readonly files: Pick<CrashWorld, 'fleet' | 'traceFile'> & { readonly configFile: string },
+    private readonly files: Pick<CrashWorld, 'fleet' | 'launcher' | 'traceFile'> & { readonly configFile: string },
     private readonly onUnexpected: (problem: string) => void,
   ) {}
 
@@ -115,12 +118,9 @@ class Subject {
     this.log(`--- started${point === undefined ? '' : `, will crash at ${point}`}`);
     const before = powerLoss ? readFileTree(fleet.dataDir(name)) : new Map<string, Buffer>();
     rmSync(straceFile, { force: true });
-    const running = new ServiceProcess({
-      name,
-      script: this.script,
+    const running = this.files.launcher.start(name, this.script, configFile, {
       nodeOptions: ['--enable-source-maps'],
       environment: {
-        SECAGG_CONFIG: configFile,
         SECAGG_UNSAFE_CRASH_TRACE: traceFile,
         ...(point === undefined ? {} : { SECAGG_UNSAFE_CRASH_AT: point }),
       },
@@ -144,14 +144,9 @@ class Subject {
 
   /** Sends SIGKILL and waits for the process to exit. */
   async kill(): Promise<void> {
-    this.killNow();
-    await this.ended;
-  }
-
-  /** Sends SIGKILL without waiting. Use this when the test itself is about to exit. */
-  killNow(): void {
     this.expectsKill = true;
     this.running?.signal('SIGKILL');
+    await this.ended;
   }
 
   /** Shuts the process down gracefully. Any exit status other than 0 is reported as a failure. */

@@ -3,6 +3,7 @@ import { readFileSync, rmSync } from 'node:fs';
 import { setTimeout as pause } from 'node:timers/promises';
 import { execFile } from 'node:child_process';
 import { join } from 'node:path';
+import { cleanUpOnExit } from '@secagg/sandbox/launcher';
 import { UnsafeDraw } from '@secagg/sandbox/random';
 import { pollUntil } from '@secagg/sandbox/wait';
 import { finalChecks } from '@secagg/testbed/crashes/final-checks';
@@ -33,8 +34,6 @@ export interface FleetRun {
   /** Whether to keep databases and logs even if the run passes. */
   readonly keep: boolean;
   readonly say: (text: string) => void;
-  /** Receives a function that kills all processes, for use when the test exits. */
-  readonly onStarted: (killAll: () => void) => void;
 }
 
 export interface Course {
@@ -63,9 +62,7 @@ export async function runFleet(run: FleetRun): Promise<FleetReport> {
   const fleet = new CrashFleet(folder, kind, course?.routers);
   const world = await createWorld(fleet, new UnsafeDraw(seed), scripts, say, course);
   const { subjects, problems, rounds, witness, backlog } = world;
-  run.onStarted(() => {
-    for (const child of subjects.values()) child.killNow();
-  });
+  const removeExitHandlers = cleanUpOnExit(() => world.launcher.signalAll('SIGKILL'));
   let killer: Killer | undefined;
   try {
     await firstStarts(world, run);
@@ -86,6 +83,7 @@ export async function runFleet(run: FleetRun): Promise<FleetReport> {
   } finally {
     await killer?.end();
     await world.end();
+    removeExitHandlers();
   }
   if (problems.length === 0 && !run.keep) rmSync(folder, { recursive: true, force: true });
   const outcomes: Record<string, number> = {};

@@ -1,7 +1,5 @@
 /** Runs `--malicious`: the same attack on two fleets with the same traffic, without and with verified inputs. */
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { writeFileSync } from 'node:fs';
 import { hex, verifyEvidence } from '@secagg/protocol';
 import { type RewardObservation } from '@secagg/schema';
 import { findProblems } from '../compare';
@@ -46,25 +44,15 @@ export async function runAttackDemo(options: DemoOptions, context: ToolContext, 
 async function runTrial(scenario: Scenario, verifiedInputs: boolean): Promise<Trial> {
   const { options, rows, scripts, say } = scenario;
   say(verifiedInputs ? 'fleet 2 of 2: the policy requires proofs' : 'fleet 1 of 2: the policy does not require proofs');
-  const folder = mkdtempSync(join(tmpdir(), 'secagg-demo-'));
-  const fleet = new DemoFleet(folder, { ...options, verifiedInputs }, makePlan(rows, options), scripts);
-  const abandon = (): never => {
-    fleet.killAll();
-    rmSync(folder, { recursive: true, force: true });
-    process.exit(130);
-  };
-  const signals = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const;
-  for (const signal of signals) process.once(signal, abandon);
+  const fleet = new DemoFleet({ ...options, verifiedInputs }, makePlan(rows, options), scripts);
   let trial: Trial | undefined;
   try {
     trial = await attackFleet(scenario, fleet);
     return trial;
   } finally {
-    await fleet.closeClients();
-    await Promise.all([...fleet.processes.values()].map((service) => service.kill()));
-    for (const signal of signals) process.off(signal, abandon);
-    if (trial?.problems.length === 0) rmSync(folder, { recursive: true, force: true });
-    else say(`logs are kept in ${folder}`);
+    await fleet.stop();
+    if (trial?.problems.length === 0) fleet.removeFiles();
+    else say(`logs are kept in ${fleet.folder}`);
   }
 }
 
@@ -125,7 +113,7 @@ async function sendAll(
   round: number,
   choose: (index: number) => Pick<Attack, 'erasedSuccesses' | 'forgery'>,
 ): Promise<string[]> {
-  const coordinatorUrl = await fleet.process('coordinator').url;
+  const coordinatorUrl = await fleet.launcher.get('coordinator').url;
   const common = { coordinatorUrl, authority: hex(fleet.authority.publicKey), cluster: fleet.cluster, round };
   return Promise.all(
     fleet.attackers.map((router, index) =>

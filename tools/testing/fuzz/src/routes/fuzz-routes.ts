@@ -3,7 +3,8 @@ import { connect } from 'node:net';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { ServiceProcess } from '@secagg/sandbox/processes';
+import { Launcher } from '@secagg/sandbox/launcher';
+import { type ServiceProcess } from '@secagg/sandbox/processes';
 import { random, UnsafeDraw } from '@secagg/sandbox/random';
 import {
   type Bytes,
@@ -47,9 +48,9 @@ export async function fuzzRoutes(
   onReport: (report: RouteReport, finding?: Finding) => void,
 ): Promise<Finding[]> {
   const folder = mkdtempSync(join(tmpdir(), 'secagg-fuzz-'));
-  const services: ServiceProcess[] = [];
+  const launcher = new Launcher();
   try {
-    const running = await start(folder, services, options.scripts);
+    const running = await start(folder, launcher, options.scripts);
     const seeds = (type: string) => [...(running.messages.get(type) ?? []), ...(world.messages.get(type) ?? [])];
     const around = { cluster: running.cluster, round: running.round, token: running.token, seeds };
     const findings: Finding[] = [];
@@ -62,7 +63,7 @@ export async function fuzzRoutes(
     }
     return findings;
   } finally {
-    await Promise.all(services.map((service) => service.kill()));
+    await launcher.killAll();
     rmSync(folder, { recursive: true, force: true });
   }
 }
@@ -203,9 +204,8 @@ interface Running {
 /**
  * Starts a local coordinator and node, opens a round, and builds messages that they accept.
  * @param scripts the directory that contains the built apps
- * @param services collects the started processes, so that the caller can stop them
  */
-async function start(folder: string, services: ServiceProcess[], scripts: string): Promise<Running> {
+async function start(folder: string, launcher: Launcher, scripts: string): Promise<Running> {
   const fleet = new FleetFolder({ name: 'fuzz', folder });
   const { cluster } = fleet;
   fleet.enrol('coordinator', ['coordinator']);
@@ -225,12 +225,7 @@ async function start(folder: string, services: ServiceProcess[], scripts: string
     committee: { candidates: [member.id], size: 1, threshold: 1 },
   });
   fleet.writeDocuments();
-  const launch = (name: string, config: string): ServiceProcess => {
-    const script = join(scripts, name, 'main.js');
-    const service = new ServiceProcess({ name, script, environment: { SECAGG_CONFIG: config } });
-    services.push(service);
-    return service;
-  };
+  const launch = (name: string, config: string) => launcher.start(name, join(scripts, name, 'main.js'), config);
   const token = fleet.writeLogin('fuzz', 'operator');
   // Raise the rate limits, which would otherwise reject most inputs before they are parsed.
   const limits = {
