@@ -3,14 +3,7 @@ const { join } = require('node:path');
 
 module.exports = {
   testEnvironment: join(__dirname, 'tools/testing/jest-environment.cjs'),
-  // Global lookups are slow in Jest's sandbox, so pass the globals that no spec replaces as module parameters.
-  // `Buffer` cannot be one of them, because Express and other packages declare a constant with that name.
-  sandboxInjectedGlobals: [
-    ...['Array', 'BigInt', 'Boolean', 'Error', 'Infinity', 'JSON', 'Map', 'Math', 'Number', 'Object'],
-    ...['Promise', 'Reflect', 'RegExp', 'Set', 'String', 'Symbol', 'WeakMap'],
-    ...['BigInt64Array', 'BigUint64Array', 'DataView', 'Float64Array', 'Int32Array', 'Uint8Array', 'Uint16Array'],
-    'Uint32Array',
-  ],
+  setupFilesAfterEnv: [join(__dirname, 'tools/testing/typed-array-equality.cjs')],
   testMatch: ['**/src/**/*.spec.ts', '**/test/**/*.spec.ts'],
   coveragePathIgnorePatterns: ['/node_modules/', '/test/', '/tools/testing/', '\\.generated\\.ts$'],
   moduleFileExtensions: ['ts', 'js', 'mjs', 'json'],

@@ -1,6 +1,6 @@
 /**
- * Jest's Node.js environment, with each module compiled once per worker instead of once per spec file. Every spec still
- * evaluates its own copy of each module in its own context, and only the bytecode is shared.
+ * Jest's Node.js environment, with ordinary globals, and with each module compiled once per worker instead of once per
+ * spec file. Every spec still evaluates its own copy of each module in its own context (docs/adr/0084).
  */
 const { setFlagsFromString } = require('node:v8');
 const vm = require('node:vm');
@@ -10,7 +10,7 @@ const { TestEnvironment } = require('jest-environment-node');
 // versions of Node.js do not have this flag.
 if (process.version.startsWith('v20.')) setFlagsFromString('--interrupt-budget=700000');
 
-const { compileFunction } = vm;
+const { compileFunction, createContext } = vm;
 /** The latest compilation of each file. */
 const compiled = new Map();
 
@@ -30,7 +30,10 @@ function compileOnce(code, parameters, options) {
 
 module.exports = class extends TestEnvironment {
   constructor(config, context) {
+    // Jest's own context sends every read of a global, such as `Math` or `Buffer`, through a slow proxy.
+    vm.createContext = () => createContext(vm.constants.DONT_CONTEXTIFY);
     super(config, context);
+    vm.createContext = createContext;
     // Coverage is reported by character offset, which the wrapper would shift.
     if (!config.globalConfig.collectCoverage) vm.compileFunction = compileOnce;
   }
