@@ -207,7 +207,9 @@ export async function runRound(
 export async function startRound(fleet: DemoFleet): Promise<number> {
   const { cluster, plan } = fleet;
   const longerMs = Math.max(0, Math.ceil(fleet.startedInMs / 2) - plan.sendDelayMs);
-  const overrides = { send_delay_ms: plan.sendDelayMs + longerMs, duration_ms: plan.durationMs + longerMs };
+  // Malicious routers start only after the announcement.
+  const durationMs = plan.durationMs + longerMs + (fleet.attackers.length > 0 ? fleet.startedInMs : 0);
+  const overrides = { send_delay_ms: plan.sendDelayMs + longerMs, duration_ms: durationMs };
   const request = fleet.request(fleet.operator, { action: 'start-round', cluster, overrides });
   const { announcement } = await fleet.coordinator.startRound(cluster, request);
   return roundConfigMessage.decode(announcement.body).round;
@@ -226,7 +228,7 @@ const waitForClose = (fleet: DemoFleet, round: number) =>
   pollUntil(
     fleet,
     'coordinator',
-    fleet.plan.durationMs + fleet.startedInMs + 60_000,
+    fleet.plan.durationMs + 2 * fleet.startedInMs + 60_000,
     () => `timed out waiting for round ${round} to close`,
     async () => {
       const phase = 'collecting';

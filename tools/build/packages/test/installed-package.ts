@@ -9,6 +9,14 @@ export const environment = Object.fromEntries(
   Object.entries(process.env).filter(([name]) => !/^(npm_|INIT_CWD)/i.test(name)),
 );
 
+/** The arguments for the smallest demo. The demo's own specs cover its defaults. */
+export const SMALL_DEMO = [
+  'demo',
+  '--routers=3',
+  '--committee=3',
+  `--input=${workspace}/apps/cli/demo/test/observations.csv`,
+];
+
 /** Runs a command and returns its standard output. On failure, the error contains all output. */
 export const run = (cwd: string, command: string, ...args: string[]): Promise<string> =>
   new Promise((done, fail) => {

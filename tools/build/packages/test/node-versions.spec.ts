@@ -7,7 +7,7 @@ import { tmpdir } from 'node:os';
 import { delimiter, dirname, join } from 'node:path';
 import { otherNodeVersions } from '@secagg/testbed/node-versions';
 import { workspace } from './examples';
-import { createProject, packWorkspace, run } from './installed-package';
+import { createProject, packWorkspace, run, SMALL_DEMO } from './installed-package';
 
 const HTTP_SPECS = [
   'libs/http/src/',
@@ -42,7 +42,7 @@ else {
     });
 
     it("ends the installed package's demo with a verified audit", async () => {
-      expect(await runOnVersion(project, 'node_modules/.bin/secagg', 'demo')).toContain('audit: VERIFIED');
+      expect(await runOnVersion(project, 'node_modules/.bin/secagg', ...SMALL_DEMO)).toContain('audit: VERIFIED');
     });
 
     it('starts child processes with that version', async () => {

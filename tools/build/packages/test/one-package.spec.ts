@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { litellmProgram } from '@secagg/sandbox/litellm';
 import { workspace } from './examples';
-import { createProject, environment, packWorkspace, run } from './installed-package';
+import { createProject, environment, packWorkspace, run, SMALL_DEMO } from './installed-package';
 import { followLitellmGuide } from './litellm-guide';
 
 jest.setTimeout(1_500_000);
@@ -40,8 +40,7 @@ it('installs all programs from git or a tarball and runs a round', async () => {
     await run(project, 'npx', 'secagg', 'litellm', 'init');
     expect(readFileSync(join(project, 'secagg_router.py'), 'utf8')).toBe(hook);
   }
-  const demo = ['--routers', '3', '--committee', '3', '--min-participants', '3'];
-  expect(await run(cloned, 'npx', 'secagg', 'demo', ...demo)).toContain('audit: VERIFIED');
+  expect(await run(cloned, 'npx', 'secagg', ...SMALL_DEMO)).toContain('audit: VERIFIED');
 });
 
 it('installs at most 90 MB, with the licences of bundled packages', async () => {

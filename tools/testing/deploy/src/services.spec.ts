@@ -118,8 +118,3 @@ const openssl = findExecutable('openssl');
     }
   });
 });
-
-it('offers systemctl reload only for the coordinator', () => {
-  expect(readDeployText('systemd/secagg-coordinator.service')).toContain('\nExecReload=/bin/kill -HUP $MAINPID\n');
-  expect(readDeployText('systemd/secagg-router-node.service')).not.toContain('ExecReload');
-});

@@ -9,8 +9,8 @@ describeWithLitellm('pytest', () => {
   // hook-proxy.spec.ts runs the file that starts a proxy.
   const files = readdirSync(deployPath('litellm', 'tests')).filter((name) => /^test_(?!proxy\.).*\.py$/.test(name));
 
-  it.each(files)('passes %s', (name) => {
-    expect(runPytest(name)).toBe('passed');
+  it('passes the other files', () => {
+    expect(runPytest(...files)).toBe('passed');
   });
 });
 

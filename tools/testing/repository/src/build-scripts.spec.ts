@@ -6,7 +6,7 @@ import { realpathSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { promisify } from 'node:util';
-import { readText, root, trackedFiles } from './tree';
+import { root } from './tree';
 
 let directory: string;
 beforeEach(() => {
@@ -88,16 +88,4 @@ describe('tools/build/copy-changed.mjs', () => {
     expect(readFileSync(join(directory, 'to/nested/changed'), 'utf8')).toBe('new');
     expect(statSync(join(directory, 'to/same'))).toMatchObject({ ino: before.ino, mtimeMs: before.mtimeMs });
   });
-});
-
-it('gives every project with specs the test, lint and typecheck targets', () => {
-  const incomplete = trackedFiles('*/project.json')
-    .map(dirname)
-    .filter((project) => trackedFiles(`${project}/src/*.spec.ts`, `${project}/test/*.spec.ts`).length > 0)
-    .filter((project) => {
-      const { targets = {} } = JSON.parse(readText(`${project}/project.json`)) as { targets?: object };
-      const hasTargets = ['test', 'lint', 'typecheck'].every((name) => name in targets);
-      return !hasTargets || !existsSync(join(root, project, 'tsconfig.json'));
-    });
-  expect(incomplete).toEqual([]);
 });

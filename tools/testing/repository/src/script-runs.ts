@@ -12,7 +12,7 @@ const NOTHING = /^$/;
 export const SCRIPT_RUNS: Readonly<Record<string, ScriptRun>> = {
   prepare: { prints: NOTHING },
   build: { prints: NOTHING },
-  demo: { args: '--routers 3 --committee 3 --min-participants 3', prints: /audit: VERIFIED/ },
+  demo: { args: '--routers 3 --committee 3 --input apps/cli/demo/test/observations.csv', prints: /audit: VERIFIED/ },
   'test:services': { args: '--listTests', prints: /one-round\.spec\.ts/ },
   adversary: { args: '--listTests', prints: /malicious-announcements\.slow\.spec\.ts/ },
   coverage: { args: 'libs/http/src/problem.spec.ts', prints: /Statements +: [1-9]/ },

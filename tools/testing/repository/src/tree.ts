@@ -15,22 +15,3 @@ export function trackedFiles(...patterns: string[]): string[] {
 export function readText(path: string): string {
   return readFileSync(join(root, path), 'utf8');
 }
-
-/**
- * Returns the headings of a Markdown file without their numbers, so `## 2.1 CBOR` becomes `CBOR`. Ignores fenced code.
- */
-export function listHeadings(markdown: string): string[] {
-  return markdown
-    .replace(/^```[\s\S]*?^```/gm, '')
-    .split('\n')
-    .filter((line) => /^#+ /.test(line))
-    .map((line) => line.replace(/^#+ (\d+(\.\d+)*\.? )?/, '').trim());
-}
-
-/** Returns the anchor that Markdown renderers generate for a heading. */
-export function toAnchor(heading: string): string {
-  return heading
-    .toLowerCase()
-    .replace(/[^\p{Letter}\p{Number} _-]/gu, '')
-    .replaceAll(' ', '-');
-}

@@ -14,15 +14,15 @@ import { deployPath, run } from '../../src/files';
 if (litellmProgram === undefined) process.stderr.write('SKIPPED: LiteLLM is not installed (.ci/install-programs)\n');
 export const describeWithLitellm = litellmProgram === undefined ? describe.skip : describe;
 
-/** Runs a file in deploy/litellm/tests. Returns `passed`, or else pytest's report. */
-export function runPytest(name: string): string {
+/** Runs files in deploy/litellm/tests. Returns `passed`, or else pytest's report. */
+export function runPytest(...names: string[]): string {
   const python = join(dirname(litellmProgram ?? ''), 'python');
   const { status, output } = run(python, [
     '-m',
     'pytest',
     '--tb=short',
     '--show-capture=no',
-    deployPath('litellm', 'tests', name),
+    ...names.map((name) => deployPath('litellm', 'tests', name)),
   ]);
   return status === 0 ? 'passed' : output;
 }

@@ -1,0 +1,31 @@
+/** Tests that the reference checks of `npm run lint` can fail. */
+import { execFileSync, spawnSync } from 'node:child_process';
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { root } from './tree';
+
+it('reports each kind of broken reference, and no valid one', () => {
+  const cwd = mkdtempSync(join(tmpdir(), 'secagg-references-'));
+  // The name is a variable, so that the check does not find these citations in this file.
+  const docs = 'docs';
+  const files = {
+    [`${docs}/a.md`]: '# 1. One\n[valid](#1-one) [anchor](a.md#two) [file](b.md) `docs/` `libs/none`',
+    'a.ts': `// ${docs}/a.md, "One"\n// ${docs}/a.md, "One" and\n// "Two"\n// ${docs}/adr/0001, ${docs}/a.md ${'section'} 1`,
+  };
+  mkdirSync(join(cwd, docs));
+  for (const [path, text] of Object.entries(files)) writeFileSync(join(cwd, path), text);
+  execFileSync('sh', ['-c', 'git init -q && git add .'], { cwd, stdio: 'ignore' });
+  const script = join(root, 'tools/build/check-references.mjs');
+  const { status, stderr } = spawnSync(process.execPath, [script], { cwd, encoding: 'utf8' });
+  rmSync(cwd, { recursive: true });
+  expect(status).toBe(1);
+  expect([...stderr.matchAll(/^\S+: (.*?):/gm)].map(([, message]) => message)).toEqual([
+    'broken link',
+    'broken link',
+    'no such path',
+    'no such document or heading',
+    'no such decision record',
+    'cite a heading, not a number',
+  ]);
+});
