@@ -7,7 +7,7 @@ import { defaultFields, type OpenRound, type SecaggError } from '@secagg/schema'
 import { until } from '@secagg/sandbox/wait';
 import { pino } from 'pino';
 import { request } from 'undici';
-import { keys, TestFleet } from './support/fleet';
+import { keys, CoordinatorFleet } from './support/fleet';
 import { InProcessCoordinator } from './support/in-process';
 import { HttpMember, HttpRouter, operatorRequest } from './support/parties';
 import { CoordinatorProcess } from './support/process';
@@ -26,15 +26,15 @@ interface BudgetFigures {
   refusal: { code: string; available_at: string } | null;
 }
 
-const fetchBudget = async (origin: string, fleet: TestFleet): Promise<BudgetFigures> =>
+const fetchBudget = async (origin: string, fleet: CoordinatorFleet): Promise<BudgetFigures> =>
   (await (await request(`${origin}/v1/clusters/${fleet.cluster}/budget`)).body.json()) as BudgetFigures;
 
-const startRequest = (fleet: TestFleet, overrides: object = {}) =>
+const startRequest = (fleet: CoordinatorFleet, overrides: object = {}) =>
   operatorRequest(fleet, fleet.operator, { action: 'start-round', cluster: fleet.cluster, overrides });
 
 const contributeAll = (
   coordinator: Pick<InProcessCoordinator, 'client'>,
-  fleet: TestFleet,
+  fleet: CoordinatorFleet,
   open: OpenRound,
   routers = 4,
 ): Promise<unknown> =>
@@ -46,7 +46,7 @@ const contributeAll = (
   );
 
 describe('with a budget allocated over two rounds', () => {
-  const fleet = new TestFleet({
+  const fleet = new CoordinatorFleet({
     routers: 4,
     committee,
     policy: { budget_rho_units: 2 ** 38, budget_window_days: 2, min_assumed_colluders: 1 },
@@ -127,8 +127,8 @@ describe('budget scope', () => {
   /** Starts a coordinator whose policy funds one round per window, and runs that round. */
   async function startedWith(
     policy: object,
-  ): Promise<{ running: InProcessCoordinator; fleet: TestFleet; logged: () => string }> {
-    const fleet = new TestFleet({
+  ): Promise<{ running: InProcessCoordinator; fleet: CoordinatorFleet; logged: () => string }> {
+    const fleet = new CoordinatorFleet({
       routers: 4,
       committee: { size: 1, threshold: 1 },
       policy: { budget_rho_units: units, max_round_rho_units: units, ...policy },
@@ -209,7 +209,7 @@ describe('budget scope', () => {
 });
 
 describe('when the coordinator is killed', () => {
-  const fleet = new TestFleet({ routers: 4, committee });
+  const fleet = new CoordinatorFleet({ routers: 4, committee });
   const units = 2 ** 34;
   const config = fleet.config({}, { privacy: { rho: unitsToRho(units) }, durationMs: 20_000 });
   const members = fleet.routers.map((identity) => new HttpMember(fleet.view, identity));

@@ -4,7 +4,7 @@ import { type Bytes, type OpenRound, roundConfigMessage, SecaggError, type WorkI
 import { TestPostgres } from '@secagg/testbed/postgres';
 import { until } from '@secagg/sandbox/wait';
 import { request } from 'undici';
-import { TestFleet, useDatabases } from './support/fleet';
+import { CoordinatorFleet, useDatabases } from './support/fleet';
 import { InProcessCoordinator } from './support/in-process';
 import { HttpRouter, operatorRequest } from './support/parties';
 
@@ -14,7 +14,7 @@ const pause = (ms: number) => new Promise((resolve) => setTimeout(resolve, ms));
 
 (server ? describe : describe.skip)('when the database is killed and restarted', () => {
   const postgres = server as TestPostgres;
-  let fleet: TestFleet;
+  let fleet: CoordinatorFleet;
   let running: InProcessCoordinator;
   /** A second replica on the same database. Contributions alternate between the two. */
   let other: InProcessCoordinator;
@@ -23,7 +23,7 @@ const pause = (ms: number) => new Promise((resolve) => setTimeout(resolve, ms));
 
   beforeAll(async () => {
     useDatabases(() => postgres.createDatabase());
-    fleet = new TestFleet({ routers: 12, committee: { size: 4, threshold: 2 } });
+    fleet = new CoordinatorFleet({ routers: 12, committee: { size: 4, threshold: 2 } });
     const config = fleet.config({
       leaseMs: 1000,
       timings: { reportGraceMs: 100, answerGraceMs: 500, proposalTimeoutMs: 60_000, undecidedTimeoutMs: 120_000 },

@@ -2,14 +2,14 @@
 import { type OpenRound, roundConfigMessage } from '@secagg/schema';
 import { until } from '@secagg/sandbox/wait';
 import { pino } from 'pino';
-import { TestFleet } from './support/fleet';
+import { CoordinatorFleet } from './support/fleet';
 import { InProcessCoordinator } from './support/in-process';
 import { HttpRouter, operatorRequest, buildVector } from './support/parties';
 
 const DAY_MS = 86_400_000;
 
 it('defers the next round after a fully withheld result', async () => {
-  const fleet = new TestFleet({ routers: 3, committee: { size: 1, threshold: 1 } });
+  const fleet = new CoordinatorFleet({ routers: 3, committee: { size: 1, threshold: 1 } });
   const lines: { msg: string; reason?: string }[] = [];
   const logger = pino(
     { level: 'info' },

@@ -13,7 +13,7 @@ import { listen, getPort } from '@secagg/sandbox/ports';
 import { random } from '@secagg/sandbox/random';
 import { until } from '@secagg/sandbox/wait';
 import { request } from 'undici';
-import { TestFleet } from './support/fleet';
+import { CoordinatorFleet } from './support/fleet';
 import { HttpMember, HttpRouter, operatorRequest } from './support/parties';
 import { CoordinatorProcess, type ProcessOptions } from './support/process';
 
@@ -27,9 +27,9 @@ afterEach(async () => {
   await Promise.all(running.splice(0).map((process) => process.kill()));
 });
 
-const create = () => new TestFleet({ routers: 5, committee: { size: 1, threshold: 1 } });
+const create = () => new CoordinatorFleet({ routers: 5, committee: { size: 1, threshold: 1 } });
 const start = async (
-  fleet: TestFleet,
+  fleet: CoordinatorFleet,
   options: ProcessOptions = {},
   config: object = {},
   environment: Record<string, string> = {},
@@ -48,14 +48,14 @@ const stop = async (process: CoordinatorProcess): Promise<void> => {
   running.splice(running.indexOf(process), 1);
   await process.stop();
 };
-const database = (fleet: TestFleet): string => join(fleet.folder, 'data', 'coordinator.db');
+const database = (fleet: CoordinatorFleet): string => join(fleet.folder, 'data', 'coordinator.db');
 const ready = async ({ origin }: CoordinatorProcess): Promise<number> => {
   const reply = await request(`${origin}/readyz/store`);
   await reply.body.dump();
   return reply.statusCode;
 };
 /** Runs a statement in a separate process, because the driver holds files open even after closing them. */
-const runOn = (fleet: TestFleet, statement: string): void => {
+const runOn = (fleet: CoordinatorFleet, statement: string): void => {
   const { status, stderr } = spawnSync(
     process.execPath,
     ['-e', `const d = new (require('libsql'))(process.argv[1]); ${statement}`, database(fleet)],
@@ -64,7 +64,7 @@ const runOn = (fleet: TestFleet, statement: string): void => {
   if (status !== 0) throw new Error(stderr);
 };
 /** Holds the database's write lock from another process until the returned function is called. */
-const locked = async (fleet: TestFleet): Promise<() => Promise<unknown>> => {
+const locked = async (fleet: CoordinatorFleet): Promise<() => Promise<unknown>> => {
   const program = `const d = new (require('libsql'))(process.argv[1], { timeout: 5000 });
     d.exec('BEGIN IMMEDIATE'); console.log('locked'); process.stdin.on('end', () => { d.exec('ROLLBACK'); process.exit(); }).resume();`;
   const child = spawn(process.execPath, ['-e', program, database(fleet)], {
@@ -77,7 +77,7 @@ const locked = async (fleet: TestFleet): Promise<() => Promise<unknown>> => {
     return once(child, 'exit');
   };
 };
-const ownedBy = (fleet: TestFleet, uid: number): void => {
+const ownedBy = (fleet: CoordinatorFleet, uid: number): void => {
   for (const path of [
     fleet.folder,
     ...readdirSync(fleet.folder, { recursive: true }).map((name) => join(fleet.folder, String(name))),

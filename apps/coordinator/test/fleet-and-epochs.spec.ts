@@ -2,7 +2,7 @@
 import { type Certificate, SecaggError, type Signed, signedMessage } from '@secagg/schema';
 import { until } from '@secagg/sandbox/wait';
 import { request } from 'undici';
-import { TestFleet } from './support/fleet';
+import { CoordinatorFleet } from './support/fleet';
 import { InProcessCoordinator } from './support/in-process';
 import { HttpMember, operatorRequest } from './support/parties';
 
@@ -13,7 +13,7 @@ const getErrorCode = (promise: Promise<unknown>): Promise<string> =>
   );
 
 describe('fleet documents and epochs', () => {
-  const fleet = new TestFleet({ routers: 5, committee: { size: 4, threshold: 2 }, candidates: 5 });
+  const fleet = new CoordinatorFleet({ routers: 5, committee: { size: 4, threshold: 2 }, candidates: 5 });
   const first = fleet.documents;
   let running: InProcessCoordinator;
 
@@ -57,7 +57,7 @@ describe('fleet documents and epochs', () => {
     await running.client.putFleet(newer);
     expect(await running.client.fleet()).toEqual(newer);
     expect(await getErrorCode(running.client.putFleet(first))).toBe('policy');
-    const foreign = new TestFleet({ routers: 1, committee: { size: 1, threshold: 1 } });
+    const foreign = new CoordinatorFleet({ routers: 1, committee: { size: 1, threshold: 1 } });
     foreign.sign();
     expect(await getErrorCode(running.client.putFleet(foreign.sign()))).toBe('bad_signature');
     const tampered = {
@@ -123,7 +123,7 @@ describe('fleet documents and epochs', () => {
 });
 
 describe('polling for work', () => {
-  const fleet = new TestFleet({ routers: 1, committee: { size: 1, threshold: 1 } });
+  const fleet = new CoordinatorFleet({ routers: 1, committee: { size: 1, threshold: 1 } });
   let running: InProcessCoordinator;
   beforeAll(async () => {
     running = await InProcessCoordinator.start(fleet);

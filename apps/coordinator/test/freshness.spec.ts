@@ -8,7 +8,7 @@ import { signFreshness } from '@secagg/protocol';
 import { type FreshnessProof, freshnessProofMessage, SecaggError } from '@secagg/schema';
 import { until } from '@secagg/sandbox/wait';
 import { pino } from 'pino';
-import { TestFleet } from './support/fleet';
+import { CoordinatorFleet } from './support/fleet';
 import { InProcessCoordinator } from './support/in-process';
 import { operatorRequest } from './support/parties';
 
@@ -20,7 +20,7 @@ const getErrorCode = (promise: Promise<unknown>): Promise<string> =>
   );
 
 describe('when the policy requires freshness statements', () => {
-  const fleet = new TestFleet({
+  const fleet = new CoordinatorFleet({
     routers: 3,
     committee: { size: 1, threshold: 1 },
     fleetPolicy: { freshness: { max_age_ms: 4 * HOUR_MS, grace_ms: HOUR_MS } },
@@ -80,7 +80,7 @@ describe('when the policy requires freshness statements', () => {
 
   it('rejects older, forged and future-dated statements', async () => {
     const known = await running.client.freshness();
-    const elsewhere = new TestFleet({ routers: 1, committee: { size: 1, threshold: 1 } });
+    const elsewhere = new CoordinatorFleet({ routers: 1, committee: { size: 1, threshold: 1 } });
     const refusals = [
       statement(nowMs - HOUR_MS),
       statement(nowMs + 2 * HOUR_MS),
@@ -122,7 +122,7 @@ describe('when the policy requires freshness statements', () => {
 });
 
 it('starts epochs without a statement if the policy requires none', async () => {
-  const fleet = new TestFleet({ routers: 3, committee: { size: 1, threshold: 1 } });
+  const fleet = new CoordinatorFleet({ routers: 3, committee: { size: 1, threshold: 1 } });
   const running = await InProcessCoordinator.start(fleet);
   await running.client.startEpoch(operatorRequest(fleet, fleet.operator, { action: 'start-epoch' }));
   const ready = await (await fetch(`${running.origin}/readyz`)).json();

@@ -4,7 +4,7 @@ import { type OpenRound, roundConfigMessage, SecaggError } from '@secagg/schema'
 import { TestPostgres } from '@secagg/testbed/postgres';
 import { until } from '@secagg/sandbox/wait';
 import pg from 'pg';
-import { TestFleet, useDatabases } from './support/fleet';
+import { CoordinatorFleet, useDatabases } from './support/fleet';
 import { HttpMember, HttpRouter, operatorRequest } from './support/parties';
 import { CoordinatorProcess } from './support/process';
 
@@ -13,7 +13,7 @@ const server = TestPostgres.start();
 if (!server) console.error('PostgreSQL is not installed: skipping the replica crash tests');
 
 (server ? describe : describe.skip)('when a replica crashes while storing a contribution', () => {
-  let fleet: TestFleet;
+  let fleet: CoordinatorFleet;
   let config: object;
   let other: CoordinatorProcess;
   let members: HttpMember[];
@@ -21,7 +21,7 @@ if (!server) console.error('PostgreSQL is not installed: skipping the replica cr
 
   beforeAll(async () => {
     useDatabases(() => (server as TestPostgres).createDatabase());
-    fleet = new TestFleet({ routers: ROUTERS, committee: { size: 4, threshold: 2 } });
+    fleet = new CoordinatorFleet({ routers: ROUTERS, committee: { size: 4, threshold: 2 } });
     config = fleet.config({ leaseMs: 1000 }, { maxParticipants: ROUTERS, durationMs: 600_000 });
     other = await CoordinatorProcess.start(fleet, config);
     members = fleet.routers.slice(0, 4).map((identity) => new HttpMember(fleet.view, identity));

@@ -3,11 +3,11 @@ import { writeFileSync } from 'node:fs';
 import { CoordinatorClient } from '@secagg/client';
 import { epochMessage, roundConfigMessage } from '@secagg/schema';
 import { forwardRequest, TestProxy } from '@secagg/testbed/proxy';
-import { TestFleet } from './support/fleet';
+import { CoordinatorFleet } from './support/fleet';
 import { InProcessCoordinator } from './support/in-process';
 import { HttpRouter, operatorRequest } from './support/parties';
 
-const fleet = new TestFleet({ routers: 3, committee: { size: 1, threshold: 1 } });
+const fleet = new CoordinatorFleet({ routers: 3, committee: { size: 1, threshold: 1 } });
 let running: InProcessCoordinator;
 let proxy: TestProxy;
 let client: CoordinatorClient;

@@ -15,7 +15,7 @@ import {
 } from '@secagg/protocol';
 import { roundConfigMessage } from '@secagg/schema';
 import { uniform } from '@secagg/sandbox/random';
-import { TestFleet } from './support/fleet';
+import { CoordinatorFleet } from './support/fleet';
 import { InProcessCoordinator } from './support/in-process';
 import {
   type Lie,
@@ -55,7 +55,7 @@ interface Finished {
   readonly suspects: readonly string[];
 }
 
-const fleet = new TestFleet({
+const fleet = new CoordinatorFleet({
   routers: ROUTERS,
   committee: { size: 1, threshold: 1 },
   minParticipants: 1,

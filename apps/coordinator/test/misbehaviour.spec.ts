@@ -8,7 +8,7 @@ import { type Identity, signDocument, verifyEvidence } from '@secagg/protocol';
 import { epochMessage, reportMessage, type Vote, voteBodyMessage, type WorkItem } from '@secagg/schema';
 import { random } from '@secagg/sandbox/random';
 import { until } from '@secagg/sandbox/wait';
-import { TestFleet } from './support/fleet';
+import { CoordinatorFleet } from './support/fleet';
 import { HttpMember, HttpRouter, operatorRequest } from './support/parties';
 import { CoordinatorProcess } from './support/process';
 
@@ -76,7 +76,7 @@ class EquivocatingMember extends HttpMember {
 }
 
 it('stores conflicting messages as evidence and excludes the offenders', async () => {
-  const fleet = new TestFleet({
+  const fleet = new CoordinatorFleet({
     routers: 6,
     committee: { size: 4, threshold: 2 },
     candidates: 5,
@@ -175,7 +175,7 @@ it('stores conflicting messages as evidence and excludes the offenders', async (
 });
 
 it('stores conflicting hand-overs as durable evidence against the authority', async () => {
-  const fleet = new TestFleet({ routers: 1, committee: { size: 1, threshold: 1 } });
+  const fleet = new CoordinatorFleet({ routers: 1, committee: { size: 1, threshold: 1 } });
   let coordinator = await CoordinatorProcess.start(fleet, fleet.config());
   try {
     fleet.handOver();

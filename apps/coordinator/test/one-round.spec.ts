@@ -1,11 +1,11 @@
 import { auditTranscript } from '@secagg/protocol';
 import { closingMessage, memberViewsMessage, roundConfigMessage } from '@secagg/schema';
-import { TestFleet } from './support/fleet';
+import { CoordinatorFleet } from './support/fleet';
 import { InProcessCoordinator } from './support/in-process';
 import { HttpRouter, operatorRequest } from './support/parties';
 
 describe('one round over HTTP', () => {
-  const fleet = new TestFleet({ routers: 5, committee: { size: 4, threshold: 2 } });
+  const fleet = new CoordinatorFleet({ routers: 5, committee: { size: 4, threshold: 2 } });
   let running: InProcessCoordinator;
 
   beforeAll(async () => {

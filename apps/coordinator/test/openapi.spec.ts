@@ -1,7 +1,7 @@
 /** Checks that the coordinator's responses conform to its OpenAPI document for any input. */
 import { Conformance } from '@secagg/testbed/api/conformance';
 import { databaseContent } from '@secagg/testbed/api/database-content';
-import { TestFleet } from './support/fleet';
+import { CoordinatorFleet } from './support/fleet';
 import { InProcessCoordinator } from './support/in-process';
 import { HttpRouter, operatorRequest } from './support/parties';
 
@@ -14,7 +14,7 @@ const limits = {
 };
 
 describe("the coordinator's OpenAPI document", () => {
-  const fleet = new TestFleet({ routers: 2, committee: { size: 1, threshold: 1 } });
+  const fleet = new CoordinatorFleet({ routers: 2, committee: { size: 1, threshold: 1 } });
   const authorization = `Bearer ${fleet.writeLogin('reader', 'operator')}`;
   let running: InProcessCoordinator;
   let api: Conformance;

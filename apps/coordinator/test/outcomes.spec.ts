@@ -2,7 +2,7 @@
 import { settleAborted } from '@secagg/protocol';
 import { roundConfigMessage, SecaggError, transcriptMessage } from '@secagg/schema';
 import { request } from 'undici';
-import { TestFleet } from './support/fleet';
+import { CoordinatorFleet } from './support/fleet';
 import { InProcessCoordinator } from './support/in-process';
 import { type HttpMember, HttpRouter, operatorRequest } from './support/parties';
 
@@ -13,7 +13,7 @@ const getErrorCode = (promise: Promise<unknown>): Promise<string> =>
   );
 
 describe('round outcomes', () => {
-  const fleet = new TestFleet({ routers: 6, committee: { size: 4, threshold: 2 }, minParticipants: 3 });
+  const fleet = new CoordinatorFleet({ routers: 6, committee: { size: 4, threshold: 2 }, minParticipants: 3 });
   const timings = { reportGraceMs: 100, answerGraceMs: 300, proposalTimeoutMs: 60_000, undecidedTimeoutMs: 4000 };
   let running: InProcessCoordinator;
   let members: HttpMember[];

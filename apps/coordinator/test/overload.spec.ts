@@ -7,12 +7,12 @@ import { type Bytes, type OpenRound, SecaggError } from '@secagg/schema';
 import { until } from '@secagg/sandbox/wait';
 import { Pool, request } from 'undici';
 import { JournalIntake } from '../src/rounds/contributions';
-import { TestFleet } from './support/fleet';
+import { CoordinatorFleet } from './support/fleet';
 import { InProcessCoordinator } from './support/in-process';
 import { HttpRouter, operatorRequest } from './support/parties';
 
 const ROUTERS = 60;
-const fleet = new TestFleet({ routers: ROUTERS, committee: { size: 1, threshold: 1 } });
+const fleet = new CoordinatorFleet({ routers: ROUTERS, committee: { size: 1, threshold: 1 } });
 let running: InProcessCoordinator;
 let open: OpenRound;
 let bodies: Bytes[];

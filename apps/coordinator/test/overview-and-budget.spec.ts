@@ -1,7 +1,7 @@
 /** Tests what the overview and the budget report in unusual situations. */
 import { type ClusterBudget, type Overview } from '@secagg/client';
 import { until } from '@secagg/sandbox/wait';
-import { TestFleet } from './support/fleet';
+import { CoordinatorFleet } from './support/fleet';
 import { InProcessCoordinator } from './support/in-process';
 import { HttpRouter, operatorRequest } from './support/parties';
 
@@ -15,10 +15,10 @@ async function get<T>(path: string): Promise<T> {
   expect(response.status).toBe(200);
   return (await response.json()) as T;
 }
-const fetchBudget = ({ cluster }: TestFleet) => get<ClusterBudget>(`/v1/clusters/${cluster}/budget`);
+const fetchBudget = ({ cluster }: CoordinatorFleet) => get<ClusterBudget>(`/v1/clusters/${cluster}/budget`);
 
 /** Has all routers contribute to the first round, and waits until it is published. */
-async function runRound(fleet: TestFleet): Promise<void> {
+async function runRound(fleet: CoordinatorFleet): Promise<void> {
   const [{ id: router }] = fleet.routers;
   const open = await running.client.openRound(fleet.cluster, { after: 0, router, waitMs: 20_000 });
   if (!open) throw new Error('no round started');
@@ -34,7 +34,7 @@ async function runRound(fleet: TestFleet): Promise<void> {
 }
 
 it('reports a plan that violates a newer policy', async () => {
-  const fleet = new TestFleet({
+  const fleet = new CoordinatorFleet({
     routers: 4,
     committee: { size: 1, threshold: 1 },
     policy: { max_round_rho_units: 2 ** 41 },
@@ -48,7 +48,11 @@ it('reports a plan that violates a newer policy', async () => {
 });
 
 it('reports no privacy guarantee after a round without noise', async () => {
-  const fleet = new TestFleet({ routers: 4, committee, policy: { unsafe_no_noise: true, min_assumed_colluders: 0 } });
+  const fleet = new CoordinatorFleet({
+    routers: 4,
+    committee,
+    policy: { unsafe_no_noise: true, min_assumed_colluders: 0 },
+  });
   running = await InProcessCoordinator.start(fleet, fleet.config({}, { ...planned, privacy: { rho: 'unsafe-none' } }));
   running.startCommittee(4);
   await running.waitForEpoch();
@@ -70,7 +74,7 @@ it('reports no privacy guarantee after a round without noise', async () => {
 it('schedules the next round no earlier than the budget allows', async () => {
   const units = 2 ** 34;
   const policy = { budget_rho_units: units, budget_window_days: 30, min_assumed_colluders: 1 };
-  const fleet = new TestFleet({ routers: 4, committee, policy });
+  const fleet = new CoordinatorFleet({ routers: 4, committee, policy });
   const trigger = { kind: 'interval', everyMs: 6 * 3_600_000 };
   running = await InProcessCoordinator.start(
     fleet,

@@ -1,12 +1,12 @@
 /** Compares round metrics with the test's own counts, across clusters of different sizes and failed rounds. */
 import { type Overview } from '@secagg/client';
 import { createClusterHash, roundConfigMessage, SecaggError } from '@secagg/schema';
-import { keys, TestFleet } from './support/fleet';
+import { keys, CoordinatorFleet } from './support/fleet';
 import { InProcessCoordinator } from './support/in-process';
 import { HttpRouter, operatorRequest } from './support/parties';
 
 const small = createClusterHash('small', 'a-salt-for-tests-only');
-const fleet = new TestFleet({ routers: 7, committee: { size: 1, threshold: 1 }, otherClusters: [small] });
+const fleet = new CoordinatorFleet({ routers: 7, committee: { size: 1, threshold: 1 }, otherClusters: [small] });
 const plan = { keys, minParticipantsPerGroup: 2, maxParticipants: 7, sendDelayMs: 0, privacy: { rho: 'unsafe-none' } };
 let running: InProcessCoordinator;
 

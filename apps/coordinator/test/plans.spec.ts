@@ -5,14 +5,14 @@
 import { type coordinatorReasons } from '@secagg/schema';
 import { until } from '@secagg/sandbox/wait';
 import { pino } from 'pino';
-import { TestFleet } from './support/fleet';
+import { CoordinatorFleet } from './support/fleet';
 import { InProcessCoordinator } from './support/in-process';
 import { operatorRequest } from './support/parties';
 import { checkConfig, CoordinatorProcess } from './support/process';
 
 const options = { routers: 3, committee: { size: 1, threshold: 1 } };
 const policy = { min_participants_per_group: 3, min_assumed_colluders: 1, max_round_rho_units: 2 ** 35 };
-const tryStart = (fleet: TestFleet, plan: object): Promise<string> =>
+const tryStart = (fleet: CoordinatorFleet, plan: object): Promise<string> =>
   CoordinatorProcess.start(fleet, fleet.config({}, plan)).then(
     async (running) => {
       await running.stop();
@@ -30,7 +30,7 @@ it.each<[string, object, RegExp]>([
   ['epsilon', { privacy: { epsilon: 3 } }, /clusters\.0\.privacy\.epsilon: .*epsilon 3 at .*allows at most epsilon \d/],
   ['noise', { privacy: { rho: 'unsafe-none' } }, /clusters\.0\.privacy\.rho: unsafe-none: .*without noise/],
 ])('exits with 78 for invalid %s, as does --check-config', async (_field, plan, text) => {
-  const fleet = new TestFleet({ ...options, policy: { ...policy, unsafe_no_noise: false } });
+  const fleet = new CoordinatorFleet({ ...options, policy: { ...policy, unsafe_no_noise: false } });
   const config = { minParticipantsPerGroup: 3, privacy: { epsilon: 0.5 }, ...plan };
   const output = await tryStart(fleet, config);
   expect(output).toMatch(/^exit 78: /);
@@ -41,7 +41,7 @@ it.each<[string, object, RegExp]>([
 });
 
 it('checks the stored policy at startup and lists every violation', async () => {
-  const fleet = new TestFleet({ ...options, policy });
+  const fleet = new CoordinatorFleet({ ...options, policy });
   const fits = { minParticipantsPerGroup: 3, privacy: { epsilon: 0.2 } };
   expect(await tryStart(fleet, fits)).toBe('it has started');
   const {
@@ -64,7 +64,7 @@ it('checks the stored policy at startup and lists every violation', async () => 
 });
 
 it('keeps the previous policy if startup rejects a newer one', async () => {
-  const fleet = new TestFleet(options);
+  const fleet = new CoordinatorFleet(options);
   const plan = { minParticipantsPerGroup: 2 };
   const { documents } = fleet;
   expect(await tryStart(fleet, plan)).toBe('it has started');
@@ -77,7 +77,7 @@ it('keeps the previous policy if startup rejects a newer one', async () => {
 });
 
 it('becomes unready while a new policy conflicts with the plan', async () => {
-  const fleet = new TestFleet(options);
+  const fleet = new CoordinatorFleet(options);
   const lines: { msg: string; reasons?: string[] }[] = [];
   const logger = pino(
     { level: 'info' },
@@ -133,7 +133,7 @@ it('becomes unready while a new policy conflicts with the plan', async () => {
 });
 
 it('becomes unready if its own certificate is revoked', async () => {
-  const fleet = new TestFleet(options);
+  const fleet = new CoordinatorFleet(options);
   const running = await InProcessCoordinator.start(fleet);
   try {
     await running.client.putFleet(fleet.sign([1]));

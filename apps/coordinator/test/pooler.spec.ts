@@ -9,7 +9,7 @@ import { TestPostgres } from '@secagg/testbed/postgres';
 import { until } from '@secagg/sandbox/wait';
 import { listenForAppends } from '../src/replicas';
 import { NO_LIMITS, openPool } from '../src/replicas/connect';
-import { TestFleet, useDatabases } from './support/fleet';
+import { CoordinatorFleet, useDatabases } from './support/fleet';
 import { InProcessCoordinator } from './support/in-process';
 
 const program = ['/usr/sbin/pgbouncer', '/usr/bin/pgbouncer'].find((path) => existsSync(path));
@@ -81,7 +81,7 @@ pool_mode = session
     let heard = 0;
     const stop = listenForAppends(url, () => (heard += 1));
     useDatabases(() => url);
-    const fleet = new TestFleet({ routers: 4, committee: { size: 4, threshold: 2 } });
+    const fleet = new CoordinatorFleet({ routers: 4, committee: { size: 4, threshold: 2 } });
     const running = await InProcessCoordinator.start(fleet);
     try {
       await until(() => heard > 0);

@@ -17,7 +17,7 @@ import {
 import { PASSWORD, TestPostgres } from '@secagg/testbed/postgres';
 import { until } from '@secagg/sandbox/wait';
 import pg from 'pg';
-import { TestFleet } from './support/fleet';
+import { CoordinatorFleet } from './support/fleet';
 import { HttpMember, HttpRouter, operatorRequest } from './support/parties';
 import { CoordinatorProcess } from './support/process';
 
@@ -42,7 +42,7 @@ interface Ended {
 }
 
 (server ? describe : describe.skip)('PostgreSQL backups', () => {
-  let fleet: TestFleet;
+  let fleet: CoordinatorFleet;
   let config: object;
   let replicas: CoordinatorProcess[];
   let members: HttpMember[];
@@ -58,7 +58,7 @@ interface Ended {
 
   beforeAll(async () => {
     // With 16 routers in two groups, only 1 round in 32,768 has an empty group and therefore cannot be scored.
-    fleet = new TestFleet({
+    fleet = new CoordinatorFleet({
       routers: ROUTERS,
       committee: { size: 4, threshold: 2 },
       minParticipants: 1,

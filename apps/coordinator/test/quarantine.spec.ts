@@ -6,7 +6,7 @@ import { type VerifiedRound } from '@secagg/protocol';
 import { type OpenRound, roundConfigMessage, SecaggError, type SuspicionReport } from '@secagg/schema';
 import { uniform } from '@secagg/sandbox/random';
 import { pino } from 'pino';
-import { TestFleet } from './support/fleet';
+import { CoordinatorFleet } from './support/fleet';
 import { InProcessCoordinator } from './support/in-process';
 import { lies, routerTraffic, sampleSignals, unsafeBytes, encodeVector } from './support/malicious-traffic';
 import { HttpMember, HttpRouter, operatorRequest } from './support/parties';
@@ -17,7 +17,7 @@ let nowMs = Date.UTC(2026, 0, 1);
 const now = () => nowMs;
 const createHost = (seed: number) => ({ random: unsafeBytes(uniform(700 + seed)), now });
 
-const fleet = new TestFleet({
+const fleet = new CoordinatorFleet({
   routers: 12,
   committee: { size: 1, threshold: 1 },
   minParticipants: 1,

@@ -2,7 +2,7 @@
 import { documentedOperations, listOperations } from '@secagg/testbed/operations';
 import { freePort } from '@secagg/sandbox/ports';
 import { request } from 'undici';
-import { TestFleet } from './support/fleet';
+import { CoordinatorFleet } from './support/fleet';
 import { InProcessCoordinator } from './support/in-process';
 
 interface Described {
@@ -21,7 +21,7 @@ const UNKNOWN: Readonly<Record<string, string>> = {
 };
 
 describe('read requests', () => {
-  const fleet = new TestFleet({ routers: 1, committee: { size: 1, threshold: 1 } });
+  const fleet = new CoordinatorFleet({ routers: 1, committee: { size: 1, threshold: 1 } });
   const authorization = `Bearer ${fleet.writeLogin('reader', 'viewer')}`;
   let running: InProcessCoordinator;
   let monitorPort: number;

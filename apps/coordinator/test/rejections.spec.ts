@@ -16,14 +16,14 @@ import {
 } from '@secagg/schema';
 import { random } from '@secagg/sandbox/random';
 import { request } from 'undici';
-import { TestFleet } from './support/fleet';
+import { CoordinatorFleet } from './support/fleet';
 import { InProcessCoordinator } from './support/in-process';
 import { HttpRouter, operatorRequest } from './support/parties';
 
 const flip = (bytes: Bytes, at = 0): Bytes => bytes.map((byte, i) => (i === at ? byte ^ 1 : byte));
 
 describe('invalid contributions', () => {
-  const fleet = new TestFleet({ routers: 8, committee: { size: 4, threshold: 2 } });
+  const fleet = new CoordinatorFleet({ routers: 8, committee: { size: 4, threshold: 2 } });
   const expired = fleet.certify('router-expired', ['router'], Date.now() - 1);
   const operatorOnly = fleet.certify('not-a-router', ['operator']);
   const revoked = fleet.certify('router-revoked', ['router']);

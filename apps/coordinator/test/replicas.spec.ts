@@ -22,7 +22,7 @@ import { TestPostgres } from '@secagg/testbed/postgres';
 import { forwardRequest, TestProxy } from '@secagg/testbed/proxy';
 import { until } from '@secagg/sandbox/wait';
 import pg from 'pg';
-import { TestFleet, useDatabases } from './support/fleet';
+import { CoordinatorFleet, useDatabases } from './support/fleet';
 import { HttpMember, HttpRouter, operatorRequest } from './support/parties';
 import { CoordinatorProcess } from './support/process';
 
@@ -54,7 +54,7 @@ function seeded(seed: string): () => number {
 (server ? describe : describe.skip)(`three replicas, ${ROUTERS} routers, seed ${SEED}`, () => {
   const draw = seeded(SEED);
   const connections = new Agent({ keepAlive: true, maxSockets: 256 });
-  let fleet: TestFleet;
+  let fleet: CoordinatorFleet;
   let replicas: CoordinatorProcess[] = [];
   let balancer: TestProxy;
   /** The number of requests that the load balancer failed with 502. */
@@ -71,7 +71,7 @@ function seeded(seed: string): () => number {
 
   beforeAll(async () => {
     useDatabases(() => (server as TestPostgres).createDatabase());
-    fleet = new TestFleet({ routers: ROUTERS, committee: { size: 4, threshold: 2 } });
+    fleet = new CoordinatorFleet({ routers: ROUTERS, committee: { size: 4, threshold: 2 } });
     const config = fleet.config(
       {
         leaseMs: 1000,

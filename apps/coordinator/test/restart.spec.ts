@@ -1,11 +1,11 @@
 import { type Bytes, type OpenRound, SecaggError } from '@secagg/schema';
 import { until } from '@secagg/sandbox/wait';
-import { TestFleet } from './support/fleet';
+import { CoordinatorFleet } from './support/fleet';
 import { HttpMember, HttpRouter, operatorRequest } from './support/parties';
 import { CoordinatorProcess } from './support/process';
 
 describe('when the coordinator is killed', () => {
-  const fleet = new TestFleet({ routers: 5, committee: { size: 4, threshold: 2 } });
+  const fleet = new CoordinatorFleet({ routers: 5, committee: { size: 4, threshold: 2 } });
   // The timeouts leave enough time for a restart on a busy machine.
   const config = fleet.config(
     { timings: { reportGraceMs: 100, answerGraceMs: 500, proposalTimeoutMs: 60_000, undecidedTimeoutMs: 120_000 } },

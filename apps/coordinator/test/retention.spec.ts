@@ -1,12 +1,12 @@
 import { unitsToRho } from '@secagg/dp-noise';
 import { roundConfigMessage } from '@secagg/schema';
 import { request } from 'undici';
-import { TestFleet } from './support/fleet';
+import { CoordinatorFleet } from './support/fleet';
 import { InProcessCoordinator } from './support/in-process';
 import { HttpMember, HttpRouter, operatorRequest } from './support/parties';
 
 describe('retention', () => {
-  const fleet = new TestFleet({ routers: 4, committee: { size: 4, threshold: 2 } });
+  const fleet = new CoordinatorFleet({ routers: 4, committee: { size: 4, threshold: 2 } });
   const config = fleet.config(
     { finishedRoundRetentionMs: 0, epochSetupTimeoutMs: 2000 },
     { privacy: { rho: unitsToRho(2 ** 36) }, maxParticipants: 3 },

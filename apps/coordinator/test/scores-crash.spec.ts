@@ -1,12 +1,12 @@
 /** Kills the coordinator around the write of a finished round. Every round must be scored exactly once. */
 import { until } from '@secagg/sandbox/wait';
-import { TestFleet } from './support/fleet';
+import { CoordinatorFleet } from './support/fleet';
 import { HttpMember, HttpRouter, operatorRequest } from './support/parties';
 import { CoordinatorProcess } from './support/process';
 
 const ROUTERS = 12;
 // With 12 routers in 3 groups, only 1 round in 177,147 opens fewer than two groups.
-const fleet = new TestFleet({
+const fleet = new CoordinatorFleet({
   routers: ROUTERS,
   committee: { size: 1, threshold: 1 },
   minParticipants: 1,

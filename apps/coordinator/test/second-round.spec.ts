@@ -1,10 +1,10 @@
 /** Tests over HTTP that a cluster has only one open round, unless the operator's signed request sets `force`. */
 import { roundConfigMessage } from '@secagg/schema';
-import { TestFleet } from './support/fleet';
+import { CoordinatorFleet } from './support/fleet';
 import { InProcessCoordinator } from './support/in-process';
 import { operatorRequest } from './support/parties';
 
-const fleet = new TestFleet({ routers: 3, committee: { size: 1, threshold: 1 } });
+const fleet = new CoordinatorFleet({ routers: 3, committee: { size: 1, threshold: 1 } });
 const authorization = `Bearer ${fleet.writeLogin('reader', 'viewer')}`;
 let running: InProcessCoordinator;
 

@@ -1,7 +1,7 @@
 /** Tests reloading the configuration on one of several replicas, as `secagg cluster add-model` does. */
 import { TestPostgres } from '@secagg/testbed/postgres';
 import { until } from '@secagg/sandbox/wait';
-import { keys, TestFleet, useDatabases } from './support/fleet';
+import { keys, CoordinatorFleet, useDatabases } from './support/fleet';
 import { InProcessCoordinator } from './support/in-process';
 
 const server = TestPostgres.start();
@@ -10,7 +10,7 @@ afterAll(() => server?.stop());
 
 (server ? it : it.skip)('propagates reloaded clusters to replicas that had the same configuration', async () => {
   useDatabases(() => (server as TestPostgres).createDatabase());
-  const fleet = new TestFleet({ routers: 3, committee: { size: 1, threshold: 1 } });
+  const fleet = new CoordinatorFleet({ routers: 3, committee: { size: 1, threshold: 1 } });
   const more = [...keys, 'm3:t1'];
   const before = fleet.config({ autoEpochs: false });
   const other = fleet.config({ autoEpochs: false }, { keys: ['m9:t1'] });

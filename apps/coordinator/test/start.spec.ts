@@ -10,10 +10,10 @@ import { readConfig } from '../src/config';
 import { checkStart } from '../src/key-files';
 import { toPermanentFault } from '../src/replicas/connect';
 import { startCoordinator } from '../src/service';
-import { TestFleet } from './support/fleet';
+import { CoordinatorFleet } from './support/fleet';
 import { checkConfig, CoordinatorProcess } from './support/process';
 
-const create = () => new TestFleet({ routers: 3, committee: { size: 1, threshold: 1 } });
+const create = () => new CoordinatorFleet({ routers: 3, committee: { size: 1, threshold: 1 } });
 const running: CoordinatorProcess[] = [];
 afterEach(async () => {
   await Promise.all(running.splice(0).map((process) => process.kill()));
@@ -21,7 +21,11 @@ afterEach(async () => {
 
 type Environment = Record<string, string>;
 /** Starts the service in this process, and returns the exit status and message that main.ts would produce. */
-async function startedHere(fleet: TestFleet, config: object = {}, environment: Environment = {}): Promise<string> {
+async function startedHere(
+  fleet: CoordinatorFleet,
+  config: object = {},
+  environment: Environment = {},
+): Promise<string> {
   try {
     const settings = { SECAGG_CONFIG: fleet.writeConfig(fleet.config(config)), ...environment };
     const service = await startCoordinator({}, { logger: pino({ level: 'silent' }), environment: settings });
@@ -33,7 +37,7 @@ async function startedHere(fleet: TestFleet, config: object = {}, environment: E
   }
 }
 /** Runs the `--check-config` validation in this process, and formats its result in the same way. */
-const checkedHere = (fleet: TestFleet, config: object, environment: Environment = {}): Promise<string> =>
+const checkedHere = (fleet: CoordinatorFleet, config: object, environment: Environment = {}): Promise<string> =>
   runConfigCheck(async () => {
     const settings = { SECAGG_CONFIG: fleet.writeConfig(config), ...environment };
     await checkStart(readConfig(settings), settings);
@@ -43,7 +47,7 @@ const checkedHere = (fleet: TestFleet, config: object, environment: Environment 
   );
 
 /** Starts a real process, and returns its exit status and output if it fails. */
-async function started(fleet: TestFleet, config: object = {}, environment: Environment = {}): Promise<string> {
+async function started(fleet: CoordinatorFleet, config: object = {}, environment: Environment = {}): Promise<string> {
   try {
     running.push(await CoordinatorProcess.start(fleet, fleet.config(config), environment));
     return 'it has started';
@@ -52,10 +56,15 @@ async function started(fleet: TestFleet, config: object = {}, environment: Envir
   }
 }
 
-const key = (fleet: TestFleet, name: string) => join(fleet.folder, name);
+const key = (fleet: CoordinatorFleet, name: string) => join(fleet.folder, name);
 const FIELD = '[a-zA-Z.0-9]+ \\((SECAGG_[A-Z_]+|DATABASE_URL)\\)';
 
-type Case = [name: string, status: number, text: RegExp, change: (fleet: TestFleet) => [config: object, Environment?]];
+type Case = [
+  name: string,
+  status: number,
+  text: RegExp,
+  change: (fleet: CoordinatorFleet) => [config: object, Environment?],
+];
 const cases: Case[] = [
   [
     'a missing key file',

@@ -5,15 +5,15 @@ import { readFileSync } from 'node:fs';
 import { type FileHandle, open } from 'node:fs/promises';
 import { connect, type Socket } from 'node:net';
 import { join } from 'node:path';
-import { TestFleet } from './support/fleet';
+import { CoordinatorFleet } from './support/fleet';
 import { CoordinatorProcess } from './support/process';
 
-let fleet: TestFleet;
+let fleet: CoordinatorFleet;
 let coordinator: CoordinatorProcess | undefined;
 const sockets: Socket[] = [];
 
 beforeEach(() => {
-  fleet = new TestFleet({ routers: 5, committee: { size: 1, threshold: 1 } });
+  fleet = new CoordinatorFleet({ routers: 5, committee: { size: 1, threshold: 1 } });
 });
 afterEach(async () => {
   for (const socket of sockets.splice(0)) socket.destroy();

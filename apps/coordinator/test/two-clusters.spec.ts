@@ -1,13 +1,13 @@
 /** Tests that round and budget metrics are labelled by cluster. */
 import { createClusterHash, roundConfigMessage } from '@secagg/schema';
 import { request } from 'undici';
-import { keys, TestFleet } from './support/fleet';
+import { keys, CoordinatorFleet } from './support/fleet';
 import { InProcessCoordinator } from './support/in-process';
 import { HttpRouter, operatorRequest } from './support/parties';
 
 const other = createClusterHash('other', 'a-salt-for-tests-only');
 const unknown = 'ffffffffffffffff';
-const fleet = new TestFleet({ routers: 3, committee: { size: 1, threshold: 1 }, otherClusters: [other] });
+const fleet = new CoordinatorFleet({ routers: 3, committee: { size: 1, threshold: 1 }, otherClusters: [other] });
 const plan = {
   keys,
   minParticipantsPerGroup: 2,

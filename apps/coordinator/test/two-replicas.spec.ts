@@ -5,7 +5,7 @@ import { TestPostgres } from '@secagg/testbed/postgres';
 import { until } from '@secagg/sandbox/wait';
 import pg from 'pg';
 import { request } from 'undici';
-import { TestFleet, useDatabases } from './support/fleet';
+import { CoordinatorFleet, useDatabases } from './support/fleet';
 import { InProcessCoordinator } from './support/in-process';
 import { HttpMember, HttpRouter, operatorRequest } from './support/parties';
 
@@ -18,7 +18,7 @@ const getErrorCode = (promise: Promise<unknown>): Promise<string> =>
   );
 
 (server ? describe : describe.skip)('two replicas', () => {
-  let fleet: TestFleet;
+  let fleet: CoordinatorFleet;
   let one: InProcessCoordinator;
   let two: InProcessCoordinator;
   let members: HttpMember[];
@@ -26,7 +26,7 @@ const getErrorCode = (promise: Promise<unknown>): Promise<string> =>
 
   beforeAll(async () => {
     useDatabases(() => (server as TestPostgres).createDatabase());
-    fleet = new TestFleet({ routers: 8, committee: { size: 4, threshold: 2 } });
+    fleet = new CoordinatorFleet({ routers: 8, committee: { size: 4, threshold: 2 } });
     const config = fleet.config(
       { finishedRoundRetentionMs: 0 },
       { maxParticipants: 4, trigger: { kind: 'waiting', routers: 4, atMostEveryMs: 500 } },

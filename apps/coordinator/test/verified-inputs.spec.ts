@@ -9,7 +9,7 @@ import { TestPostgres } from '@secagg/testbed/postgres';
 import { ServiceProcess } from '@secagg/sandbox/processes';
 import { random } from '@secagg/sandbox/random';
 import { eventually } from '@secagg/sandbox/wait';
-import { TestFleet, useDatabases } from './support/fleet';
+import { CoordinatorFleet, useDatabases } from './support/fleet';
 import { HttpRouter, operatorRequest } from './support/parties';
 import { CoordinatorProcess } from './support/process';
 
@@ -24,14 +24,14 @@ const timings = {
   undecidedTimeoutMs: TIMEOUT_MS,
 };
 
-let fleet: TestFleet;
+let fleet: CoordinatorFleet;
 let coordinators: CoordinatorProcess[] = [];
 let nodes: ServiceProcess[] = [];
 
-function createFleet(): TestFleet {
+function createFleet(): CoordinatorFleet {
   const verified_inputs = { max_requests_per_router: 8, max_scored_per_router: 3 };
   const policy = { privacy_units: ['request' as const], verified_inputs, quarantine_rounds: 5 };
-  return new TestFleet({ routers: 6, committee: { size: 4, threshold: 2 }, policy });
+  return new CoordinatorFleet({ routers: 6, committee: { size: 4, threshold: 2 }, policy });
 }
 
 async function startNode(index: number, coordinator: CoordinatorProcess, script: string): Promise<ServiceProcess> {

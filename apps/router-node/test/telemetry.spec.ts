@@ -6,15 +6,15 @@ import { gzipSync } from 'node:zlib';
 import { request } from 'undici';
 import { messageType } from '../src/observations/otlp/definitions';
 import { TestFleet } from './support/fleet';
-import { NodeProcess } from './support/node-process';
+import { LocalNode } from './support/running-node';
 import { ownSums } from './support/own-sums';
 import { answerType } from './support/otlp-responses';
 
 let fleet: TestFleet;
-let node: NodeProcess;
+let node: LocalNode;
 beforeEach(async () => {
   fleet = new TestFleet({ routers: 1, committee: { size: 1, threshold: 1 } });
-  node = await NodeProcess.start(fleet.environment('router-0', 9));
+  node = await LocalNode.start(fleet.environment('router-0', 9));
 });
 afterEach(async () => {
   await node.stop();

@@ -8,11 +8,11 @@ import { auditTranscript, buildContribution, checkRound, signDocument, verifyEvi
 import { type Bytes, type Report, reportMessage, type SecaggError, type WorkItem } from '@secagg/schema';
 import { random } from '@secagg/sandbox/random';
 import { until } from '@secagg/sandbox/wait';
-import { TestFleet } from '../support/fleet';
+import { CoordinatorFleet } from '../support/fleet';
 import { buildVector, HttpMember, HttpRouter, operatorRequest } from '../support/parties';
 import { CoordinatorProcess } from '../support/process';
 
-const fleet = new TestFleet({
+const fleet = new CoordinatorFleet({
   routers: 6,
   committee: { size: 4, threshold: 2 },
   policy: { privacy_units: ['request'], verified_inputs: { max_requests_per_router: 100, max_scored_per_router: 10 } },

@@ -31,13 +31,13 @@ import {
 } from '@secagg/schema';
 import { random } from '@secagg/sandbox/random';
 import { until } from '@secagg/sandbox/wait';
-import { TestFleet } from '../support/fleet';
+import { CoordinatorFleet } from '../support/fleet';
 import { HttpMember, HttpRouter, operatorRequest, buildVector } from '../support/parties';
 import { CoordinatorProcess } from '../support/process';
 
 type Lie = (answer: AnswerBody, liar: MaliciousMember) => AnswerBody | Promise<AnswerBody>;
 
-const fleet = new TestFleet({ routers: 5, committee: { size: 4, threshold: 2 }, policy: { max_groups: 2 } });
+const fleet = new CoordinatorFleet({ routers: 5, committee: { size: 4, threshold: 2 }, policy: { max_groups: 2 } });
 const switches = join(fleet.folder, 'checks-off');
 let coordinator: CoordinatorProcess;
 let members: HttpMember[];

@@ -7,7 +7,7 @@ import { clusterTerms, type FleetDocuments, type Identity, type PolicyTerms } fr
 import { type ClusterHash, type ClusterPolicy, createClusterHash } from '@secagg/schema';
 import { FleetFolder } from '@secagg/sandbox/fleet';
 
-export interface TestFleetOptions {
+export interface CoordinatorFleetOptions {
   readonly routers: number;
   readonly committee: { readonly size: number; readonly threshold: number };
   /** How many of the first routers are committee candidates. Defaults to the committee size. */
@@ -32,13 +32,13 @@ export function useDatabases(create: () => string): void {
   newDatabase = create;
 }
 
-export class TestFleet extends FleetFolder {
+export class CoordinatorFleet extends FleetFolder {
   readonly routers: readonly Identity[];
   readonly operator: Identity;
   readonly coordinator: Identity;
   readonly databaseUrl = newDatabase?.();
 
-  constructor(private readonly options: TestFleetOptions) {
+  constructor(private readonly options: CoordinatorFleetOptions) {
     const { issuedAtMs } = options;
     super({
       name: 'test-fleet',

@@ -5,7 +5,7 @@ import { type HostOptions } from '@secagg/host';
 import { until } from '@secagg/sandbox/wait';
 import { pino } from 'pino';
 import { type Service, startCoordinator } from '../../src/service';
-import { type TestFleet } from './fleet';
+import { type CoordinatorFleet } from './fleet';
 import { HttpMember, type UnsafeHost } from './parties';
 
 let files = 0;
@@ -14,7 +14,7 @@ export class InProcessCoordinator {
   private readonly members: { member: HttpMember; serving: Promise<void> }[] = [];
 
   private constructor(
-    readonly fleet: TestFleet,
+    readonly fleet: CoordinatorFleet,
     readonly service: Service,
     readonly client: CoordinatorClient,
     readonly configFile: string,
@@ -22,7 +22,7 @@ export class InProcessCoordinator {
 
   /** `changedMs` is the modification time of the configuration file, which replicas compare. */
   static async start(
-    fleet: TestFleet,
+    fleet: CoordinatorFleet,
     config: object = fleet.config(),
     { changedMs = 0, ...options }: HostOptions & { readonly changedMs?: number } = {},
   ): Promise<InProcessCoordinator> {

@@ -55,10 +55,10 @@ import {
   type WorkItem,
 } from '@secagg/schema';
 import { random } from '@secagg/sandbox/random';
-import { type TestFleet } from './fleet';
+import { type CoordinatorFleet } from './fleet';
 
 export const operatorRequest = (
-  fleet: TestFleet,
+  fleet: CoordinatorFleet,
   operator: Identity,
   request:
     | { action: 'start-epoch' | 'reload' | 'log-in' }

@@ -5,7 +5,7 @@ import { CoordinatorClient } from '@secagg/client';
 import { bundled } from '@secagg/testbed/bundles';
 import { type Ending, ServiceProcess } from '@secagg/sandbox/processes';
 import { withoutChecks } from '../../../../libs/protocol/test/support/doubles';
-import { type TestFleet } from './fleet';
+import { type CoordinatorFleet } from './fleet';
 
 /** The production build, or one whose checks a test can disable (libs/protocol/test/support/doubles.ts). */
 export type Build = 'as-shipped' | 'with-switches';
@@ -15,7 +15,7 @@ const program = (kind: Build = 'as-shipped'): Promise<string> =>
 
 /** Runs `--check-config` and returns its exit status and output. */
 export async function checkConfig(
-  fleet: TestFleet,
+  fleet: CoordinatorFleet,
   config: object,
   environment: Record<string, string> = {},
 ): Promise<string> {
@@ -53,7 +53,7 @@ export class CoordinatorProcess {
 
   /** Resolves once the process is listening. Rejects with its exit status and output if it fails to start. */
   static async start(
-    fleet: TestFleet,
+    fleet: CoordinatorFleet,
     config: object,
     environment: Record<string, string> = {},
     { build, ...options }: ProcessOptions = {},
