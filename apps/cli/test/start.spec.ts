@@ -5,9 +5,9 @@ import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { promisify } from 'node:util';
 import { RouterNodeClient } from '@secagg/client';
-import { freePort } from '@secagg/testbed/ports';
-import { ServiceProcess } from '@secagg/testbed/processes';
-import { eventually } from '@secagg/testbed/wait';
+import { freePort } from '@secagg/sandbox/ports';
+import { ServiceProcess } from '@secagg/sandbox/processes';
+import { eventually } from '@secagg/sandbox/wait';
 import { json, secagg } from './support/secagg';
 
 jest.setTimeout(180_000);

@@ -5,7 +5,8 @@ import { join } from 'node:path';
 import { CoordinatorClient } from '@secagg/client';
 import { type AuditedRound, auditTranscript } from '@secagg/protocol';
 import { type FleetFolder } from '@secagg/sandbox/fleet';
-import { ServiceProcess } from '@secagg/sandbox/processes';
+import { Launcher } from '@secagg/sandbox/launcher';
+import { type ServiceProcess } from '@secagg/sandbox/processes';
 import { eventually } from '@secagg/sandbox/wait';
 import { getProfilingOptions } from './profile';
 
@@ -30,7 +31,7 @@ const EPOCH_TIMEOUT_MS = 180_000;
 
 export abstract class Services<Fleet extends FleetFolder> {
   abstract readonly coordinator: ServiceProcess;
-  private readonly services: ServiceProcess[] = [];
+  private readonly launcher = new Launcher();
   private client: CoordinatorClient | undefined;
 
   constructor(
@@ -67,7 +68,7 @@ export abstract class Services<Fleet extends FleetFolder> {
   async stop(): Promise<void> {
     await this.client?.close();
     // Node.js writes a CPU profile only on a clean exit.
-    await Promise.all(this.services.map((service) => (this.scripts.profiles ? service.stop() : service.kill())));
+    await (this.scripts.profiles ? this.launcher.stopAll() : this.launcher.killAll());
   }
 
   /** Starts nodes that include the committee, and returns them once the first epoch is active. */
@@ -85,15 +86,10 @@ export abstract class Services<Fleet extends FleetFolder> {
     config: string,
     { nodeOptions = [], onLine }: { nodeOptions?: readonly string[]; onLine?: (line: string) => void } = {},
   ): ServiceProcess {
-    const service = new ServiceProcess({
-      name,
-      script,
-      environment: { SECAGG_CONFIG: config },
+    return this.launcher.start(name, script, config, {
       nodeOptions: [...getProfilingOptions(this.scripts.profiles, name), ...nodeOptions],
       onLine,
     });
-    this.services.push(service);
-    return service;
   }
 }
 
