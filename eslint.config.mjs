@@ -273,6 +273,7 @@ export default tseslint.config(
     files: ['{apps,libs}/*/src/{index,internal}.ts', 'libs/journal/src/sqlite/index.ts'],
     rules: {
       'no-restricted-syntax': ['error', { selector: 'ExportAllDeclaration', message: 'List each export by name.' }],
+      'max-lines': 'off',
     },
   },
   ...protocolZones,

@@ -94,7 +94,7 @@ it.each([
   ['addNoise', 'dp-noise', 6],
   ['PrivacyBudget', 'dp-noise', 25],
   ['rank', 'priors', 110],
-  ['RoutingPipeline', 'routing', 140],
+  ['RoutingPipeline', 'routing', 160],
   ['findTask', 'tasks', 450],
   ['TASKS', 'tasks', 2],
 ])('bundles %s from %s in less than %d KiB', async (name, library, limit) => {

@@ -13,7 +13,7 @@ export interface CheckedRoundsOptions {
   readonly seed?: string | undefined;
 }
 
-/** The returned function throws an error if the decrypted sums differ from what was sent. */
+/** The returned function throws an error if the decrypted sums differ from the inputs and noise. */
 export function createCheckedRounds({ routers, maxRequests, rho, seed }: CheckedRoundsOptions): RunRound {
   const checked = new CheckedFleet(seed, { routers, committee: { size: 4, threshold: 2 } });
   return (keys, byRouter) => {

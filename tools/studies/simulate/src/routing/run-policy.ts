@@ -31,7 +31,7 @@ export interface TrialOptions {
   readonly drawNoise?: boolean;
 }
 
-/** What routers learn from: their own requests, all requests in plaintext, or rounds with this total epsilon. */
+/** Routers learn from their own requests, from all requests in plaintext, or from rounds with this total epsilon. */
 export type Learning = 'local' | 'pooled' | number;
 
 export const getEpsilonOfRound = (epsilon: number, rounds: number): number =>
