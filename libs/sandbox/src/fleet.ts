@@ -59,7 +59,7 @@ export interface FleetOptions {
   readonly lifetimeMs?: number;
 }
 
-export class FleetFolder {
+export class TrialFleetDirectory {
   readonly folder: string;
   readonly cluster: ClusterHash;
   /** The authority with its original key, which the parties are configured to trust. */

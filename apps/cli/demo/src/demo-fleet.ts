@@ -7,7 +7,7 @@ import { atRest, sealIdentityKey } from '@secagg/crypto';
 import { rhoToBudgetUnits } from '@secagg/dp-noise';
 import { clusterTerms, type Identity } from '@secagg/protocol';
 import { type PartyId, type Role } from '@secagg/schema';
-import { DAY_MS, FleetFolder } from '@secagg/sandbox/fleet';
+import { DAY_MS, TrialFleetDirectory } from '@secagg/sandbox/fleet';
 import { cleanUpOnExit, Launcher } from '@secagg/sandbox/launcher';
 import { type Litellm, type LitellmOptions, startLitellm } from '@secagg/sandbox/litellm';
 import { random } from '@secagg/sandbox/random';
@@ -25,7 +25,7 @@ const BUDGETED_ROUNDS = 30;
 const MAX_CONCURRENT_STARTS = 4;
 const QUARANTINE_ROUNDS = 10;
 
-export class DemoFleet extends FleetFolder {
+export class DemoFleet extends TrialFleetDirectory {
   readonly routers: readonly PartyId[];
   readonly members: readonly PartyId[];
   /** Certified routers that do not run a router-node. */

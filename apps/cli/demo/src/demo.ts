@@ -44,22 +44,26 @@ export function loadRows({ input }: DemoOptions, print: ToolContext['print']): R
 
 /** Returns a function that prints a message after the elapsed time. */
 export const createProgressPrinter =
-  (print: ToolContext['print'], startedAt = Date.now()): Demo['say'] =>
+  (print: ToolContext['print'], startedAt = Date.now()): Demo['logProgress'] =>
   (text) =>
     print(`[${((Date.now() - startedAt) / 1000).toFixed(1).padStart(5)} s] ${text}`);
 
 /** Returns the exit status, which is 0 only if everything was verified. */
 export async function runDemo(options: DemoOptions, { scripts, print }: ToolContext): Promise<number> {
   const startedAt = Date.now();
-  if (options.transcript !== undefined) checkTranscriptFolder(options.transcript);
+  if (options.transcript !== undefined) checkTranscriptDirectory(options.transcript);
   const rows = loadRows(options, print);
   const fleet = new DemoFleet(options, makePlan(rows, options), scripts);
-  const say = createProgressPrinter(print, startedAt);
+  const logProgress = createProgressPrinter(print, startedAt);
   let status: number;
   try {
-    introduce(fleet, rows, say);
+    introduce(fleet, rows, logProgress);
     const timings: Timings = {};
-    const reports = await runRounds({ fleet, backlog: new Backlog(), served: new ServedSignal(), say }, rows, timings);
+    const reports = await runRounds(
+      { fleet, backlog: new Backlog(), served: new ServedSignal(), logProgress },
+      rows,
+      timings,
+    );
     timings.total_ms = Date.now() - startedAt;
     const kept = options.keep ? await listRunningProcesses(fleet) : undefined;
     status = conclude(fleet, reports, timings, print, kept);
@@ -86,15 +90,19 @@ export async function runDemo(options: DemoOptions, { scripts, print }: ToolCont
   return status;
 }
 
-function introduce({ options, plan }: DemoFleet, rows: readonly RewardObservation[], say: Demo['say']): void {
+function introduce(
+  { options, plan }: DemoFleet,
+  rows: readonly RewardObservation[],
+  logProgress: Demo['logProgress'],
+): void {
   const { routers, minParticipants, input = 'generated traffic' } = options;
-  say(
+  logProgress(
     `${rows.length} observations (${input}) of ${plan.keys.length} model–task pairs across ${routers} ` +
       `routers; a round needs at least ${minParticipants}`,
   );
   const { latencyBoundSeconds, costBoundUsdPerToken } = plan.fieldOptions;
   if (plan.rowsPastBounds > 0)
-    say(
+    logProgress(
       `${plan.rowsPastBounds} rows exceed the declared bounds (${latencyBoundSeconds} s, ` +
         `${costBoundUsdPerToken} USD per token) and are clipped`,
     );
@@ -104,20 +112,26 @@ function introduce({ options, plan }: DemoFleet, rows: readonly RewardObservatio
  * Starts all processes and waits for the first committee.
  * @param crashing routers that should crash between their vote and their answer
  */
-export async function startFleet({ fleet, say }: Demo, crashing: readonly string[], timings: Timings): Promise<void> {
+export async function startFleet(
+  { fleet, logProgress }: Demo,
+  crashing: readonly string[],
+  timings: Timings,
+): Promise<void> {
   const { options, routers, members } = fleet;
   await fleet.start(crashing);
   timings.processes_started_ms = fleet.startedInMs;
-  say(`started a coordinator at ${await fleet.launcher.get('coordinator').url} and ${routers.length} router-nodes`);
+  logProgress(
+    `started a coordinator at ${await fleet.launcher.get('coordinator').url} and ${routers.length} router-nodes`,
+  );
   const began = Date.now();
   const problem = () => 'timed out waiting for the first epoch';
   await pollUntil(fleet, 'coordinator', EPOCH_TIMEOUT_MS, problem, () => fleet.coordinator.currentEpoch());
   timings.epoch_set_up_ms = Date.now() - began;
-  say(`committee formed: ${members.join(', ')} (threshold ${options.threshold})`);
+  logProgress(`committee formed: ${members.join(', ')} (threshold ${options.threshold})`);
 }
 
 async function runRounds(demo: Demo, rows: readonly RewardObservation[], timings: Timings): Promise<RoundReport[]> {
-  const { fleet, say } = demo;
+  const { fleet, logProgress } = demo;
   const { options, routers, members } = fleet;
   const dropouts = chooseDropouts(routers, members, options);
   await startFleet(demo, dropouts.beforeAnswer, timings);
@@ -126,15 +140,15 @@ async function runRounds(demo: Demo, rows: readonly RewardObservation[], timings
     const dead = routers.filter((id) => !fleet.isRunning(id));
     if (dead.length > 0) {
       await fleet.startRouters(dead, dropouts.beforeAnswer);
-      say(`restarted ${dead.join(', ')}`);
+      logProgress(`restarted ${dead.join(', ')}`);
     }
     const posting = Date.now();
     await postObservations(demo, share, index + 1);
     await waitUntilSettled(demo);
     if (index === 0) timings.observations_posted_ms = Date.now() - posting;
     const report = await runRound(demo, dropouts);
-    say(`round ${report.round} ${report.outcome}${report.reason === undefined ? '' : `: ${report.reason}`}`);
-    for (const each of report.problems.slice(0, 20)) say(`PROBLEM: ${each}`);
+    logProgress(`round ${report.round} ${report.outcome}${report.reason === undefined ? '' : `: ${report.reason}`}`);
+    for (const each of report.problems.slice(0, 20)) logProgress(`PROBLEM: ${each}`);
     reports.push(report);
   }
   return reports;
@@ -145,7 +159,7 @@ function conclude(
   reports: readonly RoundReport[],
   timings: Timings,
   print: (text: string) => void,
-  kept: KeptFleet | undefined,
+  kept: RunningFleet | undefined,
 ): number {
   const { options, plan } = fleet;
   const last = reports[reports.length - 1];
@@ -192,13 +206,13 @@ const MARK = 'authority.pub';
  * Throws unless the directory is missing, empty or contains an earlier transcript, so that other files are never
  * deleted.
  */
-function checkTranscriptFolder(folder: string): void {
+function checkTranscriptDirectory(folder: string): void {
   if (existsSync(folder) && readdirSync(folder).length > 0 && !existsSync(join(folder, MARK)))
     throw new Error(`${folder} is not empty and does not contain a transcript; choose another directory`);
 }
 
 function writeTranscript(folder: string, files: ReadonlyMap<string, Uint8Array>): void {
-  checkTranscriptFolder(folder);
+  checkTranscriptDirectory(folder);
   rmSync(folder, { recursive: true, force: true });
   for (const [path, bytes] of files) {
     const target = join(folder, ...path.split('/'));
@@ -208,7 +222,7 @@ function writeTranscript(folder: string, files: ReadonlyMap<string, Uint8Array>)
 }
 
 /** Builds the JSON result for `--out`. */
-function buildJsonResult(fleet: DemoFleet, reports: readonly RoundReport[], timings: Timings, kept?: KeptFleet) {
+function buildJsonResult(fleet: DemoFleet, reports: readonly RoundReport[], timings: Timings, kept?: RunningFleet) {
   const last = reports[reports.length - 1];
   const problems = reports.flatMap((report) => report.problems);
   return {
@@ -257,10 +271,10 @@ async function listRunningProcesses({ launcher, cluster }: DemoFleet) {
   const all = await Promise.all(described);
   return { running: all, dashboard: `${all[0].url}/dashboard/`, cluster };
 }
-type KeptFleet = Awaited<ReturnType<typeof listRunningProcesses>>;
+type RunningFleet = Awaited<ReturnType<typeof listRunningProcesses>>;
 
 /** Describes the running fleet and suggests commands to try next. */
-function describeKept({ running, dashboard, cluster }: KeptFleet, fleet: DemoFleet, round: number): string[] {
+function describeKept({ running, dashboard, cluster }: RunningFleet, fleet: DemoFleet, round: number): string[] {
   const { keys } = fleet.plan;
   const [task] = keys.map((key) => key.slice(key.lastIndexOf(':') + 1));
   const candidates = keys.filter((key) => key.endsWith(`:${task}`)).map((key) => key.slice(0, -task.length - 1));

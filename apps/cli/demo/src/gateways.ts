@@ -85,13 +85,13 @@ export async function runGateways(callback: string, { scripts, print }: ToolCont
     print('started a LiteLLM proxy for each node');
 
     const [newcomer, ...teachers] = [...gateways].reverse();
-    const lessons = TASKS.flatMap((task) => MODELS.flatMap((model) => createCalls(task, TRAINING_CALLS, model)));
-    await Promise.all(teachers.map((gateway) => callAll(gateway, lessons)));
+    const trainingCalls = TASKS.flatMap((task) => MODELS.flatMap((model) => createCalls(task, TRAINING_CALLS, model)));
+    await Promise.all(teachers.map((gateway) => callAll(gateway, trainingCalls)));
     for (const id of fleet.routers.slice(0, teachers.length)) {
-      const hasAll = async () => (await fleet.router(id).status()).observations.waiting === lessons.length;
+      const hasAll = async () => (await fleet.router(id).status()).observations.waiting === trainingCalls.length;
       await eventually(`all reports at ${id}`, hasAll);
     }
-    print(`${teachers.length} gateways reported ${lessons.length} calls each, none tagged with a task`);
+    print(`${teachers.length} gateways reported ${trainingCalls.length} calls each, none tagged with a task`);
 
     await eventually('an epoch', async () => (await fleet.coordinator.currentEpoch()) !== undefined);
     const { phase } = await waitForOutcome(fleet, await startRound(fleet));

@@ -13,7 +13,7 @@ const CALL_INTERVAL_MS = 50;
 const RETURNED_CALLS = 20;
 const RECOVERY_LIMIT_S = 180;
 /** How long a client waits for a provider that hangs. */
-const PATIENCE_MS = 4000;
+const CLIENT_TIMEOUT_MS = 4000;
 /** With the default settings, at most this many calls for `best` are lost to a provider that hangs. */
 export const MAX_LOST_CALLS = 10;
 
@@ -47,7 +47,7 @@ export async function simulateIncident(gateway: LitellmGateway, proxy: Litellm):
       );
     const controller = new AbortController();
     // The client gives up only on a call that really hangs, so that a busy machine cannot fail other calls.
-    const timer = setInterval(() => isHanging && triedPrimary() && controller.abort(), PATIENCE_MS);
+    const timer = setInterval(() => isHanging && triedPrimary() && controller.abort(), CLIENT_TIMEOUT_MS);
     const response = await callLitellm(proxy, '/v1/chat/completions', { model, messages }, headers, controller.signal)
       .catch((error: unknown) => {
         if (!controller.signal.aborted) throw error;
@@ -114,7 +114,7 @@ export async function runIncident(callback: string, { scripts, print }: ToolCont
     await gateway.start();
     const proxy = await gateway.startProxy({ callback, workers: 2 });
     print(`During the outage, the model ${PRIMARY} responds to every call with status 503.`);
-    print(`During the hang, it never responds, and clients give up after ${PATIENCE_MS / 1000} s.`);
+    print(`During the hang, it never responds, and clients give up after ${CLIENT_TIMEOUT_MS / 1000} s.`);
     const incident = await simulateIncident(gateway, proxy);
     for (const line of formatIncident(incident)) print(line);
     const isSafe = incident.phases.every(

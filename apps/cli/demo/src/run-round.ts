@@ -21,7 +21,7 @@ export interface Demo {
   readonly backlog: Backlog;
   readonly served: ServedSignal;
   /** Prints a progress message. */
-  readonly say: (text: string) => void;
+  readonly logProgress: (text: string) => void;
 }
 
 export interface RoundReport {
@@ -133,21 +133,21 @@ export async function runRound(
   dropouts: Dropouts,
   onAnnounced?: (round: number) => Promise<void>,
 ): Promise<RoundReport> {
-  const { fleet, say } = demo;
+  const { fleet, logProgress } = demo;
   const { options, plan } = fleet;
   const announcedAt = Date.now();
   const round = await startRound(fleet);
-  say(`round ${round} announced`);
+  logProgress(`round ${round} announced`);
   await killAfterAnnouncement(demo, dropouts);
   await onAnnounced?.(round);
   const { contributions } = await waitForClose(fleet, round);
   const closedAt = Date.now();
-  say(`round ${round} closed with ${contributions} contributions`);
+  logProgress(`round ${round} closed with ${contributions} contributions`);
   const { phase: outcome } = await waitForOutcome(fleet, round);
   const finishedAt = Date.now();
   for (const id of dropouts.beforeAnswer) {
     await Promise.race([fleet.launcher.get(id).ended, pause(2000)]);
-    say(
+    logProgress(
       `${id} ` +
         (fleet.isRunning(id)
           ? 'was not asked for a vote and is still running'
@@ -216,11 +216,11 @@ export async function startRound(fleet: DemoFleet): Promise<number> {
 }
 
 /** Kills routers shortly after the announcement. They have sent nothing yet, because their send slot is much later. */
-async function killAfterAnnouncement({ fleet, say }: Demo, { afterAnnouncement }: Dropouts): Promise<void> {
+async function killAfterAnnouncement({ fleet, logProgress }: Demo, { afterAnnouncement }: Dropouts): Promise<void> {
   if (afterAnnouncement.length === 0) return;
   await pause(300);
   await Promise.all(afterAnnouncement.map((id) => fleet.launcher.get(id).kill()));
-  say(`killed ${[...afterAnnouncement].sort().join(', ')}`);
+  logProgress(`killed ${[...afterAnnouncement].sort().join(', ')}`);
 }
 
 /** Waits until the round stops accepting contributions, and returns its status. */

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { type generateIdentityKey } from '@secagg/crypto';
 import { clusterTerms, type FleetDocuments, type Identity, type PolicyTerms } from '@secagg/protocol';
 import { type ClusterHash, type ClusterPolicy, createClusterHash } from '@secagg/schema';
-import { FleetFolder } from '@secagg/sandbox/fleet';
+import { TrialFleetDirectory } from '@secagg/sandbox/fleet';
 
 export interface CoordinatorFleetOptions {
   readonly routers: number;
@@ -32,7 +32,7 @@ export function useDatabases(create: () => string): void {
   newDatabase = create;
 }
 
-export class CoordinatorFleet extends FleetFolder {
+export class CoordinatorFleet extends TrialFleetDirectory {
   readonly routers: readonly Identity[];
   readonly operator: Identity;
   readonly coordinator: Identity;

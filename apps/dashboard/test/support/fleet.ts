@@ -6,7 +6,7 @@ import { CoordinatorClient, RouterNodeClient } from '@secagg/client';
 import { rhoToBudgetUnits } from '@secagg/dp-noise';
 import { clusterTerms, type Identity } from '@secagg/protocol';
 import { type RewardObservation, signedMessage } from '@secagg/schema';
-import { DAY_MS, FleetFolder } from '@secagg/sandbox/fleet';
+import { DAY_MS, TrialFleetDirectory } from '@secagg/sandbox/fleet';
 import { eventually } from '@secagg/sandbox/wait';
 import { Launcher } from '@secagg/sandbox/launcher';
 
@@ -25,7 +25,7 @@ const BUDGETED_ROUNDS = 40;
 /** Duration of a round with a missing router. Other rounds close as soon as all routers have contributed. */
 export const ROUND_MS = 30 * 60_000;
 
-export class DashboardFleet extends FleetFolder {
+export class DashboardFleet extends TrialFleetDirectory {
   /** The login token for the coordinator and all nodes. */
   readonly token: string;
   private readonly launcher = new Launcher();

@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { clusterTerms, type FleetDocuments, type Identity, type PolicyTerms } from '@secagg/protocol';
 import { createClusterHash, type FreshnessProof } from '@secagg/schema';
-import { DAY_MS, FleetFolder } from '@secagg/sandbox/fleet';
+import { DAY_MS, TrialFleetDirectory } from '@secagg/sandbox/fleet';
 
 export interface TestFleetOptions {
   readonly routers: number;
@@ -18,7 +18,7 @@ export interface TestFleetOptions {
   readonly suite?: PolicyTerms['suites'][number];
 }
 
-export class TestFleet extends FleetFolder {
+export class TestFleet extends TrialFleetDirectory {
   readonly coordinator: Identity;
   readonly routers: readonly Identity[];
   /** A statement that the most recently signed documents are current. */

@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { CoordinatorClient } from '@secagg/client';
 import { type AuditedRound, auditTranscript } from '@secagg/protocol';
-import { type FleetFolder } from '@secagg/sandbox/fleet';
+import { type TrialFleetDirectory } from '@secagg/sandbox/fleet';
 import { Launcher } from '@secagg/sandbox/launcher';
 import { type ServiceProcess } from '@secagg/sandbox/processes';
 import { eventually } from '@secagg/sandbox/wait';
@@ -29,7 +29,7 @@ export const UNLIMITED_BUDGET = {
 /** The timeout is long because every party first verifies thousands of certificates. */
 const EPOCH_TIMEOUT_MS = 180_000;
 
-export abstract class Services<Fleet extends FleetFolder> {
+export abstract class Services<Fleet extends TrialFleetDirectory> {
   abstract readonly coordinator: ServiceProcess;
   private readonly launcher = new Launcher();
   private client: CoordinatorClient | undefined;
@@ -94,7 +94,7 @@ export abstract class Services<Fleet extends FleetFolder> {
 }
 
 /** Starts a cluster in a temporary directory, and removes both after `use` has finished. */
-export async function withCluster<Cluster extends Services<FleetFolder>, T>(
+export async function withCluster<Cluster extends Services<TrialFleetDirectory>, T>(
   create: (directory: string) => Cluster,
   use: (cluster: Cluster) => Promise<T>,
 ): Promise<T> {

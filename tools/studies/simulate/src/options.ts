@@ -124,8 +124,8 @@ export function parseCommandLine(args: readonly string[]): CommandLine {
   if (isChecked && rest.threads === 2) program.error('error: --check requests requires --threads 1');
   if ((rest.invalid ?? 0) >= routers - Math.round(routers * rest.dropout) && isChecked)
     program.error('error: --invalid must be less than the number of participants');
-  const isWorthTwo = !isChecked && routers >= LARGE && hasThreadClock() && availableParallelism() > 1;
-  const { seed, threads = isWorthTwo ? 2 : 1 } = rest;
+  const benefitsFromSecondThread = !isChecked && routers >= LARGE && hasThreadClock() && availableParallelism() > 1;
+  const { seed, threads = benefitsFromSecondThread ? 2 : 1 } = rest;
   return {
     json,
     scenario,

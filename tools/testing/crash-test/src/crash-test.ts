@@ -6,8 +6,8 @@ import { UnsafeDraw } from '@secagg/sandbox/random';
 import { type FleetKind } from '@secagg/testbed/crashes/terms';
 import { epochMessage } from '@secagg/schema';
 import { FleetChurn } from '@secagg/testbed/crashes/fleet-churn';
-import { playRound } from '@secagg/testbed/crashes/run-round';
-import { retryUntil } from '@secagg/testbed/crashes/world';
+import { runRound } from '@secagg/testbed/crashes/run-round';
+import { retryUntil } from '@secagg/testbed/crashes/fixture';
 import { formatQuarters, growth } from '@secagg/testbed/growth';
 import { request } from 'undici';
 import { matrixOrders, type Orders, randomOrders } from './kills/order';
@@ -15,8 +15,8 @@ import { Tally } from './kills/tally';
 import { type CrashTestCommand } from './options';
 import { type CrashPoint, crashPoints } from './points';
 import { canTrace } from './power/strace';
-import { type Course, type FleetReport, runFleet } from './run-fleet';
-import { type CrashWorld, type Scripts } from './create-fixture';
+import { type RunPlan, type FleetReport, runFleet } from './run-fleet';
+import { type CrashFixture, type Scripts } from './create-fixture';
 
 export type CrashTestReport = ReturnType<typeof buildReport>;
 
@@ -34,14 +34,10 @@ export async function crashTest(command: CrashTestCommand, { scripts, print }: T
   const startedMs = Date.now();
   const root = mkdtempSync(join(tmpdir(), 'secagg-crash-test-'));
   const reports: FleetReport[] = [];
-  const say = (text: string) => print(`[${((Date.now() - startedMs) / 1000).toFixed(1).padStart(6)} s] ${text}`);
-  const tally = new Tally((text) => command.verbose && say(`killed ${text}`));
-  const run = async (
-    kind: FleetKind,
-    orders: Orders,
-    firstStartPoints: readonly CrashPoint[] = [],
-    course?: Course,
-  ) => {
+  const logProgress = (text: string) =>
+    print(`[${((Date.now() - startedMs) / 1000).toFixed(1).padStart(6)} s] ${text}`);
+  const tally = new Tally((text) => command.verbose && logProgress(`killed ${text}`));
+  const run = async (kind: FleetKind, orders: Orders, firstStartPoints: readonly CrashPoint[] = [], plan?: RunPlan) => {
     const number = reports.length;
     const report = await runFleet({
       kind,
@@ -49,15 +45,15 @@ export async function crashTest(command: CrashTestCommand, { scripts, print }: T
       births: firstStartPoints,
       scripts,
       tally,
-      say,
-      ...(course ? { course } : {}),
+      logProgress,
+      ...(plan ? { plan } : {}),
       powerLoss: command.powerLoss,
       keep: command.keep,
       seed: `${command.seed}/${number}`,
       folder: join(root, `fleet-${number}`),
     });
     reports.push(report);
-    say(
+    logProgress(
       `fleet ${number} (${kind}): ${tally.kills} kills so far, rounds ${JSON.stringify(report.outcomes)}, ${report.problems.length} failures`,
     );
   };
@@ -160,14 +156,14 @@ const FULL_LOG_BYTES = 4.5 * MB;
 
 type Sample = Readonly<Record<string, number>>;
 
-const soak = (minutes: number): Course => ({
+const soak = (minutes: number): RunPlan => ({
   routers: ROUTERS,
   coordinator: { transcriptRetentionMs: TRANSCRIPTS_MS },
   // Epochs change during open rounds, and a busy machine can take several seconds to decide a round.
   nodes: { epochGraceMs: MINUTE_MS },
-  async play(world) {
-    const { draw, problems, rounds, fail, say } = world;
-    const life = new FleetChurn(world);
+  async run(fixture) {
+    const { draw, problems, rounds, fail, logProgress } = fixture;
+    const life = new FleetChurn(fixture);
     const epochs = new Set<number>();
     const samples: Sample[] = [];
     const endMs = Date.now() + minutes * MINUTE_MS;
@@ -182,10 +178,10 @@ const soak = (minutes: number): Course => ({
     // A revoked node finds out only in the next round, so keep running rounds until the last change has completed.
     for (; (Date.now() < endMs || changing !== undefined) && problems.length === 0;) {
       if (Date.now() < endMs) changing ??= change();
-      await playRound(world, draw.chance(0.9) ? 'ordinary' : draw.pick(['abort', 'transfer', 'signal']));
-      epochs.add(await fetchEpoch(world));
-      samples.push(...(await measure(world)));
-      if (rounds.size % 25 === 0) say(`${rounds.size} rounds, ${epochs.size} epochs, ${changes} changes`);
+      await runRound(fixture, draw.chance(0.9) ? 'ordinary' : draw.pick(['abort', 'transfer', 'signal']));
+      epochs.add(await fetchEpoch(fixture));
+      samples.push(...(await measure(fixture)));
+      if (rounds.size % 25 === 0) logProgress(`${rounds.size} rounds, ${epochs.size} epochs, ${changes} changes`);
     }
     if (problems.length > 0) return;
     await life.rejoin();
@@ -193,16 +189,16 @@ const soak = (minutes: number): Course => ({
     // These rounds were already checked when they finished.
     for (const finished of rounds.values()) finished.isReleased = true;
     for (const problem of growth(samples)) fail(problem);
-    say(`soak test with ${ROUTERS} nodes: ${rounds.size} rounds, ${epochs.size} epochs, ${changes} changes`);
-    for (const line of formatQuarters(samples)) say(line);
+    logProgress(`soak test with ${ROUTERS} nodes: ${rounds.size} rounds, ${epochs.size} epochs, ${changes} changes`);
+    for (const line of formatQuarters(samples)) logProgress(line);
   },
 });
 
-const fetchEpoch = async ({ coordinator }: CrashWorld): Promise<number> =>
+const fetchEpoch = async ({ coordinator }: CrashFixture): Promise<number> =>
   epochMessage.decode((await retryUntil('the epoch', EPOCH_LIMIT_MS, () => coordinator.currentEpoch())).body).epoch;
 
 /** Samples the fleet's resource usage. Returns no sample if a process is restarting. */
-async function measure({ fleet, subjects }: CrashWorld): Promise<Sample[]> {
+async function measure({ fleet, subjects }: CrashFixture): Promise<Sample[]> {
   const sums = { heap: [0, 0], descriptors: [0, 0], disk: [0, 0] };
   for (const [name, { url }] of subjects) {
     if (url === undefined) return [];

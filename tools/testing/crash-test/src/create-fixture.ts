@@ -2,7 +2,7 @@
 import { appendFileSync, rmSync } from 'node:fs';
 import { writeCoordinatorConfig, writeNodeConfig } from '@secagg/testbed/crashes/configs';
 import { type CrashFleet } from '@secagg/testbed/crashes/crash-fleet';
-import { emptyWorld, type World } from '@secagg/testbed/crashes/world';
+import { createEmptyFixture, type Fixture } from '@secagg/testbed/crashes/fixture';
 import { forwardRequest, TestProxy } from '@secagg/testbed/proxy';
 import { type UnsafeDraw } from '@secagg/sandbox/random';
 import { Launcher } from '@secagg/sandbox/launcher';
@@ -17,7 +17,7 @@ export interface Scripts {
   readonly cli: string;
 }
 
-export interface CrashWorld extends World {
+export interface CrashFixture extends Fixture {
   readonly scripts: Scripts;
   readonly launcher: Launcher;
   readonly subjects: ReadonlyMap<string, Subject>;
@@ -29,24 +29,26 @@ export interface CrashWorld extends World {
   end(): Promise<void>;
 }
 
-export async function createWorld(
+export async function createFixture(
   fleet: CrashFleet,
   draw: UnsafeDraw,
   scripts: Scripts,
-  say: (text: string) => void,
+  logProgress: (text: string) => void,
   settings: { readonly coordinator?: object; readonly nodes?: object } = {},
-): Promise<CrashWorld> {
+): Promise<CrashFixture> {
   const traceFile = fleet.at('points.txt');
   const proxy = await TestProxy.start(async (proxied) => {
-    world.witness.onRequest(proxied);
-    const origin = world.coordinatorUrl();
+    fixture.witness.onRequest(proxied);
+    const origin = fixture.coordinatorUrl();
     if (origin === undefined) return undefined;
     const answer = await forwardRequest(proxied, origin);
-    world.witness.onResponse(proxied, answer);
+    fixture.witness.onResponse(proxied, answer);
     return answer;
   });
-  const world = emptyWorld<Subject>(fleet, draw, proxy.origin, say, (problem) => say(`FAILED: ${problem}`));
-  const { subjects, fail } = world;
+  const fixture = createEmptyFixture<Subject>(fleet, draw, proxy.origin, logProgress, (problem) =>
+    logProgress(`FAILED: ${problem}`),
+  );
+  const { subjects, fail } = fixture;
   const launcher = new Launcher();
   const add = (name: string, script: string, configFile: string) =>
     subjects.set(name, new Subject(name, script, { configFile, traceFile, fleet, launcher }, fail));
@@ -54,19 +56,19 @@ export async function createWorld(
   for (const id of fleet.routers) add(id, scripts.routerNode, writeNodeConfig(fleet, id, proxy.origin, settings.nodes));
   const end = async () => {
     await Promise.all([...subjects.values()].map((child) => child.kill()));
-    await world.closeClients();
+    await fixture.closeClients();
     await proxy.stop();
   };
-  return { ...world, scripts, launcher, proxy, traceFile, end };
+  return { ...fixture, scripts, launcher, proxy, traceFile, end };
 }
 
-export const getProcessesByRole = ({ fleet }: Pick<World, 'fleet'>): Readonly<Record<Role, readonly string[]>> => ({
+export const getProcessesByRole = ({ fleet }: Pick<Fixture, 'fleet'>): Readonly<Record<Role, readonly string[]>> => ({
   coordinator: ['coordinator'],
   member: fleet.members,
   router: fleet.routers,
 });
 
-const KEPT_LINES = 15;
+const RETAINED_LINES = 15;
 
 /**
  * A real process under test. It either kills itself at a named crash point or is killed externally, and is then
@@ -86,7 +88,7 @@ class Subject {
   constructor(
     readonly name: string,
     private readonly script: string,
-    private readonly files: Pick<CrashWorld, 'fleet' | 'launcher' | 'traceFile'> & { readonly configFile: string },
+    private readonly files: Pick<CrashFixture, 'fleet' | 'launcher' | 'traceFile'> & { readonly configFile: string },
     private readonly onUnexpected: (problem: string) => void,
   ) {}
 
@@ -158,7 +160,7 @@ class Subject {
   }
 
   lastWords(): string {
-    return this.running?.lastWords(KEPT_LINES) ?? '';
+    return this.running?.lastWords(RETAINED_LINES) ?? '';
   }
 
   /** Applies the pending power loss, if any. The process must have exited. */

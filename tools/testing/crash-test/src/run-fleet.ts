@@ -9,14 +9,14 @@ import { pollUntil } from '@secagg/sandbox/wait';
 import { finalChecks } from '@secagg/testbed/crashes/final-checks';
 import { CrashFleet } from '@secagg/testbed/crashes/crash-fleet';
 import { type FleetKind } from '@secagg/testbed/crashes/terms';
-import { playRound, type RoundKind } from '@secagg/testbed/crashes/run-round';
-import { retryUntil, subject, type World } from '@secagg/testbed/crashes/world';
+import { runRound, type RoundKind } from '@secagg/testbed/crashes/run-round';
+import { retryUntil, subject, type Fixture } from '@secagg/testbed/crashes/fixture';
 import { renewEpoch, renewFleet } from '@secagg/testbed/crashes/operator';
 import { probe } from '@secagg/testbed/crashes/probe';
 import { type KillOrder, type Orders } from './kills/order';
 import { type Tally } from './kills/tally';
 import { type CrashPoint, type Need, unknownPoints } from './points';
-import { type CrashWorld, createWorld, getProcessesByRole, type Scripts } from './create-fixture';
+import { type CrashFixture, createFixture, getProcessesByRole, type Scripts } from './create-fixture';
 
 export interface FleetRun {
   readonly kind: FleetKind;
@@ -27,21 +27,21 @@ export interface FleetRun {
   /** Crash points that are reached only on the first start. They are tested first, one at a time. */
   readonly births: readonly CrashPoint[];
   /** Replaces the default workload, which runs rounds until all kills are done. */
-  readonly course?: Course;
+  readonly plan?: RunPlan;
   readonly tally: Tally;
   /** Whether processes that crash at a named point lose their unsynced writes. */
   readonly powerLoss: boolean;
   /** Whether to keep databases and logs even if the run passes. */
   readonly keep: boolean;
-  readonly say: (text: string) => void;
+  readonly logProgress: (text: string) => void;
 }
 
-export interface Course {
+export interface RunPlan {
   readonly routers: number;
   /** Configuration overrides for the coordinator and the nodes. */
   readonly coordinator: object;
   readonly nodes: object;
-  readonly play: (world: CrashWorld) => Promise<void>;
+  readonly run: (fixture: CrashFixture) => Promise<void>;
 }
 
 export interface FleetReport {
@@ -58,31 +58,31 @@ const EPOCH_LIMIT_MS = 90_000;
 const DRAIN_ROUNDS = 8;
 
 export async function runFleet(run: FleetRun): Promise<FleetReport> {
-  const { kind, seed, folder, scripts, say, course } = run;
-  const fleet = new CrashFleet(folder, kind, course?.routers);
-  const world = await createWorld(fleet, new UnsafeDraw(seed), scripts, say, course);
-  const { subjects, problems, rounds, witness, backlog } = world;
-  const removeExitHandlers = cleanUpOnExit(() => world.launcher.signalAll('SIGKILL'));
+  const { kind, seed, folder, scripts, logProgress, plan } = run;
+  const fleet = new CrashFleet(folder, kind, plan?.routers);
+  const fixture = await createFixture(fleet, new UnsafeDraw(seed), scripts, logProgress, plan);
+  const { subjects, problems, rounds, witness, backlog } = fixture;
+  const removeExitHandlers = cleanUpOnExit(() => fixture.launcher.signalAll('SIGKILL'));
   let killer: Killer | undefined;
   try {
-    await firstStarts(world, run);
-    killer = new Killer(world, run);
-    await retryUntil('an epoch', EPOCH_LIMIT_MS, () => world.coordinator.currentEpoch());
-    await (course ? course.play(world) : driveRounds(world, killer));
+    await firstStarts(fixture, run);
+    killer = new Killer(fixture, run);
+    await retryUntil('an epoch', EPOCH_LIMIT_MS, () => fixture.coordinator.currentEpoch());
+    await (plan ? plan.run(fixture) : driveRounds(fixture, killer));
     await killer.end();
-    for (let left = DRAIN_ROUNDS; left > 0 && problems.length === 0 && isWaiting(world); left--)
-      await playRound(world, 'drain');
+    for (let left = DRAIN_ROUNDS; left > 0 && problems.length === 0 && isWaiting(fixture); left--)
+      await runRound(fixture, 'drain');
     if (problems.length === 0) {
-      await finalChecks(world);
-      await auditByCommand(world);
+      await finalChecks(fixture);
+      await auditByCommand(fixture);
     }
-    checkTrace(world);
+    checkTrace(fixture);
     await Promise.all([...subjects.values()].map((child) => child.stop()));
   } catch (error) {
-    world.fail(error instanceof Error ? (error.stack ?? error.message) : String(error));
+    fixture.fail(error instanceof Error ? (error.stack ?? error.message) : String(error));
   } finally {
     await killer?.end();
-    await world.end();
+    await fixture.end();
     removeExitHandlers();
   }
   if (problems.length === 0 && !run.keep) rmSync(folder, { recursive: true, force: true });
@@ -92,14 +92,14 @@ export async function runFleet(run: FleetRun): Promise<FleetReport> {
   return { problems, outcomes, contributions, receipts: witness.receipts.size, batches: backlog.batches.length };
 }
 
-const isWaiting = ({ backlog, rounds }: World): boolean =>
+const isWaiting = ({ backlog, rounds }: Fixture): boolean =>
   backlog.waiting().length > 0 && ![...rounds.values()].some(({ outcome }) => outcome === 'undecided');
 
 /** Starts the fleet. Beforehand, one process of the matching role is killed at each first-start crash point. */
-async function firstStarts(world: CrashWorld, { births, tally, powerLoss }: FleetRun): Promise<void> {
+async function firstStarts(fixture: CrashFixture, { births, tally, powerLoss }: FleetRun): Promise<void> {
   for (const point of births) {
-    const name = getProcessesByRole(world)[point.role][0];
-    const child = subject(world, name);
+    const name = getProcessesByRole(fixture)[point.role][0];
+    const child = subject(fixture, name);
     await child.start(point.name, { powerLoss });
     await Promise.race([child.ended, pause(100)]);
     if (child.isRunning) {
@@ -109,18 +109,18 @@ async function firstStarts(world: CrashWorld, { births, tally, powerLoss }: Flee
     }
     tally.atPoint(point, `${name} at ${point.name}`);
   }
-  await subject(world, 'coordinator').start();
-  await Promise.all(world.fleet.routers.map((id) => subject(world, id).start()));
+  await subject(fixture, 'coordinator').start();
+  await Promise.all(fixture.fleet.routers.map((id) => subject(fixture, id).start()));
 }
 
-function checkTrace({ traceFile, fail }: CrashWorld): void {
+function checkTrace({ traceFile, fail }: CrashFixture): void {
   const unknown = unknownPoints(readFileSync(traceFile, 'utf8').split('\n').filter(Boolean));
   if (unknown.length > 0)
     fail(`unknown crash points (add them to tools/testing/crash-test/src/points): ${unknown.join(', ')}`);
 }
 
 /** Verifies the last round with the `secagg audit` command, as a third party would. */
-async function auditByCommand({ scripts, fleet, proxy, rounds, fail }: CrashWorld): Promise<void> {
+async function auditByCommand({ scripts, fleet, proxy, rounds, fail }: CrashFixture): Promise<void> {
   for (const { round, outcome } of [...rounds.values()].slice(-1)) {
     if (outcome === 'undecided') continue;
     const args = [
@@ -152,17 +152,17 @@ const roundFor: Partial<Record<Need, RoundKind>> = {
 /** Probability of running a special round even though no pending crash point needs one. */
 const VARIETY = 0.15;
 
-async function driveRounds(world: World, killer: Killer): Promise<void> {
-  while (!killer.isDone && world.problems.length === 0) {
+async function driveRounds(fixture: Fixture, killer: Killer): Promise<void> {
+  while (!killer.isDone && fixture.problems.length === 0) {
     const wanted = killer.wanted();
-    if (wanted.has('probe') || world.draw.chance(VARIETY)) await probe(world);
-    if (wanted.has('epoch') || world.draw.chance(VARIETY / 3)) await renewEpoch(world);
-    if (wanted.has('fleet') || world.draw.chance(VARIETY / 3)) await renewFleet(world);
-    await playRound(world, chooseRound(world, wanted));
+    if (wanted.has('probe') || fixture.draw.chance(VARIETY)) await probe(fixture);
+    if (wanted.has('epoch') || fixture.draw.chance(VARIETY / 3)) await renewEpoch(fixture);
+    if (wanted.has('fleet') || fixture.draw.chance(VARIETY / 3)) await renewFleet(fixture);
+    await runRound(fixture, chooseRound(fixture, wanted));
   }
 }
 
-function chooseRound({ fleet, draw }: World, wanted: ReadonlySet<Need>): RoundKind {
+function chooseRound({ fleet, draw }: Fixture, wanted: ReadonlySet<Need>): RoundKind {
   const kinds = [...wanted].flatMap((need) => roundFor[need] ?? []);
   if (kinds.length > 0 && (draw.chance(0.7) || !wanted.has('round'))) return draw.pick(kinds);
   // Prefer ordinary rounds, because a crash in an aborted round puts less data at risk.
@@ -184,7 +184,7 @@ class Killer {
   private isOver = false;
 
   constructor(
-    private readonly world: CrashWorld,
+    private readonly fixture: CrashFixture,
     private readonly given: Pick<FleetRun, 'orders' | 'tally' | 'powerLoss'>,
   ) {
     this.slots = Array.from({ length: CONCURRENCY }, () => this.run());
@@ -197,7 +197,7 @@ class Killer {
 
   /** Killing stops after the first failure, to preserve the state for debugging. */
   private get hasEnded(): boolean {
-    return this.isOver || this.world.problems.length > 0;
+    return this.isOver || this.fixture.problems.length > 0;
   }
 
   get isDone(): boolean {
@@ -213,7 +213,7 @@ class Killer {
   private async run(): Promise<void> {
     const { orders } = this.given;
     while (!this.hasEnded && !orders.isDone) {
-      const order = orders.next(this.world, this.busy);
+      const order = orders.next(this.fixture, this.busy);
       if (!order) {
         await pause(50);
         continue;
@@ -223,7 +223,7 @@ class Killer {
       try {
         await this.carryOut(order);
       } catch (error) {
-        this.world.fail(error instanceof Error ? error.message : String(error));
+        this.fixture.fail(error instanceof Error ? error.message : String(error));
         this.isOver = true;
       } finally {
         for (const name of names) this.busy.delete(name);
@@ -235,9 +235,9 @@ class Killer {
     const { orders, tally, powerLoss } = this.given;
     const { name, others, at, afterMs, occurrence } = order;
     if (afterMs > 0) await pause(afterMs);
-    await Promise.all([name, ...others].map((victim) => this.takeDown(victim, order)));
-    await Promise.all(others.map((other) => subject(this.world, other).start()));
-    const process = subject(this.world, name);
+    await Promise.all([name, ...others].map((victim) => this.stopProcess(victim, order)));
+    await Promise.all(others.map((other) => subject(this.fixture, other).start()));
+    const process = subject(this.fixture, name);
     if (!at) return process.start();
     const point = occurrence === 1 ? at.name : `${at.name}#${occurrence}`;
     this.needs.set(name, at.need);
@@ -258,8 +258,8 @@ class Killer {
     await process.start();
   }
 
-  private async takeDown(name: string, { gently, afterMs }: KillOrder): Promise<void> {
-    const process = subject(this.world, name);
+  private async stopProcess(name: string, { gently, afterMs }: KillOrder): Promise<void> {
+    const process = subject(this.fixture, name);
     if (gently) {
       await process.stop();
       this.given.tally.stops += 1;

@@ -9,8 +9,8 @@ import { crashTest } from '../src/crash-test';
 import { CrashFleet } from '@secagg/testbed/crashes/crash-fleet';
 import { parseCommandLine } from '../src/options';
 import { coordinatorOperations } from '../src/points';
-import { createWorld, type Scripts } from '../src/create-fixture';
-import { subject } from '@secagg/testbed/crashes/world';
+import { createFixture, type Scripts } from '../src/create-fixture';
+import { subject } from '@secagg/testbed/crashes/fixture';
 
 let scripts: Scripts;
 const altered: string[] = [];
@@ -111,14 +111,14 @@ it('detects a node that acknowledges observations before they are durable', asyn
 
 it('lists every write operation of the coordinator in coordinator-points.ts', async () => {
   const directory = mkdtempSync(join(tmpdir(), 'crash-test-operations-'));
-  const world = await createWorld(
+  const fixture = await createFixture(
     new CrashFleet(directory, 'exact'),
     new UnsafeDraw('operations'),
     scripts,
     () => undefined,
   );
   try {
-    const coordinator = subject(world, 'coordinator');
+    const coordinator = subject(fixture, 'coordinator');
     await coordinator.start();
     const reply = await request(`${coordinator.url}/openapi.json`);
     const { paths } = (await reply.body.json()) as { paths: Record<string, Record<string, { operationId: string }>> };
@@ -130,9 +130,9 @@ it('lists every write operation of the coordinator in coordinator-points.ts', as
     const ids = served.map(({ operationId }) => operationId);
     expect(coordinatorOperations.filter((id) => !ids.includes(id))).toEqual([]);
     await coordinator.stop();
-    expect(world.problems).toEqual([]);
+    expect(fixture.problems).toEqual([]);
   } finally {
-    await world.end();
+    await fixture.end();
     rmSync(directory, { recursive: true, force: true });
   }
 });

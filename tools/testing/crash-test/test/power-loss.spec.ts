@@ -16,9 +16,9 @@ import { CrashFleet } from '@secagg/testbed/crashes/crash-fleet';
 import { parseCommandLine } from '../src/options';
 import { readFileTree, waitForLog, losePower, restoreFiles } from '../src/power/power-loss';
 import { canTrace, wrapInStrace } from '../src/power/strace';
-import { playRound } from '@secagg/testbed/crashes/run-round';
-import { createWorld, type Scripts } from '../src/create-fixture';
-import { retryUntil, subject, type World } from '@secagg/testbed/crashes/world';
+import { runRound } from '@secagg/testbed/crashes/run-round';
+import { createFixture, type Scripts } from '../src/create-fixture';
+import { retryUntil, subject, type Fixture } from '@secagg/testbed/crashes/fixture';
 import { type Acknowledgement, findAcknowledgements } from './acknowledgements';
 
 const workspace = resolve(__dirname, '../../../..');
@@ -82,8 +82,8 @@ interface MemberSnapshot {
   rounds: [string, { report?: unknown; vote?: unknown; answered?: Uint8Array }][];
 }
 
-async function traceRound(): Promise<{ world: World; logs: Record<string, { log: string; root: string }> }> {
-  const world = await createWorld(
+async function traceRound(): Promise<{ fixture: Fixture; logs: Record<string, { log: string; root: string }> }> {
+  const fixture = await createFixture(
     new CrashFleet(join(directory, 'fleet'), 'exact'),
     new UnsafeDraw('power'),
     scripts,
@@ -91,25 +91,25 @@ async function traceRound(): Promise<{ world: World; logs: Record<string, { log:
   );
   const logs: Record<string, { log: string; root: string }> = {};
   try {
-    for (const [name, child] of world.subjects)
+    for (const [name, child] of fixture.subjects)
       await child.start(
         undefined,
         name === 'coordinator' || name === 'router-0' ? { powerLoss: true, sockets: true } : {},
       );
-    await retryUntil('an epoch', 60_000, () => world.coordinator.currentEpoch());
+    await retryUntil('an epoch', 60_000, () => fixture.coordinator.currentEpoch());
     // On a busy machine, nodes may miss their slots, and the round then aborts before the members report.
-    const isPublished = () => [...world.rounds.values()].some(({ outcome }) => outcome === 'published');
-    for (let left = 5; left > 0 && !isPublished(); left--) await playRound(world, 'ordinary');
+    const isPublished = () => [...fixture.rounds.values()].some(({ outcome }) => outcome === 'published');
+    for (let left = 5; left > 0 && !isPublished(); left--) await runRound(fixture, 'ordinary');
     for (const name of ['coordinator', 'router-0']) {
-      const child = subject(world, name);
+      const child = subject(fixture, name);
       const { pid } = child;
       await child.kill();
-      logs[name] = { log: await waitForLog(child.straceFile, pid as number), root: world.fleet.dataDir(name) };
+      logs[name] = { log: await waitForLog(child.straceFile, pid as number), root: fixture.fleet.dataDir(name) };
     }
   } finally {
-    await world.end();
+    await fixture.end();
   }
-  return { world, logs };
+  return { fixture, logs };
 }
 
 const named = (all: readonly Acknowledgement[], kind: Acknowledgement['kind'], what: RegExp): Acknowledgement[] =>
@@ -117,14 +117,14 @@ const named = (all: readonly Acknowledgement[], kind: Acknowledgement['kind'], w
 const getBody = (bytes: Buffer): Buffer => bytes.subarray(bytes.indexOf('\r\n\r\n') + 4);
 
 withStrace('syncs all data before a service acknowledges or sends it', async () => {
-  const { world, logs } = await traceRound();
-  expect(world.problems).toEqual([]);
+  const { fixture, logs } = await traceRound();
+  expect(fixture.problems).toEqual([]);
 
   const { root } = logs.coordinator;
   const acknowledged = [...findAcknowledgements(logs.coordinator.log, root, new Map())];
   for (const { request, unsynced } of acknowledged) expect({ request, unsynced }).toEqual({ request, unsynced: [] });
   const count = (what: RegExp) => named(acknowledged, 'answered', what).length;
-  expect(count(/\/rounds /)).toBe(world.rounds.size);
+  expect(count(/\/rounds /)).toBe(fixture.rounds.size);
   // A slow machine may need a second attempt at the epoch, in which all members take seats and sign again.
   for (const what of [/seats/, /epoch-signatures/]) expect(count(what)).toBeGreaterThanOrEqual(4);
   for (const what of [/reports/, /votes/, /answers/]) expect(count(what)).toBeGreaterThanOrEqual(3);

@@ -8,7 +8,7 @@ import { dirname, join } from 'node:path';
 import { epsilonToRho, rhoToBudgetUnits } from '@secagg/dp-noise';
 import { clusterTerms } from '@secagg/protocol';
 import { createClusterHash } from '@secagg/schema';
-import { FleetFolder } from '@secagg/sandbox/fleet';
+import { TrialFleetDirectory } from '@secagg/sandbox/fleet';
 import { freePort } from '@secagg/sandbox/ports';
 import { ServiceProcess } from '@secagg/sandbox/processes';
 import { helm, renderChart, values } from '../src/chart';
@@ -19,10 +19,14 @@ const NODES = ['router-0', 'router-1', 'router-2', 'router-3'];
 const units = (epsilon: number): number => rhoToBudgetUnits(epsilonToRho(epsilon, 1e-6));
 /** The cluster used in deploy/helm/example.yaml. */
 const cluster = createClusterHash('trial', 'trial');
-let fleet: FleetFolder;
+let fleet: TrialFleetDirectory;
 
 beforeAll(() => {
-  fleet = new FleetFolder({ name: 'trial', folder: mkdtempSync(join(tmpdir(), 'secagg-as-processes-')), cluster });
+  fleet = new TrialFleetDirectory({
+    name: 'trial',
+    folder: mkdtempSync(join(tmpdir(), 'secagg-as-processes-')),
+    cluster,
+  });
   fleet.enrol('coordinator', ['coordinator']);
   for (const id of NODES) fleet.enrol(id, ['router', 'committee']);
   fleet.writeStoreKey('router-1');

@@ -87,8 +87,8 @@ export interface Fixture {
 }
 
 /** Returns the encoded messages of a type. If a round key is given, prefers messages that refer to that round. */
-export function getMessages(world: Fixture, type: string, key?: string): readonly Bytes[] {
-  const all = world.messages.get(type) ?? [];
+export function getMessages(fixture: Fixture, type: string, key?: string): readonly Bytes[] {
+  const all = fixture.messages.get(type) ?? [];
   if (key === undefined) return all;
   const round = Number(key.slice(key.lastIndexOf('/') + 1));
   const ofRound = all.filter((bytes) => refersToRound(decodeCached(bytes), round));
@@ -389,14 +389,14 @@ function misbehaviour(
 }
 
 /** Builds the seed transfer from member `from` to member `to` for the round that is waiting for answers. */
-export function transferFor(world: Fixture, from: number, to: number): Signed {
-  const { fleet, rounds, random } = world;
+export function transferFor(fixture: Fixture, from: number, to: number): Signed {
+  const { fleet, rounds, random } = fixture;
   const { proposal, decision } = roundOf(fleet.coordinator.state, rounds.answering);
   if (!proposal || !decision) throw new Error('expected the fixture round to be decided');
-  const opened = world.opened(rounds.answering, from);
+  const opened = fixture.opened(rounds.answering, from);
   const decided = decidedSet(opened, proposal.signed, decisionMessage.encode(decision.decision));
   return transferSeeds(
-    world.memberOf(from).state,
+    fixture.memberOf(from).state,
     opened,
     decided,
     { to: to as MemberIndex, routers: opened.headers.map((entry) => entry.header.router) },

@@ -14,8 +14,8 @@ import {
 import { headerMessage, type OpenRound, type PartyId, type Report, reportMessage } from '@secagg/schema';
 import { FORGERS } from '@secagg/testbed/crashes/crash-fleet';
 import { submit, verifyOpenRound } from '@secagg/testbed/crashes/inject';
-import { playRound } from '@secagg/testbed/crashes/run-round';
-import { retryUntil, type World } from '@secagg/testbed/crashes/world';
+import { runRound } from '@secagg/testbed/crashes/run-round';
+import { retryUntil, type Fixture } from '@secagg/testbed/crashes/fixture';
 import { random } from '@secagg/sandbox/random';
 
 /** Returns the report that a member signs in place of its honest report. */
@@ -39,10 +39,10 @@ export class InputAttacks {
 
   /** @param record counts an event for the coverage report */
   constructor(
-    private readonly world: World,
+    private readonly fixture: Fixture,
     private readonly record: (event: string) => void,
   ) {
-    this.corruptMember = world.fleet.members[CORRUPT_MEMBER];
+    this.corruptMember = fixture.fleet.members[CORRUPT_MEMBER];
   }
 
   /** Applies the malicious member's behaviour to its report. */
@@ -68,22 +68,22 @@ export class InputAttacks {
    * Runs a round under attack and checks its transcript.
    * @param isCalm whether the faults have stopped, so that every step of the attack must have its expected outcome
    */
-  async playRound(isCalm = false): Promise<void> {
-    const { world } = this;
+  async runRound(isCalm = false): Promise<void> {
+    const { fixture } = this;
     let attacked = 0;
-    await playRound(world, 'attack', async ({ round, open }) => {
+    await runRound(fixture, 'attack', async ({ round, open }) => {
       attacked = round;
-      this.reportAttacks.set(round, world.draw.pick(REPORT_ATTACKS));
+      this.reportAttacks.set(round, fixture.draw.pick(REPORT_ATTACKS));
       if (open) await this.forge(open, isCalm);
     });
-    const outcome = world.rounds.get(attacked)?.outcome;
+    const outcome = fixture.rounds.get(attacked)?.outcome;
     if (outcome === 'published') await this.checkTranscript(attacked);
-    else if (isCalm) world.fail(`expected round ${attacked} to be published despite the attack, got ${outcome}`);
+    else if (isCalm) fixture.fail(`expected round ${attacked} to be published despite the attack, got ${outcome}`);
   }
 
   /** Checks that the coordinator has valid evidence against every proven attacker, and against no other party. */
   async checkEvidence(): Promise<void> {
-    const { coordinator, fleet, fail } = this.world;
+    const { coordinator, fleet, fail } = this.fixture;
     const list = await retryUntil(`the evidence ${[...this.required].join(', ')}`, LIMIT_MS, async () => {
       const entries = await coordinator.evidenceList();
       const found = entries.map(({ kind, party }) => `${kind} ${party}`);
@@ -98,15 +98,15 @@ export class InputAttacks {
   }
 
   private async forge(open: OpenRound, isCalm: boolean): Promise<void> {
-    const { world } = this;
-    const round = await verifyOpenRound(world, open);
+    const { fixture } = this;
+    const round = await verifyOpenRound(fixture, open);
     if (!round) return;
-    for (const [forgery, identity] of world.fleet.forgers) {
+    for (const [forgery, identity] of fixture.fleet.forgers) {
       // The vector claims far more requests than the limit allows.
       const vector = new Float64Array(round.dimension).fill(1e7);
       const { bytes } = buildContribution(round, identity, vector, random, Date.now(), forgery);
       this.allowed.add(`invalid-input ${identity.id}`);
-      const response = await submit(world, round, bytes);
+      const response = await submit(fixture, round, bytes);
       this.record(`${forgery} ${response}`);
       this.checkResponse(forgery, response, isCalm);
     }
@@ -115,13 +115,13 @@ export class InputAttacks {
   private checkResponse(forgery: Forgery, response: string, isCalm: boolean): void {
     const expected = forgery === 'invalid-proof' ? 'bad_proof' : 'accepted';
     if (response !== expected && (isCalm || response === 'accepted'))
-      this.world.fail(`expected the response ${expected} to the forgery ${forgery}, got ${response}`);
+      this.fixture.fail(`expected the response ${expected} to the forgery ${forgery}, got ${response}`);
     // The coordinator stores this evidence after it responds, so a crash can lose it.
     if (isCalm && response === 'bad_proof') this.required.add(`invalid-input ${FORGERS[forgery]}`);
   }
 
   private async checkTranscript(round: number): Promise<void> {
-    const { coordinator, fleet, rounds, fail } = this.world;
+    const { coordinator, fleet, rounds, fail } = this.fixture;
     const transcript = await retryUntil(`the transcript of round ${round}`, LIMIT_MS, () =>
       coordinator.transcript(fleet.cluster, round),
     );
@@ -151,6 +151,6 @@ export class InputAttacks {
   }
 
   private isMember(id: PartyId): boolean {
-    return this.world.fleet.members.includes(id);
+    return this.fixture.fleet.members.includes(id);
   }
 }

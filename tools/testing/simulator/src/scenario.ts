@@ -9,9 +9,9 @@ import { CrashFleet } from '@secagg/testbed/crashes/crash-fleet';
 import { finalChecks } from '@secagg/testbed/crashes/final-checks';
 import { FleetChurn } from '@secagg/testbed/crashes/fleet-churn';
 import { renewEpoch, renewFleet } from '@secagg/testbed/crashes/operator';
-import { playRound, type RoundKind } from '@secagg/testbed/crashes/run-round';
+import { runRound, type RoundKind } from '@secagg/testbed/crashes/run-round';
 import { type FleetKind, fleetTerms, isVerified } from '@secagg/testbed/crashes/terms';
-import { emptyWorld, retryUntil, fetchStatus, subject, type World } from '@secagg/testbed/crashes/world';
+import { createEmptyFixture, retryUntil, fetchStatus, subject, type Fixture } from '@secagg/testbed/crashes/fixture';
 import { UnsafeDraw } from '@secagg/sandbox/random';
 import { InputAttacks } from './input-attacks';
 import { scenes, type Stage } from './scenes';
@@ -58,27 +58,27 @@ export interface ScenarioResult {
 }
 
 export async function runScenario(stage: Stage): Promise<ScenarioResult> {
-  const world = createWorld(stage);
-  const { subjects, problems, rounds, backlog, draw, fleet } = world;
+  const fixture = createFixture(stage);
+  const { subjects, problems, rounds, backlog, draw, fleet } = fixture;
   await Promise.all([...subjects.values()].map((service) => service.start()));
-  const epochs = new Set([await fetchEpoch(world)]);
-  const life = new FleetChurn(world);
-  const attacks = isVerified(fleet.kind) ? new InputAttacks(world, stage.recordAttack) : undefined;
+  const epochs = new Set([await fetchEpoch(fixture)]);
+  const life = new FleetChurn(fixture);
+  const attacks = isVerified(fleet.kind) ? new InputAttacks(fixture, stage.recordAttack) : undefined;
   if (attacks) stage.setReportFilter(attacks.filterReport);
   const isChanging = () => epochs.size <= stage.changes;
   for (let left = stage.rounds; (left > 0 || isChanging()) && problems.length === 0; left--) {
-    if (draw.chance(0.15)) await renewEpoch(world);
-    if (draw.chance(0.1)) await renewFleet(world);
+    if (draw.chance(0.15)) await renewEpoch(fixture);
+    if (draw.chance(0.1)) await renewFleet(fixture);
     // Bring absent nodes back regularly, because their pending observations have limited retention.
     const isBack = stage.isLong && left % MAX_ROUNDS_ABSENT === 0;
     const changing = isBack ? life.rejoin() : isChanging() || stage.isLong ? life.change() : undefined;
-    await runRandomRound(world, attacks);
+    await runRandomRound(fixture, attacks);
     await changing;
-    const epoch = await fetchEpoch(world);
+    const epoch = await fetchEpoch(fixture);
     epochs.add(epoch);
     stage.roundOver(epoch);
     await pause(stage.pauseMs);
-    if (stage.isLong) forget(world);
+    if (stage.isLong) forget(fixture);
   }
   stage.calm();
   await life.rejoin();
@@ -86,46 +86,46 @@ export async function runScenario(stage: Stage): Promise<ScenarioResult> {
   for (const deadline = Date.now() + CLIENT_TIMEOUT_MS; stage.isAwaited() && Date.now() < deadline;) await pause(1000);
   await pause(QUIET_MS);
   const absent = draw.chance(0.15) ? draw.pick(fleet.members) : undefined;
-  if (absent && problems.length === 0) await withoutMember(world, absent);
+  if (absent && problems.length === 0) await withoutMember(fixture, absent);
   await Promise.all([...subjects.values()].map((service) => service.start()));
   if (attacks && problems.length === 0) await checkAttacks(attacks);
   const scene = selectScene(stage);
   if (scene !== undefined && problems.length === 0) {
-    stage.say(`running scene ${scene}`);
-    await scenes[scene](world, stage);
+    stage.logProgress(`running scene ${scene}`);
+    await scenes[scene](fixture, stage);
   }
   await Promise.all(
     fleet.routers.map((router) =>
       retryUntil(`${router} to settle its rounds`, SETTLE_LIMIT_MS, async () => {
-        const status = await fetchStatus(world, router);
+        const status = await fetchStatus(fixture, router);
         return status?.observations.taken === 0 || undefined;
       }),
     ),
   );
   for (let left = DRAIN_ROUNDS; left > 0 && problems.length === 0 && backlog.waiting().length > 0; left--)
-    await playRound(world, 'drain');
+    await runRound(fixture, 'drain');
   life.check();
-  if (problems.length === 0) await finalChecks(world);
+  if (problems.length === 0) await finalChecks(fixture);
   const outcomes: Record<string, number> = {};
   for (const { outcome } of rounds.values()) outcomes[outcome] = (outcomes[outcome] ?? 0) + 1;
   return { rounds: outcomes, epochChanges: epochs.size - 1 };
 }
 
-function runRandomRound(world: World, attacks: InputAttacks | undefined): Promise<void> {
-  const { draw, fleet } = world;
-  if (!draw.chance(0.7)) return playRound(world, draw.pick<RoundKind>(listRoundKinds(fleet.kind)));
-  return attacks ? attacks.playRound() : playRound(world, 'ordinary');
+function runRandomRound(fixture: Fixture, attacks: InputAttacks | undefined): Promise<void> {
+  const { draw, fleet } = fixture;
+  if (!draw.chance(0.7)) return runRound(fixture, draw.pick<RoundKind>(listRoundKinds(fleet.kind)));
+  return attacks ? attacks.runRound() : runRound(fixture, 'ordinary');
 }
 
 /** Checks the evidence from the rounds with faults, and then attacks one round without faults. */
 async function checkAttacks(attacks: InputAttacks): Promise<void> {
   await attacks.checkEvidence();
-  await attacks.playRound(true);
+  await attacks.runRound(true);
   await attacks.checkEvidence();
 }
 
 /** Marks rounds that the coordinator may have deleted or will delete soon. They were checked when they finished. */
-function forget({ rounds }: World): void {
+function forget({ rounds }: Fixture): void {
   const beforeMs = Date.now() - SOAK_SETTINGS.coordinator.transcriptRetentionMs / 2;
   for (const finished of rounds.values())
     if ((finished.config?.deadline_ms ?? 0) < beforeMs) finished.isReleased = true;
@@ -137,17 +137,17 @@ function selectScene({ seed, scene }: Stage): string | undefined {
   return scene ?? (Number.isInteger(turn) ? names[(turn - 1) % names.length] : undefined);
 }
 
-const fetchEpoch = async ({ coordinator }: World): Promise<number> => {
+const fetchEpoch = async ({ coordinator }: Fixture): Promise<number> => {
   const current = await retryUntil('the current epoch', EPOCH_LIMIT_MS, () => coordinator.currentEpoch());
   return epochMessage.decode(current.body).epoch;
 };
 
 /** Checks that the committee can complete a round, including any unfinished work, while one member is down. */
-async function withoutMember(world: World, absent: PartyId): Promise<void> {
-  const { subjects, rounds, fail } = world;
-  await subject(world, absent).kill();
+async function withoutMember(fixture: Fixture, absent: PartyId): Promise<void> {
+  const { subjects, rounds, fail } = fixture;
+  await subject(fixture, absent).kill();
   await Promise.all([...subjects].flatMap(([name, service]) => (name === absent ? [] : [service.start()])));
-  await playRound(world, 'drain');
+  await runRound(fixture, 'drain');
   const [round, finished] = [...rounds].at(-1) ?? [];
   if (finished?.outcome !== 'published')
     fail(`expected round ${round} to be published with one member down, got ${finished?.outcome}`);
@@ -160,12 +160,12 @@ const listRoundKinds = (kind: FleetKind): readonly RoundKind[] => [
   fleetTerms(kind).privacyUnit === 'request' ? 'ordinary' : 'signal',
 ];
 
-function createWorld(stage: Stage): World {
-  const { seed, folder, kind, urlOf, say, fail } = stage;
+function createFixture(stage: Stage): Fixture {
+  const { seed, folder, kind, urlOf, logProgress, fail } = stage;
   const fleet = new CrashFleet(folder, kind);
   const url = urlOf('coordinator');
-  const world = emptyWorld(fleet, new UnsafeDraw(`${seed}/workload`), url, say, fail);
-  stage.setWitness(world.witness);
+  const fixture = createEmptyFixture(fleet, new UnsafeDraw(`${seed}/workload`), url, logProgress, fail);
+  stage.setWitness(fixture.witness);
   const settings = {
     ...COORDINATOR,
     // Waiting for fleet changes to take effect can outlast the normal transcript retention.
@@ -174,8 +174,8 @@ function createWorld(stage: Stage): World {
   };
   const nodeSettings = { ...NODE, ...(stage.isLong ? SOAK_SETTINGS.node : {}) };
   const add = (name: string, program: 'coordinator' | 'router-node', configFile: string) =>
-    world.subjects.set(name, stage.add(name, program, configFile));
+    fixture.subjects.set(name, stage.add(name, program, configFile));
   add('coordinator', 'coordinator', writeCoordinatorConfig(fleet, settings));
   for (const id of fleet.routers) add(id, 'router-node', writeNodeConfig(fleet, id, url, nodeSettings));
-  return world;
+  return fixture;
 }

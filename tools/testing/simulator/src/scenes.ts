@@ -7,11 +7,11 @@ import { FleetChurn } from '@secagg/testbed/crashes/fleet-churn';
 import { setTimeout as pause } from 'node:timers/promises';
 import { type RoundPhase } from '@secagg/schema';
 import { requestEpoch, renewFleet } from '@secagg/testbed/crashes/operator';
-import { playRound } from '@secagg/testbed/crashes/run-round';
+import { runRound } from '@secagg/testbed/crashes/run-round';
 import { postBatches } from '@secagg/testbed/crashes/post';
 import { type FleetKind } from '@secagg/testbed/crashes/terms';
 import { type Witness } from '@secagg/testbed/crashes/witness';
-import { retryUntil, fetchStatus, type Subject, subject, type World } from '@secagg/testbed/crashes/world';
+import { retryUntil, fetchStatus, type Subject, subject, type Fixture } from '@secagg/testbed/crashes/fixture';
 import { type Loss } from './faults/network-faults';
 import { type ReportFilter } from './input-attacks';
 
@@ -60,13 +60,13 @@ export interface Stage extends Workload {
   /** Makes a machine's disk reject writes until the returned function is called. */
   fillDisk(name: string): () => void;
   fail(problem: string): void;
-  say(text: string): void;
+  logProgress(text: string): void;
   /** Signals the end of a round, so that the simulator can measure resource usage. */
   roundOver(epochs: number): void;
 }
 
 type Setting = Pick<Stage, 'lose' | 'image' | 'setClock' | 'fillDisk'>;
-type Scene = (world: World, setting: Setting) => Promise<void>;
+type Scene = (fixture: Fixture, setting: Setting) => Promise<void>;
 
 const HOUR_MS = 3_600_000;
 /** Exceeds every round timeout. */
@@ -76,39 +76,39 @@ const PHASE_LIMIT_MS = 400_000;
  * Votes are lost until the coordinator proposes an abort. By then the members have restarted and cannot fetch their
  * views again, so they can only repeat their earlier vote.
  */
-const lateVotes: Scene = (world, { lose }) =>
-  playRound(world, 'ordinary', async ({ round }) => {
+const lateVotes: Scene = (fixture, { lose }) =>
+  runRound(fixture, 'ordinary', async ({ round }) => {
     const unblock = lose({ messages: ['POST votes'] });
-    await until(world, round, 'voting');
+    await until(fixture, round, 'voting');
     await pause(5000);
     const unblockViews = lose({ messages: ['GET views'], trouble: 'request-reset' });
-    await restartMembers(world);
-    await until(world, round, 'aborting');
+    await restartMembers(fixture);
+    await until(fixture, round, 'aborting');
     // Members defer the abort for as long as a vote on the proposal may still be possible.
     await pause(25_000);
     unblock();
     unblockViews();
-    await until(world, round, 'published');
+    await until(fixture, round, 'published');
   });
 
 /** Delays messages from the members at index `first` and above until the coordinator has given up on the round. */
 const tooLate =
   (messages: readonly string[], outcome: RoundPhase, first = 0): Scene =>
-  (world, { lose }) =>
-    playRound(world, 'ordinary', async ({ round }) => {
-      const unblock = lose({ messages, from: world.fleet.members.slice(first) });
-      await until(world, round, 'undecided');
+  (fixture, { lose }) =>
+    runRound(fixture, 'ordinary', async ({ round }) => {
+      const unblock = lose({ messages, from: fixture.fleet.members.slice(first) });
+      await until(fixture, round, 'undecided');
       unblock();
-      await until(world, round, outcome);
+      await until(fixture, round, outcome);
     });
 
 /** One node never receives the receipt for its contribution. */
-const noReceipt: Scene = async (world, { lose }) => {
-  const { routers } = world.fleet;
+const noReceipt: Scene = async (fixture, { lose }) => {
+  const { routers } = fixture.fleet;
   const router = routers[4];
   const unblock = lose({ messages: ['POST contributions'], from: [router], trouble: 'reply-lost' });
-  await playRound(world, 'ordinary');
-  await waitUntilSettled(world, [router]);
+  await runRound(fixture, 'ordinary');
+  await waitUntilSettled(fixture, [router]);
   unblock();
 };
 
@@ -116,27 +116,27 @@ const noReceipt: Scene = async (world, { lose }) => {
  * The coordinator's disk is full while contributions arrive. It must not acknowledge a contribution that it cannot
  * store.
  */
-const fullDisk: Scene = (world, { fillDisk }) =>
-  playRound(world, 'ordinary', async () => {
+const fullDisk: Scene = (fixture, { fillDisk }) =>
+  runRound(fixture, 'ordinary', async () => {
     const empty = fillDisk('coordinator');
     await pause(1500);
     empty();
   });
 
 /** A node is revoked while the round is still open, after its contribution was acknowledged. */
-const revoked: Scene = async (world, { lose }) => {
-  const life = new FleetChurn(world);
+const revoked: Scene = async (fixture, { lose }) => {
+  const life = new FleetChurn(fixture);
   let leaving: Promise<void> | undefined;
-  await playRound(world, 'ordinary', async () => {
+  await runRound(fixture, 'ordinary', async () => {
     // Hold back one contribution, because a full round closes immediately.
-    const arrives = lose({ messages: ['POST contributions'], from: [world.fleet.members[0]] });
+    const arrives = lose({ messages: ['POST contributions'], from: [fixture.fleet.members[0]] });
     await pause(1500);
     leaving = life.leave();
     await pause(500);
     arrives();
   });
   // If the node has not been notified, it learns of the new roster in the next round.
-  await playRound(world, 'ordinary');
+  await runRound(fixture, 'ordinary');
   await leaving;
   await life.rejoin();
 };
@@ -144,19 +144,19 @@ const revoked: Scene = async (world, { lose }) => {
 /** Rolls the coordinator's disk and clock back to an earlier phase of the round, and then delivers the abort votes. */
 const setBackTo =
   (phase: 'collecting' | 'checking'): Scene =>
-  (world, { lose, image, setClock }) =>
-    playRound(world, 'ordinary', async ({ round, config }) => {
+  (fixture, { lose, image, setClock }) =>
+    runRound(fixture, 'ordinary', async ({ round, config }) => {
       const unblock = lose({ messages: ['POST reports', 'POST votes'] });
-      if (phase === 'collecting') await beforeTheClose(world, lose, config?.deadline_ms);
-      else await until(world, round, phase);
+      if (phase === 'collecting') await waitUntilNearDeadline(fixture, lose, config?.deadline_ms);
+      else await until(fixture, round, phase);
       const restore = image('coordinator');
-      await until(world, round, 'aborting');
+      await until(fixture, round, 'aborting');
       // By the end of this pause, the members have voted and keep resending their votes.
       await pause(20_000);
-      await setBack(world, setClock, restore);
+      await setBack(fixture, setClock, restore);
       unblock();
-      await subject(world, 'coordinator').start();
-      await until(world, round, 'aborted');
+      await subject(fixture, 'coordinator').start();
+      await until(fixture, round, 'aborted');
       setClock('coordinator', 0);
     });
 
@@ -164,91 +164,91 @@ const setBackTo =
  * Rolls the coordinator back to a proposal that the members could not vote for, because they had restarted and could
  * not fetch their views. The round is still published if enough members have not yet voted to abort.
  */
-const setBackToVoting: Scene = (world, { lose, image, setClock }) =>
-  playRound(world, 'ordinary', async ({ round, config }) => {
-    await beforeTheClose(world, lose, config?.deadline_ms);
+const setBackToVoting: Scene = (fixture, { lose, image, setClock }) =>
+  runRound(fixture, 'ordinary', async ({ round, config }) => {
+    await waitUntilNearDeadline(fixture, lose, config?.deadline_ms);
     const unblockWork = lose({ messages: ['GET work'] });
-    await until(world, round, 'voting');
+    await until(fixture, round, 'voting');
     const restore = image('coordinator');
     const unblockViews = lose({ messages: ['GET views'], trouble: 'request-reset' });
     const unblock = lose({ messages: ['POST votes'] });
-    await restartMembers(world);
-    await until(world, round, 'aborting');
+    await restartMembers(fixture);
+    await until(fixture, round, 'aborting');
     unblockWork();
-    await until(world, round, 'undecided');
-    await setBack(world, setClock, restore);
+    await until(fixture, round, 'undecided');
+    await setBack(fixture, setClock, restore);
     unblockViews();
     unblock();
-    await subject(world, 'coordinator').start();
-    await until(world, round, 'aborted', 'published');
+    await subject(fixture, 'coordinator').start();
+    await until(fixture, round, 'aborted', 'published');
     setClock('coordinator', 0);
   });
 
 /** Restores the coordinator from a backup that was taken while the round was open. */
-const backup: Scene = (world, { lose, image }) =>
-  playRound(world, 'ordinary', async ({ round, config }) => {
-    await beforeTheClose(world, lose, config?.deadline_ms);
+const backup: Scene = (fixture, { lose, image }) =>
+  runRound(fixture, 'ordinary', async ({ round, config }) => {
+    await waitUntilNearDeadline(fixture, lose, config?.deadline_ms);
     const restore = image('coordinator');
-    await subject(world, 'coordinator').kill();
+    await subject(fixture, 'coordinator').kill();
     restore(true);
-    await subject(world, 'coordinator').start();
-    await until(world, round, 'aborted');
+    await subject(fixture, 'coordinator').start();
+    await until(fixture, round, 'aborted');
   });
 
 /**
  * A round receives no answers and a new epoch is missing a seat. The whole fleet then stays down until the epochs and
  * their secrets have expired. Nodes must abandon rounds whose outcome can no longer be proven.
  */
-const daysOff: Scene = async (world, { lose }) => {
-  const { fleet, subjects } = world;
+const daysOff: Scene = async (fixture, { lose }) => {
+  const { fleet, subjects } = fixture;
   const all = [...subjects.values()];
   // Settle earlier rounds first, so that the test knows which observations this round uses.
-  await waitUntilSettled(world, fleet.routers);
+  await waitUntilSettled(fixture, fleet.routers);
   const answered = lose({ messages: ['POST answers'] });
   const seated = lose({ messages: ['POST seats'], from: [fleet.members[0]] });
   const acknowledged = lose({ messages: ['POST contributions'], from: [fleet.routers[4]], trouble: 'reply-lost' });
-  await playRound(world, 'ordinary', async ({ round }) => {
-    await until(world, round, 'answering');
-    await requestEpoch(world);
+  await runRound(fixture, 'ordinary', async ({ round }) => {
+    await until(fixture, round, 'answering');
+    await requestEpoch(fixture);
     await pause(5000);
     await Promise.all(all.map((service) => service.kill()));
     await pause(27 * HOUR_MS);
-    for (const finished of world.rounds.values()) finished.isReleased = true;
+    for (const finished of fixture.rounds.values()) finished.isReleased = true;
     answered();
     seated();
     await Promise.all(all.map((service) => service.start()));
-    await renewFleet(world);
+    await renewFleet(fixture);
   });
   await pause(HOUR_MS);
-  await waitUntilSettled(world, fleet.routers);
+  await waitUntilSettled(fixture, fleet.routers);
   acknowledged();
 };
 
 /** Clocks jump ahead briefly while the retention cleanup runs. No data may be deleted early. */
-const clocksAhead: Scene = async (world, { setClock }) => {
-  const router = world.fleet.routers[4];
-  await playRound(world, 'ordinary');
-  await postBatches(world);
-  await subject(world, router).kill();
+const clocksAhead: Scene = async (fixture, { setClock }) => {
+  const router = fixture.fleet.routers[4];
+  await runRound(fixture, 'ordinary');
+  await postBatches(fixture);
+  await subject(fixture, router).kill();
   setClock(router, 170 * HOUR_MS);
   setClock('coordinator', HOUR_MS / 4);
-  await subject(world, router).start();
+  await subject(fixture, router).start();
   await pause(70_000);
   for (const name of [router, 'coordinator']) setClock(name, 0);
-  await playRound(world, 'ordinary');
+  await runRound(fixture, 'ordinary');
 };
 
 /**
  * Publishes many rosters while a round is open, and then restarts the coordinator with the rosters that it retained.
  */
-const manyRosters: Scene = async (world, { lose }) => {
-  const life = new FleetChurn(world);
-  await playRound(world, 'ordinary', async ({ round }) => {
+const manyRosters: Scene = async (fixture, { lose }) => {
+  const life = new FleetChurn(fixture);
+  await runRound(fixture, 'ordinary', async ({ round }) => {
     const answered = lose({ messages: ['POST answers'] });
-    await until(world, round, 'answering');
+    await until(fixture, round, 'answering');
     for (let left = 8; left > 0; left--) await life.publish();
-    await subject(world, 'coordinator').kill();
-    await subject(world, 'coordinator').start();
+    await subject(fixture, 'coordinator').kill();
+    await subject(fixture, 'coordinator').start();
     answered();
   });
 };
@@ -270,7 +270,7 @@ export const scenes: Readonly<Record<string, Scene>> = {
   'many-rosters': manyRosters,
 };
 
-const until = ({ coordinator, fleet }: World, round: number, ...phases: RoundPhase[]): Promise<unknown> =>
+const until = ({ coordinator, fleet }: Fixture, round: number, ...phases: RoundPhase[]): Promise<unknown> =>
   retryUntil(`round ${round} to be ${phases.join(' or ')}`, PHASE_LIMIT_MS, async () => {
     const status = await coordinator.roundStatus(fleet.cluster, round);
     return (status && phases.includes(status.phase)) || undefined;
@@ -280,16 +280,16 @@ const until = ({ coordinator, fleet }: World, round: number, ...phases: RoundPha
  * Waits until just before the deadline, by a margin larger than any clock offset. One contribution is held back,
  * because a full round closes immediately.
  */
-async function beforeTheClose({ fleet }: World, lose: Stage['lose'], deadlineMs = Date.now()): Promise<void> {
+async function waitUntilNearDeadline({ fleet }: Fixture, lose: Stage['lose'], deadlineMs = Date.now()): Promise<void> {
   const arrives = lose({ messages: ['POST contributions'], from: [fleet.routers[4]] });
   await pause(Math.max(0, deadlineMs - 400 - Date.now()));
   arrives();
 }
 
-async function restartMembers(world: World): Promise<void> {
-  for (const member of world.fleet.members) {
-    await subject(world, member).kill();
-    await subject(world, member).start();
+async function restartMembers(fixture: Fixture): Promise<void> {
+  for (const member of fixture.fleet.members) {
+    await subject(fixture, member).kill();
+    await subject(fixture, member).start();
   }
 }
 
@@ -298,19 +298,19 @@ async function restartMembers(world: World): Promise<void> {
  * messages are retried.
  */
 async function setBack(
-  world: World,
+  fixture: Fixture,
   setClock: Stage['setClock'],
   restore: (isBackup: boolean) => number,
 ): Promise<void> {
-  await subject(world, 'coordinator').kill();
+  await subject(fixture, 'coordinator').kill();
   setClock('coordinator', -restore(false) - 12_000);
 }
 
-const waitUntilSettled = (world: World, routers: readonly string[]): Promise<unknown> =>
+const waitUntilSettled = (fixture: Fixture, routers: readonly string[]): Promise<unknown> =>
   Promise.all(
     routers.map((router) =>
       retryUntil(`${router} to settle its rounds`, 4 * HOUR_MS, async () => {
-        const status = await fetchStatus(world, router);
+        const status = await fetchStatus(fixture, router);
         const isOver = status?.participations.every(({ state }) => state !== 'prepared' && state !== 'sent');
         return (isOver && status?.observations.taken === 0) || undefined;
       }),

@@ -215,7 +215,7 @@ class Simulation {
       setClock: (name, aheadMs) => this.chaos.setClock(name, aheadMs),
       fillDisk: (name) => this.chaos.fillDisk(name),
       fail: (problem) => this.fail(problem),
-      say: (text) => this.log.add(STAGE, text),
+      logProgress: (text) => this.log.add(STAGE, text),
       roundOver: (epoch) => {
         this.chaos.roundOver();
         this.sizes.push(this.measure(epoch));

@@ -14,7 +14,7 @@ const directories = {
 } as const;
 const bundles = new Map<string, Promise<string>>();
 /** Old bundles are retained for this long, because another test run may still be using them. */
-const KEPT_MS = 3_600_000;
+const RETENTION_MS = 3_600_000;
 
 /**
  * Bundles an app on first use and caches the result.
@@ -79,5 +79,5 @@ async function bundle(app: keyof typeof directories, kind: string, plugins: read
 
 function removeOld(directory: string): void {
   for (const path of readdirSync(directory).map((name) => join(directory, name)))
-    if (Date.now() - statSync(path).mtimeMs > KEPT_MS) rmSync(path, { recursive: true, force: true });
+    if (Date.now() - statSync(path).mtimeMs > RETENTION_MS) rmSync(path, { recursive: true, force: true });
 }

@@ -19,7 +19,7 @@ interface Scenario extends ToolContext {
   readonly targets: readonly Target[];
   /** The demo's own script, which also runs the malicious routers. */
   readonly script: string;
-  readonly say: Demo['say'];
+  readonly logProgress: Demo['logProgress'];
 }
 
 /** Returns the exit status, which is 0 only if the proofs stopped the attack and both rounds were verified. */
@@ -27,7 +27,7 @@ export async function runAttackDemo(options: DemoOptions, context: ToolContext, 
   const { print } = context;
   const rows = loadRows(options, print);
   const targets = chooseTargets(rows);
-  const scenario = { ...context, options, rows, targets, script, say: createProgressPrinter(print) };
+  const scenario = { ...context, options, rows, targets, script, logProgress: createProgressPrinter(print) };
   const unprotected = await runTrial(scenario, false);
   const verified = await runTrial(scenario, true);
   for (const line of ['', ...formatAttack(targets, unprotected, verified)]) print(line);
@@ -42,8 +42,10 @@ export async function runAttackDemo(options: DemoOptions, context: ToolContext, 
 
 /** Runs one attacked round in a new fleet. The fleet's directory is retained if anything fails. */
 async function runTrial(scenario: Scenario, verifiedInputs: boolean): Promise<Trial> {
-  const { options, rows, scripts, say } = scenario;
-  say(verifiedInputs ? 'fleet 2 of 2: the policy requires proofs' : 'fleet 1 of 2: the policy does not require proofs');
+  const { options, rows, scripts, logProgress } = scenario;
+  logProgress(
+    verifiedInputs ? 'fleet 2 of 2: the policy requires proofs' : 'fleet 1 of 2: the policy does not require proofs',
+  );
   const fleet = new DemoFleet({ ...options, verifiedInputs }, makePlan(rows, options), scripts);
   let trial: Trial | undefined;
   try {
@@ -52,12 +54,12 @@ async function runTrial(scenario: Scenario, verifiedInputs: boolean): Promise<Tr
   } finally {
     await fleet.stop();
     if (trial?.problems.length === 0) fleet.removeFiles();
-    else say(`logs are kept in ${fleet.folder}`);
+    else logProgress(`logs are kept in ${fleet.folder}`);
   }
 }
 
-async function attackFleet({ rows, targets, script, say }: Scenario, fleet: DemoFleet): Promise<Trial> {
-  const demo = { fleet, backlog: new Backlog(), served: new ServedSignal(), say };
+async function attackFleet({ rows, targets, script, logProgress }: Scenario, fleet: DemoFleet): Promise<Trial> {
+  const demo = { fleet, backlog: new Backlog(), served: new ServedSignal(), logProgress };
   const { attackers, options } = fleet;
   await startFleet(demo, [], {});
   await postObservations(demo, splitRows(rows, fleet.routers, 1)[0], 1);
@@ -73,11 +75,13 @@ async function attackFleet({ rows, targets, script, say }: Scenario, fleet: Demo
       erasedSuccesses,
       forgery: index % 2 === 0 ? 'invalid-proof' : 'false-share',
     }));
-    responses.forEach((response, i) => say(`${attackers[i]} sent a false vector: ${describeResponse(response)}`));
+    responses.forEach((response, i) =>
+      logProgress(`${attackers[i]} sent a false vector: ${describeResponse(response)}`),
+    );
   };
   const report = await runRound(demo, { afterAnnouncement: [], beforeAnswer: [] }, attack);
   const { round, outcome, result, comparison, participants } = report;
-  say(`round ${round} ${outcome}`);
+  logProgress(`round ${round} ${outcome}`);
   if (!result || !comparison) throw new Error(`round ${round} has no result: ${report.problems.join('; ')}`);
 
   const included = attackers.filter((id) => participants.includes(id));
@@ -90,7 +94,7 @@ async function attackFleet({ rows, targets, script, say }: Scenario, fleet: Demo
   }
   const responses = await sendAll(fleet, script, await startRound(fleet), () => ({ erasedSuccesses: {} }));
   responses.forEach((response, i) =>
-    say(`${attackers[i]} sent a valid vector to the next round: ${describeResponse(response)}`),
+    logProgress(`${attackers[i]} sent a valid vector to the next round: ${describeResponse(response)}`),
   );
   const quarantined = attackers.filter((_, i) => responses[i] === 'quarantined');
   const problems = [

@@ -3,12 +3,12 @@
  * routers.
  */
 import { clusterTerms, type Identity } from '@secagg/protocol';
-import { FleetFolder } from '@secagg/sandbox/fleet';
+import { TrialFleetDirectory } from '@secagg/sandbox/fleet';
 import { UNLIMITED_BUDGET } from '../services';
 
 export const COMMITTEE = { size: 7, threshold: 3 } as const;
 
-export class BenchFleet extends FleetFolder {
+export class BenchFleet extends TrialFleetDirectory {
   readonly operator: Identity;
   readonly members: readonly Identity[];
   /** The first router has a key file, so it can also run as a real node. */

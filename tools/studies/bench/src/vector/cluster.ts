@@ -1,7 +1,7 @@
 /** Runs a vector cluster in which the coordinator and every node are real processes. */
 import { clusterTerms, type Identity } from '@secagg/protocol';
 import { decodeVector, MAX_VECTOR_LENGTH, type PartyId, type RoundConfig, roundConfigMessage } from '@secagg/schema';
-import { FleetFolder } from '@secagg/sandbox/fleet';
+import { TrialFleetDirectory } from '@secagg/sandbox/fleet';
 import { type ServiceProcess } from '@secagg/sandbox/processes';
 import { type Scripts, Services, UNLIMITED_BUDGET } from '../services';
 
@@ -11,14 +11,14 @@ const COMMITTEE = { size: 4, threshold: 2 } as const;
 const RHO = 500;
 
 /** Timeouts, body limits and send times keep their defaults, so the benchmark also shows that they suffice. */
-export class VectorCluster extends Services<FleetFolder> {
+export class VectorCluster extends Services<TrialFleetDirectory> {
   readonly coordinator: ServiceProcess;
   nodes: readonly ServiceProcess[] = [];
   private readonly operator: Identity;
   private readonly ids = Array.from({ length: NODES }, (_, i) => `node-${i}` as PartyId);
 
   constructor(folder: string, scripts: Scripts, suite: RoundConfig['suite']) {
-    super(new FleetFolder({ name: 'bench', folder }), scripts);
+    super(new TrialFleetDirectory({ name: 'bench', folder }), scripts);
     const { fleet } = this;
     fleet.enrol('coordinator', ['coordinator']);
     this.operator = fleet.certify('operator', ['operator']);

@@ -1,12 +1,12 @@
 import { UnsafeDraw } from '@secagg/sandbox/random';
 import { type CrashPoint } from '../points';
-import { type World } from '@secagg/testbed/crashes/world';
+import { type Fixture } from '@secagg/testbed/crashes/fixture';
 import { type KillOrder, matrixOrders, randomOrders } from './order';
 
-const world = {
+const fixture = {
   draw: new UnsafeDraw('w'),
   fleet: { kind: 'exact', routers: ['router-0', 'router-1', 'router-2'], members: ['router-0'] },
-} as unknown as World;
+} as unknown as Fixture;
 const point = (role: CrashPoint['role'], name: string, need: CrashPoint['need'] = 'round'): CrashPoint => ({
   role,
   name,
@@ -20,7 +20,7 @@ describe('matrixOrders', () => {
       () => undefined,
     );
     const busy = new Set<string>();
-    const next = () => orders.next(world, busy);
+    const next = () => orders.next(fixture, busy);
     expect(next()).toMatchObject({ name: 'coordinator', at: { name: 'a' } });
     busy.add('coordinator');
     expect(next()).toMatchObject({ name: 'router-0', at: { name: 'c' } });
@@ -36,7 +36,7 @@ describe('matrixOrders', () => {
     const orders = matrixOrders([point('router', 'a', 'observe')], (missed) => unreached.push(missed));
     for (let tries = 0; tries < 4; tries++) {
       expect(unreached).toEqual([]);
-      const order = orders.next(world, new Set());
+      const order = orders.next(fixture, new Set());
       expect(order).toMatchObject({ name: 'router-2' });
       if (order) orders.missed(order);
     }
@@ -50,7 +50,7 @@ describe('randomOrders', () => {
     const orders = randomOrders(new UnsafeDraw(seed), () => false);
     const given: KillOrder[] = [];
     for (let turn = 0; given.length < 300; turn++) {
-      const order = orders.next(world, busyAt(turn));
+      const order = orders.next(fixture, busyAt(turn));
       if (order) given.push(order);
     }
     return given;
@@ -75,8 +75,8 @@ describe('randomOrders', () => {
     expect(given).toEqual(drawn('a'));
     const orders = randomOrders(new UnsafeDraw('a'), () => false);
     const { name } = given[0];
-    expect(orders.next(world, new Set([name]))).toBeUndefined();
-    expect(orders.next(world, new Set(names.filter((other) => other !== name)))?.name).toBe(
+    expect(orders.next(fixture, new Set([name]))).toBeUndefined();
+    expect(orders.next(fixture, new Set(names.filter((other) => other !== name)))?.name).toBe(
       given[0].others.length > 0 ? undefined : name,
     );
   });

@@ -2,7 +2,7 @@
 import { type UnsafeDraw } from '@secagg/sandbox/random';
 import { type CrashPoint, crashPoints, type Need } from '../points';
 import { getProcessesByRole } from '../create-fixture';
-import { type World } from '@secagg/testbed/crashes/world';
+import { type Fixture } from '@secagg/testbed/crashes/fixture';
 
 export interface KillOrder {
   /** The name of the process. */
@@ -20,7 +20,7 @@ export interface KillOrder {
 
 /** A sequence of kill orders. `next` returns undefined if no order is currently available. */
 export interface Orders {
-  next(world: World, busy: ReadonlySet<string>): KillOrder | undefined;
+  next(fixture: Fixture, busy: ReadonlySet<string>): KillOrder | undefined;
   /** Reports that the process did not reach its crash point. */
   missed(order: KillOrder): void;
   readonly isDone: boolean;
@@ -40,8 +40,8 @@ const MAX_OCCURRENCE = 4;
 /**
  * Returns the processes that can reach a crash point. Only the last node rejects rounds, which `observe` points need.
  */
-export const candidates = (world: World, { role, need }: Pick<CrashPoint, 'role' | 'need'>): readonly string[] => {
-  const names = getProcessesByRole(world)[role];
+export const candidates = (fixture: Fixture, { role, need }: Pick<CrashPoint, 'role' | 'need'>): readonly string[] => {
+  const names = getProcessesByRole(fixture)[role];
   return need === 'observe' ? names.slice(-1) : names;
 };
 
@@ -52,8 +52,8 @@ export const candidates = (world: World, { role, need }: Pick<CrashPoint, 'role'
 export function randomOrders(draw: UnsafeDraw, isDone: () => boolean): Orders {
   let waiting: KillOrder | undefined;
   return {
-    next(world, busy) {
-      waiting ??= drawOrder(world, draw);
+    next(fixture, busy) {
+      waiting ??= drawOrder(fixture, draw);
       if ([waiting.name, ...waiting.others].some((name) => busy.has(name))) return undefined;
       const order = waiting;
       waiting = undefined;
@@ -66,13 +66,13 @@ export function randomOrders(draw: UnsafeDraw, isDone: () => boolean): Orders {
   };
 }
 
-function drawOrder(world: World, draw: UnsafeDraw): KillOrder {
-  const point = draw.pick(getRandomPoints(world.fleet.kind));
-  const name = draw.pick(candidates(world, point));
+function drawOrder(fixture: Fixture, draw: UnsafeDraw): KillOrder {
+  const point = draw.pick(getRandomPoints(fixture.fleet.kind));
+  const name = draw.pick(candidates(fixture, point));
   const [instant, gently, blackout] = [draw.chance(INSTANTS), draw.chance(STOPS), draw.chance(BLACKOUTS)];
   const afterMs = draw.below(LONGEST_INSTANT_MS);
   const occurrence = draw.chance(0.6) ? 1 : 1 + draw.below(MAX_OCCURRENCE);
-  const others = blackout ? ['coordinator', ...world.fleet.routers].filter((other) => other !== name) : [];
+  const others = blackout ? ['coordinator', ...fixture.fleet.routers].filter((other) => other !== name) : [];
   if (instant || blackout) return { name, others, afterMs, gently, occurrence: 1 };
   return { name, others, afterMs, gently, at: point, occurrence: isFrequent(point.need) ? occurrence : 1 };
 }
@@ -87,13 +87,13 @@ export function matrixOrders(points: readonly CrashPoint[], onUnreached: (point:
   const left = points.map((point) => ({ point, tries: 0 }));
   const attempts = new Map<CrashPoint, number>();
   return {
-    next(world, busy) {
-      const index = left.findIndex(({ point }) => candidates(world, point).some((name) => !busy.has(name)));
+    next(fixture, busy) {
+      const index = left.findIndex(({ point }) => candidates(fixture, point).some((name) => !busy.has(name)));
       if (index < 0) return undefined;
       const [{ point, tries }] = left.splice(index, 1);
       attempts.set(point, tries + 1);
-      const free = candidates(world, point).filter((name) => !busy.has(name));
-      return { name: world.draw.pick(free), others: [], afterMs: 0, gently: false, at: point, occurrence: 1 };
+      const free = candidates(fixture, point).filter((name) => !busy.has(name));
+      return { name: fixture.draw.pick(free), others: [], afterMs: 0, gently: false, at: point, occurrence: 1 };
     },
     missed({ at }) {
       if (!at) return;

@@ -18,7 +18,7 @@ import {
 } from '@secagg/schema';
 import { CoordinatorClient } from '@secagg/client';
 import { buildContribution, clusterTerms, verifyAnnouncement, verifyEpoch } from '@secagg/protocol';
-import { FleetFolder } from '@secagg/sandbox/fleet';
+import { TrialFleetDirectory } from '@secagg/sandbox/fleet';
 import { eventually } from '@secagg/sandbox/wait';
 import { type Finding, type TargetReport } from '../fuzz';
 import { type Fixture } from '../fixture';
@@ -43,7 +43,7 @@ export interface RouteReport extends TargetReport {
 }
 
 export async function fuzzRoutes(
-  world: Fixture,
+  fixture: Fixture,
   options: RouteOptions,
   onReport: (report: RouteReport, finding?: Finding) => void,
 ): Promise<Finding[]> {
@@ -51,7 +51,7 @@ export async function fuzzRoutes(
   const launcher = new Launcher();
   try {
     const running = await start(folder, launcher, options.scripts);
-    const seeds = (type: string) => [...(running.messages.get(type) ?? []), ...(world.messages.get(type) ?? [])];
+    const seeds = (type: string) => [...(running.messages.get(type) ?? []), ...(fixture.messages.get(type) ?? [])];
     const around = { cluster: running.cluster, round: running.round, token: running.token, seeds };
     const findings: Finding[] = [];
     for (const service of [running.coordinator, running.node]) {
@@ -206,7 +206,7 @@ interface Running {
  * @param scripts the directory that contains the built apps
  */
 async function start(folder: string, launcher: Launcher, scripts: string): Promise<Running> {
-  const fleet = new FleetFolder({ name: 'fuzz', folder });
+  const fleet = new TrialFleetDirectory({ name: 'fuzz', folder });
   const { cluster } = fleet;
   fleet.enrol('coordinator', ['coordinator']);
   const member = fleet.enrol('member', ['committee', 'router']);

@@ -34,8 +34,8 @@ import { envelope, getMessages, now, type Fixture } from '../fixture';
 import { contributions, CRUDE, type Make, plain, signed } from './inputs';
 import { type Target, createTargetFactory } from './target';
 
-export function coordinatorTargets(world: Fixture): Target[] {
-  const { fleet, rounds, voteSecrets } = world;
+export function coordinatorTargets(fixture: Fixture): Target[] {
+  const { fleet, rounds, voteSecrets } = fixture;
   const { coordinator, authority } = fleet;
   const { state, context } = coordinator;
   const ofMember = (index: number | undefined) => voteSecrets[index ?? 0] ?? voteSecrets[0];
@@ -45,51 +45,51 @@ export function coordinatorTargets(world: Fixture): Target[] {
   return [
     target(
       'receiveContribution',
-      contributions(world),
+      contributions(fixture),
       (input) => receiveContribution(state, context, rounds.collecting, input),
       8,
     ),
     target(
       'receiveReport',
-      signed(world, reportMessage, (body) => ofMember(reportMessage.decode(body).member), rounds.checking),
+      signed(fixture, reportMessage, (body) => ofMember(reportMessage.decode(body).member), rounds.checking),
       (input) => receiveReport(state, rounds.checking, signedMessage.decode(input)),
     ),
-    target('receiveVote', votes(world, rounds.voting), (input) =>
+    target('receiveVote', votes(fixture, rounds.voting), (input) =>
       receiveVote(state, rounds.voting, voteMessage.decode(input), later),
     ),
-    target('receiveVote (abort)', votes(world, rounds.aborting), (input) =>
+    target('receiveVote (abort)', votes(fixture, rounds.aborting), (input) =>
       receiveVote(state, rounds.aborting, voteMessage.decode(input), later),
     ),
     target(
       'receiveTransfer',
-      signed(world, transferMessage, (body) => ofMember(transferMessage.decode(body).from), rounds.answering),
+      signed(fixture, transferMessage, (body) => ofMember(transferMessage.decode(body).from), rounds.answering),
       (input) => receiveTransfer(state, rounds.answering, signedMessage.decode(input)),
     ),
-    target('receiveAnswer', answers(world), (input) => receiveAnswer(state, rounds.answering, input, later)),
+    target('receiveAnswer', answers(fixture), (input) => receiveAnswer(state, rounds.answering, input, later)),
     target(
       'receiveSeat',
-      signed(world, seatMessage, (body) => identities.get(seatMessage.decode(body).member) as Bytes),
+      signed(fixture, seatMessage, (body) => identities.get(seatMessage.decode(body).member) as Bytes),
       (input) => receiveSeat(state, signedMessage.decode(input), later),
     ),
-    target('receiveEpochSignature', plain(world, epochSignatureMessage.type), (input) =>
+    target('receiveEpochSignature', plain(fixture, epochSignatureMessage.type), (input) =>
       receiveEpochSignature(state, epochSignatureMessage.decode(input), later),
     ),
-    target('updateFleet', fleetDocuments(world, authority.secretKey), (input) =>
+    target('updateFleet', fleetDocuments(fixture, authority.secretKey), (input) =>
       updateFleet(state.view, fleetDocumentsMessage.decode(input)),
     ),
-    target('receiveEnrolment', plain(world, enrolmentRequestMessage.type), (input) =>
+    target('receiveEnrolment', plain(fixture, enrolmentRequestMessage.type), (input) =>
       receiveEnrolment(state, input, later),
     ),
-    target('takeFreshness', statements(world, authority.secretKey), (input) =>
+    target('takeFreshness', statements(fixture, authority.secretKey), (input) =>
       takeFreshness(state, freshnessProofMessage.decode(input), later),
     ),
   ];
 }
 
-function votes(world: Fixture, key: string): Make {
-  const { fleet, voteSecrets } = world;
-  const seeds = getMessages(world, voteMessage.type, key);
-  const bodies = getMessages(world, voteBodyMessage.type);
+function votes(fixture: Fixture, key: string): Make {
+  const { fleet, voteSecrets } = fixture;
+  const seeds = getMessages(fixture, voteMessage.type, key);
+  const bodies = getMessages(fixture, voteBodyMessage.type);
   return (draw) => {
     const seed = draw.pick(seeds);
     if (draw.chance(0.2)) return mutateMessage(seed, draw, seeds, CRUDE);
@@ -102,18 +102,18 @@ function votes(world: Fixture, key: string): Make {
   };
 }
 
-function answers(world: Fixture): Make {
-  const seeds = getMessages(world, answerBodyMessage.type, world.rounds.answering);
-  const bodies = getMessages(world, answerMessage.type);
+function answers(fixture: Fixture): Make {
+  const seeds = getMessages(fixture, answerBodyMessage.type, fixture.rounds.answering);
+  const bodies = getMessages(fixture, answerMessage.type);
   return (draw) => {
     const seed = draw.pick(seeds);
     if (draw.chance(0.4)) return mutateMessage(seed, draw, seeds, CRUDE);
     const { answer, pieces } = answerBodyMessage.decode(seed);
-    const key = world.voteSecrets[answerMessage.decode(answer.body).member];
+    const key = fixture.voteSecrets[answerMessage.decode(answer.body).member];
     return answerBodyMessage.encode({
       answer: envelope(
         answerMessage.type,
-        world.fleet.view.fleet,
+        fixture.fleet.view.fleet,
         mutateMessage(answer.body, draw, bodies, CRUDE),
         key,
       ),
@@ -125,10 +125,10 @@ function answers(world: Fixture): Make {
 /**
  * Mutates fleet documents and re-signs them as the authority, because the fleet must also survive operator mistakes.
  */
-function fleetDocuments(world: Fixture, authorityKey: Bytes): Make {
-  const seeds = getMessages(world, fleetDocumentsMessage.type);
-  const policies = getMessages(world, policyMessage.type);
-  const { fleet, documents } = world.fleet.view;
+function fleetDocuments(fixture: Fixture, authorityKey: Bytes): Make {
+  const seeds = getMessages(fixture, fleetDocumentsMessage.type);
+  const policies = getMessages(fixture, policyMessage.type);
+  const { fleet, documents } = fixture.fleet.view;
   return (draw) => {
     if (draw.chance(0.2)) return mutateMessage(draw.pick(seeds), draw, policies, CRUDE);
     const part = draw.chance(0.5) ? 'policy' : 'roster';
@@ -141,10 +141,10 @@ function fleetDocuments(world: Fixture, authorityKey: Bytes): Make {
 }
 
 /** Mutates freshness statements and re-signs them as the authority. */
-function statements(world: Fixture, authorityKey: Bytes): Make {
-  const seeds = getMessages(world, freshnessProofMessage.type);
-  const bodies = getMessages(world, freshnessMessage.type);
-  const { fleet } = world.fleet.view;
+function statements(fixture: Fixture, authorityKey: Bytes): Make {
+  const seeds = getMessages(fixture, freshnessProofMessage.type);
+  const bodies = getMessages(fixture, freshnessMessage.type);
+  const { fleet } = fixture.fleet.view;
   return (draw) => {
     const seed = draw.pick(seeds);
     if (draw.chance(0.3)) return mutateMessage(seed, draw, seeds, CRUDE);

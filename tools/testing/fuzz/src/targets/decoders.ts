@@ -15,10 +15,10 @@ export const allMessages = (): Message<unknown>[] =>
 
 export const sameBytes = (a: Bytes, b: Bytes): boolean => Buffer.compare(a, b) === 0;
 
-export function decoderTargets(world: Fixture): Target[] {
-  const everything = [...world.messages.values()].flat().filter((bytes) => bytes.length < 4096);
+export function decoderTargets(fixture: Fixture): Target[] {
+  const everything = [...fixture.messages.values()].flat().filter((bytes) => bytes.length < 4096);
   return allMessages().map((message) => {
-    const seeds = getMessages(world, message.type);
+    const seeds = getMessages(fixture, message.type);
     if (seeds.length === 0)
       throw new Error(`no seed message of type ${message.type}; record one in the fuzzer's fixture`);
     return {

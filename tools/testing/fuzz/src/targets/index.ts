@@ -22,21 +22,21 @@ const AFFECTED_BY_VERIFIED_INPUTS: ReadonlySet<string> = new Set([
 /** The weight of those targets in their second run, relative to the first. Inputs with proofs are slower. */
 const VERIFIED_SHARE = 0.25;
 
-const createGeneralTargets = (world: Fixture): Target[] => [
-  ...decoderTargets(world),
-  ...jsonTargets(world.fleet.cluster),
-  ...coordinatorTargets(world),
-  ...routerTargets(world),
-  ...memberTargets(world),
-  ...transcriptTargets(world),
-  ...proofTargets(world),
+const createGeneralTargets = (fixture: Fixture): Target[] => [
+  ...decoderTargets(fixture),
+  ...jsonTargets(fixture.fleet.cluster),
+  ...coordinatorTargets(fixture),
+  ...routerTargets(fixture),
+  ...memberTargets(fixture),
+  ...transcriptTargets(fixture),
+  ...proofTargets(fixture),
 ];
 
-function createVerifiedTargets(world: Fixture): Target[] {
-  const repeated = createGeneralTargets(world)
+function createVerifiedTargets(fixture: Fixture): Target[] {
+  const repeated = createGeneralTargets(fixture)
     .filter(({ name }) => AFFECTED_BY_VERIFIED_INPUTS.has(name))
     .map((target) => ({ ...target, weight: target.weight * VERIFIED_SHARE }));
-  return [...repeated, ...verifiedInputTargets(world)].map((target) => ({
+  return [...repeated, ...verifiedInputTargets(fixture)].map((target) => ({
     ...target,
     name: `${target.name} (verified inputs)`,
   }));

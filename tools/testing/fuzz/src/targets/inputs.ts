@@ -13,8 +13,8 @@ export const CRUDE = 0.05;
 export type Make = (draw: UnsafeDraw) => Bytes;
 
 /** Mutates messages without re-signing them. */
-export const plain = (world: Fixture, type: string, key?: string): Make => {
-  const seeds = getMessages(world, type, key);
+export const plain = (fixture: Fixture, type: string, key?: string): Make => {
+  const seeds = getMessages(fixture, type, key);
   return (draw) => mutateMessage(draw.pick(seeds), draw, seeds, CRUDE);
 };
 
@@ -23,13 +23,13 @@ export const plain = (world: Fixture, type: string, key?: string): Make => {
  * @param key the key of the round that the messages should refer to
  */
 export function signed(
-  world: Fixture,
+  fixture: Fixture,
   { type }: Pick<Message<unknown>, 'type'>,
   getSigningKey: (body: Bytes) => Bytes,
   key?: string,
 ): Make {
-  const bodies = getMessages(world, type, key);
-  const { fleet } = world.fleet.view;
+  const bodies = getMessages(fixture, type, key);
+  const { fleet } = fixture.fleet.view;
   return (draw) => {
     const body = draw.pick(bodies);
     const bytes = signedMessage.encode(
@@ -40,10 +40,10 @@ export function signed(
 }
 
 /** Mutates a contribution's payload or header, and usually recomputes the digests and the signature to match. */
-export function contributions(world: Fixture): Make {
-  const seeds = getMessages(world, 'contribution-body', world.rounds.collecting);
-  const keys = new Map(world.fleet.routers.map(({ identity }) => [identity.id as string, identity.secretKey]));
-  const { fleet } = world.fleet.view;
+export function contributions(fixture: Fixture): Make {
+  const seeds = getMessages(fixture, 'contribution-body', fixture.rounds.collecting);
+  const keys = new Map(fixture.fleet.routers.map(({ identity }) => [identity.id as string, identity.secretKey]));
+  const { fleet } = fixture.fleet.view;
   return (draw) => {
     const seed = draw.pick(seeds);
     const changed = draw.chance(0.6) ? mutateMessage(seed, draw, seeds, CRUDE) : seed;

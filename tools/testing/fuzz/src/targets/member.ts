@@ -42,10 +42,10 @@ import { type Target, createTargetFactory } from './target';
 
 const MEMBER = 3;
 
-export function memberTargets(world: Fixture): Target[] {
-  const { fleet, rounds } = world;
+export function memberTargets(fixture: Fixture): Target[] {
+  const { fleet, rounds } = fixture;
   const { coordinator, view } = fleet;
-  const member = world.memberOf(MEMBER);
+  const member = fixture.memberOf(MEMBER);
   const { state } = member;
   const coordinatorKey = coordinator.context.identity.secretKey;
   const round = (key: string) => roundOf(coordinator.state, key).verified;
@@ -58,26 +58,26 @@ export function memberTargets(world: Fixture): Target[] {
     ...state,
     rounds: new Map([...state.rounds].filter(([key]) => key !== rounds.voting && key !== rounds.aborting)),
   };
-  const voting = world.opened(rounds.voting, MEMBER);
-  const answering = world.opened(rounds.answering, MEMBER);
-  const helper = world.opened(rounds.answering, 0);
+  const voting = fixture.opened(rounds.voting, MEMBER);
+  const answering = fixture.opened(rounds.answering, MEMBER);
+  const helper = fixture.opened(rounds.answering, 0);
   const decision = roundOf(coordinator.state, rounds.answering).decision;
   const proposal = roundOf(coordinator.state, rounds.answering).proposal?.signed as Signed;
   if (!decision) throw new Error('expected the fixture round to be decided');
   const decided = decidedSet(helper, proposal, decisionMessage.encode(decision.decision));
   const kemSecret = state.seats.get(epoch.body.epoch)?.secrets?.kemSecret as Bytes;
-  const passed = signedMessage.encode(transferFor(world, 0, MEMBER));
+  const passed = signedMessage.encode(transferFor(fixture, 0, MEMBER));
 
   return [
     target(
       'verifyAnnouncement',
-      signed(world, roundConfigMessage, () => coordinatorKey),
+      signed(fixture, roundConfigMessage, () => coordinatorKey),
       (input) => verifyAnnouncement(view, epoch, signedMessage.decode(input)),
       6,
     ),
     target(
       'roundToAbort',
-      signed(world, roundConfigMessage, () => coordinatorKey),
+      signed(fixture, roundConfigMessage, () => coordinatorKey),
       (input) => {
         const aborted = roundToAbort(view, epoch, signedMessage.decode(input), later);
         voteAbort(unvoted, aborted, answering.member, 'policy');
@@ -85,42 +85,42 @@ export function memberTargets(world: Fixture): Target[] {
     ),
     target(
       'askedToAbort',
-      signed(world, abortRequestMessage, () => coordinatorKey, rounds.aborting),
+      signed(fixture, abortRequestMessage, () => coordinatorKey, rounds.aborting),
       (input) => askedToAbort(round(rounds.aborting), { request: signedMessage.decode(input) }, later),
     ),
-    target('verifyEpoch', plain(world, epochCertificateMessage.type), (input) =>
+    target('verifyEpoch', plain(fixture, epochCertificateMessage.type), (input) =>
       verifyEpoch(view, epochCertificateMessage.decode(input), later),
     ),
-    target('checkEpochTerms', plain(world, epochMessage.type), (input) =>
+    target('checkEpochTerms', plain(fixture, epochMessage.type), (input) =>
       checkEpochTerms(view, epochMessage.decode(input), later),
     ),
-    target('signEpoch', plain(world, epochMessage.type), (input) => signEpoch(state, member, input, later)),
+    target('signEpoch', plain(fixture, epochMessage.type), (input) => signEpoch(state, member, input, later)),
     target(
       'takeSeat and other work',
-      plain(world, workMessage.type),
+      plain(fixture, workMessage.type),
       (input) => handleItems(workMessage.decode(input).items),
       3,
     ),
     target(
       'openViews',
-      plain(world, memberViewsMessage.type, rounds.checking),
+      plain(fixture, memberViewsMessage.type, rounds.checking),
       (input) => openViews(round(rounds.checking), answering.member, kemSecret, memberViewsMessage.decode(input).views),
       3,
     ),
     target(
       'checkClosing',
-      signed(world, closingMessage, () => coordinatorKey, rounds.voting),
+      signed(fixture, closingMessage, () => coordinatorKey, rounds.voting),
       (input) => checkClosing(voting, signedMessage.decode(input)),
     ),
     target(
       'voteReady',
-      signed(world, proposalMessage, () => coordinatorKey, rounds.voting),
+      signed(fixture, proposalMessage, () => coordinatorKey, rounds.voting),
       (input) => voteReady(unvoted, voting, signedMessage.decode(input)),
     ),
-    target('decidedSet', plain(world, decisionMessage.type, rounds.answering), (input) =>
+    target('decidedSet', plain(fixture, decisionMessage.type, rounds.answering), (input) =>
       decidedSet(helper, proposal, input),
     ),
-    target('takeTransfers', transferInputs(world, passed), (input) => {
+    target('takeTransfers', transferInputs(fixture, passed), (input) => {
       // Copy the seeds, because `takeTransfers` adds to them and every input must start from the same state.
       takeTransfers(state, { ...answering, seeds: [...answering.seeds] }, decided.decision, [
         signedMessage.decode(input),
@@ -132,23 +132,23 @@ export function memberTargets(world: Fixture): Target[] {
       (input) => {
         const { to, routers, wanted } = decodeCanonical(input) as { to: never; routers: never[]; wanted: never[] };
         answer(state, helper, decided, wanted);
-        transferSeeds(world.memberOf(0).state, helper, decided, { to, routers }, world.random);
+        transferSeeds(fixture.memberOf(0).state, helper, decided, { to, routers }, fixture.random);
       },
       1,
     ),
   ];
 
   function handleItems(items: readonly WorkItem[]): void {
-    for (const item of items) if (item.kind === 'seat') takeSeat(state, member, item, world.random, later);
+    for (const item of items) if (item.kind === 'seat') takeSeat(state, member, item, fixture.random, later);
   }
 }
 
-function transferInputs(world: Fixture, valid: Bytes): Make {
+function transferInputs(fixture: Fixture, valid: Bytes): Make {
   const resigned = signed(
-    world,
+    fixture,
     transferMessage,
-    (body) => world.voteSecrets[transferMessage.decode(body).from],
-    world.rounds.answering,
+    (body) => fixture.voteSecrets[transferMessage.decode(body).from],
+    fixture.rounds.answering,
   );
   return (draw) => (draw.chance(0.3) ? mutateMessage(valid, draw, [], CRUDE) : resigned(draw));
 }

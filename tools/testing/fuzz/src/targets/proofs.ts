@@ -22,8 +22,8 @@ import { getMessages, type Fixture } from '../fixture';
 import { CRUDE } from './inputs';
 import { type Target } from './target';
 
-export function proofTargets(world: Fixture): Target[] {
-  const { fleet, rounds } = world;
+export function proofTargets(fixture: Fixture): Target[] {
+  const { fleet, rounds } = fixture;
   const { publicKey } = fleet.authority;
   const { verified: round } = roundOf(fleet.coordinator.state, rounds.published);
   const checks: readonly (readonly [name: string, message: Pick<Message<unknown>, 'type'>, run: Target['run']])[] = [
@@ -49,9 +49,9 @@ export function proofTargets(world: Fixture): Target[] {
     ['verifyEvidence', evidenceMessage, (input) => void verifyEvidence(publicKey, input)],
     ['verifyReceiptEvidence', receiptEvidenceMessage, (input) => void verifyReceiptEvidence(publicKey, input)],
   ];
-  const others = checks.flatMap(([, { type }]) => getMessages(world, type));
+  const others = checks.flatMap(([, { type }]) => getMessages(fixture, type));
   return checks.map(([name, { type }, run]) => {
-    const seeds = getMessages(world, type);
+    const seeds = getMessages(fixture, type);
     return { name, weight: 0.5, make: (draw) => mutateMessage(draw.pick(seeds), draw, others, CRUDE), run };
   });
 }

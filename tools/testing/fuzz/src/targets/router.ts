@@ -17,8 +17,8 @@ import { CRUDE, type Make, plain, signed } from './inputs';
 import { type Target, createTargetFactory } from './target';
 import { transcripts } from './transcripts';
 
-export function routerTargets(world: Fixture): Target[] {
-  const { fleet, rounds } = world;
+export function routerTargets(fixture: Fixture): Target[] {
+  const { fleet, rounds } = fixture;
   const key = fleet.coordinator.context.identity.secretKey;
   // The last router has not contributed to any round, whereas the third has contributed to every well-attended round.
   const [fresh, busy] = [fleet.routers[fleet.routers.length - 1], fleet.routers[2]];
@@ -27,18 +27,18 @@ export function routerTargets(world: Fixture): Target[] {
   return [
     ofFresh(
       'checkRound',
-      openRounds(world, key),
+      openRounds(fixture, key),
       (input) => checkRound(fresh.state, fresh, openRoundMessage.decode(input), now),
       8,
     ),
     ofBusy(
       'receiveReceipt',
-      signed(world, receiptMessage, () => key, rounds.collecting),
+      signed(fixture, receiptMessage, () => key, rounds.collecting),
       (input) => receiveReceipt(busy.state, busy, rounds.collecting, signedMessage.decode(input)),
     ),
     ofBusy(
       'receiveQuarantine',
-      signed(world, quarantineMessage, () => key, rounds.collecting),
+      signed(fixture, quarantineMessage, () => key, rounds.collecting),
       (input) => {
         const notice = Buffer.from(input).toString('base64');
         const { events } = receiveQuarantine(busy.state, busy, rounds.collecting, notice);
@@ -48,26 +48,26 @@ export function routerTargets(world: Fixture): Target[] {
     ),
     ofBusy(
       'settlePublished',
-      transcripts(world),
+      transcripts(fixture),
       (input) => settlePublished(busy.state, rounds.published, transcriptMessage.decode(input), now),
       0.5,
     ),
-    ofBusy('settleAborted', plain(world, decisionMessage.type), (input) =>
+    ofBusy('settleAborted', plain(fixture, decisionMessage.type), (input) =>
       settleAborted(busy.state, rounds.checking, decisionMessage.decode(input), now),
     ),
   ];
 }
 
-export function openRounds(world: Fixture, coordinatorKey: Bytes): Make {
-  const seeds = getMessages(world, openRoundMessage.type);
-  const bodies = getMessages(world, roundConfigMessage.type);
+export function openRounds(fixture: Fixture, coordinatorKey: Bytes): Make {
+  const seeds = getMessages(fixture, openRoundMessage.type);
+  const bodies = getMessages(fixture, roundConfigMessage.type);
   return (draw) => {
     const seed = draw.pick(seeds);
     if (draw.chance(0.2)) return mutateMessage(seed, draw, seeds, CRUDE);
     const open = openRoundMessage.decode(seed);
     const announcement = envelope(
       roundConfigMessage.type,
-      world.fleet.view.fleet,
+      fixture.fleet.view.fleet,
       mutateMessage(open.announcement.body, draw, bodies, CRUDE),
       coordinatorKey,
     );

@@ -21,21 +21,21 @@ import { CRUDE, type Make } from './inputs';
 import { type Target } from './target';
 
 /** Mutates a transcript at a random position, or mutates one signed part and re-signs it with the original key. */
-export function transcripts(world: Fixture): Make {
-  const seeds = world.transcripts;
+export function transcripts(fixture: Fixture): Make {
+  const seeds = fixture.transcripts;
   const decoded = seeds.map((bytes) => transcriptMessage.decode(bytes));
-  const resign = resigner(world);
+  const resign = resigner(fixture);
   return (draw) => {
     const at = draw.chance(0.8) ? 0 : 1;
-    if (draw.chance(0.4)) return mutateMessage(seeds[at], draw, getMessages(world, 'signed'), CRUDE);
+    if (draw.chance(0.4)) return mutateMessage(seeds[at], draw, getMessages(fixture, 'signed'), CRUDE);
     const transcript = structuredClone(decoded[at]);
     resign(transcript, draw);
     return transcriptMessage.encode(transcript);
   };
 }
 
-function resigner(world: Fixture): (transcript: Transcript, draw: Parameters<Make>[0]) => void {
-  const { authority, coordinator, routers, view } = world.fleet;
+function resigner(fixture: Fixture): (transcript: Transcript, draw: Parameters<Make>[0]) => void {
+  const { authority, coordinator, routers, view } = fixture.fleet;
   const routerKey = (signed: Signed) =>
     routers.find(({ identity }) => identity.id === headerMessage.decode(signed.body).router)?.identity
       .secretKey as Bytes;
@@ -54,43 +54,48 @@ function resigner(world: Fixture): (transcript: Transcript, draw: Parameters<Mak
       ),
       ...transcript.reports.map(
         (signed) => () =>
-          mutateAndSign(reportMessage.type, signed, world.voteSecrets[reportMessage.decode(signed.body).member]),
+          mutateAndSign(reportMessage.type, signed, fixture.voteSecrets[reportMessage.decode(signed.body).member]),
       ),
       ...transcript.answers.map(
         (signed) => () =>
-          mutateAndSign(answerMessage.type, signed, world.voteSecrets[answerMessage.decode(signed.body).member]),
+          mutateAndSign(answerMessage.type, signed, fixture.voteSecrets[answerMessage.decode(signed.body).member]),
       ),
     ];
     draw.pick(parts)();
   };
 }
 
-export function transcriptTargets(world: Fixture): Target[] {
-  const { publicKey } = world.fleet.authority;
+export function transcriptTargets(fixture: Fixture): Target[] {
+  const { publicKey } = fixture.fleet.authority;
   return [
     {
       name: 'auditTranscript',
       weight: 0.5,
-      make: transcripts(world),
+      make: transcripts(fixture),
       run: (input) => {
         const audited = auditTranscript(publicKey, transcriptMessage.decode(input));
         if (audited.kind === 'opened') publishedResult(audited);
       },
     },
-    { name: 'auditFiles', weight: 0.5, make: files(world), run: (input) => void auditFiles(unpack(input), publicKey) },
+    {
+      name: 'auditFiles',
+      weight: 0.5,
+      make: files(fixture),
+      run: (input) => void auditFiles(unpack(input), publicKey),
+    },
   ];
 }
 
 /** Generates a list of transcript files and their paths, with one file mutated, added or removed. */
-function files(world: Fixture): Make {
-  const paths = [...world.files.keys()];
+function files(fixture: Fixture): Make {
+  const paths = [...fixture.files.keys()];
   const surplus = ['', '..', 'contributions/x.header.cbor', 'reports/99.cbor', 'pieces/0-x', 'sums/-1', '__proto__'];
-  const all = [...world.files.values()];
+  const all = [...fixture.files.values()];
   const packed = (changed: ReadonlyMap<string, Bytes>) => encodeCanonical([...changed]);
   return (draw) => {
-    const changed = new Map(world.files);
+    const changed = new Map(fixture.files);
     const path = draw.pick(paths);
-    const bytes = world.files.get(path) as Bytes;
+    const bytes = fixture.files.get(path) as Bytes;
     const change = draw.below(20);
     if (change === 0) changed.delete(path);
     else if (change === 1) changed.set(draw.pick(surplus), bytes);

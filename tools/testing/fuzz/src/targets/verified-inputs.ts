@@ -34,21 +34,21 @@ const WORD_BYTES = 6;
 /** A member that holds the piece whose verifier share is false. */
 const MEMBER = 1 as MemberIndex;
 
-export const verifiedInputTargets = (world: Fixture): Target[] => [
-  { name: 'checkContribution', weight: 0.5, make: changedCiphertexts(world), run: checkCiphertext(world) },
-  { name: 'openViews with a changed proof', weight: 0.25, make: changedViews(world), run: checkViews(world) },
-  { name: 'evidenceOfDisputes', weight: 0.5, make: changedDisputes(world), run: settleDisputes(world) },
+export const verifiedInputTargets = (fixture: Fixture): Target[] => [
+  { name: 'checkContribution', weight: 0.5, make: changedCiphertexts(fixture), run: checkCiphertext(fixture) },
+  { name: 'openViews with a changed proof', weight: 0.25, make: changedViews(fixture), run: checkViews(fixture) },
+  { name: 'evidenceOfDisputes', weight: 0.5, make: changedDisputes(fixture), run: settleDisputes(fixture) },
   {
     name: 'verifyEvidence',
     weight: 0.75,
-    make: plain(world, evidenceMessage.type),
-    run: (input) => checkEvidence(world, input),
+    make: plain(fixture, evidenceMessage.type),
+    run: (input) => checkEvidence(fixture, input),
   },
   {
     name: 'verifyEvidence with a changed announcement',
     weight: 0.75,
-    make: changedAnnouncements(world),
-    run: (input) => checkEvidence(world, input),
+    make: changedAnnouncements(fixture),
+    run: (input) => checkEvidence(fixture, input),
   },
 ];
 
@@ -74,8 +74,8 @@ function readAccused({ fleet }: Fixture, evidence: Bytes): string {
 }
 
 /** Changes one word of a ciphertext, and updates the signed digest so that only the proof can reject the change. */
-function changedCiphertexts(world: Fixture): Make {
-  const seeds = getMessages(world, contributionMessage.type, world.rounds.collecting);
+function changedCiphertexts(fixture: Fixture): Make {
+  const seeds = getMessages(fixture, contributionMessage.type, fixture.rounds.collecting);
   return (draw) => {
     const contribution = contributionMessage.decode(draw.pick(seeds));
     const ciphertext = contribution.ciphertext.slice();
@@ -89,18 +89,18 @@ function changedCiphertexts(world: Fixture): Make {
     return contributionMessage.encode({
       ...contribution,
       ciphertext,
-      header: signHeader(world, contribution.header, body),
+      header: signHeader(fixture, contribution.header, body),
     });
   };
 }
 
-function checkCiphertext(world: Fixture): Target['run'] {
-  const round = roundOf(world.fleet.coordinator.state, world.rounds.collecting).verified;
+function checkCiphertext(fixture: Fixture): Target['run'] {
+  const round = roundOf(fixture.fleet.coordinator.state, fixture.rounds.collecting).verified;
   return (input) => {
     try {
-      checkContribution(world.fleet.view, round, input);
+      checkContribution(fixture.fleet.view, round, input);
     } catch (error) {
-      if (error instanceof ProvenMisbehaviour) readAccused(world, error.evidence);
+      if (error instanceof ProvenMisbehaviour) readAccused(fixture, error.evidence);
       throw error;
     }
     throw new Violation('a changed ciphertext passed the public verification');
@@ -108,12 +108,12 @@ function checkCiphertext(world: Fixture): Target['run'] {
 }
 
 /** Mutates the header of an honest router and re-signs it, as an attacker with the router's signing key could. */
-function changedViews(world: Fixture): Make {
-  const message = memberViewsMessage.decode(world.fleet.coordinator.views(world.rounds.checking, MEMBER));
+function changedViews(fixture: Fixture): Make {
+  const message = memberViewsMessage.decode(fixture.fleet.coordinator.views(fixture.rounds.checking, MEMBER));
   const [view] = message.views;
   const others = message.views.map(({ header }) => header.body);
   return (draw) => {
-    const header = signHeader(world, view.header, mutateMessage(view.header.body, draw, others, CRUDE));
+    const header = signHeader(fixture, view.header, mutateMessage(view.header.body, draw, others, CRUDE));
     return memberViewsMessage.encode({ ...message, views: [{ ...view, header }] });
   };
 }
@@ -128,8 +128,8 @@ function checkViews({ fleet, rounds, memberOf }: Fixture): Target['run'] {
 }
 
 /** Replaces the disputes of a member's report, and re-signs the report. */
-function changedDisputes(world: Fixture): Make {
-  const bodies = getMessages(world, reportMessage.type, world.rounds.checking);
+function changedDisputes(fixture: Fixture): Make {
+  const bodies = getMessages(fixture, reportMessage.type, fixture.rounds.checking);
   const reports = bodies.map((body) => reportMessage.decode(body));
   const revealed = reports.flatMap(({ disputes = [] }) => disputes.map(({ seeds }) => seeds));
   if (revealed.length === 0) throw new Error('expected the reports in the fixture to contain disputes');
@@ -140,14 +140,14 @@ function changedDisputes(world: Fixture): Make {
       seeds: draw.chance(0.6) ? draw.pick(revealed) : draw.bytes(draw.pick([0, 1, 32, revealed[0].length, 8192])),
     }));
     const body = reportMessage.encode({ ...report, disputes });
-    return signedMessage.encode(envelope(reportMessage.type, report.fleet, body, world.voteSecrets[report.member]));
+    return signedMessage.encode(envelope(reportMessage.type, report.fleet, body, fixture.voteSecrets[report.member]));
   };
 }
 
 /** Every dispute that the coordinator accepts must convict either its author or the router that forged a share. */
-function settleDisputes(world: Fixture): Target['run'] {
-  const { coordinator } = world.fleet;
-  const key = world.rounds.checking;
+function settleDisputes(fixture: Fixture): Target['run'] {
+  const { coordinator } = fixture.fleet;
+  const key = fixture.rounds.checking;
   const state = roundOf(coordinator.state, key);
   return (input) => {
     const signed = signedMessage.decode(input);
@@ -156,8 +156,8 @@ function settleDisputes(world: Fixture): Target['run'] {
     const reports = new Map([[report.member, { signed, report }]]);
     const evidence = evidenceOfDisputes({ ...state, reports }, coordinator.contributions(key));
     if (evidence.length === 0) throw new Violation('a dispute convicts no party');
-    const suspects = [world.memberOf(report.member).identity.id, ...GUILTY['invalid-input']];
-    for (const party of evidence.map((bytes) => readAccused(world, bytes)))
+    const suspects = [fixture.memberOf(report.member).identity.id, ...GUILTY['invalid-input']];
+    for (const party of evidence.map((bytes) => readAccused(fixture, bytes)))
       if (!suspects.includes(party)) throw new Violation(`a dispute convicts the honest party ${party}`);
   };
 }
@@ -166,8 +166,8 @@ function settleDisputes(world: Fixture): Target['run'] {
  * Mutates the announcement in `invalid-input` evidence, and binds the header to the result. The announcement's
  * signature is not checked, so any enrolled router can make a verifier set up a proof system with parameters like these.
  */
-function changedAnnouncements(world: Fixture): Make {
-  const seeds = getMessages(world, evidenceMessage.type)
+function changedAnnouncements(fixture: Fixture): Make {
+  const seeds = getMessages(fixture, evidenceMessage.type)
     .map((bytes) => evidenceMessage.decode(bytes))
     .filter(({ kind }) => kind === 'invalid-input');
   return (draw) => {
@@ -180,7 +180,7 @@ function changedAnnouncements(world: Fixture): Make {
     });
     return evidenceMessage.encode({
       ...evidence,
-      statements: [signHeader(world, header, bound), { ...announcement, body }],
+      statements: [signHeader(fixture, header, bound), { ...announcement, body }],
     });
   };
 }

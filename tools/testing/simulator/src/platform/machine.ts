@@ -45,12 +45,12 @@ export class Machine {
   private isWanted = false;
   private readonly started = new Set<() => void>();
 
-  /** @param onTrouble called when the service fails without an injected crash */
+  /** @param onFailure called when the service fails without an injected crash */
   constructor(
     private readonly options: MachineOptions,
     private readonly scheduler: Scheduler,
     private readonly log: EventLog,
-    private readonly onTrouble: (problem: string) => void,
+    private readonly onFailure: (problem: string) => void,
   ) {}
 
   get name(): string {
@@ -173,7 +173,7 @@ export class Machine {
     this.log.add(name, 'started');
     const ended = (error: unknown): void => {
       if (!party.isAlive) return;
-      this.onTrouble(`exited unexpectedly: ${formatError(error)}`);
+      this.onFailure(`exited unexpectedly: ${formatError(error)}`);
       this.crash('exited unexpectedly', RESTART_MS);
     };
     const surroundings = { logger: this.log.createLogger(party), onFailure: ended, environment: {} };

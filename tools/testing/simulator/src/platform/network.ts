@@ -70,7 +70,7 @@ const silentCaller: Caller = { reply: () => undefined, fail: () => undefined };
 const idleReader = new Party({ name: 'idle reader', address: '10.0.2.1', seed: '' });
 
 /** The per-simulation configuration of the network. */
-export interface NetworkWorld {
+export interface NetworkEnvironment {
   readonly conditions: Conditions;
   readonly listener: NetworkListener;
   /** Machine names by address. */
@@ -87,7 +87,7 @@ export class Network {
 
   constructor(
     private readonly scheduler: Scheduler,
-    private readonly world: () => NetworkWorld,
+    private readonly fixture: () => NetworkEnvironment,
   ) {}
 
   /** Whether a client is still waiting for a lost exchange. */
@@ -126,8 +126,8 @@ export class Network {
     // A killed party's code keeps running until its next `await`, so drop anything that it sends.
     if (!from.isAlive) return () => undefined;
     const to = this.getMachineName(address);
-    const fate = this.world().conditions.fate(from.name, to, request);
-    this.world().listener.asked(from.name, to, request, fate);
+    const fate = this.fixture().conditions.fate(from.name, to, request);
+    this.fixture().listener.asked(from.name, to, request, fate);
     const { trouble, requestMs, hasIdleReader } = fate;
     if (hasIdleReader)
       this.carry(idleReader, address, { ...request, isUnread: true }, { requestMs, replyMs: 0 }, silentCaller);
@@ -155,16 +155,16 @@ export class Network {
 
   private carry(from: Party, address: string, request: NetworkRequest, fate: Delivery, caller: Caller): () => void {
     const { scheduler } = this;
-    const { conditions, listener } = this.world();
+    const { conditions, listener } = this.fixture();
     const to = this.getMachineName(address);
     const { requestMs, replyMs, trouble } = fate;
     let server: Server | undefined;
     let isOver = false;
     /** Notifies the server that the client has disconnected. */
     let onDisconnect: (() => void) | undefined;
-    let givenUp: (() => void) | undefined;
+    let onAbandoned: (() => void) | undefined;
     const lose = (): void => {
-      if (caller !== silentCaller) givenUp = this.lose(from);
+      if (caller !== silentCaller) onAbandoned = this.lose(from);
     };
     /** Finishes the exchange. Returns false if it had already finished. */
     const end = (): boolean => {
@@ -175,7 +175,7 @@ export class Network {
       return true;
     };
     const leave = (): void => {
-      givenUp?.();
+      onAbandoned?.();
       if (end() && server && onDisconnect) scheduler.after(requestMs, server.party, onDisconnect);
     };
     /** Delivers an event to the client, or drops it silently if the return path is partitioned. */
@@ -218,6 +218,6 @@ export class Network {
 
   private getMachineName(address: string): string {
     const [host] = address.split(':');
-    return this.world().names.get(host) ?? host;
+    return this.fixture().names.get(host) ?? host;
   }
 }

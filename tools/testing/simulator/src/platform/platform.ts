@@ -9,14 +9,14 @@ import { type ReportFilter } from '../input-attacks';
 import { databasesModule, type Disk } from './databases';
 import { getCurrentParty, createGlobals } from './globals';
 import { serverModule } from './http-server';
-import { Network, type NetworkReply, type NetworkWorld } from './network';
+import { Network, type NetworkReply, type NetworkEnvironment } from './network';
 import { loadPrograms, type Programs } from './programs';
 import { Scheduler } from './scheduler';
 import { threadsModule } from './threads';
 import { createTimers } from './timers';
 
 /** The parts of the platform that differ between simulations. */
-export interface SimulationEnvironment extends NetworkWorld {
+export interface SimulationEnvironment extends NetworkEnvironment {
   readonly disk: Disk;
   /** Called when a service reaches a crash point. May kill the service. */
   readonly passed: (point: string) => void;
@@ -30,7 +30,7 @@ export class Platform<Scenario> {
   readonly scheduler = new Scheduler();
   readonly programs: Programs<Scenario>;
   readonly network: Network;
-  private world: SimulationEnvironment | undefined;
+  private fixture: SimulationEnvironment | undefined;
 
   /**
    * @param bundle the path of the bundle created by {@link bundlePrograms}
@@ -38,20 +38,20 @@ export class Platform<Scenario> {
    */
   constructor(bundle: string, root: string) {
     const { scheduler } = this;
-    const world = (): SimulationEnvironment => {
-      if (!this.world) throw new Error('no simulation has started; call begin() first');
-      return this.world;
+    const fixture = (): SimulationEnvironment => {
+      if (!this.fixture) throw new Error('no simulation has started; call begin() first');
+      return this.fixture;
     };
-    const network = (this.network = new Network(scheduler, world));
+    const network = (this.network = new Network(scheduler, fixture));
     const simulated = {
       undici: clientModule(scheduler, network),
       'node:http': serverModule(scheduler, network),
       'node:worker_threads': threadsModule(scheduler, () => this.programs.observations),
-      libsql: databasesModule(scheduler, () => world().disk),
+      libsql: databasesModule(scheduler, () => fixture().disk),
       'simulator/hooks': {
-        failpoint: (point: string) => world().passed(point),
-        moved: (...move: Parameters<SimulationEnvironment['moved']>) => world().moved(...move),
-        filterReport: (...report: Parameters<ReportFilter>) => world().filterReport(...report),
+        failpoint: (point: string) => fixture().passed(point),
+        moved: (...move: Parameters<SimulationEnvironment['moved']>) => fixture().moved(...move),
+        filterReport: (...report: Parameters<ReportFilter>) => fixture().filterReport(...report),
       },
     };
     this.programs = loadPrograms<Scenario>(
@@ -61,9 +61,9 @@ export class Platform<Scenario> {
     );
   }
 
-  begin(world: SimulationEnvironment): void {
+  begin(fixture: SimulationEnvironment): void {
     this.scheduler.reset();
-    this.world = world;
+    this.fixture = fixture;
   }
 }
 
@@ -102,19 +102,19 @@ function clientModule(scheduler: Scheduler, network: Network): unknown {
 
     private exchange({ method, path, headers, body, signal, headersTimeout }: Options): Promise<NetworkReply> {
       return new Promise((resolve, reject) => {
-        const giveUp = (code: string) => {
+        const failRequest = (code: string) => {
           over();
           leave();
           reject(failure(code));
         };
-        const abort = () => giveUp('UND_ERR_ABORTED');
+        const abort = () => failRequest('UND_ERR_ABORTED');
         if (signal?.aborted) {
           reject(failure('UND_ERR_ABORTED'));
           return;
         }
         const party = getCurrentParty(scheduler);
         const silence = headersTimeout
-          ? scheduler.after(headersTimeout, party, () => giveUp('UND_ERR_HEADERS_TIMEOUT'))
+          ? scheduler.after(headersTimeout, party, () => failRequest('UND_ERR_HEADERS_TIMEOUT'))
           : undefined;
         const over = () => {
           if (silence) silence.act = undefined;

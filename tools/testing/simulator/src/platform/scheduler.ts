@@ -51,12 +51,12 @@ export class Scheduler {
 
   /** Executes entries until `isOver` returns true. Throws on a deadlock or a busy loop. */
   async run(isOver: () => boolean): Promise<void> {
-    for (let atOnce = 0; !isOver();) {
+    for (let stepsAtInstant = 0; !isOver();) {
       const entry = this.pop();
       if (!entry) throw new Error('deadlock: every party is waiting and the event queue is empty');
       if (!entry.act || !entry.owner.isAlive) continue;
-      atOnce = entry.atMs > this.nowMs ? 0 : atOnce + 1;
-      if (atOnce > MAX_STEPS_PER_INSTANT)
+      stepsAtInstant = entry.atMs > this.nowMs ? 0 : stepsAtInstant + 1;
+      if (stepsAtInstant > MAX_STEPS_PER_INSTANT)
         throw new Error(`busy loop: ${entry.owner.name} keeps running without virtual time advancing`);
       this.nowMs = Math.max(this.nowMs, entry.atMs);
       this.steps += 1;

@@ -3,7 +3,7 @@ import { type Forgery } from '@secagg/crypto';
 import { rhoToBudgetUnits } from '@secagg/dp-noise';
 import { clusterTerms, type FleetDocuments, type Identity } from '@secagg/protocol';
 import { type PartyId } from '@secagg/schema';
-import { DAY_MS, FleetFolder } from '@secagg/sandbox/fleet';
+import { DAY_MS, TrialFleetDirectory } from '@secagg/sandbox/fleet';
 import { type FleetKind, fleetTerms, isVerified, MAX_REQUESTS_PER_ROUTER } from './terms';
 
 const ROUTERS = 6;
@@ -17,7 +17,7 @@ export const FORGERS = { 'invalid-proof': 'proof-forger', 'false-share': 'share-
   Record<Forgery, PartyId>
 >;
 
-export class CrashFleet extends FleetFolder {
+export class CrashFleet extends TrialFleetDirectory {
   readonly routers: readonly PartyId[];
   /** The first nodes, sorted by id, so that each array index equals the member's index in an epoch. */
   readonly members: readonly PartyId[];

@@ -4,31 +4,32 @@ import { type RouterNodeStatus } from '@secagg/client';
 import { DAY_MS, unitsToRho } from '@secagg/dp-noise';
 import { roundCost, withNoise, worstCaseUnits } from '@secagg/protocol';
 import { request } from 'undici';
-import { type FinishedRound, retryUntil, fetchStatus, type World } from './world';
+import { type FinishedRound, retryUntil, fetchStatus, type Fixture } from './fixture';
 import { readRound } from './read-round';
 
 const SETTLE_LIMIT_MS = 60_000;
 
-/** Runs all final checks and reports each failure through `world.fail`. */
-export async function finalChecks(world: World): Promise<void> {
-  await waitUntilSettled(world);
-  checkBatches(world);
-  checkParticipations(world);
-  await checkRouterLedgers(world);
-  await checkCoordinatorLedger(world);
-  checkReceipts(world);
-  await checkUnchanged(world);
-  await checkRouterResults(world);
+/** Runs all final checks and reports each failure through `fixture.fail`. */
+export async function finalChecks(fixture: Fixture): Promise<void> {
+  await waitUntilSettled(fixture);
+  checkBatches(fixture);
+  checkParticipations(fixture);
+  await checkRouterLedgers(fixture);
+  await checkCoordinatorLedger(fixture);
+  checkReceipts(fixture);
+  await checkUnchanged(fixture);
+  await checkRouterResults(fixture);
 }
 
-const isUndecided = ({ rounds }: World): boolean => [...rounds.values()].some(({ outcome }) => outcome === 'undecided');
+const isUndecided = ({ rounds }: Fixture): boolean =>
+  [...rounds.values()].some(({ outcome }) => outcome === 'undecided');
 
 /**
  * Waits until every node has settled its rounds. Undecided rounds are exempt, and their observations must stay
  * reserved.
  */
-async function waitUntilSettled(world: World): Promise<void> {
-  const { fleet, backlog, rounds, fail } = world;
+async function waitUntilSettled(fixture: Fixture): Promise<void> {
+  const { fleet, backlog, rounds, fail } = fixture;
   /** A node keeps polling an undecided round, so it must learn of an outcome that arrives late. */
   const isOpen = ({ round, state }: RouterNodeStatus['participations'][number]): boolean =>
     state === 'prepared' || state === 'sent' || (state === 'undecided' && rounds.get(round)?.outcome === 'published');
@@ -38,8 +39,8 @@ async function waitUntilSettled(world: World): Promise<void> {
       .filter(({ isSignal }) => !isSignal)
       .reduce((sum, { observations }) => sum + observations.length, 0);
     const last = await retryUntil(`${router} to settle its rounds`, SETTLE_LIMIT_MS, async () => {
-      const status = await fetchStatus(world, router);
-      return status && (status.observations.taken === 0 || isUndecided(world)) && !status.participations.some(isOpen)
+      const status = await fetchStatus(fixture, router);
+      return status && (status.observations.taken === 0 || isUndecided(fixture)) && !status.participations.some(isOpen)
         ? status
         : undefined;
     });
@@ -55,14 +56,14 @@ async function waitUntilSettled(world: World): Promise<void> {
 }
 
 /** Checks that every batch was published, unless an undecided round may still hold it. */
-function checkBatches(world: World): void {
-  const { backlog, fail } = world;
-  if (isUndecided(world)) return;
+function checkBatches(fixture: Fixture): void {
+  const { backlog, fail } = fixture;
+  if (isUndecided(fixture)) return;
   for (const { id } of backlog.waiting()) fail(`batch ${id} was never published`);
 }
 
 /** Checks that each node's record of its participation matches the transcript of every round. */
-function checkParticipations({ fleet, rounds, participations, fail }: World): void {
+function checkParticipations({ fleet, rounds, participations, fail }: Fixture): void {
   for (const router of fleet.routers) {
     for (const { round, outcome, participants } of rounds.values()) {
       const reported = participations.get(router)?.get(round);
@@ -78,7 +79,7 @@ function checkParticipations({ fleet, rounds, participations, fail }: World): vo
 }
 
 /** Checks that every contribution for which the coordinator issued a receipt is listed in the published round. */
-function checkReceipts({ witness, rounds, fail }: World): void {
+function checkReceipts({ witness, rounds, fail }: Fixture): void {
   for (const { round, router, headerHash } of witness.receipts.values()) {
     const finished = rounds.get(round);
     if (!finished) fail(`the coordinator issued a receipt for the unknown round ${round}`);
@@ -91,8 +92,8 @@ function checkReceipts({ witness, rounds, fail }: World): void {
  * Checks that no round has changed since it was first read, and that each round, whatever its outcome, counts at least
  * the acknowledged contributions.
  */
-async function checkUnchanged(world: World): Promise<void> {
-  const { fleet, coordinator, rounds, witness, fail } = world;
+async function checkUnchanged(fixture: Fixture): Promise<void> {
+  const { fleet, coordinator, rounds, witness, fail } = fixture;
   for (const before of rounds.values()) {
     const { round, isReleased } = before;
     if (isReleased) continue;
@@ -103,30 +104,30 @@ async function checkUnchanged(world: World): Promise<void> {
     const acknowledged = [...witness.receipts.values()].filter((receipt) => receipt.round === round).length;
     if (status.contributions < acknowledged)
       fail(`round ${round} has ${status.contributions} contributions, and ${acknowledged} were acknowledged`);
-    const now: FinishedRound = await readRound(world, status, before.config);
+    const now: FinishedRound = await readRound(fixture, status, before.config);
     if (now.decision !== before.decision || !isDeepStrictEqual(now.result, before.result))
       fail(`the decision or result of round ${round} has changed`);
   }
 }
 
 /** Returns the latest round with observations, because an empty result never replaces a non-empty one. */
-const latestPublished = ({ rounds }: World): FinishedRound | undefined =>
+const latestPublished = ({ rounds }: Fixture): FinishedRound | undefined =>
   [...rounds.values()]
     .filter(({ result }) => Object.values(result?.signal.reward_signals ?? {}).some((entry) => entry.total_samples > 0))
     .at(-1);
 
 /** Checks that every node has independently verified the latest round and obtained the same result. */
-async function checkRouterResults(world: World): Promise<void> {
-  const latest = latestPublished(world);
+async function checkRouterResults(fixture: Fixture): Promise<void> {
+  const latest = latestPublished(fixture);
   if (!latest) return;
   await Promise.all(
-    world.fleet.routers.map(async (router) => {
+    fixture.fleet.routers.map(async (router) => {
       const own = await retryUntil(`${router} to verify round ${latest.round}`, SETTLE_LIMIT_MS, async () => {
-        const signal = await world.node(router)?.signal();
+        const signal = await fixture.node(router)?.signal();
         return signal && signal.signal.aggregation_round >= latest.round ? signal : undefined;
       });
       if (!isDeepStrictEqual(own.signal, latest.result?.signal))
-        world.fail(`${router} has a different result for round ${latest.round}`);
+        fixture.fail(`${router} has a different result for round ${latest.round}`);
     }),
   );
 }
@@ -172,16 +173,16 @@ function getExpectedEntries(
 /**
  * Checks that each round was charged at most once, at its worst-case cost, and settled once according to the decision.
  */
-async function checkRouterLedgers(world: World): Promise<void> {
-  await Promise.all(world.fleet.routers.map((router) => checkRouterLedger(world, router)));
+async function checkRouterLedgers(fixture: Fixture): Promise<void> {
+  await Promise.all(fixture.fleet.routers.map((router) => checkRouterLedger(fixture, router)));
 }
 
-async function checkRouterLedger(world: World, router: string): Promise<void> {
-  const { rounds, fail } = world;
+async function checkRouterLedger(fixture: Fixture, router: string): Promise<void> {
+  const { rounds, fail } = fixture;
   const history = await retryUntil(
     `the ledger of ${router}`,
     LIMIT_MS,
-    () => world.node(router)?.budgetHistory({ limit: PAGE }) ?? Promise.resolve(undefined),
+    () => fixture.node(router)?.budgetHistory({ limit: PAGE }) ?? Promise.resolve(undefined),
   );
   const byRound = new Map<number, Record<string, number | null>>();
   const costs = new Map<number, Cost>();
@@ -208,7 +209,7 @@ async function checkRouterLedger(world: World, router: string): Promise<void> {
     }
   }
   for (const round of byRound.keys()) fail(`the ledger of ${router} has entries for the unknown round ${round}`);
-  const status = await retryUntil(`the status of ${router}`, LIMIT_MS, () => fetchStatus(world, router));
+  const status = await retryUntil(`the status of ${router}`, LIMIT_MS, () => fetchStatus(fixture, router));
   if (status.privacy && !isSpent(status.privacy.spent_rho, [...costs.values()]))
     fail(`${router} reports ${status.privacy.spent_rho} rho spent, which does not match its ledger entries`);
 }
@@ -217,8 +218,8 @@ async function checkRouterLedger(world: World, router: string): Promise<void> {
  * Checks that the coordinator charges the worst case on announcement, corrects it to the decided set, and refunds it on
  * abort.
  */
-async function checkCoordinatorLedger(world: World): Promise<void> {
-  const { rounds, coordinatorUrl, fleet, fail } = world;
+async function checkCoordinatorLedger(fixture: Fixture): Promise<void> {
+  const { rounds, coordinatorUrl, fleet, fail } = fixture;
   const figures = await retryUntil("the coordinator's ledger", LIMIT_MS, async () => {
     const url = coordinatorUrl();
     if (url === undefined) return undefined;

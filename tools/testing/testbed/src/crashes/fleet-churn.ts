@@ -9,7 +9,7 @@ import { type PartyId } from '@secagg/schema';
 import { random } from '@secagg/sandbox/random';
 import { changeKeys } from './configs';
 import { renewEpoch } from './operator';
-import { retryUntil, fetchStatus, subject, type World } from './world';
+import { retryUntil, fetchStatus, subject, type Fixture } from './fixture';
 
 /** Each operation succeeds once the injected faults have passed, which can take minutes. */
 const LIMIT_MS = 600_000;
@@ -50,23 +50,23 @@ export class FleetChurn {
   private version = 1;
   private handOvers = 0;
 
-  constructor(private readonly world: World) {}
+  constructor(private readonly fixture: Fixture) {}
 
   /** Applies a random change at a random time during the current round. */
   async change(): Promise<void> {
-    const { draw } = this.world;
+    const { draw } = this.fixture;
     await pause(draw.below(LATEST_MS));
     await draw.pick(CHANGES)(this);
   }
 
   pickNode(): PartyId {
-    const { fleet, draw } = this.world;
+    const { fleet, draw } = this.fixture;
     return draw.pick(fleet.routers.filter((id) => !this.away.has(id)));
   }
 
   /** Revokes a node and waits until the node reports it. Members are never selected, so enough candidates remain. */
   async leave(): Promise<void> {
-    const { fleet, draw } = this.world;
+    const { fleet, draw } = this.fixture;
     const others = fleet.routers.filter((id) => !fleet.members.includes(id) && !this.away.has(id));
     // Removing another node would leave rounds below their minimum size.
     if (others.length < 2) return this.rejoin();
@@ -76,7 +76,7 @@ export class FleetChurn {
     this.away.add(leaving);
     await this.publish(`${leaving} is revoked`);
     await retryUntil(`${leaving} to report its revocation`, REVOCATION_TIMEOUT_MS, async () => {
-      const status = await fetchStatus(this.world, leaving);
+      const status = await fetchStatus(this.fixture, leaving);
       return status?.not_ready?.some(({ reason }) => reason === 'certificate_revoked') || undefined;
     });
   }
@@ -85,13 +85,13 @@ export class FleetChurn {
   async rejoin(): Promise<void> {
     for (const id of this.away) {
       const { publicKey, secretKey } = generateIdentityKey(random);
-      const file = this.world.fleet.keyFile(id);
-      await subject(this.world, id).kill();
+      const file = this.fixture.fleet.keyFile(id);
+      await subject(this.fixture, id).kill();
       rmSync(`${file}.next`, { force: true });
       writeFileSync(file, secretKey, { mode: 0o600 });
-      this.world.fleet.recertify(id, publicKey);
+      this.fixture.fleet.recertify(id, publicKey);
       this.away.delete(id);
-      await subject(this.world, id).start();
+      await subject(this.fixture, id).start();
       await this.publish(`${id} rejoined`);
     }
   }
@@ -100,19 +100,19 @@ export class FleetChurn {
    * Rotates an identity key as an operator would: stage the next key, restart, and publish a roster that contains it.
    */
   async changeKey(id: string): Promise<void> {
-    const { fleet } = this.world;
+    const { fleet } = this.fixture;
     const file = fleet.keyFile(id);
     const { publicKey, secretKey } = generateIdentityKey(random);
-    await subject(this.world, id).kill();
+    await subject(this.fixture, id).kill();
     if (existsSync(`${file}.next`)) renameSync(`${file}.next`, file);
     writeFileSync(`${file}.next`, secretKey, { mode: 0o600 });
-    await subject(this.world, id).start();
+    await subject(this.fixture, id).start();
     fleet.recertify(id, publicKey);
     await this.publish(`${id} rotated its key`);
   }
 
   async changeOperatorKey(): Promise<void> {
-    const { fleet } = this.world;
+    const { fleet } = this.fixture;
     const { id } = fleet.operator;
     const { publicKey, secretKey } = generateIdentityKey(random);
     this.revoked.add(fleet.recertify(id, publicKey));
@@ -122,7 +122,7 @@ export class FleetChurn {
 
   /** Replaces the key that signs freshness statements, and revokes the previous one. */
   async changeOnlineKey(): Promise<void> {
-    const before = this.world.fleet.lendKey();
+    const before = this.fixture.fleet.lendKey();
     if (before !== undefined) this.revoked.add(before);
     await this.publish('the freshness key was rotated');
   }
@@ -131,45 +131,45 @@ export class FleetChurn {
   async handOver(): Promise<void> {
     if (this.handOvers >= MAX_HAND_OVERS) return this.publish();
     this.handOvers += 1;
-    this.world.fleet.handOver();
+    this.fixture.fleet.handOver();
     await this.publish('the authority rotated its key');
   }
 
   /** Adds one model–task pair per node to the catalogue and retires another. */
   async changeModels(): Promise<void> {
-    const { fleet, backlog, say } = this.world;
-    const coordinator = subject(this.world, 'coordinator');
+    const { fleet, backlog, logProgress } = this.fixture;
+    const coordinator = subject(this.fixture, 'coordinator');
     const { slots, done } = backlog.replaceSlot(fleet.routers);
     await coordinator.kill();
     changeKeys(fleet, slots);
-    say('changing the catalogue');
+    logProgress('changing the catalogue');
     await coordinator.start();
     done();
   }
 
   /** Rotates a store key in the same way as `secagg identity change-store-key`, and restarts the node. */
   async changeStoreKey(id: PartyId): Promise<void> {
-    const { fleet, say } = this.world;
+    const { fleet, logProgress } = this.fixture;
     const file = fleet.storeKeyFile(id);
     // A node that responds has started since the last rotation, so none of its data still uses the previous key.
-    await retryUntil(`${id} to respond`, LIMIT_MS, () => fetchStatus(this.world, id));
+    await retryUntil(`${id} to respond`, LIMIT_MS, () => fetchStatus(this.fixture, id));
     rmSync(`${file}.previous`, { force: true });
-    await subject(this.world, id).kill();
+    await subject(this.fixture, id).kill();
     renameSync(file, `${file}.previous`);
     fleet.writeStoreKey(id);
-    say(`${id} rotated its store key`);
-    await subject(this.world, id).start();
+    logProgress(`${id} rotated its store key`);
+    await subject(this.fixture, id).start();
   }
 
   /** Publishes the next policy and roster to the coordinator, and directly to a random half of the nodes. */
   async publish(why = 'a new policy'): Promise<void> {
-    const { fleet, coordinator, draw, say } = this.world;
+    const { fleet, coordinator, draw, logProgress } = this.fixture;
     const documents = fleet.nextDocuments([...this.revoked].sort((a, b) => a - b));
     const statement = fleet.statement();
     this.version += 1;
     const { version } = this;
     const away = new Set(this.away);
-    say(`publishing version ${version}: ${why}`);
+    logProgress(`publishing version ${version}: ${why}`);
     await retryUntil('the coordinator to accept new fleet documents', LIMIT_MS, () =>
       coordinator.putFleet(documents).then(() => true),
     );
@@ -182,17 +182,17 @@ export class FleetChurn {
     this.history.push({ after: latest.round, version, away });
     for (const id of fleet.routers)
       if (draw.chance(0.5))
-        await this.world
+        await this.fixture
           .node(id)
           ?.putFleet(documents)
           .catch(() => undefined);
   }
 
-  newEpoch = (): Promise<void> => renewEpoch(this.world);
+  newEpoch = (): Promise<void> => renewEpoch(this.fixture);
 
   /** Checks that no round announced after a roster update uses an older roster or includes a revoked node. */
   check(): void {
-    const { rounds, fail } = this.world;
+    const { rounds, fail } = this.fixture;
     for (const { round, config, participants } of rounds.values()) {
       const known = this.history.filter(({ after }) => round > after).at(-1);
       if (!known) continue;

@@ -2,11 +2,11 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import { type VerifiedRound, verifyAnnouncement, verifyEpoch, verifyFleet } from '@secagg/protocol';
 import { type Bytes, type OpenRound, type ProblemCode, SecaggError } from '@secagg/schema';
-import { retryUntil, type World } from './world';
+import { retryUntil, type Fixture } from './fixture';
 
 /** Verifies a round's announcement. Returns undefined if the fleet documents have changed since the announcement. */
 export async function verifyOpenRound(
-  { fleet, coordinator }: World,
+  { fleet, coordinator }: Fixture,
   open: OpenRound,
 ): Promise<VerifiedRound | undefined> {
   const documents = await retryUntil('the fleet documents', 30_000, () => coordinator.fleet());
@@ -21,7 +21,7 @@ export async function verifyOpenRound(
 
 /** Submits a contribution, and retries until the round's deadline while the coordinator is unavailable. */
 export async function submit(
-  { coordinator }: World,
+  { coordinator }: Fixture,
   { config }: VerifiedRound,
   bytes: Bytes,
 ): Promise<'accepted' | ProblemCode> {

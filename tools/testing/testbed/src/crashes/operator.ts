@@ -8,7 +8,7 @@ import {
   type OpenRound,
   SecaggError,
 } from '@secagg/schema';
-import { retryUntil, type World } from './world';
+import { retryUntil, type Fixture } from './fixture';
 
 /** Setting up an epoch needs every member, and members can crash or be unreachable repeatedly. */
 const START_LIMIT_MS = 300_000;
@@ -35,8 +35,8 @@ export interface StartedRound {
 }
 
 /** Starts the next round. If a response is lost but the request took effect, returns that round. */
-export async function startRound(world: World, overrides?: RoundOverrides): Promise<StartedRound> {
-  const { coordinator, fleet } = world;
+export async function startRound(fixture: Fixture, overrides?: RoundOverrides): Promise<StartedRound> {
+  const { coordinator, fleet } = fixture;
   const request = { action: 'start-round' as const, cluster: fleet.cluster, ...(overrides ? { overrides } : {}) };
   const latest = async (): Promise<number> => (await coordinator.latestRound(fleet.cluster))?.round ?? 0;
   const before = await retryUntil('the latest round', START_LIMIT_MS, latest);
@@ -54,18 +54,18 @@ export async function startRound(world: World, overrides?: RoundOverrides): Prom
   });
 }
 
-export const requestEpoch = ({ coordinator, fleet }: World): Promise<unknown> =>
+export const requestEpoch = ({ coordinator, fleet }: Fixture): Promise<unknown> =>
   retryUntil('the coordinator to accept the epoch request', START_LIMIT_MS, () =>
     coordinator.startEpoch(fleet.request(fleet.operator, { action: 'start-epoch' })).then(() => true),
   );
 
 /** Starts a new epoch and waits until it is active. */
-export const renewEpoch = (world: World): Promise<void> => withNextEpoch(world, () => requestEpoch(world));
+export const renewEpoch = (fixture: Fixture): Promise<void> => withNextEpoch(fixture, () => requestEpoch(fixture));
 
 /** Sends the next policy, roster and freshness statement to every process, and waits for an epoch that uses them. */
-export const renewFleet = (world: World): Promise<void> =>
-  withNextEpoch(world, async () => {
-    const { coordinator, fleet } = world;
+export const renewFleet = (fixture: Fixture): Promise<void> =>
+  withNextEpoch(fixture, async () => {
+    const { coordinator, fleet } = fixture;
     const documents = fleet.nextDocuments();
     await retryUntil('the coordinator to accept new fleet documents', START_LIMIT_MS, () =>
       coordinator.putFleet(documents).then(() => true),
@@ -74,11 +74,11 @@ export const renewFleet = (world: World): Promise<void> =>
     await retryUntil('the coordinator to accept a freshness statement', START_LIMIT_MS, () =>
       coordinator.putFreshness(statement).then(() => true),
     );
-    await Promise.all(fleet.routers.map((id) => sendDocuments(world, id, documents, statement)));
+    await Promise.all(fleet.routers.map((id) => sendDocuments(fixture, id, documents, statement)));
   });
 
 /** Applies a change and waits until a different epoch is active. */
-async function withNextEpoch({ coordinator }: World, change: () => Promise<unknown>): Promise<void> {
+async function withNextEpoch({ coordinator }: Fixture, change: () => Promise<unknown>): Promise<void> {
   const current = async () => (await coordinator.currentEpoch()) ?? { body: new Uint8Array() };
   const before = Buffer.from((await retryUntil('the current epoch', START_LIMIT_MS, current)).body);
   await change();
@@ -87,7 +87,7 @@ async function withNextEpoch({ coordinator }: World, change: () => Promise<unkno
 
 /** Sends documents directly to a node, retrying if the node is down or is killed during the request. */
 const sendDocuments = (
-  { node }: World,
+  { node }: Fixture,
   id: string,
   documents: FleetDocuments,
   statement: FreshnessProof,

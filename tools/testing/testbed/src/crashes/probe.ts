@@ -5,7 +5,7 @@ import { request } from 'undici';
 import { askToEnrol, encodeEvidence, invite, issueCertificate, signDocument } from '@secagg/protocol';
 import { enrolmentRequestMessage, type PartyId, receiptMessage } from '@secagg/schema';
 import { generateIdentityKey } from '@secagg/crypto';
-import { type World } from './world';
+import { type Fixture } from './fixture';
 import { random } from '@secagg/sandbox/random';
 import { type CrashFleet } from './crash-fleet';
 
@@ -22,8 +22,8 @@ const NODE_PATHS = [
   '/v1/budget/history',
 ];
 
-export async function probe(world: World): Promise<void> {
-  const { fleet, subjects } = world;
+export async function probe(fixture: Fixture): Promise<void> {
+  const { fleet, subjects } = fixture;
   const fetchAll = async (name: string, paths: readonly string[]) => {
     for (const path of paths) {
       const url = subjects.get(name)?.url;
@@ -42,13 +42,13 @@ export async function probe(world: World): Promise<void> {
       for (const method of ['POST', 'DELETE'] as const)
         await send(`${url}/v1/session`, { body: '{"token":"none"}', type: 'application/json', method });
     }
-    await fetchAll('coordinator', await coordinatorPaths(world));
+    await fetchAll('coordinator', await coordinatorPaths(fixture));
   };
   await Promise.all([coordinator(), ...fleet.routers.map((id) => fetchAll(id, NODE_PATHS))]);
 }
 
 /** Lists all GET paths in the coordinator's OpenAPI document. Unknown path parameters get a placeholder value. */
-async function coordinatorPaths({ fleet, subjects, rounds }: World): Promise<string[]> {
+async function coordinatorPaths({ fleet, subjects, rounds }: Fixture): Promise<string[]> {
   const url = subjects.get('coordinator')?.url;
   const document = url === undefined ? undefined : await send(`${url}/openapi.json`);
   if (document === undefined) return [];

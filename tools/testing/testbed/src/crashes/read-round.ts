@@ -10,7 +10,7 @@ import {
   voteBodyMessage,
 } from '@secagg/schema';
 import { QUORUM } from './crash-fleet';
-import { type FinishedRound, retryUntil, type World } from './world';
+import { type FinishedRound, retryUntil, type Fixture } from './fixture';
 
 const TRANSCRIPT_LIMIT_MS = 60_000;
 const hex = (bytes: Uint8Array): string => Buffer.from(bytes).toString('hex');
@@ -20,21 +20,21 @@ const hex = (bytes: Uint8Array): string => Buffer.from(bytes).toString('hex');
  * identical to the last one read. A verification error fails the test.
  */
 export async function readRound(
-  world: World,
+  fixture: Fixture,
   { round, phase }: RoundStatus,
   config?: RoundConfig,
 ): Promise<FinishedRound> {
-  const { fleet, coordinator, fail } = world;
+  const { fleet, coordinator, fail } = fixture;
   const base = { round, participants: [], sizes: [], listed: new Set<string>(), ...(config ? { config } : {}) };
-  if (phase === 'undecided') return { ...base, outcome: 'undecided', sizes: await decidedSizes(world, round) };
+  if (phase === 'undecided') return { ...base, outcome: 'undecided', sizes: await decidedSizes(fixture, round) };
   const transcript = await retryUntil(`the transcript of round ${round}`, TRANSCRIPT_LIMIT_MS, () =>
     coordinator.transcript(fleet.cluster, round),
   );
   const digest = hex(domainHash('transcript', encodeCanonical(transcript)));
-  const known = world.rounds.get(round);
+  const known = fixture.rounds.get(round);
   if (known?.digest === digest) return known;
   try {
-    return { ...verifyRound(world, round, phase, transcript), digest };
+    return { ...verifyRound(fixture, round, phase, transcript), digest };
   } catch (error) {
     if (!(error instanceof SecaggError)) throw error;
     fail(`the transcript of round ${round} does not verify: ${error.code}: ${error.message}`);
@@ -43,7 +43,7 @@ export async function readRound(
 }
 
 /** Returns the group sizes of a round that was decided but never answered, or an empty list if it was not decided. */
-async function decidedSizes({ fleet, coordinator }: World, round: number): Promise<number[]> {
+async function decidedSizes({ fleet, coordinator }: Fixture, round: number): Promise<number[]> {
   const { decision } = await retryUntil(`the decision on round ${round}`, TRANSCRIPT_LIMIT_MS, () =>
     coordinator.decision(fleet.cluster, round).catch((error: unknown) => {
       if (error instanceof SecaggError && error.code === 'no_decision') return { decision: undefined };
@@ -55,7 +55,7 @@ async function decidedSizes({ fleet, coordinator }: World, round: number): Promi
 }
 
 function verifyRound(
-  { fleet, fail }: World,
+  { fleet, fail }: Fixture,
   round: number,
   phase: RoundStatus['phase'],
   transcript: Transcript,

@@ -15,7 +15,7 @@ import { awaitSettled, postBatches, putSignals } from './post';
 import { type StartedRound, startRound } from './operator';
 import { readRound } from './read-round';
 import { type FleetKind, fleetTerms, getSlotKey, LATENCY_BOUND_S, UNITS_PER_REQUEST } from './terms';
-import { retryUntil, subject, type World } from './world';
+import { retryUntil, subject, type Fixture } from './fixture';
 import { random } from '@secagg/sandbox/random';
 import { type Backlog, type Batch } from './backlog';
 
@@ -23,7 +23,7 @@ export type RoundKind = 'ordinary' | 'abort' | 'transfer' | 'observe' | 'signal'
 
 const ROUND_LIMIT_MS = 150_000;
 
-const getOverrides = ({ fleet }: World, kind: RoundKind) => {
+const getOverrides = ({ fleet }: Fixture, kind: RoundKind) => {
   const { leastParticipants } = fleetTerms(fleet.kind);
   const all = fleet.routers.length;
   switch (kind) {
@@ -43,24 +43,24 @@ const getOverrides = ({ fleet }: World, kind: RoundKind) => {
  * Runs a round and checks its result. Throws if the round does not finish in time.
  * @param during runs while the round is in progress
  */
-export async function playRound(
-  world: World,
+export async function runRound(
+  fixture: Fixture,
   kind: RoundKind,
   during?: (started: StartedRound) => Promise<void>,
 ): Promise<void> {
-  const { fleet, backlog, rounds, fail } = world;
-  const late = await awaitSettled(world);
-  if (kind === 'signal') await putSignals(world);
-  else if (kind !== 'drain') await postBatches(world);
+  const { fleet, backlog, rounds, fail } = fixture;
+  const late = await awaitSettled(fixture);
+  if (kind === 'signal') await putSignals(fixture);
+  else if (kind !== 'drain') await postBatches(fixture);
   const due = backlog.waiting().filter(({ acknowledged }) => acknowledged);
   for (const batch of due) if (late.has(batch.router)) batch.mayBeHeld = true;
-  const started = await startRound(world, getOverrides(world, kind));
+  const started = await startRound(fixture, getOverrides(fixture, kind));
   const { round } = started;
-  if (kind === 'transfer' && started.open) await sabotage(world, started.open);
-  if (kind === 'undecided') await starve(world, round);
+  if (kind === 'transfer' && started.open) await sabotage(fixture, started.open);
+  if (kind === 'undecided') await starve(fixture, round);
   await during?.(started);
-  const status = await untilFinal(world, round);
-  const finished = await readRound(world, status, started.config ?? world.witness.configs.get(round));
+  const status = await untilFinal(fixture, round);
+  const finished = await readRound(fixture, status, started.config ?? fixture.witness.configs.get(round));
   rounds.set(round, finished);
   if (finished.result) {
     const { included, problems } = attribute(fleet.kind, backlog, fleet.routers, round, finished.result, due);
@@ -85,7 +85,7 @@ export async function playRound(
 
 const FINAL: readonly string[] = ['published', 'aborted', 'undecided'];
 
-const untilFinal = ({ coordinator, fleet, subjects }: World, round: number): Promise<RoundStatus> =>
+const untilFinal = ({ coordinator, fleet, subjects }: Fixture, round: number): Promise<RoundStatus> =>
   retryUntil(`round ${round} to finish`, ROUND_LIMIT_MS, async () => {
     const status = await coordinator.roundStatus(fleet.cluster, round, { waitMs: 2000 });
     return status && FINAL.includes(status.phase) ? status : undefined;
@@ -95,13 +95,13 @@ const untilFinal = ({ coordinator, fleet, subjects }: World, round: number): Pro
   });
 
 /** Takes down enough members to prevent a decision, until the coordinator gives up on the round. */
-async function starve(world: World, round: number): Promise<void> {
-  const away = world.fleet.members.slice(0, 2);
-  await Promise.all(away.map((id) => subject(world, id).kill()));
+async function starve(fixture: Fixture, round: number): Promise<void> {
+  const away = fixture.fleet.members.slice(0, 2);
+  await Promise.all(away.map((id) => subject(fixture, id).kill()));
   try {
-    await untilFinal(world, round);
+    await untilFinal(fixture, round);
   } finally {
-    await Promise.all(away.map((id) => subject(world, id).start()));
+    await Promise.all(away.map((id) => subject(fixture, id).start()));
   }
 }
 
@@ -145,8 +145,8 @@ const VICTIM = 0;
  * Submits a zero vector as the saboteur, with a box that one member cannot decrypt, so that the other members have to
  * transfer the seeds. Does nothing if the round has already closed.
  */
-async function sabotage(world: World, open: OpenRound): Promise<void> {
-  const round = await verifyOpenRound(world, open);
+async function sabotage(fixture: Fixture, open: OpenRound): Promise<void> {
+  const round = await verifyOpenRound(fixture, open);
   if (!round) return;
   const { body: epoch } = round.epoch;
   // Seal the victim's box to a throwaway key. The contribution still passes every public check.
@@ -154,7 +154,7 @@ async function sabotage(world: World, open: OpenRound): Promise<void> {
   const members = epoch.members.map((member, index) => (index === VICTIM ? { ...member, kem_key: publicKey } : member));
   const altered = { ...round, epoch: { ...round.epoch, body: { ...epoch, members } } };
   const vector = new Float64Array(round.dimension);
-  await submit(world, round, buildContribution(altered, world.fleet.saboteur, vector, random, Date.now()).bytes);
+  await submit(fixture, round, buildContribution(altered, fixture.fleet.saboteur, vector, random, Date.now()).bytes);
 }
 
 /** The batches that a published round contains, inferred from its result, and any inconsistencies found. */

@@ -40,7 +40,7 @@ export interface FinishedRound {
   isReleased?: boolean;
 }
 
-export interface World {
+export interface Fixture {
   readonly fleet: CrashFleet;
   readonly draw: UnsafeDraw;
   readonly subjects: ReadonlyMap<string, Subject>;
@@ -55,7 +55,7 @@ export interface World {
   coordinatorUrl(): string | undefined;
   node(id: string): RouterNodeClient | undefined;
   fail(problem: string): void;
-  say(text: string): void;
+  logProgress(text: string): void;
 }
 
 /** Disable client retries, so that the test controls what is repeated when a process crashes. */
@@ -65,11 +65,11 @@ const ONCE = { attempts: 1, timeoutMs: 5000 };
  * Creates the initial test state, with no processes yet.
  * @param url an address for the coordinator that stays valid across restarts
  */
-export function emptyWorld<S extends Subject>(
+export function createEmptyFixture<S extends Subject>(
   fleet: CrashFleet,
   draw: UnsafeDraw,
   url: string,
-  say: (text: string) => void,
+  logProgress: (text: string) => void,
   onProblem: (problem: string) => void,
 ) {
   const subjects = new Map<string, S>();
@@ -83,7 +83,7 @@ export function emptyWorld<S extends Subject>(
   return {
     fleet,
     draw,
-    say,
+    logProgress,
     fail,
     subjects,
     problems,
@@ -117,11 +117,11 @@ export function subject<S extends Subject>(
 }
 
 /** Fetches a node's status and records its participations. Returns undefined while the node is down. */
-export async function fetchStatus(world: World, router: string): Promise<RouterNodeStatus | undefined> {
-  const status = await world.node(router)?.status();
+export async function fetchStatus(fixture: Fixture, router: string): Promise<RouterNodeStatus | undefined> {
+  const status = await fixture.node(router)?.status();
   if (!status) return undefined;
-  const known = world.participations.get(router) ?? new Map<number, string>();
-  world.participations.set(router, known);
+  const known = fixture.participations.get(router) ?? new Map<number, string>();
+  fixture.participations.set(router, known);
   for (const { round, state } of status.participations) known.set(round, state);
   return status;
 }
