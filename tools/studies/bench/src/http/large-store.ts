@@ -86,9 +86,8 @@ async function runRound(cluster: HttpCluster, client: RouterNodeClient, url: str
     const [last] = (await client.status()).participations;
     return last?.round === round && last.state === state;
   };
-  const calls = postCalls(url, buildCalls(round));
-  await client.postObservations(Array.from({ length: 10_000 }, () => observation));
-  await calls;
+  const batch = Array.from({ length: 10_000 }, () => observation);
+  await Promise.all([postCalls(url, buildCalls(round)), client.postObservations(batch)]);
   await eventually('the node to send its contribution', () => isAt('sent'), LIMIT_MS);
   const { bodies } = prepareContributions(fleet.view, open, fleet.routers.slice(1));
   for (const body of bodies) await api.contribute(fleet.cluster, round, body);
