@@ -28,7 +28,7 @@ type CostRequest = Pick<
   'candidates' | 'prices' | 'prefer' | 'answer_usd' | 'input_tokens' | 'max_output_tokens'
 >;
 
-/** What earlier bills predict about one request to one model. */
+/** The expected use of tokens by one request to one model. */
 export interface Forecast {
   readonly profile: Profile;
   readonly isFirstTurn: boolean;
@@ -48,7 +48,7 @@ export interface CandidateCost {
   readonly assumedUsd: number;
   /** The bill for this request if the model had also answered the preceding requests, and cached their prompts. */
   readonly warmUsd: number | null;
-  /** What the choice commits to: `warmUsd`, and on a first turn also the later turns. */
+  /** `warmUsd` plus, on a first turn, the bill for the later turns. */
   readonly conversationUsd: number | null;
   /** `conversationUsd` as a fraction of the value of correct answers. It is also defined if the price is unknown. */
   readonly relative: number;

@@ -1,4 +1,4 @@
-/** Compares the calls of a ranked request with what was expected of them. */
+/** Compares the calls of a ranked request with their predictions. */
 import { predictCall, predictLaterTurns } from './cost';
 import { type Traffic } from './cost-pooling';
 import { type CallQuantity, type CostProfiles, DEFAULT_PROFILE } from './cost-profiles';

@@ -3,7 +3,7 @@ import { type BillLedger } from '@secagg/routing/internal';
 import { type Logger } from 'pino';
 import { type ObservationStore } from '../observations/observation-service';
 
-/** A crash loses what was learned during at most this interval. */
+/** A crash loses the updates of at most this interval. */
 const SAVE_INTERVAL_MS = 60_000;
 
 /** Restores what the node has learned from bills, and then saves it regularly and once more when the signal aborts. */
