@@ -64,7 +64,7 @@ describeWithLitellm('the LiteLLM hook', () => {
       expect(rig.rankRequests[0].prices).toEqual({
         large: { input_usd_per_token: 1e-6, output_usd_per_token: 4e-6 },
         spare: { input_usd_per_token: 2e-6, output_usd_per_token: 5e-6 },
-        listed: { input_usd_per_token: 2.5e-6, output_usd_per_token: 1e-5 },
+        listed: { input_usd_per_token: 2.5e-6, output_usd_per_token: 1e-5, cache_read_usd_per_token: 1.25e-6 },
         free: { input_usd_per_token: 0, output_usd_per_token: 0 },
       });
     });
