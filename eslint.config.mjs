@@ -24,7 +24,7 @@ const boundaries = [
   { sourceTag: 'type:app', onlyDependOnLibsWithTags: ['type:lib'] },
   { sourceTag: 'type:tool', onlyDependOnLibsWithTags: ['type:lib', 'type:sandbox', 'type:testbed'] },
   { sourceTag: 'type:testbed', onlyDependOnLibsWithTags: ['type:lib', 'type:sandbox', 'type:testbed'] },
-  { sourceTag: 'type:sandbox', onlyDependOnLibsWithTags: ['type:lib'] },
+  { sourceTag: 'type:sandbox', onlyDependOnLibsWithTags: ['type:lib', 'type:sandbox'] },
   // Shipped programs must not include any code from tools/, and only the demo may include the sandbox.
   { sourceTag: 'shipped-demo', onlyDependOnLibsWithTags: ['type:lib', 'type:sandbox'] },
   { sourceTag: 'shipped', onlyDependOnLibsWithTags: ['type:lib'] },
@@ -183,6 +183,7 @@ export default tseslint.config(
         module: 'writable',
         require: 'readonly',
         __dirname: 'readonly',
+        __filename: 'readonly',
         Buffer: 'readonly',
         URL: 'readonly',
         setTimeout: 'readonly',

@@ -41,4 +41,4 @@ if (!cachedData) {
   setTimeout(saveCache, SAVE_AFTER_MS).unref();
   process.once('exit', saveCache);
 }
-script.runInThisContext()(require, module, exports, program, __dirname);
+script.runInThisContext()(require, module, module.exports, program, __dirname);
