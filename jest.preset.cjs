@@ -23,10 +23,7 @@ module.exports = {
   transformIgnorePatterns: ['/node_modules/(?!(cborg|@noble)/)'],
   moduleNameMapper: {
     '^@secagg/sandbox/([a-z/-]+)$': join(__dirname, 'libs/sandbox/src/$1.ts'),
-    '^@secagg/testbed/([a-z/-]+)$': [
-      join(__dirname, 'tools/testing/testbed/src/$1.ts'),
-      join(__dirname, 'libs/sandbox/src/$1.ts'),
-    ],
+    '^@secagg/testbed/([a-z/-]+)$': join(__dirname, 'tools/testing/testbed/src/$1.ts'),
     '^@secagg/([a-z-]+)$': join(__dirname, 'libs/$1/src/index.ts'),
     '^@secagg/([a-z-]+)/internal$': join(__dirname, 'libs/$1/src/internal.ts'),
     '^@secagg/journal/([a-z]+)$': join(__dirname, 'libs/journal/src/$1/index.ts'),
