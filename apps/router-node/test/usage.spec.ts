@@ -77,8 +77,13 @@ it('estimates a previewed gain from scores that arrive after a restart', async (
   await eventually('the stored totals are loaded', async () => (await get('/v1/rank/usage')).requests === 200);
   const share = rows.filter(({ model }) => model === 'cheap-model').length / rows.length;
   const { quality, preview } = usageReportSchema.parse(await get('/v1/rank/usage'));
-  expect(quality).toMatchObject({ requests: 200, scores: 200, measured: true, default: expect.closeTo(0.6, 3) });
-  expect(Math.abs((quality?.chosen ?? NaN) - 0.6 - 0.3 * share)).toBeLessThan(0.06);
+  expect(quality).toMatchObject({
+    requests: 200,
+    scores: 200,
+    measured: true,
+    chosen: expect.closeTo(0.6 + 0.3 * share, 3),
+  });
+  expect(Math.abs((quality?.default ?? NaN) - 0.6)).toBeLessThan(0.06);
   expect(preview?.quality?.measured).toBe(true);
   const { text } = await node.call('GET', '/metrics');
   expect(text).toContain(`router_routing_quality{choice="chosen"} ${quality?.chosen}\n`);

@@ -65,7 +65,7 @@ function estimateQuality(totals: GainTotals, contrast: Contrast, believedDefault
   const { gain, sd } = estimateGain(totals, contrast, contrast);
   const difference = clamp(gain, -1, 1);
   // Noise can put a level outside the scale. Moving both levels preserves their difference.
-  const level = totals.defaultQuality / totals.sampled + getMeanError(contrast.baseline);
+  const level = totals.level.score / totals.level.weight - estimateGain(totals, totals.served, totals.served).gain;
   const baseline = clamp(level, Math.max(0, -difference), Math.min(1, 1 - difference));
   const shortfall = ((2 * sd) / Math.max(Math.abs(gain), SMALLEST_USEFUL_GAIN)) ** 2 - 1;
   const estimate = { chosen: baseline + difference, default: baseline, difference_sd: sd };

@@ -17,6 +17,8 @@ export interface Comparison {
   /** The importance weights for `served` and `routed`. They are negative if the default model was drawn. */
   readonly servedWeight: number;
   readonly routedWeight: number;
+  /** The importance weight for the mean score of the served models. */
+  readonly levelWeight: number;
 }
 
 /** The score of a compared request. */
@@ -43,7 +45,8 @@ export const createGainTotals = () => ({
   /** The exact number of requests that could have been drawn. */
   covered: 0,
   sampled: 0,
-  defaultQuality: 0,
+  /** The weighted scores of the served models. */
+  level: { weight: 0, score: 0 },
   defaultUsd: 0,
   /** The models that requests received. */
   served: createContrast(),
@@ -68,7 +71,6 @@ export function addDraw(totals: GainTotals, draw: Draw, hour: number): Compariso
   const costs = options.map((option) => option.expected_conversation_cost_usd ?? option.expected_cost_usd);
   const defaultUsd = costs[baseline];
   totals.sampled += 1 / scoredShare;
-  totals.defaultQuality += beliefs[baseline] / scoredShare;
   totals.defaultUsd += (defaultUsd ?? 0) / scoredShare;
 
   /** Adds the policy that explores as usual and otherwise uses `usual`. Returns the weight of the drawn model. */
@@ -84,15 +86,19 @@ export function addDraw(totals: GainTotals, draw: Draw, hour: number): Compariso
     return shifts[drawn] / (probabilities[drawn] * scoredShare);
   };
   FORECAST_COST_WEIGHTS.forEach((weight, i) => addPolicy(totals.alternatives[i], draw.findRouted(weight)));
+  const served = draw.isPreview ? baseline : draw.routed;
   return {
     hour,
     belief: beliefs[drawn],
-    servedWeight: addPolicy(totals.served, draw.isPreview ? baseline : draw.routed),
+    servedWeight: addPolicy(totals.served, served),
     routedWeight: addPolicy(totals.routed, draw.routed),
+    levelWeight: 1 + (drawn === served ? (1 - scoredShare) / (probabilities[drawn] * scoredShare) : 0),
   };
 }
 
-export function addScore({ served, routed }: GainTotals, { comparison, quality, before }: ComparedScore): void {
+export function addScore({ level, served, routed }: GainTotals, { comparison, quality, before }: ComparedScore): void {
+  if (before === undefined) level.weight += comparison.levelWeight;
+  level.score += comparison.levelWeight * (quality - (before ?? 0));
   const add = (contrast: Contrast, signedWeight: number, score: number, count: number): void => {
     const [side, weight] = [signedWeight < 0 ? contrast.baseline : contrast.others, Math.abs(signedWeight)];
     const error = weight * (score - comparison.belief);

@@ -8,7 +8,7 @@ import { ID_LIFETIME_MS, RankingIds } from './ranking-ids';
 const NOW_MS = 1_800_000_000_000;
 const directory = useTestFolder();
 const rankingIds = new RankingIds(new Uint8Array(32).fill(1));
-const comparison = { hour: 500_000, belief: 0.75, servedWeight: -2.5, routedWeight: 40 };
+const comparison = { hour: 500_000, belief: 0.75, servedWeight: -2.5, routedWeight: 40, levelWeight: 1 };
 let tables: ObservationTables;
 
 const open = () => (tables = openObservationTables({ dataDir: directory(), hash: (text) => `# ${text}`, rankingIds }));

@@ -11,7 +11,17 @@ import { type Comparison } from '@secagg/routing/internal';
 
 const NONCE_BYTES = 12;
 /** The offsets of the encrypted fields. The flags state which of the coin and the comparison are present. */
-const AT = { flags: 0, coin: 1, time: 5, hour: 11, belief: 15, servedWeight: 19, routedWeight: 23, end: 27 };
+const AT = {
+  flags: 0,
+  coin: 1,
+  time: 5,
+  hour: 11,
+  belief: 15,
+  servedWeight: 19,
+  routedWeight: 23,
+  levelWeight: 27,
+  end: 31,
+};
 const [HAS_COIN, HAS_COMPARISON] = [1, 2];
 const TIME_BYTES = 6;
 const TAG_BYTES = 16;
@@ -51,7 +61,7 @@ export class RankingIds {
     content.writeUInt32BE(Math.floor((trialCoin ?? 0) * COIN_RANGE), AT.coin);
     content.writeUIntBE(nowMs, AT.time, TIME_BYTES);
     content.writeUInt32BE(comparison?.hour ?? 0, AT.hour);
-    for (const name of ['belief', 'servedWeight', 'routedWeight'] as const)
+    for (const name of ['belief', 'servedWeight', 'routedWeight', 'levelWeight'] as const)
       content.writeFloatBE(comparison?.[name] ?? 0, AT[name]);
     const nonce = randomBytes(NONCE_BYTES);
     const cipher = createCipheriv('aes-256-gcm', this.key, nonce).setAAD(Buffer.from(model));
@@ -76,6 +86,7 @@ export class RankingIds {
       belief: content.readFloatBE(AT.belief),
       servedWeight: content.readFloatBE(AT.servedWeight),
       routedWeight: content.readFloatBE(AT.routedWeight),
+      levelWeight: content.readFloatBE(AT.levelWeight),
     };
     return {
       nonce,

@@ -31,6 +31,11 @@ describe('a longer run', () => {
     expect(Math.abs(gain - real.trueGain)).toBeLessThan(2 * (quality?.difference_sd ?? 0));
   });
 
+  it('reports the true mean score of equal models', () => {
+    const { quality } = runNode(makeEqual(workload), { ...settings, rounds: 10, maxCostRatio: 2 }, uniform(2)).report;
+    expect(quality?.chosen).toBeCloseTo(0.75, 1);
+  });
+
   it('forecasts what a lower ceiling would buy', () => {
     const { gain = NaN } = free.report.forecasts?.find(({ cost_ratio: ratio }) => ratio === 4) ?? {};
     expect(Math.abs(gain - limited.trueGain)).toBeLessThan(0.05);
