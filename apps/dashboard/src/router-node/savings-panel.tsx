@@ -6,7 +6,15 @@ import { Empty, Loaded, Panel } from '../parts/panel';
 import { Select } from '../parts/select';
 import { Table } from '../parts/table';
 import { type DueItem } from '../parts/verdict';
-import { describeCostChange, describeRatio, formatGain, selectOutcome, summarise, toPoints } from './savings-summary';
+import {
+  describeCostChange,
+  describeRatio,
+  formatGain,
+  formatPoints,
+  selectOutcome,
+  summarise,
+  toPoints,
+} from './savings-summary';
 
 const PERIODS: Record<UsagePeriod, string> = { day: 'Last 24 hours', week: 'Last 7 days', month: 'Last 30 days' };
 
@@ -141,7 +149,7 @@ function Forecasts({ report }: { report: UsageReport }) {
         columns={[
           { title: 'With a ceiling of', kind: 'head', cell: ({ max_cost_ratio: ratio }) => ratio ?? 'none' },
           { title: 'Expected cost', kind: 'number', cell: ({ cost_ratio: ratio }) => describeRatio(ratio) },
-          { title: 'Expected quality', kind: 'number', cell: ({ gain, gain_sd: sd }) => formatGain(gain, sd) },
+          { title: 'Expected points', kind: 'number', cell: ({ gain, gain_sd: sd }) => formatPoints(gain, sd) },
         ]}
       />
       <p class="note">

@@ -49,5 +49,7 @@ export function describeRatio(ratio: number): string {
 export const toPoints = (quality: number): string => (100 * quality).toFixed(1);
 
 /** Uses no-break spaces, so that a line never ends between a value and its margin. */
-export const formatGain = (gain: number, sd: number): string =>
-  `${gain < 0 ? '−' : '+'}${toPoints(Math.abs(gain))}\u00a0±\u00a0${toPoints(2 * sd)} points`;
+export const formatPoints = (gain: number, sd: number): string =>
+  `${gain < 0 ? '−' : '+'}${toPoints(Math.abs(gain))}\u00a0±\u00a0${toPoints(2 * sd)}`;
+
+export const formatGain = (gain: number, sd: number): string => `${formatPoints(gain, sd)} points`;
