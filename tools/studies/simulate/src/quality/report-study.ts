@@ -5,7 +5,7 @@ import { computePublishedPriors } from '@secagg/routing/internal';
 import { BatchBuilder } from '@secagg/sandbox/quality/request-batch';
 import { Knowledge, PRIOR_OPTIONS } from '@secagg/sandbox/quality/study-router';
 import { type Workload } from '@secagg/sandbox/quality/workload';
-import { hashSeed, type Uniform, uniform } from '@secagg/sandbox/random';
+import { type Uniform, unsafeSeededRandom } from '@secagg/sandbox/random';
 import { type QualityOptions } from './options';
 import { listSeeds } from './seeds';
 import { findDefaultModel } from './study';
@@ -73,10 +73,20 @@ export function runNode(
   return { report: ledger.report('month', nowMs, preview), trueGain: gain / (rounds * requests) };
 }
 
+/** Uses a cryptographic generator, as the node does, because coverage is sensitive to correlated draws. */
+function createUniform(seed: string): Uniform {
+  const randomBytes = unsafeSeededRandom(seed);
+  let [words, next] = [new Uint32Array(0), 0];
+  return () => {
+    if (next === words.length) [words, next] = [new Uint32Array(randomBytes(16_384).buffer), 0];
+    return words[next++] / 2 ** 32;
+  };
+}
+
 /** All results are in points, except for `coverage`, which is the percentage of intervals that contain the truth. */
 export function measureReport(workload: Workload, settings: ReportSettings, seeds: readonly string[]) {
   const runs = seeds.map((seed) => {
-    const { report, trueGain } = runNode(workload, settings, uniform(hashSeed(`${seed} report`)));
+    const { report, trueGain } = runNode(workload, settings, createUniform(seed));
     const { chosen = 0, default: baseline = 0, difference_sd: sd = Infinity } = report.quality ?? {};
     return { trueGain, error: chosen - baseline - trueGain, margin: 2 * sd };
   });
