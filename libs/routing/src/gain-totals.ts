@@ -8,7 +8,7 @@ import { type Draw } from './exploration';
 /** The factors on cost with which the forecast repeats routing. The factor 1 stands for routing without a ceiling. */
 export const FORECAST_COST_WEIGHTS: readonly number[] = [1, 3, 10, 30, 100, 1000];
 
-/** What a score needs in order to count. It is fixed before the answer exists. */
+/** The weights with which a score counts. They are fixed before the answer exists. */
 export interface Comparison {
   /** The hour of the draw, since the Unix epoch. */
   readonly hour: number;
@@ -64,7 +64,7 @@ export function addNumbers(into: object, from: object): void {
     else addNumbers(target[name] as object, value);
 }
 
-/** Adds what is known before the score arrives. */
+/** Adds the terms that do not depend on the score. */
 export function addDraw(totals: GainTotals, draw: Draw, hour: number): Comparison {
   const { options, probabilities, drawn, baseline, scoredShare } = draw;
   const beliefs = options.map(({ expected_quality: quality }) => quality ?? ASSUMED_QUALITY);

@@ -76,7 +76,7 @@ export function runNode(
 /** Uses a cryptographic generator, as the node does, because coverage is sensitive to correlated draws. */
 function createUniform(seed: string): Uniform {
   const randomBytes = unsafeSeededRandom(seed);
-  let [words, next] = [new Uint32Array(0), 0];
+  let [words, next]: [Uint32Array, number] = [new Uint32Array(0), 0];
   return () => {
     if (next === words.length) [words, next] = [new Uint32Array(randomBytes(16_384).buffer), 0];
     return words[next++] / 2 ** 32;
