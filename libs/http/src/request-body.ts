@@ -50,26 +50,26 @@ interface Pace {
  * - `too_slow` if it misses its deadline
  * - `unavailable` if the service is shutting down
  */
-export async function* bodyStream(
-  request: IncomingMessage,
-  type: string,
-  limit: number,
-  pace: Pace,
-): AsyncGenerator<Buffer> {
+export function bodyStream(request: IncomingMessage, type: string, limit: number, pace: Pace): AsyncIterable<Buffer> {
   const { 'content-length': announced, 'content-encoding': encoding = 'identity' } = request.headers;
   if (announced !== undefined && Number(announced) > limit) throw tooLarge(limit);
-  const packed = upTo(limit, arriving(request, pace));
-  if (encoding.toLowerCase() === 'identity') {
-    yield* packed;
-    return;
-  }
+  const packed = arriving(request, limit, pace);
+  if (encoding.toLowerCase() === 'identity') return packed;
   const decompress = PACKABLE.has(type) ? DECOMPRESS.get(encoding.toLowerCase()) : undefined;
   if (!decompress) throw new SecaggError('malformed', 'unsupported content encoding');
-  const unpacked = decompress();
+  return unpack(packed, decompress(), limit);
+}
+
+async function* unpack(packed: AsyncIterable<Buffer>, unpacked: Transform, limit: number): AsyncGenerator<Buffer> {
   // Errors surface in the iteration below, so the callback ignores them.
   pipeline(Readable.from(packed), unpacked, () => undefined);
+  let length = 0;
   try {
-    yield* upTo(limit, unpacked as AsyncIterable<Buffer>);
+    for await (const piece of unpacked as AsyncIterable<Buffer>) {
+      length += piece.length;
+      if (length > limit) throw tooLarge(limit);
+      yield piece;
+    }
   } catch (error) {
     if (error instanceof SecaggError) throw error;
     throw new SecaggError('malformed', 'the body cannot be decompressed');
@@ -106,15 +106,6 @@ export async function readBody(
 const tooLarge = (limit: number) =>
   new SecaggError('too_large', `the body is too large (limit: ${limit} bytes)`, { limit });
 
-async function* upTo(limit: number, pieces: AsyncIterable<Buffer>): AsyncGenerator<Buffer> {
-  let length = 0;
-  for await (const piece of pieces) {
-    length += piece.length;
-    if (length > limit) throw tooLarge(limit);
-    yield piece;
-  }
-}
-
 const malformedRequests = new WeakSet<IncomingMessage>();
 
 /**
@@ -125,7 +116,8 @@ export function rejectBody(request: IncomingMessage): void {
   malformedRequests.add(request);
 }
 
-async function* arriving(request: IncomingMessage, { allowedMs, msPerByte, signal }: Pace): AsyncGenerator<Buffer> {
+async function* arriving(request: IncomingMessage, limit: number, pace: Pace): AsyncGenerator<Buffer> {
+  const { allowedMs, msPerByte, signal } = pace;
   const { 'content-length': header } = request.headers;
   const declared = header === undefined ? undefined : Number(header);
   const requireComplete = (length: number): void => {
@@ -156,6 +148,7 @@ async function* arriving(request: IncomingMessage, { allowedMs, msPerByte, signa
         return;
       }
       length += next.value.length;
+      if (length > limit) throw tooLarge(limit);
       leftMs += msPerByte * next.value.length - (performance.now() - since);
       yield next.value;
     }

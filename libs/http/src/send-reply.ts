@@ -28,22 +28,24 @@ export async function sendReply(
   response.statusCode = status;
   for (const [name, value] of Object.entries(headers ?? {})) response.setHeader(name, value);
   if (type !== undefined) response.setHeader('content-type', type);
-  const bytes = typeof body === 'string' ? Buffer.from(body) : body;
-  if (bytes) response.setHeader('content-length', bytes.length);
+  const length = body === undefined ? undefined : Buffer.byteLength(body);
+  if (length !== undefined) response.setHeader('content-length', length);
   if (stream) response.flushHeaders();
   // A HEAD response ends after its headers, which frees the connection for the next request.
   const isHead = response.req.method === 'HEAD';
-  if (!isHead && !last && bytes && bytes.length <= PIECE_BYTES) response.end(bytes);
+  // Node.js writes a string together with the headers, which is cheaper than writing a buffer after them.
+  if (!isHead && !last && length !== undefined && length <= PIECE_BYTES) response.end(body);
   else {
-    for await (const piece of isHead ? [] : (stream ?? splitIntoChunks(bytes)))
+    for await (const piece of isHead ? [] : (stream ?? splitIntoChunks(body)))
       if (!response.destroyed && !response.write(piece)) await waitForClient(response, 'drain', limits);
     await last;
     response.end();
   }
-  await waitForClient(response, 'finish', limits);
+  if (!response.writableFinished) await waitForClient(response, 'finish', limits);
 }
 
-function* splitIntoChunks(bytes: Uint8Array = new Uint8Array()): Iterable<Uint8Array> {
+function* splitIntoChunks(body: Reply['body'] = ''): Iterable<Uint8Array> {
+  const bytes = typeof body === 'string' ? Buffer.from(body) : body;
   for (let at = 0; at < bytes.length; at += PIECE_BYTES) yield bytes.subarray(at, at + PIECE_BYTES);
 }
 

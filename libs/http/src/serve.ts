@@ -162,8 +162,7 @@ async function answer(
   held: HeldResources,
 ): Promise<Reply> {
   const waits = operation.waits !== undefined;
-  const deadline = new Deadline(shared.limits.requestTimeoutMs + (waits ? MAX_WAIT_MS : 0));
-  const handled = async (): Promise<Reply> => {
+  const handled = async (deadline: Deadline): Promise<Reply> => {
     let reply: Reply;
     let settled: (() => Promise<void>) | undefined;
     try {
@@ -184,12 +183,16 @@ async function answer(
     await settled?.();
     return reply;
   };
+  let deadline: Deadline | undefined;
   try {
-    return await Promise.race([handled(), deadline.over]);
+    return await new Promise<Reply>((resolve, reject) => {
+      deadline = new Deadline(shared.limits.requestTimeoutMs + (waits ? MAX_WAIT_MS : 0), reject);
+      handled(deadline).then(resolve, reject);
+    });
   } catch (error) {
     return rejectRequest(shared, error, operation, request);
   } finally {
-    deadline.stop();
+    deadline?.cancel();
   }
 }
 
@@ -255,11 +258,11 @@ function createCall(
     countRouter: (id) => admission.countRouter(id, address),
     body: async (limit) => {
       if (urgent !== true) admission.requireCapacity();
-      deadline.stop();
+      deadline.pause();
       const allowedMs = limits.bodyGraceMs + msPerByte * Number(request.headers['content-length'] ?? limit);
       const pieces = bodyStream(request, type, limit, { allowedMs, msPerByte: 0 });
       const { bytes, release } = await readBody(pieces, admission);
-      deadline.start();
+      deadline.restart();
       held.add(release);
       held.add(admission.beginWork());
       if (urgent !== true) await queue.turn();
@@ -267,12 +270,12 @@ function createCall(
     },
     stream: async function* (limit) {
       if (urgent !== true) admission.requireCapacity();
-      deadline.stop();
+      deadline.pause();
       held.add(admission.beginWork());
       try {
         yield* bodyStream(request, type, limit, { allowedMs: limits.bodyGraceMs, msPerByte, signal: gone() });
       } finally {
-        deadline.start();
+        deadline.restart();
       }
     },
   } satisfies Omit<Call, 'signal'>);
@@ -313,28 +316,28 @@ class HeldResources {
   }
 }
 
-/** A request's timeout. It is stopped while the body is read, because that has its own timeout. */
+/** A request's timeout. It is paused while the body is read, because that has its own timeout. */
 class Deadline {
-  private timer: NodeJS.Timeout | undefined;
-  private reject: (error: SecaggError) => void = () => undefined;
-  /** Rejects with `unavailable` on timeout, and never resolves. */
-  readonly over: Promise<never>;
+  private readonly timer: NodeJS.Timeout;
+  private isPaused = false;
 
-  constructor(private readonly ms: number) {
-    this.over = new Promise((_resolve, reject) => {
-      this.reject = reject;
-    });
-    // Avoid an unhandled rejection, because nothing awaits this promise once the response has been sent.
-    this.over.catch(() => undefined);
-    this.start();
+  constructor(ms: number, onTimeout: (error: SecaggError) => void) {
+    this.timer = setTimeout(() => {
+      if (!this.isPaused) onTimeout(new SecaggError('unavailable', 'the request timed out'));
+    }, ms);
   }
 
-  start(): void {
-    this.stop();
-    this.timer = setTimeout(() => this.reject(new SecaggError('unavailable', 'the request timed out')), this.ms);
+  pause(): void {
+    this.isPaused = true;
   }
 
-  stop(): void {
+  /** Allows the full time again. Reusing the timer is cheaper than replacing it. */
+  restart(): void {
+    this.isPaused = false;
+    this.timer.refresh();
+  }
+
+  cancel(): void {
     clearTimeout(this.timer);
   }
 }

@@ -63,7 +63,7 @@ const NOTICE = /^(?:\[Request interrupted by user[^\]\n]{0,40}\]|Caveat: The mes
 
 /** Returns the user's own words in a message, or `''` if there are none. Runs in time linear in the message length. */
 export function stripAgentWrappers(message: string): string {
-  const text = removeContextElements(message).trim();
+  const text = (message.includes('<') ? removeContextElements(message) : message).trim();
   const tags = message.includes('<environment_details>') ? [...REQUEST_TAGS, ...AMBIGUOUS_REQUEST_TAGS] : REQUEST_TAGS;
   for (const tag of tags) {
     const content = readElement(text, tag);

@@ -7,10 +7,12 @@ import { type z } from 'zod';
 /** The maximum size of an object or list that is validated entry by entry. */
 const MAX_ENTRIES = 1000;
 
+const utf8 = new TextDecoder('utf-8', { fatal: true });
+
 /** Decodes UTF-8 and removes a leading byte order mark. */
 export function decodeText(body: Uint8Array): string {
   try {
-    return new TextDecoder('utf-8', { fatal: true }).decode(body);
+    return utf8.decode(body);
   } catch {
     throw new SecaggError('malformed', 'the body is not UTF-8');
   }

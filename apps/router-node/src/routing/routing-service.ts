@@ -28,6 +28,15 @@ const NO_PRIORS: Priors = new Map();
 /** 96 bits make a collision within the affinity table negligible. */
 const HASH_BYTES = 12;
 
+/** Ranking a request needs the hash of its caller several times. */
+function cacheLatest(hash: RequesterHash): RequesterHash {
+  let latest: readonly [caller: string, hash: string] | undefined;
+  return (caller) => {
+    if (latest?.[0] !== caller) latest = [caller, hash(caller)];
+    return latest[1];
+  };
+}
+
 export class RoutingService {
   readonly usage: UsageService;
   readonly coverage: RankingCoverage;
@@ -47,7 +56,7 @@ export class RoutingService {
   ) {
     this.coverage = new RankingCoverage(node.now);
     this.rankingIds = new RankingIds(node.context.identity.secretKey);
-    this.hashCaller = requesterHash(node.context.identity.secretKey);
+    this.hashCaller = cacheLatest(requesterHash(node.context.identity.secretKey));
     // The key is never persisted, because the tables that it protects exist only in memory.
     const key = createSecretKey(node.random(32));
     const hash = (text: string) => createHmac('sha256', key).update(text).digest().toString('base64', 0, HASH_BYTES);
