@@ -962,9 +962,10 @@ class Caller:
         # LiteLLM's UserAPIKeyAuth.
         self.key = key
         self.id = identify_caller(key.api_key, key.user_id, key.team_id)
-        self.needs = Needs(body, is_chat=request.url.path.endswith("/chat/completions"))
+        path = request.scope["path"]
+        self.needs = Needs(body, is_chat=path.endswith("/chat/completions"))
         # On the other routes, `metadata` belongs to the provider.
-        names = ["metadata", "litellm_metadata"] if request.url.path.endswith("/completions") else ["litellm_metadata"]
+        names = ["metadata", "litellm_metadata"] if path.endswith("/completions") else ["litellm_metadata"]
         sources = [*map(body.get, names), key.metadata, key.team_metadata, getattr(key, "project_metadata", None)]
         self._metadata = [as_object(source) for source in sources]
         # As in LiteLLM, top-level tags and the header replace the tags in the metadata.
@@ -1321,6 +1322,8 @@ async def protect_default_model(data: Json, key: Any) -> None:
 
 async def inherit_policies(caller: Caller, model: str) -> Json:
     """Returns the request fields that apply the policies attached to `best`, and to the caller's alias for it."""
+    if not read_policies():
+        return {}
     inherited: dict[str, list[str]] = {"guardrails": [], "policies": []}
     requested = caller.body.get("model")
     for name in dict.fromkeys([model, requested if isinstance(requested, str) else model]):
@@ -1442,7 +1445,7 @@ def list_messages(body: Json) -> list[Json]:
 def list_texts(message: Json) -> list[str]:
     content = message.get("content")
     parts = [part.get("text") for part in map(as_object, as_list(content)) if part.get("type") in TEXT_PARTS]
-    return [text.strip() for text in (parts or [content]) if isinstance(text, str) and text.strip()]
+    return list(filter(None, [text.strip() for text in parts or [content] if isinstance(text, str)]))
 
 
 def _keep_ends(items: list[Any], first: int, last: int) -> list[Any]:

@@ -30,9 +30,10 @@ class Caller:
         # LiteLLM's UserAPIKeyAuth.
         self.key = key
         self.id = identify_caller(key.api_key, key.user_id, key.team_id)
-        self.needs = Needs(body, is_chat=request.url.path.endswith("/chat/completions"))
+        path = request.scope["path"]
+        self.needs = Needs(body, is_chat=path.endswith("/chat/completions"))
         # On the other routes, `metadata` belongs to the provider.
-        names = ["metadata", "litellm_metadata"] if request.url.path.endswith("/completions") else ["litellm_metadata"]
+        names = ["metadata", "litellm_metadata"] if path.endswith("/completions") else ["litellm_metadata"]
         sources = [*map(body.get, names), key.metadata, key.team_metadata, getattr(key, "project_metadata", None)]
         self._metadata = [as_object(source) for source in sources]
         # As in LiteLLM, top-level tags and the header replace the tags in the metadata.

@@ -20,7 +20,7 @@ def list_messages(body: Json) -> list[Json]:
 def list_texts(message: Json) -> list[str]:
     content = message.get("content")
     parts = [part.get("text") for part in map(as_object, as_list(content)) if part.get("type") in TEXT_PARTS]
-    return [text.strip() for text in (parts or [content]) if isinstance(text, str) and text.strip()]
+    return list(filter(None, [text.strip() for text in parts or [content] if isinstance(text, str)]))
 
 
 def _keep_ends(items: list[Any], first: int, last: int) -> list[Any]:

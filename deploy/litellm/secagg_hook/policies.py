@@ -91,6 +91,8 @@ async def protect_default_model(data: Json, key: Any) -> None:
 
 async def inherit_policies(caller: Caller, model: str) -> Json:
     """Returns the request fields that apply the policies attached to `best`, and to the caller's alias for it."""
+    if not read_policies():
+        return {}
     inherited: dict[str, list[str]] = {"guardrails": [], "policies": []}
     requested = caller.body.get("model")
     for name in dict.fromkeys([model, requested if isinstance(requested, str) else model]):
