@@ -9,7 +9,11 @@ const WARM_UP_PAIRS = 100;
 const PAIRS = 500;
 /** LiteLLM logs a call after it has responded. The pause keeps that work out of the next measurement. */
 const PAUSE_MS = 15;
-const TARGET_MS = 2;
+/** The hook may add this fraction to a short call, and this multiple of that latency to a call with a long prompt. */
+const MAX_ADDED_FRACTION = 0.16;
+const MAX_LONG_FACTOR = 2;
+/** 200 KB of text. */
+const DOCUMENT = 'def add(x, y): return x + y  # a line of the file\n'.repeat(4000);
 
 interface Sample {
   readonly latency: number;
@@ -26,8 +30,8 @@ function readCpuMs({ process }: Litellm): number {
   return existsSync(path) ? parseInt(readFileSync(path, 'utf8'), 10) / 1e6 : NaN;
 }
 
-async function sample(proxy: Litellm, model: string, pair: number): Promise<Sample> {
-  const messages = [{ role: 'user', content: `Write a Python function that returns the first ${pair} primes.` }];
+async function sample(proxy: Litellm, model: string, content: string): Promise<Sample> {
+  const messages = [{ role: 'user', content }];
   const cpuBefore = readCpuMs(proxy);
   const start = performance.now();
   const { status, reason } = await callLitellm(proxy, '/v1/chat/completions', { model, messages }, GATEWAY_HEADERS);
@@ -37,7 +41,32 @@ async function sample(proxy: Litellm, model: string, pair: number): Promise<Samp
   return { latency, cpu: readCpuMs(proxy) - cpuBefore };
 }
 
-/** Returns the exit status: 0 if the median added latency is within the target. */
+/** Prints the medians for one kind of call, and returns the latency without the hook and the added latency. */
+async function compare(proxies: readonly Litellm[], model: string, context: string, print: ToolContext['print']) {
+  const pairs: Sample[][] = [];
+  for (let pair = -WARM_UP_PAIRS; pair < PAIRS; pair++) {
+    const prompt = `${context}Write a Python function that returns the first ${pair} primes.`;
+    const samples: Sample[] = [];
+    // Alternate the order, so that neither proxy always runs first.
+    for (const index of pair % 2 ? [0, 1] : [1, 0]) samples[index] = await sample(proxies[index], model, prompt);
+    if (pair >= 0) pairs.push(samples);
+  }
+  const [latency] = (['latency', 'cpu'] as const).map((measure) => {
+    const baseline = pairs.map(([plain]) => plain[measure]);
+    const differences = pairs.map(([plain, hooked]) => hooked[measure] - plain[measure]);
+    const [low, added, high] = [0.25, 0.5, 0.75].map((fraction) => quantile(differences, fraction));
+    const without = quantile(baseline, 0.5);
+    if (!Number.isNaN(added))
+      print(
+        `${model}${context && ' with 200 KB'}, ${measure}: the hook adds ${added.toFixed(2)} ms to ` +
+          `${without.toFixed(2)} ms (quartiles ${low.toFixed(2)} to ${high.toFixed(2)})`,
+      );
+    return { without, added };
+  });
+  return latency;
+}
+
+/** Returns the exit status: 0 if the median added latencies are within their targets. */
 export async function runLatency(callback: string, { scripts, print }: ToolContext): Promise<number> {
   const gateway = new LitellmGateway(scripts);
   try {
@@ -45,26 +74,13 @@ export async function runLatency(callback: string, { scripts, print }: ToolConte
     await gateway.start();
     const proxies = await Promise.all([gateway.startProxy({}), gateway.startProxy({ callback })]);
     print(`Medians of ${PAIRS} pairs:`);
-    let isWithinTarget = true;
-    for (const model of ['best', GATEWAY_MODELS[0]]) {
-      const pairs: Sample[][] = [];
-      for (let pair = -WARM_UP_PAIRS; pair < PAIRS; pair++) {
-        const samples: Sample[] = [];
-        // Alternate the order, so that neither proxy always runs first.
-        for (const index of pair % 2 ? [0, 1] : [1, 0]) samples[index] = await sample(proxies[index], model, pair);
-        if (pair >= 0) pairs.push(samples);
-      }
-      for (const measure of ['latency', 'cpu'] as const) {
-        const baseline = pairs.map(([plain]) => plain[measure]);
-        const added = pairs.map(([plain, hooked]) => hooked[measure] - plain[measure]);
-        if (added.some(Number.isNaN)) continue;
-        const [low, median, high] = [0.25, 0.5, 0.75].map((fraction) => quantile(added, fraction).toFixed(2));
-        const without = quantile(baseline, 0.5).toFixed(2);
-        print(`${model}, ${measure}: the hook adds ${median} ms to ${without} ms (quartiles ${low} to ${high})`);
-        if (measure === 'latency' && Number(median) > TARGET_MS) isWithinTarget = false;
-      }
-    }
-    return isWithinTarget ? 0 : 1;
+    const short = await compare(proxies, 'best', '', print);
+    const long = await compare(proxies, 'best', DOCUMENT, print);
+    await compare(proxies, GATEWAY_MODELS[0], '', print);
+    const [fraction, factor] = [short.added / short.without, long.added / short.added];
+    print(`The hook adds ${(100 * fraction).toFixed(1)}% to a short call (target: ${100 * MAX_ADDED_FRACTION}%).`);
+    print(`It adds ${factor.toFixed(2)} times as much to a long call (target: ${MAX_LONG_FACTOR}).`);
+    return fraction <= MAX_ADDED_FRACTION && factor <= MAX_LONG_FACTOR ? 0 : 1;
   } finally {
     await gateway.stop();
   }

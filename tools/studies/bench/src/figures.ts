@@ -6,6 +6,7 @@ import { median } from '@secagg/testbed/measure';
 import { type Bench } from './bench';
 import { contributionFloor, inSeconds, longRoundFloor, memberFloor, routerFloor, settleFloor } from './floors';
 import { longestBlockMs } from './http/large-store';
+import { rankCpuRatio } from './http/paced-ranking';
 import { rankP99Ms } from './http/ranking';
 import { batchCpuMs } from './http/reports';
 import { type SimulatorFigures } from './subprocess';
@@ -176,6 +177,7 @@ export const figures: readonly Benchmark[] = [
     measure: (bench) => bench.onNode(longestBlockMs),
   },
   { name: 'rank_p99_ms', target: 1, stretch: 0.3, alone: true, measure: (bench) => bench.onNode(rankP99Ms) },
+  { name: 'rank_cpu_ratio', target: 4, stretch: 2, alone: true, measure: (bench) => bench.onNode(rankCpuRatio) },
   { name: 'litellm_batch_cpu_ms', target: 50, stretch: 20, alone: true, measure: (bench) => bench.onNode(batchCpuMs) },
   ...verifiedInputBenchmarks,
   defineSimulated(

@@ -12,8 +12,8 @@ const TASKS = 7;
 const WARM_UP = 2000;
 const REQUESTS = 10_000;
 
-const models = Array.from({ length: CANDIDATES }, (_, i) => `provider/model-${String(i).padStart(2, '0')}`);
-const tasks = Array.from({ length: TASKS }, (_, i) => `task-${i}`);
+export const models = Array.from({ length: CANDIDATES }, (_, i) => `provider/model-${String(i).padStart(2, '0')}`);
+export const tasks = Array.from({ length: TASKS }, (_, i) => `task-${i}`);
 /** Builds the most expensive request possible, with all four weights and Thompson sampling. */
 const buildRankRequest = (task: string) => ({
   task,

@@ -1,0 +1,87 @@
+/**
+ * Measures everything that a ranking costs a node, from reading the request to writing the response. The requests are
+ * paced like a gateway's, because a request that finds the processor's caches cold costs several times as much.
+ */
+import { readFileSync } from 'node:fs';
+import { setTimeout as pause } from 'node:timers/promises';
+import { ServiceProcess } from '@secagg/sandbox/processes';
+import { median } from '@secagg/testbed/measure';
+import { request } from 'undici';
+import { type HttpCluster, type RecordMetric } from './cluster';
+import { models, reportModels, startNode, tasks, useNode } from './ranking';
+
+const WARM_UP = 200;
+const PAIRS = 1000;
+const PAUSE_MS = 5;
+
+/** A server that only parses the request and lists its candidates. */
+const BARE_SERVER = `
+  const server = require('node:http').createServer((request, response) => {
+    const chunks = [];
+    request.on('data', (chunk) => chunks.push(chunk)).on('end', () => {
+      response.setHeader('content-type', 'application/json');
+      response.end(JSON.stringify({ ranking: JSON.parse(Buffer.concat(chunks)).candidates }));
+    });
+  });
+  server.listen(0, '127.0.0.1', () => console.log(JSON.stringify({ msg: 'listening', ...server.address() })));`;
+
+const candidates = models.slice(-3);
+const price = { input_usd_per_token: 1e-6, output_usd_per_token: 4e-6 };
+
+/** Builds the request that the LiteLLM hook sends for the first turn of a conversation with a named task. */
+const buildHookRequest = (i: number) => ({
+  candidates,
+  task: tasks[0],
+  conversation: { opening: String(i).padStart(64, '0'), first_turn: true },
+  caller: 'c'.repeat(64),
+  default_model: candidates[0],
+  prices: Object.fromEntries(candidates.map((model) => [model, price])),
+  input_tokens: 20,
+  prefer: 'balanced',
+});
+
+/** Returns the median CPU time of a request to the node, divided by that of the same request to a bare server. */
+export async function rankCpuRatio(cluster: HttpCluster, note: RecordMetric): Promise<number> {
+  const node = await startNode(cluster);
+  return useNode(node, async (client) => {
+    await reportModels(client);
+    const wrap = () => [process.execPath, '-e', BARE_SERVER];
+    const bare = new ServiceProcess({ name: 'bare', script: process.execPath, environment: {}, wrap });
+    const servers = [node, bare].map((server) => ({ server, cpu: [] as number[], roundTrip: [] as number[] }));
+    try {
+      for (let i = 0; i < WARM_UP + PAIRS; i++)
+        // Alternate the order, so that neither server always runs first.
+        for (const { server, cpu, roundTrip } of i % 2 ? servers : [...servers].reverse()) {
+          const { cpuMs, roundTripMs } = await sample(server, i);
+          if (i < WARM_UP) continue;
+          cpu.push(cpuMs);
+          roundTrip.push(roundTripMs);
+        }
+    } finally {
+      await bare.stop();
+    }
+    for (const { server, cpu, roundTrip } of servers) {
+      const name = server === node ? 'rank_paced' : 'bare_server';
+      note(`${name}_cpu_ms`, median(cpu));
+      note(`${name}_round_trip_ms`, median(roundTrip));
+    }
+    return median(servers[0].cpu) / median(servers[1].cpu);
+  });
+}
+
+/** @throws Error on an invalid response */
+async function sample(server: ServiceProcess, i: number): Promise<{ cpuMs: number; roundTripMs: number }> {
+  const [url, body] = [`${await server.url}/v1/rank`, JSON.stringify(buildHookRequest(i))];
+  const cpuBeforeMs = readCpuMs(server);
+  const startMs = performance.now();
+  const reply = await request(url, { method: 'POST', headers: { 'content-type': 'application/json' }, body });
+  const { ranking } = (await reply.body.json()) as { ranking?: unknown[] };
+  const roundTripMs = performance.now() - startMs;
+  if (ranking?.length !== candidates.length) throw new Error(`${server.name} did not rank every candidate`);
+  await pause(PAUSE_MS);
+  return { cpuMs: readCpuMs(server) - cpuBeforeMs, roundTripMs };
+}
+
+/** Returns the CPU time of the main thread, which Linux reports in nanoseconds. */
+const readCpuMs = ({ pid }: ServiceProcess): number =>
+  parseInt(readFileSync(`/proc/${pid}/schedstat`, 'utf8'), 10) / 1e6;
