@@ -33,7 +33,6 @@ export async function sendReply(
   if (stream) response.flushHeaders();
   // A HEAD response ends after its headers, which frees the connection for the next request.
   const isHead = response.req.method === 'HEAD';
-  // Node.js writes a string together with the headers, which is cheaper than writing a buffer after them.
   if (!isHead && !last && length !== undefined && length <= PIECE_BYTES) response.end(body);
   else {
     for await (const piece of isHead ? [] : (stream ?? splitIntoChunks(body)))
