@@ -7,7 +7,8 @@ import { setTimeout as pause } from 'node:timers/promises';
 import { ServiceProcess } from '@secagg/sandbox/processes';
 import { median } from '@secagg/testbed/measure';
 import { request } from 'undici';
-import { type HttpCluster, type RecordMetric } from './cluster';
+import { type RecordMetric } from '../services';
+import { type HttpCluster } from './cluster';
 import { models, reportModels, startNode, tasks, useNode } from './ranking';
 
 const WARM_UP = 200;
