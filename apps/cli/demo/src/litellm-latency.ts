@@ -34,9 +34,11 @@ async function sample(proxy: Litellm, model: string, content: string): Promise<S
   const messages = [{ role: 'user', content }];
   const cpuBefore = readCpuMs(proxy);
   const start = performance.now();
-  const { status, reason } = await callLitellm(proxy, '/v1/chat/completions', { model, messages }, GATEWAY_HEADERS);
+  const { status, headers } = await callLitellm(proxy, '/v1/chat/completions', { model, messages }, GATEWAY_HEADERS);
   const latency = performance.now() - start;
-  if (status !== 200 || reason === 'default') throw new Error(`invalid sample: status ${status}, reason ${reason}`);
+  // The hook sets this header if the node did not rank the call.
+  const warning = headers.get('x-secagg-warning');
+  if (status !== 200 || warning) throw new Error(`invalid sample: status ${status}, warning ${warning}`);
   await pause(PAUSE_MS);
   return { latency, cpu: readCpuMs(proxy) - cpuBefore };
 }
