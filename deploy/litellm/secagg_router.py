@@ -2002,6 +2002,8 @@ class Grading(NamedTuple):
     model: str
     price: Price
     parameters: JudgeParameters
+    # The expected cost of the grading call, from the request and list prices alone.
+    expected_usd: float = 0.0
 
     def compute_cost(self, input_tokens: float, output_tokens: float) -> float:
         return input_tokens * self.price.input_usd_per_token + output_tokens * self.price.output_usd_per_token
@@ -2317,7 +2319,7 @@ class Judge:
             expected_usd = grading.compute_cost(input_tokens, grading.parameters.expected_output_tokens)
             max_usd = grading.compute_max_cost(prompt_bytes + SECTION_BYTES["ANSWER"])
             if await self._budget.offer(expected_usd, max_usd, self._settings.timeout_s):
-                return grading
+                return grading._replace(expected_usd=expected_usd)
         return None
 
     def _find_judge(self, caller: Caller) -> Grading | None:
@@ -2423,7 +2425,7 @@ FIRST_RANK_TIMEOUT_S = 1.0
 # Fields that nodes of earlier releases reject, and how long to omit them after such a rejection.
 NEWER_FIELDS = (
     *("caller", "conversation", "default_model"),
-    *("prefer", "prices", "input_tokens", "max_output_tokens", "can_score"),
+    *("prefer", "prices", "input_tokens", "max_output_tokens", "can_score", "score_cost_usd"),
 )
 PRICE_DETAILS = ("cache_read_usd_per_token", "cache_write_usd_per_token", "tiers")
 OLD_NODE_RETRY_S = 60.0
@@ -2648,6 +2650,8 @@ class Planner:
         grading = None if can_score else await self._judge.prepare(caller)
         if can_score or grading:
             request["can_score"] = True
+        if grading:
+            request["score_cost_usd"] = grading.expected_usd
         first = default if default in eligible else candidates[0].name
         answer = await self._ranker.rank(request, first)
         ranking: list[Json] = []
@@ -2674,17 +2678,20 @@ class Planner:
     def _build_request(self, candidates: list[Candidate], default: str, caller: Caller) -> Json:
         names = [candidate.name for candidate in candidates]
         task = caller.find_named_task()
+        # The spending ceiling is a multiple of the default model's cost, even if that model cannot serve this call.
+        deployments = [] if default in names else get_models().find_deployments(default)
+        priced = [*candidates, Candidate(default, default, deployments)][-MAX_CANDIDATES:] if deployments else candidates
         optional = {
             "exploration": self._settings.exploration,
             "caller": caller.id,
-            "default_model": default if default in names else None,
+            "default_model": default if default in names or deployments else None,
         }
         return {
             "candidates": names,
             "conversation": identify_conversation(caller.body, caller.headers),
             **({"task": task} if task else {"messages": excerpt_user_messages(caller.body)}),
             **{name: value for name, value in optional.items() if value},
-            **_describe_cost(candidates, caller, self._settings),
+            **_describe_cost(priced, caller, self._settings),
         }
 
 

@@ -22,7 +22,7 @@ const LATER_REQUESTS = 60;
 const SCORED_SHARE = 0.8;
 const [TRIAL_COIN, PRIVATE_COIN] = [0.1, 0.6];
 
-type Outcome = Pick<RewardObservation, 'success' | 'quality'>;
+type Outcome = Pick<RewardObservation, 'success' | 'quality' | 'cost_usd'>;
 interface Scenario {
   readonly name: string;
   readonly coin: number;
@@ -30,12 +30,21 @@ interface Scenario {
   readonly outcomes: readonly Outcome[];
   /** The number of failures before the changed request. The fifth opens the breaker. */
   readonly failures?: number;
+  /** The models' prices in USD per million tokens. The second model is then the default. */
+  readonly prices?: readonly number[];
 }
 const SCORES = [0, 1].map((quality) => ({ success: true, quality }));
 const SCENARIOS: Scenario[] = [
   { name: 'private-score', coin: PRIVATE_COIN, outcomes: SCORES },
   { name: 'trial-score', coin: TRIAL_COIN, outcomes: SCORES },
   { name: 'trial-failure', coin: TRIAL_COIN, outcomes: [{ success: true }, { success: false }], failures: 4 },
+  // The large bill uses up the credit of one node's spending ceiling.
+  {
+    name: 'private-bill',
+    coin: PRIVATE_COIN,
+    outcomes: [0.0001, 50].map((usd) => ({ success: true, cost_usd: usd })),
+    prices: [0.5, 1, 2.5, 2.5, 3, 20],
+  },
 ];
 const CONTROL: Scenario = { name: 'control', coin: PRIVATE_COIN, outcomes: SCORES };
 
@@ -78,21 +87,34 @@ interface Request {
   call(model: string): Outcome;
 }
 
+function describePrices(scenario: Scenario): object {
+  const models = listModels(scenario);
+  const toPrice = (usd: number) => ({ input_usd_per_token: usd / 1e6, output_usd_per_token: usd / 1e6 });
+  const prices = scenario.prices?.map((usd, i) => [models[i], toPrice(usd)] as const);
+  return prices ? { default_model: models[1], prices: Object.fromEntries(prices) } : {};
+}
+
 /** Acts as a gateway, with fallbacks and scores. @returns the first model that it called */
 async function serve(scenario: Scenario, side: number, { seed, coin, call, ...fields }: Request): Promise<string> {
   const task = getTask(scenario, side);
   const [first, random] = [coin === undefined ? [] : [coin], uniform(seed)];
   mockRandom = () => first.pop() ?? random();
   const preferred = scenario.failures ? { default_model: listModels(scenario)[0] } : {};
-  const ranking = await nodes[side].client.rank({ task, can_score: true, ...preferred, ...fields });
+  const ranking = await nodes[side].client.rank({
+    task,
+    can_score: true,
+    ...preferred,
+    ...describePrices(scenario),
+    ...fields,
+  });
   for (const model of [ranking.best, ...(ranking.fallbacks ?? [])]) {
-    const { success, quality } = call(model);
+    const { quality, ...outcome } = call(model);
     const id = `${task}-${seed}-${model}`;
     // The latency identifies the request, so that two requests cannot swap models unnoticed.
-    const row = { id, model, task, success, latency_s: Math.max(0, seed) / 4, ranking_id: ranking.ranking_id };
+    const row = { id, model, task, ...outcome, latency_s: Math.max(0, seed) / 4, ranking_id: ranking.ranking_id };
     await report(side, row, seed > 0 && seed % 2 === 0);
     if (quality !== undefined && ranking.score_requested) await post(side, '/v1/scores', { id, quality });
-    if (success) break;
+    if (outcome.success) break;
   }
   return ranking.best;
 }
@@ -151,7 +173,12 @@ async function publishRound(): Promise<void> {
 beforeAll(async () => {
   const all = [...SCENARIOS, CONTROL];
   const decide = jest.spyOn(RoutingPipeline.prototype, 'decide');
-  const settings = { SECAGG_PREPARE_MS: '3000', SECAGG_SCORED_SHARE: String(SCORED_SHARE), SECAGG_LOG_LEVEL: 'warn' };
+  const settings = {
+    SECAGG_PREPARE_MS: '3000',
+    SECAGG_SCORED_SHARE: String(SCORED_SHARE),
+    SECAGG_MAX_COST_RATIO: '2',
+    SECAGG_LOG_LEVEL: 'warn',
+  };
   await coordinator.listen();
   for (const { id } of fleet.routers)
     nodes.push(await LocalNode.start(fleet.environment(id, coordinator.port, settings)));

@@ -69,7 +69,7 @@ class Judge:
             expected_usd = grading.compute_cost(input_tokens, grading.parameters.expected_output_tokens)
             max_usd = grading.compute_max_cost(prompt_bytes + SECTION_BYTES["ANSWER"])
             if await self._budget.offer(expected_usd, max_usd, self._settings.timeout_s):
-                return grading
+                return grading._replace(expected_usd=expected_usd)
         return None
 
     def _find_judge(self, caller: Caller) -> Grading | None:

@@ -41,6 +41,8 @@ class Grading(NamedTuple):
     model: str
     price: Price
     parameters: JudgeParameters
+    # The expected cost of the grading call, from the request and list prices alone.
+    expected_usd: float = 0.0
 
     def compute_cost(self, input_tokens: float, output_tokens: float) -> float:
         return input_tokens * self.price.input_usd_per_token + output_tokens * self.price.output_usd_per_token

@@ -101,6 +101,8 @@ class Planner:
         grading = None if can_score else await self._judge.prepare(caller)
         if can_score or grading:
             request["can_score"] = True
+        if grading:
+            request["score_cost_usd"] = grading.expected_usd
         first = default if default in eligible else candidates[0].name
         answer = await self._ranker.rank(request, first)
         ranking: list[Json] = []
@@ -127,15 +129,18 @@ class Planner:
     def _build_request(self, candidates: list[Candidate], default: str, caller: Caller) -> Json:
         names = [candidate.name for candidate in candidates]
         task = caller.find_named_task()
+        # The spending ceiling is a multiple of the default model's cost, even if that model cannot serve this call.
+        deployments = [] if default in names else get_models().find_deployments(default)
+        priced = [*candidates, Candidate(default, default, deployments)][-MAX_CANDIDATES:] if deployments else candidates
         optional = {
             "exploration": self._settings.exploration,
             "caller": caller.id,
-            "default_model": default if default in names else None,
+            "default_model": default if default in names or deployments else None,
         }
         return {
             "candidates": names,
             "conversation": identify_conversation(caller.body, caller.headers),
             **({"task": task} if task else {"messages": excerpt_user_messages(caller.body)}),
             **{name: value for name, value in optional.items() if value},
-            **_describe_cost(candidates, caller, self._settings),
+            **_describe_cost(priced, caller, self._settings),
         }

@@ -22,7 +22,7 @@ FIRST_RANK_TIMEOUT_S = 1.0
 # Fields that nodes of earlier releases reject, and how long to omit them after such a rejection.
 NEWER_FIELDS = (
     *("caller", "conversation", "default_model"),
-    *("prefer", "prices", "input_tokens", "max_output_tokens", "can_score"),
+    *("prefer", "prices", "input_tokens", "max_output_tokens", "can_score", "score_cost_usd"),
 )
 PRICE_DETAILS = ("cache_read_usd_per_token", "cache_write_usd_per_token", "tiers")
 OLD_NODE_RETRY_S = 60.0

@@ -47,7 +47,8 @@ export class Planner {
       conversation,
       prefer: options.prefer ?? this.defaults.prefer,
       can_score: options.canScore ?? this.defaults.canScore,
-      prices: listPrices(eligible),
+      // The spending ceiling needs the default model's price, even if that model cannot serve this call.
+      prices: listPrices([this.candidates[0], ...eligible]),
       input_tokens: Math.min(needs.inputTokens, MAX_TOKENS),
       max_output_tokens: call.maxOutputTokens && Math.min(call.maxOutputTokens, MAX_TOKENS),
     });

@@ -16,6 +16,8 @@ const TARGET_SHARE = 0.95;
 const CREDIT_REQUESTS = 50;
 /** The typical cost is the lower of two geometric means, so it falls quickly and a burst of large requests cannot lift it. */
 const AVERAGED_REQUESTS = [30, 1000];
+/** The typical cost is also at most the highest of this many requests, so it follows a sudden drop immediately. */
+const RECENT_REQUESTS = 5;
 /** The change in the logarithm of the shadow price if spending is off by the allowance of one typical request. */
 const PRICE_GAIN = 0.002;
 const MAX_PRICE_STEP = 0.1;
@@ -41,6 +43,7 @@ export class SpendingCeiling {
   private logWeight = 0;
   private requests = 0;
   private readonly meanLogCosts = AVERAGED_REQUESTS.map(() => 0);
+  private readonly recentLogCosts: number[] = [];
   private commitment = { usd: 0, atMs: 0 };
   /** What was spent above the target in each hour of the last day. */
   private readonly premiums = new Map<number, number>();
@@ -73,6 +76,8 @@ export class SpendingCeiling {
     AVERAGED_REQUESTS.forEach((length, i) => {
       this.meanLogCosts[i] += (Math.log(defaultUsd) - this.meanLogCosts[i]) / Math.min(this.requests, length);
     });
+    this.recentLogCosts[(this.requests - 1) % RECENT_REQUESTS] = Math.log(defaultUsd);
+    this.meanLogCosts[0] = Math.min(this.meanLogCosts[0], Math.max(...this.recentLogCosts));
   }
 
   /**
