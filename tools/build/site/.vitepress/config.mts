@@ -76,6 +76,7 @@ export default defineConfig({
         'docs/operations/configuration',
         'docs/routing',
         'docs/costs',
+        'docs/spending',
         'docs/savings',
         'docs/dashboard',
         'docs/operations/troubleshooting',
