@@ -10,6 +10,7 @@
  *   one, so that a single round is conclusive.
  * - The judged gateway scores every answer, so that half of its calls are in the trial. The learner follows the fleet
  *   without verifying its advice, because it has no scores.
+ * - The nodes have no spending ceiling, so that a few calls suffice to move to an expensive model.
  * - The timeouts allow for a busy machine.
  */
 import { randomUUID } from 'node:crypto';
@@ -101,6 +102,8 @@ async function startFleet(): Promise<string[]> {
     const { invitations } = await json('routers', 'invite', id, '--dir', fleet);
     const invitation = (invitations as { join: string }[])[0].join.split(' ').at(-1) as string;
     const joined = await json('join', coordinatorUrl, invitation, '--dir', join(directory, id));
+    const config = JSON.parse(readFileSync(String(joined.config), 'utf8')) as object;
+    writeFileSync(String(joined.config), JSON.stringify({ ...config, maxCostRatio: undefined }));
     const settings = {
       SECAGG_PORT: '0',
       SECAGG_UNSAFE_NO_NOISE: 'true',

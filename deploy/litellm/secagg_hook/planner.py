@@ -131,7 +131,7 @@ class Planner:
         task = caller.find_named_task()
         # The spending ceiling is a multiple of the default model's cost, even if that model cannot serve this call.
         deployments = [] if default in names else get_models().find_deployments(default)
-        priced = [*candidates, Candidate(default, default, deployments)][-MAX_CANDIDATES:] if deployments else candidates
+        priced = [*candidates, Candidate(default, default, deployments)] if deployments else candidates
         optional = {
             "exploration": self._settings.exploration,
             "caller": caller.id,
@@ -142,5 +142,5 @@ class Planner:
             "conversation": identify_conversation(caller.body, caller.headers),
             **({"task": task} if task else {"messages": excerpt_user_messages(caller.body)}),
             **{name: value for name, value in optional.items() if value},
-            **_describe_cost(priced, caller, self._settings),
+            **_describe_cost(priced[-MAX_CANDIDATES:], caller, self._settings),
         }
