@@ -45,7 +45,7 @@ export class SpendingCeiling {
   private readonly meanLogCosts = AVERAGED_REQUESTS.map(() => 0);
   private readonly recentLogCosts: number[] = [];
   private commitment = { usd: 0, atMs: 0 };
-  /** What was spent above the target in each hour of the last day. */
+  /** The amount spent above the target in each hour of the last day. */
   private readonly premiums = new Map<number, number>();
 
   /** @throws RangeError unless the ratio is a positive number */

@@ -1,4 +1,4 @@
-/** What routed requests cost. A prediction counts from the time of the ranking until the request's bill replaces it. */
+/** Sums the cost of routed requests. A prediction counts from the time of the ranking until the request's bill replaces it. */
 import { type Bill } from './bill-ledger';
 import { type Charge } from './ceiling';
 import { type UsageReport } from './usage-schemas';

@@ -6,7 +6,7 @@ import { type Uniform } from '../random';
 import { type FleetSettings } from './fleet-settings';
 import { type Prompt } from './workload';
 
-/** What a node knows during one period. */
+/** A node's knowledge during one period. */
 export interface Period {
   /** The fields that all requests share. */
   readonly request: ParsedRequest;
