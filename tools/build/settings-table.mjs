@@ -35,7 +35,17 @@ function mergeRows(rows) {
 
 /** The settings that most operators need. They are listed first, in this order. */
 const ESSENTIAL = {
-  'router-node': ['maxCostRatio', 'preview', 'scoredShare', 'fleetAdvice', 'aliasesFile', 'budgetRho', 'host', 'port', 'tokenFile'],
+  'router-node': [
+    'maxCostRatio',
+    'preview',
+    'scoredShare',
+    'fleetAdvice',
+    'aliasesFile',
+    'budgetRho',
+    'host',
+    'port',
+    'tokenFile',
+  ],
   coordinator: ['clusters', 'databaseUrl'],
 };
 
