@@ -177,6 +177,6 @@ function chooseDirectory(id: PartyId): string {
  */
 function buildSettings(before: NodeSettings | undefined, membership: object, changes: object): NodeSettings {
   if (before && !isStandalone(before)) return { ...before, ...changes };
-  const { standalone: _standalone, ...own } = before ?? (NEW_NODE_SETTINGS as NodeSettings);
+  const { standalone: _standalone, ...own }: NodeSettings = before ?? NEW_NODE_SETTINGS;
   return { ...own, ...membership, ...changes, authorityKeyFile: 'authority.pub', enrolmentFile: 'enrolment.cbor' };
 }
