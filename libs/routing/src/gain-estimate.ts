@@ -11,6 +11,8 @@ import { type UsageTotals } from './usage-totals';
 
 /** The default model and the other models each need this many scores, because the interval is a normal approximation. */
 const MIN_SCORES = 20;
+/** In simulations without a ceiling, errors were up to this much larger than the normal approximation predicts. */
+const SD_ALLOWANCE = 1.1;
 /** Without an estimate, the interval must include every possible difference. */
 const UNMEASURED_SD = 0.5;
 /** With this many scores, the margin is typically five points. */
@@ -49,7 +51,7 @@ const isMeasured = ({ sampled }: GainTotals, { others, baseline }: Contrast): bo
 function estimateGain({ sampled }: GainTotals, { others, baseline }: Contrast, { believedGain, moved }: Policy) {
   return {
     gain: (believedGain + moved * (getMeanError(others) - getMeanError(baseline))) / sampled,
-    sd: (moved / sampled) * Math.sqrt(getVariance(others) + getVariance(baseline)),
+    sd: SD_ALLOWANCE * (moved / sampled) * Math.sqrt(getVariance(others) + getVariance(baseline)),
   };
 }
 

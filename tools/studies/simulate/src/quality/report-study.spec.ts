@@ -15,7 +15,7 @@ it.each([
   const result = measureReport(models, { ...settings, maxCostRatio }, listSeeds('1', 14));
   expect(Math.abs(result.bias)).toBeLessThan(3 * result.bias_se);
   expect(result.coverage).toBeGreaterThanOrEqual(85);
-  expect(result.margin).toBeLessThan(12);
+  expect(result.margin).toBeLessThan(14);
 });
 
 describe('a longer run', () => {

@@ -73,7 +73,7 @@ export function runNode(
   return { report: ledger.report('month', nowMs, preview), trueGain: gain / (rounds * requests) };
 }
 
-/** Uses a cryptographic generator, as the node does, because coverage is sensitive to correlated draws. */
+/** Uses a cryptographic generator, as the node does. */
 function createUniform(seed: string): Uniform {
   const randomBytes = unsafeSeededRandom(seed);
   let [words, next]: [Uint32Array, number] = [new Uint32Array(0), 0];
