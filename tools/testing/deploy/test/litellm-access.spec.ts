@@ -181,6 +181,8 @@ describeWithLitellm('access control for best', () => {
     async (key) => {
       await rig.chat({}, { ...as(key), 'x-litellm-tags': 'other' });
       expect(rig.rankRequests.map(({ candidates }) => candidates)).toEqual([MATRIX[key][1]]);
+      // The spending ceiling needs the default model even if the key may not use it.
+      expect(rig.rankRequests[0].default_model).toBe('small');
     },
   );
 
