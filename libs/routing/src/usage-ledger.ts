@@ -189,8 +189,20 @@ export class UsageLedger {
 
 const sum = (values: readonly number[]): number => values.reduce((total, value) => total + value, 0);
 
-/** Returns the spending ceiling's debt at the end of the stored hours, which must be sorted by time. */
+/**
+ * Returns the spending ceiling's debt at the end of the stored hours, which must be sorted by time. Only debt from their
+ * last 24 hours counts, because otherwise regular restarts would renew it forever.
+ */
 export function findStoredDebt(stored: readonly StoredUsage[]): { usd: number; atMs: number } | undefined {
   const last = stored.at(-1);
-  return last && { usd: parseTotals(last.body).debtUsd, atMs: last.hour * HOUR_MS };
+  if (!last) return undefined;
+  const day = PERIODS.day.intervals;
+  let [previous, recentUsd] = [{ hour: -Infinity, usd: 0 }, 0];
+  for (const { hour, body } of stored.slice(-day - 1)) {
+    const usd = parseTotals(body).debtUsd;
+    const carriedUsd = hour - previous.hour > day ? 0 : previous.usd;
+    if (last.hour - hour < day) recentUsd += Math.max(0, usd - carriedUsd);
+    previous = { hour, usd };
+  }
+  return { usd: Math.min(previous.usd, recentUsd), atMs: last.hour * HOUR_MS };
 }

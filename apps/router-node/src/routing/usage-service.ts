@@ -68,6 +68,7 @@ export class UsageService {
 
   addScores(count: number): void {
     this.ledger.addScores(count, this.now());
+    if (count > 0) this.recordDebt();
     this.counters.scoresReceived += count;
   }
 
