@@ -152,7 +152,7 @@ export class BillLedger {
     if (kind === 'judge') {
       if (ranked?.isJudged) return undefined;
       if (ranked) ranked.isJudged = true;
-      return { rankingId, model, kind, billedUsd: costUsd, defaultUsd: 0 };
+      return { rankingId, model, kind, billedUsd: costUsd, defaultUsd: ranked && !ranked.baseline ? undefined : 0 };
     }
     if (isRepeated && (!ranked || ranked.billed.includes(model))) return undefined;
 

@@ -131,6 +131,8 @@ export class SpendingCeiling {
         if (Math.abs(hour - earlier) > DAY_HOURS) this.premiums.delete(earlier);
         else recent += premium;
       }
+      // If most of the debt expires, so does the shadow price that it caused, which would otherwise take days to fall.
+      if (this.balance < -2 * recent) this.logWeight = 0;
       this.balance = Math.max(this.balance, -recent);
     }
     this.premiums.set(hour, (this.premiums.get(hour) ?? 0) + usd);

@@ -52,7 +52,7 @@ export class RequestBudget {
 
   /**
    * Books the predicted cost of the chosen model.
-   * @param preferred the candidates in order of preference, or none if the ranking did not decide the choice
+   * @param preferred the candidates in order of preference, or none if the shadow price cannot change the choice
    * @param isLaterTurn true if the conversation was already using the model
    */
   book(model: string, preferred: readonly Candidate[], isLaterTurn: boolean): void {

@@ -11,7 +11,7 @@ import { type HealthTracker, type Priors } from './health';
 import { RequestBudget } from './request-budget';
 import { type FindPrior, type RequestRetries, type RetrySchedule } from './retries';
 import { type Conversation, type FleetAdvice, type ParsedRequest, type RouteEntry, type RouteReason } from './schemas';
-import { scoreCandidates, type ScoredCandidates } from './scoring';
+import { hasCustomScore, scoreCandidates, type ScoredCandidates } from './scoring';
 import { type Candidate, selectCandidate, type Selection } from './selection';
 import { type TrialDraw } from './trial';
 
@@ -172,7 +172,9 @@ export class RequestRouter {
     }
     // A preview charges the ceiling as if it were routing, so that it shows what routing would do under that ceiling.
     const booked = chosen === this.held && !isDrawn ? this.usual : chosen;
-    this.budget?.book(booked.entry.model, isByRank(reason) ? this.preferred : [], isLaterTurn);
+    // A custom score ignores the shadow price, so its unmet demand would raise that price without limit.
+    const followsPrice = isByRank(reason) && !hasCustomScore(this.request);
+    this.budget?.book(booked.entry.model, followsPrice ? this.preferred : [], isLaterTurn);
     this.retries.noteChosen(model, this.caller);
     if (!chosen.breaker) this.state.health.useCircuit(this.state.resolveModel(model)).noteChosen(this.context.nowMs);
   }

@@ -109,7 +109,8 @@ export function scoreCandidates(
   };
 }
 
-const hasCustomScore = ({ weights, worth }: ParsedRequest): boolean => weights !== undefined || worth !== undefined;
+export const hasCustomScore = ({ weights, worth }: ParsedRequest): boolean =>
+  weights !== undefined || worth !== undefined;
 
 /** @returns also the assessments, in the order of the request */
 function orderCandidates(

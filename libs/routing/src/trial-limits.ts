@@ -8,6 +8,12 @@ import { type ParsedRequest } from './schemas';
 /** The largest shares of the headroom, which is the ceiling minus the cheapest candidate, for the trial and the judge. */
 const TRIAL_SHARE = 0.35;
 const JUDGE_SHARE = 0.25;
+/**
+ * A ceiling of 1 or more always allows the default model, so routing may save nothing. The judge then gets at most half
+ * of what the ceiling and its tolerance leave above the default model.
+ */
+const JUDGE_MARGIN_SHARE = 0.5;
+const TOLERANCE = 0.05;
 /** One draw may exceed the ceiling by the allowance of at most this many requests of the reference size. */
 const MAX_DRAW_REQUESTS = 8;
 /** Prompts up to this size all count as the reference size, so that models are scored on similar prompts. */
@@ -20,7 +26,9 @@ export function limitScoredShare(request: ParsedRequest, maxCostRatio: number, s
   const { score_cost_usd: scoreUsd, input_tokens, max_output_tokens: maxOutput = Infinity } = request;
   if (!scoreUsd || request.default_model === undefined) return scoredShare;
   const size = { input_tokens, max_output_tokens: Math.min(maxOutput, SHORT_ANSWER_TOKENS) };
-  return Math.min(scoredShare, (JUDGE_SHARE * quote(request, maxCostRatio, size).headroom) / scoreUsd);
+  const { allowed, headroom } = quote(request, maxCostRatio, size);
+  const margin = maxCostRatio < 1 ? Infinity : (allowed / maxCostRatio) * (maxCostRatio - 1 + TOLERANCE);
+  return Math.min(scoredShare, Math.min(JUDGE_SHARE * headroom, JUDGE_MARGIN_SHARE * margin) / scoreUsd);
 }
 
 /** Returns the candidates that the trial may draw. They always include the cheapest. */

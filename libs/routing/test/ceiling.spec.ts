@@ -176,6 +176,25 @@ describe.each([0.5, 2])('with a ceiling of %d', (ratio) => {
   });
 });
 
+it('holds a ceiling of 1 with an expensive judge', () => {
+  const gateway = new PayingGateway(1);
+  gateway.serveMany(1500, () => ({ task: 'hard', candidates: ['tiny', 'usual'], score_cost_usd: 0.002 }));
+  expect(findPeak(gateway.served)).toBeLessThan(1.05);
+  expect(gateway.served.some(({ isScored }) => isScored)).toBe(true);
+});
+
+it('does not downgrade other requests for a caller with custom weights', () => {
+  const gateway = new PayingGateway(2);
+  gateway.serveMany(2000, () => ({ weights: { quality: 1 }, candidates: ['usual', 'strong'] }));
+  expect(gateway.serve({ task: 'hard', can_score: false })).not.toBe('tiny');
+});
+
+it('does not charge for the judge of requests without a default model', () => {
+  const gateway = new PayingGateway(2, 1, { scoredShare: 1 });
+  gateway.serve({ default_model: undefined, score_cost_usd: 1 });
+  expect(gateway.pipeline.ceiling?.credit).toBe(0);
+});
+
 describe('a conversation that outgrows the credit', () => {
   const converse = (portableIds: string[]): string[] => {
     const gateway = new PayingGateway(2, 1, { scoredShare: 0 });
@@ -214,6 +233,13 @@ describe('when only expensive models are available', () => {
     gateway.nowMs += 26 * 3_600_000;
     gateway.serve();
     expect(gateway.pipeline.ceiling?.credit).toBeGreaterThan(0);
+  });
+
+  it('stops using the worst model when the excess is forgiven', () => {
+    const gateway = new PayingGateway(2, 1, { scoredShare: 0 });
+    gateway.serveMany(100, () => ({ candidates: ['luxury'] }));
+    gateway.nowMs += 26 * 3_600_000;
+    expect(gateway.serveMany(20, () => ({ task: 'hard' })).slice(1)).not.toContain('tiny');
   });
 });
 
