@@ -3,11 +3,11 @@ import { canBeAccidental } from './accountability/evidence/verify-evidence';
 import { getCarriedUnitsLimit } from './core/round/budget';
 import { isSameDecision } from './core/round/decision';
 
-/** @deprecated Use `canBeAccidental`. */
+/** @deprecated This helper is not part of the documented API. Its internal name is `canBeAccidental`. */
 export const isByAccident = canBeAccidental;
 
-/** @deprecated Use `getCarriedUnitsLimit`. */
+/** @deprecated This helper is not part of the documented API. Its internal name is `getCarriedUnitsLimit`. */
 export const mostCarriedInto = getCarriedUnitsLimit;
 
-/** @deprecated Use `isSameDecision`. */
+/** @deprecated This helper is not part of the documented API. Its internal name is `isSameDecision`. */
 export const decideTheSame = isSameDecision;
