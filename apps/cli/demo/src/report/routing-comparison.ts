@@ -35,7 +35,7 @@ export function formatRoutingComparison(): string[] {
   ];
   return [
     `simulated on generated traffic with ${workload.models.length} invented models: ${routers} gateways, ` +
-      `${rounds / 4} days of ${4 * requests} requests each, ${100 * SCORED_SHARE}% scored`,
+      `${rounds / 4} days of ${4 * requests} requests each, ${100 * SCORED_SHARE}% scored, no spending ceiling`,
     ...layOut([
       ['routing', 'correct answers', 'USD per 1,000 requests'],
       formatRow('default model', measureModel(workload, defaultIndex, answerUsd)),
