@@ -4,6 +4,7 @@ import { type ObservationStoreOptions } from '../observations/messages';
 import { createAliases, NO_ALIASES } from '../aliases';
 import { createNames } from '../observations/names';
 import { OpenBatches } from '../observations/open-batch';
+import { type IncomingRow } from '../observations/rows';
 import { DEFAULT_BOUNDS } from '../observations/values';
 import { openObservationTables } from '../store/observation-tables';
 import { removeOutageFailures } from './outage-removal';
@@ -11,11 +12,14 @@ import { removeOutageFailures } from './outage-removal';
 const HOUR_MS = 1_800_000_000_000;
 const directory = useTestFolder();
 
-async function ingest(source: 'litellm' | 'traces', body: unknown) {
+async function ingest(source: 'litellm' | 'traces', body: unknown, stored: IncomingRow[] = []) {
   const config = { taskAttribute: 'secagg.task', requesterAttribute: 'tenant', defaultTask: 'general', foundTasks: [] };
   const names = createNames(createAliases(NO_ALIASES), config, () => false);
   const batches = new OpenBatches(config as Partial<ObservationStoreOptions['config']> as never, names, {
-    acceptRows: (rows) => Promise.resolve(rows.map(() => 'accepted' as const)),
+    acceptRows: (rows) => {
+      stored.push(...rows);
+      return Promise.resolve(rows.map(() => 'accepted' as const));
+    },
   });
   const start = { source, format: 'json' as const, bounds: DEFAULT_BOUNDS };
   const pieces = [new TextEncoder().encode(JSON.stringify(body))];
@@ -44,6 +48,21 @@ describe('the calls that count as spending', () => {
 
   it('exclude a call that named its model, and one that failed', async () => {
     expect((await ingest('litellm', [call, { ...call, secagg, status: 'failure' }]))?.calls).toEqual([]);
+  });
+});
+
+describe('a payload with fallback_of', () => {
+  it.each([
+    ['no ranking id', { fallback_of: 'id-1' }],
+    ['the id of the first attempt', { ranking_id: 'id-1', fallback_of: 'id-1' }],
+  ])('stays out of rounds if it has %s', async (_, secagg) => {
+    const stored: IncomingRow[] = [];
+    await ingest(
+      'litellm',
+      [{ model_group: 'm', status: 'success', startTime: HOUR_MS, endTime: HOUR_MS, secagg }],
+      stored,
+    );
+    expect(stored).toMatchObject([{ observation: { ranking_id: 'private', fallback_of: 'id-1' } }]);
   });
 });
 

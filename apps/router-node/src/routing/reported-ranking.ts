@@ -17,7 +17,9 @@ const JUDGE_CALL_TYPE = 'secagg_judge';
 
 export function addPayloadRankingId(row: Row, value: unknown): Row {
   const { secagg, metadata, call_type: type, model, response_cost: cost } = asObject(value) ?? {};
-  const { ranking_id: id, fallback_of: fallbackOf } = asObject(secagg) ?? {};
+  const { ranking_id: givenId, fallback_of: fallbackOf } = asObject(secagg) ?? {};
+  // A fallback was routed by private state, so it must stay out of rounds whichever id it has.
+  const id = fallbackOf ? PRIVATE : givenId;
   if (row.kind === 'skip' && type === JUDGE_CALL_TYPE) {
     const costUsd = asNumber(cost) ?? NaN;
     const billedCall = { kind: 'judge', rankingId: toId(id), model: toId(model), costUsd } as const;
