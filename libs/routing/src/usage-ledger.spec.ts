@@ -23,6 +23,12 @@ async function save(ledger: UsageLedger) {
   return saved;
 }
 
+it('accepts a literal with every estimate of a ranking entry', () => {
+  const ledger = new UsageLedger();
+  ledger.addDecision({ ranking: [{ ...large, expected_quality_sd: 0.04 }] }, 'large', NOW);
+  expect(ledger.report('day', NOW).with_default).toBe(1);
+});
+
 describe('when three of four requests leave the default model', () => {
   const report = route(route(new UsageLedger(), [small, large], { times: 3 }), [large, small]).report('day', NOW);
 

@@ -7,6 +7,8 @@ export interface CandidateEstimate {
   readonly model: string;
   readonly expected_cost_usd?: number | null | undefined;
   readonly expected_quality?: number | null | undefined;
+  /** Has no effect, because the report's uncertainty comes from scores. */
+  readonly expected_quality_sd?: number | null | undefined;
 }
 
 interface ModelTotals {
