@@ -116,7 +116,7 @@ function listCostNotes({ cost, requests }: UsageReport): string[] {
     [cost.judge_usd, (usd) => `The judge accounts for ${usd}.`],
     [cost.unbilled_usd, (usd) => `${usd} is predicted, because no cost has been reported for it.`],
     [cost.excess_usd, (usd) => `Spending exceeded the ceiling by ${usd}.`],
-    [cost.uncompared_usd, (usd) => `Another ${usd} went to requests without a priced default model.`],
+    [cost.uncompared_usd, (usd) => `Reported costs of ${usd} lack a priced default model or a known ranking.`],
   ];
   // Amounts below 1% of the bill are mostly calls in progress.
   const shown = notes.flatMap(([usd, describe]) =>

@@ -28,6 +28,11 @@ it.each<[string, Partial<UsageReport>, string]>([
   ['no scores', { quality: null }, 'no answers have been scored'],
   ['a free default model', { cost: createCost(3, 0) }, 'cost $3.00 more than your default model, '],
   [
+    'a comparison that omits most requests',
+    { requests: 10_000, cost: createCost(100) },
+    'On the 10% of requests that can be compared, routing has cost the same',
+  ],
+  [
     'a preview',
     { cost: createCost(101), preview: { cost_ratio: 0.3, quality: createQuality(0.05, 0.01) } },
     'Routing would have saved $70.00 (70% of the bill), with better answers',

@@ -5,6 +5,9 @@ import { formatCount, formatPercent, formatUsd } from '../parts/format';
 type Quality = NonNullable<UsageReport['quality']>;
 type Cost = Pick<NonNullable<UsageReport['cost']>, 'chosen_usd' | 'default_usd'>;
 
+/** If the cost covers a smaller share of the requests, the summary must not present it as the whole bill. */
+const MIN_COVERAGE = 0.9;
+
 /** Returns what routing did or, in a preview, what it would have done. */
 export function selectOutcome({ cost, quality, preview }: UsageReport): { cost: Cost | null; quality: Quality | null } {
   if (!preview) return { cost, quality };
@@ -18,7 +21,10 @@ export function selectOutcome({ cost, quality, preview }: UsageReport): { cost: 
 /** Returns one sentence that states the cost and the effect on quality, or why the effect is not known yet. */
 export function summarise(report: UsageReport): string {
   const { cost, quality } = selectOutcome(report);
-  const subject = report.preview ? 'Routing would have' : 'Routing has';
+  const share = (report.cost?.requests ?? 0) / report.requests;
+  const scope =
+    share < MIN_COVERAGE ? `On the ${formatPercent(share)} of requests that can be compared, routing` : 'Routing';
+  const subject = `${scope} ${report.preview ? 'would have' : 'has'}`;
   const money = cost ? `${subject} ${describeBill(cost)}` : 'The cost of routing is not known';
   if (!quality) return `${money}, and its effect on quality is not known, because no answers have been scored.`;
   const gain = quality.chosen - quality.default;

@@ -26,7 +26,7 @@ const MAX_COUNTED_MODELS = 1000;
 
 const SCORE_ADVICE =
   'Set ROUTER_NODE_JUDGE to a model in the LiteLLM proxy, or send scores to POST /v1/scores. ' +
-  "Until then, this node learns about quality only from the fleet's other gateways.";
+  'Until then, this node cannot measure the quality of its own answers.';
 
 export class UsageService {
   /** Counters since the node started, for metrics. Models beyond the limit share the empty name. */
