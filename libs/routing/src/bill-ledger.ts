@@ -36,7 +36,7 @@ export interface BilledCall {
   readonly kind: 'answer' | 'judge';
   readonly costUsd?: number | undefined;
   readonly usage?: TokenUsage | undefined;
-  /** True if the gateway answered from its own cache, as it would have done for the default model. */
+  /** True if the call failed without a cost, or the gateway answered from its own cache. */
   readonly isFree?: boolean | undefined;
   /** The id by which a later request can continue from the provider's stored response. */
   readonly responseId?: string | undefined;
@@ -54,6 +54,8 @@ export interface Bill extends Pick<BilledCall, 'rankingId' | 'model' | 'kind'> {
   readonly defaultUsd: number | undefined;
   /** For the first bill of a ranking: `expectedUsd` of the chosen model, and `warmUsd` of the default model. */
   readonly replaces?: { readonly usd: number | null; readonly defaultUsd: number | null } | undefined;
+  /** Undefined if the ranking is unknown. */
+  readonly rankedAtMs?: number | undefined;
 }
 
 /** The expected costs of one request. */
@@ -125,6 +127,7 @@ export class BillLedger {
       const chosen = describe(name, 'expectedUsd');
       const conversation = isFirstTurn ? { owner, traffic, estimate, latestModel: chosen.model, turns: 0 } : ongoing;
       this.rankings.set(rankingId, {
+        rankedAtMs: nowMs,
         traffic,
         estimate,
         isFirstTurn,
@@ -149,10 +152,13 @@ export class BillLedger {
   settle(call: BilledCall, nowMs: number): Bill | undefined {
     const { rankingId, model, kind, costUsd, usage, isRepeated } = call;
     const ranked = this.rankings.get(rankingId);
+    const common = { rankingId, model, kind, rankedAtMs: ranked?.rankedAtMs };
+    // Without a price, only the calls to the default model itself could be compared, and they never show a difference.
+    const isCompared = typeof ranked?.baseline?.usd === 'number';
     if (kind === 'judge') {
       if (ranked?.isJudged) return undefined;
       if (ranked) ranked.isJudged = true;
-      return { rankingId, model, kind, billedUsd: costUsd, defaultUsd: ranked && !ranked.baseline ? undefined : 0 };
+      return { ...common, billedUsd: costUsd, defaultUsd: ranked && !isCompared ? undefined : 0 };
     }
     if (isRepeated && (!ranked || ranked.billed.includes(model))) return undefined;
 
@@ -161,16 +167,17 @@ export class BillLedger {
     const price = listPrice ?? offer?.price;
     const correction = (ranked && this.profiles.find(ranked.traffic, model)?.correction) ?? 1;
     const billedUsd = call.isFree ? 0 : (costUsd ?? (price && usage && correction * applyPrice(price, usage)));
-    if (!ranked) return { rankingId, model, kind, billedUsd, defaultUsd: undefined };
+    if (!ranked) return { ...common, billedUsd, defaultUsd: undefined };
 
     const { chosen, baseline, billed } = ranked;
-    const replaces = billed.length === 0 ? { usd: chosen.usd, defaultUsd: baseline?.usd ?? null } : undefined;
-    if (!billed.includes(model)) billed.push(model);
+    const replaces = ranked.isReported ? undefined : { usd: chosen.usd, defaultUsd: baseline?.usd ?? null };
+    ranked.isReported = true;
+    if (!call.isFree && !billed.includes(model)) billed.push(model);
     this.linkResponses(ranked, call.responseId);
     let defaultUsd = model === baseline?.model ? billedUsd : estimateDefaultCost(this.profiles, ranked, call);
-    if (defaultUsd !== undefined && (call.isFree || model !== billed[0])) defaultUsd = 0;
+    if (call.isFree || model !== billed[0]) defaultUsd = 0;
     if (!call.isFree) learnFromCall(this.profiles, ranked, call, listPrice, nowMs);
-    return { rankingId, model, kind, billedUsd, defaultUsd, replaces };
+    return { ...common, billedUsd, defaultUsd: isCompared ? defaultUsd : undefined, replaces };
   }
 
   /** The previous answer may have been reported only after this turn was ranked. */

@@ -101,9 +101,8 @@ export class SpendingCeiling {
     nowMs: number,
   ): void {
     if (billedUsd === undefined || defaultUsd === undefined) return;
-    // A prediction was booked only if the default model had a price. The guess for an unpriced model is not refunded.
-    const booked = replaces?.defaultUsd === null ? undefined : replaces;
-    this.charge({ usd: billedUsd - (booked?.usd ?? 0), defaultUsd: defaultUsd - (booked?.defaultUsd ?? 0) }, nowMs);
+    // The guess for an unpriced model is not refunded.
+    this.charge({ usd: billedUsd - (replaces?.usd ?? 0), defaultUsd: defaultUsd - (replaces?.defaultUsd ?? 0) }, nowMs);
   }
 
   /** Returns the credit that is set aside for the later turns of conversations on expensive models. */

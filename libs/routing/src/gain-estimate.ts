@@ -43,7 +43,9 @@ export function describeGain(
 
 const countScores = ({ others, baseline }: Contrast): number => others.scores + baseline.scores;
 const getMeanError = ({ error, weight }: Side): number => error / weight;
-const getVariance = ({ squaredError, weight }: Side): number => Math.max(0, squaredError) / weight ** 2;
+/** Identical scores do not rule out rare bad answers, so the variance is at least what one such answer would cause. */
+const getVariance = ({ squaredError, weight, scores }: Side): number =>
+  Math.max(squaredError / weight ** 2, 1 / scores ** 2);
 const isMeasured = ({ sampled }: GainTotals, { others, baseline }: Contrast): boolean =>
   sampled > 0 && Math.min(others.scores, baseline.scores) >= MIN_SCORES;
 

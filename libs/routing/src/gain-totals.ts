@@ -8,6 +8,9 @@ import { type Draw } from './exploration';
 /** The factors on cost with which the forecast repeats routing. The factor 1 stands for routing without a ceiling. */
 export const FORECAST_COST_WEIGHTS: readonly number[] = [1, 3, 10, 30, 100, 1000];
 
+/** A smaller weight is a rounding error. */
+const MIN_WEIGHT = 1e-9;
+
 /** The weights with which a score counts. They are fixed before the answer exists. */
 export interface Comparison {
   /** The hour of the draw, since the Unix epoch. */
@@ -108,6 +111,8 @@ export function addScore({ level, served, routed }: GainTotals, { comparison, qu
     [served, comparison.servedWeight],
     [routed, comparison.routedWeight],
   ] as const) {
+    // If only the default model could be drawn, the score compares nothing.
+    if (Math.abs(weight) < MIN_WEIGHT) continue;
     if (before !== undefined) add(contrast, weight, before, -1);
     add(contrast, weight, quality, 1);
   }

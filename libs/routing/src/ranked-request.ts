@@ -28,6 +28,7 @@ export interface ConversationCosts {
 }
 
 export interface RankedRequest {
+  readonly rankedAtMs: number;
   readonly traffic: Traffic;
   /** The gateway's estimate of the prompt's size. */
   readonly estimate: number;
@@ -42,8 +43,10 @@ export interface RankedRequest {
   readonly chosen: Offer;
   /** The default model. */
   readonly baseline: Offer | undefined;
-  /** The models whose calls have been reported. */
+  /** The models whose calls have been reported, apart from free calls. */
   readonly billed: string[];
+  /** True once a report has replaced the prediction. */
+  isReported?: boolean;
   isJudged?: boolean;
 }
 
@@ -58,6 +61,9 @@ const MAX_TURNS = 2000;
 const MAX_OUTPUT_TOKENS = 128_000;
 const MAX_INPUT_TOKENS = 2_000_000;
 
+const isPlausible = (usage: TokenUsage | undefined): usage is TokenUsage =>
+  usage !== undefined && usage.input <= MAX_INPUT_TOKENS && usage.output <= MAX_OUTPUT_TOKENS;
+
 export const selectRead = (isFirstTurn: boolean, isWarm: boolean): CallQuantity =>
   isWarm ? (isFirstTurn ? 'firstRead' : 'laterRead') : 'coldRead';
 
@@ -68,7 +74,7 @@ export function learnFromCall(
   listPrice: Price | undefined,
   nowMs: number,
 ): void {
-  if (!usage || usage.input > MAX_INPUT_TOKENS || usage.output > MAX_OUTPUT_TOKENS) return;
+  if (!isPlausible(usage)) return;
   const { input, output, cacheRead, cacheWrite } = usage;
   const values: Partial<Record<CallQuantity, number>> = {};
   values[isFirstTurn ? 'firstInput' : 'laterInput'] = input / estimate;
@@ -108,7 +114,7 @@ export function estimateDefaultCost(
   { traffic, isFirstTurn, isActive, conversation, chosen, baseline }: RankedRequest,
   { model, usage }: Call,
 ): number | undefined {
-  if (!baseline?.price || !usage) return baseline?.usd ?? undefined;
+  if (!baseline?.price || !isPlausible(usage)) return baseline?.usd ?? undefined;
   const [own, used] = [baseline.model, model].map((name) => profiles.find(traffic, name) ?? DEFAULT_PROFILE);
   const { price } = baseline;
   const read = own[selectRead(isFirstTurn, isActive)];

@@ -57,7 +57,7 @@ export function addBill(totals: SpendingTotals, bill: Bill, maxCostRatio: number
 /** @param excessUsd what the days of the period spent above the ceiling */
 export function describeSpending(totals: SpendingTotals, excessUsd: number): UsageReport['cost'] {
   if (totals.costRequests <= 0) return null;
-  // A bill can replace a prediction from before the period.
+  // Rounding can leave a negative remainder of a withdrawn prediction.
   const [chosen, baseline, unbilled] = [totals.chosenUsd, totals.defaultUsd, totals.unbilledUsd].map((usd) =>
     Math.max(0, usd),
   );

@@ -74,9 +74,9 @@ export class UsageLedger {
     if (score_requested === true) totals.scoresRequested += 1;
   }
 
-  /** @internal */
+  /** Adds a bill to the hour of its request, which contains the prediction that it replaces. @internal */
   addBill(bill: Bill, nowMs: number): void {
-    addBill(this.change(nowMs), bill, this.maxCostRatio);
+    addBill(this.change(bill.rankedAtMs ?? nowMs), bill, this.maxCostRatio);
   }
 
   /** Records the spending ceiling's debt, so that it is saved with the hour's totals. @internal */

@@ -40,14 +40,16 @@ describe('the calls that count as spending', () => {
     ['a fallback', { secagg: { ranking_id: 'private', fallback_of: 'id-1' } }, { kind: 'answer', costUsd: 2 }],
     ['the judge', { secagg, call_type: 'secagg_judge' }, { kind: 'judge', costUsd: 2 }],
     ['a cached answer', { secagg, cache_hit: true }, { isFree: true }],
+    ['a failed call', { secagg, status: 'failure' }, { isFree: true }],
+    ['a rate limit', { secagg, status: 'failure', error_information: { error_code: '429' } }, { isFree: true }],
   ])('include %s', async (_, fields, billed) => {
     expect((await ingest('litellm', [{ ...call, ...fields }]))?.calls).toMatchObject([
       { rankingId: 'id-1', ...billed },
     ]);
   });
 
-  it('exclude a call that named its model, and one that failed', async () => {
-    expect((await ingest('litellm', [call, { ...call, secagg, status: 'failure' }]))?.calls).toEqual([]);
+  it('exclude a call that named its model', async () => {
+    expect((await ingest('litellm', [call]))?.calls).toEqual([]);
   });
 });
 

@@ -9,7 +9,7 @@ import { type IncomingRow, type ObservationRow, type RowOutcome } from '../obser
 export interface RoutingFeedback {
   readonly outcomes: readonly CallOutcome[];
   readonly answers: readonly AnsweredTurn[];
-  /** The routed calls that have a cost or tokens, and the calls to the judge. */
+  /** The routed calls that have a cost or tokens or are known to be free, and the calls to the judge. */
   readonly calls: readonly BilledCall[];
   /** The number of quality scores, whether they came with an observation or separately. */
   readonly scores: number;
@@ -86,9 +86,9 @@ export class FeedbackCollector {
 function toBilledCall({ observation, call }: ObservationRow, isRepeated: boolean): BilledCall | undefined {
   const { model, success, cost_usd: costUsd, fallback_of: rankingId = observation.ranking_id } = observation;
   const usage = call?.usage?.input ? call.usage : undefined;
+  if (rankingId === undefined || (success && costUsd === undefined && !usage)) return undefined;
   // Providers charge for a failed call only if it produced something.
-  const isBilled = success ? costUsd !== undefined || usage : costUsd || usage?.output;
-  return rankingId !== undefined && isBilled
-    ? { kind: 'answer', rankingId, model, costUsd, usage, responseId: call?.answer?.responseIds?.at(-1), isRepeated }
-    : undefined;
+  const isFree = !success && !costUsd && !usage?.output;
+  const responseId = call?.answer?.responseIds?.at(-1);
+  return { kind: 'answer', rankingId, model, costUsd, usage, isFree, responseId, isRepeated };
 }

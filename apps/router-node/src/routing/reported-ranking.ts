@@ -2,7 +2,7 @@
 import { asList, asNumber, asObject, asText } from '../observations/fields';
 import { withMetadataPrefixes } from '../observations/otlp/conventions';
 import { readAttributes } from '../observations/otlp/format';
-import { type Row } from '../observations/rows';
+import { type Row, type SkipReason } from '../observations/rows';
 
 const SPEND_LOGS_FIELD = 'secagg_ranking_id';
 const SPEND_LOGS_ATTRIBUTE = 'metadata.spend_logs_metadata';
@@ -14,6 +14,8 @@ const PRIVATE = 'private';
 const MAX_COST_USD = 1e6;
 /** The hook reports the cost of its judge under this call type, which nodes of earlier releases skip. */
 const JUDGE_CALL_TYPE = 'secagg_judge';
+/** No provider bills for these calls. */
+const FREE_CALLS: ReadonlySet<SkipReason> = new Set(['cache_hit', 'caller_failure', 'never_sent', 'rate_limit']);
 
 export function addPayloadRankingId(row: Row, value: unknown): Row {
   const { secagg, metadata, call_type: type, model, response_cost: cost } = asObject(value) ?? {};
@@ -25,7 +27,7 @@ export function addPayloadRankingId(row: Row, value: unknown): Row {
     const billedCall = { kind: 'judge', rankingId: toId(id), model: toId(model), costUsd } as const;
     return costUsd >= 0 && costUsd <= MAX_COST_USD ? { ...row, billedCall } : row;
   }
-  if (row.kind === 'skip' && row.reason === 'cache_hit' && asText(id))
+  if (row.kind === 'skip' && FREE_CALLS.has(row.reason) && asText(id))
     return {
       ...row,
       billedCall: { kind: 'answer', rankingId: toId(fallbackOf ?? id), model: toId(model), isFree: true },
