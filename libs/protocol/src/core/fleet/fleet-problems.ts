@@ -49,7 +49,9 @@ export function certificateProblem(
         ? `the certificate of ${id} has expired or is not valid yet`
         : `${(error as SecaggError).message} (version ${view.roster.version})`;
     const action = {
-      not_on_roster: REISSUE,
+      not_on_roster:
+        `have the authority admit this party (secagg routers approve ${id}), or issue its certificate by hand ` +
+        '(secagg fleet issue) and publish a roster that includes it',
       certificate_revoked: REISSUE,
       certificate_expired: `have the authority renew the certificate (secagg fleet renew ${id})`,
       role_missing: `revoke the certificate, issue one with the ${role} role, then sign and publish a roster`,
