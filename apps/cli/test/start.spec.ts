@@ -1,6 +1,15 @@
 /** Follows one node from `secagg start` into a fleet, with real processes. */
 import { execFile } from 'node:child_process';
-import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import {
+  chmodSync,
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+  writeFileSync,
+} from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { promisify } from 'node:util';
@@ -48,9 +57,19 @@ async function invite(name: string): Promise<string> {
 const request = { task: 'code', candidates: ['poor', 'good'], default_model: 'poor' };
 const untilLearned = () => eventually('the better model', async () => (await client.rank(request)).best === 'good');
 
+/** Edits the configuration for the duration of a check. */
+async function withSettings(changes: object, check: () => Promise<void>): Promise<void> {
+  const before = readFileSync(configFile);
+  writeFileSync(configFile, JSON.stringify({ ...readSettings(), ...changes }));
+  await check().finally(() => writeFileSync(configFile, before));
+}
+
 beforeAll(async () => {
+  // Many projects have a directory with the same name as the node's data directory.
+  mkdirSync(join(cwd, 'data'));
   const port = String(await freePort());
   node = await startService(['start', '--port', port]);
+  rmSync(join(cwd, 'data'), { recursive: true });
   client = new RouterNodeClient({ url: `http://127.0.0.1:${port}` });
   coordinatorUrl = `http://127.0.0.1:${await freePort()}`;
   const init = `fleet init f --cluster eu --coordinator ${coordinatorUrl} --models good,poor --sampled --every-s 7200`;
@@ -83,6 +102,18 @@ describe('a standalone node', () => {
     await untilLearned();
   });
 
+  it('retains its port if it is started twice', async () => {
+    const before = readFiles();
+    await expect(run('start', '--port', String(await freePort()))).rejects.toThrow('is already running');
+    expect(readFiles()).toEqual(before);
+  });
+
+  it('does not join a fleet with an id that it cannot change', () =>
+    withSettings({ id: 'mine' }, async () => {
+      const { err } = await secagg('join', coordinatorUrl, await invite('other'), '--dir', directory);
+      expect(err).toContain('has the id mine');
+    }));
+
   it("rejects a fleet's documents", async () => {
     const { status } = await secagg('fleet', 'publish', await node.url, ...fleet);
     expect(status).not.toBe(0);
@@ -98,12 +129,32 @@ describe('a standalone node', () => {
   });
 });
 
+describe('when the configuration was edited by hand', () => {
+  it('reads it for status in the same way as the node', async () => {
+    writeFileSync(join(cwd, 'token'), 'a-token-of-some-length');
+    chmodSync(join(cwd, 'token'), 0o640);
+    await withSettings({ host: 'localhost', tokenFile: '../token', groupAccess: 'true' }, async () =>
+      expect(await run('status')).toContain('http://localhost:'),
+    );
+  });
+
+  it('rejects a file that is not a JSON object', async () => {
+    const other = join(cwd, 'broken');
+    mkdirSync(other);
+    writeFileSync(join(other, 'router-node.json'), '[]');
+    const { err } = await secagg('join', coordinatorUrl, await invite('broken'), '--dir', other);
+    expect(err).toContain('must hold a JSON object');
+  });
+});
+
 describe('when the node joins a fleet', () => {
   it('retains its settings and what it has learned', async () => {
-    writeFileSync(configFile, JSON.stringify({ ...readSettings(), scoredShare: 0.1 }));
+    renameSync(join(directory, 'store.key'), join(cwd, 'moved.key'));
+    const edits = { scoredShare: 0.1, maxCostRatio: null, storeKeyFile: '../moved.key' };
+    writeFileSync(configFile, JSON.stringify({ ...readSettings(), ...edits }));
     const standalone = readFileSync(configFile);
     const invitation = await invite('team-a');
-    await run('join', coordinatorUrl, invitation);
+    expect(await run('join', coordinatorUrl, invitation)).toContain('"spending_ceiling": "none;');
     // Simulate a crash after the key was sealed for the new id.
     writeFileSync(configFile, standalone);
     await run('join', coordinatorUrl, invitation);

@@ -4,20 +4,8 @@ import { accessSync, constants, existsSync } from 'node:fs';
 import { createServer } from 'node:net';
 import { dirname } from 'node:path';
 import { CoordinatorClient, RouterNodeClient } from '@secagg/client';
-import {
-  commonVariables,
-  ConfigError,
-  HostFault,
-  listenHost,
-  readIdentityFile,
-  readPublicKey,
-  readSettings,
-  readTokenFile,
-  settingName,
-  takeStoreKey,
-} from '@secagg/host';
-import { type PartyId, partyId } from '@secagg/schema';
-import { z } from 'zod';
+import { ConfigError, HostFault, readIdentityFile, readPublicKey, settingName, takeStoreKey } from '@secagg/host';
+import { type PartyId } from '@secagg/schema';
 import { version } from '../../package.json';
 import { command } from '../command';
 import { checkCoordinator, COORDINATOR_TITLE } from '../doctor/coordinator';
@@ -29,6 +17,7 @@ import { getConfigPath, STANDALONE_DIRECTORY } from '../enrolment/node-directory
 import { describeFailure } from '../failure';
 import { CommandResult, ExitWithStatus, UsageError } from '../output';
 import { positiveCount, serviceUrl } from '../parse';
+import { getServiceUrl, readOwnToken, readServiceSetUp, type SetUp, setUpSchema } from '../service-set-up';
 import { readToken, tokenFile, withClient } from '../services';
 
 const DEFAULT_NODE_URL = 'http://127.0.0.1:8500';
@@ -115,45 +104,22 @@ function findNode(url: string | undefined, file: string | undefined): NodeAddres
   return { url: serviceUrl(hookUrl || DEFAULT_NODE_URL), token: token ?? (hookToken?.trim() || undefined) };
 }
 
-const readOwnToken = ({ tokenFile: file, groupAccess }: SetUp): string | undefined =>
-  file === undefined ? undefined : readTokenFile(settingName('tokenFile'), file, groupAccess);
-
 // Local checks
-
-const path = () => z.string().min(1).meta({ kind: 'path' }).optional();
-/** The settings that the doctor checks. The service's own `--check-config` validates the rest. */
-const schema = z.looseObject({
-  id: partyId.optional(),
-  cluster: z.string().optional(),
-  standalone: z.boolean().optional(),
-  coordinatorUrl: z.string().meta({ kind: 'secret' }).optional(),
-  coordinatorCaFile: path(),
-  host: listenHost.default('127.0.0.1'),
-  port: z.int().min(0).max(65535).optional(),
-  dataDir: path(),
-  identityKeyFile: path(),
-  authorityKeyFile: path(),
-  storeKeyFile: path(),
-  tokenFile: path(),
-  groupAccess: z.boolean().default(false),
-});
-type SetUp = z.output<typeof schema>;
 
 /**
  * Reads the settings. If they are invalid, returns the errors and the defaults, so that the remaining checks can run.
  */
 function readSetUp(): { readonly setUp: SetUp; readonly found: Finding[] } {
   try {
-    const read = (configFile?: string): SetUp =>
-      readSettings(schema, process.env, { others: commonVariables, shared: true, file: true, configFile }).config;
     // If the environment configures no service, check the node that `secagg start` set up here.
-    const [configured, ownNode] = [read(), getConfigPath(STANDALONE_DIRECTORY)];
-    const config = isConfigured(configured) || !existsSync(ownNode) ? configured : read(ownNode);
+    const [configured, ownNode] = [readServiceSetUp(process.env), getConfigPath(STANDALONE_DIRECTORY)];
+    const config =
+      isConfigured(configured) || !existsSync(ownNode) ? configured : readServiceSetUp(process.env, ownNode);
     const { port = isNode(config) ? 8500 : 8400 } = config;
     return { setUp: isConfigured(config) ? { ...config, port } : config, found: [] };
   } catch (error) {
     if (!(error instanceof ConfigError)) throw error;
-    return { setUp: schema.parse({}), found: error.message.split('\n').map(settingErrorToFinding) };
+    return { setUp: setUpSchema.parse({}), found: error.message.split('\n').map(settingErrorToFinding) };
   }
 }
 
@@ -260,9 +226,6 @@ async function checkPort(setUp: SetUp): Promise<{ readonly runs: boolean; readon
 // Network checks
 
 const once = { attempts: 1 };
-
-const getServiceUrl = ({ host, port }: SetUp): string =>
-  `http://${host === '::' ? 'localhost' : host.includes(':') ? `[${host}]` : host}:${port}`;
 
 /**
  * Returns the warnings of the service on the port, or undefined if it is not the expected service: a node with the

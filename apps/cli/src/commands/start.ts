@@ -3,6 +3,7 @@ import { command } from '../command';
 import {
   describeCeiling,
   getConfigPath,
+  isNodeRunning,
   NEW_NODE_SETTINGS,
   readNodeSettings,
   STANDALONE_DIRECTORY,
@@ -11,6 +12,7 @@ import {
 } from '../enrolment/node-directory';
 import { partyKey } from '../enrolment/party-key';
 import { ignoreSecretsInGit, makeDirectory, withFileLock } from '../files';
+import { CommandError } from '../output';
 import { listenPort, parseText } from '../parse';
 import { runNode } from '../programs';
 
@@ -33,6 +35,11 @@ export const startCommand = () =>
 /** Returns true if the node is new. */
 async function setUp(directory: string, port: number | undefined): Promise<boolean> {
   const before = readNodeSettings(directory);
+  // Other commands find a running node by the port in its configuration.
+  if (before && port !== undefined && port !== Number(before.port) && isNodeRunning(directory))
+    throw new CommandError(
+      `the node in ${directory} is already running; stop it to change its port, or pass --dir to set up another node`,
+    );
   if (!before) {
     ignoreSecretsInGit(directory);
     await partyKey(directory, STANDALONE_PARTY);

@@ -1,16 +1,12 @@
-import { resolve } from 'node:path';
-import { CoordinatorClient, type Overview, ParentClient, type ParentCohorts } from '@secagg/client';
+import { existsSync } from 'node:fs';
+import { CoordinatorClient, type Overview, ParentClient, type ParentCohorts, RouterNodeClient } from '@secagg/client';
 import { SecaggError } from '@secagg/schema';
 import { command } from '../command';
-import {
-  NEW_NODE_SETTINGS,
-  type NodeSettings,
-  readNodeSettings,
-  STANDALONE_DIRECTORY,
-} from '../enrolment/node-directory';
+import { getConfigPath, NEW_NODE_SETTINGS, STANDALONE_DIRECTORY } from '../enrolment/node-directory';
 import { clusterName, coordinatorUrl, getDefaultFleet, urlArgument } from '../fleet-lookup';
 import { CommandResult, ExitWithStatus } from '../output';
-import { withClient, withRouterNode } from '../services';
+import { getServiceUrl, readOwnToken, readServiceSetUp } from '../service-set-up';
+import { withClient } from '../services';
 
 const DEGRADED = 2;
 
@@ -23,16 +19,17 @@ export const statusCommand = () =>
     .argument(...urlArgument)
     .action((url) => {
       const hasFleet = url !== undefined || getDefaultFleet().findRecord() !== undefined;
-      const node = hasFleet ? undefined : readNodeSettings(STANDALONE_DIRECTORY);
-      return (node ? fetchNodeReport(node) : fetchReport(coordinatorUrl(url))).catch((error: unknown) => {
+      const config = getConfigPath(STANDALONE_DIRECTORY);
+      const report = !hasFleet && existsSync(config) ? fetchNodeReport(config) : fetchReport(coordinatorUrl(url));
+      return report.catch((error: unknown) => {
         throw new ExitWithStatus(1, error);
       });
     });
 
-async function fetchNodeReport({ port = NEW_NODE_SETTINGS.port, tokenFile }: NodeSettings): Promise<CommandResult> {
-  const url = `http://127.0.0.1:${Number(port)}`;
-  const token = typeof tokenFile === 'string' ? resolve(STANDALONE_DIRECTORY, tokenFile) : undefined;
-  const status = await withRouterNode(url, token, (node) => node.status());
+async function fetchNodeReport(config: string): Promise<CommandResult> {
+  const setUp = { port: NEW_NODE_SETTINGS.port, ...readServiceSetUp(process.env, config) };
+  const url = getServiceUrl(setUp);
+  const status = await withClient(new RouterNodeClient({ url, token: readOwnToken(setUp) }), (node) => node.status());
   const { id, standalone, not_ready: problems = [], warnings = [], scores } = status;
   return answer(problems.length === 0, status, (state) => [
     `node ${id}: ${state}`,

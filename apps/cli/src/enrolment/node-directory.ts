@@ -4,8 +4,10 @@ import { join, resolve } from 'node:path';
 import { sealIdentityKey } from '@secagg/crypto';
 import { HostFault, readIdentityFile, readStoreKey, replaceKeyFile, STANDALONE_ID } from '@secagg/host';
 import { INITIAL_MAX_COST_RATIO } from '@secagg/routing/internal';
-import { type PartyId, partyId } from '@secagg/schema';
-import { jsonText, readJson, replaceSecret } from '../files';
+import { type PartyId, partyId, withoutNulls } from '@secagg/schema';
+import { isLocked, jsonText, makeDirectory, readJson, replaceSecret } from '../files';
+import { CommandError } from '../output';
+import { readServiceSetUp } from '../service-set-up';
 
 /** The default directory of `secagg start`. */
 export const STANDALONE_DIRECTORY = 'secagg-node';
@@ -28,15 +30,28 @@ export const getConfigPath = (directory: string): string => resolve(directory, '
 /** Returns undefined if the directory has no configuration yet. */
 export function readNodeSettings(directory: string): NodeSettings | undefined {
   const path = getConfigPath(directory);
-  return existsSync(path) ? (readJson(path) as NodeSettings) : undefined;
+  if (!existsSync(path)) return undefined;
+  const settings = withoutNulls(readJson(path));
+  if (typeof settings !== 'object' || settings === null || Array.isArray(settings))
+    throw new CommandError(`${path} must hold a JSON object`);
+  return settings as NodeSettings;
 }
 
 /** Only the owner may read the file, because the coordinator's URL may contain a password. */
-export const writeNodeSettings = (directory: string, settings: NodeSettings): void =>
-  replaceSecret(getConfigPath(directory), jsonText(settings));
+export function writeNodeSettings(directory: string, settings: NodeSettings): void {
+  const path = getConfigPath(directory);
+  // A node rejects a relative path that exists only in its working directory, and many projects have a `data` there.
+  if (!existsSync(path)) makeDirectory(join(directory, NEW_NODE_SETTINGS.dataDir), 0o700);
+  replaceSecret(path, jsonText(settings));
+}
+
+export function isNodeRunning(directory: string): boolean {
+  const { dataDir } = readServiceSetUp(process.env, getConfigPath(directory));
+  return dataDir !== undefined && isLocked(join(dataDir, 'router.db.lock'));
+}
 
 export function describeCeiling(path: string): string {
-  const { maxCostRatio } = readJson(path) as { maxCostRatio?: number };
+  const { maxCostRatio } = withoutNulls(readJson(path)) as { maxCostRatio?: number };
   return maxCostRatio === undefined
     ? 'none; set maxCostRatio in the configuration to limit what routing may spend'
     : `${maxCostRatio} times the cost of your default model; change it with maxCostRatio in the configuration`;
@@ -51,9 +66,17 @@ export const isStandalone = (settings: NodeSettings | undefined): boolean => Str
  * @returns the key, and a function that seals it for the new id
  */
 export function readStandaloneKey(directory: string, id: PartyId): { secretKey: Uint8Array; reseal: () => void } {
-  const file = join(directory, 'identity.key');
-  const { sealing } = readStoreKey('store.key', join(directory, 'store.key'));
-  const read = (owner: PartyId): Uint8Array => readIdentityFile('identity.key', file, owner, sealing, false).secretKey;
+  const setUp = readServiceSetUp({}, getConfigPath(directory));
+  const { id: current = STANDALONE_PARTY, identityKeyFile: file = join(directory, 'identity.key') } = setUp;
+  const { storeKeyFile = join(directory, 'store.key'), groupAccess } = setUp;
+  // The node could not open the observations that it has sealed for any other id.
+  if (current !== STANDALONE_PARTY && current !== id)
+    throw new CommandError(
+      `the node in ${directory} has the id ${current}, but the invitation is for ${id}; request an invitation for ` +
+        `${current}, or choose a different directory with --dir`,
+    );
+  const { sealing } = readStoreKey('storeKeyFile', storeKeyFile, groupAccess);
+  const read = (owner: PartyId) => readIdentityFile('identityKeyFile', file, owner, sealing, groupAccess).secretKey;
   try {
     const secretKey = read(STANDALONE_PARTY);
     return { secretKey, reseal: () => replaceKeyFile(file, sealIdentityKey(sealing, secretKey, id)) };

@@ -1,0 +1,36 @@
+/** Reads the settings that locate a local service and its files, in the same way as the service does. */
+import { commonVariables, type Environment, listenHost, readSettings, readTokenFile, settingName } from '@secagg/host';
+import { partyId } from '@secagg/schema';
+import { z } from 'zod';
+
+const path = () => z.string().min(1).meta({ kind: 'path' }).optional();
+/** The service's own `--check-config` validates the other settings. */
+export const setUpSchema = z.looseObject({
+  id: partyId.optional(),
+  cluster: z.string().optional(),
+  standalone: z.boolean().optional(),
+  coordinatorUrl: z.string().meta({ kind: 'secret' }).optional(),
+  coordinatorCaFile: path(),
+  host: listenHost.default('127.0.0.1'),
+  port: z.int().min(0).max(65535).optional(),
+  dataDir: path(),
+  identityKeyFile: path(),
+  authorityKeyFile: path(),
+  storeKeyFile: path(),
+  tokenFile: path(),
+  groupAccess: z.boolean().default(false),
+});
+export type SetUp = z.output<typeof setUpSchema>;
+
+/**
+ * @param configFile defaults to the file that SECAGG_CONFIG names
+ * @throws ConfigError if a setting is invalid
+ */
+export const readServiceSetUp = (environment: Environment, configFile?: string): SetUp =>
+  readSettings(setUpSchema, environment, { others: commonVariables, shared: true, file: true, configFile }).config;
+
+export const getServiceUrl = ({ host, port }: SetUp): string =>
+  `http://${host === '::' ? 'localhost' : host.includes(':') ? `[${host}]` : host}:${port}`;
+
+export const readOwnToken = ({ tokenFile: file, groupAccess }: SetUp): string | undefined =>
+  file === undefined ? undefined : readTokenFile(settingName('tokenFile'), file, groupAccess);
