@@ -60,11 +60,12 @@ it('names the reason why the ceiling cannot work as usual', async () => {
     ceiling_without_default: { default_model: undefined },
     ceiling_default_unpriced: { prices: { large: prices.large } },
     ceiling_default_free: { prices: { ...prices, small: toPrice(0) } },
-    ceiling_limits_scores: { can_score: true, score_cost_usd: 1 },
   })) {
     await post('/v1/rank', { ...request, ...fields });
     expect(await listWarnings()).toContain(code);
   }
+  for (let i = 0; i < 100; i++) await post('/v1/rank', { ...request, can_score: true, score_cost_usd: 1 });
+  expect(await listWarnings()).toContain('ceiling_limits_scores');
 });
 
 /** Records the cost that LiteLLM computes for every call, independently of the hook. */

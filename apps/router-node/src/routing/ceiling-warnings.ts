@@ -6,9 +6,10 @@ import { type Warning } from '../warnings';
 /** The ceiling's promise covers a day with this many requests, and has this tolerance. */
 const MIN_REQUESTS = 1000;
 const TOLERANCE = 0.05;
+const AVERAGED_REQUESTS = 100;
 
 /** Checks whether the ceiling can be applied to a request as usual. */
-export function checkCeiling(request: ParsedRequest, maxCostRatio: number, scoredShare: number): Warning | undefined {
+export function checkCeiling(request: ParsedRequest): Warning | undefined {
   const { default_model: model, prices = {} } = request;
   if (model === undefined)
     return {
@@ -30,13 +31,27 @@ export function checkCeiling(request: ParsedRequest, maxCostRatio: number, score
       detail: `the default model ${model} is free, so the spending ceiling allows only free models and a free judge`,
       action: 'give the model the price that it costs you to run, or remove maxCostRatio',
     };
-  if (limitScoredShare(request, maxCostRatio, scoredShare) < scoredShare / 2)
+  return undefined;
+}
+
+/** Detects a judge that is too expensive for most requests. It is always too expensive for a very short one. */
+export class ScoreLimitWatch {
+  /** The moving average of the fraction of scores that the ceiling allows. */
+  private allowed = 1;
+
+  check(request: ParsedRequest, maxCostRatio: number, scoredShare: number): Warning | undefined {
+    if (request.can_score !== true || scoredShare === 0) return undefined;
+    const allowed = limitScoredShare(request, maxCostRatio, scoredShare) / scoredShare;
+    this.allowed += (allowed - this.allowed) / AVERAGED_REQUESTS;
+    if (this.allowed >= 0.5) return undefined;
     return {
       code: 'ceiling_limits_scores',
-      detail: `the judge is expensive compared with ${model}, so the spending ceiling allows under half of the scores`,
+      detail:
+        `the judge is expensive compared with ${request.default_model}, so the spending ceiling allows under half ` +
+        'of the scores',
       action: 'use a cheaper judge, or raise maxCostRatio',
     };
-  return undefined;
+  }
 }
 
 /** @param day the report of the last 24 hours */

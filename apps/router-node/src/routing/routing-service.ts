@@ -16,7 +16,7 @@ import { type Node } from '../node';
 import { aliasedKey } from '../aliases';
 import { type ObservationStore } from '../observations/observation-service';
 import { type RequesterHash, requesterHash } from '../store/row-seal';
-import { checkCeiling, checkExcess } from './ceiling-warnings';
+import { checkCeiling, checkExcess, ScoreLimitWatch } from './ceiling-warnings';
 import { type RoutingFeedback } from './feedback';
 import { RankingCoverage } from './ranking-coverage';
 import { RankingIds } from '../store/ranking-ids';
@@ -44,6 +44,7 @@ export class RoutingService {
   private readonly pipeline: RoutingPipeline;
   private readonly bills: BillLedger;
   private readonly hashCaller: RequesterHash;
+  private readonly scoreLimit = new ScoreLimitWatch();
   private pendingRemovals: OutageFailures[] = [];
 
   constructor(
@@ -139,7 +140,8 @@ export class RoutingService {
 
   private warnAboutCeiling(request: ParsedRequest): void {
     const { maxCostRatio, scoredShare } = this.node.config;
-    const warning = maxCostRatio && checkCeiling(request, maxCostRatio, scoredShare);
+    const warning =
+      maxCostRatio && (checkCeiling(request) ?? this.scoreLimit.check(request, maxCostRatio, scoredShare));
     if (warning) this.node.warnings.raise(warning);
   }
 
