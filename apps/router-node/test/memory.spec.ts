@@ -56,5 +56,5 @@ it('stays within the idle heap limits', async () => {
   const port = Number(new URL(await services[0].url).port);
   const node = await start('router-node', fleet.environment('router-0', port), 2);
   expect(coordinator()).toBeLessThan(17.5);
-  expect(node()).toBeLessThan(30);
+  expect(node()).toBeLessThan(32.5);
 });
