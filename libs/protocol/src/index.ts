@@ -1,3 +1,4 @@
+// This file is long because it lists every released export by name (docs/adr/0085).
 export {
   createSecureAggregationKeys,
   type SecureAggregationKeys,

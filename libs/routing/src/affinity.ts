@@ -60,7 +60,7 @@ export interface AffinityLookup {
   readonly wayBack: WayBack | undefined;
   /** Returns true unless the conversation may depend on a stored response or on reasoning from its model. */
   isMovable(): boolean;
-  /** Moves the conversation for good, so that it does not return to its earlier model. */
+  /** Moves the conversation permanently, so that it does not return to its earlier model. */
   relocate(model: string): void;
   /**
    * Binds the conversation to the model that was chosen for the request.

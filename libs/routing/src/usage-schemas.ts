@@ -43,7 +43,7 @@ export const usageReportSchema = z.looseObject({
       unbilled_usd: z.number().optional(),
       /** The reported cost of the other routed calls. It is not part of `chosen_usd`. */
       uncompared_usd: z.number().optional(),
-      /** What was spent above the ceiling, summed over the days of the period. */
+      /** The amount spent above the ceiling, summed over the days of the period. */
       excess_usd: z.number().optional(),
     })
     .nullable(),
@@ -51,7 +51,7 @@ export const usageReportSchema = z.looseObject({
   max_cost_ratio: z.number().nullable().optional(),
   /** Null until the node has scores. */
   quality: qualitySchema.nullable(),
-  /** What routing would have done. It is present only if the node runs a preview. */
+  /** The estimated result of routing. It is present only if the node runs a preview. */
   preview: z.looseObject({ quality: qualitySchema.nullable(), cost_ratio: z.number().nullable() }).optional(),
   /** The expected bill, as a multiple of the default model's, and gain in quality under other ceilings or none. */
   forecasts: z
