@@ -1,5 +1,5 @@
 /**
- * Finds rounds in which a model's success rate dropped only temporarily (docs/priors-model.md, "Brief dips"). Such a
+ * Finds rounds in which a model's success rate dropped only temporarily (docs/priors.md, "Brief dips"). Such a
  * round reflects an outage that has ended, so it should not lower the model's priors.
  */
 import { DEFAULT_WITHHOLD_BELOW } from '@secagg/schema';

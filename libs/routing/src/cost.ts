@@ -1,4 +1,4 @@
-/** Predicts what each candidate will bill, and what a correct answer is worth (docs/costs.md). */
+/** Predicts what each candidate will bill, and what a correct answer is worth (docs/spending.md). */
 import { type Prior } from '@secagg/priors';
 import { type Estimates } from '@secagg/priors/internal';
 import { DEFAULT_PROFILE, type Profile } from './cost-profiles';

@@ -1,5 +1,5 @@
 /**
- * Accumulates the evidence for routing's gain over the default model (docs/savings.md). The totals are plain numbers,
+ * Accumulates the evidence for routing's gain over the default model (docs/spending.md). The totals are plain numbers,
  * so that the totals of several hours can be added.
  */
 import { ASSUMED_QUALITY } from '@secagg/priors';

@@ -261,7 +261,7 @@ function roundScore(score: GroupScore): GroupScore {
   };
 }
 
-// The input to the priors model (docs/priors-model.md, "Evidence"). It is the same for every party that recomputes the
+// The input to the priors model (docs/priors.md, "Evidence"). It is the same for every party that recomputes the
 // round.
 
 /**

@@ -1,4 +1,4 @@
-/** Measures how well one node's savings report estimates the true gain of its routing (docs/savings.md). */
+/** Measures how well one node's savings report estimates the true gain of its routing (docs/spending.md). */
 import { randomUUID } from 'node:crypto';
 import { routeRequestSchema, RoutingPipeline, UsageLedger, type UsageReport } from '@secagg/routing';
 import { computePublishedPriors } from '@secagg/routing/internal';
