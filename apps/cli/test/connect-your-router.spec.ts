@@ -62,11 +62,11 @@ const only = (heading: string, language: string): string => {
 };
 
 it('covers every example on the page', () => {
-  expect(page.match(/^```.+$/gm)).toHaveLength(10);
+  expect(page.match(/^```.+$/gm)).toHaveLength(8);
 });
 
 it('runs the LiteLLM examples, with and without the custom callback', async () => {
-  const chooser = only('LiteLLM', 'yaml');
+  const [chooser] = examples('Quick start', 'yaml', readFileSync(join(workspace, 'docs/litellm.md'), 'utf8'));
   const [reporter] = examples('Reporting without routing', 'yaml', litellm);
   const [callback] = (parse(chooser) as { litellm_settings: { callbacks: string[] } }).litellm_settings.callbacks;
   const [file, instance] = callback.split('.');
