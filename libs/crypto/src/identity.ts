@@ -74,8 +74,18 @@ export function verifyMessage(
   return ed25519().verify(publicKey, signedBytes(domain, bytes), signature);
 }
 
-const signedBytes = ({ type, fleet }: MessageDomain, bytes: Uint8Array): Uint8Array =>
-  Buffer.concat([domainMessage(type, fleet), bytes]);
+/** Holds the message that is being signed or verified. Allocating a buffer for each would add a tenth to the time. */
+const scratch = new Uint8Array(4096);
+
+/** The result is valid only until the next call. */
+function signedBytes({ type, fleet }: MessageDomain, bytes: Uint8Array): Uint8Array {
+  const prefix = domainMessage(type, fleet);
+  const length = prefix.length + bytes.length;
+  const message = length <= scratch.length ? scratch.subarray(0, length) : new Uint8Array(length);
+  message.set(prefix);
+  message.set(bytes, prefix.length);
+  return message;
+}
 
 /**
  * Ed25519 (RFC 8032) on raw keys. It uses native libsodium if available (24 µs to sign, 62 µs to verify) and otherwise

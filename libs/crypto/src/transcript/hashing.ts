@@ -73,7 +73,7 @@ export function lengthPrefixed(first: HashPart, ...others: readonly HashPart[]):
  * Hashes through a binary string, which takes half as long as having `hash` allocate a Buffer. Use it only for public
  * digests, because strings cannot be wiped.
  */
-function shortDigest(message: Uint8Array): Uint8Array {
+export function shortDigest(message: Uint8Array): Uint8Array {
   const text = hash('sha256', message, 'binary');
   const digest = new Uint8Array(text.length);
   for (let i = 0; i < digest.length; i++) digest[i] = text.charCodeAt(i);

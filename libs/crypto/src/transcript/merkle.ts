@@ -1,3 +1,7 @@
+import { hash } from 'node:crypto';
+import { SecaggError } from '@secagg/schema';
+import { shortDigest } from './hashing';
+
 /**
  * A Merkle tree over an ordered list of byte strings, as defined for Certificate Transparency (RFC 6962 section 2.1):
  *
@@ -118,23 +122,24 @@ function checkIndex(index: number, size: number): void {
     throw new SecaggError('invalid', `leaf index ${index} is out of range for a tree of ${size} leaves`);
 }
 
+/** The protocol's leaves are hashes, so one buffer serves almost every leaf, and another serves every inner node. */
+const hashLeaf = new Uint8Array(1 + HASH_BYTES);
+const innerNode = new Uint8Array(1 + 2 * HASH_BYTES).fill(1);
+
 function leafHash(data: Uint8Array): Uint8Array {
-  const message = new Uint8Array(1 + data.length);
+  const message = data.length === HASH_BYTES ? hashLeaf : new Uint8Array(1 + data.length);
   message.set(data, 1);
-  return hash('sha256', message, 'buffer');
+  return shortDigest(message);
 }
 
+/** Both arguments must be 32 bytes long. */
 function nodeHash(left: Uint8Array, right: Uint8Array): Uint8Array {
-  const message = new Uint8Array(1 + 2 * HASH_BYTES);
-  message[0] = 1;
-  message.set(left, 1);
-  message.set(right, 1 + HASH_BYTES);
-  return hash('sha256', message, 'buffer');
+  innerNode.set(left, 1);
+  innerNode.set(right, 1 + HASH_BYTES);
+  return shortDigest(innerNode);
 }
 
-/** A value's absence from a sorted list is proven by the two adjacent leaves between which it would belong. */
-import { hash } from 'node:crypto';
-import { SecaggError } from '@secagg/schema';
+// A value's absence from a sorted list is proven by the two adjacent leaves between which it would belong.
 
 /** A leaf of a {@link merkleTree}, with its index and audit path. */
 export interface ProvenLeaf {

@@ -220,3 +220,26 @@ describe('canonical CBOR', () => {
     expect(getErrorCode(() => encodeCanonical({ number }))).toBe('invalid');
   });
 });
+
+describe('when a long list of strings was decoded before', () => {
+  const keys = Array.from({ length: 2000 }, (_, i) => `model:task-${i}`);
+  const bytes = encodeCanonical({ keys, more: 1 });
+  beforeEach(() => (decodeCanonical(bytes) as { keys: string[] }).keys.fill('modified by the caller'));
+
+  it('decodes the same list again', () => {
+    expect(decodeCanonical(bytes)).toEqual({ keys, more: 1 });
+  });
+
+  it('decodes a list that differs in one byte', () => {
+    for (const index of [0, 1000, 1999]) {
+      const changed = keys.map((key, i) => (i === index ? key.replace('model', 'modem') : key));
+      expect(decodeCanonical(encodeCanonical(changed))).toEqual(changed);
+    }
+  });
+
+  it('still rejects a truncated list and too many items', () => {
+    expect(getErrorCode(() => decodeCanonical(encodeCanonical(keys).subarray(0, -1)))).toBe('malformed');
+    expect(getErrorCode(() => decodeCanonical(bytes, { items: 2002, objects: 10 }))).toBe('too_large');
+    expect(decodeCanonical(bytes, { items: 2003, objects: 10 })).toEqual({ keys, more: 1 });
+  });
+});

@@ -15,6 +15,12 @@ const textCache = new Array<string>(TEXT_CACHE_SIZE).fill('');
 /** A reusable array of character codes for each length, so that building a string allocates nothing else. */
 const codesByLength = Array.from({ length: MAX_CACHED_TEXT_BYTES + 1 }, (_, length) => Array.from({ length }, () => 0));
 
+/** A list of at least this many strings is a catalogue, which usually repeats in the next round's announcement. */
+const MIN_REMEMBERED_STRINGS = 1024;
+const MAX_REMEMBERED_BYTES = 2 * 1024 * 1024;
+/** The last such list and the encoding of its items. Comparing the bytes is much faster than decoding them again. */
+let lastList: { readonly bytes: Uint8Array; readonly items: readonly unknown[] } | undefined;
+
 const utf8 = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });
 
 export class CborReader {
@@ -46,11 +52,13 @@ export class CborReader {
   items(): Uint8Array[] {
     const head = this.byte();
     const count = this.argument(head) * (head >> 5 === 5 ? 2 : 1);
-    return Array.from({ length: count }, () => {
+    const items: Uint8Array[] = [];
+    for (let i = 0; i < count; i++) {
       const start = this.at;
       this.skip();
-      return this.bytes.subarray(start, this.at);
-    });
+      items.push(this.bytes.subarray(start, this.at));
+    }
+    return items;
   }
 
   private skip(): void {
@@ -97,9 +105,29 @@ export class CborReader {
 
   private array(length: number, depth: number): unknown[] {
     this.checkCollection(length, depth);
+    const start = this.at;
+    if (
+      length === lastList?.items.length &&
+      this.seen + length <= this.limits.items &&
+      this.skipIfNext(lastList.bytes)
+    ) {
+      this.seen += length;
+      return [...lastList.items];
+    }
     const items: unknown[] = [];
     for (let i = 0; i < length; i++) items.push(this.read(depth));
+    const isWorthRemembering = length >= MIN_REMEMBERED_STRINGS && this.at - start <= MAX_REMEMBERED_BYTES;
+    if (isWorthRemembering && items.every((item) => typeof item === 'string'))
+      lastList = { bytes: this.bytes.slice(start, this.at), items: [...items] };
     return items;
+  }
+
+  /** Returns whether the input continues with `expected`, and if so, advances past it. */
+  private skipIfNext(expected: Uint8Array): boolean {
+    const { bytes, at } = this;
+    for (let i = 0; i < expected.length; i++) if (bytes[at + i] !== expected[i]) return false;
+    this.at += expected.length;
+    return true;
   }
 
   private map(length: number, depth: number): Record<string, unknown> {

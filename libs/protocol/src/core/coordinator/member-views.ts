@@ -68,6 +68,7 @@ export function showContribution(bytes: Bytes): ShownContribution {
 
 /** The CBOR prefix of a three-entry map whose first key is `box`. */
 const WITH_BOX = Uint8Array.of(0xa3, 0x63, ...Buffer.from('box'));
+const ARRAY_TYPE = 0x80;
 
 /** Encodes {@link memberViews} as a message, including the signed closing if one is given. Throws the same errors. */
 export function encodeMemberViews(
@@ -77,11 +78,15 @@ export function encodeMemberViews(
   closing?: Signed,
 ): Bytes {
   const about = buildViewsHeader(round, member);
-  const views = round.headers.map(({ header }) => {
+  // The head of an array is its length, encoded like an integer but with another major type.
+  const head = encodeCanonical(round.headers.length);
+  head[0] |= ARRAY_TYPE;
+  const parts = [head];
+  for (const { header } of round.headers) {
     const { boxes, rest } = shown(header.router);
-    return new Encoded([WITH_BOX, boxes[member], rest]);
-  });
-  return encodeCanonical({ ...about, views, closing });
+    parts.push(WITH_BOX, boxes[member], rest);
+  }
+  return encodeCanonical({ ...about, views: new Encoded(parts), closing });
 }
 
 /**

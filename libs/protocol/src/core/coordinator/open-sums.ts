@@ -31,7 +31,7 @@ import {
   readyDecision,
   getMemberId,
   type StoredContributions,
-  storedParts,
+  storedCiphertext,
 } from './round-helpers';
 import {
   type CoordinatorContext,
@@ -267,7 +267,7 @@ function openSums(
     const kept = new Set(members.map((entry) => entry.header.router));
     for (const { header } of round.headers) {
       if (header.group === group && !kept.has(header.router))
-        sum.subtractPacked(storedParts(stored, header.router).ciphertext);
+        sum.subtractPacked(storedCiphertext(stored, header.router));
     }
     const keystreams = cipher.newKeystreamSum();
     for (const piece of round.verified.epoch.pieces) keystreams.addPacked(resolvedWords(round, group, piece) as Bytes);
@@ -308,7 +308,7 @@ export function buildTranscript(state: CoordinatorState, key: string, stored: St
     ...shared,
     contributions: round.headers.map(({ signed, header: { router } }) => ({
       header: signed,
-      ...(decided.has(router) ? { ciphertext: storedParts(stored, router).ciphertext } : {}),
+      ...(decided.has(router) ? { ciphertext: storedCiphertext(stored, router) } : {}),
     })),
     reports: round.proposal?.proposal.reports ?? [],
     answers: [...round.answers.entries()].sort(([a], [b]) => a - b).map(([, entry]) => entry.body.answer),

@@ -3,6 +3,7 @@ import {
   type Bytes,
   type Contribution,
   headerMessage,
+  itemsIn,
   type MemberIndex,
   type PartyId,
   SecaggError,
@@ -99,8 +100,18 @@ export type StoredContributions = ReadonlyMap<PartyId, Bytes>;
  * Decodes a router's stored contribution.
  * @throws SecaggError `internal` if the caller did not load it.
  */
-export function storedParts(stored: StoredContributions, router: PartyId): Contribution {
+export const storedParts = (stored: StoredContributions, router: PartyId): Contribution =>
+  acceptedParts(getStored(stored, router));
+
+/** Returns the ciphertext of {@link storedParts} without decoding the other parts. */
+export function storedCiphertext(stored: StoredContributions, router: PartyId): Bytes {
+  // The keys are sorted by length: boxes, header, ciphertext, commitments.
+  const [, , , , , ciphertext] = itemsIn(getStored(stored, router));
+  return viewCanonical(ciphertext) as Bytes;
+}
+
+function getStored(stored: StoredContributions, router: PartyId): Bytes {
   const bytes = stored.get(router);
   if (!bytes) throw new SecaggError('internal', 'a required contribution was not loaded', { party: router });
-  return acceptedParts(bytes);
+  return bytes;
 }

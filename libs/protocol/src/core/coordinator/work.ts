@@ -5,9 +5,9 @@
 import {
   type Bytes,
   decisionMessage,
-  type EpochCertificate,
   epochCertificateMessage,
   type MemberIndex,
+  type Message,
   type PartyId,
   type Work,
   type WorkItem,
@@ -50,18 +50,15 @@ export function workFor(
     if (work.length > 0) epochs.add(round.verified.epoch.certificate);
     items.push(...work);
   }
-  return { items, epoch_certificates: [...epochs].map(encodeCached) };
+  return { items, epoch_certificates: [...epochs].map((entry) => encodeCached(epochCertificateMessage, entry)) };
 }
 
-/**
- * Caches encoded epoch certificates, because members poll often and the certificate is the largest part of most
- * responses.
- */
-const encodedCertificates = new WeakMap<EpochCertificate, Bytes>();
+/** Caches encoded epoch certificates and decisions, because members poll often and receive them in most responses. */
+const encodedDocuments = new WeakMap<object, Bytes>();
 
-function encodeCached(certificate: EpochCertificate): Bytes {
-  const encoded = encodedCertificates.get(certificate) ?? epochCertificateMessage.encode(certificate);
-  encodedCertificates.set(certificate, encoded);
+function encodeCached<T extends object>(message: Message<T>, document: T): Bytes {
+  const encoded = encodedDocuments.get(document) ?? message.encode(document);
+  encodedDocuments.set(document, encoded);
   return encoded;
 }
 
@@ -102,7 +99,7 @@ function roundWork(
     const decided = {
       ...at,
       proposal: round.proposal.signed,
-      decision: decisionMessage.encode(round.decision.decision),
+      decision: encodeCached(decisionMessage, round.decision.decision),
     };
     const allUsable = isEveryBoxUsable(round);
     const needs = allUsable ? [] : transferNeeds(round, member);
@@ -131,8 +128,11 @@ function selectFirstAnswerers(round: RoundState): ReadonlySet<MemberIndex> {
   return new Set(voters.slice(0, 2 * round.verified.epoch.threshold - 1));
 }
 
+/** Compares whole bytes, because this runs for every poll. The padding bits of a verified report are zero. */
 const isEveryBoxUsable = ({ reports, headers }: RoundState): boolean =>
-  [...reports.values()].every(({ report }) => headers.every((_, index) => bitOf(report.usable, index)));
+  [...reports.values()].every(({ report }) =>
+    report.usable.every((byte, i) => byte === (1 << Math.min(8, headers.length - 8 * i)) - 1),
+  );
 
 /**
  * Returns the seeds that this member should transfer. If a member reported a decided router's box as unusable, the

@@ -70,11 +70,23 @@ export function report(state: MemberState, opened: OpenedViews): Step<MemberEven
   return { events: [{ type: 'reported', key: round.key, epoch: round.config.epoch, report: signed }], reply: signed };
 }
 
+interface ProposedSet {
+  readonly signed: Signed;
+  readonly set: ContributionSet;
+  readonly body: VoteBody;
+}
+
+/** The last verified proposal of each round. A member needs it once to vote and again to answer. */
+const proposedSets = new WeakMap<OpenedViews, ProposedSet>();
+
 /**
  * Derives the set from a signed proposal and the headers that this member has seen.
  * @throws SecaggError `bad_proposal`, or an error from verifying the proposal or its reports.
  */
-function deriveProposedSet(opened: OpenedViews, signed: Signed): { set: ContributionSet; body: VoteBody } {
+function deriveProposedSet(opened: OpenedViews, signed: Signed): ProposedSet {
+  const known = proposedSets.get(opened);
+  if (known && sameBytes(known.signed.body, signed.body) && sameBytes(known.signed.signature, signed.signature))
+    return known;
   const { round } = opened;
   const coordinator = getCoordinator(round);
   const proposal = openUnder('proposal.signed', proposalMessage, round.config.fleet, signed, coordinator);
@@ -83,7 +95,10 @@ function deriveProposedSet(opened: OpenedViews, signed: Signed): { set: Contribu
   checkReporters(round, reports);
   const set = deriveSet(round, opened.headers, reports);
   checkEnoughGroups(round, set);
-  return { set, body: readyBody(round, set, proposal.reports) };
+  const copy = { body: Uint8Array.from(signed.body), signature: Uint8Array.from(signed.signature) };
+  const proposed = { signed: copy, set, body: readyBody(round, set, proposal.reports) };
+  proposedSets.set(opened, proposed);
+  return proposed;
 }
 
 /**

@@ -195,7 +195,18 @@ export function checkHeader(view: FleetView, round: VerifiedRound, signed: Signe
   return { signed, header, hash: headerHash(signed) };
 }
 
-export const headersRoot = (headers: readonly CheckedHeader[]): Bytes => merkleRoot(headers.map((entry) => entry.hash));
+/** The last root of each list, by its first header. A decided set is usually the same list as at the close. */
+const knownRoots = new WeakMap<CheckedHeader, { readonly hashes: readonly Bytes[]; readonly root: Bytes }>();
+
+export const headersRoot = (headers: readonly CheckedHeader[]): Bytes => {
+  const hashes = headers.map((entry) => entry.hash);
+  const known = knownRoots.get(headers[0]);
+  if (known?.hashes.length === hashes.length && known.hashes.every((hash, i) => hash === hashes[i]))
+    return known.root.slice();
+  const root = merkleRoot(hashes);
+  if (headers.length > 0) knownRoots.set(headers[0], { hashes, root: root.slice() });
+  return root;
+};
 
 /**
  * Checks that the router ids are strictly increasing, which allows only one contribution per router.
