@@ -21,6 +21,8 @@ const INGEST_REPETITIONS = 3;
 export class Bench {
   /** Additional metrics that have no target. They also come from verified runs. */
   readonly notes: Note[] = [];
+  /** The time to verify one signature during the simulation that was read last. It scales that benchmark's floor. */
+  verifyMs?: number;
   private readonly note: RecordMetric = (name, value) => void this.notes.push({ name, value });
   private readonly simulations = new Map<string, SimulatorFigures>();
 
@@ -32,7 +34,14 @@ export class Bench {
       this.simulations.get(name) ??
       runSimulator(this.scripts.simulate, args, getProfilingOptions(this.scripts.profiles, name));
     this.simulations.set(name, figures);
+    this.verifyMs = figures.reference_verify_ms;
     return figures;
+  }
+
+  /** Returns how much slower the processor was in the median simulation than in the fastest one. */
+  getSlowdown(): number {
+    const times = [...this.simulations.values()].map((figures) => figures.reference_verify_ms);
+    return median(times) / Math.min(...times);
   }
 
   /** Measures the median time, in seconds, from closing a round of `n` routers to its published result, over HTTP. */

@@ -36,12 +36,13 @@ const defineSimulated = (
   value: (figures: SimulatorFigures) => number,
 ): Benchmark => ({ name, ...targets, measure: (bench) => value(bench.simulate(args)) });
 
-/** Enough rounds to compute a median and to warm up the JIT compiler. */
-const n300 = ['--routers', '300', '--rounds', '7'];
+/** The JIT compiler is busy during the first three rounds, so the median needs many more than that. */
+const manyRounds = ['--rounds', '15'];
+const n300 = ['--routers', '300', ...manyRounds];
 /** A fleet with the default policy uses the lattice suite for vectors of this length. */
-const long = ['--rounds', '3', '--dimension', '100000', '--suite', 'rlwe-4096'];
-const long100 = ['--routers', '100', ...long];
-const long300 = ['--routers', '300', ...long];
+const long = ['--dimension', '100000', '--suite', 'rlwe-4096'];
+const long100 = ['--routers', '100', '--rounds', '7', ...long];
+const long300 = ['--routers', '300', '--rounds', '3', ...long];
 
 /** The lower bound for 300 contributions with d = 1024. */
 const floorOf300 = inSeconds((floors) => 300 * contributionFloor(10_000)(floors));
@@ -68,8 +69,8 @@ export const figures: readonly Benchmark[] = [
   // Invite more routers as the dropout rate rises, so that 300 contributions arrive in every case.
   ...[
     { percent: 0, args: n300 },
-    { percent: 10, args: ['--routers', '333', '--dropout', '0.1', '--rounds', '7'] },
-    { percent: 30, args: ['--routers', '429', '--dropout', '0.3', '--rounds', '7'] },
+    { percent: 10, args: ['--routers', '333', '--dropout', '0.1', ...manyRounds] },
+    { percent: 30, args: ['--routers', '429', '--dropout', '0.3', ...manyRounds] },
   ].map(({ percent, args }) =>
     defineSimulated(
       `round_coordinator_cpu_n300_d1024_drop${percent}_s`,

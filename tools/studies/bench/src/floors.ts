@@ -10,10 +10,11 @@ import {
   type KeyObject,
   randomBytes,
 } from 'node:crypto';
-import { generateIdentityKey, signMessage, verifyMessage } from '@secagg/crypto';
+import { median } from '@secagg/testbed/measure';
+import { measureVerifyMs, signReference } from '@secagg/testbed/pace';
 
 /** CPU time per operation, in milliseconds. */
-export interface Floors {
+export type Floors = {
   readonly sign: number;
   readonly verify: number;
   /** One X25519 key exchange with an already imported key. */
@@ -26,36 +27,30 @@ export interface Floors {
   readonly copy: number;
   /** Writing one megabyte to new memory, which the operating system must first map and clear. */
   readonly allocate: number;
-}
+};
 
 const MEGABYTE = 1_000_000;
 
-/** Returns the mean CPU time of an operation in the fastest of five series. */
-function cpuMs(times: number, run: () => unknown): number {
-  const series = Array.from({ length: 5 }, () => {
-    const before = process.cpuUsage();
+/** Returns the CPU time of an operation in signature verifications, as the median of nine paired series. */
+function measureCost(times: number, run: () => unknown): number {
+  const series = Array.from({ length: 9 }, () => {
+    const [verifyMs, before] = [measureVerifyMs(), process.cpuUsage()];
     for (let i = 0; i < times; i++) run();
     const { user, system } = process.cpuUsage(before);
-    return (user + system) / 1000 / times;
+    return (user + system) / 1000 / times / ((verifyMs + measureVerifyMs()) / 2);
   });
-  return Math.min(...series);
+  return median(series);
 }
 
-/** Returns functions that sign and verify a message of about the size of a contribution's header. */
-export function prepareSignature(): Record<'sign' | 'verify', () => unknown> {
-  const { publicKey, secretKey } = generateIdentityKey((length) => new Uint8Array(randomBytes(length)));
-  const [domain, message] = [{ type: 'floor', fleet: 'bench' }, randomBytes(600)];
-  const sign = () => signMessage(secretKey, domain, message);
-  const signature = sign();
-  return { sign, verify: () => verifyMessage(publicKey, domain, signature, message) };
+let costs: Floors | undefined;
+
+/** Returns the floors at a moment when verifying a signature takes `verifyMs`. */
+export function getFloors(verifyMs: number): Floors {
+  costs ??= measureCosts();
+  return Object.fromEntries(Object.entries(costs).map(([name, cost]) => [name, cost * verifyMs])) as Floors;
 }
 
-let measured: Floors | undefined;
-
-/** Measures the floors on first use and caches the result. */
-export function floors(): Floors {
-  if (measured) return measured;
-  const { sign, verify } = prepareSignature();
+function measureCosts(): Floors {
   const [own, other] = [generateKeyPairSync('x25519'), generateKeyPairSync('x25519')];
   const pair: { privateKey: KeyObject; publicKey: KeyObject } = {
     privateKey: own.privateKey,
@@ -67,16 +62,15 @@ export function floors(): Floors {
   const to = Buffer.alloc(MEGABYTE);
   // Retain the outputs. The allocator would otherwise reuse their memory in some runs, which cuts the time to a third.
   const outputs: Buffer[] = [];
-  measured = {
-    sign: cpuMs(500, sign),
-    verify: cpuMs(500, verify),
-    exchange: cpuMs(500, () => diffieHellman(pair)),
-    aes: cpuMs(20, () => outputs.push(createCipheriv('aes-256-ctr', key, nonce).update(bytes))),
-    hash: cpuMs(20, () => createHash('sha256').update(bytes).digest()),
-    copy: cpuMs(500, () => to.set(bytes)),
-    allocate: cpuMs(20, () => outputs.push(Buffer.from(bytes))),
+  return {
+    sign: measureCost(500, signReference),
+    verify: 1,
+    exchange: measureCost(500, () => diffieHellman(pair)),
+    aes: measureCost(20, () => outputs.push(createCipheriv('aes-256-ctr', key, nonce).update(bytes))),
+    hash: measureCost(20, () => createHash('sha256').update(bytes).digest()),
+    copy: measureCost(500, () => to.set(bytes)),
+    allocate: measureCost(20, () => outputs.push(Buffer.from(bytes))),
   };
-  return measured;
 }
 
 /** Returns the keystream size for 48-bit words, in megabytes. */

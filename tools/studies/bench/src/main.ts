@@ -2,18 +2,17 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { isMainThread, workerData } from 'node:worker_threads';
 import { outputFile, runTool, toolCommand } from '@secagg/sandbox/command-line';
 import { machine, machineLine } from '@secagg/testbed/measure';
+import { measureVerifyMs } from '@secagg/testbed/pace';
 import { Bench, type Note } from './bench';
 import { figures } from './figures';
-import { floors } from './floors';
+import { getFloors } from './floors';
 import { loadCommand } from './load/command';
 import { measureInSubprocess } from './subprocess';
-import { samplePace, watchPace } from './pace';
 import { describeProfiles } from './profile';
 import { cells, header, isWorse, line, noteLine } from './table';
-import { createResult, getUnit, type Result } from './targets';
+import { createResult, getUnit, judge, type Result } from './targets';
 
 const self = fileURLToPath(import.meta.url);
 const dist = join(dirname(self), '..', '..');
@@ -57,17 +56,23 @@ async function run({ json, only, compare, profile }: Options): Promise<number> {
   const bench = new Bench({ ...scripts, profiles: profile && resolve(profile) });
   const results: Result[] = [];
   const problems: string[] = [];
-  const slowedBy = only === undefined ? watchPace(self) : undefined;
+  let met = 0;
   for (const figure of chosen) {
     const { name, rising } = figure;
     try {
       const isHere = only === name || !figure.alone;
       const measured: Measured = isHere
-        ? { results: [createResult(figure, await figure.measure(bench), floors)], notes: [] }
+        ? {
+            results: [
+              createResult(figure, await figure.measure(bench), () => getFloors(bench.verifyMs ?? measureVerifyMs())),
+            ],
+            notes: [],
+          }
         : measureInSubprocess(self, ['--only', name, ...(profile === undefined ? [] : ['--profile', profile])]);
       const [result] = measured.results;
       const { value } = result;
       results.push(result);
+      if (judge(result, rising) !== 'MISSED') met++;
       bench.notes.push(...measured.notes);
       const then = before.get(name);
       console.log(line(result, rising, then));
@@ -80,18 +85,18 @@ async function run({ json, only, compare, profile }: Options): Promise<number> {
       console.log(cells(name, ['-']));
     }
   }
-  if (slowedBy) bench.notes.push({ name: 'machine_slowed_by_others', value: slowedBy() });
+  if (only === undefined) bench.notes.push({ name: 'machine_slowed_by_others', value: bench.getSlowdown() });
   const notes = bench.notes.map((note) => ({ ...note, unit: getUnit(note.name) }));
   for (const note of notes) console.log(noteLine(note));
   if (json !== undefined) writeFileSync(json, `${JSON.stringify({ machine: measuredOn, results, notes }, null, 2)}\n`);
   if (profile !== undefined) for (const text of describeProfiles(profile)) console.log(text);
+  console.log(`\n${met} of ${chosen.length} targets met`);
   for (const problem of problems) console.error(`\n${problem}`);
   return problems.length > 0 ? 1 : 0;
 }
 
 const [command, ...rest] = process.argv.slice(2);
-if (!isMainThread) samplePace(workerData as Float64Array);
-else if (command === 'load' || command === 'empty-handler') {
+if (command === 'load' || command === 'empty-handler') {
   process.exitCode = await loadCommand(command === 'load' ? rest : [command], { ...scripts, self });
 } else
   process.exitCode = await runTool(

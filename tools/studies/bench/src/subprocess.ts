@@ -35,6 +35,7 @@ export interface SimulatorFigures {
   readonly upload_bytes: number;
   readonly settle_cpu_ms: number;
   readonly settle_download_bytes: number;
+  readonly reference_verify_ms: number;
   readonly wall_s: number;
 }
 

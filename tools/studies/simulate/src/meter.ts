@@ -1,5 +1,6 @@
 /** Measures CPU time per role, in a single process in which the roles call each other. */
 import { existsSync, openSync, readSync } from 'node:fs';
+import { measureVerifyMs } from '@secagg/testbed/pace';
 
 export type Role = 'router' | 'build' | 'coordinator' | 'receive' | `member-${number}` | 'auditor';
 
@@ -29,6 +30,9 @@ export function threadClock(): () => number {
   };
 }
 
+/** Sampling the processor's speed this often takes about 1% of the time, which is not charged to any role. */
+const SAMPLE_EVERY_MS = 20;
+
 /**
  * Charges CPU time to the innermost active role. For example, the coordinator's work during a call from a member is
  * charged only to the coordinator.
@@ -37,11 +41,17 @@ export class CpuMeter {
   private readonly spentUs = new Map<Role, number>();
   private readonly stack: Role[] = [];
   private last = 0;
+  private verifyTimes: number[] = [];
+  private sampledAtMs = -Infinity;
 
   constructor(private readonly clock: () => number = processClock) {}
 
   /** Runs `work` as the given role and returns its result. */
   run<T>(role: Role, work: () => T): T {
+    if (this.stack.length === 0 && performance.now() - this.sampledAtMs >= SAMPLE_EVERY_MS) {
+      this.verifyTimes.push(measureVerifyMs());
+      this.sampledAtMs = performance.now();
+    }
     this.lap();
     this.stack.push(role);
     try {
@@ -71,8 +81,15 @@ export class CpuMeter {
     return (this.spentUs.get(role) ?? 0) / 1000;
   }
 
+  /** Returns the mean time that verifying one signature took between the measured operations, in milliseconds. */
+  verifyMs(): number {
+    return this.verifyTimes.reduce((sum, ms) => sum + ms, 0) / this.verifyTimes.length;
+  }
+
   reset(): void {
     this.spentUs.clear();
+    this.verifyTimes = [];
+    this.sampledAtMs = -Infinity;
   }
 
   private lap(): void {

@@ -29,6 +29,8 @@ export interface RoundFigures {
   readonly committee_cpu_ms: number;
   /** Time to audit the published transcript. */
   readonly audit_cpu_ms: number;
+  /** Time to verify one signature, sampled during the round, or while settling. It shows the processor's speed. */
+  readonly reference_verify_ms: number;
   /** Body size of the largest contribution. */
   readonly upload_bytes: number;
   /** Time for a member to recompute and attest the round. Requires `settle`. */
@@ -219,6 +221,7 @@ class Simulation {
         coordinator_cpu_ms: meter.ms('coordinator') + meter.ms('receive'),
         committee_cpu_ms: median(members),
         audit_cpu_ms: meter.ms('auditor'),
+        reference_verify_ms: meter.verifyMs(),
         ...settled,
       },
     };
@@ -247,7 +250,7 @@ function settleSome(
   key: string,
   recorded: PublishedResult,
   nowMs: number,
-): Pick<RoundFigures, 'attest_cpu_ms' | 'settle_cpu_ms' | 'settle_download_bytes'> {
+): Pick<RoundFigures, 'attest_cpu_ms' | 'settle_cpu_ms' | 'settle_download_bytes' | 'reference_verify_ms'> {
   // Use the process clock, because the thread clock is too coarse. The second thread is idle at this point.
   const meter = new CpuMeter();
   const timed = (work: () => void): number => {
@@ -260,6 +263,7 @@ function settleSome(
   for (const member of members.slice(0, threshold)) attest.push(timed(() => member.attest(coordinator, key)));
   const outcome = coordinator.outcome(key);
   const settle: number[] = [];
+  meter.reset();
   let bytes = 0;
   // Fetch all proofs before timing starts, because the coordinator's garbage is collected in the background.
   const shown = routers
@@ -277,5 +281,10 @@ function settleSome(
       throw new Error(`${router.identity.id} computed a result that differs from the published one`);
     bytes = Math.max(bytes, outcome.length + inclusion.length);
   }
-  return { attest_cpu_ms: median(attest), settle_cpu_ms: median(settle), settle_download_bytes: bytes };
+  return {
+    attest_cpu_ms: median(attest),
+    settle_cpu_ms: median(settle),
+    settle_download_bytes: bytes,
+    reference_verify_ms: meter.verifyMs(),
+  };
 }
