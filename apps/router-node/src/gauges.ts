@@ -1,4 +1,5 @@
 import { type PublishedSignal, signalSummary } from '@secagg/client';
+import { type Prior } from '@secagg/priors';
 import { secondsLeft } from '@secagg/protocol';
 import { selectExportedPairs } from './beliefs/exported-pairs';
 import { type Router } from './rounds/router';
@@ -7,21 +8,32 @@ import { type Router } from './rounds/router';
 export class Gauges {
   /** The round of the signal that the metrics show, so that each signal is parsed only once. */
   private round: number | undefined;
-  /** The entity tag of the priors that the metrics show. */
+  /** Identifies the priors and the labels that the metrics show. */
   private priorsTag: string | undefined;
 
   constructor(private readonly router: Router) {}
 
   async refresh(): Promise<void> {
-    const { fleet, contact, metrics, context, now } = this.router;
+    const { config, fleet, contact, metrics, context, now } = this.router;
     const { known } = fleet;
     if (known) metrics.expiresIn(secondsLeft(known, context.identity.id, now()));
-    metrics.coordinatorContact(contact.reachable, contact.clockOffsetSeconds);
+    if (!config.standalone) metrics.coordinatorContact(contact.reachable, contact.clockOffsetSeconds);
     this.showSignal();
-    this.showRouting();
-    this.showUsage();
-    this.showPriors();
+    const listed = this.listModels();
+    this.showRouting(listed);
+    this.showUsage(listed);
+    this.showPriors(listed);
     await this.showObservations();
+  }
+
+  /**
+   * Returns the models that may become labels. A standalone node has no catalogue, so it lists the models that it has
+   * selected. The gateway offers those as candidates, whereas a report can contain any name that a caller has sent.
+   */
+  private listModels(): Set<string> {
+    const { config, values, routing, aliases } = this.router;
+    if (!config.standalone) return values.listModels();
+    return new Set([...routing.usage.counters.requests.keys()].filter(Boolean).map((model) => aliases.model(model)));
   }
 
   private showSignal(): void {
@@ -32,10 +44,9 @@ export class Gauges {
     metrics.signalServed(config.cluster, signalSummary(JSON.parse(latest.json) as PublishedSignal));
   }
 
-  private showRouting(): void {
-    const { routing, values, metrics } = this.router;
+  private showRouting(listed: ReadonlySet<string>): void {
+    const { routing, metrics } = this.router;
     const status = routing.getStatus();
-    const listed = values.listModels();
     metrics.routingState({
       models: status.models.map(({ model, cause, affected_callers: affectedCallers }) => ({
         model: listed.has(model) ? model : undefined,
@@ -48,11 +59,10 @@ export class Gauges {
     });
   }
 
-  private showUsage(): void {
-    const { routing, values, aliases, metrics } = this.router;
+  private showUsage(listed: ReadonlySet<string>): void {
+    const { routing, aliases, metrics } = this.router;
     const { requests, ...scores } = routing.usage.counters;
     const { cost, quality } = routing.usage.report('day');
-    const listed = values.listModels();
     metrics.routingUsage({
       requests: [...requests].map(([candidate, count]) => {
         const model = aliases.model(candidate);
@@ -64,11 +74,15 @@ export class Gauges {
     });
   }
 
-  private showPriors(): void {
-    const served = this.router.priors.current?.private;
-    if (!served || served.etag === this.priorsTag) return;
-    this.priorsTag = served.etag;
-    this.router.metrics.pairEstimates(selectExportedPairs(served.pack.priors));
+  private showPriors(listed: ReadonlySet<string>): void {
+    const { priors, config, aliases, metrics } = this.router;
+    const served = priors.current?.private;
+    const tag = `${served?.etag} ${listed.size}`;
+    if (!served || tag === this.priorsTag) return;
+    this.priorsTag = tag;
+    const tasks = [config.defaultTask, ...config.foundTasks].map((task) => aliases.task(task));
+    const isOwnPair = ({ model, task }: Prior) => listed.has(model) && tasks.includes(task);
+    metrics.pairEstimates(selectExportedPairs(served.pack.priors, config.standalone ? isOwnPair : undefined));
   }
 
   private async showObservations(): Promise<void> {

@@ -94,6 +94,7 @@ export function contactMetrics(instruments: Instruments) {
     "Seconds by which the clock of the coordinator, or of a proxy that sets the Date header, is ahead of this node's " +
       'clock; accurate to about a second',
   );
+  reachable.remove();
   offset.remove();
   return {
     receiptNotHonoured: (cluster: string) => notHonoured.inc({ cluster }),

@@ -6,12 +6,15 @@ import { type Prior, summariseBeta } from '@secagg/priors';
 const MAX_EXPORTED_PAIRS = 200;
 
 /**
- * Returns the pairs that the dashboard's heat map shows, with two restrictions. A pair must be in the public catalogue,
- * so that a caller cannot choose a label. Beyond the limit, the pairs that this gateway and then the fleet use most win.
+ * Returns the pairs that the dashboard's heat map shows, with two restrictions. A pair must pass `isLabel`, so that a
+ * caller cannot choose a label. Beyond the limit, the pairs that this gateway and then the fleet use most win.
  */
-export const selectExportedPairs = (priors: readonly Prior[]): PairEstimates[] =>
+export const selectExportedPairs = (
+  priors: readonly Prior[],
+  isLabel = (prior: Prior) => prior.listed,
+): PairEstimates[] =>
   priors
-    .filter((prior) => prior.listed && (prior.own_requests > 0 || prior.rounds > prior.rounds_withheld))
+    .filter((prior) => isLabel(prior) && (prior.own_requests > 0 || prior.rounds > prior.rounds_withheld))
     .sort((a, b) => b.own_requests - a.own_requests || b.mass - a.mass)
     .slice(0, MAX_EXPORTED_PAIRS)
     .map((prior) => ({ ...prior, success: summariseBeta(prior.success) }));
