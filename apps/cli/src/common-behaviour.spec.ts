@@ -11,7 +11,7 @@ it.each([
   [['fleet', 'show', '--dir', '/nowhere'], 1, 'refused'],
   [['epoch', 'show', 'ftp://x'], 2, 'usage'],
 ])('fails %p with status %i and code %s, also in JSON', async (args, status, code) => {
-  expect(await secagg(...args)).toMatchObject({ status, err: expect.stringMatching(`^secagg: ${code}: `) });
+  expect(await secagg(...args)).toMatchObject({ status, err: expect.stringMatching(`^secagg: ${code}: (?!${code})`) });
   const asJson = await secagg(...args, '--json');
   expect({ status: asJson.status, ...JSON.parse(asJson.err) }).toEqual({ status, code, message: expect.any(String) });
 });

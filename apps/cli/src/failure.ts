@@ -32,7 +32,7 @@ export function describeFailure(error: unknown): {
     const isMissing = error.code === 'ENOENT';
     const { exitCode } = toHostFault(error);
     const status = isMissing ? NO_INPUT : exitCode === exitCodes.software ? exitCodes.ioError : exitCode;
-    return { code: error.code, message: error.message, status };
+    return { code: error.code, message: error.message.replace(`${error.code}: `, ''), status };
   }
   const { exitCode, message } = toHostFault(error);
   const code = error instanceof HostFault ? getStatusName(exitCode) : 'internal';

@@ -132,7 +132,6 @@ export async function withFileLock<T>(path: string, act: () => T | Promise<T>): 
 
 /** Returns true if another process holds the SQLite lock on a file. */
 export function isLocked(file: string): boolean {
-  if (!existsSync(file)) return false;
   const lock = new Database(file, { timeout: 0 });
   try {
     return !tryLock(lock);

@@ -16,6 +16,9 @@ export type ProgramName = keyof typeof programs;
 /** The first argument of the child process that sets a node up for its parent. See launch.ts. */
 export const SET_UP_FOR_PARENT = '--set-up-for-parent';
 
+/** `exitCodes.inUse`, which is not imported because a service would retain the whole library in memory. */
+const IN_USE = 75;
+
 export const locateProgram = (name: ProgramName): string =>
   join(dirname(realpathSync(process.argv[1])), '../..', programs[name][0], 'main.js');
 
@@ -47,7 +50,8 @@ export async function runNode(config: string): Promise<void> {
   const isJson = process.argv.includes('--json');
   process.once('exit', (status) => {
     if (status === 0) return;
-    const message = `the router-node exited with status ${status}`;
+    const cause = status === IN_USE ? ', because the same node is already running' : '';
+    const message = `the router-node exited with status ${status}${cause}`;
     process.stderr.write(`${isJson ? JSON.stringify({ code: 'refused', message }) : `secagg: refused: ${message}`}\n`);
     process.exitCode = 1;
   });

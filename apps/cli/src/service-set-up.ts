@@ -13,6 +13,7 @@ export const setUpSchema = z.looseObject({
   coordinatorCaFile: path(),
   host: listenHost.default('127.0.0.1'),
   port: z.int().min(0).max(65535).optional(),
+  socketPath: path(),
   dataDir: path(),
   identityKeyFile: path(),
   authorityKeyFile: path(),
@@ -29,8 +30,16 @@ export type SetUp = z.output<typeof setUpSchema>;
 export const readServiceSetUp = (environment: Environment, configFile?: string): SetUp =>
   readSettings(setUpSchema, environment, { others: commonVariables, shared: true, file: true, configFile }).config;
 
-export const getServiceUrl = ({ host, port }: SetUp): string =>
-  `http://${host === '::' ? 'localhost' : host.includes(':') ? `[${host}]` : host}:${port}`;
+export const isNode = ({ cluster, standalone }: SetUp): boolean => cluster !== undefined || standalone === true;
+
+/** Returns true if the settings describe a service. */
+export const isConfigured = ({ cluster, coordinatorUrl, dataDir, identityKeyFile, authorityKeyFile }: SetUp): boolean =>
+  [cluster, coordinatorUrl, dataDir, identityKeyFile, authorityKeyFile].some((each) => each !== undefined);
+
+export const getServiceUrl = ({ host, port, socketPath }: SetUp): string =>
+  socketPath === undefined
+    ? `http://${host === '::' ? 'localhost' : host.includes(':') ? `[${host}]` : host}:${port}`
+    : `unix:${socketPath}`;
 
 export const readOwnToken = ({ tokenFile: file, groupAccess }: SetUp): string | undefined =>
   file === undefined ? undefined : readTokenFile(settingName('tokenFile'), file, groupAccess);

@@ -2,6 +2,7 @@
 import { execFile } from 'node:child_process';
 import {
   chmodSync,
+  cpSync,
   mkdirSync,
   mkdtempSync,
   readdirSync,
@@ -31,7 +32,9 @@ let node: ServiceProcess;
 let client: RouterNodeClient;
 let coordinatorUrl: string;
 
-const run = async (...args: string[]) => (await promisify(execFile)(process.execPath, [CLI, ...args], { cwd })).stdout;
+const runIn = async (cwd: string, ...args: string[]) =>
+  (await promisify(execFile)(process.execPath, [CLI, ...args], { cwd })).stdout;
+const run = (...args: string[]) => runIn(cwd, ...args);
 const readSettings = () => JSON.parse(readFileSync(configFile, 'utf8')) as Record<string, unknown>;
 const readFiles = () =>
   readdirSync(directory).flatMap((name) => (name === 'data' ? [] : [[name, readFileSync(join(directory, name))]]));
@@ -51,6 +54,7 @@ async function startService(args: string[], environment = {}): Promise<ServicePr
 
 async function invite(name: string): Promise<string> {
   const { invitations } = (await json('routers', 'invite', name, ...fleet)) as { invitations: { join: string }[] };
+  expect(invitations[0].join).toMatch(/^secagg join \S+ secagg1-/);
   return invitations[0].join.split(' ').at(-1) as string;
 }
 
@@ -102,6 +106,24 @@ describe('a standalone node', () => {
     await untilLearned();
   });
 
+  it('labels its metrics only with selected models and known tasks', async () => {
+    const row = { success: true, latency_s: 1 };
+    await client.postObservations([
+      { ...row, model: 'good', task: 'code_generation' },
+      { ...row, model: 'typed-by-a-caller', task: 'code_generation' },
+    ]);
+    const scrape = async () => (await fetch(`${await node.url}/metrics`)).text();
+    await eventually('the estimate', async () => (await scrape()).includes('{model="good",task="code_generation",'));
+    expect(await scrape()).toContain('router_routed_requests_total{model="good"}');
+    expect(await scrape()).not.toMatch(/typed-by-a-caller|task="code"|^secure_agg_coordinator_reachable/m);
+  });
+
+  it('reports its status by URL', async () =>
+    expect((await secagg('status', await node.url)).out).toMatch(/^node standalone: well\n/));
+
+  it('reports that it is already running if it is started twice', () =>
+    expect(run('start')).rejects.toThrow('because the same node is already running'));
+
   it('retains its port if it is started twice', async () => {
     const before = readFiles();
     await expect(run('start', '--port', String(await freePort()))).rejects.toThrow('is already running');
@@ -129,6 +151,39 @@ describe('a standalone node', () => {
   });
 });
 
+describe('a second standalone node on a Unix socket', () => {
+  const second = join(cwd, 'second');
+  const environment = { SECAGG_CONFIG: join(second, 'router-node.json'), SECAGG_SOCKET_PATH: join(cwd, 'node.sock') };
+  const originalEnvironment = process.env;
+  const check = (command: string, variables: object = environment) => {
+    process.env = { ...originalEnvironment, ...variables };
+    return secagg(command).finally(() => (process.env = originalEnvironment));
+  };
+  let other: ServiceProcess;
+
+  it('is found by status and doctor', async () => {
+    const wrap = (run: readonly string[]) => [...run, 'start', '--dir', second];
+    services.push((other = new ServiceProcess({ name: 'second', script: CLI, wrap, environment })));
+    await eventually('the node', () => other.lastWords().includes('router-node listening'));
+    expect(other.lastWords()).not.toContain('http://');
+    expect((await check('status')).out).toContain(`socket     ${environment.SECAGG_SOCKET_PATH}`);
+    expect((await check('doctor')).out).toContain(`is running on ${environment.SECAGG_SOCKET_PATH}`);
+  });
+
+  it('is reported as stopped after a kill, although its socket remains', async () => {
+    other.signal('SIGKILL');
+    await other.ended;
+    expect(await check('status')).toMatchObject({ status: 1, err: expect.stringContaining('is not running') });
+    expect(await check('doctor')).toMatchObject({ status: 0, out: expect.stringContaining('is not running') });
+  });
+
+  it('is not confused with the first node on the same port', async () => {
+    const variables = { SECAGG_CONFIG: environment.SECAGG_CONFIG, SECAGG_PORT: String(await node.port) };
+    expect((await check('status', variables)).status).toBe(1);
+    expect((await check('doctor', variables)).out).toContain('port_taken');
+  });
+});
+
 describe('when the configuration was edited by hand', () => {
   it('reads it for status in the same way as the node', async () => {
     writeFileSync(join(cwd, 'token'), 'a-token-of-some-length');
@@ -148,13 +203,32 @@ describe('when the configuration was edited by hand', () => {
 });
 
 describe('when the node joins a fleet', () => {
+  it('shows only the next steps for a fleet without routers', async () => {
+    const { out } = await secagg('status', coordinatorUrl);
+    expect(out.match(/^ {2}\w+(?=:)/gm)).toEqual(['  no_routers', '  approval']);
+  });
+
+  it('is left alone by a join for another port', async () => {
+    const out = await run('join', coordinatorUrl, await invite('neighbour'), '--port', String(await freePort()));
+    expect(JSON.parse(out)).toMatchObject({ folder: expect.stringMatching(/neighbour$/) });
+  });
+
+  it('is taken over by only one of two concurrent joins', async () => {
+    const copy = join(cwd, 'concurrent');
+    cpSync(join(cwd, 'second'), join(copy, 'secagg-node'), { recursive: true });
+    const invitations = [await invite('one'), await invite('two')];
+    const results = await Promise.all(invitations.map((text) => runIn(copy, 'join', coordinatorUrl, text)));
+    expect(results.filter((out) => out.includes('secagg-node'))).toHaveLength(1);
+    expect(results.join()).not.toContain('still running');
+  });
+
   it('retains its settings and what it has learned', async () => {
     renameSync(join(directory, 'store.key'), join(cwd, 'moved.key'));
     const edits = { scoredShare: 0.1, maxCostRatio: null, storeKeyFile: '../moved.key' };
     writeFileSync(configFile, JSON.stringify({ ...readSettings(), ...edits }));
     const standalone = readFileSync(configFile);
     const invitation = await invite('team-a');
-    expect(await run('join', coordinatorUrl, invitation)).toContain('"spending_ceiling": "none;');
+    expect(await run('join', coordinatorUrl, invitation)).toMatch(/"spending_ceiling": "none;.*still running/s);
     // Simulate a crash after the key was sealed for the new id.
     writeFileSync(configFile, standalone);
     await run('join', coordinatorUrl, invitation);
@@ -184,9 +258,10 @@ it.each([
   expect((await json(...init.split(' '))).warnings ?? []).toEqual(expected);
 });
 
-it('prints invitations as commands on a terminal', async () => {
+it('prints short invitations that join accepts on a terminal', async () => {
   const { isTTY } = process.stdout;
   process.stdout.isTTY = true;
   const { out } = await secagg('routers', 'invite', 'b', ...fleet).finally(() => (process.stdout.isTTY = isTTY));
-  expect(out).toMatch(/^npx secagg join http:\S+ \S+ --start$/m);
+  const [, invitation] = /^npx secagg join http:\S+ (\S{1,320}) --start$/m.exec(out) ?? [];
+  expect(await json('join', coordinatorUrl, invitation, '--dir', join(cwd, 'b'))).toMatchObject({ id: 'b' });
 });

@@ -1,7 +1,7 @@
 /** The `doctor` command, which diagnoses a service's setup from its environment and the coordinator's responses. */
 import { spawnSync } from 'node:child_process';
 import { accessSync, constants, existsSync } from 'node:fs';
-import { createServer } from 'node:net';
+import { connect, createServer } from 'node:net';
 import { dirname } from 'node:path';
 import { CoordinatorClient, RouterNodeClient } from '@secagg/client';
 import { ConfigError, HostFault, readIdentityFile, readPublicKey, settingName, takeStoreKey } from '@secagg/host';
@@ -13,11 +13,11 @@ import { fault, type Finding, ok } from '../doctor/finding';
 import { checkLitellm, type NodeAddress } from '../doctor/litellm';
 import { MAX_OUTPUT_TOKENS, parseProxyUrl, readProxyKey } from '../doctor/litellm-proxy';
 import { listWarnings } from '../doctor/node-warnings';
-import { getConfigPath, STANDALONE_DIRECTORY } from '../enrolment/node-directory';
+import { isStandaloneStopped, readLocalSetUp } from '../enrolment/node-directory';
 import { describeFailure } from '../failure';
 import { CommandResult, ExitWithStatus, UsageError } from '../output';
 import { positiveCount, serviceUrl } from '../parse';
-import { getServiceUrl, readOwnToken, readServiceSetUp, type SetUp, setUpSchema } from '../service-set-up';
+import { getServiceUrl, isConfigured, isNode, readOwnToken, type SetUp, setUpSchema } from '../service-set-up';
 import { readToken, tokenFile, withClient } from '../services';
 
 const DEFAULT_NODE_URL = 'http://127.0.0.1:8500';
@@ -97,7 +97,7 @@ function findNode(url: string | undefined, file: string | undefined): NodeAddres
   const token = file === undefined ? undefined : readToken(file);
   if (url !== undefined) return { url, token };
   const { setUp } = readSetUp();
-  if (isNode(setUp) && setUp.port) {
+  if (isNode(setUp) && (setUp.port || setUp.socketPath)) {
     return { url: getServiceUrl(setUp), token: token ?? readOwnToken(setUp) };
   }
   const { ROUTER_NODE_URL: hookUrl, ROUTER_NODE_TOKEN: hookToken } = process.env;
@@ -111,12 +111,7 @@ function findNode(url: string | undefined, file: string | undefined): NodeAddres
  */
 function readSetUp(): { readonly setUp: SetUp; readonly found: Finding[] } {
   try {
-    // If the environment configures no service, check the node that `secagg start` set up here.
-    const [configured, ownNode] = [readServiceSetUp(process.env), getConfigPath(STANDALONE_DIRECTORY)];
-    const config =
-      isConfigured(configured) || !existsSync(ownNode) ? configured : readServiceSetUp(process.env, ownNode);
-    const { port = isNode(config) ? 8500 : 8400 } = config;
-    return { setUp: isConfigured(config) ? { ...config, port } : config, found: [] };
+    return { setUp: readLocalSetUp(), found: [] };
   } catch (error) {
     if (!(error instanceof ConfigError)) throw error;
     return { setUp: setUpSchema.parse({}), found: error.message.split('\n').map(settingErrorToFinding) };
@@ -124,12 +119,6 @@ function readSetUp(): { readonly setUp: SetUp; readonly found: Finding[] } {
 }
 
 const settingErrorToFinding = (line: string): Finding => fault('settings', line.trim(), 'correct this setting');
-
-const isNode = ({ cluster, standalone }: SetUp): boolean => cluster !== undefined || standalone === true;
-
-/** Returns true if the environment configures a service. */
-const isConfigured = ({ cluster, coordinatorUrl, dataDir, identityKeyFile, authorityKeyFile }: SetUp): boolean =>
-  [cluster, coordinatorUrl, dataDir, identityKeyFile, authorityKeyFile].some((each) => each !== undefined);
 
 const nothingSet = fault(
   'settings',
@@ -202,26 +191,42 @@ function checkDataDirectory({ dataDir }: SetUp): Finding[] {
   }
 }
 
-/** Checks the port. `runs` is true if the service itself is listening on it. */
+/** Checks the port or socket. `runs` is true if the service itself is listening on it. */
 async function checkPort(setUp: SetUp): Promise<{ readonly runs: boolean; readonly found: Finding[] }> {
-  const { host, port } = setUp;
-  if (!port) return { runs: false, found: [] };
-  const code = await new Promise<string | undefined>((resolve) => {
+  const { host, port, socketPath } = setUp;
+  if (!port && socketPath === undefined) return { runs: false, found: [] };
+  const code = await (socketPath === undefined ? probePort(setUp) : probeSocket(socketPath));
+  const where = socketPath ?? `port ${port} of ${host}`;
+  const isInUse = code === 'EADDRINUSE';
+  const warnings = isInUse && !isStandaloneStopped(setUp) ? await queryService(setUp) : undefined;
+  const runs = warnings !== undefined;
+  if (runs) return { runs, found: [ok('port', `the service is running on ${where}`), ...warnings] };
+  if (code === undefined) return { runs, found: [ok('port', `${where} is free, so the service is not running`)] };
+  const detail = isInUse ? `another process is listening on ${where}` : `${where} cannot be used: ${code}`;
+  const action = `stop that process, or change ${settingName(socketPath === undefined ? 'port' : 'socketPath')}`;
+  return { runs, found: [fault('port_taken', detail, action)] };
+}
+
+/** Returns the code of the error that prevents listening, or undefined if the port is free. */
+const probePort = ({ host, port }: SetUp): Promise<string | undefined> =>
+  new Promise((resolve) => {
     const server = createServer();
     server.once('error', (error: NodeJS.ErrnoException) => resolve(error.code ?? 'unknown'));
     // Bind as the services do: :: falls back to 0.0.0.0 if IPv6 is unavailable.
     server.listen({ port, ...(host === '::' ? {} : { host }) }, () => server.close(() => resolve(undefined)));
   });
-  const where = `port ${port} of ${host}`;
-  const isInUse = code === 'EADDRINUSE';
-  const warnings = isInUse ? await queryService(setUp) : undefined;
-  const runs = warnings !== undefined;
-  if (runs) return { runs, found: [ok('port', `the service is running on ${where}`), ...warnings] };
-  if (code === undefined) return { runs, found: [ok('port', `${where} is free, so the service is not running`)] };
-  const detail = isInUse ? `another process is listening on ${where}` : `${where} cannot be used: ${code}`;
-  const action = `stop that process, or set ${settingName('port')} to a free port`;
-  return { runs, found: [fault('port_taken', detail, action)] };
-}
+
+/** Connects instead of listening, because a service replaces the socket that a killed process has left behind. */
+const probeSocket = (path: string): Promise<string | undefined> =>
+  new Promise((resolve) => {
+    const socket = connect(path, () => {
+      socket.destroy();
+      resolve('EADDRINUSE');
+    });
+    socket.on('error', ({ code }: NodeJS.ErrnoException) =>
+      resolve(code === 'ENOENT' || code === 'ECONNREFUSED' ? undefined : code),
+    );
+  });
 
 // Network checks
 

@@ -4,7 +4,7 @@ import { join as pathOf, resolve } from 'node:path';
 import { text as readAll } from 'node:stream/consumers';
 import { type CoordinatorClient, parseServiceUrl } from '@secagg/client';
 import { shellQuote } from '@secagg/host';
-import { askToEnrol, type FleetView, hex, parseInvitation, sameBytes, verifyFleet } from '@secagg/protocol';
+import { askToEnrol, type FleetView, hex, sameBytes, verifyFleet } from '@secagg/protocol';
 import {
   type ClusterPolicy,
   enrolmentMessage,
@@ -19,17 +19,20 @@ import { isCertified } from '../enrolment/approve';
 import {
   describeCeiling,
   getConfigPath,
+  isNodeRunning,
   isStandalone,
   NEW_NODE_SETTINGS,
   type NodeSettings,
+  readLocalSetUp,
   readNodeSettings,
   readStandaloneKey,
   STANDALONE_DIRECTORY,
   writeNodeSettings,
 } from '../enrolment/node-directory';
 import { partyKey } from '../enrolment/party-key';
+import { parseAnyInvitation } from '../enrolment/short-invitation';
 import { runNode } from '../programs';
-import { ignoreSecretsInGit, makeDirectory, replaceFile } from '../files';
+import { ignoreSecretsInGit, makeDirectory, replaceFile, withFileLock } from '../files';
 import { readAuthorityKey } from '../fleet-directory';
 import { CommandError } from '../output';
 import { listenPort, oneOf, serviceUrl } from '../parse';
@@ -49,7 +52,7 @@ export const joinCommand = () =>
     )
     .option(
       '--dir <directory>',
-      "directory for keys, configuration and data (default: that of `secagg start` if there is one, or else the router's name)",
+      "directory for keys, configuration and data (default: that of `secagg start` unless --port differs from its port, or else the router's name)",
     )
     .option('--port <n>', 'loopback port for the node to listen on (default: the configured port, or 8500)', listenPort)
     .option(
@@ -61,8 +64,11 @@ export const joinCommand = () =>
     .action(async (url, invitation, { start, ...options }, output) => {
       // Hide the invitation from the process list.
       process.title = 'secagg join';
-      const token = parseInvitation(invitation === '-' ? await readAll(process.stdin) : invitation);
-      const joined = await join(url, token, options);
+      const token = parseAnyInvitation(invitation === '-' ? await readAll(process.stdin) : invitation);
+      // Only one of several concurrent commands may take over a standalone node.
+      const mayTakeOver = options.dir === undefined && isStandalone(readNodeSettings(STANDALONE_DIRECTORY));
+      const run = () => join(url, token, options);
+      const joined = await (mayTakeOver ? withFileLock(STANDALONE_DIRECTORY, run) : run());
       if (!start) return { ...joined, start: formatStartCommand(joined.config) };
       output.out(JSON.stringify(joined, null, 2));
       output.err('starting the router-node; it will join rounds once its certificate is on the roster');
@@ -78,7 +84,7 @@ const join = (
 ) =>
   withCoordinator(url, async (client) => {
     const { id, fleet, cluster } = invitationMessage.decode(token.invitation.body);
-    const directory = resolve(dir ?? chooseDirectory(id));
+    const directory = resolve(dir ?? chooseDirectory(id, port));
     const at = (name: string) => pathOf(directory, name);
     const present = await fetchVerifiedFleet(client, url, token.authority);
     const hasAuthorityKey = existsSync(at('authority.pub'));
@@ -92,6 +98,7 @@ const join = (
     const before = readNodeSettings(directory);
     const wasStandalone = isStandalone(before);
     const unit = before && !wasStandalone && !accepted ? {} : chooseUnit(policy, accepted);
+    const needsRestart = wasStandalone && isNodeRunning(readLocalSetUp(directory));
     makeDirectory(directory);
     ignoreSecretsInGit(directory);
     const standaloneKey = wasStandalone ? readStandaloneKey(directory, id) : undefined;
@@ -109,7 +116,7 @@ const join = (
     if (!wasStandalone && !isAdmitted) await client.enrol(request);
     const config = getConfigPath(directory);
     const warnings = policy ? listRequiredConsent(policy) : [];
-    if (wasStandalone) warnings.push('if the standalone node is still running, restart it to connect it to the fleet');
+    if (needsRestart) warnings.push('the standalone node is still running; restart it to connect it to the fleet');
     const next = isAdmitted
       ? 'start or restart the router-node; it is already on the roster'
       : 'ask the fleet authority to run secagg routers approve';
@@ -165,10 +172,14 @@ async function fetchVerifiedFleet(client: CoordinatorClient, url: string, known:
   }
 }
 
-/** Continues with the node that `secagg start` set up in the working directory, unless that node is another router. */
-function chooseDirectory(id: PartyId): string {
+/**
+ * Continues with the node that `secagg start` set up in the working directory, unless that node is another router or
+ * its gateway expects it on another port.
+ */
+function chooseDirectory(id: PartyId, port: number | undefined): string {
   const settings = existsSync(id) ? undefined : readNodeSettings(STANDALONE_DIRECTORY);
-  return isStandalone(settings) || settings?.id === id ? STANDALONE_DIRECTORY : id;
+  const isSamePort = port === undefined || port === Number(settings?.port ?? NEW_NODE_SETTINGS.port);
+  return (isStandalone(settings) && isSamePort) || settings?.id === id ? STANDALONE_DIRECTORY : id;
 }
 
 /**

@@ -25,7 +25,7 @@ const initCommand = () =>
         '',
         'Set ROUTER_NODE_URL if the node is not at http://127.0.0.1:8500, and ROUTER_NODE_TOKEN if it has a token.',
         'To move traffic, the node needs scores: set ROUTER_NODE_JUDGE to a model that grades some of the answers.',
-        'Then restart the proxy and request the model "best".',
+        'Then start a node with `npx secagg start`, unless you have one. Restart the proxy and request the model "best".',
       ];
       return new CommandResult({ path, written, config: CONFIG }, text.join('\n'));
     });

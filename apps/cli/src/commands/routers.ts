@@ -6,6 +6,7 @@ import { HOUR_MS, signNextRoster } from '../authority';
 import { command, group } from '../command';
 import { classifyRequests } from '../enrolment/approve';
 import { approve, describeRequest, fetchRequests, formatProblem } from '../enrolment/approve-command';
+import { formatShortInvitation } from '../enrolment/short-invitation';
 import {
   cluster,
   clusterName,
@@ -100,7 +101,7 @@ const inviteCommand = () =>
       const notAfterMs = issuedAtMs + Math.round(options.hours * HOUR_MS);
       if (notAfterMs - issuedAtMs > LONGEST_INVITATION_MS)
         throw new UsageError(`--hours must be at most ${LONGEST_INVITATION_MS / HOUR_MS}`);
-      const invitations = await asOperator(findOperatorDirectory(options.operator, directory), (operator, fleet) =>
+      const invited = await asOperator(findOperatorDirectory(options.operator, directory), (operator, fleet) =>
         names.map((given) => {
           const { success, data: id } = partyId.safeParse(given);
           if (!success)
@@ -110,23 +111,21 @@ const inviteCommand = () =>
           const { organisation = fleet } = options;
           const authorityKey = directory.publicKey();
           const terms = { fleet, authorityKey, id, roles, organisation, cluster, issuedAtMs, notAfterMs };
-          const token = invitationText({ ...invite(operator, terms, random), ...called });
-          return { id, roles, join: `secagg join ${shellQuote(url)} ${token}` };
+          return { id, roles, token: { ...invite(operator, terms, random), ...called } };
         }),
       );
-      const result = { ends_at: new Date(notAfterMs).toISOString(), invitations };
+      const [join, expires] = [`secagg join ${shellQuote(url)}`, new Date(notAfterMs).toISOString()];
+      // The JSON has the long form, which every release accepts.
+      const invitations = invited.map(({ token, ...party }) => ({
+        ...party,
+        join: `${join} ${invitationText(token)}`,
+      }));
+      const result = { ends_at: expires, invitations };
+      const paragraphs = [
+        `Send each operator their command, as you would send a password. The invitations expire at ${expires}.`,
+        ...invited.map(({ id, token }) => `${id}:\nnpx ${join} ${formatShortInvitation(token)} --start`),
+        'When they have run it, admit them with: npx secagg routers approve --all',
+      ];
       // Scripts read the JSON without passing --json, so only a terminal gets the text.
-      return process.stdout.isTTY ? new CommandResult(result, formatInvitations(result)) : result;
+      return process.stdout.isTTY ? new CommandResult(result, paragraphs.join('\n\n')) : result;
     });
-
-interface Invitations {
-  readonly ends_at: string;
-  readonly invitations: readonly { readonly id: string; readonly join: string }[];
-}
-
-const formatInvitations = ({ ends_at: expires, invitations }: Invitations): string =>
-  [
-    `Send each operator their command, as you would send a password. The invitations expire at ${expires}.`,
-    ...invitations.map(({ id, join }) => `${id}:\nnpx ${join} --start`),
-    'When they have run it, admit them with: npx secagg routers approve --all',
-  ].join('\n\n');

@@ -5,6 +5,7 @@ import {
   getConfigPath,
   isNodeRunning,
   NEW_NODE_SETTINGS,
+  readLocalSetUp,
   readNodeSettings,
   STANDALONE_DIRECTORY,
   STANDALONE_PARTY,
@@ -15,6 +16,7 @@ import { ignoreSecretsInGit, makeDirectory, withFileLock } from '../files';
 import { CommandError } from '../output';
 import { listenPort, parseText } from '../parse';
 import { runNode } from '../programs';
+import { getServiceUrl } from '../service-set-up';
 
 export const startCommand = () =>
   command('start', 'set up a node that needs no fleet, unless the directory already has one, and run it')
@@ -26,9 +28,11 @@ export const startCommand = () =>
       if (await withFileLock(directory, () => setUp(directory, port)))
         output.err(
           `Wrote ${config}. The node learns only from your gateway until you run \`secagg join\`.\n` +
-            `Spending ceiling: ${describeCeiling(config)}.\n` +
-            `See the results at http://127.0.0.1:${port ?? NEW_NODE_SETTINGS.port}/dashboard/.`,
+            `Spending ceiling: ${describeCeiling(config)}.`,
         );
+      const local = readLocalSetUp(directory);
+      if (local.port && local.socketPath === undefined)
+        output.err(`See the results at ${getServiceUrl(local)}/dashboard/`);
       return runNode(config);
     });
 
@@ -36,7 +40,7 @@ export const startCommand = () =>
 async function setUp(directory: string, port: number | undefined): Promise<boolean> {
   const before = readNodeSettings(directory);
   // Other commands find a running node by the port in its configuration.
-  if (before && port !== undefined && port !== Number(before.port) && isNodeRunning(directory))
+  if (before && port !== undefined && port !== Number(before.port) && isNodeRunning(readLocalSetUp(directory)))
     throw new CommandError(
       `the node in ${directory} is already running; stop it to change its port, or pass --dir to set up another node`,
     );

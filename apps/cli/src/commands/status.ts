@@ -1,11 +1,18 @@
-import { existsSync } from 'node:fs';
-import { CoordinatorClient, type Overview, ParentClient, type ParentCohorts, RouterNodeClient } from '@secagg/client';
+import {
+  CoordinatorClient,
+  type Overview,
+  ParentClient,
+  type ParentCohorts,
+  parseServiceUrl,
+  RouterNodeClient,
+} from '@secagg/client';
 import { SecaggError } from '@secagg/schema';
 import { command } from '../command';
-import { getConfigPath, NEW_NODE_SETTINGS, STANDALONE_DIRECTORY } from '../enrolment/node-directory';
-import { clusterName, coordinatorUrl, getDefaultFleet, urlArgument } from '../fleet-lookup';
+import { isStandaloneStopped, readLocalSetUp } from '../enrolment/node-directory';
+import { clusterName, coordinatorUrl, getDefaultFleet } from '../fleet-lookup';
 import { CommandResult, ExitWithStatus } from '../output';
-import { getServiceUrl, readOwnToken, readServiceSetUp } from '../service-set-up';
+import { serviceUrl } from '../parse';
+import { getServiceUrl, isNode, readOwnToken, type SetUp } from '../service-set-up';
 import { withClient } from '../services';
 
 const DEGRADED = 2;
@@ -13,42 +20,49 @@ const DEGRADED = 2;
 export const statusCommand = () =>
   command(
     'status',
-    'summarise a fleet, a parent of cohorts or the node of `secagg start`; exits with status 0 if it is healthy, 2 ' +
+    'summarise a fleet, a parent of cohorts or a node; exits with status 0 if it is healthy, 2 ' +
       'if it needs attention, and 1 if it is unreachable',
   )
-    .argument(...urlArgument)
+    .argument('[url]', "URL of the service (default: the fleet's coordinator, or else the local node)", serviceUrl)
     .action((url) => {
       const hasFleet = url !== undefined || getDefaultFleet().findRecord() !== undefined;
-      const config = getConfigPath(STANDALONE_DIRECTORY);
-      const report = !hasFleet && existsSync(config) ? fetchNodeReport(config) : fetchReport(coordinatorUrl(url));
+      const local = hasFleet ? undefined : readLocalSetUp();
+      const report = local && isNode(local) ? fetchLocalNodeReport(local) : fetchReport(coordinatorUrl(url));
       return report.catch((error: unknown) => {
         throw new ExitWithStatus(1, error);
       });
     });
 
-async function fetchNodeReport(config: string): Promise<CommandResult> {
-  const setUp = { port: NEW_NODE_SETTINGS.port, ...readServiceSetUp(process.env, config) };
-  const url = getServiceUrl(setUp);
-  const status = await withClient(new RouterNodeClient({ url, token: readOwnToken(setUp) }), (node) => node.status());
+async function fetchLocalNodeReport(setUp: SetUp): Promise<CommandResult> {
+  if (isStandaloneStopped(setUp)) throw new SecaggError('unavailable', 'the node is not running; run secagg start');
+  return fetchNodeReport(getServiceUrl(setUp), readOwnToken(setUp));
+}
+
+async function fetchNodeReport(url: string, token?: string): Promise<CommandResult> {
+  const status = await withClient(new RouterNodeClient({ url, token }), (node) => node.status());
   const { id, standalone, not_ready: problems = [], warnings = [], scores } = status;
+  const { shown, socketPath } = parseServiceUrl(url);
   return answer(problems.length === 0, status, (state) => [
     `node ${id}: ${state}`,
     '',
     `fleet      ${standalone ? 'none' : (status.fleet ?? 'not contacted yet')}`,
     `last day   ${scores?.routed_requests ?? 0} requests routed, ${scores?.received ?? 0} scores received`,
-    `page       ${url}/dashboard/`,
+    socketPath === undefined ? `page       ${shown}/dashboard/` : `socket     ${socketPath}`,
     ...[...problems, ...warnings].flatMap(({ detail, action }) => ['', `  ${detail}`, `    -> ${action}`]),
   ]);
 }
 
-async function fetchReport(url: string): Promise<CommandResult> {
-  try {
-    return reportFleet(await withClient(new CoordinatorClient({ url }), (client) => client.overview()));
-  } catch (error) {
-    if (!(error instanceof SecaggError) || error.code !== 'not_found') throw error;
-    return reportParent(await withClient(new ParentClient({ url }), (client) => client.cohorts()));
-  }
-}
+/** Tries each kind of service in turn. */
+const fetchReport = (url: string): Promise<CommandResult> =>
+  withClient(new CoordinatorClient({ url }), (client) => client.overview())
+    .then(reportFleet)
+    .catch(ifNotFound(() => withClient(new ParentClient({ url }), (client) => client.cohorts()).then(reportParent)))
+    .catch(ifNotFound(() => fetchNodeReport(url)));
+
+const ifNotFound = (next: () => Promise<CommandResult>) => (error: unknown) => {
+  if (!(error instanceof SecaggError) || error.code !== 'not_found') throw error;
+  return next();
+};
 
 const answer = (isHealthy: boolean, json: object, formatLines: (state: string) => string[]): CommandResult => {
   const state = isHealthy ? 'well' : 'degraded';
@@ -82,10 +96,22 @@ const reportParent = (cohorts: ParentCohorts['cohorts']): CommandResult =>
 
 const formatMinute = (time: string): string => `${time.slice(0, 16).replace('T', ' ')} UTC`;
 
-function formatLines(
-  { fleet, due, documents, routers, committee, epoch, clusters }: Overview,
-  state: string,
-): string[] {
+/** The problems that every fleet has until its first routers are admitted. */
+const NEW_FLEET_REASONS = ['members_unknown', 'too_few_candidates', 'no_epoch', 'schedule'];
+const NO_ROUTERS = {
+  reason: 'no_routers',
+  detail: 'no router has been admitted yet',
+  action: 'invite routers, and approve them after they have joined',
+  command: 'secagg routers invite NAME',
+  cluster: null,
+};
+
+function formatLines(overview: Overview, state: string): string[] {
+  const { fleet, documents, routers, committee, epoch, clusters } = overview;
+  const due =
+    routers > 0
+      ? overview.due
+      : [NO_ROUTERS, ...overview.due.filter(({ reason }) => !NEW_FLEET_REASONS.includes(reason))];
   const { seats, to_decide: toDecide, to_open: toOpen } = committee;
   return [
     `fleet ${fleet}: ${state}`,

@@ -7,7 +7,7 @@ import { INITIAL_MAX_COST_RATIO } from '@secagg/routing/internal';
 import { type PartyId, partyId, withoutNulls } from '@secagg/schema';
 import { isLocked, jsonText, makeDirectory, readJson, replaceSecret } from '../files';
 import { CommandError } from '../output';
-import { readServiceSetUp } from '../service-set-up';
+import { isConfigured, isNode, readServiceSetUp, type SetUp } from '../service-set-up';
 
 /** The default directory of `secagg start`. */
 export const STANDALONE_DIRECTORY = 'secagg-node';
@@ -45,10 +45,26 @@ export function writeNodeSettings(directory: string, settings: NodeSettings): vo
   replaceSecret(path, jsonText(settings));
 }
 
-export function isNodeRunning(directory: string): boolean {
-  const { dataDir } = readServiceSetUp(process.env, getConfigPath(directory));
-  return dataDir !== undefined && isLocked(join(dataDir, 'router.db.lock'));
+/**
+ * Reads the settings of the node in a directory. By default, it reads those of the service that the environment
+ * configures, or else those of the node that `secagg start` set up in the working directory.
+ * @throws ConfigError if a setting is invalid
+ */
+export function readLocalSetUp(directory?: string): SetUp {
+  const setUp = readServiceSetUp(process.env, directory && getConfigPath(directory));
+  if (isConfigured(setUp)) return { ...setUp, port: setUp.port ?? (isNode(setUp) ? NEW_NODE_SETTINGS.port : 8400) };
+  return !directory && existsSync(getConfigPath(STANDALONE_DIRECTORY)) ? readLocalSetUp(STANDALONE_DIRECTORY) : setUp;
 }
+
+/** Returns undefined if the node has never run, or if this user cannot read its data directory. */
+export function isNodeRunning({ dataDir }: SetUp): boolean | undefined {
+  const lock = dataDir && join(dataDir, 'router.db.lock');
+  return lock && existsSync(lock) ? isLocked(lock) : undefined;
+}
+
+/** All standalone nodes have the same id, so a response on the node's port may come from another node. */
+export const isStandaloneStopped = (setUp: SetUp): boolean =>
+  setUp.standalone === true && isNodeRunning(setUp) === false;
 
 export function describeCeiling(path: string): string {
   const { maxCostRatio } = withoutNulls(readJson(path)) as { maxCostRatio?: number };

@@ -1,0 +1,34 @@
+import { generateIdentityKey } from '@secagg/crypto';
+import { invitationText, invite } from '@secagg/protocol';
+import { clusterHash, partyId } from '@secagg/schema';
+import fc from 'fast-check';
+import { random } from '../random';
+import { formatShortInvitation, parseAnyInvitation } from './short-invitation';
+
+const operator = { id: partyId.parse('operator'), ...generateIdentityKey(random) };
+const createToken = (cluster: string, organisation = 'demo') => {
+  const party = { id: partyId.parse('router-0'), roles: ['router' as const], organisation };
+  const times = { issuedAtMs: 1_800_000_000_000, notAfterMs: 1_800_259_200_000 };
+  const fleet = { fleet: 'demo', authorityKey: random(32), cluster: clusterHash.parse(cluster) };
+  return invite(operator, { ...fleet, ...party, ...times }, random);
+};
+const short = formatShortInvitation(createToken('ab'.repeat(32)));
+
+it('expands to the same signed token as the long form', () => {
+  const name = fc.string({ minLength: 1, maxLength: 20, unit: 'binary' });
+  const terms = [fc.stringMatching(/^[0-9a-f]{16,64}$/), name, fc.option(name)] as const;
+  const property = fc.property(...terms, (cluster, organisation, clusterName) => {
+    const token = { ...createToken(cluster, organisation), ...(clusterName && { cluster_name: clusterName }) };
+    for (const text of [formatShortInvitation(token), invitationText(token)])
+      expect(invitationText(parseAnyInvitation(` ${text}\r\n`))).toBe(invitationText(token));
+  });
+  fc.assert(property, { seed: 1, numRuns: 50 });
+});
+
+it('accepts line breaks that an email has inserted', () =>
+  expect(parseAnyInvitation(short.replace(/.{72}/g, '$&\r\n'))).toEqual(parseAnyInvitation(short)));
+
+it('rejects every truncation without revealing the text', () => {
+  for (let length = 'secagg2-'.length; length < short.length; length++)
+    expect(() => parseAnyInvitation(short.slice(0, length))).toThrow(/^the invitation is corrupted; [a-z ]+$/);
+});

@@ -1,0 +1,51 @@
+/**
+ * The short text form of an invitation, which people copy from a terminal (docs/protocol.md, "Enrolment"). It expands
+ * to the same signed token as the long form. It omits the field names and the public key, which the secret determines.
+ */
+import { identityPublicKey } from '@secagg/crypto';
+import { hex, parseInvitation } from '@secagg/protocol';
+import {
+  type Bytes,
+  decodeCanonical,
+  encodeCanonical,
+  type Invitation,
+  invitationMessage,
+  type InvitationToken,
+  invitationTokenMessage,
+  SecaggError,
+} from '@secagg/schema';
+
+const PREFIX = 'secagg2-';
+const LIMITS = { items: 32, objects: 32 };
+/** The fields of the invitation that are included unchanged. */
+const FIELDS = ['fleet', 'operator', 'id', 'roles', 'organisation', 'issued_at_ms', 'not_after_ms'] as const;
+
+export function formatShortInvitation({ authority, secret, invitation, cluster_name: name }: InvitationToken): string {
+  const body = invitationMessage.decode(invitation.body);
+  const cluster = body.cluster.length % 2 === 0 ? Buffer.from(body.cluster, 'hex') : body.cluster;
+  const items = [authority, secret, invitation.signature, cluster, name ?? '', ...FIELDS.map((field) => body[field])];
+  return PREFIX + Buffer.from(encodeCanonical(items)).toString('base64url');
+}
+
+/**
+ * Parses the short or the long form.
+ * @throws SecaggError `malformed`, whose message never includes the secret text
+ */
+export function parseAnyInvitation(text: string): InvitationToken {
+  if (!text.trim().startsWith(PREFIX)) return parseInvitation(text);
+  try {
+    const bytes = new Uint8Array(Buffer.from(text.trim().slice(PREFIX.length), 'base64url'));
+    // The two schemas validate every item.
+    const [authority, secret, signature, cluster, name, ...values] = decodeCanonical(bytes, LIMITS) as unknown[];
+    const body = invitationMessage.encode({
+      ...Object.fromEntries(FIELDS.map((field, i) => [field, values[i]])),
+      v: 1,
+      cluster: ArrayBuffer.isView(cluster) ? hex(cluster as Bytes) : cluster,
+      public_key: identityPublicKey(secret as Bytes),
+    } as Invitation);
+    const token = { v: 1, authority, secret, invitation: { body, signature } };
+    return invitationTokenMessage.schema.parse(name === '' ? token : { ...token, cluster_name: name });
+  } catch {
+    throw new SecaggError('malformed', 'the invitation is corrupted; check that you copied all of it');
+  }
+}
