@@ -14,7 +14,10 @@ import { TestFleet } from './support/fleet';
 import { LocalNode } from './support/running-node';
 
 let mockRandom: () => number = Math.random;
-jest.mock('../src/routing/secret-random', () => ({ drawUniform: () => mockRandom() }));
+jest.mock('../src/routing/secret-random', () => ({
+  ...jest.requireActual('../src/routing/secret-random'),
+  drawUniform: () => mockRandom(),
+}));
 jest.setTimeout(600_000);
 
 const LATER_REQUESTS = 60;

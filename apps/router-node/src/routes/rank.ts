@@ -3,6 +3,7 @@ import { type Call, defineOperation, integerText, json, jsonReply, type Operatio
 import { MAX_DECISIONS, usagePeriodSchema, usageReportSchema } from '@secagg/routing';
 import { matchCandidateNames } from '@secagg/routing/internal';
 import { SecaggError } from '@secagg/schema';
+import { compile } from 'zod';
 import { parseJsonBody } from '../observations/json-text';
 import { type Router } from '../rounds/router';
 import { completeConversation } from '../routing/conversation';
@@ -11,6 +12,9 @@ import { estimateInputTokens } from '../routing/input-tokens';
 /** Large enough for a long conversation, and small enough not to block the main thread for more than milliseconds. */
 const MAX_BODY_BYTES = 1024 * 1024;
 const DEFAULT_DECISIONS = 50;
+
+/** A gateway waits for every ranking, so the request's schema is compiled on first use. */
+let compiledSchema: typeof requestRankSchema | undefined;
 
 export const postRank = ({ routing, names, aliases, warnings, modelsInUse }: Router): Operation =>
   defineOperation({
@@ -44,7 +48,11 @@ export const postRank = ({ routing, names, aliases, warnings, modelsInUse }: Rou
 /** Also raises a warning for a rejected request, because gateways fall back to their default model without an error. */
 async function readRankRequest(call: Pick<Call, 'body'>, warnings: Router['warnings']) {
   try {
-    const request = parseJsonBody(requestRankSchema, await call.body(MAX_BODY_BYTES), 'messages');
+    const request = parseJsonBody(
+      (compiledSchema ??= compile(requestRankSchema)),
+      await call.body(MAX_BODY_BYTES),
+      'messages',
+    );
     if (request.task === undefined && request.messages === undefined && request.prompt === undefined)
       throw new SecaggError('invalid', 'task: is required unless the request has messages or a prompt', {
         path: 'task',

@@ -1,5 +1,5 @@
 /** Runs the routing pipeline with the node's clock, randomness, priors and aliases. */
-import { createHmac, createSecretKey } from 'node:crypto';
+import { hash as digest } from 'node:crypto';
 import {
   type OutageFailures,
   type ParsedRequest,
@@ -59,8 +59,9 @@ export class RoutingService {
     this.rankingIds = new RankingIds(node.context.identity.secretKey);
     this.hashCaller = cacheLatest(requesterHash(node.context.identity.secretKey));
     // The key is never persisted, because the tables that it protects exist only in memory.
-    const key = createSecretKey(node.random(32));
-    const hash = (text: string) => createHmac('sha256', key).update(text).digest().toString('base64', 0, HASH_BYTES);
+    // A ranking needs four hashes, and a secret prefix is much cheaper than HMAC. Truncation prevents length extension.
+    const key = Buffer.from(node.random(32)).toString('hex');
+    const hash = (text: string) => digest('sha256', key + text, 'buffer').toString('base64', 0, HASH_BYTES);
     const resolveModel = (model: string) => node.aliases.model(model);
     this.bills = new BillLedger({ hash, hashCaller: this.hashCaller, resolveModel });
     this.pipeline = new RoutingPipeline({

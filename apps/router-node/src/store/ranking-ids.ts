@@ -8,6 +8,7 @@
  */
 import { createCipheriv, createDecipheriv, createSecretKey, hkdfSync, type KeyObject, randomBytes } from 'node:crypto';
 import { type Comparison } from '@secagg/routing/internal';
+import { drawId } from '../routing/secret-random';
 
 const NONCE_BYTES = 12;
 /** The offsets of the encrypted fields. The flags state which of the coin and the comparison are present. */
@@ -55,7 +56,7 @@ export class RankingIds {
    * @param trialCoin in [0, 1), or undefined if the request is not in the trial
    */
   create(model: string, trialCoin: number | undefined, nowMs: number, comparison?: Comparison): string {
-    if (trialCoin === undefined && !comparison) return randomBytes(ID_BYTES).toString('base64url');
+    if (trialCoin === undefined && !comparison) return drawId(ID_BYTES);
     const content = Buffer.alloc(AT.end);
     content[AT.flags] = (trialCoin === undefined ? 0 : HAS_COIN) | (comparison ? HAS_COMPARISON : 0);
     content.writeUInt32BE(Math.floor((trialCoin ?? 0) * COIN_RANGE), AT.coin);
