@@ -13,32 +13,24 @@ import { roundKey } from '@secagg/protocol';
 import { decisionProofMessage, SecaggError } from '@secagg/schema';
 import { type Router } from '../rounds/router';
 import { acceptDecision } from '../rounds/settle';
-import { type RouterStore } from '../store/router-store';
 
-export const getDecision = ({ decided }: Pick<RouterStore, 'decided'>): Operation =>
+const NO_DECISION = 'this node has not verified a decision on this round, or no longer stores it';
+
+export const decisionRoutes = (router: Router): Operation[] => [
   defineOperation({
     id: 'get-decision',
     ...ofRound('/decision'),
     summary: "Returns the proof of a round's decision, for parties that did not receive it",
     replies: {
       200: describeReply(cbor(decisionProofMessage), 'The proof'),
-      404: 'this node has not verified a decision on this round, or no longer stores it',
+      404: NO_DECISION,
     },
     async handle({ params: { cluster, round } }) {
-      const proof = decided.encoded(roundKey(cluster, round));
-      if (!proof)
-        throw new SecaggError(
-          'not_found',
-          'this node has not verified a decision on this round, or no longer stores it',
-          {
-            round,
-          },
-        );
+      const proof = router.store.decided.encoded(roundKey(cluster, round));
+      if (!proof) throw new SecaggError('not_found', NO_DECISION, { round });
       return bytesReply(proof);
     },
-  });
-
-export const postDecision = (router: Router): Operation =>
+  }),
   defineOperation({
     id: 'post-decisions',
     method: 'post',
@@ -54,4 +46,5 @@ export const postDecision = (router: Router): Operation =>
       await router.store.unlocked();
       return jsonReply(acceptDecision(router, proof));
     },
-  });
+  }),
+];

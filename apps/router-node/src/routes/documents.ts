@@ -3,7 +3,7 @@ import { cbor, defineOperation, noContent, type Operation, readMessage } from '@
 import { fleetDocumentsMessage, freshnessProofMessage } from '@secagg/schema';
 import { type FleetTracker } from '../connection/fleet-tracker';
 
-export const putFleet = (fleet: Pick<FleetTracker, 'take' | 'unlocked'>): Operation =>
+export const documentRoutes = (fleet: FleetTracker): Operation[] => [
   defineOperation({
     id: 'put-fleet',
     method: 'put',
@@ -17,9 +17,7 @@ export const putFleet = (fleet: Pick<FleetTracker, 'take' | 'unlocked'>): Operat
       fleet.take(documents);
       return noContent;
     },
-  });
-
-export const putFreshness = (fleet: Pick<FleetTracker, 'takeStatement' | 'unlocked'>): Operation =>
+  }),
   defineOperation({
     id: 'put-freshness',
     method: 'put',
@@ -33,4 +31,5 @@ export const putFreshness = (fleet: Pick<FleetTracker, 'takeStatement' | 'unlock
       fleet.takeStatement(proof);
       return noContent;
     },
-  });
+  }),
+];

@@ -16,7 +16,7 @@ import { evidenceMessage, receiptEvidenceMessage, SecaggError } from '@secagg/sc
 import { z } from 'zod';
 import { type RouterStore } from '../store/router-store';
 
-export const listEvidence = ({ evidence, misbehaviour }: Pick<RouterStore, 'evidence' | 'misbehaviour'>): Operation =>
+export const evidenceRoutes = ({ evidence, misbehaviour }: RouterStore): Operation[] => [
   defineOperation({
     id: 'list-evidence',
     path: '/v1/evidence',
@@ -40,23 +40,7 @@ export const listEvidence = ({ evidence, misbehaviour }: Pick<RouterStore, 'evid
       const list: EvidenceList = { evidence: [...receipts, ...others].sort((a, b) => (a.at < b.at ? 1 : -1)) };
       return jsonReply(list);
     },
-  });
-
-export const getEvidence = ({ misbehaviour }: Pick<RouterStore, 'misbehaviour'>): Operation =>
-  defineOperation({
-    id: 'get-evidence',
-    path: '/v1/evidence/:kind/:party/:serial',
-    summary: "Returns the signed statements that prove a party's misbehaviour, for forwarding to others",
-    params: { kind: z.string(), party: partyParameter, serial: integerText(0, Number.MAX_SAFE_INTEGER) },
-    replies: { 200: describeReply(cbor(evidenceMessage), 'The proof'), 404: 'there is no such evidence' },
-    async handle({ params: { kind, party, serial } }) {
-      const message = misbehaviour.message(kind, party, serial);
-      if (!message) throw new SecaggError('not_found', 'there is no such evidence');
-      return bytesReply(message);
-    },
-  });
-
-export const getReceiptEvidence = ({ evidence }: Pick<RouterStore, 'evidence'>): Operation =>
+  }),
   defineOperation({
     id: 'get-receipt-evidence',
     path: '/v1/evidence/receipt-not-honoured/:cluster/:round',
@@ -71,4 +55,17 @@ export const getReceiptEvidence = ({ evidence }: Pick<RouterStore, 'evidence'>):
       if (!message) throw new SecaggError('not_found', 'there is no evidence about this round', { round });
       return bytesReply(message);
     },
-  });
+  }),
+  defineOperation({
+    id: 'get-evidence',
+    path: '/v1/evidence/:kind/:party/:serial',
+    summary: "Returns the signed statements that prove a party's misbehaviour, for forwarding to others",
+    params: { kind: z.string(), party: partyParameter, serial: integerText(0, Number.MAX_SAFE_INTEGER) },
+    replies: { 200: describeReply(cbor(evidenceMessage), 'The proof'), 404: 'there is no such evidence' },
+    async handle({ params: { kind, party, serial } }) {
+      const message = misbehaviour.message(kind, party, serial);
+      if (!message) throw new SecaggError('not_found', 'there is no such evidence');
+      return bytesReply(message);
+    },
+  }),
+];

@@ -9,18 +9,18 @@ import {
   sessionOperations,
 } from '@secagg/http';
 import { getBudgetHistory } from './budget';
-import { getChoices, getHistory, getPriorEvents, getPriors } from './priors';
-import { getDecision, postDecision } from './decisions';
-import { getEvidence, getReceiptEvidence, listEvidence } from './evidence';
+import { priorRoutes } from './priors';
+import { decisionRoutes } from './decisions';
+import { evidenceRoutes } from './evidence';
 import { getNodeReadiness, getStatus, type StatusSources } from './status';
-import { getSignal, putSignal } from './signal';
-import { getNames, postNames } from './names';
-import { postLitellm, postObservations, postScores } from './ingest';
-import { postLogs, postTraces } from './telemetry';
+import { signalRoutes } from './signal';
+import { nameRoutes } from './names';
+import { ingestRoutes } from './ingest';
+import { telemetryRoutes } from './telemetry';
 import { getRankDecisions, getRankUsage, postRank } from './rank';
-import { getVectorResult, getVectorSum, putVector } from './vector';
+import { vectorRoutes } from './vector';
 import { postWarnings } from './warnings';
-import { putFleet, putFreshness } from './documents';
+import { documentRoutes } from './documents';
 
 export interface OwnerPage {
   /** Undefined if the node requires no authentication. */
@@ -30,37 +30,22 @@ export interface OwnerPage {
 
 export function createOperations(sources: StatusSources, { logins, page }: OwnerPage, refresh: () => Promise<void>) {
   const { router } = sources;
-  const { store } = router;
   const operations = [
-    postObservations(router),
-    postLitellm(router),
-    postTraces(router),
-    postLogs(router),
-    postScores(router),
-    getNames(router),
-    postNames(router),
-    putSignal(router),
-    getSignal(router),
-    putVector(router),
-    getVectorResult(router),
-    getVectorSum(router),
-    getHistory(router),
-    getPriors(router),
-    getPriorEvents(router),
+    ...ingestRoutes(router),
+    ...telemetryRoutes(router),
+    ...nameRoutes(router),
+    ...signalRoutes(router),
+    ...vectorRoutes(router),
+    ...priorRoutes(router),
     postRank(router),
     getRankDecisions(router),
     getRankUsage(router),
-    getChoices(router),
     getStatus(sources),
     postWarnings(router),
-    putFleet(router.fleet),
-    putFreshness(router.fleet),
+    ...documentRoutes(router.fleet),
     getBudgetHistory(router),
-    getDecision(store),
-    postDecision(router),
-    listEvidence(store),
-    getReceiptEvidence(store),
-    getEvidence(store),
+    ...decisionRoutes(router),
+    ...evidenceRoutes(router.store),
     ...sessionOperations({ service: 'router-node', id: router.config.id, logins }),
     ...pageOperations('/dashboard', page),
     getHealth('alive'),

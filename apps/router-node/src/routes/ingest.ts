@@ -11,7 +11,7 @@ import {
 } from '@secagg/http';
 import { RewardObservation, SecaggError } from '@secagg/schema';
 import { z } from 'zod';
-import { ingestBody, type IngestParts, ownBytes } from '../observations/ingest-body';
+import { ingestBody, ownBytes } from '../observations/ingest-body';
 import { MAX_BATCH } from '../observations/messages';
 import { reportedScore } from '../observations/rows';
 import { type Router } from '../rounds/router';
@@ -19,12 +19,12 @@ import { type Router } from '../rounds/router';
 const MAX_BODY_BYTES = 16 * 1024 * 1024;
 const MAX_KEY_LENGTH = 255;
 
-export const postObservations = ({
-  observations,
-  values,
-  reports,
-  metrics,
-}: Pick<Router, 'observations' | 'values' | 'reports' | 'metrics'>): Operation =>
+/** The limit is high because a batch has up to 512 payloads, each with a full prompt and response. */
+export const MAX_PAYLOADS_BYTES = 512 * 1024 * 1024;
+
+const payload = z.looseObject({}).describe('a LiteLLM StandardLoggingPayload');
+
+export const ingestRoutes = (router: Router): Operation[] => [
   defineOperation({
     id: 'post-observations',
     method: 'post',
@@ -37,6 +37,7 @@ export const postObservations = ({
     ],
     replies: { 202: describeReply(json(ingestAnswerSchema), 'The outcome of each row. Accepted rows are durable') },
     async handle(call) {
+      const { observations, values, reports, metrics } = router;
       const idempotencyKey = parseIdempotencyKey(call.headers['idempotency-key']);
       const { answer, notes, isFullOfUnlisted } = await observations.accept({
         contentType: call.contentType,
@@ -50,24 +51,7 @@ export const postObservations = ({
       const warnings = values.add(notes);
       return jsonReply(warnings.length > 0 ? { ...answer, warnings } : answer, 202);
     },
-  });
-
-function parseIdempotencyKey(header: string | string[] | undefined): string | undefined {
-  if (header === undefined) return undefined;
-  const key = String(header);
-  if (key === '' || key.length > MAX_KEY_LENGTH)
-    throw new SecaggError('invalid', `an idempotency key must have 1 to ${MAX_KEY_LENGTH} characters`, {
-      path: 'Idempotency-Key',
-    });
-  return key;
-}
-
-/** The limit is high because a batch has up to 512 payloads, each with a full prompt and response. */
-export const MAX_PAYLOADS_BYTES = 512 * 1024 * 1024;
-
-const payload = z.looseObject({}).describe('a LiteLLM StandardLoggingPayload');
-
-export const postLitellm = (parts: IngestParts): Operation =>
+  }),
   defineOperation({
     id: 'post-litellm',
     method: 'post',
@@ -82,11 +66,9 @@ export const postLitellm = (parts: IngestParts): Operation =>
     async handle(call) {
       // LiteLLM also labels newline-delimited JSON as application/json.
       const start = { source: 'litellm', format: 'json' } as const;
-      return jsonReply(await ingestBody(start, call.stream(MAX_PAYLOADS_BYTES), parts), 202);
+      return jsonReply(await ingestBody(start, call.stream(MAX_PAYLOADS_BYTES), router), 202);
     },
-  });
-
-export const postScores = (parts: IngestParts): Operation =>
+  }),
   defineOperation({
     id: 'post-scores',
     method: 'post',
@@ -96,6 +78,17 @@ export const postScores = (parts: IngestParts): Operation =>
     replies: { 202: describeReply(json(ingestAnswerSchema), 'The outcome of each score. Accepted scores are durable') },
     async handle(call) {
       const format = call.contentType === JSON_LINES_TYPE ? 'lines' : 'json';
-      return jsonReply(await ingestBody({ source: 'scores', format }, call.stream(MAX_BODY_BYTES), parts), 202);
+      return jsonReply(await ingestBody({ source: 'scores', format }, call.stream(MAX_BODY_BYTES), router), 202);
     },
-  });
+  }),
+];
+
+function parseIdempotencyKey(header: string | string[] | undefined): string | undefined {
+  if (header === undefined) return undefined;
+  const key = String(header);
+  if (key === '' || key.length > MAX_KEY_LENGTH)
+    throw new SecaggError('invalid', `an idempotency key must have 1 to ${MAX_KEY_LENGTH} characters`, {
+      path: 'Idempotency-Key',
+    });
+  return key;
+}

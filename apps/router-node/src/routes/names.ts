@@ -10,16 +10,14 @@ const PATH = '/v1/names';
 /** The report can list thousands of keys, so the store's thread has already serialised it. */
 const reportReply = (body: Uint8Array): Reply => ({ status: 200, type: JSON_TYPE, body });
 
-export const getNames = ({ observations }: Pick<Router, 'observations'>): Operation =>
+export const nameRoutes = ({ observations }: Router): Operation[] => [
   defineOperation({
     id: 'get-names',
     path: PATH,
     summary: 'Reports which waiting observations are in the catalogue, and why the others are not',
     replies: { 200: describeReply(json(nameReportSchema), 'The report, by model–task pair') },
     handle: async () => reportReply(await observations.names()),
-  });
-
-export const postNames = ({ observations }: Pick<Router, 'observations'>): Operation =>
+  }),
   defineOperation({
     id: 'post-names',
     method: 'post',
@@ -29,4 +27,5 @@ export const postNames = ({ observations }: Pick<Router, 'observations'>): Opera
     replies: { 200: describeReply(json(nameReportSchema), 'The report, by model–task pair') },
     handle: async (call) =>
       reportReply(await observations.names({ aliases: new Uint8Array(await call.body(MAX_BODY_BYTES)) })),
-  });
+  }),
+];

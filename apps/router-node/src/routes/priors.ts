@@ -26,7 +26,10 @@ const kind = z
   .default('private')
   .describe("`private` includes this node's own requests; `published` uses only published rounds and is safe to share");
 
-export const getPriors = ({ priors }: Pick<Router, 'priors'>): Operation =>
+/** How long to wait for the first priors, which are ready within seconds of start-up. */
+const WAIT_MS = 5_000;
+
+export const priorRoutes = ({ priors, observations }: Router): Operation[] => [
   defineOperation({
     id: 'get-priors',
     path: '/v1/priors',
@@ -53,16 +56,7 @@ export const getPriors = ({ priors }: Pick<Router, 'priors'>): Operation =>
       const body = isWhole ? served.json() : JSON.stringify(filterPack(pack, model, task));
       return { status: 200, type: JSON_TYPE, body, headers: { etag } };
     },
-  });
-
-const filterPack = (pack: PriorsPack, model: string | undefined, task: string | undefined): PriorsPack => ({
-  ...pack,
-  priors: pack.priors.filter(
-    (prior) => (model === undefined || prior.model === model) && (task === undefined || prior.task === task),
-  ),
-});
-
-export const getPriorEvents = ({ priors }: Pick<Router, 'priors'>): Operation =>
+  }),
   defineOperation({
     id: 'get-prior-events',
     path: '/v1/priors/events',
@@ -74,26 +68,7 @@ export const getPriorEvents = ({ priors }: Pick<Router, 'priors'>): Operation =>
       const headers = { 'cache-control': 'no-store' };
       return { status: 200, type: EVENTS_TYPE, headers, stream: changes(priors, kind, signal) };
     },
-  });
-
-async function* changes(priors: PriorCache, kind: PriorsPack['kind'], signal: AbortSignal): AsyncIterable<string> {
-  let lastEtag: string | undefined;
-  while (!signal.aborted) {
-    const served = priors.current?.[kind];
-    if (served && served.etag !== lastEtag) {
-      lastEtag = served.etag;
-      const { made_at, expires_at, problems } = served.pack;
-      const data = JSON.stringify({ etag: lastEtag, made_at, expires_at, problems });
-      yield `event: priors\nid: ${lastEtag}\ndata: ${data}\n\n`;
-    } else yield ': nothing new\n\n';
-    await priors.changes.next(ALIVE_MS, signal);
-  }
-}
-
-/** How long to wait for the first priors, which are ready within seconds of start-up. */
-const WAIT_MS = 5_000;
-
-export const getChoices = ({ priors }: Pick<Router, 'priors'>): Operation =>
+  }),
   defineOperation({
     id: 'get-choices',
     path: '/v1/choices',
@@ -107,9 +82,7 @@ export const getChoices = ({ priors }: Pick<Router, 'priors'>): Operation =>
       if (!priors.current) await priors.changes.next(WAIT_MS, signal);
       return jsonReply({ choices: [...priors.ready.choices] } satisfies Choices);
     },
-  });
-
-export const getHistory = ({ observations }: Pick<Router, 'observations'>): Operation =>
+  }),
   defineOperation({
     id: 'get-history',
     path: '/v1/history',
@@ -132,4 +105,26 @@ export const getHistory = ({ observations }: Pick<Router, 'observations'>): Oper
       const rounds = await observations.history({ key, limit });
       return jsonReply({ model, task, rounds } satisfies RoundHistoryPage);
     },
-  });
+  }),
+];
+
+const filterPack = (pack: PriorsPack, model: string | undefined, task: string | undefined): PriorsPack => ({
+  ...pack,
+  priors: pack.priors.filter(
+    (prior) => (model === undefined || prior.model === model) && (task === undefined || prior.task === task),
+  ),
+});
+
+async function* changes(priors: PriorCache, kind: PriorsPack['kind'], signal: AbortSignal): AsyncIterable<string> {
+  let lastEtag: string | undefined;
+  while (!signal.aborted) {
+    const served = priors.current?.[kind];
+    if (served && served.etag !== lastEtag) {
+      lastEtag = served.etag;
+      const { made_at, expires_at, problems } = served.pack;
+      const data = JSON.stringify({ etag: lastEtag, made_at, expires_at, problems });
+      yield `event: priors\nid: ${lastEtag}\ndata: ${data}\n\n`;
+    } else yield ': nothing new\n\n';
+    await priors.changes.next(ALIVE_MS, signal);
+  }
+}

@@ -6,7 +6,10 @@ import { createRequestSignalSchema } from '@secagg/schema/internal';
 import { routerPrivacy } from '../rounds/budget';
 import { getRouterState, type Router } from '../rounds/router';
 
-export const getSignal = (router: Router): Operation =>
+const MAX_SIGNAL_BYTES = 32 * 1024 * 1024;
+const signal = json(createRequestSignalSchema(MAX_LAYOUT_KEYS));
+
+export const signalRoutes = (router: Router): Operation[] => [
   defineOperation({
     id: 'get-signal',
     path: '/v1/signal',
@@ -35,12 +38,7 @@ export const getSignal = (router: Router): Operation =>
         privacy: { ...aggregate.privacy, ledger: routerPrivacy(router) },
       });
     },
-  });
-
-const MAX_SIGNAL_BYTES = 32 * 1024 * 1024;
-const signal = json(createRequestSignalSchema(MAX_LAYOUT_KEYS));
-
-export const putSignal = (router: Router): Operation =>
+  }),
   defineOperation({
     id: 'put-signal',
     method: 'put',
@@ -70,7 +68,8 @@ export const putSignal = (router: Router): Operation =>
         });
       return noContent;
     },
-  });
+  }),
+];
 
 function needsObservations(router: Router): boolean {
   if (!router.store.journal.hasBegun) return false;

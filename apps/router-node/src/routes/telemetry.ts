@@ -21,33 +21,22 @@ import { LOGS, type Signal, TRACES } from '../observations/otlp/format';
 const MAX_PROTOBUF_BYTES = 32 * 1024 * 1024;
 const MAX_JSON_BYTES = 512 * 1024 * 1024;
 
-export const postTraces = (parts: IngestParts): Operation =>
-  telemetryOperation(
-    parts,
-    'traces',
-    TRACES,
-    'Accepts OTLP traces. Spans of model calls become observations. Prompts and responses are not stored',
-  );
+const SUMMARIES = {
+  traces: 'Accepts OTLP traces. Spans of model calls become observations. Prompts and responses are not stored',
+  logs: 'Accepts OTLP logs. Evaluation results set the quality of their requests. Other records are skipped',
+};
 
-export const postLogs = (parts: IngestParts): Operation =>
-  telemetryOperation(
-    parts,
-    'logs',
-    LOGS,
-    'Accepts OTLP logs. Evaluation results set the quality of their requests. Other records are skipped',
-  );
+export const telemetryRoutes = (parts: IngestParts): Operation[] => [
+  telemetryOperation(parts, 'traces', TRACES),
+  telemetryOperation(parts, 'logs', LOGS),
+];
 
-const telemetryOperation = (
-  parts: IngestParts,
-  source: 'traces' | 'logs',
-  signal: Signal,
-  summary: string,
-): Operation =>
+const telemetryOperation = (parts: IngestParts, source: 'traces' | 'logs', signal: Signal): Operation =>
   defineOperation({
     id: `post-${source}`,
     method: 'post',
     path: `/v1/${source}`,
-    summary,
+    summary: SUMMARIES[source],
     request: [protobuf, json(z.looseObject({}).describe(signal.request))],
     replies: {
       200: describeReply(

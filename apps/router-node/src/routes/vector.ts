@@ -23,7 +23,7 @@ const MAX_BODY_BYTES = MAX_VECTOR_LENGTH * 40;
 const after = integerText(0, Number.MAX_SAFE_INTEGER).optional();
 const elements = z.array(z.number()).max(MAX_VECTOR_LENGTH);
 
-export const putVector = ({ vectors, observations }: Pick<Router, 'vectors' | 'observations'>): Operation =>
+export const vectorRoutes = ({ vectors, observations }: Router): Operation[] => [
   defineOperation({
     id: 'put-vector',
     method: 'put',
@@ -55,16 +55,7 @@ export const putVector = ({ vectors, observations }: Pick<Router, 'vectors' | 'o
         await vectors.submit(values, { after: call.query.after, exampleBound: call.query.example_bound }),
       );
     },
-  });
-
-function requireFormat(format: VectorFormat | undefined): VectorFormat {
-  // The size cannot determine the format, because twice as many float32 elements would pass as float64.
-  if (format === undefined)
-    throw new SecaggError('invalid', 'a binary vector requires ?format=float32 or ?format=float64', { path: 'format' });
-  return format;
-}
-
-export const getVectorResult = ({ vectors, observations }: Pick<Router, 'vectors' | 'observations'>): Operation =>
+  }),
   defineOperation({
     id: 'get-vector-result',
     path: '/v1/vector/result',
@@ -92,9 +83,7 @@ export const getVectorResult = ({ vectors, observations }: Pick<Router, 'vectors
       const body = await observations.formatVectorJson({ ...round, [values]: values === 'sum' ? sum : mean });
       return { status: 200, type: JSON_TYPE, body };
     },
-  });
-
-export const getVectorSum = ({ vectors }: Pick<Router, 'vectors'>): Operation =>
+  }),
   defineOperation({
     id: 'get-vector-sum',
     path: '/v1/vector/rounds/:round/sum',
@@ -104,4 +93,12 @@ export const getVectorSum = ({ vectors }: Pick<Router, 'vectors'>): Operation =>
     async handle({ params: { round } }) {
       return { status: 200, type: BINARY_TYPE, body: vectorToBytes(vectors.read(round).sum) };
     },
-  });
+  }),
+];
+
+function requireFormat(format: VectorFormat | undefined): VectorFormat {
+  // The size cannot determine the format, because twice as many float32 elements would pass as float64.
+  if (format === undefined)
+    throw new SecaggError('invalid', 'a binary vector requires ?format=float32 or ?format=float64', { path: 'format' });
+  return format;
+}
