@@ -96,3 +96,9 @@ it('upgrades an earlier plan to the fields of a new fleet', async () => {
   expect(read().clusters[0].fields).toEqual({ ...clusters[0].fields, latencyBoundSeconds: 30 });
   expect([clusters[0], read().clusters[0]]).toMatchObject([{ adaptiveMinimum: true }, { adaptiveMinimum: true }]);
 });
+
+it.each(['add-model', 'remove-model'])('rejects %s for a cluster that has no plan', async (command) => {
+  answer = (response) => response.writeHead(204).end();
+  const result = await secagg('cluster', command, 'a', '--cluster', 'f'.repeat(16), '--dir', fleet());
+  expect(result).toMatchObject({ status: 1, err: expect.stringContaining('has no plan for the cluster') });
+});

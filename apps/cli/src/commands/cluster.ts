@@ -5,13 +5,7 @@
 import { existsSync, readFileSync, rmSync } from 'node:fs';
 import { isDeepStrictEqual } from 'node:util';
 import { lookAlike, formatSuggestion, replaceKeyFile, type OptionsOf } from '@secagg/host';
-import {
-  type ClusterHash,
-  type FieldOptions,
-  QUALITY_FIELD_OPTIONS,
-  SecaggError,
-  type VectorShape,
-} from '@secagg/schema';
+import { type FieldOptions, QUALITY_FIELD_OPTIONS, SecaggError, type VectorShape } from '@secagg/schema';
 import { type Command, command, group } from '../command';
 import { describeFailure, isOutcomeUnknown } from '../failure';
 import { jsonText, readJson, withFileLock } from '../files';
@@ -30,7 +24,7 @@ import { list } from '../parse';
 import { withCoordinator } from '../services';
 import { signRequest } from './operator';
 import { warnAboutDuration, warnAboutSchedule, warnAboutSuites } from './vector-advice';
-import { addVectorOptions, createVectorSettings, type VectorOptions, type VectorSettings } from './vector-options';
+import { addVectorOptions, createVectorSettings, type VectorOptions } from './vector-options';
 
 /** A cluster in the configuration file. The coordinator validates the remaining fields. */
 interface ConfiguredCluster {
@@ -41,6 +35,7 @@ interface ConfiguredCluster {
   readonly privacy?: object;
   readonly fields?: FieldOptions;
   readonly adaptiveMinimum?: boolean;
+  readonly durationMs?: number;
 }
 
 type Change = (before: readonly ConfiguredCluster[]) => readonly ConfiguredCluster[];
@@ -53,18 +48,21 @@ const addConfigOptions = <Arguments extends unknown[], Options>(command: Command
     .addOption(fleetDir());
 type ClusterOptions = OptionsOf<typeof addConfigOptions>;
 
-const createModelCommand = (name: string, what: string) =>
-  addConfigOptions(command(name, what).argument('<models...>')).option(
+const createChangeCommand = (name: string, what: string) =>
+  addConfigOptions(command(name, what)).option(
     '--cluster <name>',
     "cluster to change (default: the fleet's only cluster)",
     cluster,
   );
 
+type ChangeOptions = OptionsOf<typeof createChangeCommand>;
+
 export const clusterCommand = () =>
   group(
     'cluster',
     'change the catalogue, schedule and plans of a running coordinator',
-    createModelCommand('add-model', 'add models to future rounds')
+    createChangeCommand('add-model', 'add models to future rounds')
+      .argument('<models...>')
       .option('--new', 'add the model even if its name differs from an existing one only in case or spacing')
       .action((models, options) =>
         changeModels(models, options, (before, added) => {
@@ -78,33 +76,26 @@ export const clusterCommand = () =>
           return [...new Set([...before, ...added])];
         }),
       ),
-    createModelCommand('remove-model', 'remove models from future rounds').action((models, options) =>
-      changeModels(models, options, (before, removed) => {
-        const unknown = removed.find((model) => !before.includes(model));
-        if (unknown !== undefined)
-          throw new CommandError(`unknown model ${unknown}${formatSuggestion(unknown, before)}`);
-        return before.filter((model) => !removed.includes(model));
-      }),
-    ),
+    createChangeCommand('remove-model', 'remove models from future rounds')
+      .argument('<models...>')
+      .action((models, options) =>
+        changeModels(models, options, (before, removed) => {
+          const unknown = removed.find((model) => !before.includes(model));
+          if (unknown !== undefined)
+            throw new CommandError(`unknown model ${unknown}${formatSuggestion(unknown, before)}`);
+          return before.filter((model) => !removed.includes(model));
+        }),
+      ),
     addVectorOptions(
-      addConfigOptions(command('set-vector', 'make a cluster sum arbitrary vectors, or change its vector or schedule')),
-    )
-      .option('--cluster <name>', "cluster to change (default: the fleet's only cluster)", cluster)
-      .action(setVector),
-    addConfigOptions(
-      command('add-quality', 'aggregate quality scores in future rounds, with most of the privacy budget'),
-    )
-      .option('--cluster <name>', "cluster to change (default: the fleet's only cluster)", cluster)
-      .action(async (options) => {
-        const { dir: directory, cluster: wanted = onlyCluster(directory) } = options;
-        const after = await apply(options, (before) => {
-          if (!before.some((entry) => entry.cluster === wanted))
-            throw new CommandError(`the coordinator has no plan for the cluster ${clusterName(wanted, directory)}`);
-          return before.map((entry) => (entry.cluster === wanted ? addQuality(entry) : entry));
-        });
-        const { fields } = after.find((entry) => entry.cluster === wanted) ?? {};
-        return { cluster: clusterName(wanted, directory), fields };
-      }),
+      createChangeCommand('set-vector', 'make a cluster sum arbitrary vectors, or change its vector or schedule'),
+    ).action(setVector),
+    createChangeCommand(
+      'add-quality',
+      'aggregate quality scores in future rounds, with most of the privacy budget',
+    ).action(async (options) => {
+      const { cluster, fields } = await changeCluster(options, addQuality);
+      return { cluster: clusterName(cluster, options.dir), fields };
+    }),
     addConfigOptions(
       command(
         'apply',
@@ -132,54 +123,40 @@ function addQuality(entry: ConfiguredCluster): ConfiguredCluster {
 
 async function changeModels(
   models: readonly string[],
-  options: ClusterOptions & { readonly cluster?: ClusterHash },
+  options: ChangeOptions,
   change: (before: readonly string[], named: readonly string[]) => string[],
 ): Promise<object> {
-  const { dir: directory, cluster: wanted = onlyCluster(directory) } = options;
   const named = models.flatMap(list);
-  const after = await apply(options, (before) =>
-    before.map((entry) => {
-      if (entry.cluster !== wanted) return entry;
-      if (entry.vector) throw new UsageError('the cluster sums vectors, so it has no models');
-      if (!entry.models)
-        throw new UsageError('the cluster is configured with keys instead of models; use secagg cluster apply <file>');
-      return { ...entry, models: change(entry.models, named) };
-    }),
-  );
-  const found = after.find((entry) => entry.cluster === wanted);
-  return { cluster: clusterName(wanted, directory), models: found?.models };
+  const after = await changeCluster(options, (entry) => {
+    if (entry.vector) throw new UsageError('the cluster sums vectors, so it has no models');
+    if (!entry.models)
+      throw new UsageError('the cluster is configured with keys instead of models; use secagg cluster apply <file>');
+    return { ...entry, models: change(entry.models, named) };
+  });
+  return { cluster: clusterName(after.cluster, options.dir), models: after.models };
 }
 
 /** The fields that only a cluster with a catalogue has. */
 const CATALOGUE_FIELDS = ['keys', 'models', 'tasks', 'fields', 'maxRequestsPerRouter', 'trigger'];
 
-async function setVector(
-  options: ClusterOptions & VectorOptions & { readonly cluster?: ClusterHash },
-): Promise<object> {
-  const { dir: directory, cluster: wanted = onlyCluster(directory) } = options;
-  const name = clusterName(wanted, directory);
+async function setVector(options: ChangeOptions & VectorOptions): Promise<object> {
+  const { dir: directory } = options;
   const convert = (entry: ConfiguredCluster): ConfiguredCluster => ({
     ...omit(entry, CATALOGUE_FIELDS),
     cluster: entry.cluster,
     privacy: omit(entry.privacy ?? {}, ['unit', 'routerClipNorm']),
   });
-  const after = await apply(options, (before) => {
-    if (!before.some((entry) => entry.cluster === wanted))
-      throw new CommandError(`the coordinator has no cluster ${name}; add it with secagg cluster apply <file>`);
-    return before.map((entry) =>
-      entry.cluster === wanted
-        ? { ...(entry.vector ? entry : convert(entry)), ...createVectorSettings(options, entry.vector) }
-        : entry,
-    );
-  });
-  const { vector, durationMs } = (after.find((entry) => entry.cluster === wanted) ?? {}) as Partial<VectorSettings>;
-  const signed = directory.document('policy') && directory.policy().clusters.find((entry) => entry.cluster === wanted);
+  const { cluster, vector, durationMs } = await changeCluster(options, (entry) => ({
+    ...(entry.vector ? entry : convert(entry)),
+    ...createVectorSettings(options, entry.vector),
+  }));
+  const signed = directory.document('policy') && directory.policy().clusters.find((entry) => entry.cluster === cluster);
   const warnings = [
     ...(vector ? warnAboutDuration({ vector, durationMs }) : []),
     ...(signed && vector ? warnAboutSuites(directory.policy(), vector.length) : []),
     ...(signed ? warnAboutSchedule(signed, options.everyS) : []),
   ];
-  return { cluster: name, vector, ...(warnings.length > 0 && { warnings }) };
+  return { cluster: clusterName(cluster, directory), vector, ...(warnings.length > 0 && { warnings }) };
 }
 
 const omit = (value: object, names: readonly string[]): object =>
@@ -189,6 +166,23 @@ function readClusters(path: string): { clusters: ConfiguredCluster[] } {
   const value = readJson(path) as { clusters?: unknown } | null;
   if (!Array.isArray(value?.clusters)) throw new CommandError(`${path} has no list of clusters`);
   return value as { clusters: ConfiguredCluster[] };
+}
+
+/** Changes the selected cluster, and returns its new configuration. */
+async function changeCluster(
+  options: ChangeOptions,
+  change: (entry: ConfiguredCluster) => ConfiguredCluster,
+): Promise<ConfiguredCluster> {
+  const { dir: directory, cluster: wanted = onlyCluster(directory) } = options;
+  const isSelected = (entry: ConfiguredCluster): boolean => entry.cluster === wanted;
+  const after = await apply(options, (before) => {
+    if (before.some(isSelected)) return before.map((entry) => (isSelected(entry) ? change(entry) : entry));
+    const name = clusterName(wanted, directory);
+    throw new CommandError(
+      `the coordinator has no plan for the cluster ${name}; add it with secagg cluster apply <file>`,
+    );
+  });
+  return after.find(isSelected) as ConfiguredCluster;
 }
 
 /** Changes the configuration under a lock, so that concurrent commands cannot overwrite each other. */
