@@ -60,15 +60,10 @@ export function signNextRoster(directory: FleetDirectory, revoke: readonly strin
   const issued = directory.certificates();
   const before = directory.document('roster');
   const onRoster = directory.onRoster();
+  const rosterIds = onRoster.map(({ id }) => id);
   const revoked = revoke.flatMap((id) => {
     const found = [...issued.map(({ certificate }) => certificate), ...onRoster].filter((each) => each.id === id);
-    if (found.length === 0)
-      throw new CommandError(
-        `${id} has no certificate${formatSuggestion(
-          id,
-          onRoster.map((each) => each.id),
-        )}`,
-      );
+    if (found.length === 0) throw new CommandError(`${id} has no certificate${formatSuggestion(id, rosterIds)}`);
     return found.map(({ serial }) => serial);
   });
   const ended = new Set([...directory.record().revoked_serials, ...revoked]);
@@ -114,8 +109,9 @@ export function changePolicy(directory: FleetDirectory, authority: Authority, ch
 /** The lifetime of a freshness statement if the policy does not set a maximum age. */
 const DEFAULT_LIFETIME_MS = 7 * DAY_MS;
 
-export const getStatementLifetime = (directory: FleetDirectory): number =>
-  directory.policy().freshness?.max_age_ms ?? DEFAULT_LIFETIME_MS;
+/** @param hours overrides the policy's maximum age */
+export const getStatementLifetime = (directory: FleetDirectory, hours?: number): number =>
+  hours === undefined ? (directory.policy().freshness?.max_age_ms ?? DEFAULT_LIFETIME_MS) : hours * HOUR_MS;
 
 /**
  * Signs a freshness statement with the authority's key, if both documents exist and the policy requires a statement.

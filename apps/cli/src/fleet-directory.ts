@@ -88,7 +88,7 @@ export class FleetDirectory {
       throw new CommandError(`${this.path} already contains a fleet authority`);
     ignoreSecretsInGit(this.path);
     replaceSecret(this.at('authority.key'), authority.secretKey);
-    replaceFile(this.at('authority.pub'), authorityKeyText(authority.publicKey));
+    this.writeAuthorityKey(authority.publicKey);
     this.writeRecord({ fleet: authority.fleet, next_serial: 1, revoked_serials: [], clusters: {} });
   }
 
@@ -118,7 +118,7 @@ export class FleetDirectory {
     if (!before.includes(link)) this.writeRecord({ ...record, hand_overs: [...before, link] });
     const number = new Set([...before, link]).size;
     replaceFile(this.at(`authority-${number}.pub`), authorityKeyText(from.publicKey));
-    replaceFile(this.at('authority.pub'), authorityKeyText(to.publicKey));
+    this.writeAuthorityKey(to.publicKey);
     renameSync(nextFile, keyFile);
   }
 
@@ -175,11 +175,9 @@ export class FleetDirectory {
   }
 
   /** Records serial numbers to revoke in the next roster. */
-  revoke(serials: readonly number[]): number[] {
+  revoke(serials: readonly number[]): void {
     const record = this.record();
-    const revoked_serials = normaliseSerials([...record.revoked_serials, ...serials]);
-    this.writeRecord({ ...record, revoked_serials });
-    return revoked_serials;
+    this.writeRecord({ ...record, revoked_serials: normaliseSerials([...record.revoked_serials, ...serials]) });
   }
 
   /**

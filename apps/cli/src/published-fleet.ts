@@ -81,8 +81,7 @@ export function mergePublished(directory: FleetDirectory, published: FleetView):
       ? holders.get(serial) !== id
       : revoked.has(serial) && !onRoster.some((each) => each.serial === serial);
   for (const { certificate } of directory.certificates()) if (isTaken(certificate)) reissue(directory, certificate);
-  const { revoked_serials: ended } = directory.record();
-  directory.writeRecord({ ...directory.record(), revoked_serials: normaliseSerials([...ended, ...revoked]) });
+  directory.revoke([...revoked]);
   mergeDocuments(directory, published);
 }
 

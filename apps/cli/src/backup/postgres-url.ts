@@ -1,5 +1,5 @@
 /** The PostgreSQL connection settings from `DATABASE_URL`, for this process and for PostgreSQL's client tools. */
-import { exitCodes, HostFault } from '@secagg/host';
+import { ConfigError, HostFault } from '@secagg/host';
 
 export interface PostgresUrl {
   readonly url: string;
@@ -40,8 +40,6 @@ const inherited = [
   'PGSSLKEY',
 ];
 
-const createConfigError = (what: string): HostFault => new HostFault(exitCodes.config, what);
-
 /**
  * @throws HostFault if the URL is missing or invalid. The message omits the URL, because any part of a mistyped URL may
  * belong to the password.
@@ -49,7 +47,7 @@ const createConfigError = (what: string): HostFault => new HostFault(exitCodes.c
 export function postgresUrl(environment: Readonly<Record<string, string | undefined>>): PostgresUrl {
   const url = environment.DATABASE_URL;
   if (url === undefined || url === '')
-    throw createConfigError("DATABASE_URL is not set; set it to the URL of the coordinator's database");
+    throw new ConfigError("DATABASE_URL is not set; set it to the URL of the coordinator's database");
   const named = toLibpqEnvironment(url);
   const kept = inherited.flatMap((name) =>
     environment[name] === undefined ? [] : [[name, environment[name]] as const],
@@ -65,13 +63,10 @@ export function postgresUrl(environment: Readonly<Record<string, string | undefi
 }
 
 function parseUrl(url: string): URL {
-  try {
-    const found = new URL(url);
-    if (['postgres:', 'postgresql:'].includes(found.protocol)) return found;
-  } catch {
-    // Discard the error, because it contains the URL.
-  }
-  throw createConfigError('DATABASE_URL is not a postgres:// URL');
+  // The error of `new URL` would contain the URL.
+  const found = URL.canParse(url) ? new URL(url) : undefined;
+  if (found && ['postgres:', 'postgresql:'].includes(found.protocol)) return found;
+  throw new ConfigError('DATABASE_URL is not a postgres:// URL');
 }
 
 function toLibpqEnvironment(url: string): Record<string, string> {
@@ -89,7 +84,7 @@ function toLibpqEnvironment(url: string): Record<string, string> {
       .map(([name, text]) => [name, decodeURIComponent(text)]);
     return { ...Object.fromEntries(given), ...settings(searchParams) } as Record<string, string>;
   } catch (error) {
-    throw error instanceof HostFault ? error : createConfigError('DATABASE_URL is not correctly percent-encoded');
+    throw error instanceof HostFault ? error : new ConfigError('DATABASE_URL is not correctly percent-encoded');
   }
 }
 
@@ -97,7 +92,7 @@ function settings(searchParams: URLSearchParams): Record<string, string> {
   const { uselibpqcompat, ...given } = Object.fromEntries(searchParams);
   const known = Object.entries(given).map(([name, value]) => {
     if (!Object.hasOwn(parameters, name))
-      throw createConfigError(
+      throw new ConfigError(
         `DATABASE_URL has a parameter other than ${Object.keys(parameters).join(', ')} and uselibpqcompat`,
       );
     return [parameters[name], name === 'sslmode' && uselibpqcompat !== 'true' ? toLibpqSslMode(value) : value];

@@ -1,8 +1,8 @@
 /** Backs up and restores a coordinator's PostgreSQL database with `pg_dump` and `pg_restore`. */
-import { spawnSync, type SpawnSyncReturns } from 'node:child_process';
+import { spawnSync } from 'node:child_process';
 import { existsSync, statSync } from 'node:fs';
 import type pg from 'pg';
-import { shellQuote } from '@secagg/host';
+import { getErrorMessage, shellQuote } from '@secagg/host';
 import { makeDurably } from '../files';
 import { CommandError } from '../output';
 import { cliSettings } from '../settings';
@@ -14,6 +14,7 @@ const getConfiguredDatabase = (): PostgresUrl =>
 
 /** Longer than a replica's longest transaction, but bounded so that a backup cannot block a migration indefinitely. */
 const LOCK_WAIT_MS = 60_000;
+const COMMON_ARGS = ['--no-owner', '--no-privileges', '--no-password'];
 
 /**
  * Writes a consistent snapshot of the database to a new file, even while coordinators are running. `pg_dump` uses a
@@ -29,20 +30,8 @@ export async function backUpPostgres(file: string) {
     // Select tables by schema, so that tables added by later releases are included. The restoring user becomes their
     // owner.
     const tables = `--table="${schema.replaceAll('"', '""')}".*`;
-    runPostgres(
-      'pg_dump',
-      [
-        '--format=custom',
-        '--compress=1',
-        '--no-owner',
-        '--no-privileges',
-        '--no-password',
-        `--lock-wait-timeout=${LOCK_WAIT_MS}`,
-        tables,
-        `--file=${draft}`,
-      ],
-      database,
-    );
+    const format = ['--format=custom', '--compress=1', `--lock-wait-timeout=${LOCK_WAIT_MS}`];
+    runPostgres('pg_dump', [...format, ...COMMON_ARGS, tables, `--file=${draft}`], database);
   });
   return { service: 'coordinator', store: 'postgres', file, bytes: statSync(file).size };
 }
@@ -69,21 +58,16 @@ export async function restorePostgres(backup: string, assumed: RestoreAssumption
     throw new CommandError('the file is not a backup of a coordinator on PostgreSQL');
   if (schema !== currentSchema)
     throw new CommandError(
-      `the backup uses the schema ${schema}, but the database user's current schema is ` + `${currentSchema ?? 'none'}`,
+      `the backup uses the schema ${schema}, but the database user's current schema is ${currentSchema ?? 'none'}`,
     );
   // Force synchronous commits, so that success means the data is on disk. The empty URL makes pg_restore take all
   // connection settings from the environment.
   const options = acknowledgesEarly ? '-c synchronous_commit=on' : '';
-  runPostgres(
-    'pg_restore',
-    ['--single-transaction', '--no-owner', '--no-privileges', '--no-password', '--dbname=postgresql://', '--', backup],
-    database,
-    options,
-  );
-  await writeTo(
-    database,
-    `${MARK_TABLE}; INSERT INTO backup_mark (id, made_at_ms, assumed_numbers) VALUES (1, ${madeAtMs ?? 'NULL'}, ${assumed.rounds ?? 'NULL'})`,
-  );
+  const args = ['--single-transaction', ...COMMON_ARGS, '--dbname=postgresql://', '--', backup];
+  runPostgres('pg_restore', args, database, options);
+  const values = `1, ${madeAtMs ?? 'NULL'}, ${assumed.rounds ?? 'NULL'}`;
+  const mark = `${MARK_TABLE}; INSERT INTO backup_mark (id, made_at_ms, assumed_numbers) VALUES (${values})`;
+  await withConnection(database, (client) => client.query(`BEGIN; SET LOCAL synchronous_commit = on; ${mark}; COMMIT`));
   return { service: 'coordinator', store: 'postgres', tables: tables.size };
 }
 
@@ -125,15 +109,10 @@ function runPostgres(program: Program, args: readonly string[], database: Postgr
   });
   if (ended.error && (ended.error as NodeJS.ErrnoException).code === 'ENOENT')
     throw new CommandError(`${program} is not on PATH: install PostgreSQL's client programs`);
-  if (ended.status !== 0)
-    throw new CommandError(`${program} failed: ${database.withoutPassword(describeToolFailure(ended))}`);
-  return ended.stdout;
+  if (ended.status === 0) return ended.stdout;
+  const reason = ended.error?.message ?? (ended.stderr.trim() || `no error output (signal: ${ended.signal ?? 'none'})`);
+  throw new CommandError(`${program} failed: ${database.withoutPassword(reason)}`);
 }
-
-const describeToolFailure = ({ error, signal, stderr }: SpawnSyncReturns<string>): string => {
-  if (error) return error.message;
-  return stderr.trim() || `no error output (signal: ${signal ?? 'none'})`;
-};
 
 /**
  * Checks that a client tool is at least as new as the server, because an older tool may not support all its features.
@@ -192,15 +171,6 @@ const INSPECT_QUERY = `
 const inspectDatabase = (database: PostgresUrl): Promise<Content> =>
   withConnection(database, async (client) => (await client.query<Content>(INSPECT_QUERY)).rows[0]);
 
-/**
- * Runs statements in a durable transaction.
- * @throws CommandError if the transaction fails
- */
-const writeTo = (database: PostgresUrl, statements: string): Promise<void> =>
-  withConnection(database, async (client) => {
-    await client.query(`BEGIN; SET LOCAL synchronous_commit = on; ${statements}; COMMIT`);
-  });
-
 async function withConnection<T>(
   { url, withoutPassword }: PostgresUrl,
   use: (client: pg.Client) => Promise<T>,
@@ -229,8 +199,4 @@ async function withConnection<T>(
 
 /** Formats a connection error. A host with several addresses produces one error per address. */
 const formatConnectionError = (error: unknown): string =>
-  error instanceof AggregateError
-    ? error.errors.map(formatConnectionError).join('; ')
-    : error instanceof Error
-      ? error.message
-      : String(error);
+  error instanceof AggregateError ? error.errors.map(formatConnectionError).join('; ') : getErrorMessage(error);

@@ -23,8 +23,8 @@ export const fleetHandOverCommand = () =>
       'for an offline machine: write the signed documents to this file instead of publishing them',
     )
     .addOption(fleetDir())
-    .action(({ dir: directory, coordinator, out }) => {
-      return directory.withLock(async () => {
+    .action(({ dir: directory, coordinator, out }) =>
+      directory.withLock(async () => {
         const url = out === undefined ? coordinatorUrl(coordinator, directory) : undefined;
         if (url !== undefined) await catchUp(directory, url);
         const { roster } = directory.documents();
@@ -36,8 +36,8 @@ export const fleetHandOverCommand = () =>
         if (url !== undefined) return published({ authority, ...(await publishDirectory(directory, [url])) });
         writeSigned(out as string, directory, directory.document('freshness-key'));
         return { authority, file: out, next: `secagg fleet publish --signed ${shellQuote(out as string)}` };
-      });
-    });
+      }),
+    );
 
 /** Re-signs all documents. The roster is signed last, because it marks the hand-over as complete. */
 function signAll(directory: FleetDirectory): void {

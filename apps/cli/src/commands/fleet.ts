@@ -114,8 +114,8 @@ export const fleetCommand = () =>
       .option('--organisation <name>', 'organisation that runs the party (default: the fleet name)')
       .option('--days <n>', 'days until the certificate expires', positiveCount, 365)
       .addOption(fleetDir())
-      .action((id, { dir: directory, roles, days, ...given }) => {
-        return directory.withLock(() => {
+      .action((id, { dir: directory, roles, days, ...given }) =>
+        directory.withLock(() => {
           if (listUnrevoked(directory).some((certificate) => certificate.id === id))
             throw new CommandError(
               `${id} already has a certificate; revoke it first: secagg fleet roster --revoke ${id}`,
@@ -126,15 +126,13 @@ export const fleetCommand = () =>
           const subject = { id, roles, publicKey: key.publicKey, organisation };
           const { serial, path } = certify(directory, authority, subject, days, key.secretKey);
           return { id, serial, folder: path };
-        });
-      }),
+        }),
+      ),
     command('roster', 'sign the next version of the roster, with all certificates issued so far')
       .option('--revoke <ids>', 'parties whose certificates to revoke', list)
       .option('--days <n>', 'days until the roster expires', positiveCount, 365)
       .addOption(fleetDir())
-      .action(({ dir: directory, days, revoke }) => {
-        return directory.withLock(() => signNextRoster(directory, revoke, days));
-      }),
+      .action(({ dir: directory, days, revoke }) => directory.withLock(() => signNextRoster(directory, revoke, days))),
     command('publish', 'send the policy, roster and freshness statement to coordinators and router-nodes')
       .argument('[urls...]', "URLs of coordinators and router-nodes (default: the fleet's coordinator)")
       .option('--signed <file>', 'first import the documents in this file, written by `secagg fleet sign`')

@@ -4,6 +4,7 @@
  */
 import { pause } from '@secagg/client';
 import { generateIdentityKey, identityPublicKey, wipe } from '@secagg/crypto';
+import { getErrorMessage } from '@secagg/host';
 import { hex, lendFreshnessKey, sameBytes, signFreshnessWithKey } from '@secagg/protocol';
 import { freshnessKeyMessage, rosterMessage, type Signed } from '@secagg/schema';
 import {
@@ -27,7 +28,6 @@ import { tokenFile } from '../services';
 
 /** Renewal attempts per statement lifetime, so that some can fail without harm. */
 const RENEWALS = 4;
-const folderOption = () => fleetDir(WITH_OR_WITHOUT_KEY);
 
 export const freshnessCommand = () =>
   group(
@@ -35,12 +35,10 @@ export const freshnessCommand = () =>
     'manage freshness statements, which confirm that the policy and roster are current',
     command('sign', "sign a statement with the authority's key; fleet init, policy and roster also do this")
       .option('--hours <n>', "hours until the statement expires (default: the policy's maximum age)", positive)
-      .addOption(folderOption())
-      .action(({ dir: directory, hours }) => {
-        return directory.withLock(() =>
-          signStatement(directory, hours === undefined ? getStatementLifetime(directory) : hours * HOUR_MS),
-        );
-      }),
+      .addOption(fleetDir(WITH_OR_WITHOUT_KEY))
+      .action(({ dir: directory, hours }) =>
+        directory.withLock(() => signStatement(directory, getStatementLifetime(directory, hours))),
+      ),
     command('lend', 'authorise an online key to sign statements while the authority stays offline')
       .option('--public-key <hex>', 'public key generated elsewhere (default: generate freshness.key here)', publicKey)
       .option('--days <n>', 'days until the key expires', positiveCount, 90)
@@ -49,10 +47,8 @@ export const freshnessCommand = () =>
         "maximum lifetime of its statements in hours (default: the policy's maximum age)",
         positive,
       )
-      .addOption(folderOption())
-      .action(({ dir: directory, ...terms }) => {
-        return directory.withLock(() => lend(directory, terms));
-      }),
+      .addOption(fleetDir(WITH_OR_WITHOUT_KEY))
+      .action(({ dir: directory, ...terms }) => directory.withLock(() => lend(directory, terms))),
     command(
       'renew',
       'sign a statement with the online key and send it to coordinators and router-nodes; repeats with --every',
@@ -69,7 +65,7 @@ export const freshnessCommand = () =>
         "keep running and renew at this interval (default: a quarter of the statement's lifetime)",
         positive,
       )
-      .addOption(folderOption())
+      .addOption(fleetDir(WITH_OR_WITHOUT_KEY))
       .addOption(tokenFile())
       .action(async (given, { dir: directory, key, hours, every, tokenFile: token }, output) => {
         const urls = given.map(serviceUrl);
@@ -86,7 +82,7 @@ export const freshnessCommand = () =>
             ({ lifetimeMs } = renewal);
             output.out(JSON.stringify(renewal.done, null, 2));
           } catch (error) {
-            output.err(error instanceof Error ? error.message : String(error));
+            output.err(getErrorMessage(error));
           }
           await pause(every === true ? lifetimeMs / RENEWALS : every * HOUR_MS);
         }
@@ -103,7 +99,7 @@ export const freshnessCommand = () =>
         });
       }),
     command('show', 'show the latest statement and the online key')
-      .addOption(folderOption())
+      .addOption(fleetDir(WITH_OR_WITHOUT_KEY))
       .action(({ dir: directory }) => {
         const [proof, key] = [directory.freshness(), directory.document('freshness-key')];
         return { statement: proof ? describeStatement(proof) : null, key: key ? describeKey(key) : null };
@@ -140,7 +136,7 @@ function lend(
     publicKey: given ?? (made as { publicKey: Uint8Array }).publicKey,
     notBeforeMs: nowMs,
     notAfterMs: nowMs + days * DAY_MS,
-    maxLifetimeMs: maxHours === undefined ? getStatementLifetime(directory) : Math.round(maxHours * HOUR_MS),
+    maxLifetimeMs: Math.round(getStatementLifetime(directory, maxHours)),
   });
   // Persist the counter first, so that a serial number is never reused.
   directory.writeRecord({ ...record, next_serial: record.next_serial + 1 });
@@ -166,8 +162,7 @@ function renewStatement(directory: FleetDirectory, file = directory.at('freshnes
     if (!sameBytes(identityPublicKey(secretKey), public_key))
       throw new CommandError('the key is not the one that freshness-key.cbor authorises');
     const issuedAtMs = Date.now();
-    const wantedMs = hours === undefined ? getStatementLifetime(directory) : hours * HOUR_MS;
-    const lifetimeMs = Math.min(wantedMs, max_lifetime_ms, not_after_ms - issuedAtMs);
+    const lifetimeMs = Math.min(getStatementLifetime(directory, hours), max_lifetime_ms, not_after_ms - issuedAtMs);
     if (lifetimeMs <= 0) throw ended(`has expired (${new Date(not_after_ms).toISOString()})`);
     const terms = { issuedAtMs, notAfterMs: Math.floor(issuedAtMs + lifetimeMs) };
     const proof = signFreshnessWithKey(directory.publicKey(), fleet, { key, secretKey }, documents, terms);

@@ -180,21 +180,13 @@ function updateClusters(
       ? { ...entry, max_round_rho_units: Math.floor(entry.budget_rho_units / options.rounds) }
       : entry,
   );
-  if (
-    after.some(
-      ({ budget_protects, privacy_units }) =>
-        budget_protects === 'event' && privacy_units.some((unit) => unit !== 'request'),
-    )
-  )
+  const withOtherUnits = after.filter(({ privacy_units }) => privacy_units.some((unit) => unit !== 'request'));
+  if (withOtherUnits.some(({ budget_protects }) => budget_protects === 'event'))
     throw new UsageError(
       '--budget-protects event requires --unit request, because a router is in every round and must be ' +
         'protected over the whole window',
     );
-  if (
-    after.some(
-      ({ verified_inputs, privacy_units }) => verified_inputs && privacy_units.some((unit) => unit !== 'request'),
-    )
-  )
+  if (withOtherUnits.some(({ verified_inputs }) => verified_inputs))
     throw new UsageError(
       '--verified-inputs requires --unit request, because its proofs count requests; the units router and both, ' +
         'and vector clusters, are not supported',
@@ -221,37 +213,25 @@ function newCluster(
 const LOOSE_SCORE_LIMIT = 1000;
 
 /** Returns warnings for settings that are allowed but rarely intended. */
-export const policyWarnings = ({ committee, clusters }: PolicyTerms, cluster: ClusterHash | undefined): string[] =>
-  clusters.flatMap((terms) => {
-    if (terms.cluster !== cluster) return [];
-    return [
-      ...(terms.budget_protects === 'event'
-        ? [
-            'each request is protected individually, so protection weakens with the number of requests that a ' +
-              'user sends; a node participates only if its own SECAGG_BUDGET_PROTECTS is event',
-          ]
-        : []),
-      ...(terms.verified_inputs
-        ? [
-            'parties whose release does not support verified inputs reject this policy; upgrade them before you publish it',
-          ]
-        : []),
-      ...(terms.verified_inputs && terms.verified_inputs.max_scored_per_router >= LOOSE_SCORE_LIMIT
-        ? [
-            `a malicious router can still invent ${terms.verified_inputs.max_scored_per_router} quality scores per ` +
-              'round; to protect routing, pass --verified-inputs <requests>,<scored> with about twice the scores of ' +
-              'a typical gateway',
-          ]
-        : []),
-      ...(terms.unsafe_no_noise ? ['rounds without noise are allowed; they provide no differential privacy'] : []),
-      ...(countOtherColluders(committee, terms) === 0
-        ? [
-            'only corrupt committee members are assumed to collude; if any other router omits or subtracts its ' +
-              'noise, every round costs the remaining routers more than their ledgers record',
-          ]
-        : []),
-    ];
-  });
+export function policyWarnings({ committee, clusters }: PolicyTerms, cluster: ClusterHash | undefined): string[] {
+  const terms = clusters.find((entry) => entry.cluster === cluster);
+  if (!terms) return [];
+  const scoreLimit = terms.verified_inputs?.max_scored_per_router ?? 0;
+  return [
+    terms.budget_protects === 'event' &&
+      'each request is protected individually, so protection weakens with the number of requests that a ' +
+        'user sends; a node participates only if its own SECAGG_BUDGET_PROTECTS is event',
+    terms.verified_inputs &&
+      'parties whose release does not support verified inputs reject this policy; upgrade them before you publish it',
+    scoreLimit >= LOOSE_SCORE_LIMIT &&
+      `a malicious router can still invent ${scoreLimit} quality scores per round; to protect routing, pass ` +
+        '--verified-inputs <requests>,<scored> with about twice the scores of a typical gateway',
+    terms.unsafe_no_noise && 'rounds without noise are allowed; they provide no differential privacy',
+    countOtherColluders(committee, terms) === 0 &&
+      'only corrupt committee members are assumed to collude; if any other router omits or subtracts its ' +
+        'noise, every round costs the remaining routers more than their ledgers record',
+  ].filter((warning) => typeof warning === 'string');
+}
 
 /** Builds the next policy by applying the options to the previous policy, or to the defaults if there is none. */
 export function nextPolicy(

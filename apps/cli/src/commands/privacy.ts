@@ -69,10 +69,6 @@ function runCalculation(make: () => object): CommandResult {
   }
 }
 
-/**
- * The `privacy plan` command, which estimates each round's noise and standard errors before any budget is spent
- * (docs/protocol.md, "Privacy cost and ledger").
- */
 const planOptions = () =>
   command(
     'plan',
@@ -237,14 +233,8 @@ const requireBudgetEpsilon = ({ budgetEpsilon }: PlanOptions): number => {
 };
 
 /** Returns the rounds that the budget must cover, or undefined if no budget was given. */
-function countRounds({
-  budgetEpsilon,
-  roundsPerDay,
-  rounds,
-  budgetDays,
-  epsilon,
-  budgetProtects,
-}: PlanOptions): PlannedCount | undefined {
+function countRounds(options: PlanOptions): PlannedCount | undefined {
+  const { budgetEpsilon, roundsPerDay, rounds, budgetDays, epsilon, budgetProtects } = options;
   if (budgetEpsilon === undefined && roundsPerDay === undefined && rounds === undefined) return undefined;
   if (epsilon === undefined && budgetProtects === 'event')
     throw new UsageError('--budget-protects event requires --epsilon, because the budget is not divided among rounds');
@@ -280,16 +270,12 @@ function summariseBudget(options: PlanOptions, rounds: PlannedCount | undefined,
     protected: protectionStatement(budget, 'request'),
     /** The maximum cost for a single request, which is included in only one round. */
     request_epsilon: epsilon(round.chargeUnits),
-    ...(rounds
-      ? {
-          budget: {
-            epsilon: rho === undefined ? null : rhoToEpsilon(rho, atDelta),
-            rho: rho ?? null,
-            rounds: rounds.count,
-            epsilon_after_all_rounds: epsilon(round.costUnits * rounds.count),
-          },
-        }
-      : {}),
+    budget: rounds && {
+      epsilon: rho === undefined ? null : rhoToEpsilon(rho, atDelta),
+      rho: rho ?? null,
+      rounds: rounds.count,
+      epsilon_after_all_rounds: epsilon(round.costUnits * rounds.count),
+    },
     warnings: warning === undefined ? [] : [warning],
   };
 }
