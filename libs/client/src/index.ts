@@ -12,21 +12,18 @@ export { type CallOptions, type TransportOptions } from './http/transport';
 // @internal Earlier releases exported the names below, so they stay importable. Add new ones to internal.ts instead.
 export { type Backoff, backoffDelay, pause, waitAfter } from './http/backoff';
 export { parseServiceUrl, serviceUrl, type ServiceUrl } from './http/service-url';
-export {
-  coordinatorEvidenceSchema,
-  type EvidenceEntry,
-  type LatestRound,
-  latestRoundSchema,
-  type ServiceDescription,
-  type WorkReply,
-} from './coordinator/coordinator-client';
+export { type WorkReply } from './coordinator/coordinator-client';
 export {
   type BudgetOutlook,
   type ClusterBudget,
   clusterBudgetSchema,
   type ClusterRouters,
   clusterRoutersSchema,
+  coordinatorEvidenceSchema,
   type Due,
+  type EvidenceEntry,
+  type LatestRound,
+  latestRoundSchema,
   type ListedRound,
   type Overview,
   overviewSchema,
@@ -35,6 +32,7 @@ export {
   type RoundProgress,
   roundProgressSchema,
   type RoundStep,
+  type ServiceDescription,
   type TrendMeasure,
   trendMeasures,
   type Trends,

@@ -47,16 +47,21 @@ import {
   type Work,
   workMessage,
 } from '@secagg/schema';
-import { z } from 'zod';
-import { backoffDelay, defaultBackoff, pause, waitAfter } from '../http/backoff';
-import { cbor, type FleetDocuments, ifFound, PartyClient } from '../http/service-client';
+import { type FleetDocuments, ifFound, PartyClient } from '../http/service-client';
 import { type CallOptions, type TransportOptions } from '../http/transport';
 import { type PublishedSignal, publishedSignalSchema } from '../published-signal';
+import { OPERATOR_ATTEMPTS, sendOperatorRequest } from './operator-request';
 import {
   type ClusterBudget,
   clusterBudgetSchema,
+  coordinatorEvidenceSchema,
+  descriptionSchema,
+  type EvidenceEntry,
+  type LatestRound,
+  latestRoundSchema,
   type Overview,
   overviewSchema,
+  type ServiceDescription,
   type WaitingEnrolments,
   waitingEnrolmentsSchema,
 } from './replies';
@@ -69,54 +74,7 @@ export interface WorkReply {
   readonly hash: string;
 }
 
-export const latestRoundSchema = z.looseObject({
-  cluster: z.string().optional(),
-  round: z.int().min(1),
-  phase: z.string(),
-  contributions: z.int().optional(),
-  /** Deadline for contributions. Only present while the round is in progress. */
-  deadline_ms: z.int().optional(),
-  /** The reason why committee members were asked to abort the round. */
-  reason: z.string().optional(),
-  /**
-   * For rounds scheduled at an interval: when the coordinator will start the next round. `put_off` explains any delay
-   * beyond one interval.
-   */
-  next: z
-    .looseObject({
-      at_ms: z.int(),
-      put_off: z.looseObject({ reason: z.string(), detail: z.string(), intervals: z.int() }).optional(),
-    })
-    .optional(),
-});
-export type LatestRound = z.infer<typeof latestRoundSchema>;
-
-export const coordinatorEvidenceSchema = z.looseObject({
-  evidence: z.array(
-    z.looseObject({
-      id: z.string(),
-      kind: z.string(),
-      party: z.string(),
-      serial: z.int(),
-      cluster: z.string().optional(),
-      round: z.int().optional(),
-      epoch: z.int().optional(),
-      at: z.string(),
-      excluded: z.boolean(),
-    }),
-  ),
-});
-export type EvidenceEntry = z.infer<typeof coordinatorEvidenceSchema>['evidence'][number];
-
-const descriptionSchema = z.looseObject({ info: z.looseObject({ title: z.string(), version: z.string() }) });
-export interface ServiceDescription {
-  readonly title: string;
-  /** The API version. */
-  readonly version: string;
-}
-
 const MAX_EMPTY_BYTES = 1024;
-const OPERATOR_ATTEMPTS = 6;
 /** Timeouts for messages of several megabytes. The coordinator responds as soon as the message is available. */
 const longMessage = { timeoutMs: 60_000, silenceMs: 20_000 };
 
@@ -195,7 +153,7 @@ export class CoordinatorClient extends PartyClient {
    * @param request A signed `start-epoch` operator request. Its nonce is single-use, so retries start only one epoch.
    */
   async startEpoch(request: Signed, call?: CallOptions): Promise<void> {
-    await this.sendOperatorRequest('/v1/epochs', request, 1024 * 1024, call);
+    await sendOperatorRequest(this.transport, '/v1/epochs', request, 1024 * 1024, call);
   }
 
   /**
@@ -204,7 +162,7 @@ export class CoordinatorClient extends PartyClient {
    * @throws SecaggError `policy`, listing every problem, if the cluster configuration is invalid.
    */
   async reload(request: Signed, call?: CallOptions): Promise<void> {
-    await this.sendOperatorRequest('/v1/reload', request, MAX_EMPTY_BYTES, call);
+    await sendOperatorRequest(this.transport, '/v1/reload', request, MAX_EMPTY_BYTES, call);
   }
 
   // --- rounds, for routers and operators
@@ -215,12 +173,8 @@ export class CoordinatorClient extends PartyClient {
    * @throws SecaggError `stale_round` if the response was lost and the round finished before the retry.
    */
   async startRound(cluster: string, request: Signed, call?: CallOptions): Promise<OpenRound> {
-    const reply = await this.sendOperatorRequest(
-      `${clusterPath(cluster)}/rounds`,
-      request,
-      openRoundMessage.maxBytes,
-      call,
-    );
+    const path = `${clusterPath(cluster)}/rounds`;
+    const reply = await sendOperatorRequest(this.transport, path, request, openRoundMessage.maxBytes, call);
     return reply ? openRoundMessage.decode(reply) : this.fetchStartedRound(cluster, request, call);
   }
 
@@ -244,10 +198,8 @@ export class CoordinatorClient extends PartyClient {
 
   /** Fetches the cluster's latest round. Returns undefined before the first round. */
   latestRound(cluster: string, call?: CallOptions): Promise<LatestRound | undefined> {
-    return ifFound(
-      this.getJson(latestRoundSchema, `${clusterPath(cluster)}/rounds/latest`, { maxBytes: 64 * 1024, ...call }),
-      ['no_round', 'not_found'],
-    );
+    const path = `${clusterPath(cluster)}/rounds/latest`;
+    return ifFound(this.getJson(latestRoundSchema, path, { maxBytes: 64 * 1024, ...call }), ['no_round', 'not_found']);
   }
 
   /** Fetches the fleet's health and the actions required from operators. */
@@ -363,12 +315,8 @@ export class CoordinatorClient extends PartyClient {
   }
 
   views(cluster: string, round: number, member: number, call?: CallOptions): Promise<MemberViews> {
-    return this.getMessage(
-      memberViewsMessage,
-      `${roundPath(cluster, round)}/views`,
-      { ...longMessage, ...call },
-      { member, closing: 'true' },
-    );
+    const path = `${roundPath(cluster, round)}/views`;
+    return this.getMessage(memberViewsMessage, path, { ...longMessage, ...call }, { member, closing: 'true' });
   }
 
   /** Fetches the contributions to an open round in arrival order, skipping the first `from`. */
@@ -434,33 +382,5 @@ export class CoordinatorClient extends PartyClient {
       ));
     if (!open) throw new SecaggError('stale_round', 'the round was started but has already finished');
     return open;
-  }
-
-  /**
-   * Sends an operator request with a single-use nonce, retrying on transient failures. Returns undefined if a retry is
-   * rejected as a duplicate, which means that an earlier attempt succeeded and its response was lost.
-   */
-  private async sendOperatorRequest(
-    path: string,
-    request: Signed,
-    maxBytes: number,
-    call: CallOptions = {},
-  ): Promise<Uint8Array | undefined> {
-    const { attempts = OPERATOR_ATTEMPTS } = call;
-    const send = () =>
-      this.transport.send(
-        { method: 'POST', path, body: signedMessage.encode(request), headers: cbor, maxBytes, idempotent: true },
-        { timeoutMs: 30_000, ...call, attempts: 1 },
-      );
-    for (let attempt = 1; ; attempt++) {
-      try {
-        return (await send()).body;
-      } catch (error) {
-        if (!(error instanceof SecaggError)) throw error;
-        if (error.code === 'duplicate' && attempt > 1) return undefined;
-        if (attempt >= attempts || !['unavailable', 'overloaded'].includes(error.code)) throw error;
-        await pause(waitAfter(error, backoffDelay(defaultBackoff, attempt, Math.random()), Math.random()), call.signal);
-      }
-    }
   }
 }

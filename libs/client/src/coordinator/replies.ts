@@ -1,8 +1,7 @@
-/** Schemas of the coordinator's responses to operators. */
+/** Schemas of the coordinator's JSON responses. */
 import { clusterHash } from '@secagg/schema';
 import { z } from 'zod';
-import { samplingSchema } from '../router-node/status';
-import { documentsStatusSchema } from '../router-node/status';
+import { documentsStatusSchema, samplingSchema } from '../router-node/status';
 
 const time = z.iso.datetime();
 
@@ -288,3 +287,49 @@ export const waitingEnrolmentsSchema = z.looseObject({
 });
 
 export type WaitingEnrolments = z.infer<typeof waitingEnrolmentsSchema>['enrolments'];
+
+export const latestRoundSchema = z.looseObject({
+  cluster: z.string().optional(),
+  round: z.int().min(1),
+  phase: z.string(),
+  contributions: z.int().optional(),
+  /** Deadline for contributions. Only present while the round is in progress. */
+  deadline_ms: z.int().optional(),
+  /** The reason why committee members were asked to abort the round. */
+  reason: z.string().optional(),
+  /**
+   * For rounds scheduled at an interval: when the coordinator will start the next round. `put_off` explains any delay
+   * beyond one interval.
+   */
+  next: z
+    .looseObject({
+      at_ms: z.int(),
+      put_off: z.looseObject({ reason: z.string(), detail: z.string(), intervals: z.int() }).optional(),
+    })
+    .optional(),
+});
+export type LatestRound = z.infer<typeof latestRoundSchema>;
+
+export const coordinatorEvidenceSchema = z.looseObject({
+  evidence: z.array(
+    z.looseObject({
+      id: z.string(),
+      kind: z.string(),
+      party: z.string(),
+      serial: z.int(),
+      cluster: z.string().optional(),
+      round: z.int().optional(),
+      epoch: z.int().optional(),
+      at: z.string(),
+      excluded: z.boolean(),
+    }),
+  ),
+});
+export type EvidenceEntry = z.infer<typeof coordinatorEvidenceSchema>['evidence'][number];
+
+export const descriptionSchema = z.looseObject({ info: z.looseObject({ title: z.string(), version: z.string() }) });
+export interface ServiceDescription {
+  readonly title: string;
+  /** The API version. */
+  readonly version: string;
+}
