@@ -2,6 +2,7 @@
 import { useEffect, useState } from 'preact/hooks';
 import { type ApiResult, request } from '../api/request';
 import { Command, Empty } from '../parts/panel';
+import { renderInlineCode } from '../parts/verdict';
 
 /** The service's base URL, including any proxy prefix. */
 const origin = new URL('..', document.baseURI).href.replace(/\/$/, '');
@@ -50,9 +51,7 @@ function Reference({ description }: { description: Description }) {
   );
   return (
     <>
-      <p class="about">
-        <WithCode text={description.info.description} />
-      </p>
+      <p class="about">{renderInlineCode(description.info.description)}</p>
       <label class="find">
         Search
         <input type="search" value={words} onInput={(event) => setWords(event.currentTarget.value)} />
@@ -75,11 +74,6 @@ function Reference({ description }: { description: Description }) {
   );
 }
 
-/** Renders text, formatting anything between backticks as code. */
-const WithCode = ({ text }: { text: string }) => (
-  <>{text.split('`').map((part, index) => (index % 2 === 1 ? <code>{part}</code> : part))}</>
-);
-
 function Entry({ operation }: { operation: Operation }) {
   const { operationId, method, path, summary, parameters, requestBody, responses, security } = operation;
   return (
@@ -88,9 +82,7 @@ function Entry({ operation }: { operation: Operation }) {
         <code>
           <b>{method}</b> {path}
         </code>
-        <span>
-          <WithCode text={summary} />
-        </span>
+        <span>{renderInlineCode(summary)}</span>
       </summary>
       {security ? <p>Requires an operator login.</p> : null}
       <Command>{buildCurlCommand(operation, origin)}</Command>

@@ -1,4 +1,3 @@
-/** The coordinator's dashboard page. */
 import {
   type BudgetOutlook,
   type ClusterBudget,
@@ -10,11 +9,11 @@ import {
   type RoundProgress,
   type WaitingEnrolments,
 } from '@secagg/client';
-import { type Session } from '@secagg/http';
 import { type SuspicionReport } from '@secagg/schema';
 import { useEffect, useState } from 'preact/hooks';
 import { type Polled, useNow, usePolled } from '../api/request';
-import { PageHeader } from '../parts/page-header';
+import { PageHeader, type PageProps } from '../parts/page-header';
+import { Select } from '../parts/select';
 import { type DueItem, Verdict } from '../parts/verdict';
 import { Aggregate } from '../parts/aggregate';
 import { hasQuality } from '../parts/signal-rows';
@@ -23,7 +22,7 @@ import { isRunning, describeOutcome, RoundPanel } from './round-panel';
 import { RoutersPanel } from './routers-panel';
 import { TrendsPanel } from './trends-panel';
 import { formatDate, formatNumber, formatPercent, formatRelativeTime, truncateId } from '../parts/format';
-import { Empty, Loaded, Panel, Status } from '../parts/panel';
+import { Empty, Fact, Loaded, Panel, Status } from '../parts/panel';
 import { Table } from '../parts/table';
 import { Chart } from '../parts/chart';
 
@@ -31,13 +30,7 @@ const OVERVIEW_POLL_MS = 3000;
 const FAST_POLL_MS = 1000;
 const SLOW_POLL_MS = 60_000;
 
-interface Props {
-  readonly session: Session;
-  readonly onLogOut: () => void;
-  readonly onExpired: () => void;
-}
-
-export function CoordinatorPage({ session, onLogOut, onExpired }: Props) {
+export function CoordinatorPage({ session, onLogOut, onExpired }: PageProps) {
   const overviewPoll = usePolled<Overview>('/v1/overview', OVERVIEW_POLL_MS);
   const { data: overview } = overviewPoll;
   const now = useNow(overview?.now);
@@ -45,6 +38,7 @@ export function CoordinatorPage({ session, onLogOut, onExpired }: Props) {
   const clusters = overview?.clusters ?? [];
   const cluster =
     clusters.find((entry) => entry.cluster === chosen) ?? clusters.find((entry) => entry.planned) ?? clusters[0];
+  const clusterNames = Object.fromEntries(clusters.map((entry) => [entry.cluster, getClusterName(entry)]));
   const path = cluster && `/v1/clusters/${cluster.cluster}`;
   const [wasRunning, setWasRunning] = useState(false);
   const rounds = usePolled<RoundList>(
@@ -87,14 +81,7 @@ export function CoordinatorPage({ session, onLogOut, onExpired }: Props) {
       <PageHeader service={overview ? `Fleet ${overview.fleet}` : 'Coordinator'} session={session} onLogOut={onLogOut}>
         {clusters.length > 1 ? (
           <label>
-            Cluster{' '}
-            <select value={cluster?.cluster} onChange={(event) => setChosen(event.currentTarget.value)}>
-              {clusters.map((entry) => (
-                <option key={entry.cluster} value={entry.cluster}>
-                  {getClusterName(entry)}
-                </option>
-              ))}
-            </select>
+            Cluster <Select name="Cluster" value={cluster?.cluster} options={clusterNames} onChange={setChosen} />
           </label>
         ) : null}
       </PageHeader>
@@ -156,7 +143,6 @@ const CommitteePanel = ({ overview, now }: { overview: Overview | undefined; now
   );
 };
 
-/** Lists finished rounds with their outcomes. */
 const History = ({ rounds, now }: { rounds: Polled<RoundList>; now: number }) => (
   <Panel id="history" title="History">
     <Loaded from={rounds}>
@@ -232,18 +218,13 @@ function Budget({ budget }: { budget: ClusterBudget }) {
       </p>
       {outlook && rho.spent > 0 ? <BurnDown outlook={outlook} /> : null}
       <dl class="facts">
-        <div>
-          <dt>Spent {days === null ? 'in total' : `in the last ${days} days`}</dt>
-          <dd>{isExact ? 'unbounded' : `epsilon ${formatNumber(epsilon.spent)} of ${formatNumber(epsilon.budget)}`}</dd>
-        </div>
-        <div>
-          <dt>Rounds charged</dt>
-          <dd>{budget.rounds}</dd>
-        </div>
-        <div>
-          <dt>Next round</dt>
-          <dd>{next === null ? '–' : `${formatNumber((100 * next) / rho.budget)}% of the budget`}</dd>
-        </div>
+        <Fact name={days === null ? 'Spent in total' : `Spent in the last ${days} days`}>
+          {isExact ? 'unbounded' : `epsilon ${formatNumber(epsilon.spent)} of ${formatNumber(epsilon.budget)}`}
+        </Fact>
+        <Fact name="Rounds charged">{budget.rounds}</Fact>
+        <Fact name="Next round">
+          {next === null ? '–' : `${formatNumber((100 * next) / rho.budget)}% of the budget`}
+        </Fact>
       </dl>
       <p class="note">
         {budget.protected}
@@ -292,7 +273,6 @@ function BurnDown({ outlook: { past, ahead } }: { outlook: BudgetOutlook }) {
   );
 }
 
-/** The headline summarises the fleet's health and lists required actions. */
 interface HeadlineProps {
   readonly glance: Polled<Overview>;
   readonly cluster: Overview['clusters'][number] | undefined;

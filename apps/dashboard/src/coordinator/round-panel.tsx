@@ -74,7 +74,7 @@ const Timeline = ({ round, now }: { round: RoundProgress; now: number }) => (
   <>
     <p class="round-times">
       Announced {formatTime(round.announced_at)}
-      {isRunning(round.phase) && round.phase === 'collecting' ? (
+      {round.phase === 'collecting' ? (
         <>
           , closes in <strong class="countdown">{formatCountdown(Date.parse(round.deadline) - now)}</strong>
         </>
@@ -102,7 +102,7 @@ function Step({ step, state, count, needed, started_at, ended_at, parties, more 
         </span>
         <span class="step-took">{took}</span>
       </div>
-      {isShown && count < parties.length + more && state === 'running' ? (
+      {state === 'running' && count < parties.length + more ? (
         <progress value={count} max={Math.max(needed, count, 1)} aria-label={titles[step]} />
       ) : null}
       {notDone.length > 0 ? <Parties parties={notDone} more={more} /> : null}

@@ -91,5 +91,4 @@ export const formatDate = (at: string | number, length?: 'short'): string => {
 export const formatTime = (at: string | number): string => timeFormat.format(new Date(at));
 export const formatHour = (at: string | number): string => formatTime(at).slice(0, 5);
 
-/** Truncates a long hash for display. */
 export const truncateId = (id: string): string => (id.length > 16 ? `${id.slice(0, 10)}…` : id);

@@ -1,10 +1,14 @@
 import { type Session } from '@secagg/http';
 import { type ComponentChildren } from 'preact';
 
-interface Props {
-  readonly service: string;
+export interface PageProps {
   readonly session: Session;
   readonly onLogOut: () => void;
+  readonly onExpired: () => void;
+}
+
+interface Props extends Omit<PageProps, 'onExpired'> {
+  readonly service: string;
   /** Additional controls, such as a cluster selector. */
   readonly children?: ComponentChildren;
 }

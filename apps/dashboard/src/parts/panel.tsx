@@ -29,6 +29,14 @@ export const Empty = ({ title, children }: { title: string; children?: Component
   </div>
 );
 
+/** One entry of a description list. */
+export const Fact = ({ name, children }: { name: string; children: ComponentChildren }) => (
+  <div>
+    <dt>{name}</dt>
+    <dd>{children}</dd>
+  </div>
+);
+
 const ProblemNote = ({ code, detail }: Problem) => (
   <Empty title="Could not load this panel">
     {detail} <code>{code}</code>. Retrying automatically.

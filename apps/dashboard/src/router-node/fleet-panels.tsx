@@ -3,7 +3,7 @@ import { type BudgetHistoryPage, type PublishedSignal, type RouterNodeStatus } f
 import { type Polled, usePolled } from '../api/request';
 import { Aggregate } from '../parts/aggregate';
 import { formatCount, formatDate, formatRelativeTime, truncateId } from '../parts/format';
-import { Empty, Panel, Status, type Tone } from '../parts/panel';
+import { Empty, Fact, Panel, Status, type Tone } from '../parts/panel';
 import { AdvicePanel } from './advice-panel';
 import { LedgerPanel } from './ledger-panel';
 
@@ -33,7 +33,6 @@ export function FleetPanels({ status, signal, now }: Props) {
   );
 }
 
-/** The router's participation in one round, as shown in the contributions panel. */
 type Participation = RouterNodeStatus['participations'][number];
 
 const states: Record<Participation['state'], { readonly tone: Tone; readonly word: string }> = {
@@ -78,47 +77,29 @@ const CertificatePanel = ({ status, now }: { status: RouterNodeStatus; now: numb
     <Panel id="standing" title="Certificate">
       {certificate ? (
         <dl class="facts">
-          <div>
-            <dt>Valid until</dt>
-            <dd>
-              {certificate.is_due ? (
-                <Status tone="due">{formatDate(certificate.ends)}</Status>
-              ) : (
-                formatDate(certificate.ends)
-              )}
-            </dd>
-          </div>
-          <div>
-            <dt>Issued to</dt>
-            <dd>
-              {status.id} of {certificate.organisation}
-            </dd>
-          </div>
-          <div>
-            <dt>Fleet</dt>
-            <dd>{fleet}</dd>
-          </div>
-          <div>
-            <dt>Cluster</dt>
-            <dd>{name ?? <code>{truncateId(cluster)}</code>}</dd>
-          </div>
-          <div>
-            <dt>Committee</dt>
-            <dd>
-              {committee && committee.seats.length > 0
-                ? `member in epoch ${Math.max(...committee.seats)}`
-                : 'not a member'}
-            </dd>
-          </div>
+          <Fact name="Valid until">
+            {certificate.is_due ? (
+              <Status tone="due">{formatDate(certificate.ends)}</Status>
+            ) : (
+              formatDate(certificate.ends)
+            )}
+          </Fact>
+          <Fact name="Issued to">
+            {status.id} of {certificate.organisation}
+          </Fact>
+          <Fact name="Fleet">{fleet}</Fact>
+          <Fact name="Cluster">{name ?? <code>{truncateId(cluster)}</code>}</Fact>
+          <Fact name="Committee">
+            {committee && committee.seats.length > 0
+              ? `member in epoch ${Math.max(...committee.seats)}`
+              : 'not a member'}
+          </Fact>
           {totals ? (
-            <div>
-              <dt>Other cohorts</dt>
-              <dd>
-                {totals.newest
-                  ? `latest total ${formatRelativeTime(totals.newest, now)}, ${formatCount(totals.kept)} stored`
-                  : 'no totals yet'}
-              </dd>
-            </div>
+            <Fact name="Other cohorts">
+              {totals.newest
+                ? `latest total ${formatRelativeTime(totals.newest, now)}, ${formatCount(totals.kept)} stored`
+                : 'no totals yet'}
+            </Fact>
           ) : null}
         </dl>
       ) : (

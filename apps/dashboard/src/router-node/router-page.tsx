@@ -6,12 +6,11 @@ import {
   type UsagePeriod,
   type UsageReport,
 } from '@secagg/client';
-import { type Session } from '@secagg/http';
 import { type ComponentChildren } from 'preact';
 import { useEffect, useState } from 'preact/hooks';
 import { useNow, usePolled } from '../api/request';
 import { formatCount, formatDate, formatDuration } from '../parts/format';
-import { PageHeader } from '../parts/page-header';
+import { PageHeader, type PageProps } from '../parts/page-header';
 import { type DueItem, Verdict } from '../parts/verdict';
 import { hasQuality } from '../parts/signal-rows';
 import { EstimatesPanel } from './estimates-panel';
@@ -34,13 +33,7 @@ const standaloneSummaries = {
   bad: 'This router is not ready',
 };
 
-interface Props {
-  readonly session: Session;
-  readonly onLogOut: () => void;
-  readonly onExpired: () => void;
-}
-
-export function RouterPage({ session, onLogOut, onExpired }: Props) {
+export function RouterPage({ session, onLogOut, onExpired }: PageProps) {
   const statusPoll = usePolled<RouterNodeStatus>('/v1/status', STATUS_POLL_MS);
   const { data: status, problem } = statusPoll;
   const now = useNow(status?.now);
@@ -121,7 +114,7 @@ function listDueItems(status: RouterNodeStatus, isOpen: boolean, fleetHasScores:
   const unhonouredReceipts = status.receipts_not_honoured.length;
   const due: DueItem[] = [];
   const add = (detail: string, action: string, command?: string) =>
-    void due.push({ severity: 'due', detail, action, ...(command === undefined ? {} : { command }) });
+    void due.push({ severity: 'due', detail, action, command });
   if (privacy && privacy.remaining_rho <= 0)
     add(
       "This router's privacy budget is exhausted.",
@@ -161,7 +154,7 @@ function listDueItems(status: RouterNodeStatus, isOpen: boolean, fleetHasScores:
   const warnings = status.warnings ?? [];
   for (const { source, detail, action, count = 1 } of warnings) {
     const occurrences = count > 1 ? ` (${formatCount(count)} times)` : '';
-    add(toSentence(`${source === 'node' ? '' : `reported by ${source}: `}${detail}${occurrences}`), toSentence(action));
+    add(`${source === 'node' ? '' : `reported by ${source}: `}${detail}${occurrences}`, action);
   }
   return [
     ...(status.not_ready ?? []).map(({ detail, action }) => ({ severity: 'broken' as const, detail, action })),
@@ -171,8 +164,6 @@ function listDueItems(status: RouterNodeStatus, isOpen: boolean, fleetHasScores:
     ...(isOpen && !warnings.some(({ code }) => code === 'no_token') ? [unauthenticatedNote] : []),
   ];
 }
-
-const toSentence = (text: string): string => `${text.charAt(0).toUpperCase()}${text.slice(1).replace(/\.?$/, '.')}`;
 
 const unauthenticatedNote: DueItem = {
   severity: 'note',

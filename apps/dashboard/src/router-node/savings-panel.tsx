@@ -2,7 +2,7 @@
 import { type RouterNodeStatus, type UsagePeriod, type UsageReport } from '@secagg/client';
 import { type Polled } from '../api/request';
 import { formatCount, formatPercent, formatUsd } from '../parts/format';
-import { Empty, Loaded, Panel } from '../parts/panel';
+import { Empty, Fact, Loaded, Panel } from '../parts/panel';
 import { Select } from '../parts/select';
 import { Table } from '../parts/table';
 import { type DueItem } from '../parts/verdict';
@@ -76,28 +76,22 @@ function Comparison({ report }: { report: UsageReport }) {
       ) : null}
       <div class="figures">
         <dl class="headlines">
-          <div>
-            <dt>{report.preview ? 'Expected cost' : 'Billed cost'}</dt>
-            <dd>
-              <strong>{cost ? describeCostChange(cost) : 'Not known'}</strong>
-              {cost
-                ? `${formatUsd(cost.chosen_usd)}, against an estimated ${formatUsd(cost.default_usd)} with the default model.`
-                : 'The price of the chosen or the default model is missing.'}
-              {listCostNotes(report).map((note) => ` ${note}`)}
-            </dd>
-          </div>
-          <div>
-            <dt>Quality</dt>
-            <dd>
-              <strong>
-                {quality?.measured
-                  ? formatGain(quality.chosen - quality.default, quality.difference_sd)
-                  : 'Not known yet'}
-              </strong>
-              {quality?.measured ? `${toPoints(quality.chosen)} against ${toPoints(quality.default)} out of 100. ` : ''}
-              {describeScores(report)}
-            </dd>
-          </div>
+          <Fact name={report.preview ? 'Expected cost' : 'Billed cost'}>
+            <strong>{cost ? describeCostChange(cost) : 'Not known'}</strong>
+            {cost
+              ? `${formatUsd(cost.chosen_usd)}, against an estimated ${formatUsd(cost.default_usd)} with the default model.`
+              : 'The price of the chosen or the default model is missing.'}
+            {listCostNotes(report).map((note) => ` ${note}`)}
+          </Fact>
+          <Fact name="Quality">
+            <strong>
+              {quality?.measured
+                ? formatGain(quality.chosen - quality.default, quality.difference_sd)
+                : 'Not known yet'}
+            </strong>
+            {quality?.measured ? `${toPoints(quality.chosen)} against ${toPoints(quality.default)} out of 100. ` : ''}
+            {describeScores(report)}
+          </Fact>
         </dl>
         <Forecasts report={report} />
       </div>
