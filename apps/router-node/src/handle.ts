@@ -40,6 +40,8 @@ export interface Ranking extends RequestRankAnswer {
 export interface VectorOptions {
   /** The last round whose result you have used. In a loop, pass the previous result's `round`. */
   readonly after?: number | undefined;
+  /** The L2 norm to which you clipped each example. It is required with the privacy unit `example`. */
+  readonly exampleBound?: number | undefined;
   /** Cancels the call. A vector that the node has already stored stays queued. */
   readonly signal?: AbortSignal | undefined;
 }

@@ -26,6 +26,11 @@ it('rejects invalid arguments', async () => {
   await expect(node.vectors.result({ waitMs: NaN })).rejects.toThrow('invalid waitMs');
 });
 
+it('accepts exampleBound, as the client does', async () => {
+  // The published declarations cannot import the client's options, so the type check must catch a missing one.
+  await expect(node.vectors.submit([NaN], { exampleBound: 1 })).rejects.toThrow('got NaN');
+});
+
 it('fails waiting calls and later calls when the node closes', async () => {
   const waiting = node.vectors.result({ after: 0, waitMs: Infinity }).catch((error: unknown) => error);
   await node.close();
