@@ -1,4 +1,3 @@
-/** File system helpers for the CLI. */
 import {
   chmodSync,
   chownSync,

@@ -166,7 +166,6 @@ export class FleetDirectory {
     return this.at(`${name}.cbor`);
   }
 
-  /** Returns the certificates on the latest roster. */
   onRoster(): Certificate[] {
     const roster = this.document('roster');
     return roster

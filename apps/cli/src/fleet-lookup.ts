@@ -48,7 +48,6 @@ export const clusterName = (hash: string, directory = getDefaultFleet()): string
 export const withClusterNames = (text: string): string =>
   text.replace(/\b[0-9a-f]{64}\b/g, (hash) => clusterName(hash));
 
-/** The option for commands that operate on one cluster. */
 export const clusterOption = [
   '--cluster <name>',
   "cluster name or hash (default: the fleet's only cluster)",

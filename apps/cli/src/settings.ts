@@ -1,4 +1,3 @@
-/** The CLI's environment variables. */
 import { commonVariables, type Environment, readSettings } from '@secagg/host';
 import { z } from 'zod';
 

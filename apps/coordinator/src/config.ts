@@ -144,6 +144,5 @@ export type CoordinatorSettings = z.input<typeof configSchema>;
  */
 export const readConfig = (environment: Environment): Config => readSettings(configSchema, environment).config;
 
-/** Formats the name of a setting for an error message. */
 export const formatSetting = (field: keyof Config): string =>
   field === 'databaseUrl' ? settingName(field, 'DATABASE_URL') : settingName(field);

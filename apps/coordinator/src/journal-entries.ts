@@ -30,7 +30,6 @@ export function getEntryKey(event: CoordinatorEvent): string | undefined {
   return getRoundKey(event);
 }
 
-/** Returns the keys of the entries that an event deletes. */
 export function keysReleasedBy(event: CoordinatorEvent): string[] {
   if (event.type === 'round-released') return [event.key];
   return event.type === 'epochs-released' ? event.epochs.map(epochKey) : [];

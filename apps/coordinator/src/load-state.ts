@@ -26,13 +26,9 @@ export type LoadedState = Awaited<ReturnType<typeof loadState>>;
 
 /** Throws if the files, configuration or database are unusable. Nothing is left open in that case. */
 export async function loadState({ config, logger, onFailure, now, environment, start }: ServiceContext<Config>) {
-  const {
-    identity: { sealed, ...keys },
-    storeKey,
-    authorityKey,
-    documents,
-    freshness,
-  } = await readStartFiles(config, environment, (problem) => logger.warn(problem));
+  const files = await readStartFiles(config, environment, (problem) => logger.warn(problem));
+  const { storeKey, authorityKey, documents, freshness } = files;
+  const { sealed, ...keys } = files.identity;
   // Also erase the key if the start fails before the key is normally erased below.
   await start({ name: 'store key', stop: () => wipeStoreKey(storeKey) });
   if (!sealed)

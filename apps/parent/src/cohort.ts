@@ -58,7 +58,6 @@ export class Cohort {
     return this.needs.store.newest(this.config.fleet, this.config.cluster);
   }
 
-  /** Follows the cohort until the signal is aborted. */
   readonly follow = async (signal: AbortSignal): Promise<void> => {
     let seen = this.newest?.round ?? 0;
     for (let failures = 0; !signal.aborted;) {

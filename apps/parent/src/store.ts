@@ -180,7 +180,6 @@ export class ParentStore {
     };
   }
 
-  /** Returns the proof for a stored round. */
   proof(fleet: string, cluster: string, round: number): CohortRound | undefined {
     const rows = this.database.rows<Record<'policy' | 'roster' | 'outcome', Uint8Array>>(
       `SELECT policy, roster, outcome FROM rounds JOIN documents USING (fleet, policy_version, roster_version)

@@ -21,7 +21,6 @@ import { z } from 'zod';
 
 export { ConfigError };
 
-/** Formats a setting's name for use in messages. */
 export const named = (field: keyof Config): string => settingName(field);
 
 const milliseconds = (least: number) => count(least, 86_400_000);
@@ -174,7 +173,7 @@ const settings = z.strictObject({
       'Maximum number of remembered request ids. A busy node forgets ids before requestWindowHours has passed.',
     ),
   aliasesFile: path(
-    'JSON file of aliases for models and tasks: { ' + '"models": { "gpt-4o-*": "gpt-4o" }, "tasks": {} }',
+    'JSON file of aliases for models and tasks: { "models": { "gpt-4o-*": "gpt-4o" }, "tasks": {} }',
   ).optional(),
   defaultTask: taskSchema
     .default('general')

@@ -6,13 +6,14 @@ import {
   ConfigError,
   Faults,
   type IdentityFile,
-  parseJsonFile,
   InvalidValueError,
+  parseJsonFile,
   promoteNextIdentity,
   readOwnKeys,
   readPublicKey,
   readTokenFile,
   type StoreKey,
+  systemRandom,
   toVariableName,
   watchedCertificates,
   writeNextIdentity,
@@ -47,7 +48,7 @@ export async function readStartFiles(
   const authorityKey = await faults.attempt(() =>
     // A standalone node trusts no authority. The private half of this key is discarded, so no document verifies.
     authorityKeyFile === undefined
-      ? generateIdentityKey((length) => randomFillSync(new Uint8Array(length))).publicKey
+      ? generateIdentityKey(systemRandom).publicKey
       : readPublicKey(named('authorityKeyFile'), authorityKeyFile),
   );
   const ca = await faults.attempt(() =>

@@ -1,8 +1,7 @@
 /** The dependencies that all components of the node share. */
-import { randomFillSync } from 'node:crypto';
 import { CoordinatorClient } from '@secagg/client';
 import { rhoToBudgetUnits } from '@secagg/dp-noise';
-import { type Environment, type ServiceContext, type Traces } from '@secagg/host';
+import { type Environment, type ServiceContext, systemRandom, type Traces } from '@secagg/host';
 import { createMetrics, type RouterNodeMetrics } from '@secagg/metrics';
 import { type Identity, type RouterContext } from '@secagg/protocol';
 import { type RandomBytes } from '@secagg/schema';
@@ -35,8 +34,6 @@ export interface Node {
   /** Forces a garbage collection, because node:crypto keys stay in memory until they are collected. */
   readonly collectGarbage: () => void;
 }
-
-const random = (length: number): Uint8Array => randomFillSync(new Uint8Array(length));
 
 export function createNode(
   { config, logger: parent, environment, now, collectGarbage, ownsProcess }: ServiceContext<Config>,
@@ -73,7 +70,7 @@ export function createNode(
     log,
     warnings: new Warnings(now, log),
     traces,
-    random,
+    random: systemRandom,
     now,
     collectGarbage,
   };

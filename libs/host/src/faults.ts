@@ -120,13 +120,8 @@ export function toHostFault(error: unknown): HostFault {
     const kind = SYSTEM_ERRORS.find(([prefix]) => code?.startsWith(prefix));
     if (kind) return new HostFault(kind[1], `${kind[2]} (${getErrorMessage(error)})`, { cause: error });
   }
-  return new HostFault(
-    exitCodes.software,
-    error instanceof Error && error.stack ? error.stack : getErrorMessage(error),
-    {
-      cause: error,
-    },
-  );
+  const stack = error instanceof Error ? error.stack : undefined;
+  return new HostFault(exitCodes.software, stack || getErrorMessage(error), { cause: error });
 }
 
 /**
@@ -196,7 +191,6 @@ function getErrorCode(error: unknown): string | undefined {
   return typeof code === 'string' ? code : undefined;
 }
 
-/** Returns the message of any thrown value. */
 export function getErrorMessage(error: unknown): string {
   const message = getErrorField(error, 'message');
   return typeof message === 'string' ? message : String(error);
@@ -218,7 +212,7 @@ const actions: Record<ContactReason, () => string> = {
   coordinator_not_secagg: () =>
     `check ${url()}, including its path prefix: the server at that URL is not a coordinator`,
   coordinator_other_release: () =>
-    'upgrade this service or the coordinator, whichever is older: the coordinator sent unknown fields or ' + 'values',
+    'upgrade this service or the coordinator, whichever is older: the coordinator sent unknown fields or values',
   coordinator_other_fleet: () =>
     `check ${url()} and ${named('authorityKeyFile')}: they belong to different fleets, or the ` +
     'coordinator serves invalid documents',
@@ -263,14 +257,11 @@ function classifyContactError({
   return code === 'not_found' || code === 'method_not_allowed' ? 'coordinator_not_secagg' : 'coordinator_refuses';
 }
 
-const classifyNetworkError = (network: string): ContactReason =>
-  CERTIFICATE.test(network)
-    ? 'coordinator_certificate'
-    : isTlsCode(network)
-      ? 'coordinator_tls'
-      : network.startsWith('HPE_')
-        ? 'coordinator_not_secagg'
-        : 'coordinator_unreachable';
+function classifyNetworkError(network: string): ContactReason {
+  if (CERTIFICATE.test(network)) return 'coordinator_certificate';
+  if (HANDSHAKE.test(network)) return 'coordinator_tls';
+  return network.startsWith('HPE_') ? 'coordinator_not_secagg' : 'coordinator_unreachable';
+}
 
 /** Node and OpenSSL error codes for an untrusted certificate and for a failed TLS handshake. */
 const CERTIFICATE =

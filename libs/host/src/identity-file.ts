@@ -28,7 +28,6 @@ export interface IdentityFile {
   readonly nextKey?: Uint8Array;
 }
 
-/** Returns the path of the file that holds the next signing key. */
 export const nextIdentityFile = (path: string): string => `${path}.next`;
 
 /**
@@ -163,16 +162,15 @@ export interface StoreKey {
   readonly previous?: { readonly bytes: Uint8Array; readonly sealing: AtRest };
 }
 
-/** Returns the path of the file that holds the previous store key. */
 export const previousStoreKeyFile = (path: string): string => `${path}.previous`;
 
-const random = (length: number): Uint8Array => randomFillSync(new Uint8Array(length));
+export const systemRandom = (length: number): Uint8Array => randomFillSync(new Uint8Array(length));
 
 /** @param previous the previous store key, during a rotation */
 export function createStoreKey(bytes: Uint8Array, previous?: Uint8Array): StoreKey {
-  const sealing = atRest(bytes, random);
+  const sealing = atRest(bytes, systemRandom);
   if (!previous) return { bytes, sealing };
-  const before = { bytes: previous, sealing: atRest(previous, random) };
+  const before = { bytes: previous, sealing: atRest(previous, systemRandom) };
   const open: AtRest['open'] = (blob, context) => {
     try {
       return sealing.open(blob, context);

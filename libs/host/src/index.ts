@@ -40,6 +40,7 @@ export {
   replaceKeyFile,
   STANDALONE_ID,
   type StoreKey,
+  systemRandom,
   takeStoreKey,
   wipeStoreKey,
   writeNextIdentity,

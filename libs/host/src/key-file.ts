@@ -32,7 +32,6 @@ export function readKeyFile(setting: string, path: string, groupAccess = false):
   }
 }
 
-/** Creates the error for an invalid file configured in `setting`. */
 export const fileFault = (setting: string, path: string, what: string): HostFault =>
   new HostFault(exitCodes.config, `${setting}: ${path} ${what}`);
 
@@ -75,7 +74,6 @@ export function readTokenFile(setting: string, file: string, groupAccess = false
   return text;
 }
 
-/** The hint about the `groupAccess` setting in error messages. */
 const GROUP_ACCESS_HINT = 'or set SECAGG_GROUP_ACCESS=true to allow group access, as with fsGroup in Kubernetes';
 
 /**

@@ -7,7 +7,7 @@ import { type z } from 'zod';
 import { Command, CommanderError } from 'commander';
 import { enableFailpoints } from './failpoint';
 import { exitCodes, toHostFault, HostFault, toStartupFault } from './faults';
-import { readSettings, settingRows } from './settings/read-settings';
+import { readSettings, type SettingRow, settingRows } from './settings/read-settings';
 import { InvalidValueError, rejectLongDashes } from './settings/text-value';
 import { ServiceProcess } from './start-service';
 
@@ -144,12 +144,7 @@ export function parseServiceArgs(
   return checkConfig ? 'check-config' : 'start';
 }
 
-const formatSettingHelp = ({
-  variable,
-  field,
-  default: value,
-  description,
-}: ReturnType<typeof settingRows>[number]): string =>
+const formatSettingHelp = ({ variable, field, default: value, description }: SettingRow): string =>
   `  ${variable || field}${value === '' ? '' : ` (${value === 'required' ? value : `default ${value}`})`}\n      ${description}`;
 
 /** Ignores EPIPE on stdout and stderr, which occurs when output is piped to a command such as `head`. */

@@ -8,6 +8,7 @@ import { createHash } from 'node:crypto';
 import { setTimeout as pause } from 'node:timers/promises';
 import { type Logger } from 'pino';
 import { getErrorMessage } from './faults';
+import { type Environment } from './settings/read-settings';
 
 export interface Traces {
   /** Records a step that this party has completed. `key` identifies the round. */
@@ -21,8 +22,6 @@ export interface Traces {
 const noTraces: Traces = { step: () => undefined, round: () => undefined, stop: () => Promise.resolve() };
 
 // OpenTelemetry treats an empty variable as unset, and so does this module.
-type Environment = Readonly<Record<string, string | undefined>>;
-
 const isEnabled = (environment: Environment): boolean =>
   environment.OTEL_SDK_DISABLED?.toLowerCase() !== 'true' &&
   environment.OTEL_TRACES_EXPORTER !== 'none' &&
@@ -36,7 +35,6 @@ function getTracesUrl(environment: Environment): string | undefined {
   return URL.canParse(url) ? url : undefined;
 }
 
-/** Derives the ids of a round's trace and root span. */
 function deriveTraceIds(key: string): { traceId: string; spanId: string } {
   const digest = createHash('sha256').update(`secagg round ${key}`).digest('hex');
   return { traceId: digest.slice(0, 32), spanId: digest.slice(32, 48) };

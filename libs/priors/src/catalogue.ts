@@ -200,7 +200,6 @@ export function predictFromOtherPairs(given: readonly KeySums[], prior: Beta): F
   return found;
 }
 
-/** Groups the indices of the pairs by model or by task. */
 const groupIndices = (keys: readonly KeySums[], by: 'model' | 'task'): number[][] => [
   ...groupBy(keys.keys(), (key) => keys[key][by]).values(),
 ];

@@ -243,7 +243,6 @@ function describePolicy({ terms, cluster }: NextPolicy): object {
 const describeMinimum = (minimum: number): string =>
   `a round aborts with fewer than ${minimum} routers, so a fleet of exactly ${minimum} has no result while one node is down; run at least ${minimum + 1} (--min-participants sets the minimum)`;
 
-/** Writes the policy and returns its description. */
 function savePolicy(directory: FleetDirectory, next: NextPolicy): object {
   const { policy, cluster } = next;
   const record = directory.record();
@@ -266,7 +265,6 @@ function resolveCluster(
   return { hash: createClusterHash(id, chosen), salt: chosen };
 }
 
-/** Returns the certificates that have not been revoked. */
 function listUnrevoked(directory: FleetDirectory) {
   const { revoked_serials: revoked } = directory.record();
   const issued = directory.certificates().map(({ certificate }) => certificate);

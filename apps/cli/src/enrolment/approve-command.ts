@@ -102,7 +102,6 @@ function choose(
 
 export const formatProblem = ({ id, problem }: ClassifiedRequests['refused'][number]): string => `${id}: ${problem}`;
 
-/** Summarises an enrolment request for output. */
 export const describeRequest = ({ id, enrolment, invitation }: PendingEnrolment) => ({
   id,
   invited_by: invitation?.operator ?? null,

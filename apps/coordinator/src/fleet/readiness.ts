@@ -81,7 +81,6 @@ export class Readiness extends Watch {
     return [...(this.closing.aborted ? [shuttingDown] : []), ...(this.isWritable ? [] : [unwritable])];
   }
 
-  /** Invalidates the cached problems with the plans. */
   plansChanged(): void {
     this.planCache = undefined;
   }

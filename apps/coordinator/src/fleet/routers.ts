@@ -76,8 +76,8 @@ interface Activity {
 /** A node counts as active for this long after a poll. Must exceed the longest long poll. */
 export const ACTIVE_WINDOW_MS = 120_000;
 
-/** An optional string after a JSON round trip, which turns undefined array elements into null. */
-type NullableString = string | null;
+/** A JSON round trip turns undefined array elements into null. */
+type SerializedActivity = [router: string, lastMs: number, cluster: string, ...(string | null)[]];
 
 /** Extracts the version from the User-Agent header that Secagg clients send. */
 const VERSION = /\bsecagg\/([\w.+-]{1,32})/;
@@ -136,12 +136,7 @@ export class RouterActivity {
   /** Merges the activity reported by another replica, ignoring entries that are not newer. */
   merge(entries: readonly string[]): void {
     for (const each of entries) {
-      const [router, lastMs, cluster, version, declines] = JSON.parse(each) as [
-        string,
-        number,
-        string,
-        ...NullableString[],
-      ];
+      const [router, lastMs, cluster, version, declines] = JSON.parse(each) as SerializedActivity;
       if (lastMs > (this.get(router).lastMs ?? 0))
         this.update(router, { lastMs, cluster, declines: declines ?? undefined, ...(version ? { version } : {}) });
     }

@@ -34,7 +34,6 @@ const LANES = 8;
 /** The number of headers fetched per query when a round closes. Most are under a kilobyte. */
 const PAGE = 1000;
 
-/** Splits a round's capacity across its lanes. */
 export function splitLaneCapacity(contributions: number): number[] {
   const lanes = Math.max(1, Math.min(LANES, Math.floor(contributions / CONTRIBUTIONS_PER_LANE)));
   return Array.from({ length: lanes }, (_, i) => Math.floor((contributions + i) / lanes));

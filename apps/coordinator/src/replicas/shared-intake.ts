@@ -270,7 +270,6 @@ function decide(
   return { good, refused };
 }
 
-/** Rejects contributions to a round that is full. */
 function rejectAsFull(state: CoordinatorState, arrivals: readonly Waiting[]): Waiting[] {
   for (const arrival of arrivals)
     answer(arrival, () => {

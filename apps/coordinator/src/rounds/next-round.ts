@@ -131,12 +131,10 @@ export function findDeferral(
 ): Deferral | undefined {
   const interval = withActiveInterval(state.view, plan, trigger);
   const { lastMs, nowMs } = situation;
-  const found = [
-    deferAfterEmptyRounds(state, plan, interval, situation),
-    deferForBudget(state, plan, interval, lastMs, nowMs),
-  ];
+  const afterEmpty = deferAfterEmptyRounds(state, plan, interval, situation);
+  const forBudget = deferForBudget(state, plan, interval, lastMs, nowMs);
   // The longer deferral wins.
-  return found.reduce((a, b) => (a && b ? (b.untilMs > a.untilMs ? b : a) : (a ?? b)));
+  return forBudget && forBudget.untilMs > (afterEmpty?.untilMs ?? -Infinity) ? forBudget : afterEmpty;
 }
 
 /** Backs off exponentially: each consecutive round without a usable result doubles the delay, up to the limit. */
@@ -260,15 +258,8 @@ export function obstacles(facts: NextFacts): Found[] {
   return why ? [...found, why] : found;
 }
 
-function explainNoRound({
-  cluster,
-  isPlanned,
-  isInProgress,
-  budget,
-  next,
-  waiting,
-  needed,
-}: NextFacts): Found | undefined {
+function explainNoRound(facts: NextFacts): Found | undefined {
+  const { cluster, isPlanned, isInProgress, budget, next, waiting, needed } = facts;
   if (!isPlanned)
     return {
       reason: 'not_planned',

@@ -40,12 +40,8 @@ export function planProblems({ policy: fleet }: Pick<FleetView, 'policy'>, plan:
   const asks = `the policy (version ${fleet.version})`;
   if (!policy) return [{ field: 'cluster', text: `${plan.cluster} is not listed in ${asks}` }];
   const { privacy, groups, durationMs, minParticipantsPerGroup: least } = plan;
-  const {
-    min_participants_per_group: wanted,
-    max_groups: most,
-    privacy_units: units,
-    min_delta_inverse: delta,
-  } = policy;
+  const { min_participants_per_group: wanted, max_groups: most } = policy;
+  const { privacy_units: units, min_delta_inverse: delta } = policy;
   const epochMs = fleet.committee.max_epoch_ms;
   const isNoisy = privacy.rho !== 'unsafe-none';
   const found: PlanProblem[] = [];
@@ -69,8 +65,7 @@ export function planProblems({ policy: fleet }: Pick<FleetView, 'policy'>, plan:
     `${asks} requires at least ${colluders}, ` +
     'counting corrupt committee members that may also be routers in the cluster';
   ask(assumed >= colluders, 'policy.colluders', 'privacy.assumedColluders', assumed, needed);
-  const dishonest =
-    `no honest router remains if ${assumed} are assumed to collude ` + `(set by privacy.assumedColluders or ${asks})`;
+  const dishonest = `no honest router remains if ${assumed} are assumed to collude (set by privacy.assumedColluders or ${asks})`;
   ask(assumed < least, 'policy.colluders', 'minParticipantsPerGroup', least, dishonest);
   // Check the noise only if the values that it depends on are valid.
   return found.length > 0 ? found : noiseProblems(plan, fleet, policy, assumed, asks);
@@ -99,15 +94,10 @@ function noiseProblems(
       return [{ field, text, check: 'policy.noise_floor' }];
     }
     const { shape, dimension } = planLayout(plan);
-    const bits = requiredWordBits({
-      ...shape,
-      noiseStdDevUnits: noiseStdDevUnits(maxParticipants, noise?.shareVariance ?? { numerator: 0, denominator: 1 }),
-    });
+    const variance = noise?.shareVariance ?? { numerator: 0, denominator: 1 };
+    const bits = requiredWordBits({ ...shape, noiseStdDevUnits: noiseStdDevUnits(maxParticipants, variance) });
     const { size, threshold } = fleet.committee;
-    inputs?.wordBits(noise?.shareVariance ?? { numerator: 0, denominator: 1 }, {
-      size,
-      pieces: pieces(size, threshold),
-    });
+    inputs?.wordBits(variance, { size, pieces: pieces(size, threshold) });
     chooseSuite(plan.suite === undefined ? fleet.suites : [plan.suite], {
       dimension,
       bits,

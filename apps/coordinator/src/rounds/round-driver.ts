@@ -110,7 +110,6 @@ export class RoundDriver extends Watch {
   }
 }
 
-/** Loads the stored contributions of the given routers. */
 export async function storedContributions(
   store: Pick<RoundStore, 'contributions'>,
   key: string,

@@ -72,11 +72,8 @@ export const operatorRoutes = (
           party: request.operator,
         });
       const plan = withOverrides(plannedCluster(clusters, cluster).plan, request.overrides ?? {});
-      return messageReply(
-        openRoundMessage,
-        await startRound({ journal, context, now }, plan, nonce, request.force === true),
-        201,
-      );
+      const open = await startRound({ journal, context, now }, plan, nonce, request.force === true);
+      return messageReply(openRoundMessage, open, 201);
     },
   }),
   defineOperation({

@@ -232,10 +232,9 @@ async function buildTrends(
   const rounds: Trends['rounds'] = [];
   const keys: Trends['keys'] = {};
   const requests: Required<Trends>['requests'] = {};
+  const records = await store.finishedRounds(cluster, Number.MAX_SAFE_INTEGER, limit);
   // Read sequentially, because signals may be large.
-  for (const { key, round, finishedAtMs } of (
-    await store.finishedRounds(cluster, Number.MAX_SAFE_INTEGER, limit)
-  ).reverse()) {
+  for (const { key, round, finishedAtMs } of records.reverse()) {
     const text = await store.signal(key);
     if (text === undefined) continue;
     const { signal, details, robust } = JSON.parse(text) as PublishedSignal;

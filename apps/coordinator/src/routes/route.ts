@@ -1,4 +1,3 @@
-/** The dependencies of the coordinator's HTTP operations. */
 import { type Logins } from '@secagg/http';
 import { type CoordinatorMetrics } from '@secagg/metrics';
 import { type Config } from '../config';

@@ -7,7 +7,6 @@ import { failpoint } from '../failpoint';
 import { type StoredContribution } from './journal-log';
 import { type SuspicionRow, type Tables } from './tables';
 
-/** The record of a finished round. */
 export interface FinishedRound {
   readonly key: string;
   readonly cluster: string;

@@ -104,20 +104,15 @@ export class PriorCache {
   async findPriors(keys: readonly string[]): Promise<PriorIndex> {
     if (this.current) return this.current.index;
     if (this.provisional.size > MAX_PROVISIONAL_PRIORS) this.provisional.clear();
-    const index = new Map(
-      keys.flatMap((key) => (this.provisional.has(key) ? [[key, this.provisional.get(key) as Prior]] : [])),
-    );
+    const index = new Map<string, Prior>();
+    for (const key of keys) if (this.provisional.has(key)) index.set(key, this.provisional.get(key) as Prior);
     const missing = keys.filter((key) => !index.has(key));
     if (missing.length === 0) return index;
-    const request = {
-      keys: missing,
-      nowMs: this.now(),
-      options: this.options,
-      exploration: this.config.priorExploration,
-    };
-    for (const prior of await this.observations.provisionalPriors(request))
-      for (const map of [index, this.provisional]) map.set(joinKey(prior.model, prior.task), prior);
-    return index;
+    const { options, config } = this;
+    const request = { keys: missing, nowMs: this.now(), options, exploration: config.priorExploration };
+    const priors = await this.observations.provisionalPriors(request);
+    addToIndex(this.provisional, priors);
+    return addToIndex(index, priors);
   }
 
   learn(round: KnownRound): void {
@@ -208,13 +203,10 @@ export class PriorCache {
     for (;;) {
       published.add(part.published);
       own.add(part.private);
-      for (const prior of part.private) index.set(joinKey(prior.model, prior.task), prior);
-      for (const prior of part.bounded ?? []) bounded.set(joinKey(prior.model, prior.task), prior);
-      if (part.view) {
-        const view = views.get(part.view.caller) ?? new Map<string, Prior>();
-        for (const prior of part.view.priors) view.set(joinKey(prior.model, prior.task), prior);
-        views.set(part.view.caller, view);
-      }
+      addToIndex(index, part.private);
+      addToIndex(bounded, part.bounded ?? []);
+      if (part.view)
+        views.set(part.view.caller, addToIndex(views.get(part.view.caller) ?? new Map(), part.view.priors));
       if (part.end) break;
       await turn();
       part = await this.observations.priors();
@@ -262,6 +254,11 @@ export class PriorCache {
       ...(isPrivate && { fleet_advice: this.config.fleetAdvice }),
     };
   }
+}
+
+function addToIndex(index: Map<string, Prior>, priors: readonly Prior[]): Map<string, Prior> {
+  for (const prior of priors) index.set(joinKey(prior.model, prior.task), prior);
+  return index;
 }
 
 /** @param own undefined for published priors, which must reveal nothing about this node */

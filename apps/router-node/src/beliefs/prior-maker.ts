@@ -114,11 +114,8 @@ export class PriorMaker {
       .filter((key) => signalKeySchema.safeParse(key).success)
       .map((key) => {
         const isListed = this.rounds[0]?.layout.keys.includes(key) ?? false;
-        const prior = priorOf(
-          key,
-          { rounds, own: bounded.readShared(key).shared, nowMs, isListed, exploration },
-          options,
-        );
+        const own = bounded.readShared(key).shared;
+        const prior = priorOf(key, { rounds, own, nowMs, isListed, exploration }, options);
         // Without the other keys, a pair that has no scores would show only the noise of the rounds.
         return prior.scores === 0 ? { ...prior, quality: null } : prior;
       });

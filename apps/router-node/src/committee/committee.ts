@@ -82,13 +82,8 @@ export class Committee {
   private async next(signal: AbortSignal): Promise<boolean> {
     const { member } = this;
     try {
-      await untilOnRoster(
-        member,
-        'committee',
-        () => memberState(member).view,
-        signal,
-        () => this.eraseDue(),
-      );
+      const getView = () => memberState(member).view;
+      await untilOnRoster(member, 'committee', getView, signal, () => this.eraseDue());
       const { id, pollWaitMs: waitMs } = member.config;
       const reply = await member.contact.poll('work', 'work', () =>
         member.client.work(id, { waitMs, seen: this.seen.take() }, { signal }),

@@ -2,7 +2,15 @@
  * Manages this member's epochs: seats, signatures, certificates and erasure of secrets (docs/protocol.md, "Epochs").
  */
 import { failureFields } from '@secagg/host';
-import { checkEpochReach, epochsToErase, type EpochSecrets, signEpoch, takeSeat, verifyEpoch } from '@secagg/protocol';
+import {
+  checkEpochReach,
+  type EpochSecrets,
+  epochsToErase,
+  type MemberEvent,
+  signEpoch,
+  takeSeat,
+  verifyEpoch,
+} from '@secagg/protocol';
 import { type EpochCertificate, epochMessage, SecaggError, type WorkItem } from '@secagg/schema';
 import { type Member, memberState } from './member';
 
@@ -12,18 +20,23 @@ export type Item<Kind extends WorkItem['kind']> = Extract<WorkItem, { kind: Kind
 export async function seat(member: Member, item: Item<'seat'>, signal: AbortSignal): Promise<void> {
   await member.fleet.catchUp(memberState(member).view, item, signal);
   const { events, reply } = takeSeat(memberState(member), member.context, item, member.random, member.now());
-  const made = events.flatMap((event) => (event.type === 'seat-made' ? [event] : []));
-  const erased = events.flatMap((event) => (event.type === 'epoch-erased' ? [event.epoch] : []));
-  member.store.journal.append(events, () => {
-    for (const epoch of erased) member.store.secrets.remove(epoch);
-    for (const { epoch, secrets } of made) member.store.secrets.put(epoch, secrets);
-  });
-  if (erased.length > 0) {
-    member.store.purge();
+  const erased = commitSecrets(member, events);
+  if (erased.length > 0)
     member.log.warn({ epochs: erased }, 'seats abandoned because too many epochs never became active');
-  }
-  if (made.length > 0) member.log.info({ epoch: item.epoch }, 'took a seat on the committee');
+  if (events.some(({ type }) => type === 'seat-made'))
+    member.log.info({ epoch: item.epoch }, 'took a seat on the committee');
   await member.contact.ask('seat', () => member.client.sendSeat(reply, { signal }));
+}
+
+/** Appends events in one transaction with the secrets that they create and erase. @returns the erased epochs */
+function commitSecrets({ store }: Member, events: readonly MemberEvent[]): number[] {
+  const erased = events.flatMap((event) => (event.type === 'epoch-erased' ? [event.epoch] : []));
+  store.journal.append(events, () => {
+    for (const epoch of erased) store.secrets.remove(epoch);
+    for (const event of events) if (event.type === 'seat-made') store.secrets.put(event.epoch, event.secrets);
+  });
+  if (erased.length > 0) store.purge();
+  return erased;
 }
 
 export async function sign(member: Member, item: Item<'sign-epoch'>, signal: AbortSignal): Promise<void> {
@@ -71,12 +84,7 @@ export class EpochManager {
     }
     const over = new Map([...this.replacedAtMs].map(([epoch, ms]) => [epoch, Math.max(ms, deadlines.get(epoch) ?? 0)]));
     const events = epochsToErase(state, over, member.config.epochGraceMs, nowMs);
-    const erased = events.flatMap((event) => (event.type === 'epoch-erased' ? [event.epoch] : []));
-    if (erased.length === 0) return [];
-    member.store.journal.append(events, () => {
-      for (const epoch of erased) member.store.secrets.remove(epoch);
-    });
-    member.store.purge();
+    const erased = events.length > 0 ? commitSecrets(member, events) : [];
     for (const epoch of erased) this.replacedAtMs.delete(epoch);
     return erased;
   }

@@ -101,15 +101,8 @@ export class CoordinatorContact {
   backOff(attempt: number, signal: AbortSignal, beforeMs = Infinity): Promise<void> {
     const nowMs = this.now();
     const ownMs = backoffDelay({ firstMs: 100, mostMs: this.retryMaxMs }, attempt, Math.random());
-    return pause(
-      computeRetryDelay(
-        ownMs,
-        Math.min(MAX_REQUESTED_WAIT_MS, this.notBeforeMs - nowMs),
-        beforeMs - nowMs,
-        Math.random(),
-      ),
-      signal,
-    );
+    const askedMs = Math.min(MAX_REQUESTED_WAIT_MS, this.notBeforeMs - nowMs);
+    return pause(computeRetryDelay(ownMs, askedMs, beforeMs - nowMs, Math.random()), signal);
   }
 
   private recordContact(): void {

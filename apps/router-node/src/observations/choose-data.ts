@@ -14,7 +14,6 @@ import { encodeRequestSignal, TRIAL_SAMPLING_PPM } from '@secagg/schema/internal
 import { type ObservationTables } from '../store/observation-tables';
 import { findMaxTrialDraw } from '../store/trial';
 import { type Warning } from '../warnings';
-import { REQUESTER_LIMIT_WARNING } from './round-warnings';
 import { ScoreLimit } from './score-limit';
 
 interface ChosenData {
@@ -39,6 +38,14 @@ export interface SelectionLimits {
   readonly minVectorAfter?: number | undefined;
   readonly nowMs: number;
 }
+
+const REQUESTER_LIMIT_WARNING: Warning = {
+  code: 'requester_limit_in_sampled_rounds',
+  detail:
+    'requestsPerRequester is set, so the amplified epsilon of sampled rounds does not cover a requester who sends ' +
+    'more requests than that; the epsilon for requests that are known to be drawn still applies',
+  action: 'remove requestsPerRequester, or state the larger epsilon to your users',
+};
 
 type Tables = Pick<ObservationTables, 'observations' | 'localSignal' | 'localVector' | 'claims' | 'own' | 'trial'>;
 

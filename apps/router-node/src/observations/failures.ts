@@ -39,26 +39,14 @@ const REDACTED: ReadonlySet<unknown> = new Set(['redacted-by-litellm', '__REDACT
  * false.
  * @throws SecaggError `too_large` if JSON in the response is nested too deeply
  */
-export function isUseless(
-  response: unknown,
-  { tools, json = false, mayBeShortened = false }: RequestExpectations,
-): boolean {
+export function isUseless(response: unknown, expected: RequestExpectations): boolean {
   const answers = parseAnswers(response);
-  const offered = listToolNames(tools);
-  const isRead = (value: unknown): boolean => isJson(value, mayBeShortened);
-  return (
-    answers?.every(
-      ({ isFailed, isCut, parts }) => isFailed === true || (!isCut && fails(parts, offered, json, isRead)),
-    ) ?? false
-  );
+  return answers?.every(({ isFailed, isCut, parts }) => isFailed || (!isCut && fails(parts, expected))) ?? false;
 }
 
-function fails(
-  parts: readonly Part[],
-  offered: ReadonlySet<string> | undefined,
-  json: boolean,
-  isRead: (value: unknown) => boolean,
-): boolean {
+function fails(parts: readonly Part[], { tools, json = false, mayBeShortened = false }: RequestExpectations): boolean {
+  const offered = listToolNames(tools);
+  const isRead = (value: unknown): boolean => isJson(value, mayBeShortened);
   const calls = parts.flatMap(({ call }) => call ?? []);
   if (calls.some(({ name, input }) => !isRead(input) || (name !== undefined && offered?.has(name) === false)))
     return true;

@@ -130,12 +130,12 @@ describe('observations outside the catalogue', () => {
     expect(await accept(subject, [...rows(1, 'other'), ...rows(1)], 'k')).toEqual(kept(1, 1));
     expect(await accept(subject, [...rows(1, 'other'), ...rows(1)], 'k')).toEqual(kept(1, 1));
     expect(store.observations.counts().waiting).toBe(8);
-    expect(store.observations.waitingOutside('catalogue', 5)).toEqual([['other:t', 3]]);
+    expect(store.observations.listUnlisted(5)).toEqual([['other:t', 3]]);
     // The stored rows become usable if the next catalogue lists them.
     store.catalogue.learn(['m:t', 'other:t']);
     subject.rows.recount();
     expect(subject.rows.isFullOfUnlisted).toBe(false);
-    expect(store.observations.waitingUnder('catalogue')).toBe(8);
+    expect(store.observations.countListed()).toBe(8);
   });
 });
 

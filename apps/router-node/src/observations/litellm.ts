@@ -96,17 +96,12 @@ const isUnfinished = ({ response }: JsonObject): boolean =>
   ['queued', 'in_progress'].includes(asObject(response)?.status as string);
 
 function readSuccess(status: unknown): boolean {
-  if (status === 'success') return true;
-  if (status === 'failure') return false;
-  throw invalid('status', 'must be success or failure');
+  if (status !== 'success' && status !== 'failure') throw invalid('status', 'must be success or failure');
+  return status === 'success';
 }
 
-function isNeverSent({
-  model_group: group,
-  model_id: id,
-  error_information: error,
-  secagg: hook,
-}: JsonObject): boolean {
+function isNeverSent(payload: JsonObject): boolean {
+  const { model_group: group, model_id: id, error_information: error, secagg: hook } = payload;
   // LiteLLM rejects calls itself while every deployment of a model is cooling down.
   const isCooldown =
     asObject(hook)?.outcome === 'cooldown' ||
@@ -154,9 +149,7 @@ function readTokens(payload: JsonObject): number | undefined {
 const TASK_TAG = 'task:';
 
 function readTask({ request_tags: tags }: JsonObject, metadata: JsonObject | undefined): string | undefined {
-  const tagged = Array.isArray(tags)
-    ? tags.find((tag): tag is string => typeof tag === 'string' && tag.startsWith(TASK_TAG))
-    : undefined;
+  const tagged = asList(tags).find((tag): tag is string => typeof tag === 'string' && tag.startsWith(TASK_TAG));
   return (asText(tagged?.slice(TASK_TAG.length)) ?? asText(asObject(metadata?.spend_logs_metadata)?.task))?.trim();
 }
 

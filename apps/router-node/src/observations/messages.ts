@@ -1,5 +1,5 @@
 /** Defines the messages between the node's main thread and the observation store's worker thread. */
-import { type IngestAnswer } from '@secagg/client';
+import { type IngestAnswer, type NameReport } from '@secagg/client';
 import { type ExitCode, HostFault } from '@secagg/host';
 import { type IngestSource } from '@secagg/metrics';
 import { type BuiltContribution, type Identity } from '@secagg/protocol';
@@ -53,12 +53,7 @@ export interface StoreStatus {
 }
 
 /** Counts the waiting observations that are and are not in the catalogue. */
-export interface NameCounts {
-  /** Which catalogue was used: the latest round's (`announced`) or the one for upcoming rounds (`planned`). */
-  readonly catalogue: 'announced' | 'planned' | null;
-  readonly listed: number;
-  readonly unlisted: number;
-}
+export type NameCounts = Pick<NameReport, 'catalogue' | 'listed' | 'unlisted'>;
 
 /** The worker thread parses untrusted input, so it receives only these settings and no URLs with credentials. */
 const SETTINGS = [
@@ -99,10 +94,8 @@ export interface ObservationStoreOptions {
 }
 
 /** Returns the maximum number of requests that this router contributes to a round. */
-export const getRequestLimit = (
-  { layout }: RoundConfig,
-  { maxRequestsPerRound }: Pick<Config, 'maxRequestsPerRound'>,
-) => Math.min(layout.max_requests_per_router, maxRequestsPerRound);
+export const getRequestLimit = ({ layout }: RoundConfig, config: Pick<Config, 'maxRequestsPerRound'>): number =>
+  Math.min(layout.max_requests_per_router, config.maxRequestsPerRound);
 
 export interface IngestStart {
   readonly source: Exclude<IngestSource, 'observations'>;

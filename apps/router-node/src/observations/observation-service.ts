@@ -2,10 +2,9 @@
  * Implements the observation store, independently of its thread. It runs one job step at a time, each well under a
  * second.
  */
-import { randomFillSync } from 'node:crypto';
 import { type RoundHistoryPage } from '@secagg/client';
 import { wipe } from '@secagg/crypto';
-import { createStoreKey } from '@secagg/host';
+import { createStoreKey, systemRandom } from '@secagg/host';
 import { type Prior, type PriorOptions } from '@secagg/priors';
 import { deriveEpoch, prepareContribution, readAnnouncement, roundKey } from '@secagg/protocol';
 import { type OutageFailures, type StoredUsage } from '@secagg/routing';
@@ -55,8 +54,6 @@ const MIN_DEFAULT_CAPACITY = 100_000;
 const SPANS = 12;
 const MISSING_KEYS_SHOWN = 100;
 
-const random = (length: number): Uint8Array => randomFillSync(new Uint8Array(length));
-
 const ignore = (): void => undefined;
 
 export class ObservationService {
@@ -100,7 +97,7 @@ export class ObservationService {
   static async open(options: ObservationStoreOptions, now = Date.now): Promise<ObservationService> {
     const { config, identity } = options;
     const storeKey = options.storeKey && createStoreKey(options.storeKey, options.previousStoreKey);
-    const sealing = storeKey && { storeKey, router: identity.id, random };
+    const sealing = storeKey && { storeKey, router: identity.id, random: systemRandom };
     const tables = openObservationTables({
       ...config,
       hash: requesterHash(identity.secretKey),
@@ -301,7 +298,7 @@ export class ObservationService {
       const { observations, catalogue, claims } = this.tables;
       const { waiting, taken } = observations.counts();
       const known = catalogue.isKnown;
-      const missing = known ? observations.waitingOutside('catalogue', MISSING_KEYS_SHOWN) : [];
+      const missing = known ? observations.listUnlisted(MISSING_KEYS_SHOWN) : [];
       return {
         waiting,
         taken,
@@ -309,7 +306,7 @@ export class ObservationService {
           Math.min(this.options.config.maxRequestsPerRound, countRetainedRows(this.maxObservations)),
         ),
         trial: this.tables.trial.describe(),
-        unlisted: known ? waiting - observations.waitingUnder('catalogue') : 0,
+        unlisted: known ? waiting - observations.countListed() : 0,
         isFullOfUnlisted: this.intake.rows.isFullOfUnlisted,
         unlistedSkipped: this.intake.rows.unlistedSkipped,
         expired: this.expired,
@@ -351,7 +348,7 @@ export class ObservationService {
         minVectorAfter: preparation.minVectorAfter,
         nowMs: this.now(),
       });
-      const contribution = prepareContribution(round, signer, data.vector, random, preparation.seenAtMs);
+      const contribution = prepareContribution(round, signer, data.vector, systemRandom, preparation.seenAtMs);
       data.take(roundKey(round.config.cluster, round.config.round));
       return { ...contribution, observations: data.observations, warnings: data.warnings ?? [] };
     });

@@ -1,7 +1,5 @@
 /** Reads request bodies as they stream in, holding only one chunk of each in memory. */
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import { type CallOutcome } from '@secagg/routing';
-import { type BilledCall } from '@secagg/routing/internal';
 import { SecaggError } from '@secagg/schema';
 import { annotatePayload, annotateSpan } from '../routing/call-details';
 import { FeedbackCollector } from '../routing/feedback';
@@ -21,7 +19,7 @@ import {
 import { Evaluations } from './otlp/evaluations';
 import { LOGS, type Signal, TRACES } from './otlp/format';
 import { mapLogRecord, mapSpan } from './otlp/gen-ai';
-import { type IncomingRow, type IngestStore, mapScore, type Row } from './rows';
+import { type IncomingRow, type IngestStore, mapScore, type Row, type SkippedRow } from './rows';
 import { type ValueBounds, type ValueNotes } from './values';
 
 type Mapper = (value: unknown) => Row | readonly Row[];
@@ -64,11 +62,7 @@ const SIGNALS: Readonly<Partial<Record<IngestStart['source'], Signal>>> = { trac
 export function createRowReader({ source, format }: Pick<IngestStart, 'source' | 'format'>): RowReader {
   const signal = SIGNALS[source];
   if (format === 'protobuf' && signal) return protobufReader(signal);
-  return jsonReader({
-    ...(signal ? { path: signal.path } : {}),
-    lines: format === 'lines',
-    strict: source === 'scores',
-  });
+  return jsonReader({ path: signal?.path, lines: format === 'lines', strict: source === 'scores' });
 }
 
 /** Buffers the whole body, because the protobuf decoder cannot read a partial message. */
@@ -93,8 +87,8 @@ export class IngestSession {
   private readonly answer = new IngestResponseBuilder();
   readonly feedback = new FeedbackCollector();
   private readonly pending: { readonly index: number; readonly row: IncomingRow }[] = [];
-  private readonly localFailures: CallOutcome[] = [];
-  private readonly billedCalls: BilledCall[] = [];
+  /** The skipped rows that routing needs. */
+  private readonly skipped: SkippedRow[] = [];
   private notes: ValueNotes[] = [];
 
   constructor(
@@ -111,7 +105,7 @@ export class IngestSession {
     try {
       for await (const rows of this.read(piece, end === 'whole')) {
         for (const row of rows) this.takeRow(row);
-        if (this.pending.length + this.localFailures.length + this.billedCalls.length > MAX_BATCH) await this.commit();
+        if (this.pending.length + this.skipped.length > MAX_BATCH) await this.commit();
       }
     } catch (error) {
       if (!(error instanceof SecaggError)) throw error;
@@ -130,10 +124,8 @@ export class IngestSession {
     const { index } = parsed;
     try {
       if ('problem' in parsed) throw parsed.problem;
-      const mapped = this.map(parsed.value);
-      for (const row of Array.isArray(mapped) ? (mapped as readonly Row[]) : [mapped as Row]) {
-        if (row.kind === 'skip' && row.localFailure) this.localFailures.push(row.localFailure);
-        if (row.kind === 'skip' && row.billedCall) this.billedCalls.push(row.billedCall);
+      for (const row of [this.map(parsed.value)].flat()) {
+        if (row.kind === 'skip' && (row.localFailure || row.billedCall)) this.skipped.push(row);
         if (row.kind === 'skip') this.answer.skip(row.reason);
         else this.pending.push({ index, row });
       }
@@ -144,8 +136,7 @@ export class IngestSession {
   }
 
   private async commit(): Promise<void> {
-    for (const failure of this.localFailures.splice(0)) this.feedback.addLocalFailure(failure);
-    for (const call of this.billedCalls.splice(0)) this.feedback.addBilledCall(call);
+    for (const row of this.skipped.splice(0)) this.feedback.addSkipped(row);
     while (this.pending.length > 0) {
       const rows = this.pending.splice(0, ROWS_PER_COMMIT);
       const incoming = rows.map(({ row }) => row);

@@ -68,10 +68,10 @@ export class Reports {
     return [
       { part: without, of: given + sum(Object.values(found)) + without, text: 'of your requests have no task' },
       ...unread.map(([reason, part]) => ({ part, of: reports, text: `of your reports ${SKIPPED[reason]}` })),
-      ...[...this.rejected].map(([reason, part]) => ({
+      ...[...this.rejected].map(([why, part]) => ({
         part,
         of: reports,
-        text: `of your reports were rejected for ${reason}`,
+        text: `of your reports were rejected for ${why}`,
       })),
     ]
       .filter(({ part, of }) => of >= MIN_REQUESTS && part >= MIN_SHARE * of)

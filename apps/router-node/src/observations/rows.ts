@@ -50,7 +50,7 @@ export type SkipReason =
   | 'request_taken'
   | 'unlisted';
 
-interface SkippedRow {
+export interface SkippedRow {
   readonly kind: 'skip';
   readonly reason: SkipReason;
   /** A failure that counts for model health at this node, but never for the fleet. */

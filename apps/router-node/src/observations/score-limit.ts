@@ -1,6 +1,5 @@
 import { type RoundConfig } from '@secagg/schema';
 import { type Warning } from '../warnings';
-import { describeDiscardedScores } from './round-warnings';
 
 /**
  * Enforces a round's limit on scored requests (docs/verified-inputs.md, "Selecting requests"). The scored requests with
@@ -44,3 +43,9 @@ export class ScoreLimit {
     return excess.length > 0 ? [describeDiscardedScores(excess.length, this.limit)] : [];
   }
 }
+
+const describeDiscardedScores = (discarded: number, limit: number): Warning => ({
+  code: 'scores_discarded',
+  detail: `the latest round accepted ${limit} scores from each node, so it left out ${discarded} of this node's scores`,
+  action: "ask the fleet's operator to raise the limit on scores, or score fewer requests",
+});

@@ -143,7 +143,8 @@ export class ValueLog {
     this.count('clipped', clipped, this.metrics.valuesClipped);
     this.count('dropped', dropped, this.metrics.valuesDropped);
     this.addDroppedScores(sum(dropped.quality));
-    for (const [field, values] of entries(bounded)) this.judge(field, values, sum(clipped[field]));
+    for (const [field, values] of Object.entries(bounded) as [ValueField, number][])
+      this.judge(field, values, sum(clipped[field]));
     return this.warnings()
       .filter(({ field }) => clipped[field] !== undefined)
       .map(({ text }) => text);
@@ -198,17 +199,11 @@ export class ValueLog {
       if (!suspected || what === undefined) return [];
       const share = Math.round((100 * clipped) / seen);
       const bound = field === 'latency_s' ? `${this.bounds.latency_s} s` : `${this.bounds.cost_usd} USD per token`;
-      return [
-        {
-          field,
-          text: `${field}: ${share}% of recent values exceed the bound of ${bound} and are clipped; ${what}`,
-        },
-      ];
+      const text = `${field}: ${share}% of recent values exceed the bound of ${bound} and are clipped; ${what}`;
+      return [{ field, text }];
     });
   }
 }
 
-const entries = <V>(record: Readonly<Partial<Record<ValueField, V>>>): [ValueField, V][] =>
-  Object.entries(record) as [ValueField, V][];
 const sum = (counts: Readonly<Record<string, number>> = {}): number =>
   Object.values(counts).reduce((total, count) => total + count, 0);

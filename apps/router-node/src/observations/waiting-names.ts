@@ -29,7 +29,7 @@ export class WaitingNames {
     const { observations } = this.tables;
     const { waiting } = observations.counts();
     const kind = this.kind();
-    const listed = kind === 'announced' ? observations.waitingUnder('catalogue') : this.countPlanned();
+    const listed = kind === 'announced' ? observations.countListed() : this.countPlanned();
     return { catalogue: kind, listed, unlisted: waiting - listed };
   }
 

@@ -212,7 +212,6 @@ export class Participant {
 /** How long to retry after the deadline, because a coordinator that was down may have kept the round open. */
 const RETRY_AFTER_DEADLINE_MS = 60_000;
 
-/** The error codes that depend on the roster. */
 const ROSTER_ERROR_CODES: readonly string[] = ['revoked', 'unknown_party', 'expired', 'wrong_role'];
 
 /**

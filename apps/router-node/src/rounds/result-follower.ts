@@ -244,12 +244,8 @@ async function observeRound(router: Router, key: string, signal: AbortSignal): P
     const opened = observeAttested(getRouterState(router), attested, { cluster, round }, newest(), now());
     const result = buildResult(router, opened, false);
     if (needsRecord(result)) return false;
-    storeObserved(
-      router,
-      key,
-      result,
-      proofOfRound(getRouterState(router).view.documents, opened.round, opened.decision),
-    );
+    const { documents } = getRouterState(router).view;
+    storeObserved(router, key, result, proofOfRound(documents, opened.round, opened.decision));
     return true;
   });
   if (isStored) return;

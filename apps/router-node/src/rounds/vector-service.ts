@@ -93,7 +93,8 @@ export class VectorService {
   /**
    * Validates a vector and stores it durably for the next round.
    * @throws SecaggError `invalid` for a bad vector or option, `policy` if the node or its cluster does not accept
-   * vectors, `budget_exhausted` if no round can use the vector for at least an hour, or `unavailable` if the node has not reached the coordinator since it started
+   * vectors, `budget_exhausted` if no round can use the vector for at least an hour, or `unavailable` if the node has
+   * not reached the coordinator since it started
    */
   async submit(values: unknown, options: VectorOptions = {}): Promise<VectorSubmission> {
     // Copy the vector before the first wait, because the caller may reuse its array.
@@ -106,14 +107,10 @@ export class VectorService {
     if (vector.length !== length) parseVector(vector, length);
     const latest = this.getLatestRound();
     const { after = latest } = options;
-    if (after > latest)
-      throw new SecaggError(
-        'invalid',
-        `invalid after: the latest round that this node knows is ${latest}, got ${after}`,
-        {
-          path: 'after',
-        },
-      );
+    if (after > latest) {
+      const problem = `invalid after: the latest round that this node knows is ${latest}, got ${after}`;
+      throw new SecaggError('invalid', problem, { path: 'after' });
+    }
     const isLate = this.store.vectorResults.latestRound(this.config.cluster) > after;
     const exhausted = isLate ? undefined : this.findExhaustedBudget();
     if (exhausted) throw toBudgetError(exhausted);

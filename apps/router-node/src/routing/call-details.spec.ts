@@ -88,7 +88,7 @@ describe('after streams that began within a second and lasted 20 seconds', () =>
       const row = i < 6 ? mapCall(success, 20, start) : mapRow(start);
       const feedback = new FeedbackCollector();
       if (row.kind !== 'skip') feedback.addRows([row], ['accepted']);
-      else if (row.localFailure) feedback.addLocalFailure(row.localFailure);
+      else feedback.addSkipped(row);
       expect(row.kind).toBe(i < 6 ? 'observation' : 'skip');
       context.nowMs = (start + 90) * 1000;
       pipeline.record(feedback.drain().feedback?.outcomes ?? [], context);

@@ -4,7 +4,7 @@
  */
 import { type AnsweredTurn, type CallOutcome, condenseOutcomes } from '@secagg/routing';
 import { type BilledCall } from '@secagg/routing/internal';
-import { type IncomingRow, type ObservationRow, type RowOutcome } from '../observations/rows';
+import { type IncomingRow, type ObservationRow, type RowOutcome, type SkippedRow } from '../observations/rows';
 
 export interface RoutingFeedback {
   readonly outcomes: readonly CallOutcome[];
@@ -17,37 +17,39 @@ export interface RoutingFeedback {
   readonly reports: { readonly withId: number; readonly withoutId: number };
 }
 
+const createFeedback = () => ({
+  outcomes: [] as CallOutcome[],
+  answers: [] as AnsweredTurn[],
+  calls: [] as BilledCall[],
+  scores: 0,
+  reports: { withId: 0, withoutId: 0 },
+});
+
 export class FeedbackCollector {
-  private outcomes: CallOutcome[] = [];
-  private answers: AnsweredTurn[] = [];
-  private readonly calls: BilledCall[] = [];
-  private scores = 0;
-  private reports = { withId: 0, withoutId: 0 };
+  private collected = createFeedback();
 
-  /** Adds a failure that makes a model unusable at this gateway, but is not an observation for the fleet. */
-  addLocalFailure(outcome: CallOutcome): void {
-    this.outcomes.push(outcome);
-  }
-
-  addBilledCall(call: BilledCall): void {
-    this.calls.push(call);
+  /** Adds a row that is not an observation, but may still affect model health or spending at this gateway. */
+  addSkipped({ localFailure, billedCall }: SkippedRow): void {
+    if (localFailure) this.collected.outcomes.push(localFailure);
+    if (billedCall) this.collected.calls.push(billedCall);
   }
 
   /** Adds rows that the store has processed, except those that it recognised as duplicates. */
   addRows(rows: readonly IncomingRow[], results: readonly RowOutcome[]): void {
+    const { collected } = this;
     rows.forEach((row, index) => {
       const quality = row.kind === 'score' ? row.quality : row.observation.quality;
-      if (quality !== undefined && results[index] !== 'duplicate') this.scores += 1;
+      if (quality !== undefined && results[index] !== 'duplicate') collected.scores += 1;
       if (row.kind !== 'observation') return;
       const { observation, call } = row;
       // A span of the same call may have been counted first, and spans do not identify conversations.
-      if (call?.answer) this.answers.push(call.answer);
-      if (observation.ranking_id !== undefined) this.reports.withId += 1;
+      if (call?.answer) collected.answers.push(call.answer);
+      if (observation.ranking_id !== undefined) collected.reports.withId += 1;
       const billed = toBilledCall(row, results[index] === 'duplicate');
-      if (billed) this.calls.push(billed);
+      if (billed) collected.calls.push(billed);
       if (results[index] === 'duplicate') return;
-      if (observation.ranking_id === undefined) this.reports.withoutId += 1;
-      this.outcomes.push({
+      if (observation.ranking_id === undefined) collected.reports.withoutId += 1;
+      collected.outcomes.push({
         model: observation.model,
         task: observation.task,
         caller: call?.caller ?? observation.requester,
@@ -63,23 +65,10 @@ export class FeedbackCollector {
 
   /** Returns what has been collected since the last call, as a property to spread into the response. */
   drain(): { feedback?: RoutingFeedback } {
-    const feedback = {
-      outcomes: condenseOutcomes(this.outcomes),
-      answers: this.answers,
-      calls: this.calls.splice(0),
-      scores: this.scores,
-      reports: this.reports,
-    };
-    [this.outcomes, this.answers, this.scores] = [[], [], 0];
-    this.reports = { withId: 0, withoutId: 0 };
-    return feedback.outcomes.length +
-      feedback.answers.length +
-      feedback.calls.length +
-      feedback.scores +
-      feedback.reports.withId >
-      0
-      ? { feedback }
-      : {};
+    const feedback = { ...this.collected, outcomes: condenseOutcomes(this.collected.outcomes) };
+    this.collected = createFeedback();
+    const { outcomes, answers, calls, scores, reports } = feedback;
+    return outcomes.length + answers.length + calls.length + scores + reports.withId > 0 ? { feedback } : {};
   }
 }
 

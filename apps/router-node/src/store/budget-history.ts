@@ -1,6 +1,6 @@
 /** Records changes to the privacy ledger for display to the operator. No decision depends on this history. */
 import { type Budget, type LedgerEvent, type LedgerState } from '@secagg/dp-noise';
-import { type RouterEvent } from '@secagg/protocol';
+import { roundKey, type RouterEvent } from '@secagg/protocol';
 import { type Database } from '@secagg/journal/sqlite';
 import { DAY_MS } from '../retention-limits';
 
@@ -55,7 +55,7 @@ export class BudgetHistory {
     // An unsettled charge counts from the end of its round, but the history entry does not record that time.
     const untilDay = window === 'lifetime' ? today : fromDay;
     const waiting = [...open.values()].filter(({ endDay = Infinity, day }) => Math.max(day, endDay) >= untilDay);
-    const isOpen = new Set(waiting.map(({ cluster, round }) => toRoundKey(cluster, round)));
+    const isOpen = new Set(waiting.map(({ cluster, round }) => roundKey(cluster, round)));
     this.database.transaction(() => {
       const lastExcessEntry = this.database.get(
         'SELECT id FROM ledger_entry ORDER BY id DESC LIMIT 1 OFFSET ?',
@@ -66,7 +66,7 @@ export class BudgetHistory {
         const { cluster, id, atMs } = round;
         const isOver = Math.floor(atMs / DAY_MS) < fromDay;
         const isOld = id <= ((lastExcessEntry?.[0] ?? 0) as number);
-        if (isOpen.has(toRoundKey(cluster, round.round)) || !(isOver || isOld)) continue;
+        if (isOpen.has(roundKey(cluster, round.round)) || !(isOver || isOld)) continue;
         this.database.run('DELETE FROM ledger_entry WHERE cluster = ? AND round = ?', cluster, round.round);
         if (isOver || round.units === 0) continue;
         const sum = sums.get(cluster);
@@ -93,8 +93,6 @@ export class BudgetHistory {
     );
   }
 }
-
-const toRoundKey = (cluster: string, round: number): string => `${cluster}/${round}`;
 
 function getLedgerEvent(event: RouterEvent): LedgerEvent | undefined {
   if (event.type === 'contribution-prepared') return event.charge;

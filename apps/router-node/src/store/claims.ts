@@ -55,18 +55,14 @@ export class Claims {
     ensure('round.once', isNew, 'stale_round', 'this node has already selected its data for the round');
     const omitted = coverage ? this.reservoir.omitted : 0;
     this.reservoir.countOmitted(-omitted);
-    this.database.insert(
-      'claim',
-      {
-        round_key: roundKey,
-        observations,
-        omitted,
-        after_id: coverage?.after ?? 0,
-        until_id: coverage?.until ?? 0,
-        unmarked_keys: coverage ? JSON.stringify(coverage.keys) : null,
-      },
-      'ON CONFLICT (round_key) DO UPDATE SET observations = observations + excluded.observations',
-    );
+    this.database.insert('claim', {
+      round_key: roundKey,
+      observations,
+      omitted,
+      after_id: coverage?.after ?? 0,
+      until_id: coverage?.until ?? 0,
+      unmarked_keys: coverage ? JSON.stringify(coverage.keys) : null,
+    });
   }
 
   all(): Claim[] {

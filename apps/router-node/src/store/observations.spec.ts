@@ -119,7 +119,7 @@ describe('preparing a round', () => {
       claim(store, 'c/2', ['m:t']);
       release(store, 'c/2', 'published');
       store.observations.dropSomeOlder(2);
-      store.observations.waitingUnder('catalogue');
+      store.observations.countListed();
     });
     store.close();
     tables = undefined;

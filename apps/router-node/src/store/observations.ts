@@ -19,6 +19,8 @@ export interface ObservationRow {
   readonly caller?: string | null;
 }
 
+type WaitingRequest = Omit<ScoredRequest, 'before'> & { readonly observation: HeldObservation };
+
 export interface ReadyObservation {
   readonly id: number;
   readonly requester: string | null;
@@ -83,23 +85,13 @@ export class ObservationTable {
     const unsampled: (UnsampledRequest & { id: number; receivedAtMs: number })[] = [];
     rows.forEach((row, index) => {
       const id = first + index;
-      if (!('body' in row)) unsampled.push({ ...row, id, receivedAtMs });
-      else
-        stored.push([
-          id,
-          row.key,
-          this.sealed.seal(row.body, 'observation', id),
-          row.requester,
-          receivedAtMs,
-          row.draw,
-          row.caller ?? null,
-        ]);
+      if ('body' in row) {
+        const body = this.sealed.seal(row.body, 'observation', id);
+        stored.push([id, row.key, body, row.requester, receivedAtMs, row.draw, row.caller ?? null]);
+      } else unsampled.push({ ...row, id, receivedAtMs });
     });
-    this.database.insertAll(
-      'observation',
-      ['id', 'key', 'body', 'requester', 'received_at_ms', 'draw', 'caller'],
-      stored,
-    );
+    const columns = ['id', 'key', 'body', 'requester', 'received_at_ms', 'draw', 'caller'];
+    this.database.insertAll('observation', columns, stored);
     if (unsampled.length > 0) {
       this.unsampled.add(unsampled);
       // Both tables share one sequence of ids, which SQLite advances only for the observation table.
@@ -117,36 +109,27 @@ export class ObservationTable {
    * @returns the previous state, or undefined if a round has claimed the request or the request has expired
    */
   score(id: number, quality: number): ScoredRequest | undefined {
-    const row = this.database.get(
-      'SELECT body, key, received_at_ms, caller FROM observation WHERE id = ? AND taken_by IS NULL',
-      id,
-    );
-    if (!row) return this.unsampled.score(id, quality);
-    const held = this.open(id, row[0]);
-    const body = JSON.stringify({ ...held, quality } satisfies HeldObservation);
+    const found = this.findWaiting(id);
+    if (!found) return this.unsampled.score(id, quality);
+    const { observation, ...request } = found;
+    const body = JSON.stringify({ ...observation, quality } satisfies HeldObservation);
     this.database.run('UPDATE observation SET body = ? WHERE id = ?', this.sealed.seal(body, 'observation', id), id);
-    return {
-      key: row[1] as string,
-      receivedAtMs: row[2] as number,
-      caller: row[3] as string | null,
-      before: held.quality,
-    };
+    return { ...request, before: observation.quality };
   }
 
   /** Removes a waiting observation that turned out to be a duplicate. Returns undefined if it is not waiting. */
-  withdraw(id: number): (Omit<ScoredRequest, 'before'> & { observation: HeldObservation }) | undefined {
-    const row = this.database.get(
-      'SELECT body, key, received_at_ms, caller FROM observation WHERE id = ? AND taken_by IS NULL',
-      id,
-    );
+  withdraw(id: number): WaitingRequest | undefined {
+    const found = this.findWaiting(id);
+    if (found) this.delete([id]);
+    return found;
+  }
+
+  private findWaiting(id: number): WaitingRequest | undefined {
+    const sql = 'SELECT body, key, received_at_ms, caller FROM observation WHERE id = ? AND taken_by IS NULL';
+    const row = this.database.get(sql, id) as [SqlValue, string, number, string | null] | undefined;
     if (!row) return undefined;
-    this.delete([id]);
-    return {
-      key: row[1] as string,
-      receivedAtMs: row[2] as number,
-      caller: row[3] as string | null,
-      observation: this.open(id, row[0]),
-    };
+    const [body, key, receivedAtMs, caller] = row;
+    return { key, receivedAtMs, caller, observation: this.open(id, body) };
   }
 
   /** Returns the number of waiting observations for each key, largest first. */
@@ -162,17 +145,16 @@ export class ObservationTable {
     return { waiting, taken };
   }
 
-  /** Counts the waiting observations whose key is in the table. */
-  waitingUnder(table: 'catalogue'): number {
-    return this.database.get(
-      `SELECT coalesce(sum(waiting), 0) FROM ${table} JOIN observation_count USING (key)`,
-    )?.[0] as number;
+  /** Counts the waiting observations whose key is in the catalogue. */
+  countListed(): number {
+    const sql = 'SELECT coalesce(sum(waiting), 0) FROM catalogue JOIN observation_count USING (key)';
+    return this.database.get(sql)?.[0] as number;
   }
 
-  /** Returns the number of waiting observations for each key that is not in the table, largest first. */
-  waitingOutside(table: 'catalogue', limit: number): [key: string, waiting: number][] {
+  /** Returns the number of waiting observations for each key that is not in the catalogue, largest first. */
+  listUnlisted(limit: number): [key: string, waiting: number][] {
     return this.database.all(
-      `SELECT key, waiting FROM observation_count WHERE key NOT IN (SELECT key FROM ${table}) ORDER BY waiting DESC, key LIMIT ?`,
+      'SELECT key, waiting FROM observation_count WHERE key NOT IN (SELECT key FROM catalogue) ORDER BY waiting DESC, key LIMIT ?',
       limit,
     ) as unknown as [string, number][];
   }
@@ -274,17 +256,11 @@ export class ObservationTable {
    * @returns whether none remain
    */
   dropSomeOlder(beforeMs: number): boolean {
-    return ['IS NULL', 'IS NOT NULL']
-      .map((state) =>
-        this.database.run(
-          `DELETE FROM observation WHERE id IN (
-             SELECT id FROM observation WHERE taken_by ${state} AND received_at_ms < ? LIMIT ?
-           )`,
-          beforeMs,
-          CHUNK,
-        ),
-      )
-      .every((deleted) => deleted < CHUNK);
+    const deleted = ['IS NULL', 'IS NOT NULL'].map((state) => {
+      const old = `SELECT id FROM observation WHERE taken_by ${state} AND received_at_ms < ? LIMIT ?`;
+      return this.database.run(`DELETE FROM observation WHERE id IN (${old})`, beforeMs, CHUNK);
+    });
+    return deleted.every((count) => count < CHUNK);
   }
 
   /**
@@ -309,11 +285,10 @@ export class ObservationTable {
       CHUNK,
     );
     this.delete(rows.map(({ id }) => id));
-    for (const { id, body, receivedAtMs, draw, requester, caller } of rows)
-      move(
-        id,
-        this.add([{ ...this.rowOf({ ...this.open(id, body), ...name }, draw), requester, caller }], receivedAtMs),
-      );
+    for (const { id, body, receivedAtMs, draw, requester, caller } of rows) {
+      const renamed = { ...this.rowOf({ ...this.open(id, body), ...name }, draw), requester, caller };
+      move(id, this.add([renamed], receivedAtMs));
+    }
     return rows.length < CHUNK;
   }
 

@@ -14,7 +14,6 @@ import { nextId, type RequesterHash, type RowSeal } from './row-seal';
 const MAX_WAITING_SCORES = 100_000;
 const CHUNK = 1000;
 
-/** Tracks reported requests by name, so that each counts once and later scores find their observation. */
 export class ReportedRequests {
   private mayHaveWaitingScores = false;
   /** Whether some names are stored in the format of earlier releases. */

@@ -57,7 +57,7 @@ export class Reservoir {
 
   /** Counts the waiting rows that a round can select. Before the first round, that is all of them. */
   get size(): number {
-    return this.catalogue.isKnown ? this.observations.waitingUnder('catalogue') : this.observations.counts().waiting;
+    return this.catalogue.isKnown ? this.observations.countListed() : this.observations.counts().waiting;
   }
 
   /** The number of reports since the last round that are not in the sample. */

@@ -81,22 +81,18 @@ function listFields({ properties = {}, required = [] }: JsonSchema, path: readon
     const type = getSettingType(field);
     const variable =
       type === 'json' || field.variable === false ? undefined : (field.variable ?? toVariableName(...at));
-    return [
-      {
-        path: at,
-        type,
-        required: required.includes(name),
-        description: field.description ?? '',
-        ...present({
-          variable,
-          kind: field.kind,
-          formerly: field.formerly,
-          choices: field.enum,
-          default: field.default,
-          range: formatRange(field),
-        }),
-      },
-    ];
+    return {
+      path: at,
+      type,
+      required: required.includes(name),
+      description: field.description ?? '',
+      variable,
+      kind: field.kind,
+      formerly: field.formerly,
+      choices: field.enum,
+      default: field.default,
+      range: formatRange(field),
+    };
   });
 }
 
@@ -112,9 +108,6 @@ function getSettingType({ type, items }: JsonSchema): Type {
   if (type === 'array') return items?.type === 'string' ? 'list' : 'json';
   return type === 'string' ? 'text' : 'json';
 }
-
-const present = <T extends object>(fields: T): Partial<T> =>
-  Object.fromEntries(Object.entries(fields).filter(([, value]) => value !== undefined)) as Partial<T>;
 
 // Fields shared by all services, and building blocks for service-specific fields.
 

@@ -26,12 +26,9 @@ export function requireUtf8(bytes: Uint8Array): void {
   if (isUtf8(bytes)) return;
   // Decoding replaces invalid bytes, so the re-encoded text first differs from the file at the invalid sequence.
   const encoded = Buffer.from(new TextDecoder('utf-8', { ignoreBOM: true }).decode(bytes));
-  const before = bytes.subarray(
-    0,
-    encoded.findIndex((byte, i) => byte !== bytes[i]),
-  );
+  const invalidAt = encoded.findIndex((byte, i) => byte !== bytes[i]);
   // In streaming mode, the decoder omits an incomplete character at the end.
-  const text = new TextDecoder().decode(before, { stream: true });
+  const text = new TextDecoder().decode(bytes.subarray(0, invalidAt), { stream: true });
   throw new InvalidValueError(`is not saved as UTF-8 (invalid byte at ${formatPosition(text, text.length, 1)})`);
 }
 

@@ -22,7 +22,8 @@ export async function* protobufRows(body: Uint8Array, signal: Signal): AsyncGene
   let rows: ParsedRow[] = [];
   let count = 0;
   let sliceFrom = 0;
-  const positions = itemPositions(body, signal);
+  const fields = signal.groups.map(({ field }) => field);
+  const positions = descend(protobuf.Reader.create(body), body.length, fields);
   for (;;) {
     let next: IteratorResult<Range>;
     try {
@@ -60,14 +61,6 @@ function toProblem(error: unknown, what: string): SecaggError {
 }
 
 /** Yields the position of each item. Throws the library's own errors for invalid protobuf. */
-function* itemPositions(body: Uint8Array, { groups }: Signal): Generator<Range> {
-  yield* descend(
-    protobuf.Reader.create(body),
-    body.length,
-    groups.map(({ field }) => field),
-  );
-}
-
 function* descend(reader: Reader, end: number, [field, ...inner]: readonly number[]): Generator<Range> {
   while (reader.pos < end) {
     const tag = reader.uint32();

@@ -101,7 +101,7 @@ const MAX_STEPS = 16;
 
 /** Rebuilds a list that is flattened into attributes: `prefix.0.b.c` becomes `list[0].b.c`. */
 function readFlattenedList(attributes: Attributes, prefix: string): JsonObject[] {
-  const root: Record<string, unknown> = Object.create(null) as Record<string, unknown>;
+  const root = Object.create(null) as Record<string, unknown>;
   for (const [name, value] of attributes) {
     if (!name.startsWith(prefix) || typeof value === 'object') continue;
     const path = name.slice(prefix.length).split('.', MAX_STEPS + 1);

@@ -117,7 +117,6 @@ function plainSum(audited: OpenedSums): Combined {
   });
 }
 
-/** Adds the sums of all groups. */
 function sumGroups(sums: OpenedSums['sums'], dimension: number): Float64Array {
   const total = new Float64Array(dimension);
   for (const { values } of sums) for (let i = 0; i < dimension; i++) total[i] += values[i];
