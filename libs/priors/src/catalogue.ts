@@ -19,7 +19,7 @@ import {
 import { estimateOutputLengths, type PairOutput } from './output-length';
 import { type FromOthers, type KeySums } from './pooling-types';
 import { type Beta, type PriorOptions } from './prior';
-import { poolQuality, type QualityEvidence, type ScoredPair } from './quality';
+import { clamp, poolQuality, type QualityEvidence, type ScoredPair } from './quality';
 import { refineRareFailures } from './rare-failures';
 import { type Evidence, solve } from './random-effects';
 import { gatherScores, listScoredRounds, type ScoredRound, weighScore } from './score-evidence';
@@ -133,13 +133,7 @@ export function sumSuccesses(
       pair.count += weight * statistics.count;
       pair.successes += weight * statistics.successes;
     }
-  return known.map(({ model, task, count, successes, noisy }) => ({
-    model,
-    task,
-    count,
-    successes,
-    noisy: noisy.ratio,
-  }));
+  return known.map((pair) => ({ ...pair, noisy: pair.noisy.ratio }));
 }
 
 function readSuccesses({ source }: RoundEvidence): [string, NoisyRatio][] {
@@ -165,8 +159,6 @@ const COUNT_SPREAD = 0.7;
 const UNUSED_BELOW = 2;
 const FIRST_GUESS = 0.6;
 const MAX_MASS = 1000;
-
-const clamp = (low: number, high: number, value: number): number => Math.min(high, Math.max(low, value));
 
 /**
  * Predicts each pair's success probability from the other pairs.

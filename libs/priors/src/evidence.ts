@@ -101,12 +101,18 @@ export interface OwnBucket {
   readonly statistics: OwnStatistics;
 }
 
-const EMPTY: Summary = { count: 0, sum: 0, squares: 0 };
+export const NO_VALUES: Summary = { count: 0, sum: 0, squares: 0 };
 /** The statistics of zero requests, for use as the initial value of a sum. */
-export const noOwnStatistics: OwnStatistics = { count: 0, successes: 0, latency: EMPTY, quality: EMPTY, cost: EMPTY };
+export const noOwnStatistics: OwnStatistics = {
+  count: 0,
+  successes: 0,
+  latency: NO_VALUES,
+  quality: NO_VALUES,
+  cost: NO_VALUES,
+};
 
 const summariseValue = (value: number | undefined): Summary =>
-  value === undefined ? EMPTY : { count: 1, sum: value, squares: value * value };
+  value === undefined ? NO_VALUES : { count: 1, sum: value, squares: value * value };
 
 type Outcome = Pick<RewardObservation, 'success' | 'latency_s' | 'quality' | 'cost_usd' | 'tokens' | 'output_tokens'>;
 
@@ -136,7 +142,7 @@ export const scored = (before: number | undefined, quality: number): OwnStatisti
   quality: addSummaries(summariseValue(quality), summariseValue(before), -1),
 });
 
-const addSummaries = (a: Summary, b: Summary, weight: number): Summary => ({
+export const addSummaries = (a: Summary, b: Summary, weight = 1): Summary => ({
   count: a.count + weight * b.count,
   sum: a.sum + weight * b.sum,
   squares: a.squares + weight * b.squares,
@@ -145,7 +151,7 @@ const addSummaries = (a: Summary, b: Summary, weight: number): Summary => ({
 function addOutputs({ output_tokens: a }: OwnStatistics, { output_tokens: b }: OwnStatistics, weight: number) {
   if (!b) return a;
   const total = { ...a };
-  for (const size in b) total[size] = addSummaries(total[size] ?? EMPTY, b[size], weight);
+  for (const size in b) total[size] = addSummaries(total[size] ?? NO_VALUES, b[size], weight);
   return total;
 }
 

@@ -259,12 +259,8 @@ function addTo(
       const variance = (1 + squares / all - 2 * shared[key]) / all + covariance[model * models + model];
       // Remove the pair's own evidence to get the leave-one-out prediction.
       const others = Math.max(1 / variance - precision[key], 1e-9);
-      found.others.add(
-        key,
-        share,
-        (expected / variance - precision[key] * value[key]) / others,
-        1 / others + keyVariance,
-      );
+      const predicted = (expected / variance - precision[key] * value[key]) / others;
+      found.others.add(key, share, predicted, 1 / others + keyVariance);
       const full = left[key] * expected + (1 - left[key]) * value[key];
       found.all.add(key, share, full, left[key] * left[key] * variance + keyVariance * left[key]);
       total += full;

@@ -6,6 +6,7 @@
  * failure rates of the reliable pairs, with spreads in proportion to their average failure rate.
  */
 import { type FromOthers, type KeySums } from './pooling-types';
+import { compareTasks } from './quality';
 import { buildGrid, solve } from './random-effects';
 import { truncateAtZero } from './special';
 
@@ -39,7 +40,7 @@ export function refineRareFailures(pairs: readonly KeySums[], broad: readonly Fr
   }
   if (reliable.length < 2 || rate >= MAX_FAILURE_RATE) return refined;
 
-  reliable.sort((a, b) => Number(pairs[a].task > pairs[b].task) - Number(pairs[a].task < pairs[b].task));
+  reliable.sort((a, b) => compareTasks(pairs[a], pairs[b]));
   const grid = buildGrid(reliable.map((i) => pairs[i]));
   const counts = reliable.map((i) => countFailures(pairs[i], rate));
   const unit = SPREAD_SCALE * rate;

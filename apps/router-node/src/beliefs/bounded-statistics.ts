@@ -1,8 +1,9 @@
 /** Reads the node's own statistics with each caller's weight bounded (docs/priors.md, "Callers"). */
 import { type OwnBucket, type OwnStatistics, type PriorOptions, type Summary } from '@secagg/priors';
+import { addSummaries, NO_VALUES } from '@secagg/priors/internal';
 import { isAttributed, isGroup, sumParts, UNATTRIBUTED } from '../store/caller-parts';
 import { type OwnRequests, type SplitBucket } from '../store/own-requests';
-import { addSummary, NO_VALUES, type Scale, weighCallers } from './caller-weights';
+import { type Scale, weighCallers } from './caller-weights';
 
 /** The busiest caller is not bounded until the others have made this many requests, so that test calls are harmless. */
 const MIN_OTHER_REQUESTS = 10;
@@ -122,7 +123,7 @@ export class BoundedStatistics {
         for (const [quantity, summary] of listQuantities(statistics)) {
           const weight = 2 ** -(quantity === 'quality' ? halfLives / SCORE_LIFETIME_FACTOR : halfLives);
           const callers = totals.get(quantity) ?? new Map<string, Summary>();
-          totals.set(quantity, callers.set(caller, addSummary(callers.get(caller) ?? NO_VALUES, summary, weight)));
+          totals.set(quantity, callers.set(caller, addSummaries(callers.get(caller) ?? NO_VALUES, summary, weight)));
         }
     }
     return totals;
@@ -151,7 +152,7 @@ function applyWeights(
   const all: typeof sums & Partial<Record<Quantity, Summary>> = sums;
   for (const [caller, statistics] of parts)
     for (const [quantity, summary] of listQuantities(statistics))
-      all[quantity] = addSummary(all[quantity] ?? NO_VALUES, summary, weights.get(quantity)?.get(caller));
+      all[quantity] = addSummaries(all[quantity] ?? NO_VALUES, summary, weights.get(quantity)?.get(caller));
   const { success, latency, quality, cost, ...outputs } = sums;
   return {
     timeMs,

@@ -1,13 +1,14 @@
 import { type Summary } from '@secagg/priors';
+import { addSummaries, NO_VALUES } from '@secagg/priors/internal';
 import fc from 'fast-check';
-import { addSummary, NO_VALUES, type Scale, weighCallers } from './caller-weights';
+import { type Scale, weighCallers } from './caller-weights';
 
 const rate = (count: number, mean: number): Summary => ({ count, sum: count * mean, squares: count * mean });
 const amount = (count: number, mean: number): Summary => ({ count, sum: count * mean, squares: count * mean * mean });
 
 function pool(callers: readonly Summary[], scale: Scale, isBounded = (_: string) => true) {
   const weights = weighCallers(new Map(callers.map((summary, i) => [String(i), summary])), scale, isBounded);
-  const { count, sum } = callers.reduce((total, own, i) => addSummary(total, own, weights.get(String(i))), NO_VALUES);
+  const { count, sum } = callers.reduce((total, own, i) => addSummaries(total, own, weights.get(String(i))), NO_VALUES);
   return { count, mean: sum / count };
 }
 const exceptFirst = (caller: string): boolean => caller !== '0';

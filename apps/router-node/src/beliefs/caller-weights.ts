@@ -3,6 +3,7 @@
  * what the others reported (docs/priors.md, "Callers").
  */
 import { type Summary } from '@secagg/priors';
+import { addSummaries, NO_VALUES } from '@secagg/priors/internal';
 
 /** A rate is in [0, 1]. An amount, such as a latency, has no upper bound. */
 export type Scale = 'success' | 'quality' | 'amount';
@@ -43,13 +44,13 @@ export function weighCallers(
   active.sort(([, a], [, b]) => getDistance(b) - getDistance(a));
   // Sum the references in both directions. Subtracting a caller from the total would lose precision to its outliers.
   const later = [NO_VALUES];
-  for (let i = active.length - 1; i > 0; i--) later.push(addSummary(later[later.length - 1], active[i][1]));
+  for (let i = active.length - 1; i > 0; i--) later.push(addSummaries(later[later.length - 1], active[i][1]));
   let earlier = NO_VALUES;
   for (const [caller, own] of active) {
-    const others = addSummary(earlier, later.pop() as Summary);
+    const others = addSummaries(earlier, later.pop() as Summary);
     const weight = isBounded(caller) ? computeWeight(own, others, scale) : 1;
     weights.set(caller, weight);
-    earlier = addSummary(earlier, own, weight);
+    earlier = addSummaries(earlier, own, weight);
   }
   return weights;
 }
@@ -85,12 +86,3 @@ function findTypicalValue(callers: readonly Pick<Summary, 'count' | 'sum'>[]): n
   let remaining = votes.reduce((total, { vote }) => total + vote, 0) / 2;
   return votes.find(({ vote }) => (remaining -= vote) <= 0)?.mean ?? 0;
 }
-
-export const NO_VALUES: Summary = { count: 0, sum: 0, squares: 0 };
-
-/** Returns `a + weight * b`. */
-export const addSummary = (a: Summary, b: Summary, weight = 1): Summary => ({
-  count: a.count + weight * b.count,
-  sum: a.sum + weight * b.sum,
-  squares: a.squares + weight * b.squares,
-});
