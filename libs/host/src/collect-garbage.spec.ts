@@ -20,7 +20,8 @@ it('collects twice after startup and then every five minutes until stopped', asy
   await jest.advanceTimersByTimeAsync(299_000);
   expect(collect).toHaveBeenCalledTimes(2);
   await jest.advanceTimersByTimeAsync(31_000);
-  expect(collect).toHaveBeenCalledTimes(4);
+  // Only the collection that ends the startup is thorough, because it pauses the thread for longer.
+  expect(collect.mock.calls.flat()).toEqual([false, true, false, false]);
   stop.abort(new Error('stopping'));
   await expect(running).rejects.toThrow('stopping');
 });
