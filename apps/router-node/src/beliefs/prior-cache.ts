@@ -205,8 +205,10 @@ export class PriorCache {
       own.add(part.private);
       addToIndex(index, part.private);
       addToIndex(bounded, part.bounded ?? []);
-      if (part.view)
-        views.set(part.view.caller, addToIndex(views.get(part.view.caller) ?? new Map(), part.view.priors));
+      if (part.view) {
+        const view = views.get(part.view.caller) ?? new Map<string, Prior>();
+        views.set(part.view.caller, addToIndex(view, part.view.priors));
+      }
       if (part.end) break;
       await turn();
       part = await this.observations.priors();
