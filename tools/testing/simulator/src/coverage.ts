@@ -1,7 +1,6 @@
 /** Tracks the state transitions, network faults and crash points that the simulations covered. */
+import { addCounts, type Counts } from '@secagg/sandbox/report';
 import { type Phases, type Programs } from './platform/programs';
-
-export type Counts = Record<string, number>;
 
 export interface Coverage {
   /** State transitions, with keys such as `coordinator round: collecting -> checking`. */
@@ -30,25 +29,21 @@ export const NEVER: Readonly<Record<string, string>> = {
 };
 
 /** @param tables the allowed transitions, so that uncovered transitions are listed with a count of zero */
-export function emptyCoverage(tables: ReadonlyMap<object, string> = new Map()): Coverage {
+export function emptyCoverage(tables: ReadonlyMap<Phases, string> = new Map()): Coverage {
   const transitions: Counts = {};
   for (const [table, name] of tables)
-    for (const [from, next] of Object.entries(table as Phases))
+    for (const [from, next] of Object.entries(table))
       for (const to of next) transitions[`${name}: ${from} -> ${to}`] = 0;
   return { transitions, troubles: {}, deaths: {}, points: {}, attacks: {} };
 }
 
-export const count = (counts: Counts, name: string, by = 1): void => {
-  counts[name] = (counts[name] ?? 0) + by;
-};
-
 export function addCoverage(sum: Coverage, more: Coverage): void {
   for (const kind of ['transitions', 'troubles', 'deaths', 'points', 'attacks'] as const)
-    for (const [name, times] of Object.entries(more[kind])) count(sum[kind], name, times);
+    addCounts(sum[kind], more[kind]);
 }
 
 /** Maps each role's transition table to a display name. */
-export function tableNames({ phases }: Pick<Programs<unknown>, 'phases'>): ReadonlyMap<object, string> {
+export function tableNames({ phases }: Pick<Programs<unknown>, 'phases'>): ReadonlyMap<Phases, string> {
   return new Map(
     Object.entries(phases).flatMap(([role, tables]) =>
       Object.entries(tables).map(([what, table]) => [table, `${role} ${what}`] as const),
@@ -56,14 +51,8 @@ export function tableNames({ phases }: Pick<Programs<unknown>, 'phases'>): Reado
   );
 }
 
-/**
- * Reduces a request to its message type. For example, `POST /v1/clusters/…/rounds/7/votes?x=1` becomes `POST votes`.
- */
-export const messageKind = (method: string, path: string): string =>
-  `${method} ${
-    path
-      .split('?')[0]
-      .split('/')
-      .filter((part) => /^[a-z-]+$/.test(part) && part !== 'v')
-      .at(-1) ?? path
-  }`;
+/** Reduces a request to its message type, for example `POST /v1/clusters/…/rounds/7/votes?x=1` to `POST votes`. */
+export function messageKind(method: string, path: string): string {
+  const segments = path.split('?')[0].split('/');
+  return `${method} ${segments.filter((part) => /^[a-z-]+$/.test(part)).at(-1) ?? path}`;
+}

@@ -11,6 +11,7 @@ import {
   verifyEvidence,
   verifyFleet,
 } from '@secagg/protocol';
+import { count, type Counts } from '@secagg/sandbox/report';
 import { headerMessage, type OpenRound, type PartyId, type Report, reportMessage } from '@secagg/schema';
 import { FORGERS } from '@secagg/testbed/crashes/crash-fleet';
 import { submit, verifyOpenRound } from '@secagg/testbed/crashes/inject';
@@ -37,10 +38,10 @@ export class InputAttacks {
   private readonly required = new Set<string>();
   private readonly corruptMember: PartyId;
 
-  /** @param record counts an event for the coverage report */
+  /** @param coverage counts the attacks for the coverage report */
   constructor(
     private readonly fixture: Fixture,
-    private readonly record: (event: string) => void,
+    private readonly coverage: Counts,
   ) {
     this.corruptMember = fixture.fleet.members[CORRUPT_MEMBER];
   }
@@ -54,7 +55,7 @@ export class InputAttacks {
     const index = routers.findIndex((id) => (isConfirming ? id === FORGERS['false-share'] : this.isMember(id)));
     if (index < 0) return honest;
     this.allowed.add(`wrong-check ${this.corruptMember}`);
-    this.record(attack);
+    count(this.coverage, attack);
     const usable = honest.usable.slice();
     usable[index >> 3] ^= 1 << (index & 7);
     const { disputes = [], ...rest } = honest;
@@ -107,7 +108,7 @@ export class InputAttacks {
       const { bytes } = buildContribution(round, identity, vector, random, Date.now(), forgery);
       this.allowed.add(`invalid-input ${identity.id}`);
       const response = await submit(fixture, round, bytes);
-      this.record(`${forgery} ${response}`);
+      count(this.coverage, `${forgery} ${response}`);
       this.checkResponse(forgery, response, isCalm);
     }
   }

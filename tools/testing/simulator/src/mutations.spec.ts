@@ -1,5 +1,6 @@
 import { join } from 'node:path';
-import { mutations, createMutationPlugin } from './mutations';
+import { listPatches, mutations } from './mutations';
+import { applyPatches } from './platform/patches';
 
 const workspace = join(__dirname, '../../../..');
 
@@ -7,10 +8,7 @@ describe('injected bugs', () => {
   it.each(mutations.map((mutation) => [mutation.name, mutation] as const))(
     'applies to the current source: %s',
     (_name, mutation) => {
-      const loaded: string[] = [];
-      const onLoad = (_filter: unknown, load: () => { contents: string }) => loaded.push(load().contents);
-      void createMutationPlugin(workspace, mutation).setup({ onLoad } as never);
-      expect(loaded).toEqual([expect.stringContaining(mutation.replace)]);
+      expect(applyPatches(workspace, listPatches(mutation)).get(mutation.file)).toContain(mutation.replace);
     },
   );
 });

@@ -2,19 +2,14 @@
  * Bugs that are injected into the services, one at a time, to prove that the simulator detects them. Each mutation
  * replaces a source fragment that must occur exactly once, so update the mutation when you change that code.
  */
-import { readFileSync } from 'node:fs';
-import { join } from 'node:path';
-import { type Plugin } from 'esbuild';
+import { type Patch } from './platform/patches';
 
-export interface Mutation {
+export interface Mutation extends Patch {
   readonly name: string;
   /** The name in earlier releases, which `--plant` still accepts. */
   readonly formerName?: string;
-  readonly file: string;
-  readonly find: string;
-  readonly replace: string;
   /** A second replacement, for files in which another check would mask the bug. */
-  readonly also?: Pick<Mutation, 'find' | 'replace'>;
+  readonly also?: Omit<Patch, 'file'>;
 }
 
 export const mutations: readonly Mutation[] = [
@@ -210,18 +205,5 @@ export const mutations: readonly Mutation[] = [
   },
 ];
 
-export const createMutationPlugin = (workspace: string, { file, find, replace, also }: Mutation): Plugin => ({
-  name: 'injected bug',
-  setup(build) {
-    let contents = readFileSync(join(workspace, file), 'utf8');
-    for (const change of [{ find, replace }, ...(also ? [also] : [])]) {
-      const parts = contents.split(change.find);
-      if (parts.length !== 2)
-        throw new Error(
-          `cannot inject the bug: expected 1 match in ${file}, got ${parts.length - 1} for: ${change.find}`,
-        );
-      contents = parts.join(change.replace);
-    }
-    build.onLoad({ filter: new RegExp(`${file.replace(/[.]/g, '\\.')}$`) }, () => ({ contents, loader: 'ts' }));
-  },
-});
+export const listPatches = (mutation: Mutation): Patch[] =>
+  mutation.also ? [mutation, { ...mutation, ...mutation.also }] : [mutation];

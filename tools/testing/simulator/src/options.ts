@@ -1,7 +1,9 @@
 /** Command-line options of the simulator. */
+import { availableParallelism } from 'node:os';
 import { outputFile, toolCommand, wholeNumber } from '@secagg/sandbox/command-line';
 import { InvalidArgumentError } from 'commander';
 import { calm, type Mix } from './faults/mix';
+import { type Order } from './simulation';
 
 const kinds = Object.keys(calm) as (keyof Mix)[];
 
@@ -50,8 +52,18 @@ export function parseCommandLine(args: readonly string[]) {
   const given = command()
     .parse([...args], { from: 'user' })
     .opts();
-  const usual = given.plant ? 200 : given.seed === undefined ? 100 : 1;
-  const mix = Object.fromEntries(given.without.map((kind) => [kind, calm[kind]])) as Partial<Mix>;
-  return { ...given, mix, seeds: given.seeds ?? usual, seed: given.seed ?? 1 };
+  const { seed = 1, rounds, changes, scene, verified } = given;
+  const { seeds = given.plant ? 200 : given.seed === undefined ? 100 : 1 } = given;
+  const mix = Object.fromEntries(given.without.map((kind) => [kind, calm[kind]]));
+  const order: Order = { seed, mix, rounds, changes, scene, verified };
+  return { ...given, order, seeds, workers: Math.min(seeds, given.workers ?? availableParallelism()) };
 }
 export type SimulatorCommand = ReturnType<typeof parseCommandLine>;
+
+/** Returns the command that repeats one simulation and prints its events. */
+export function formatCommand({ seed, mix, ...rest }: Order): string {
+  const flags = Object.entries({ seed, without: Object.keys(mix).join(','), ...rest, trace: true })
+    .filter(([, value]) => value !== undefined && value !== '')
+    .map(([name, value]) => (value === true ? `--${name}` : `--${name} ${value}`));
+  return `npm run simulator -- ${flags.join(' ')}`;
+}

@@ -3,6 +3,7 @@
  * and the checks of the crash tests.
  */
 import { setTimeout as pause } from 'node:timers/promises';
+import { count } from '@secagg/sandbox/report';
 import { epochMessage, type PartyId } from '@secagg/schema';
 import { writeCoordinatorConfig, writeNodeConfig } from '@secagg/testbed/crashes/configs';
 import { CrashFleet } from '@secagg/testbed/crashes/crash-fleet';
@@ -14,7 +15,8 @@ import { type FleetKind, fleetTerms, isVerified } from '@secagg/testbed/crashes/
 import { createEmptyFixture, retryUntil, fetchStatus, subject, type Fixture } from '@secagg/testbed/crashes/fixture';
 import { UnsafeDraw } from '@secagg/sandbox/random';
 import { InputAttacks } from './input-attacks';
-import { scenes, type Stage } from './scenes';
+import { scenes } from './scenes';
+import { type Stage } from './stage';
 
 const EPOCH_LIMIT_MS = 300_000;
 /**
@@ -58,32 +60,34 @@ export interface ScenarioResult {
 }
 
 export async function runScenario(stage: Stage): Promise<ScenarioResult> {
+  const { workload, chaos, platform } = stage;
   const fixture = createFixture(stage);
   const { subjects, problems, rounds, backlog, draw, fleet } = fixture;
   await Promise.all([...subjects.values()].map((service) => service.start()));
   const epochs = new Set([await fetchEpoch(fixture)]);
   const life = new FleetChurn(fixture);
-  const attacks = isVerified(fleet.kind) ? new InputAttacks(fixture, stage.recordAttack) : undefined;
-  if (attacks) stage.setReportFilter(attacks.filterReport);
-  const isChanging = () => epochs.size <= stage.changes;
-  for (let left = stage.rounds; (left > 0 || isChanging()) && problems.length === 0; left--) {
+  const attacks = isVerified(fleet.kind) ? new InputAttacks(fixture, stage.coverage.attacks) : undefined;
+  if (attacks) stage.reportFilter = attacks.filterReport;
+  const isChanging = () => epochs.size <= workload.changes;
+  for (let left = workload.rounds; (left > 0 || isChanging()) && problems.length === 0; left--) {
     if (draw.chance(0.15)) await renewEpoch(fixture);
     if (draw.chance(0.1)) await renewFleet(fixture);
     // Bring absent nodes back regularly, because their pending observations have limited retention.
-    const isBack = stage.isLong && left % MAX_ROUNDS_ABSENT === 0;
-    const changing = isBack ? life.rejoin() : isChanging() || stage.isLong ? life.change() : undefined;
+    const isBack = workload.isLong && left % MAX_ROUNDS_ABSENT === 0;
+    const changing = isBack ? life.rejoin() : isChanging() || workload.isLong ? life.change() : undefined;
     await runRandomRound(fixture, attacks);
     await changing;
     const epoch = await fetchEpoch(fixture);
     epochs.add(epoch);
-    stage.roundOver(epoch);
-    await pause(stage.pauseMs);
-    if (stage.isLong) forget(fixture);
+    chaos.roundOver();
+    stage.measure(epoch);
+    await pause(workload.pauseMs);
+    if (workload.isLong) forget(fixture);
   }
-  stage.calm();
+  chaos.calm();
   await life.rejoin();
   // A node that is still waiting for a lost response would miss the next round.
-  for (const deadline = Date.now() + CLIENT_TIMEOUT_MS; stage.isAwaited() && Date.now() < deadline;) await pause(1000);
+  for (let ms = 0; ms < CLIENT_TIMEOUT_MS && platform.network.isAwaited; ms += 1000) await pause(1000);
   await pause(QUIET_MS);
   const absent = draw.chance(0.15) ? draw.pick(fleet.members) : undefined;
   if (absent && problems.length === 0) await withoutMember(fixture, absent);
@@ -107,7 +111,7 @@ export async function runScenario(stage: Stage): Promise<ScenarioResult> {
   life.check();
   if (problems.length === 0) await finalChecks(fixture);
   const outcomes: Record<string, number> = {};
-  for (const { outcome } of rounds.values()) outcomes[outcome] = (outcomes[outcome] ?? 0) + 1;
+  for (const { outcome } of rounds.values()) count(outcomes, outcome);
   return { rounds: outcomes, epochChanges: epochs.size - 1 };
 }
 
@@ -131,10 +135,10 @@ function forget({ rounds }: Fixture): void {
     if ((finished.config?.deadline_ms ?? 0) < beforeMs) finished.isReleased = true;
 }
 
-function selectScene({ seed, scene }: Stage): string | undefined {
+function selectScene({ seed, workload }: Stage): string | undefined {
   const names = Object.keys(scenes);
   const turn = Number(seed) / SCENE_EVERY;
-  return scene ?? (Number.isInteger(turn) ? names[(turn - 1) % names.length] : undefined);
+  return workload.scene ?? (Number.isInteger(turn) ? names[(turn - 1) % names.length] : undefined);
 }
 
 const fetchEpoch = async ({ coordinator }: Fixture): Promise<number> => {
@@ -161,18 +165,18 @@ const listRoundKinds = (kind: FleetKind): readonly RoundKind[] => [
 ];
 
 function createFixture(stage: Stage): Fixture {
-  const { seed, folder, kind, urlOf, logProgress, fail } = stage;
+  const { seed, folder, kind, workload, logProgress, fail } = stage;
   const fleet = new CrashFleet(folder, kind);
-  const url = urlOf('coordinator');
+  const url = stage.urlOf('coordinator');
   const fixture = createEmptyFixture(fleet, new UnsafeDraw(`${seed}/workload`), url, logProgress, fail);
-  stage.setWitness(fixture.witness);
+  stage.witness = fixture.witness;
   const settings = {
     ...COORDINATOR,
     // Waiting for fleet changes to take effect can outlast the normal transcript retention.
-    ...(stage.changes > 0 ? { transcriptRetentionMs: 3_600_000 } : {}),
-    ...(stage.isLong ? SOAK_SETTINGS.coordinator : {}),
+    ...(workload.changes > 0 ? { transcriptRetentionMs: 3_600_000 } : {}),
+    ...(workload.isLong ? SOAK_SETTINGS.coordinator : {}),
   };
-  const nodeSettings = { ...NODE, ...(stage.isLong ? SOAK_SETTINGS.node : {}) };
+  const nodeSettings = { ...NODE, ...(workload.isLong ? SOAK_SETTINGS.node : {}) };
   const add = (name: string, program: 'coordinator' | 'router-node', configFile: string) =>
     fixture.subjects.set(name, stage.add(name, program, configFile));
   add('coordinator', 'coordinator', writeCoordinatorConfig(fleet, settings));

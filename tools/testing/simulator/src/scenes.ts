@@ -9,64 +9,10 @@ import { type RoundPhase } from '@secagg/schema';
 import { requestEpoch, renewFleet } from '@secagg/testbed/crashes/operator';
 import { runRound } from '@secagg/testbed/crashes/run-round';
 import { postBatches } from '@secagg/testbed/crashes/post';
-import { type FleetKind } from '@secagg/testbed/crashes/terms';
-import { type Witness } from '@secagg/testbed/crashes/witness';
-import { retryUntil, fetchStatus, type Subject, subject, type Fixture } from '@secagg/testbed/crashes/fixture';
-import { type Loss } from './faults/network-faults';
-import { type ReportFilter } from './input-attacks';
+import { retryUntil, fetchStatus, subject, type Fixture } from '@secagg/testbed/crashes/fixture';
+import { type Stage } from './stage';
 
-/** Describes the workload of a simulation. */
-export interface Workload {
-  /** Number of rounds to run while faults are active. */
-  readonly rounds: number;
-  /** The fleet changes in every round until this many epoch changes have occurred. */
-  readonly changes: number;
-  /** Pause between rounds. */
-  readonly pauseMs: number;
-  /** Whether this is a soak test, in which the fleet changes in every round and old data expires. */
-  readonly isLong: boolean;
-  /** A key of `scenes`. By default, the seed determines whether a scene runs, and which one. */
-  readonly scene?: string | undefined;
-  /** Whether the fleet verifies inputs and is attacked. By default, the seed determines this. */
-  readonly verified?: boolean | undefined;
-}
-
-/** The controls that the simulator offers to the scenario. Scenes receive a subset. */
-export interface Stage extends Workload {
-  readonly seed: string;
-  readonly folder: string;
-  readonly kind: FleetKind;
-  /** Adds a machine. */
-  add(name: string, program: 'coordinator' | 'router-node', configFile: string): Subject;
-  urlOf(name: string): string;
-  /** Sets the observer of the traffic between the nodes and the coordinator. */
-  setWitness(witness: Witness): void;
-  /** Passes every member's report through a filter before the member signs it. */
-  setReportFilter(filter: ReportFilter): void;
-  /** Counts an attack on verified inputs for the coverage report. */
-  readonly recordAttack: (attack: string) => void;
-  /** Stops injecting random faults. */
-  calm(): void;
-  /** Returns whether a client is still waiting for a lost response. */
-  isAwaited(): boolean;
-  /** Blocks matching messages until the returned function is called. */
-  lose(loss: Loss): () => void;
-  /**
-   * Takes a snapshot of a machine's disk. The returned function restores the snapshot, optionally marked as a backup,
-   * and returns its age in milliseconds. The machine must be stopped first.
-   */
-  image(name: string): (isBackup: boolean) => number;
-  setClock(name: string, aheadMs: number): void;
-  /** Makes a machine's disk reject writes until the returned function is called. */
-  fillDisk(name: string): () => void;
-  fail(problem: string): void;
-  logProgress(text: string): void;
-  /** Signals the end of a round, so that the simulator can measure resource usage. */
-  roundOver(epochs: number): void;
-}
-
-type Setting = Pick<Stage, 'lose' | 'image' | 'setClock' | 'fillDisk'>;
-type Scene = (fixture: Fixture, setting: Setting) => Promise<void>;
+type Scene = (fixture: Fixture, stage: Stage) => Promise<void>;
 
 const HOUR_MS = 3_600_000;
 /** Exceeds every round timeout. */
@@ -116,9 +62,9 @@ const noReceipt: Scene = async (fixture, { lose }) => {
  * The coordinator's disk is full while contributions arrive. It must not acknowledge a contribution that it cannot
  * store.
  */
-const fullDisk: Scene = (fixture, { fillDisk }) =>
+const fullDisk: Scene = (fixture, { chaos }) =>
   runRound(fixture, 'ordinary', async () => {
-    const empty = fillDisk('coordinator');
+    const empty = chaos.fillDisk('coordinator');
     await pause(1500);
     empty();
   });
@@ -144,7 +90,7 @@ const revoked: Scene = async (fixture, { lose }) => {
 /** Rolls the coordinator's disk and clock back to an earlier phase of the round, and then delivers the abort votes. */
 const setBackTo =
   (phase: 'collecting' | 'checking'): Scene =>
-  (fixture, { lose, image, setClock }) =>
+  (fixture, { lose, image, chaos }) =>
     runRound(fixture, 'ordinary', async ({ round, config }) => {
       const unblock = lose({ messages: ['POST reports', 'POST votes'] });
       if (phase === 'collecting') await waitUntilNearDeadline(fixture, lose, config?.deadline_ms);
@@ -153,18 +99,18 @@ const setBackTo =
       await until(fixture, round, 'aborting');
       // By the end of this pause, the members have voted and keep resending their votes.
       await pause(20_000);
-      await setBack(fixture, setClock, restore);
+      await setBack(fixture, chaos, restore);
       unblock();
       await subject(fixture, 'coordinator').start();
       await until(fixture, round, 'aborted');
-      setClock('coordinator', 0);
+      chaos.setClock('coordinator', 0);
     });
 
 /**
  * Rolls the coordinator back to a proposal that the members could not vote for, because they had restarted and could
  * not fetch their views. The round is still published if enough members have not yet voted to abort.
  */
-const setBackToVoting: Scene = (fixture, { lose, image, setClock }) =>
+const setBackToVoting: Scene = (fixture, { lose, image, chaos }) =>
   runRound(fixture, 'ordinary', async ({ round, config }) => {
     await waitUntilNearDeadline(fixture, lose, config?.deadline_ms);
     const unblockWork = lose({ messages: ['GET work'] });
@@ -176,12 +122,12 @@ const setBackToVoting: Scene = (fixture, { lose, image, setClock }) =>
     await until(fixture, round, 'aborting');
     unblockWork();
     await until(fixture, round, 'undecided');
-    await setBack(fixture, setClock, restore);
+    await setBack(fixture, chaos, restore);
     unblockViews();
     unblock();
     await subject(fixture, 'coordinator').start();
     await until(fixture, round, 'aborted', 'published');
-    setClock('coordinator', 0);
+    chaos.setClock('coordinator', 0);
   });
 
 /** Restores the coordinator from a backup that was taken while the round was open. */
@@ -225,16 +171,16 @@ const daysOff: Scene = async (fixture, { lose }) => {
 };
 
 /** Clocks jump ahead briefly while the retention cleanup runs. No data may be deleted early. */
-const clocksAhead: Scene = async (fixture, { setClock }) => {
+const clocksAhead: Scene = async (fixture, { chaos }) => {
   const router = fixture.fleet.routers[4];
   await runRound(fixture, 'ordinary');
   await postBatches(fixture);
   await subject(fixture, router).kill();
-  setClock(router, 170 * HOUR_MS);
-  setClock('coordinator', HOUR_MS / 4);
+  chaos.setClock(router, 170 * HOUR_MS);
+  chaos.setClock('coordinator', HOUR_MS / 4);
   await subject(fixture, router).start();
   await pause(70_000);
-  for (const name of [router, 'coordinator']) setClock(name, 0);
+  for (const name of [router, 'coordinator']) chaos.setClock(name, 0);
   await runRound(fixture, 'ordinary');
 };
 
@@ -297,13 +243,9 @@ async function restartMembers(fixture: Fixture): Promise<void> {
  * Restores the coordinator's disk and sets its clock to before the snapshot, so that no timeout fires while lost
  * messages are retried.
  */
-async function setBack(
-  fixture: Fixture,
-  setClock: Stage['setClock'],
-  restore: (isBackup: boolean) => number,
-): Promise<void> {
+async function setBack(fixture: Fixture, chaos: Stage['chaos'], restore: (isBackup: boolean) => number): Promise<void> {
   await subject(fixture, 'coordinator').kill();
-  setClock('coordinator', -restore(false) - 12_000);
+  chaos.setClock('coordinator', -restore(false) - 12_000);
 }
 
 const waitUntilSettled = (fixture: Fixture, routers: readonly string[]): Promise<unknown> =>

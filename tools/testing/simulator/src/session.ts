@@ -1,69 +1,60 @@
-/** Bundles the services, optionally with an injected bug, and runs seeds in worker processes. */
-import { mkdirSync, rmSync } from 'node:fs';
-import { join } from 'node:path';
+/** Bundles the services and runs seeds in worker processes. */
 import { type ChildProcess, fork } from 'node:child_process';
-import { type Mutation, createMutationPlugin } from './mutations';
+import { rmSync } from 'node:fs';
+import { dirname, join } from 'node:path';
+import { fileURLToPath } from 'node:url';
+import { type Patch } from './platform/patches';
+import { Platform } from './platform/platform';
 import { bundlePrograms } from './platform/programs';
-import { shortRetention } from './platform/short-retention';
-import { type Outcome } from './simulation';
-import { type Order, type WorkerOptions } from './worker';
+import type * as Scenario from './scenario';
+import { type Order, type Outcome, simulate } from './simulation';
 
 export interface Session {
-  readonly workspace: string;
-  /** The simulator's own script, which acts as a worker when started with the argument `worker`. */
-  readonly script: string;
   readonly workers: number;
   readonly trace?: boolean;
   /** Whether to enable explicit garbage collection for memory measurements. */
   readonly measures?: boolean;
-  readonly mutation?: Mutation;
-  /** Whether to shorten retention so that months pass in hours. */
-  readonly isLong?: boolean;
+  readonly patches?: readonly Patch[];
 }
 
-let sessions = 0;
+/** The simulator's own script, which acts as a worker if it is started with the argument `worker`. */
+const script = fileURLToPath(import.meta.url);
+const workspace = join(dirname(script), '../../..');
 /** Workers are replaced after this many seeds, so that memory held by native modules does not accumulate. */
 const PER_PROCESS = 100;
 
-/** @param next returns the next simulation to run, or undefined if there are no more */
-export async function runSimulations(
-  { workspace, script, workers, trace = false, measures = false, mutation, isLong = false }: Session,
-  next: () => Order | undefined,
-  onOutcome: (outcome: Outcome) => void,
-): Promise<void> {
-  const directory = join(workspace, 'node_modules/.cache/secagg-simulator');
-  mkdirSync(directory, { recursive: true });
-  const bundle = join(directory, `programs-${process.pid}-${sessions++}.js`);
-  const options: WorkerOptions = { bundle, trace, root: join(workspace, 'package.json') };
+/** Calls `drive` concurrently for every worker, with a function that runs one simulation in that worker. */
+export async function runWorkers<T>(
+  { workers, trace, measures, patches = [] }: Session,
+  drive: (run: (order: Order) => Promise<Outcome>) => Promise<T>,
+): Promise<T[]> {
+  const bundle = join(workspace, `node_modules/.cache/secagg-simulator/programs-${process.pid}.js`);
   // Use a large young generation, because most allocations are short-lived.
   const execArgv = [...process.execArgv, '--min-semi-space-size=64', '--max-semi-space-size=64'];
   if (trace) execArgv.push('--enable-source-maps');
   if (measures) execArgv.push('--expose-gc');
-  const run = async (): Promise<void> => {
-    for (let order = next(); order; order = next()) {
-      const child = fork(script, ['worker', JSON.stringify(options)], { execArgv });
-      await message(child);
-      for (let left = PER_PROCESS; order && left > 0; left--) {
-        child.send(order);
-        onOutcome((await message(child)) as Outcome);
-        order = left > 1 ? next() : undefined;
+  const startWorker = (): Promise<T> => {
+    let child: ChildProcess | undefined;
+    let seeds = 0;
+    return drive(async (order) => {
+      if (seeds++ % PER_PROCESS === 0 || !child) {
+        child?.disconnect();
+        child = fork(script, ['worker', bundle], { execArgv });
+        await receive(child);
       }
-      child.disconnect();
-    }
+      child.send({ ...order, trace });
+      return (await receive(child)) as Outcome;
+    }).finally(() => child?.connected && child.disconnect());
   };
   try {
-    const changes = [
-      ...(mutation ? [createMutationPlugin(workspace, mutation)] : []),
-      ...(isLong ? [shortRetention] : []),
-    ];
-    await bundlePrograms(workspace, bundle, changes);
-    await Promise.all(Array.from({ length: workers }, run));
+    await bundlePrograms(workspace, bundle, patches);
+    return await Promise.all(Array.from({ length: workers }, startWorker));
   } finally {
     rmSync(bundle, { force: true });
   }
 }
 
-const message = (child: ChildProcess): Promise<unknown> =>
+const receive = (child: ChildProcess): Promise<unknown> =>
   new Promise((resolve, reject) => {
     const ended = (code: number | null) =>
       reject(new Error(`a simulator worker exited unexpectedly with code ${code}`));
@@ -73,3 +64,11 @@ const message = (child: ChildProcess): Promise<unknown> =>
       resolve(given);
     });
   });
+
+/** The body of a worker process, which runs the simulations that it receives, one at a time. */
+export function work(bundle: string): void {
+  const platform = new Platform<typeof Scenario>(bundle, join(workspace, 'package.json'));
+  process.on('message', (order: Order) => void simulate(platform, order).then((outcome) => process.send?.(outcome)));
+  process.once('disconnect', () => process.exit(0));
+  process.send?.('ready');
+}

@@ -1,34 +1,30 @@
 /** Injects bugs into the services, one at a time, and runs seeds until each bug is detected. */
-import { writeFileSync } from 'node:fs';
-import { mutations } from '../mutations';
+import { writeJson } from '@secagg/sandbox/report';
+import { listPatches, mutations } from '../mutations';
 import { type SimulatorCommand } from '../options';
-import { runSimulations, type Session } from '../session';
+import { runWorkers } from '../session';
 import { type Outcome } from '../simulation';
 
 /** @returns the exit status, which is 1 if a bug goes undetected */
-export async function injectBugs(
-  { seeds, seed: first, json, plant, mix, scene, verified, trace }: SimulatorCommand,
-  session: Session,
-  print: (text: string) => void,
-): Promise<number> {
+export async function injectBugs({ order, seeds, workers, json, plant, trace }: SimulatorCommand): Promise<number> {
   const found: { fault: string; seeds?: number; problem?: string }[] = [];
   for (const mutation of mutations) {
     const names = [mutation.name, mutation.formerName];
     if (typeof plant === 'string' && !names.some((name) => name?.includes(plant))) continue;
-    let next = first;
-    let finder: Outcome | undefined;
-    await runSimulations(
-      { ...session, mutation, trace },
-      () => (!finder && next < first + seeds ? { seed: next++, mix, scene, verified } : undefined),
-      (outcome) => {
-        if (outcome.problems.length > 0 && !(finder && finder.seed < outcome.seed)) finder = outcome;
-      },
-    );
+    let next = order.seed;
+    const failed: Outcome[] = [];
+    await runWorkers({ workers, trace, patches: listPatches(mutation) }, async (run) => {
+      while (failed.length === 0 && next < order.seed + seeds) {
+        const outcome = await run({ ...order, seed: next++ });
+        if (outcome.problems.length > 0) failed.push(outcome);
+      }
+    });
+    const finder = failed.sort((a, b) => a.seed - b.seed).at(0);
     const [problem] = finder?.problems[0].split('\n') ?? [];
-    found.push({ fault: mutation.name, ...(finder ? { seeds: finder.seed - first + 1, problem } : {}) });
-    print(`${finder ? `seed ${finder.seed}`.padEnd(10) : 'NOT FOUND '} ${mutation.name}`);
-    if (problem !== undefined) print(`           ${problem.slice(0, 160)}`);
+    found.push({ fault: mutation.name, seeds: finder && finder.seed - order.seed + 1, problem });
+    console.log(`${finder ? `seed ${finder.seed}`.padEnd(10) : 'NOT FOUND '} ${mutation.name}`);
+    if (problem !== undefined) console.log(`           ${problem.slice(0, 160)}`);
   }
-  if (json !== undefined) writeFileSync(json, `${JSON.stringify(found, null, 2)}\n`);
+  writeJson(json, found);
   return found.every((result) => result.seeds !== undefined) ? 0 : 1;
 }

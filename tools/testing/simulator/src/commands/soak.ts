@@ -1,10 +1,11 @@
 /** Soak test: runs one fleet for many rounds and checks that its resource usage stays bounded. */
-import { writeFileSync } from 'node:fs';
+import { writeJson } from '@secagg/sandbox/report';
+import { sum } from '@secagg/sandbox/statistics';
 import { formatQuarters, growth } from '@secagg/testbed/growth';
 import { type SimulatorCommand } from '../options';
-import { runSimulations, type Session } from '../session';
-import { type Outcome, type Sizes } from '../simulation';
-import { type Order } from '../worker';
+import { shortRetention } from '../platform/short-retention';
+import { runWorkers } from '../session';
+import { type Sizes } from '../stage';
 
 /** The default length. In a shorter run, tables are still filling up to their limits during the second quarter. */
 const ROUNDS = 200;
@@ -25,26 +26,15 @@ const mix = {
 };
 
 /** @returns the exit status */
-export async function soak(
-  { seed, rounds = ROUNDS, json, trace, verified }: SimulatorCommand,
-  session: Session,
-  print: (text: string) => void,
-): Promise<number> {
-  let order: Order | undefined = { seed, rounds, mix, verified, pauseMs: PAUSE_MS, isLong: true };
-  let outcome: Outcome | undefined;
-  const next = () => {
-    const current = order;
-    order = undefined;
-    return current;
-  };
-  await runSimulations({ ...session, trace, workers: 1, measures: true, isLong: true }, next, (result) => {
-    outcome = result;
-  });
-  if (!outcome) throw new Error('the soak test finished without running a simulation');
+export async function soak({ seed = 1, rounds = ROUNDS, verified, json, trace }: SimulatorCommand): Promise<number> {
+  const order = { seed, rounds, mix, verified, pauseMs: PAUSE_MS, isLong: true };
+  const [outcome] = await runWorkers({ workers: 1, trace, measures: true, patches: shortRetention }, (run) =>
+    run(order),
+  );
   const { sizes, problems, rounds: outcomes, crashes, virtualMs } = outcome;
   const failures = [...problems, ...(rounds < ROUNDS ? [] : findGrowth(sizes))];
   const report = {
-    rounds: sum(outcomes),
+    rounds: sum(Object.values(outcomes)),
     completed: outcomes.published ?? 0,
     failures: failures.length,
     epochs: sizes.at(-1)?.epoch ?? 0,
@@ -53,23 +43,20 @@ export async function soak(
     problems: failures,
     sizes,
   };
-  print(`rounds       ${report.rounds}, ${report.completed} with a result, in ${report.epochs} epochs`);
-  print(`crashes      ${crashes} in ${report.virtual_hours.toFixed(1)} hours of virtual time`);
-  for (const line of formatQuarters(sizes.map(sumSizes))) print(line);
-  if (rounds < ROUNDS) print(`growth was not checked, because that needs at least ${ROUNDS} rounds`);
-  for (const failure of failures) print(`FAILED: ${failure}`);
-  if (json !== undefined) writeFileSync(json, `${JSON.stringify(report, null, 2)}\n`);
+  console.log(`rounds       ${report.rounds}, ${report.completed} with a result, in ${report.epochs} epochs`);
+  console.log(`crashes      ${crashes} in ${report.virtual_hours.toFixed(1)} hours of virtual time`);
+  for (const line of formatQuarters(sizes.map(sumSizes))) console.log(line);
+  if (rounds < ROUNDS) console.log(`growth was not checked, because that needs at least ${ROUNDS} rounds`);
+  for (const failure of failures) console.log(`FAILED: ${failure}`);
+  writeJson(json, report);
   return failures.length === 0 ? 0 : 1;
 }
-
-const sum = (figures: Readonly<Record<string, number>>): number =>
-  Object.values(figures).reduce((total, figure) => total + figure, 0);
 
 const sumSizes = ({ heap_mb, descriptors, disk_kb, start_kb }: Sizes) => ({
   'MB of heap': heap_mb,
   descriptors,
-  'KB on disk': sum(disk_kb),
-  'KB read at startup': sum(start_kb),
+  'KB on disk': sum(Object.values(disk_kb)),
+  'KB read at startup': sum(Object.values(start_kb)),
 });
 
 const findGrowth = (sizes: readonly Sizes[]): string[] => [

@@ -59,9 +59,7 @@ export class Chaos {
 
   /** Returns how far a machine's clock is ahead, in milliseconds. */
   getClockOffset(machine: string): number {
-    const known = this.offsetsMs.get(machine);
-    if (known !== undefined) return known;
-    const offsetMs = this.drawOffset();
+    const offsetMs = this.offsetsMs.get(machine) ?? this.drawOffset();
     this.offsetsMs.set(machine, offsetMs);
     return offsetMs;
   }
@@ -91,8 +89,7 @@ export class Chaos {
     this.deaths = 0;
   }
 
-  readonly disk: Disk = ({ name }) =>
-    (this.fullUntilMs.get(name) ?? 0) > this.scheduler.nowMs ? 'SQLITE_FULL' : undefined;
+  readonly disk: Disk = ({ name }) => (this.fullUntilMs.get(name) ?? 0) > this.scheduler.nowMs;
 
   /** Returns whether the machine's disk has ever been full, which would explain an error or an exit. */
   hadFullDisk(machine: string): boolean {
@@ -113,15 +110,15 @@ export class Chaos {
 
   /** Partitions a node from the coordinator, which is the only party that nodes communicate with. */
   private partition(router: string, draw: UnsafeDraw): void {
-    const { scheduler, networkFaults: weather, log } = this;
+    const { scheduler, networkFaults, log } = this;
     const ways = [
       [router, 'coordinator'],
       ['coordinator', router],
     ].filter(() => draw.chance(0.7));
     for (const [from, to] of ways) {
       log.add(from, `is cut off from ${to}`);
-      weather.close(from, to);
-      scheduler.after(draw.below(MAX_FAULT_MS), scheduler.outside, () => weather.open(from, to));
+      networkFaults.close(from, to);
+      scheduler.after(draw.below(MAX_FAULT_MS), scheduler.outside, () => networkFaults.open(from, to));
     }
   }
 

@@ -4,7 +4,7 @@ import { messageKind } from '../coverage';
 import { type Conditions, type Delivery, type NetworkRequest, type NetworkFault } from '../platform/network';
 import { type Mix } from './mix';
 
-export const troubles: readonly NetworkFault[] = [
+const troubles: readonly NetworkFault[] = [
   'request-lost',
   'request-reset',
   'request-cut',
@@ -45,7 +45,7 @@ export class NetworkFaults implements Conditions {
     this.idle = new UnsafeDraw(`${seed}/idle readers`);
   }
 
-  fate(from: string, _to: string, { method, path }: Pick<NetworkRequest, 'method' | 'path'>): Delivery {
+  fate(from: string, { method, path }: Pick<NetworkRequest, 'method' | 'path'>): Delivery {
     if (this.isSpared(from)) return GOOD;
     for (const { messages, from: senders, trouble = 'request-lost' } of this.losses)
       if (messages.includes(messageKind(method, path)) && (senders?.includes(from) ?? true))

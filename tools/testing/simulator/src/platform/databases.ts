@@ -4,14 +4,12 @@
  */
 import { join } from 'node:path';
 import Libsql from 'libsql';
-import { getCurrentParty } from './globals';
 import { type Party } from './party';
 import { type Scheduler } from './scheduler';
 
-/** Returns the error that a write should fail with, or undefined if the write succeeds. */
-export type Disk = (party: Party) => 'SQLITE_FULL' | 'SQLITE_IOERR' | undefined;
+/** Returns whether the party's disk is full. */
+export type Disk = (party: Party) => boolean;
 
-const RAW_CODES = { SQLITE_FULL: 13, SQLITE_IOERR: 10 } as const;
 const COMMITS = /^\s*commit/i;
 const WRITES = /^\s*(insert|update|delete|replace|create)/i;
 
@@ -31,7 +29,7 @@ function estimateSize(value: unknown): number {
   return bytes;
 }
 
-export function databasesModule(scheduler: Scheduler, disk: () => Disk): unknown {
+export function databasesModule(scheduler: Scheduler, isFull: Disk): unknown {
   const checkAlive = ({ isAlive }: Party): void => {
     if (!isAlive) throw new Error('the simulated process has already exited');
   };
@@ -42,10 +40,9 @@ export function databasesModule(scheduler: Scheduler, disk: () => Disk): unknown
    */
   const check = (party: Party, real: Libsql.Database, sql: string): void => {
     checkAlive(party);
-    const fault = disk()(party);
-    if (!fault || !(real.inTransaction ? COMMITS : WRITES).test(sql)) return;
+    if (!isFull(party) || !(real.inTransaction ? COMMITS : WRITES).test(sql)) return;
     if (real.inTransaction) real.exec('ROLLBACK');
-    throw Object.assign(new Error(`simulated: ${fault}`), { code: fault, rawCode: RAW_CODES[fault] });
+    throw Object.assign(new Error('simulated: SQLITE_FULL'), { code: 'SQLITE_FULL', rawCode: 13 });
   };
 
   /**
@@ -61,7 +58,7 @@ export function databasesModule(scheduler: Scheduler, disk: () => Disk): unknown
 
   return class Database {
     open = true;
-    private readonly party = getCurrentParty(scheduler);
+    private readonly party = scheduler.running;
     private readonly real: Libsql.Database;
     /** Closes the database after a crash. The files have already been copied, so these writes are never read. */
     private readonly abandon = () =>

@@ -1,5 +1,4 @@
 /** Simulated replacements for the Node.js globals: clock, timers, random numbers and `process`. */
-import { type Party } from './party';
 import { type Scheduler } from './scheduler';
 import { createTimers } from './timers';
 
@@ -30,7 +29,7 @@ export function createGlobals(scheduler: Scheduler): Readonly<Record<string, unk
     }
     return either.signal;
   };
-  const math = Object.create(Math, { random: { value: () => getCurrentParty(scheduler).uniform() } }) as typeof Math;
+  const math = Object.create(Math, { random: { value: () => scheduler.running.uniform() } }) as typeof Math;
   return {
     ...createTimers(scheduler).globals,
     Date: SimulatedDate,
@@ -48,10 +47,4 @@ export function createGlobals(scheduler: Scheduler): Readonly<Record<string, unk
     fetch: undefined,
     WebSocket: undefined,
   };
-}
-
-export function getCurrentParty(scheduler: Scheduler): Party {
-  const { current } = scheduler;
-  if (!current) throw new Error('no simulated process is currently running');
-  return current;
 }

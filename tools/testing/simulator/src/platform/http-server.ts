@@ -6,7 +6,7 @@ import { EventEmitter } from 'node:events';
 import { IncomingMessage, type Server, ServerResponse } from 'node:http';
 import { type Socket } from 'node:net';
 import { Duplex } from 'node:stream';
-import { BEGINNING_MS, getCurrentParty } from './globals';
+import { BEGINNING_MS } from './globals';
 import { type Network, type NetworkReply, type NetworkRequest, type Server as NetworkServer } from './network';
 import { type Party } from './party';
 import { type Scheduler } from './scheduler';
@@ -20,7 +20,7 @@ export function serverModule(scheduler: Scheduler, network: Network): unknown {
     private listening: { readonly port: number; readonly server: NetworkServer } | undefined;
 
     listen({ port }: { port: number }, done: () => void): void {
-      const party = getCurrentParty(scheduler);
+      const party = scheduler.running;
       const server: NetworkServer = {
         party,
         accept: (from, request, reply) => this.accept(from, request, reply),
@@ -56,13 +56,10 @@ export function serverModule(scheduler: Scheduler, network: Network): unknown {
       const response = new ServerResponse(incoming);
       // The default Date header would use the real clock.
       response.sendDate = false;
-      response.setHeader(
-        'date',
-        new Date(BEGINNING_MS + scheduler.nowMs + getCurrentParty(scheduler).clockMs()).toUTCString(),
-      );
+      response.setHeader('date', new Date(BEGINNING_MS + scheduler.nowMs + scheduler.running.clockMs()).toUTCString());
       response.assignSocket(socket as unknown as Socket);
       if (request.isUnread) {
-        const over = network.beginUnread(getCurrentParty(scheduler));
+        const over = network.beginUnread(scheduler.running);
         socket.once('close', () => {
           over();
           response.emit('close');

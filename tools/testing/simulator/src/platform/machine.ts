@@ -1,14 +1,10 @@
 /** A simulated machine with a disk and one service, which a supervisor restarts whenever it exits. */
 import { copyFileSync, existsSync, mkdirSync, readdirSync, renameSync, rmSync, statSync, truncateSync } from 'node:fs';
 import { basename, join } from 'node:path';
+import { formatStack } from '@secagg/sandbox/report';
 import { type EventLog } from './event-log';
-import { getCurrentParty } from './globals';
 import { Party } from './party';
 import { type Scheduler } from './scheduler';
-
-export interface Service {
-  close(): Promise<void>;
-}
 
 export interface MachineOptions {
   readonly name: string;
@@ -19,10 +15,10 @@ export interface MachineOptions {
   readonly seed: string;
   readonly clockMs: () => number;
   /** Starts the service with the given data directory. */
-  readonly program: (dataDir: string, surroundings: object) => Promise<Service>;
+  readonly program: (dataDir: string, surroundings: object) => Promise<unknown>;
 }
 
-export interface Contents {
+interface Contents {
   readonly bytes: number;
   /** Row counts by table. */
   readonly rows: Readonly<Record<string, number>>;
@@ -40,7 +36,6 @@ export class Machine {
   startBytes = 0;
   private known: Contents = { bytes: 0, rows: {} };
   private party: Party | undefined;
-  private service: Service | undefined;
   private runs = 0;
   private isWanted = false;
   private readonly started = new Set<() => void>();
@@ -55,10 +50,6 @@ export class Machine {
 
   get name(): string {
     return this.options.name;
-  }
-
-  get isRunning(): boolean {
-    return this.party !== undefined;
   }
 
   /**
@@ -85,7 +76,7 @@ export class Machine {
     if (!this.party) this.launch();
     if (this.url !== undefined) return Promise.resolve();
     // Resume the caller in its own context, not in the context of the service that started.
-    const caller = getCurrentParty(this.scheduler);
+    const caller = this.scheduler.running;
     return new Promise((resolve) => this.started.add(() => this.scheduler.after(0, caller, resolve)));
   }
 
@@ -103,12 +94,6 @@ export class Machine {
     this.scheduler.after(awayMs, this.scheduler.outside, () => {
       if (this.isWanted && !this.party) this.launch();
     });
-  }
-
-  async stop(): Promise<void> {
-    this.isWanted = false;
-    await this.service?.close();
-    this.die('stopped');
   }
 
   /**
@@ -141,7 +126,6 @@ export class Machine {
     if (!party) return;
     this.log.add(this.name, why);
     this.party = undefined;
-    this.service = undefined;
     this.url = undefined;
     party.die();
   }
@@ -149,13 +133,8 @@ export class Machine {
   private launch(): void {
     const { name, address, port, seed, clockMs, program, folder } = this.options;
     mkdirSync(folder, { recursive: true });
-    const party = new Party({
-      name,
-      address,
-      clockMs,
-      seed: `${seed}/${this.runs}`,
-      startedMs: this.scheduler.nowMs,
-    });
+    const startedMs = this.scheduler.nowMs;
+    const party = new Party({ name, address, clockMs, seed: `${seed}/${this.runs}`, startedMs });
     this.party = party;
     // Copy the files before any other handler closes them, to capture exactly what a crashed process leaves behind.
     party.onDeath.add(() => {
@@ -173,14 +152,13 @@ export class Machine {
     this.log.add(name, 'started');
     const ended = (error: unknown): void => {
       if (!party.isAlive) return;
-      this.onFailure(`exited unexpectedly: ${formatError(error)}`);
+      this.onFailure(`exited unexpectedly: ${formatStack(error)}`);
       this.crash('exited unexpectedly', RESTART_MS);
     };
     const surroundings = { logger: this.log.createLogger(party), onFailure: ended, environment: {} };
     this.scheduler.after(0, party, () => {
-      program(this.dataDir, surroundings).then((service) => {
+      program(this.dataDir, surroundings).then(() => {
         if (!party.isAlive) return;
-        this.service = service;
         this.url = `http://${address}:${port}`;
         this.startBytes = party.bytesRead;
         for (const notify of this.started) notify();
@@ -195,6 +173,3 @@ function copyFiles(from: string, to: string): void {
   mkdirSync(to);
   for (const name of readdirSync(from)) copyFileSync(join(from, name), join(to, name));
 }
-
-const formatError = (error: unknown): string =>
-  error instanceof Error ? (error.stack ?? error.message) : String(error);

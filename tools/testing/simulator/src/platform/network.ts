@@ -42,7 +42,7 @@ export interface Delivery {
 }
 
 export interface Conditions {
-  fate(from: string, to: string, request: Pick<NetworkRequest, 'method' | 'path'>): Delivery;
+  fate(from: string, request: Pick<NetworkRequest, 'method' | 'path'>): Delivery;
   /** Returns whether traffic currently flows in this direction. */
   isOpen(from: string, to: string): boolean;
 }
@@ -53,11 +53,8 @@ export interface NetworkListener {
   answered(from: string, to: string, request: NetworkRequest, reply: NetworkReply): void;
 }
 
-export interface Caller {
-  reply(reply: NetworkReply): void;
-  /** @param code the operating system's error code, such as `ECONNRESET` */
-  fail(code: string): void;
-}
+/** Receives the response, or the operating system's error code, such as `ECONNRESET`. */
+type Caller = (result: NetworkReply | string) => void;
 
 export interface Server {
   readonly party: Party;
@@ -65,7 +62,7 @@ export interface Server {
   accept(from: Party, request: NetworkRequest, reply: (reply: NetworkReply) => void): () => void;
 }
 
-const silentCaller: Caller = { reply: () => undefined, fail: () => undefined };
+const silentCaller: Caller = () => undefined;
 /** A client that never reads responses and never disconnects. */
 const idleReader = new Party({ name: 'idle reader', address: '10.0.2.1', seed: '' });
 
@@ -126,14 +123,14 @@ export class Network {
     // A killed party's code keeps running until its next `await`, so drop anything that it sends.
     if (!from.isAlive) return () => undefined;
     const to = this.getMachineName(address);
-    const fate = this.fixture().conditions.fate(from.name, to, request);
+    const fate = this.fixture().conditions.fate(from.name, request);
     this.fixture().listener.asked(from.name, to, request, fate);
     const { trouble, requestMs, hasIdleReader } = fate;
     if (hasIdleReader)
       this.carry(idleReader, address, { ...request, isUnread: true }, { requestMs, replyMs: 0 }, silentCaller);
     if (trouble === 'request-lost') return this.lose(from);
     if (trouble === 'request-reset') {
-      this.scheduler.after(requestMs, from, () => caller.fail('ECONNRESET'));
+      this.scheduler.after(requestMs, from, () => caller('ECONNRESET'));
       return () => undefined;
     }
     const sent = trouble === 'request-cut' ? { ...request, isCut: true } : request;
@@ -186,27 +183,21 @@ export class Network {
         else lose();
       });
     };
-    const reset = () => back(() => caller.fail('ECONNRESET'));
+    const reset = () => back(() => caller('ECONNRESET'));
     const answer = (reply: NetworkReply): void => {
       if (isOver) return;
       listener.answered(from.name, to, request, reply);
       if (trouble === 'reply-lost') {
         if (end()) lose();
       } else if (trouble === 'reply-reset') reset();
-      else back(() => caller.reply(trouble === 'reply-cut' ? { ...reply, isCut: true } : reply));
+      else back(() => caller(trouble === 'reply-cut' ? { ...reply, isCut: true } : reply));
     };
     from.onDeath.add(leave);
     scheduler.after(requestMs, scheduler.outside, () => {
       if (isOver) return;
-      if (!conditions.isOpen(from.name, to)) {
-        lose();
-        return;
-      }
+      if (!conditions.isOpen(from.name, to)) return lose();
       server = this.servers.get(address);
-      if (!server) {
-        back(() => caller.fail('ECONNREFUSED'));
-        return;
-      }
+      if (!server) return back(() => caller('ECONNREFUSED'));
       const { party, accept } = server;
       party.onDeath.add(reset);
       scheduler.after(0, party, () => {

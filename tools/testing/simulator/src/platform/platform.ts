@@ -4,13 +4,13 @@
 import type * as Crypto from 'node:crypto';
 import { createHash } from 'node:crypto';
 import { createRequire } from 'node:module';
-import { type Dispatcher } from 'undici';
 import { type ReportFilter } from '../input-attacks';
 import { databasesModule, type Disk } from './databases';
-import { getCurrentParty, createGlobals } from './globals';
+import { createGlobals } from './globals';
+import { clientModule } from './http-client';
 import { serverModule } from './http-server';
-import { Network, type NetworkReply, type NetworkEnvironment } from './network';
-import { loadPrograms, type Programs } from './programs';
+import { Network, type NetworkEnvironment } from './network';
+import { loadPrograms, type Phases, type Programs } from './programs';
 import { Scheduler } from './scheduler';
 import { threadsModule } from './threads';
 import { createTimers } from './timers';
@@ -21,7 +21,7 @@ export interface SimulationEnvironment extends NetworkEnvironment {
   /** Called when a service reaches a crash point. May kill the service. */
   readonly passed: (point: string) => void;
   /** Called when a party's role moves to a new phase. */
-  readonly moved: (transitions: object, from: string, to: string) => void;
+  readonly moved: (transitions: Phases, from: string, to: string) => void;
   /** Called before a member signs its report. */
   readonly filterReport: ReportFilter;
 }
@@ -47,7 +47,7 @@ export class Platform<Scenario> {
       undici: clientModule(scheduler, network),
       'node:http': serverModule(scheduler, network),
       'node:worker_threads': threadsModule(scheduler, () => this.programs.observations),
-      libsql: databasesModule(scheduler, () => fixture().disk),
+      libsql: databasesModule(scheduler, (party) => fixture().disk(party)),
       'simulator/hooks': {
         failpoint: (point: string) => fixture().passed(point),
         moved: (...move: Parameters<SimulationEnvironment['moved']>) => fixture().moved(...move),
@@ -65,120 +65,6 @@ export class Platform<Scenario> {
     this.scheduler.reset();
     this.fixture = fixture;
   }
-}
-
-/** Replaces undici. Implements the subset of `Pool` that libs/client uses, on top of the simulated network. */
-type Options = Dispatcher.RequestOptions & { readonly signal?: AbortSignal | undefined };
-
-const failure = (code: string): Error => Object.assign(new Error(`simulated: ${code}`), { code });
-
-function clientModule(scheduler: Scheduler, network: Network): unknown {
-  class Pool {
-    private readonly waiting: (() => void)[] = [];
-    private open = 0;
-    private readonly host: string;
-
-    constructor(
-      origin: string,
-      private readonly options: { readonly connections: number },
-    ) {
-      this.host = new URL(origin).host;
-    }
-
-    async request(options: Options): Promise<unknown> {
-      if (this.open >= this.options.connections) await new Promise<void>((resolve) => this.waiting.push(resolve));
-      this.open += 1;
-      try {
-        return createResponse(await this.exchange(options));
-      } finally {
-        this.open -= 1;
-        this.waiting.shift()?.();
-      }
-    }
-
-    async close(): Promise<void> {}
-
-    async destroy(): Promise<void> {}
-
-    private exchange({ method, path, headers, body, signal, headersTimeout }: Options): Promise<NetworkReply> {
-      return new Promise((resolve, reject) => {
-        const failRequest = (code: string) => {
-          over();
-          leave();
-          reject(failure(code));
-        };
-        const abort = () => failRequest('UND_ERR_ABORTED');
-        if (signal?.aborted) {
-          reject(failure('UND_ERR_ABORTED'));
-          return;
-        }
-        const party = getCurrentParty(scheduler);
-        const silence = headersTimeout
-          ? scheduler.after(headersTimeout, party, () => failRequest('UND_ERR_HEADERS_TIMEOUT'))
-          : undefined;
-        const over = () => {
-          if (silence) silence.act = undefined;
-          signal?.removeEventListener('abort', abort);
-        };
-        const bytes = Buffer.from((body ?? '') as string);
-        const leave = network.send(
-          party,
-          this.host,
-          {
-            method,
-            path,
-            headers: {
-              host: this.host,
-              ...(headers as Record<string, string>),
-              ...(body === undefined ? {} : { 'content-length': String(bytes.length) }),
-            },
-            body: bytes,
-          },
-          {
-            reply: (reply) => {
-              over();
-              resolve(reply);
-            },
-            fail: (code) => {
-              over();
-              reject(failure(code));
-            },
-          },
-        );
-        signal?.addEventListener('abort', abort, { once: true });
-      });
-    }
-  }
-  const request = (url: string, options: Partial<Options> = {}): Promise<unknown> => {
-    const { origin, pathname, search } = new URL(url);
-    return new Pool(origin, { connections: 1 }).request({ method: 'GET', ...options, path: pathname + search });
-  };
-  return { Pool, EnvHttpProxyAgent: Pool, request };
-}
-
-/** Builds an undici-style response, whose body may be truncated. */
-function createResponse({ status, headers, body, isCut }: NetworkReply) {
-  const whole = (): Buffer => {
-    if (isCut) throw failure('UND_ERR_SOCKET');
-    return body;
-  };
-  return {
-    statusCode: status,
-    headers,
-    body: {
-      on() {
-        return this;
-      },
-      destroy: () => undefined,
-      text: async () => whole().toString(),
-      json: async () => JSON.parse(whole().toString()) as unknown,
-      dump: async () => void whole(),
-      async *[Symbol.asyncIterator]() {
-        if (body.length > 0) yield isCut ? body.subarray(0, body.length >> 1) : body;
-        if (isCut) throw failure('UND_ERR_SOCKET');
-      },
-    },
-  };
 }
 
 /** Modules that are loaded unchanged, because the services do not use them for time, networking or randomness. */
@@ -204,19 +90,13 @@ const REAL: ReadonlySet<string> = new Set([
 type Modules = Readonly<Record<string, unknown>>;
 
 /** Creates a stub for a module that is imported but must never be called. */
-const createUnusedStub = (name: string): unknown =>
-  new Proxy(
-    {},
-    {
-      get: (_target, key) =>
-        key === '__esModule'
-          ? undefined
-          : function unsimulated() {
-              throw new Error(`${name}.${String(key)} is not simulated`);
-            },
-      has: () => true,
-    },
-  );
+function createUnusedStub(name: string): unknown {
+  const createFunction = (key: string | symbol) =>
+    function unsimulated() {
+      throw new Error(`${name}.${String(key)} is not simulated`);
+    };
+  return new Proxy({}, { get: (_, key) => (key === '__esModule' ? undefined : createFunction(key)), has: () => true });
+}
 
 /**
  * Creates the `require` function for simulated services. Modules that access the clock, network, disk, threads or
@@ -293,18 +173,17 @@ function memoiseImport(create: Import): Import {
 
 /** Wraps the real node:crypto so that random bytes are derived from the seed. */
 function createCrypto(scheduler: Scheduler, crypto: typeof Crypto): unknown {
-  const randomBytes = (length: number): Buffer => Buffer.from(getCurrentParty(scheduler).random(length));
+  const randomBytes = (length: number): Buffer => Buffer.from(scheduler.running.random(length));
   const randomFillSync = <T extends Uint8Array>(into: T): T => {
-    into.set(getCurrentParty(scheduler).random(into.length));
+    into.set(scheduler.running.random(into.length));
     return into;
   };
   const randomUUID = (): string =>
     randomBytes(16)
       .toString('hex')
       .replace(/^(.{8})(.{4}).(.{3}).(.{3})(.{12})$/, '$1-$2-4$3-8$4-$5');
-  const verify = memoiseVerify(crypto.verify);
   return Object.create(crypto, {
-    verify: { value: verify },
+    verify: { value: memoiseVerify(crypto.verify) },
     createPrivateKey: { value: memoiseImport(crypto.createPrivateKey as Import) },
     createPublicKey: { value: memoiseImport(crypto.createPublicKey as Import) },
     randomBytes: { value: randomBytes },

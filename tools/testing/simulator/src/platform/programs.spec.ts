@@ -10,13 +10,13 @@ describe("the simulator's bundle of the current source", () => {
   const directory = mkdtempSync(join(tmpdir(), 'simulator-bundle-'));
   let bundle: string;
   beforeAll(async () => {
-    await bundlePrograms(workspace, join(directory, 'programs.js'), [shortRetention]);
+    await bundlePrograms(workspace, join(directory, 'programs.js'), shortRetention);
     bundle = readFileSync(join(directory, 'programs.js'), 'utf8');
   });
   afterAll(() => rmSync(directory, { recursive: true }));
 
   it.each(['failpoint', 'moved', 'filterReport'])('calls the %s hook', (hook) => {
-    expect(bundle).toMatch(new RegExp(`import_hooks\\d*\\.${hook}\\b`));
+    expect(bundle).toMatch(new RegExp(`(import_hooks\\d*|simulator/hooks"\\))\\.${hook}\\b`));
   });
 
   it.each(Object.entries(SHORT_LIMITS))('contains the soak limits in place of %s', (file, values) => {

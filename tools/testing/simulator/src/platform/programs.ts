@@ -3,9 +3,8 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { compileFunction } from 'node:vm';
-import { build, type Plugin, stop } from 'esbuild';
-import { hooks } from './doubles';
-import { type Service } from './machine';
+import { build, type PluginBuild, stop } from 'esbuild';
+import { applyPatches, hooks, type Patch } from './patches';
 import { type ThreadProgram } from './threads';
 
 /** The code that runs inside the simulation. */
@@ -23,7 +22,7 @@ export interface Programs<Scenario> {
 export type Phases = Readonly<Record<string, readonly string[]>>;
 
 /** `startCoordinator` or `startRouterNode`. */
-export type ServiceProgram = (settings: object, options: object) => Promise<Service>;
+type ServiceProgram = (settings: object, options: object) => Promise<unknown>;
 
 const SOURCE = `
   import { startCoordinator } from './apps/coordinator/src/service';
@@ -43,12 +42,12 @@ const SOURCE = `
   export * as scenario from './tools/testing/simulator/src/scenario';
 `;
 
-/** @param plugins esbuild plugins that patch the services, for example to inject a bug */
-export async function bundlePrograms(
-  workspace: string,
-  outfile: string,
-  plugins: readonly Plugin[] = [],
-): Promise<void> {
+/** @param patches further changes to the services, for example to inject a bug */
+export async function bundlePrograms(workspace: string, outfile: string, patches: readonly Patch[]): Promise<void> {
+  const setup = (builder: PluginBuild): void => {
+    for (const [file, contents] of applyPatches(workspace, [...patches, ...hooks]))
+      builder.onLoad({ filter: new RegExp(`${file}$`) }, () => ({ contents, loader: 'ts' }));
+  };
   await build({
     stdin: { contents: SOURCE, resolveDir: workspace },
     absWorkingDir: workspace,
@@ -63,7 +62,7 @@ export async function bundlePrograms(
     define: { 'import.meta.url': JSON.stringify(pathToFileURL(outfile).href) },
     sourcemap: 'inline',
     logLevel: 'error',
-    plugins: [...plugins, hooks],
+    plugins: [{ name: 'patches', setup }],
   }).finally(stop);
 }
 
@@ -78,9 +77,7 @@ export function loadPrograms<Scenario>(
 ): Programs<Scenario> {
   const module = { exports: {} };
   const names = ['require', 'module', 'exports', ...Object.keys(globals)];
-  const run = compileFunction(readFileSync(bundle, 'utf8'), names, { filename: bundle }) as (
-    ...given: unknown[]
-  ) => void;
+  const run = compileFunction(readFileSync(bundle, 'utf8'), names, { filename: bundle });
   run(require, module, module.exports, ...Object.values(globals));
   return module.exports as Programs<Scenario>;
 }

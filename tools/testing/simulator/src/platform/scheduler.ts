@@ -7,7 +7,6 @@ import { Party } from './party';
 
 export interface Entry {
   readonly atMs: number;
-  readonly order: number;
   /** The entry is skipped if its owner has exited. */
   readonly owner: Party;
   /** Undefined if the entry was cancelled. */
@@ -28,38 +27,42 @@ export class Scheduler {
   readonly outside = new Party({ name: 'outside', address: '', seed: '' });
   /** The party whose code is currently running. */
   current: Party | undefined;
-  /** Number of entries executed. */
-  steps = 0;
-  private heap: Entry[] = [];
-  private nextOrder = 0;
+  /** The next entry to run is the last. */
+  private queue: Entry[] = [];
   /** Queue length at which obsolete entries are purged. They may hold the last references to exited parties. */
   private purgeAt = SHORT;
 
+  /** Like `current`, but throws if no party is running. */
+  get running(): Party {
+    if (!this.current) throw new Error('no simulated process is currently running');
+    return this.current;
+  }
+
   /** Clears the queue and resets the clock for a new simulation. */
   reset(): void {
-    this.heap = [];
+    this.queue = [];
     this.purgeAt = SHORT;
-    this.nowMs = this.steps = this.nextOrder = 0;
+    this.nowMs = 0;
   }
 
   after(delayMs: number, owner: Party, act: () => void): Entry {
-    const entry = { atMs: this.nowMs + Math.max(0, delayMs), order: this.nextOrder++, owner, act };
-    this.push(entry);
-    if (this.heap.length > this.purgeAt) this.purge();
+    const entry = { atMs: this.nowMs + Math.max(0, delayMs), owner, act };
+    const position = this.queue.findIndex(({ atMs }) => atMs <= entry.atMs);
+    this.queue.splice(position < 0 ? this.queue.length : position, 0, entry);
+    if (this.queue.length > this.purgeAt) this.purge();
     return entry;
   }
 
   /** Executes entries until `isOver` returns true. Throws on a deadlock or a busy loop. */
   async run(isOver: () => boolean): Promise<void> {
     for (let stepsAtInstant = 0; !isOver();) {
-      const entry = this.pop();
+      const entry = this.queue.pop();
       if (!entry) throw new Error('deadlock: every party is waiting and the event queue is empty');
       if (!entry.act || !entry.owner.isAlive) continue;
       stepsAtInstant = entry.atMs > this.nowMs ? 0 : stepsAtInstant + 1;
       if (stepsAtInstant > MAX_STEPS_PER_INSTANT)
         throw new Error(`busy loop: ${entry.owner.name} keeps running without virtual time advancing`);
       this.nowMs = Math.max(this.nowMs, entry.atMs);
-      this.steps += 1;
       this.current = entry.owner;
       entry.act();
       await turn();
@@ -69,45 +72,13 @@ export class Scheduler {
 
   /** Runs the pending cleanup, such as closing files, after all parties have exited. */
   async finish(): Promise<void> {
-    for (let entry = this.pop(); entry && entry.atMs <= this.nowMs; entry = this.pop()) entry.act?.();
-    this.heap = [];
+    for (let entry = this.queue.pop(); entry && entry.atMs <= this.nowMs; entry = this.queue.pop()) entry.act?.();
+    this.queue = [];
     await turn();
   }
 
   private purge(): void {
-    const before = this.heap;
-    this.heap = [];
-    for (const entry of before) if (entry.act && entry.owner.isAlive) this.push(entry);
-    this.purgeAt = 2 * this.heap.length + SHORT;
-  }
-
-  private push(entry: Entry): void {
-    const { heap } = this;
-    let at = heap.push(entry) - 1;
-    for (let parent = (at - 1) >> 1; at > 0 && isBefore(entry, heap[parent]); parent = (at - 1) >> 1) {
-      heap[at] = heap[parent];
-      at = parent;
-    }
-    heap[at] = entry;
-  }
-
-  private pop(): Entry | undefined {
-    const { heap } = this;
-    const first = heap[0];
-    const last = heap.pop();
-    if (!last || heap.length === 0) return first;
-    let at = 0;
-    for (;;) {
-      let child = 2 * at + 1;
-      if (child >= heap.length) break;
-      if (child + 1 < heap.length && isBefore(heap[child + 1], heap[child])) child += 1;
-      if (!isBefore(heap[child], last)) break;
-      heap[at] = heap[child];
-      at = child;
-    }
-    heap[at] = last;
-    return first;
+    this.queue = this.queue.filter(({ act, owner }) => act && owner.isAlive);
+    this.purgeAt = 2 * this.queue.length + SHORT;
   }
 }
-
-const isBefore = (a: Entry, b: Entry): boolean => a.atMs < b.atMs || (a.atMs === b.atMs && a.order < b.order);

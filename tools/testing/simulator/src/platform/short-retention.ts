@@ -1,5 +1,5 @@
 /** Injects short retention limits for the soak test, so that months pass in a few hours. */
-import { type Plugin } from 'esbuild';
+import { type Patch } from './patches';
 
 const DAY_MS = 60_000;
 
@@ -26,14 +26,9 @@ export const SHORT_LIMITS: Readonly<Record<string, Readonly<Record<string, numbe
   },
 };
 
-export const shortRetention: Plugin = {
-  name: 'short life',
-  setup(build) {
-    for (const [file, values] of Object.entries(SHORT_LIMITS))
-      build.onLoad({ filter: new RegExp(`${file.replaceAll('.', '\\.')}$`) }, () => ({
-        contents: Object.entries(values)
-          .map(([name, value]) => `export const ${name} = ${value};`)
-          .join('\n'),
-      }));
-  },
-};
+export const shortRetention: readonly Patch[] = Object.entries(SHORT_LIMITS).map(([file, values]) => ({
+  file,
+  replace: Object.entries(values)
+    .map(([name, value]) => `export const ${name} = ${value};`)
+    .join('\n'),
+}));

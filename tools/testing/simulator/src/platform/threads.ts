@@ -1,6 +1,5 @@
 /** Replaces node:worker_threads. A thread runs as part of its party, and messages are copied in both directions. */
 import { EventEmitter } from 'node:events';
-import { getCurrentParty } from './globals';
 import { type Scheduler } from './scheduler';
 
 /** The entry point of a thread. */
@@ -13,7 +12,7 @@ export function threadsModule(scheduler: Scheduler, program: () => ThreadProgram
 
     postMessage(message: unknown, transfer: readonly ArrayBuffer[] = []): void {
       const copy = structuredClone(message, { transfer: [...transfer] });
-      scheduler.after(0, getCurrentParty(scheduler), () => this.other.emit('message', copy));
+      scheduler.after(0, scheduler.running, () => this.other.emit('message', copy));
     }
 
     close(): void {
@@ -27,7 +26,7 @@ export function threadsModule(scheduler: Scheduler, program: () => ThreadProgram
       const inside = new Port();
       inside.other = this;
       this.other = inside;
-      const party = getCurrentParty(scheduler);
+      const party = scheduler.running;
       inside.onClose = () => void scheduler.after(0, party, () => this.emit('exit', 0));
       const data = structuredClone(workerData);
       scheduler.after(0, party, () => void program()(inside, data));

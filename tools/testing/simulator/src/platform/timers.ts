@@ -43,11 +43,8 @@ class Timer {
 }
 
 export function createTimers(scheduler: Scheduler) {
-  const timer = (ms: number, act: () => void, repeats = false): Timer => {
-    const { current } = scheduler;
-    if (!current) throw new Error('cannot set a timer outside a simulated process');
-    return new Timer(scheduler, current, ms, act, repeats);
-  };
+  const timer = (ms: number, act: () => void, repeats = false): Timer =>
+    new Timer(scheduler, scheduler.running, ms, act, repeats);
   const clear = (given: Timer | undefined) => given?.clear();
   const wait = (ms: number, value?: unknown, { signal }: { signal?: AbortSignal } = {}): Promise<unknown> =>
     new Promise((resolve, reject) => {

@@ -1,0 +1,49 @@
+/** Changes the services' source while it is bundled, to observe the services or to inject a bug. */
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+
+export interface Patch {
+  readonly file: string;
+  /** A source fragment that must occur exactly once. Without it, the patch replaces the whole file. */
+  readonly find?: string;
+  readonly replace: string;
+}
+
+/** Returns the patched contents by file. */
+export function applyPatches(workspace: string, patches: readonly Patch[]): Map<string, string> {
+  const sources = new Map<string, string>();
+  for (const { file, find, replace } of patches) {
+    const source = sources.get(file) ?? readFileSync(join(workspace, file), 'utf8');
+    const parts = source.split(find ?? source);
+    if (parts.length !== 2)
+      throw new Error(`cannot patch ${file}: expected 1 match, got ${parts.length - 1} for: ${find}`);
+    sources.set(file, parts.join(replace));
+  }
+  return sources;
+}
+
+/** The patches that every simulation needs. */
+export const hooks: readonly Patch[] = [
+  // Let the simulator kill the process at crash points.
+  {
+    file: 'libs/host/src/failpoint.ts',
+    replace: `export { failpoint } from 'simulator/hooks'; export const enableFailpoints = () => undefined;`,
+  },
+  // Report phase transitions for coverage.
+  {
+    file: 'libs/protocol/src/core/role.ts',
+    find: 'if (transitions[from].includes(to)) return;',
+    replace: `require('simulator/hooks').moved(transitions, from, to); if (transitions[from].includes(to)) return;`,
+  },
+  // Let a malicious member falsify its report.
+  {
+    file: 'libs/protocol/src/core/member/vote.ts',
+    find: 'signDocument(reportMessage, round.config.fleet, body,',
+    replace: `signDocument(reportMessage, round.config.fleet, require('simulator/hooks').filterReport(body, opened),`,
+  },
+  // Enlarge the cache, because all parties share one process and each rereads the fleet documents on startup.
+  { file: 'libs/protocol/src/core/fleet/fleet-view.ts', find: 'KNOWN_VIEWS = 3;', replace: 'KNOWN_VIEWS = 64;' },
+  // The simulation never requests priors, so compute them less often and with less precision.
+  { file: 'apps/router-node/src/beliefs/prior-cache.ts', find: 'SETTLE_MS = 2_000;', replace: 'SETTLE_MS = 60_000;' },
+  { file: 'libs/priors/src/special.ts', find: 'NODES = 64;', replace: 'NODES = 8;' },
+];

@@ -1,0 +1,214 @@
+/** The machines, faults and log of one simulation. The scenario controls the simulation through this object. */
+import { existsSync, mkdtempSync, readdirSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { UnsafeDraw } from '@secagg/sandbox/random';
+import { count } from '@secagg/sandbox/report';
+import { type FleetKind, isVerified } from '@secagg/testbed/crashes/terms';
+import { type Witness } from '@secagg/testbed/crashes/witness';
+import { type Coverage, emptyCoverage, messageKind, tableNames } from './coverage';
+import { Chaos } from './faults/chaos';
+import { type Mix } from './faults/mix';
+import { type Loss, NetworkFaults } from './faults/network-faults';
+import { type ReportFilter } from './input-attacks';
+import { markAsBackup } from './platform/databases';
+import { EventLog } from './platform/event-log';
+import { BEGINNING_MS } from './platform/globals';
+import { Machine } from './platform/machine';
+import { type NetworkListener } from './platform/network';
+import { type Platform } from './platform/platform';
+
+export interface Workload {
+  /** Number of rounds to run while faults are active. */
+  readonly rounds: number;
+  /** The fleet changes in every round until this many epoch changes have occurred. */
+  readonly changes: number;
+  /** Pause between rounds. */
+  readonly pauseMs: number;
+  /** Whether this is a soak test, in which the fleet changes in every round and old data expires. */
+  readonly isLong: boolean;
+  /** A key of `scenes`. By default, the seed determines whether a scene runs, and which one. */
+  readonly scene?: string | undefined;
+  /** Whether the fleet verifies inputs and is attacked. By default, the seed determines this. */
+  readonly verified?: boolean | undefined;
+}
+
+/** The resource usage of a fleet. */
+export interface Sizes {
+  readonly epoch: number;
+  /** Heap size of the whole simulation, measured after a garbage collection if `--expose-gc` is set. */
+  readonly heap_mb: number;
+  readonly descriptors: number;
+  /** Database size per party. */
+  readonly disk_kb: Readonly<Record<string, number>>;
+  /** Amount of data that each party read from its databases during its last startup. */
+  readonly start_kb: Readonly<Record<string, number>>;
+  /** Row counts by table, summed over all parties. */
+  readonly rows: Readonly<Record<string, number>>;
+}
+
+const PORT = 8000;
+/** Simulated disks are stored here if the directory exists, because syncing a RAM disk is free. */
+const MEMORY = '/dev/shm';
+const DESCRIPTORS = '/proc/self/fd';
+/** The name of the test driver's party. It never crashes, and its messages are always delivered. */
+export const STAGE = 'stage';
+/** Every fifth seed, starting with seed 2, verifies inputs. */
+const VERIFIED = { every: 5, first: 2 };
+/** The error that a coordinator logs for new evidence. The scenario checks which parties the evidence names. */
+const EVIDENCE_LOGGED = 'recorded proof of misbehaviour';
+
+export class Stage {
+  readonly folder = mkdtempSync(join(existsSync(MEMORY) ? MEMORY : tmpdir(), 'secagg-simulator-'));
+  readonly problems: string[] = [];
+  readonly coverage: Coverage;
+  readonly machines = new Map<string, Machine>();
+  readonly log: EventLog;
+  readonly chaos: Chaos;
+  /** Resource usage after each round that ran with faults active. */
+  readonly sizes: Sizes[] = [];
+  readonly kind: FleetKind;
+  /** Every member's report passes through this filter before the member signs it. */
+  reportFilter: ReportFilter = (honest) => honest;
+  /** Observes the traffic between the nodes and the coordinator. */
+  witness: Witness | undefined;
+  private readonly addresses = new Map<string, string>();
+  private readonly networkFaults: NetworkFaults;
+
+  constructor(
+    readonly platform: Platform<unknown>,
+    readonly seed: string,
+    mix: Mix,
+    readonly workload: Workload,
+    print?: (line: string) => void,
+  ) {
+    const { scheduler } = platform;
+    this.kind = selectKind(seed, workload.verified);
+    const onError = (party: string, text: string) => {
+      if (!(isVerified(this.kind) && text.startsWith(EVIDENCE_LOGGED))) this.trouble(party, `logged an error: ${text}`);
+    };
+    this.log = new EventLog(scheduler, onError, print);
+    this.networkFaults = new NetworkFaults(mix, seed, (from) => from === STAGE);
+    this.chaos = new Chaos(mix, seed, scheduler, this.machines, this.networkFaults, this.log);
+    const tables = tableNames(platform.programs);
+    this.coverage = emptyCoverage(tables);
+    platform.begin({
+      conditions: this.networkFaults,
+      listener: this.listener(),
+      names: this.addresses,
+      disk: this.chaos.disk,
+      passed: (point) => {
+        const role = scheduler.current?.name === 'coordinator' ? 'coordinator' : 'router-node';
+        count(this.coverage.points, `${role} ${point}`);
+        if (this.chaos.passed(point)) count(this.coverage.deaths, `${role} ${point}`);
+      },
+      moved: (table, from, to) => count(this.coverage.transitions, `${tables.get(table)}: ${from} -> ${to}`),
+      filterReport: (honest, opened) => this.reportFilter(honest, opened),
+    });
+  }
+
+  readonly fail = (problem: string): void => {
+    this.problems.push(problem);
+    this.log.add('checks', `FAILED: ${problem}`);
+  };
+
+  readonly logProgress = (text: string): void => this.log.add(STAGE, text);
+
+  /** Blocks matching messages until the returned function is called. */
+  readonly lose = (loss: Loss): (() => void) => this.networkFaults.lose(loss);
+
+  /**
+   * Takes a snapshot of a machine's disk. The returned function restores the snapshot, optionally marked as a backup,
+   * and returns its age in milliseconds. The machine must be stopped first.
+   */
+  readonly image = (name: string): ((isBackup: boolean) => number) => {
+    const readClock = (): number => this.platform.scheduler.nowMs + this.chaos.getClockOffset(name);
+    const madeAtMs = readClock();
+    const restore = (this.machines.get(name) as Machine).image();
+    return (isBackup) => {
+      const folder = restore();
+      if (isBackup) markAsBackup(folder, Math.floor(BEGINNING_MS + madeAtMs));
+      return readClock() - madeAtMs;
+    };
+  };
+
+  /** Treats a service's error or unexpected exit as a failure, unless a full disk explains it. */
+  trouble(party: string, what: string): void {
+    if (!this.chaos.hadFullDisk(party)) this.fail(`${party} ${what}`);
+  }
+
+  urlOf(party: string): string {
+    return `http://${this.getAddress(party)}:${PORT}`;
+  }
+
+  add(name: string, program: 'coordinator' | 'router-node', configFile: string): Machine {
+    const { scheduler, programs } = this.platform;
+    const address = this.getAddress(name);
+    const machine = new Machine(
+      {
+        name,
+        address,
+        port: PORT,
+        folder: join(this.folder, 'disks', name),
+        seed: `${this.seed}/${name}`,
+        clockMs: () => this.chaos.getClockOffset(name),
+        program: (dataDir, options) => programs[program]({ configFile, host: address, port: PORT, dataDir }, options),
+      },
+      scheduler,
+      this.log,
+      (problem) => this.trouble(name, problem),
+    );
+    this.machines.set(name, machine);
+    return machine;
+  }
+
+  /** Records the resource usage at the end of a round. */
+  measure(epoch: number): void {
+    globalThis.gc?.();
+    const machines = [...this.machines.values()];
+    const inKb = (getBytes: (machine: Machine) => number) =>
+      Object.fromEntries(machines.map((machine) => [machine.name, Math.round(getBytes(machine) / 1024)]));
+    const rows: Record<string, number> = {};
+    for (const machine of machines)
+      for (const [table, size] of Object.entries(machine.contents.rows))
+        count(rows, `${machine.name === 'coordinator' ? 'coordinator' : 'router-nodes'}: ${table}`, size);
+    this.sizes.push({
+      epoch,
+      heap_mb: Math.round(process.memoryUsage().heapUsed / 2 ** 20),
+      descriptors: existsSync(DESCRIPTORS) ? readdirSync(DESCRIPTORS).length : 0,
+      disk_kb: inKb(({ contents }) => contents.bytes),
+      start_kb: inKb(({ startBytes }) => startBytes),
+      rows,
+    });
+  }
+
+  private getAddress(party: string): string {
+    for (const [address, name] of this.addresses) if (name === party) return address;
+    const address = `10.0.0.${this.addresses.size + 1}`;
+    this.addresses.set(address, party);
+    return address;
+  }
+
+  private listener(): NetworkListener {
+    /** Returns the observer for exchanges between a node and the coordinator. */
+    const witness = (from: string, to: string) => (from !== STAGE && to === 'coordinator' ? this.witness : undefined);
+    return {
+      asked: (from, to, request, { trouble }) => {
+        const { method, path, body } = request;
+        this.log.add(from, `-> ${to} ${method} ${path} ${body.length} ${trouble ?? ''}`);
+        if (trouble) count(this.coverage.troubles, `${messageKind(method, path)} ${trouble}`);
+        witness(from, to)?.onRequest(request);
+      },
+      answered: (from, to, request, reply) => {
+        this.log.add(to, `-> ${from} ${reply.status} ${request.method} ${request.path} ${reply.body.length}`);
+        witness(from, to)?.onResponse(request, reply);
+      },
+    };
+  }
+}
+
+function selectKind(seed: string, verified = Number(seed) % VERIFIED.every === VERIFIED.first): FleetKind {
+  const kind = new UnsafeDraw(`${seed}/kind`).pick(['exact', 'exact', 'noisy'] as const);
+  if (!verified) return kind;
+  return kind === 'noisy' ? 'verified-noisy' : 'verified';
+}
