@@ -21,16 +21,14 @@ import {
   signDocument,
   splitTranscript,
   startEpoch,
-  transferSeeds,
-  decidedSet,
   openViews,
   type OpenedViews,
   type VerifiedRound,
 } from '@secagg/protocol';
 import {
-  type Bytes,
   abortRequestMessage,
   attestedOutcomeMessage,
+  type Bytes,
   closingMessage,
   type ClusterPolicy,
   contributionMessage,
@@ -42,24 +40,25 @@ import {
   evidenceMessage,
   headerMessage,
   inclusionProofMessage,
-  memberViewsMessage,
   type MemberIndex,
+  memberViewsMessage,
   outcomeMessage,
   type PartyId,
+  quarantineMessage,
   type RandomBytes,
   receiptEvidenceMessage,
-  quarantineMessage,
   receiptMessage,
   roundStatusMessage,
   type Signed,
+  type Transcript,
   transcriptMessage,
   voteBodyMessage,
   voteMessage,
 } from '@secagg/schema';
 import { unsafeSeededRandom } from '@secagg/sandbox/random';
 import { Recorder, recordFleet, recordTotal } from './fleet-messages';
-import { decodeCached } from './mutate/message';
-import { type Tree } from './mutate/values';
+import { decodeCached, isMessage } from './mutate/message';
+import { listPlaces } from './mutate/values';
 
 export const now = Date.UTC(2026, 0, 1);
 const ROUTERS = 6;
@@ -67,8 +66,8 @@ const ROUTERS = 6;
 const FIRST_UNSENT_INDEX = 3;
 const COMMITTEE = { size: 4, threshold: 2 } as const;
 /** The phase at which a round is held. Member messages that would advance it further are recorded but not delivered. */
-type Reach = 'collecting' | 'checking' | 'voting' | 'answering' | 'published';
-const ORDER: readonly Reach[] = ['collecting', 'checking', 'voting', 'answering', 'published'];
+type Reach = (typeof ORDER)[number];
+const ORDER = ['collecting', 'checking', 'voting', 'answering', 'published'] as const;
 
 export interface Fixture {
   readonly fleet: LocalFleet;
@@ -77,7 +76,6 @@ export interface Fixture {
   readonly rounds: Readonly<Record<Reach | 'aborting' | 'aborted', string>>;
   /** Encoded messages by type. */
   readonly messages: ReadonlyMap<string, readonly Bytes[]>;
-  readonly transcripts: readonly Bytes[];
   readonly files: ReadonlyMap<string, Bytes>;
   /** Vote keys, by member index in the rounds' epoch. */
   readonly voteSecrets: readonly Bytes[];
@@ -91,17 +89,15 @@ export function getMessages(fixture: Fixture, type: string, key?: string): reado
   const all = fixture.messages.get(type) ?? [];
   if (key === undefined) return all;
   const round = Number(key.slice(key.lastIndexOf('/') + 1));
-  const ofRound = all.filter((bytes) => refersToRound(decodeCached(bytes), round));
+  const ofRound = all.filter((bytes) => refersToRound(bytes, round));
   return ofRound.length > 0 ? ofRound : all;
 }
 
 /** Returns whether a message, or a message nested in it, has the given `round`. */
-function refersToRound(tree: Tree | undefined, round: number): boolean {
-  if (tree instanceof Uint8Array)
-    return tree.length > 16 && tree[0] >> 5 === 5 && refersToRound(decodeCached(tree), round);
-  if (typeof tree !== 'object' || tree === null) return false;
-  return Object.entries(tree).some(([name, item]) => (name === 'round' ? item === round : refersToRound(item, round)));
-}
+const refersToRound = (bytes: Bytes, round: number): boolean =>
+  listPlaces(decodeCached(bytes) ?? null).some(({ key, value }) =>
+    key === 'round' ? value === round : isMessage(value) && refersToRound(value, round),
+  );
 
 /** Wraps the coordinator to record the members' messages and deliver them only up to each round's target phase. */
 function gate(
@@ -176,11 +172,8 @@ function withBadBox(bytes: Bytes, secretKey: Bytes, member: number, fleet: strin
     ...headerMessage.decode(contribution.header.body),
     box_digests: boxes.map((box) => domainHash('box-digest', box.encapsulation, box.ciphertext)),
   };
-  return contributionMessage.encode({
-    ...contribution,
-    boxes,
-    header: signDocument(headerMessage, fleet, header, secretKey),
-  });
+  const signed = signDocument(headerMessage, fleet, header, secretKey);
+  return contributionMessage.encode({ ...contribution, boxes, header: signed });
 }
 
 /** The parts of a fixture that depend on the cluster's policy. `index` identifies a router. */
@@ -197,6 +190,7 @@ export function createFixture(seed: string, { cluster, buildVector, forge }: Var
   const random = unsafeSeededRandom(seed);
   const fleet = new LocalFleet({ routers: ROUTERS, committee: COMMITTEE, cluster, random, nowMs: now });
   const { coordinator, members, routers, view } = fleet;
+  const coordinatorKey = coordinator.context.identity.secretKey;
   const record = new Recorder();
   const receipts: Signed[] = [];
   const reach = new Map<string, Reach>();
@@ -229,7 +223,8 @@ export function createFixture(seed: string, { cluster, buildVector, forge }: Var
       const receipt = coordinator.contribute(key, bytes);
       record.signed('receipt', receipt);
       const { header_hash: _held, ...refused } = receiptMessage.decode(receipt.body);
-      record.add(quarantineMessage.type, quarantineMessage.encode({ ...refused, until_round: refused.round }));
+      const notice = { ...refused, until_round: refused.round };
+      record.signed(quarantineMessage.type, signDocument(quarantineMessage, view.fleet, notice, coordinatorKey));
       receipts.push(receipt);
       if (bytes === built && !forged) router.keepReceipt(key, receipt);
     });
@@ -254,8 +249,11 @@ export function createFixture(seed: string, { cluster, buildVector, forge }: Var
     record.signed('proposal', roundAt(key).proposal?.signed as Signed);
   record.signed(abortRequestMessage.type, roundAt(rounds.aborting).abortRequest as Signed);
   for (const { body } of roundAt(rounds.published).answers.values()) record.signed('answer', body.answer);
-  const transcripts = [rounds.published, rounds.aborted].map((key) => coordinator.publish(key));
-  for (const bytes of transcripts) record.add('transcript', bytes);
+  const transcripts = [rounds.published, rounds.aborted].map((key) => {
+    const bytes = coordinator.publish(key);
+    record.add('transcript', bytes);
+    return transcriptMessage.decode(bytes);
+  });
   proofs(record, fleet, transcripts, receipts[0]);
 
   // Start one epoch that lacks two signatures, and then one that lacks a seat.
@@ -269,62 +267,41 @@ export function createFixture(seed: string, { cluster, buildVector, forge }: Var
   }
   for (const [, epoch] of state.epochs) if (epoch.body) record.add('epoch', epoch.body);
   recordFleet(record, fleet, now);
-  for (const [phase, key] of Object.entries(rounds)) {
-    const { verified: round, phase: at, decision, accepted } = roundAt(key);
-    record.add(
-      'round-status',
-      roundStatusMessage.encode({
-        cluster: round.config.cluster,
-        round: round.config.round,
-        phase: at,
-        contributions: accepted.size,
-        ...(phase === 'aborted' ? { decision: decision?.decision } : {}),
-      }),
-    );
+  for (const [name, key] of Object.entries(rounds)) {
+    const { verified, phase, decision, accepted } = roundAt(key);
+    const { cluster, round } = verified.config;
+    const status = { cluster, round, phase, contributions: accepted.size };
+    const proof = name === 'aborted' && { decision: decision?.decision };
+    record.add('round-status', roundStatusMessage.encode({ ...status, ...proof }));
   }
 
   const { body: epoch } = roundAt(rounds.published).verified.epoch;
   record.add('epoch-certificate', epochCertificateMessage.encode(roundAt(rounds.published).verified.epoch.certificate));
-  const findMember = (index: number) =>
-    members.find((member) => member.identity.id === epoch.members[index].id) as LocalMember;
-  const getSecrets = (index: number) =>
-    findMember(index).state.seats.get(epoch.epoch)?.secrets as { kemSecret: Bytes; voteSecret: Bytes };
-  const opened = (key: string, index: number) =>
-    openViews(
-      roundAt(key).verified,
-      index as MemberIndex,
-      getSecrets(index).kemSecret,
-      memberViewsMessage.decode(coordinator.views(key, index as MemberIndex)).views,
-    );
-  misbehaviour(record, fleet, receipts[0], rounds.published, (index) => getSecrets(index).voteSecret);
-  const audited = auditTranscript(fleet.authority.publicKey, transcriptMessage.decode(transcripts[0]));
-  if (audited.kind !== 'opened') throw new Error('expected the fixture round to be opened');
-  const files = splitTranscript(
-    fleet.authority.publicKey,
-    transcriptMessage.decode(transcripts[0]),
-    publishedResult(audited),
+  const memberOf = (index: number) =>
+    members.find(({ identity }) => identity.id === epoch.members[index].id) as LocalMember;
+  const secrets = epoch.members.map(
+    (_, index) => memberOf(index).state.seats.get(epoch.epoch)?.secrets as { kemSecret: Bytes; voteSecret: Bytes },
   );
-  return {
-    fleet,
-    random,
-    rounds,
-    messages: record.messages,
-    transcripts,
-    files,
-    voteSecrets: epoch.members.map((_, index) => getSecrets(index).voteSecret),
-    memberOf: findMember,
-    opened,
+  const voteSecrets = secrets.map(({ voteSecret }) => voteSecret);
+  const opened = (key: string, index: number) => {
+    const { views } = memberViewsMessage.decode(coordinator.views(key, index as MemberIndex));
+    return openViews(roundAt(key).verified, index as MemberIndex, secrets[index].kemSecret, views);
   };
+  misbehaviour(record, fleet, receipts[0], rounds.published, voteSecrets);
+  const audited = auditTranscript(fleet.authority.publicKey, transcripts[0]);
+  if (audited.kind !== 'opened') throw new Error('expected the fixture round to be opened');
+  const files = splitTranscript(fleet.authority.publicKey, transcripts[0], publishedResult(audited));
+  return { fleet, random, rounds, messages: record.messages, files, voteSecrets, memberOf, opened };
 }
 
 /**
  * Records decision proofs for a published and an aborted round, inclusion proofs for an included, an excluded and an
  * absent router, and evidence of receipts that were not honoured.
  */
-function proofs(record: Recorder, fleet: LocalFleet, transcripts: readonly Bytes[], receipt: Signed): void {
+function proofs(record: Recorder, fleet: LocalFleet, transcripts: readonly Transcript[], receipt: Signed): void {
   const { coordinator, members } = fleet;
-  const [published, aborted] = transcripts.map((bytes) => transcriptMessage.decode(bytes));
-  for (const transcript of [published, aborted])
+  const [published] = transcripts;
+  for (const transcript of transcripts)
     record.add(decisionProofMessage.type, decisionProofMessage.encode(decisionProofOf(transcript)));
   const list = listOfTranscript(published);
   const key = roundKey(list.cluster, list.round);
@@ -341,15 +318,9 @@ function proofs(record: Recorder, fleet: LocalFleet, transcripts: readonly Bytes
   const { secretKey } = coordinator.context.identity;
   for (const { router, standing } of [absent, included]) {
     // Forge a receipt for a contribution that was never sent, either by an absent router or in place of a real one.
-    const other = receiptMessage.encode({
-      ...receiptMessage.decode(receipt.body),
-      router,
-      header_hash: new Uint8Array(32),
-    });
-    record.add(
-      receiptEvidenceMessage.type,
-      receiptEvidence(published, envelope(receiptMessage.type, 'local', other, secretKey), standing),
-    );
+    const other = { ...receiptMessage.decode(receipt.body), router, header_hash: new Uint8Array(32) };
+    const forged = signDocument(receiptMessage, fleet.view.fleet, other, secretKey);
+    record.add(receiptEvidenceMessage.type, receiptEvidence(published, forged, standing));
   }
 }
 
@@ -359,49 +330,22 @@ function misbehaviour(
   { coordinator, view }: LocalFleet,
   receipt: Signed,
   key: string,
-  getVoteSecret: (member: number) => Bytes,
+  voteSecrets: readonly Bytes[],
 ): void {
   const { id, secretKey } = coordinator.context.identity;
-  const other = receiptMessage.encode({ ...receiptMessage.decode(receipt.body), header_hash: new Uint8Array(32) });
-  const receipts = [receipt, envelope(receiptMessage.type, 'local', other, secretKey)] as const;
-  const {
-    verified: { epoch },
-    votes: held,
-  } = roundOf(coordinator.state, key);
+  const other = { ...receiptMessage.decode(receipt.body), header_hash: new Uint8Array(32) };
+  const receipts = [receipt, signDocument(receiptMessage, view.fleet, other, secretKey)] as const;
+  const { verified, votes: held } = roundOf(coordinator.state, key);
+  const { epoch } = verified;
   const [{ vote }] = held.values();
   const { v, fleet, cluster, round, epoch_hash, config_hash } = voteBodyMessage.decode(vote.body);
-  const abort = voteBodyMessage.encode({
-    v,
-    fleet,
-    cluster,
-    round,
-    epoch_hash,
-    config_hash,
-    kind: 'abort',
-    reason: 'policy',
-  });
-  const votes = [vote, envelope(voteBodyMessage.type, 'local', abort, getVoteSecret(vote.member))] as const;
+  const abort = { v, fleet, cluster, round, epoch_hash, config_hash, kind: 'abort', reason: 'policy' } as const;
+  const votes = [vote, signDocument(voteBodyMessage, fleet, abort, voteSecrets[vote.member])] as const;
   const accusations = [
     { kind: 'two-receipts', party: id, statements: receipts },
     { kind: 'two-votes', party: epoch.body.members[vote.member].id, statements: votes, epoch: epoch.certificate },
   ] as const;
   for (const accusation of accusations) record.add(evidenceMessage.type, evidenceOfTwo(view, accusation) as Bytes);
-}
-
-/** Builds the seed transfer from member `from` to member `to` for the round that is waiting for answers. */
-export function transferFor(fixture: Fixture, from: number, to: number): Signed {
-  const { fleet, rounds, random } = fixture;
-  const { proposal, decision } = roundOf(fleet.coordinator.state, rounds.answering);
-  if (!proposal || !decision) throw new Error('expected the fixture round to be decided');
-  const opened = fixture.opened(rounds.answering, from);
-  const decided = decidedSet(opened, proposal.signed, decisionMessage.encode(decision.decision));
-  return transferSeeds(
-    fixture.memberOf(from).state,
-    opened,
-    decided,
-    { to: to as MemberIndex, routers: opened.headers.map((entry) => entry.header.router) },
-    random,
-  );
 }
 
 /** Signs an arbitrary body, as a malicious peer with a valid key could. */

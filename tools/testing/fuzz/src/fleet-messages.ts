@@ -52,7 +52,7 @@ export class Recorder {
 
   signed(type: string, signed: Signed): void {
     this.add(type, signed.body);
-    this.add('signed', signedMessage.encode(signed));
+    for (const name of ['signed', `signed ${type}`]) this.add(name, signedMessage.encode(signed));
   }
 }
 

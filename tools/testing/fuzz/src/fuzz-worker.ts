@@ -3,7 +3,8 @@
  * lose the report. The worker copies each input to shared memory before running it.
  */
 import { parentPort, Worker, workerData } from 'node:worker_threads';
-import { type Finding, fuzzTarget, shares, type TargetReport } from './fuzz';
+import { formatStack } from '@secagg/sandbox/report';
+import { fuzzTarget, type Result, shares } from './fuzz';
 import { createTargets } from './targets';
 
 export interface ThreadWork {
@@ -23,26 +24,18 @@ interface Shared {
   readonly input: SharedArrayBuffer;
 }
 
-type Message = { readonly target: string } | { readonly report: TargetReport; readonly finding?: Finding };
+type Message = { readonly target: string } | Result;
 
 const MAX_INPUT = 4 * 1024 * 1024;
 const MEMORY_MB = 1024;
+const HANG_MS = 60_000;
 
 /** The entry point of the worker thread. */
 export function runThread(): void {
-  const {
-    seed,
-    inputs,
-    slowMs,
-    only,
-    from,
-    thread,
-    threads,
-    progress,
-    input: copy,
-  } = workerData as ThreadWork & Shared;
-  const counters = new Int32Array(progress);
-  const bytes = new Uint8Array(copy);
+  const work = workerData as ThreadWork & Shared;
+  const { seed, inputs, slowMs, only, from, thread, threads } = work;
+  const counters = new Int32Array(work.progress);
+  const bytes = new Uint8Array(work.input);
   const targets = createTargets(seed).filter(({ name }) => only === undefined || name.includes(only));
   const counts = shares(targets, inputs);
   targets.forEach((target, i) => {
@@ -56,55 +49,34 @@ export function runThread(): void {
       Atomics.store(counters, 2, index);
       Atomics.add(counters, 0, 1);
     };
-    parentPort?.postMessage({ ...fuzzTarget(target, start, end, { seed, slowMs, onInput }) } satisfies Message);
+    parentPort?.postMessage(fuzzTarget(target, start, end, { seed, slowMs, onInput }) satisfies Message);
   });
 }
 
-/** Starts a worker and waits for it to exit. The worker is terminated if it makes no progress for `hangMs`. */
-export function watchThread(
-  script: URL,
-  work: ThreadWork,
-  hangMs: number,
-  onReport: (report: TargetReport, finding?: Finding) => void,
-): Promise<Finding[]> {
+/** Starts a worker and waits for it to exit. The worker is terminated if it stops making progress. */
+export async function watchThread(work: ThreadWork, onResult: (result: Partial<Result>) => void): Promise<void> {
   const shared: Shared = { progress: new SharedArrayBuffer(12), input: new SharedArrayBuffer(MAX_INPUT) };
   const counters = new Int32Array(shared.progress);
-  const findings: Finding[] = [];
   let target = 'setup';
-  const found = (problem: string): Finding => ({
-    target,
-    index: Atomics.load(counters, 2),
-    problem,
-    input: Buffer.from(new Uint8Array(shared.input).subarray(0, Atomics.load(counters, 1))).toString('hex'),
+  const report = (problem: string): void => {
+    const input = Buffer.from(shared.input, 0, Atomics.load(counters, 1)).toString('hex');
+    onResult({ finding: { target, index: Atomics.load(counters, 2), problem, input } });
+  };
+  const worker = new Worker(new URL(import.meta.url), {
+    workerData: { ...work, ...shared },
+    resourceLimits: { maxOldGenerationSizeMb: MEMORY_MB },
   });
-  return new Promise((resolve) => {
-    const worker = new Worker(script, {
-      workerData: { ...work, ...shared },
-      resourceLimits: { maxOldGenerationSizeMb: MEMORY_MB },
-    });
-    const end = () => {
-      clearInterval(watchdog);
-      resolve(findings);
-    };
-    let [before, since] = [-1, Date.now()];
-    const watchdog = setInterval(() => {
-      const done = Atomics.load(counters, 0);
-      if (done !== before) [before, since] = [done, Date.now()];
-      else if (Date.now() - since > hangMs) {
-        findings.push(found(`hang: no progress for ${hangMs} ms`));
-        void worker.terminate();
-      }
-    }, 500);
-    worker.on('message', (message: Message) => {
-      if ('target' in message) target = message.target;
-      else {
-        if (message.finding) findings.push(message.finding);
-        onReport(message.report, message.finding);
-      }
-    });
-    worker.on('error', (error) =>
-      findings.push(found(error instanceof Error ? (error.stack ?? error.message) : String(error))),
-    );
-    worker.on('exit', end);
-  });
+  let [before, since] = [-1, Date.now()];
+  const watchdog = setInterval(() => {
+    const done = Atomics.load(counters, 0);
+    if (done !== before) [before, since] = [done, Date.now()];
+    else if (Date.now() - since > HANG_MS) {
+      report(`hang: no progress for ${HANG_MS} ms`);
+      void worker.terminate();
+    }
+  }, 500);
+  worker.on('message', (message: Message) => ('target' in message ? (target = message.target) : onResult(message)));
+  worker.on('error', (error) => report(formatStack(error)));
+  await new Promise((resolve) => worker.on('exit', resolve));
+  clearInterval(watchdog);
 }

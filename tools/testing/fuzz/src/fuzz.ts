@@ -1,4 +1,5 @@
 /** Feeds inputs to targets and checks that every failure is a `SecaggError` with a problem code. */
+import { count, type Counts, formatStack } from '@secagg/sandbox/report';
 import { type Bytes, SecaggError } from '@secagg/schema';
 import { UnsafeDraw } from '@secagg/sandbox/random';
 import { fingerprint } from './fingerprint';
@@ -13,14 +14,30 @@ export interface Finding {
   readonly problem: string;
 }
 
-export interface TargetReport {
-  readonly target: string;
-  inputs: number;
-  accepted: number;
+export class TargetReport {
+  inputs = 0;
+  accepted = 0;
   /** Rejection counts by problem code. */
-  readonly refused: Record<string, number>;
-  slowestMs: number;
-  slowestIndex: number;
+  readonly refused: Counts = {};
+  slowestMs = 0;
+  slowestIndex = 0;
+  /** Only for the routes of a service. */
+  peakMemoryMb?: number;
+
+  constructor(readonly target: string) {}
+
+  /** @param code the problem code, if the input was rejected */
+  add(index: number, ms: number, code: string | undefined): void {
+    this.inputs++;
+    if (code === undefined) this.accepted++;
+    else count(this.refused, code);
+    if (ms > this.slowestMs) [this.slowestMs, this.slowestIndex] = [ms, index];
+  }
+}
+
+export interface Result {
+  readonly report: TargetReport;
+  readonly finding?: Finding | undefined;
 }
 
 export interface FuzzOptions {
@@ -43,20 +60,8 @@ const NONE = new Uint8Array();
 const STATE_EVERY = 256;
 
 /** Runs the inputs with indices in [`from`, `to`) against a target, stopping at the first finding. */
-export function fuzzTarget(
-  target: Target,
-  from: number,
-  to: number,
-  { seed, slowMs, onInput }: FuzzOptions,
-): { report: TargetReport; finding?: Finding } {
-  const report: TargetReport = {
-    target: target.name,
-    inputs: 0,
-    accepted: 0,
-    refused: {},
-    slowestMs: 0,
-    slowestIndex: from,
-  };
+export function fuzzTarget(target: Target, from: number, to: number, { seed, slowMs, onInput }: FuzzOptions): Result {
+  const report = new TargetReport(target.name);
   const stateNow = () => (target.state ? fingerprint(target.state()) : '');
   const before = stateNow();
   for (let index = from; index < to; index++) {
@@ -69,27 +74,21 @@ export function fuzzTarget(
     });
     const copy = input.slice();
     const started = performance.now();
+    let code: string | undefined;
     try {
       target.run(input);
-      report.accepted++;
     } catch (error) {
-      if (!(error instanceof SecaggError))
-        return found(error instanceof Error ? (error.stack ?? error.message) : String(error));
+      if (!(error instanceof SecaggError)) return found(formatStack(error));
       if (error.code === 'internal') return found(`internal: ${error.message}`);
-      report.refused[error.code] = (report.refused[error.code] ?? 0) + 1;
+      code = error.code;
     }
     const ms = performance.now() - started;
-    report.inputs++;
-    if (ms > report.slowestMs) Object.assign(report, { slowestMs: ms, slowestIndex: index });
+    report.add(index, ms, code);
     if (ms > slowMs) return found(`took ${Math.round(ms)} ms`);
     if (Buffer.compare(copy, input) !== 0) return found('the target modified its input');
-    if (
-      target.state &&
-      ((index - from) % STATE_EVERY === STATE_EVERY - 1 || index === to - 1) &&
-      stateNow() !== before
-    ) {
+    const isDue = report.inputs % STATE_EVERY === 0 || index === to - 1;
+    if (isDue && stateNow() !== before)
       return found(`the state changed between inputs ${Math.max(from, index - STATE_EVERY + 1)} and ${index}`);
-    }
   }
   return { report };
 }

@@ -1,68 +1,47 @@
 /** Entry point of the fuzzer and its worker threads. */
-import { writeFileSync } from 'node:fs';
 import { availableParallelism } from 'node:os';
-import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { isMainThread } from 'node:worker_threads';
 import { runTool } from '@secagg/sandbox/command-line';
-import { type Finding, type TargetReport } from './fuzz';
+import { addCounts, writeJson } from '@secagg/sandbox/report';
+import { type Finding, type Result, type TargetReport } from './fuzz';
 import { type FuzzCommand, parseCommandLine } from './options';
-import { fuzzRoutes, type RouteReport } from './routes/fuzz-routes';
+import { fuzzRoutes } from './routes/fuzz-routes';
 import { runThread, watchThread } from './fuzz-worker';
 import { createFixture } from './fixture';
 
-const HANG_MS = 60_000;
-
 /** Merges the per-thread reports for a target. */
-function merge(reports: Map<string, RouteReport>, report: RouteReport): void {
+function merge(reports: Map<string, TargetReport>, report: TargetReport): void {
   const held = reports.get(report.target);
-  if (!held) {
-    reports.set(report.target, report);
-    return;
-  }
+  if (!held) return void reports.set(report.target, report);
   held.inputs += report.inputs;
   held.accepted += report.accepted;
-  for (const [code, count] of Object.entries(report.refused)) held.refused[code] = (held.refused[code] ?? 0) + count;
+  addCounts(held.refused, report.refused);
   if (report.slowestMs > held.slowestMs)
     Object.assign(held, { slowestMs: report.slowestMs, slowestIndex: report.slowestIndex });
 }
 
-async function run({ inputs, seed, routes: share, from, slow: slowMs, only, json }: FuzzCommand): Promise<boolean> {
+async function run({ inputs, seed, routes: share, from, slow: slowMs, only, json }: FuzzCommand): Promise<number> {
   const started = performance.now();
-  const reports = new Map<string, RouteReport>();
+  const reports = new Map<string, TargetReport>();
   const findings: Finding[] = [];
-  const printed = new Set<Finding>();
-  const print = (finding: Finding) => {
-    if (printed.has(finding)) return;
-    printed.add(finding);
+  const onResult = ({ report, finding }: Partial<Result>) => {
+    if (report) merge(reports, report);
+    if (!finding) return;
+    findings.push(finding);
     const { target, index, problem, input } = finding;
     console.log(`FOUND at ${target}, input ${index}, seed ${seed}: ${problem}\n${input.slice(0, 4000)}`);
   };
-  const onReport = (report: TargetReport, finding?: Finding) => {
-    merge(reports, report);
-    if (finding) print(finding);
-  };
   const routes = only === undefined ? Math.round(inputs * share) : only.includes('route') ? inputs : 0;
-  const threads = Math.min(availableParallelism(), 8);
   if (inputs > routes) {
-    const work = { seed, inputs: inputs - routes, slowMs, from, threads, ...(only === undefined ? {} : { only }) };
-    const script = new URL(import.meta.url);
-    const found = await Promise.all(
-      Array.from({ length: threads }, (_, thread) => watchThread(script, { ...work, thread }, HANG_MS, onReport)),
-    );
-    findings.push(...found.flat());
-    // A worker that hangs or crashes sends no report, so its finding has not been printed yet.
-    findings.forEach(print);
+    const threads = Math.min(availableParallelism(), 8);
+    const work = { seed, inputs: inputs - routes, slowMs, from, threads, only };
+    await Promise.all(Array.from({ length: threads }, (_, thread) => watchThread({ ...work, thread }, onResult)));
   }
   if (routes > 0) {
-    const scripts = join(dirname(fileURLToPath(import.meta.url)), '../../apps');
-    findings.push(
-      ...(await fuzzRoutes(
-        createFixture(seed),
-        { seed, inputs: routes, from, scripts, ...(only?.includes(' ') ? { only } : {}) },
-        onReport,
-      )),
-    );
+    const scripts = fileURLToPath(new URL('../../apps', import.meta.url));
+    const options = { seed, inputs: routes, from, scripts, only: only?.includes(' ') ? only : undefined };
+    await fuzzRoutes(createFixture(seed), options, onResult);
   }
   const report = {
     seed,
@@ -72,7 +51,7 @@ async function run({ inputs, seed, routes: share, from, slow: slowMs, only, json
     targets: [...reports.values()],
     findings,
   };
-  if (json !== undefined) writeFileSync(json, `${JSON.stringify(report, null, 2)}\n`);
+  writeJson(json, report);
   for (const { target, inputs: shown, accepted, refused, slowestMs, peakMemoryMb } of report.targets) {
     const codes = Object.entries(refused)
       .sort(([, a], [, b]) => b - a)
@@ -85,12 +64,8 @@ async function run({ inputs, seed, routes: share, from, slow: slowMs, only, json
   console.log(
     `seed ${seed}: ${report.inputs} inputs in ${Math.round(report.wall_s)} s, ${Math.round(report.peak_memory_mb)} MB, ${findings.length} findings`,
   );
-  return findings.length === 0;
+  return findings.length === 0 ? 0 : 1;
 }
 
 if (!isMainThread) runThread();
-else
-  process.exitCode = await runTool(
-    () => parseCommandLine(process.argv.slice(2)),
-    async (command) => ((await run(command)) ? 0 : 1),
-  );
+else process.exitCode = await runTool(() => parseCommandLine(process.argv.slice(2)), run);

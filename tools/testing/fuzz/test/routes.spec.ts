@@ -1,16 +1,18 @@
 /** Sends a few hundred requests to real processes. `npm run fuzz` sends tens of thousands. */
 import { join } from 'node:path';
-import { fuzzRoutes, type RouteReport } from '../src/routes/fuzz-routes';
+import { type Result } from '../src/fuzz';
+import { fuzzRoutes } from '../src/routes/fuzz-routes';
 import { createFixture } from '../src/fixture';
 
 it('receives only successes and coded problems from both services', async () => {
-  const reports: RouteReport[] = [];
-  const findings = await fuzzRoutes(
+  const results: Result[] = [];
+  await fuzzRoutes(
     createFixture('ci'),
     { seed: 'ci', inputs: 400, from: 0, scripts: join(__dirname, '../../../../dist/apps') },
-    (report) => reports.push(report),
+    (result) => results.push(result),
   );
-  expect(findings).toEqual([]);
+  expect(results.flatMap(({ finding }) => finding ?? [])).toEqual([]);
+  const reports = results.map(({ report }) => report);
   expect(reports.map(({ target, inputs }) => [target, inputs])).toEqual([
     ['coordinator routes', 200],
     ['router-node routes', 200],

@@ -12,15 +12,7 @@ const HEADS = [
   0xf4, 0xf6, 0xf7, 0xf9, 0xfb, 0xff, 0x00,
 ];
 
-const concat = (...parts: readonly Bytes[]): Bytes => {
-  const joined = new Uint8Array(parts.reduce((length, part) => length + part.length, 0));
-  let at = 0;
-  for (const part of parts) {
-    joined.set(part, at);
-    at += part.length;
-  }
-  return joined;
-};
+const concat = (...parts: readonly Bytes[]): Bytes => new Uint8Array(Buffer.concat(parts));
 
 type Change = (bytes: Bytes, draw: UnsafeDraw, others: readonly Bytes[]) => Bytes;
 

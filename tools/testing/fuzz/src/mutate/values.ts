@@ -32,47 +32,29 @@ const isMap = (value: Tree): value is { [key: string]: Tree } =>
 
 const MAX_PLACES = 4000;
 
-/** A position in a tree, with its value and functions to modify it. */
+/** A position in a tree. */
 interface Place {
+  readonly holder: Tree[] | { [key: string]: Tree };
+  readonly key: string;
   readonly value: Tree;
-  readonly set: (value: Tree) => void;
-  /** Removes the value from its map or array. */
-  readonly remove: () => void;
 }
 
-function listPlaces(root: Tree, set: (value: Tree) => void): Place[] {
-  const places: Place[] = [{ value: root, set, remove: () => set(null) }];
-  for (let i = 0; i < places.length && places.length < MAX_PLACES; i++) {
-    const { value } = places[i];
-    if (Array.isArray(value))
-      value.forEach((item, at) =>
-        places.push({
-          value: item,
-          set: (changed) => {
-            value[at] = changed;
-          },
-          remove: () => {
-            value.splice(at, 1);
-          },
-        }),
-      );
-    else if (isMap(value))
-      for (const key of Object.keys(value))
-        places.push({
-          value: value[key],
-          set: (changed) => put(value, key, changed),
-          remove: () => {
-            delete value[key];
-          },
-        });
-  }
+/** Lists the values inside a map or array, breadth first. */
+export function listPlaces(root: Tree): Place[] {
+  const places: Place[] = [];
+  const expand = (holder: Tree): void => {
+    if (!Array.isArray(holder) && !isMap(holder)) return;
+    for (const [key, value] of Object.entries(holder)) places.push({ holder, key, value });
+  };
+  expand(root);
+  for (let i = 0; i < places.length && places.length < MAX_PLACES; i++) expand(places[i].value);
   return places;
 }
 
 /** Defines an own property, even for `__proto__`, which plain assignment would treat as the prototype. */
-const put = (map: { [key: string]: Tree }, key: string, value: Tree): void => {
-  Object.defineProperty(map, key, { value, enumerable: true, configurable: true, writable: true });
-};
+export function put({ holder, key }: Omit<Place, 'value'>, value: Tree): void {
+  Object.defineProperty(holder, key, { value, enumerable: true, configurable: true, writable: true });
+}
 
 const leaf = (draw: UnsafeDraw): Tree =>
   draw.pick<() => Tree>([
@@ -120,45 +102,41 @@ function generateSimilar(value: Tree, draw: UnsafeDraw): Tree {
       () => [...value].reverse(),
       () => value.filter((_, i) => i !== at),
       () => [],
-      // Cap the size, because repeating an already repeated value could exhaust memory.
-      () =>
-        Array.from(
-          {
-            length: Math.min(
-              draw.pick([2, 33, 300, 1100]),
-              Math.ceil(MAX_PLACES / listPlaces(value[at], () => undefined).length),
-            ),
-          },
-          () => value[at],
-        ),
+      () => {
+        // Cap the size, because repeating an already repeated value could exhaust memory.
+        const limit = Math.ceil(MAX_PLACES / listPlaces([value[at]]).length);
+        return new Array<Tree>(Math.min(draw.pick([2, 33, 300, 1100]), limit)).fill(value[at]);
+      },
       () => [value[at], ...value.filter((_, i) => i !== at)],
     ])();
   }
   return leaf(draw);
 }
 
-const changes: readonly ((places: Place[], draw: UnsafeDraw, others: readonly Tree[]) => void)[] = [
+type Change = (place: Place, draw: UnsafeDraw, places: readonly Place[], others: readonly Tree[]) => void;
+
+const changes: readonly Change[] = [
   // Weight this mutation heavily, because it reaches deep code most often.
-  ...Array.from({ length: 5 }, () => (places: Place[], draw: UnsafeDraw) => {
-    const place = draw.pick(places);
-    place.set(generateSimilar(place.value, draw));
-  }),
-  (places, draw) => draw.pick(places).set(leaf(draw)),
-  (places, draw) => draw.pick(places).set(generateNested(draw)),
-  (places, draw) => draw.pick(places).remove(),
-  (places, draw) => {
-    const [a, b] = [draw.pick(places), draw.pick(places)];
-    const copy = structuredClone(b.value);
-    b.set(structuredClone(a.value));
-    a.set(copy);
+  ...new Array<Change>(5).fill((place, draw) => put(place, generateSimilar(place.value, draw))),
+  (place, draw) => put(place, leaf(draw)),
+  (place, draw) => put(place, generateNested(draw)),
+  function remove({ holder, key }) {
+    if (Array.isArray(holder)) holder.splice(Number(key), 1);
+    else delete holder[key];
   },
-  (places, draw) => {
+  function swap(place, draw, places) {
+    const other = draw.pick(places);
+    const copy = structuredClone(other.value);
+    put(other, structuredClone(place.value));
+    put(place, copy);
+  },
+  function addField(_place, draw, places) {
     const maps = places.map(({ value }) => value).filter(isMap);
-    if (maps.length > 0) put(draw.pick(maps), draw.pick([...TEXTS, ...Object.keys(draw.pick(maps))]), leaf(draw));
+    if (maps.length > 0)
+      put({ holder: draw.pick(maps), key: draw.pick([...TEXTS, ...Object.keys(draw.pick(maps))]) }, leaf(draw));
   },
-  (places, draw, others) => {
-    if (others.length > 0)
-      draw.pick(places).set(structuredClone(draw.pick(listPlaces(draw.pick(others), () => undefined)).value));
+  function splice(place, draw, _places, others) {
+    if (others.length > 0) put(place, structuredClone(draw.pick(listPlaces([...others])).value));
   },
 ];
 
@@ -167,14 +145,11 @@ const changes: readonly ((places: Place[], draw: UnsafeDraw, others: readonly Tr
  * @param others other values to take fragments from
  */
 export function mutateValue(value: Tree, draw: UnsafeDraw, others: readonly Tree[] = []): Tree {
-  let root = structuredClone(value);
-  for (let left = draw.chance(0.8) ? 1 : 2 + draw.below(3); left > 0; left--)
-    draw.pick(changes)(
-      listPlaces(root, (changed) => {
-        root = changed;
-      }),
-      draw,
-      others,
-    );
-  return root;
+  // The array gives the value itself a place.
+  const root = [structuredClone(value)];
+  for (let left = draw.chance(0.8) ? 1 : 2 + draw.below(3); left > 0 && root.length > 0; left--) {
+    const places = listPlaces(root);
+    draw.pick(changes)(draw.pick(places), draw, places, others);
+  }
+  return root[0] ?? null;
 }

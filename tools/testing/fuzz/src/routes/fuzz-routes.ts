@@ -8,7 +8,6 @@ import { type ServiceProcess } from '@secagg/sandbox/processes';
 import { random, UnsafeDraw } from '@secagg/sandbox/random';
 import {
   type Bytes,
-  type ClusterHash,
   fleetDocumentsMessage,
   freshnessProofMessage,
   openRoundMessage,
@@ -20,9 +19,9 @@ import { CoordinatorClient } from '@secagg/client';
 import { buildContribution, clusterTerms, verifyAnnouncement, verifyEpoch } from '@secagg/protocol';
 import { TrialFleetDirectory } from '@secagg/sandbox/fleet';
 import { eventually } from '@secagg/sandbox/wait';
-import { type Finding, type TargetReport } from '../fuzz';
-import { type Fixture } from '../fixture';
-import { type Description, makeRequest, type RawRequest, listRoutes } from './requests';
+import { type Finding, type Result, TargetReport } from '../fuzz';
+import { type Fixture, getMessages } from '../fixture';
+import { type Description, listRoutes, makeRequest, type RawRequest, type Subjects } from './requests';
 
 const CONNECTIONS = 8;
 /** Memory limit per service. A service needs about 150 MB, and the limit leaves headroom for buffering 33 MB bodies. */
@@ -38,30 +37,19 @@ export interface RouteOptions {
   readonly only?: string;
 }
 
-export interface RouteReport extends TargetReport {
-  readonly peakMemoryMb?: number;
-}
-
 export async function fuzzRoutes(
   fixture: Fixture,
   options: RouteOptions,
-  onReport: (report: RouteReport, finding?: Finding) => void,
-): Promise<Finding[]> {
+  onResult: (result: Result) => void,
+): Promise<void> {
   const folder = mkdtempSync(join(tmpdir(), 'secagg-fuzz-'));
   const launcher = new Launcher();
   try {
-    const running = await start(folder, launcher, options.scripts);
-    const seeds = (type: string) => [...(running.messages.get(type) ?? []), ...(fixture.messages.get(type) ?? [])];
-    const around = { cluster: running.cluster, round: running.round, token: running.token, seeds };
-    const findings: Finding[] = [];
-    for (const service of [running.coordinator, running.node]) {
+    const { services, subjects } = await start(folder, launcher, options.scripts, fixture);
+    for (const service of services) {
       const name = `${service.name} routes`;
-      if (options.only !== undefined && !name.includes(options.only)) continue;
-      const { report, finding } = await fuzzService(name, service, around, options);
-      if (finding) findings.push(finding);
-      onReport({ ...report, peakMemoryMb: service.memoryMb('VmHWM') }, finding);
+      if (name.includes(options.only ?? '')) onResult(await fuzzService(name, service, subjects, options));
     }
-    return findings;
   } finally {
     await launcher.killAll();
     rmSync(folder, { recursive: true, force: true });
@@ -71,51 +59,44 @@ export async function fuzzRoutes(
 async function fuzzService(
   name: string,
   service: ServiceProcess,
-  around: Parameters<typeof makeRequest>[1],
+  subjects: Subjects,
   { seed, inputs, from }: RouteOptions,
-) {
+): Promise<Result> {
   const port = await service.port;
-  const headers = { authorization: `Bearer ${around.token}` };
+  const headers = { authorization: `Bearer ${subjects.token}` };
   const description = await fetch(`${await service.url}/openapi.json`, { headers });
   const routes = listRoutes((await description.json()) as Description);
-  const report: TargetReport = { target: name, inputs: 0, accepted: 0, refused: {}, slowestMs: 0, slowestIndex: from };
+  const report = new TargetReport(name);
   let finding: Finding | undefined;
   let next = from;
   const end = from + Math.ceil(inputs / 2);
   const connection = async (): Promise<void> => {
     while (next < end && !finding) {
       const index = next++;
-      const request = makeRequest(routes, around, new UnsafeDraw(`${seed} ${name} ${index}`));
+      const request = makeRequest(routes, subjects, new UnsafeDraw(`${seed} ${name} ${index}`));
       const started = performance.now();
       const answer = await exchange(port, request);
-      const ms = performance.now() - started;
-      if (ms > report.slowestMs) Object.assign(report, { slowestMs: ms, slowestIndex: index });
-      report.inputs++;
-      const memory = index % 500 === 0 ? (service.memoryMb('VmHWM') ?? 0) : 0;
-      const problem = !service.isRunning
-        ? `the process exited:\n${service.lastWords()}`
-        : memory > MEMORY_MB
-          ? `peak memory is ${Math.round(memory)} MB (limit: ${MEMORY_MB} MB)`
-          : answer
-            ? checkResponse(request, answer)
-            : `no response within ${TIMEOUT_MS} ms`;
-      if (problem !== undefined)
-        finding ??= {
-          target: name,
-          index,
-          problem,
-          input: Buffer.from(request.bytes.subarray(0, 100_000)).toString('hex'),
-        };
-      if (!answer) continue;
-      if (answer.status > 0 && answer.status < 400) report.accepted++;
-      else {
-        const code = getProblemCode(answer.body) ?? (answer.status === 0 ? 'closed' : `http_${answer.status}`);
-        report.refused[code] = (report.refused[code] ?? 0) + 1;
-      }
+      report.add(index, performance.now() - started, answer ? getRejection(answer) : 'timeout');
+      const problem = checkProcess(service, index) ?? checkResponse(request, answer);
+      if (problem === undefined) continue;
+      const input = Buffer.from(request.bytes.subarray(0, 100_000)).toString('hex');
+      finding ??= { target: name, index, problem, input };
     }
   };
   await Promise.all(Array.from({ length: CONNECTIONS }, connection));
+  report.peakMemoryMb = service.memoryMb('VmHWM');
   return { report, finding };
+}
+
+function checkProcess(service: ServiceProcess, index: number): string | undefined {
+  if (!service.isRunning) return `the process exited:\n${service.lastWords()}`;
+  const memory = index % 500 === 0 ? (service.memoryMb('VmHWM') ?? 0) : 0;
+  return memory > MEMORY_MB ? `peak memory is ${Math.round(memory)} MB (limit: ${MEMORY_MB} MB)` : undefined;
+}
+
+function getRejection({ status, body }: RawResponse): string | undefined {
+  if (status === 0) return 'closed';
+  return status < 400 ? undefined : (getProblemCode(body) ?? `http_${status}`);
 }
 
 /** The response to one request. */
@@ -143,9 +124,7 @@ function exchange(port: number, { bytes, cut }: RawRequest): Promise<RawResponse
     const timer = setTimeout(() => settle(undefined), TIMEOUT_MS);
     socket.on('data', (chunk: Buffer) => chunks.push(chunk));
     // A server that rejects a large body closes the connection while the client is still sending.
-    socket.on('error', () => settle(parseResponse(Buffer.concat(chunks))));
-    socket.on('end', () => settle(parseResponse(Buffer.concat(chunks))));
-    socket.on('close', () => settle(parseResponse(Buffer.concat(chunks))));
+    for (const event of ['error', 'end', 'close']) socket.on(event, () => settle(parseResponse(Buffer.concat(chunks))));
     socket.write(bytes, () => {
       if (cut) setTimeout(() => socket.end(), LINGER_MS);
     });
@@ -166,15 +145,15 @@ function parseResponse(bytes: Buffer): RawResponse {
 }
 
 /** Describes what is wrong with a response, or returns undefined if it is acceptable. */
-export function checkResponse({ bytes, cut }: RawRequest, { status, type, body }: RawResponse): string | undefined {
+export function checkResponse({ bytes, cut }: RawRequest, response?: RawResponse): string | undefined {
+  if (!response) return `no response within ${TIMEOUT_MS} ms`;
+  const { status, type, body } = response;
   if (status === 0) return cut || bytes.length > 2 ** 20 ? undefined : 'the connection closed without a response';
   if (status < 400) return undefined;
-  if (Buffer.from(bytes.subarray(0, 5)).toString() === 'HEAD ')
-    return status === 500 ? 'responded with status 500' : undefined;
+  const start = Buffer.from(bytes.subarray(0, 20)).toString();
   // OTLP defines its own error format.
-  const isOtlp = /^POST \/v1\/(traces|logs)\b/.test(Buffer.from(bytes.subarray(0, 20)).toString());
-  if (isOtlp && /^application\/(json|x-protobuf)/.test(type))
-    return status === 500 ? 'responded with status 500' : undefined;
+  const isOtlp = /^POST \/v1\/(traces|logs)\b/.test(start) && /^application\/(json|x-protobuf)/.test(type);
+  if (isOtlp || start.startsWith('HEAD ')) return status === 500 ? 'responded with status 500' : undefined;
   if (!type.startsWith('application/problem+json'))
     return `status ${status}: expected application/problem+json, got '${type}'`;
   const code = getProblemCode(body);
@@ -190,22 +169,11 @@ function getProblemCode(body: string): string | undefined {
 
 const UNLIMITED = Number.MAX_SAFE_INTEGER;
 
-interface Running {
-  readonly coordinator: ServiceProcess;
-  readonly node: ServiceProcess;
-  readonly cluster: ClusterHash;
-  readonly round: number;
-  /** An operator's login token. */
-  readonly token: string;
-  /** Encoded messages by type. */
-  readonly messages: ReadonlyMap<string, readonly Bytes[]>;
-}
-
 /**
  * Starts a local coordinator and node, opens a round, and builds messages that they accept.
  * @param scripts the directory that contains the built apps
  */
-async function start(folder: string, launcher: Launcher, scripts: string): Promise<Running> {
+async function start(folder: string, launcher: Launcher, scripts: string, fixture: Fixture) {
   const fleet = new TrialFleetDirectory({ name: 'fuzz', folder });
   const { cluster } = fleet;
   fleet.enrol('coordinator', ['coordinator']);
@@ -263,14 +231,15 @@ async function start(folder: string, launcher: Launcher, scripts: string): Promi
     const contributions = routers.map(
       (router) => buildContribution(round, router, new Float64Array(round.dimension), random, Date.now()).bytes,
     );
-    const messages = new Map<string, readonly Bytes[]>([
-      ['contribution-body', contributions],
-      ['open-round', [openRoundMessage.encode(open)]],
-      ['signed', [signedMessage.encode(request)]],
-      ['fleet-documents', [fleetDocumentsMessage.encode(fleet.documents)]],
-      ['freshness-proof', [freshnessProofMessage.encode(fleet.statement())]],
-    ]);
-    return { coordinator, node, cluster, round: number, token, messages };
+    const accepted: Record<string, Bytes[] | undefined> = {
+      'contribution-body': contributions,
+      'open-round': [openRoundMessage.encode(open)],
+      signed: [signedMessage.encode(request)],
+      'fleet-documents': [fleetDocumentsMessage.encode(fleet.documents)],
+      'freshness-proof': [freshnessProofMessage.encode(fleet.statement())],
+    };
+    const seeds = (type: string) => [...(accepted[type] ?? []), ...getMessages(fixture, type)];
+    return { services: [coordinator, node], subjects: { cluster, round: number, token, seeds } };
   } finally {
     await client.close();
   }

@@ -2,17 +2,7 @@
 import { type Bytes } from '@secagg/schema';
 import { type UnsafeDraw } from '@secagg/sandbox/random';
 import { mutateMessage } from '../mutate/message';
-import {
-  aliases,
-  litellmPayload,
-  logs,
-  mutateJson,
-  observation,
-  rankRequest,
-  score,
-  createSignal,
-  traces,
-} from '../targets/json';
+import { JSON_BODIES, mutateJson } from '../targets/json';
 
 export interface Route {
   readonly method: string;
@@ -57,7 +47,7 @@ const USUAL: Readonly<Record<string, readonly string[]>> = {
   wait_ms: ['0'],
 };
 
-/** Maps the last path segment to the message types, or `jsonBodies` entries, that bodies are derived from. */
+/** Maps the last path segment to the message types, or `JSON_BODIES` entries, that bodies are derived from. */
 export const BODIES: Readonly<Record<string, readonly string[]>> = {
   announcements: ['signed', 'round-config'],
   answers: ['answer-body'],
@@ -167,7 +157,7 @@ export function makeRequest(routes: readonly Route[], subjects: Subjects, draw: 
   const types = ['POST', 'PUT'].includes(route.method) ? BODIES[getLastSegment(route.path)] : undefined;
   const body = draw.chance(types ? 0.95 : 0.1) ? generateBody(types ?? ['signed'], subjects, draw) : new Uint8Array();
   const headers = [`Host: 127.0.0.1`, 'Connection: close'];
-  const isJson = types?.some((bodyType) => Object.hasOwn(jsonBodies, bodyType)) ?? false;
+  const isJson = types?.some((bodyType) => Object.hasOwn(JSON_BODIES, bodyType)) ?? false;
   const type = draw.chance(0.15)
     ? draw.pick(TYPES)
     : isJson
@@ -195,13 +185,8 @@ export function makeRequest(routes: readonly Route[], subjects: Subjects, draw: 
       Buffer.from(body.length > 0 ? '\r\n0\r\n\r\n' : '\r\n'),
     ]);
   } else if (body.length > 0 || method !== 'GET') headers.push(`Content-Length: ${body.length}`);
-  const bytes = Buffer.concat([
-    Buffer.from(
-      `${method} ${generateTarget(route, subjects, draw)} HTTP/1.1\r\n${headers.join('\r\n')}\r\n\r\n`,
-      'latin1',
-    ),
-    sent,
-  ]);
+  const head = `${method} ${generateTarget(route, subjects, draw)} HTTP/1.1\r\n${headers.join('\r\n')}\r\n\r\n`;
+  const bytes = Buffer.concat([Buffer.from(head, 'latin1'), sent]);
   const cut = draw.chance(0.03);
   return {
     bytes: cut ? bytes.subarray(0, draw.below(bytes.length)) : bytes,
@@ -235,31 +220,15 @@ function generateTarget(route: Route, { cluster, round }: Subjects, draw: Unsafe
   );
   if (draw.chance(0.05))
     query.push(draw.pick(['a[b]=c', 'member[]=1', 'limit=1&limit=2', '__proto__[x]=1', 'wait_ms=0&wait_ms=1']));
-  return (query.length > 0 ? `${path}${path.includes('?') ? '&' : '?'}${query.join('&')}` : path).replaceAll(
-    ' ',
-    '%20',
-  );
+  if (query.length > 0) path += `${path.includes('?') ? '&' : '?'}${query.join('&')}`;
+  return path.replaceAll(' ', '%20');
 }
-
-const jsonBodies: Readonly<Record<string, (subjects: Subjects) => object>> = {
-  observations: () => observation,
-  litellm: () => litellmPayload,
-  traces: () => traces,
-  logs: () => logs,
-  scores: () => score,
-  names: () => aliases,
-  rank: () => rankRequest,
-  signal: ({ cluster }) => createSignal(cluster),
-  session: ({ token }) => ({ token }),
-  vector: () => [0.5, -0.25, 0],
-  warnings: () => ({ client: 'litellm', warnings: [{ code: 'late', detail: 'cause', action: 'fix', count: 2 }] }),
-};
 
 function generateBody(types: readonly string[], subjects: Subjects, draw: UnsafeDraw): Bytes {
   if (draw.chance(0.003)) return new Uint8Array(draw.pick([5, 18, 34]) * 2 ** 20);
   const type = draw.pick(types);
-  if (Object.hasOwn(jsonBodies, type)) {
-    const row = mutateJson(jsonBodies[type](subjects), draw);
+  if (Object.hasOwn(JSON_BODIES, type)) {
+    const row = mutateJson(JSON_BODIES[type](subjects), draw);
     const text = Buffer.from(row).toString('utf8');
     const many = draw.pick([`[${text}]`, `[${text},${text}]`, `${text}\n${text}`, text, text]);
     return draw.chance(0.2) ? new TextEncoder().encode(many) : row;

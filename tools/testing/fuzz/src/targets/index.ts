@@ -7,7 +7,6 @@ import { memberTargets } from './member';
 import { proofTargets } from './proofs';
 import { routerTargets } from './router';
 import { type Target } from './target';
-import { transcriptTargets } from './transcripts';
 import { verifiedInputTargets } from './verified-inputs';
 
 /** The general targets that also run on the fixture with verified inputs, because they process its fields. */
@@ -28,7 +27,6 @@ const createGeneralTargets = (fixture: Fixture): Target[] => [
   ...coordinatorTargets(fixture),
   ...routerTargets(fixture),
   ...memberTargets(fixture),
-  ...transcriptTargets(fixture),
   ...proofTargets(fixture),
 ];
 

@@ -1,67 +1,111 @@
 /** Generates inputs that pass signature checks, by mutating a message and re-signing it with the sender's real key. */
 import { domainHash } from '@secagg/crypto';
-import { type Bytes, contributionMessage, headerMessage, type Message, signedMessage } from '@secagg/schema';
+import {
+  type Bytes,
+  contributionMessage,
+  headerMessage,
+  type Message,
+  type Signed,
+  signedMessage,
+  unlessRefused,
+} from '@secagg/schema';
 import { type UnsafeDraw } from '@secagg/sandbox/random';
-import { mutateMessage } from '../mutate/message';
-import { envelope, getMessages, type Fixture } from '../fixture';
+import { envelope, type Fixture, getMessages } from '../fixture';
+import { decodeCached, encodeTree, mutateMessage } from '../mutate/message';
+import { listPlaces, type Tree } from '../mutate/values';
+import { allMessages, sameBytes } from './decoders';
+import { type Inputs, type Make } from './target';
 
 /**
  * Byte-level mutations are rare here, because these inputs should get past the decoders, which have their own targets.
  */
 export const CRUDE = 0.05;
 
-export type Make = (draw: UnsafeDraw) => Bytes;
+/** The message type and the signing function for each signature that has been looked up. */
+const signers = new Map<string, { type: string; sign: (body: Bytes) => Signed } | undefined>();
+
+/** Finds the key of the fixture that made a signature. Ed25519 is deterministic, so that key makes it again. */
+function findSigner({ fleet, voteSecrets }: Fixture, { body, signature }: Signed) {
+  const name = Buffer.from(signature).toString('hex');
+  if (!signers.has(name)) {
+    const parties = [
+      fleet.authority,
+      fleet.coordinator.context.identity,
+      ...fleet.routers.map(({ identity }) => identity),
+    ];
+    const keys = [...parties.map(({ secretKey }) => secretKey), ...voteSecrets];
+    const candidates = allMessages()
+      .filter((message) => unlessRefused(() => message.decode(body)))
+      .flatMap(({ type }) =>
+        keys.map((key) => ({ type, sign: (other: Bytes) => envelope(type, fleet.view.fleet, other, key) })),
+      );
+    const signer = candidates.find(({ sign }) => sameBytes(sign(body).signature, signature));
+    signers.set(name, signer);
+  }
+  return signers.get(name);
+}
+
+const isSigned = (value: Tree): value is Tree & Signed =>
+  typeof value === 'object' && value !== null && 'body' in value && 'signature' in value;
+
+/** Mutates one signed part of a message and signs it again. Sometimes it mutates the message as a whole instead. */
+function mutateSigned(fixture: Fixture, seeds: readonly Bytes[], draw: UnsafeDraw): Bytes {
+  const seed = draw.pick(seeds);
+  const root = [structuredClone(decodeCached(seed) as Tree)];
+  const parts = listPlaces(root)
+    .map(({ value }) => value)
+    .filter(isSigned);
+  const part = parts.length > 0 && draw.chance(0.8) ? draw.pick(parts) : undefined;
+  const signer = part && findSigner(fixture, part);
+  if (!signer) return mutateMessage(seed, draw, draw.chance(0.5) ? seeds : getMessages(fixture, 'signed'), CRUDE);
+  Object.assign(part, signer.sign(mutateMessage(part.body, draw, getMessages(fixture, signer.type), CRUDE)));
+  return encodeTree(root[0], draw);
+}
 
 /** Mutates messages without re-signing them. */
-export const plain = (fixture: Fixture, type: string, key?: string): Make => {
-  const seeds = getMessages(fixture, type, key);
+export function plain(fixture: Fixture, type: string): Make {
+  const seeds = getMessages(fixture, type);
   return (draw) => mutateMessage(draw.pick(seeds), draw, seeds, CRUDE);
-};
+}
 
-/**
- * @param getSigningKey returns the signing key of a body's sender
- * @param key the key of the round that the messages should refer to
- */
-export function signed(
-  fixture: Fixture,
-  { type }: Pick<Message<unknown>, 'type'>,
-  getSigningKey: (body: Bytes) => Bytes,
-  key?: string,
-): Make {
-  const bodies = getMessages(fixture, type, key);
-  const { fleet } = fixture.fleet.view;
-  return (draw) => {
-    const body = draw.pick(bodies);
-    const bytes = signedMessage.encode(
-      envelope(type, fleet, draw.chance(0.9) ? mutateMessage(body, draw, bodies, CRUDE) : body, getSigningKey(body)),
-    );
-    return draw.chance(0.2) ? mutateMessage(bytes, draw, bodies, CRUDE) : bytes;
+/** Returns the ways to derive inputs from the fixture. Each prefers the messages of the round `key`, if one is given. */
+export function createInputs(fixture: Fixture) {
+  const create = <T>(type: string, key: string | undefined, decode: (bytes: Bytes) => T): Inputs<T> => {
+    const seeds = getMessages(fixture, type, key);
+    return { make: (draw) => mutateSigned(fixture, seeds, draw), decode };
+  };
+  return {
+    /** For a function that decodes its input itself. */
+    encoded: ({ type }: Message<unknown>, key?: string) => create(type, key, (bytes) => bytes),
+    decoded: <T>(message: Message<T>, key?: string) => create(message.type, key, (bytes) => message.decode(bytes)),
+    /** For a function that accepts the message with its signature. */
+    signed: ({ type }: Message<unknown>, key?: string) =>
+      create(`signed ${type}`, key, (bytes) => signedMessage.decode(bytes)),
   };
 }
 
+/** Signs another header with the key that signed `original`. */
+export const signHeader = (fixture: Fixture, original: Signed, body: Bytes): Signed =>
+  findSigner(fixture, original)?.sign(body) as Signed;
+
 /** Mutates a contribution's payload or header, and usually recomputes the digests and the signature to match. */
 export function contributions(fixture: Fixture): Make {
-  const seeds = getMessages(fixture, 'contribution-body', fixture.rounds.collecting);
-  const keys = new Map(fixture.fleet.routers.map(({ identity }) => [identity.id as string, identity.secretKey]));
-  const { fleet } = fixture.fleet.view;
+  const seeds = getMessages(fixture, contributionMessage.type, fixture.rounds.collecting);
   return (draw) => {
     const seed = draw.pick(seeds);
     const changed = draw.chance(0.6) ? mutateMessage(seed, draw, seeds, CRUDE) : seed;
     if (draw.chance(0.3)) return changed;
     try {
       const contribution = contributionMessage.decode(changed);
-      const header = headerMessage.decode(contribution.header.body);
       const fitting = headerMessage.encode({
-        ...header,
+        ...headerMessage.decode(contribution.header.body),
         ciphertext_digest: domainHash('ciphertext-digest', contribution.ciphertext),
         commitments_digest: domainHash('commitments-digest', contribution.commitments),
         box_digests: contribution.boxes.map((box) => domainHash('box-digest', box.encapsulation, box.ciphertext)),
       });
       const body = changed === seed ? mutateMessage(fitting, draw, seeds, CRUDE) : fitting;
-      return contributionMessage.encode({
-        ...contribution,
-        header: envelope(headerMessage.type, fleet, body, keys.get(header.router) ?? draw.bytes(32)),
-      });
+      const header = signHeader(fixture, contributionMessage.decode(seed).header, body);
+      return contributionMessage.encode({ ...contribution, header });
     } catch {
       return changed;
     }

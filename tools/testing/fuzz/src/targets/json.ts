@@ -5,7 +5,7 @@ import { mutateBytes } from '../mutate/bytes';
 import { mutateValue, type Tree } from '../mutate/values';
 import { type Target, Violation } from './target';
 
-export const observation = {
+const observation = {
   model: 'm',
   task: 't',
   success: true,
@@ -15,7 +15,7 @@ export const observation = {
   tokens: 100,
   requester: 'somebody',
 };
-export const rankRequest = {
+const rankRequest = {
   task: 't',
   candidates: ['m', 'n'],
   weights: { success: 1, quality: 0.5, latency: 0.1, cost: 0.1 },
@@ -26,7 +26,7 @@ export const rankRequest = {
   conversation: { continues: ['resp_1'], session: 's', opening: 'o', first_turn: false },
   default_model: 'n',
 };
-export const litellmPayload = {
+const litellmPayload = {
   id: 'chatcmpl-1',
   model: 'gpt-4o-mini',
   model_group: 'm',
@@ -38,8 +38,6 @@ export const litellmPayload = {
   cache_hit: false,
   metadata: { requester_metadata: { task: 't' } },
 };
-export const score = { id: 'chatcmpl-1', quality: 0.5 };
-export const aliases = { models: { 'n-2024': 'n' }, tasks: { chat: 't' } };
 const attribute = (key: string, value: object) => ({ key, value });
 const telemetry = {
   traceId: '5b8efff798038103d269b633813fc60c',
@@ -50,28 +48,14 @@ const telemetry = {
     attribute('gen_ai.usage.output_tokens', { intValue: '30' }),
   ],
 };
-export const traces = {
-  resourceSpans: [
-    {
-      scopeSpans: [
-        {
-          spans: [
-            {
-              ...telemetry,
-              name: 'chat m',
-              startTimeUnixNano: '1780000000000000000',
-              endTimeUnixNano: '1780000001000000000',
-            },
-          ],
-        },
-      ],
-    },
-  ],
+const span = {
+  ...telemetry,
+  name: 'chat m',
+  startTimeUnixNano: '1780000000000000000',
+  endTimeUnixNano: '1780000001000000000',
 };
-export const logs = {
-  resourceLogs: [{ scopeLogs: [{ logRecords: [{ ...telemetry, timeUnixNano: '1780000000000000000' }] }] }],
-};
-export const createSignal = (cluster: string) => ({
+const logRecord = { ...telemetry, timeUnixNano: '1780000000000000000' };
+const createSignal = (cluster: string) => ({
   schema_version: 1,
   aggregation_round: 3,
   cluster_hash: cluster,
@@ -84,6 +68,21 @@ export const createSignal = (cluster: string) => ({
     'm:u': { success_rate: 1, avg_latency: 0, total_samples: 1 },
   },
 });
+
+/** Valid bodies for the routes that accept JSON. */
+export const JSON_BODIES: Readonly<Record<string, (subjects: { cluster: string; token: string }) => object>> = {
+  observations: () => observation,
+  litellm: () => litellmPayload,
+  traces: () => ({ resourceSpans: [{ scopeSpans: [{ spans: [span] }] }] }),
+  logs: () => ({ resourceLogs: [{ scopeLogs: [{ logRecords: [logRecord] }] }] }),
+  scores: () => ({ id: 'chatcmpl-1', quality: 0.5 }),
+  names: () => ({ models: { 'n-2024': 'n' }, tasks: { chat: 't' } }),
+  rank: () => rankRequest,
+  signal: ({ cluster }) => createSignal(cluster),
+  session: ({ token }) => ({ token }),
+  vector: () => [0.5, -0.25, 0],
+  warnings: () => ({ client: 'litellm', warnings: [{ code: 'late', detail: 'cause', action: 'fix', count: 2 }] }),
+};
 
 const RAW = [
   '1e999',

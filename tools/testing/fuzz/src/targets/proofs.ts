@@ -1,5 +1,8 @@
-/** Targets for proofs and evidence, which any party can submit. Inputs are mutated or spliced from other proofs. */
+/** Targets for transcripts, proofs and evidence, which any party can submit. */
 import {
+  auditFiles,
+  auditTranscript,
+  publishedResult,
   roundOf,
   verifyAttestedOutcome,
   verifyCohortRound,
@@ -10,48 +13,64 @@ import {
 } from '@secagg/protocol';
 import {
   attestedOutcomeMessage,
+  type Bytes,
   cohortRoundMessage,
   decisionProofMessage,
+  decodeCanonical,
+  encodeCanonical,
   evidenceMessage,
   inclusionProofMessage,
-  type Message,
   receiptEvidenceMessage,
+  type Transcript,
+  transcriptMessage,
 } from '@secagg/schema';
+import { mutateBytes } from '../mutate/bytes';
 import { mutateMessage } from '../mutate/message';
-import { getMessages, type Fixture } from '../fixture';
-import { CRUDE } from './inputs';
-import { type Target } from './target';
+import { type Fixture } from '../fixture';
+import { createInputs } from './inputs';
+import { asBytes, createTargetFactory, type Make, type Target } from './target';
 
 export function proofTargets(fixture: Fixture): Target[] {
   const { fleet, rounds } = fixture;
   const { publicKey } = fleet.authority;
   const { verified: round } = roundOf(fleet.coordinator.state, rounds.published);
-  const checks: readonly (readonly [name: string, message: Pick<Message<unknown>, 'type'>, run: Target['run']])[] = [
-    ['verifyDecisionProof', decisionProofMessage, (input) => void verifyDecisionProof(publicKey, input)],
-    [
-      'verifyInclusionProof',
-      inclusionProofMessage,
-      (input) => {
-        const proof = inclusionProofMessage.decode(input);
-        verifyInclusionProof(round, proof.router, proof);
-      },
-    ],
-    [
-      'verifyAttestedOutcome',
-      attestedOutcomeMessage,
-      (input) => void verifyAttestedOutcome(round, attestedOutcomeMessage.decode(input)),
-    ],
-    [
-      'verifyCohortRound',
-      cohortRoundMessage,
-      (input) => void verifyCohortRound(publicKey, cohortRoundMessage.decode(input)),
-    ],
-    ['verifyEvidence', evidenceMessage, (input) => void verifyEvidence(publicKey, input)],
-    ['verifyReceiptEvidence', receiptEvidenceMessage, (input) => void verifyReceiptEvidence(publicKey, input)],
+  const { encoded, decoded } = createInputs(fixture);
+  const target = createTargetFactory(0.5);
+  const audit = (transcript: Transcript) => {
+    const audited = auditTranscript(publicKey, transcript);
+    if (audited.kind === 'opened') publishedResult(audited);
+  };
+  return [
+    target('auditTranscript', decoded(transcriptMessage), audit, 0.8),
+    target('auditFiles', asBytes(files(fixture)), (input) =>
+      auditFiles(new Map(decodeCanonical(input) as [string, Bytes][]), publicKey),
+    ),
+    target('verifyDecisionProof', encoded(decisionProofMessage), (input) => verifyDecisionProof(publicKey, input)),
+    target('verifyInclusionProof', decoded(inclusionProofMessage), (proof) =>
+      verifyInclusionProof(round, proof.router, proof),
+    ),
+    target('verifyAttestedOutcome', decoded(attestedOutcomeMessage), (input) => verifyAttestedOutcome(round, input)),
+    target('verifyCohortRound', decoded(cohortRoundMessage), (input) => verifyCohortRound(publicKey, input)),
+    target('verifyEvidence', encoded(evidenceMessage), (input) => verifyEvidence(publicKey, input)),
+    target('verifyReceiptEvidence', encoded(receiptEvidenceMessage), (input) =>
+      verifyReceiptEvidence(publicKey, input),
+    ),
   ];
-  const others = checks.flatMap(([, { type }]) => getMessages(fixture, type));
-  return checks.map(([name, { type }, run]) => {
-    const seeds = getMessages(fixture, type);
-    return { name, weight: 0.5, make: (draw) => mutateMessage(draw.pick(seeds), draw, others, CRUDE), run };
-  });
+}
+
+/** Generates a list of transcript files and their paths, with one file mutated, added or removed. */
+function files(fixture: Fixture): Make {
+  const paths = [...fixture.files.keys()];
+  const surplus = ['', '..', 'contributions/x.header.cbor', 'reports/99.cbor', 'pieces/0-x', 'sums/-1', '__proto__'];
+  const all = [...fixture.files.values()];
+  return (draw) => {
+    const changed = new Map(fixture.files);
+    const path = draw.pick(paths);
+    const bytes = fixture.files.get(path) as Bytes;
+    const change = draw.below(20);
+    if (change === 0) changed.delete(path);
+    else if (change === 1) changed.set(draw.pick(surplus), bytes);
+    else changed.set(path, path.endsWith('.cbor') ? mutateMessage(bytes, draw, all) : mutateBytes(bytes, draw, all));
+    return encodeCanonical([...changed]);
+  };
 }

@@ -2,11 +2,13 @@
 import { type Bytes } from '@secagg/schema';
 import { type UnsafeDraw } from '@secagg/sandbox/random';
 
+export type Make = (draw: UnsafeDraw) => Bytes;
+
 export interface Target {
   readonly name: string;
   /** The target's relative share of the inputs. */
   readonly weight: number;
-  make(draw: UnsafeDraw): Bytes;
+  readonly make: Make;
   /** Processes one input. Throwing a `SecaggError` rejects the input, and any other exception is a finding. */
   run(input: Bytes): void;
   /**
@@ -16,16 +18,23 @@ export interface Target {
   readonly state?: () => unknown;
 }
 
-/** Returns a factory for targets that share a role's state. */
-export const createTargetFactory =
-  (state: () => unknown, usual: number) =>
-  (name: string, make: Target['make'], run: Target['run'], weight = usual): Target => ({
+export interface Inputs<T> {
+  readonly make: Make;
+  readonly decode: (input: Bytes) => T;
+}
+
+/** Returns a factory for targets that share a default weight and a role's state. */
+export function createTargetFactory(usual: number, state?: () => unknown) {
+  return <T>(name: string, { make, decode }: Inputs<T>, run: (input: T) => unknown, weight = usual): Target => ({
     name,
     weight,
     make,
-    run,
+    run: (input) => void run(decode(input)),
     state,
   });
+}
+
+export const asBytes = (make: Make): Inputs<Bytes> => ({ make, decode: (input) => input });
 
 /** Thrown when an input violates an expected property. */
 export class Violation extends Error {

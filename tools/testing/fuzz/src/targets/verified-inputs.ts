@@ -20,43 +20,30 @@ import {
   type MemberIndex,
   memberViewsMessage,
   reportMessage,
-  type Signed,
   signedMessage,
   unlessRefused,
 } from '@secagg/schema';
 import { envelope, type Fixture, getMessages } from '../fixture';
 import { mutateMessage } from '../mutate/message';
 import { GUILTY } from '../verified-fixture';
-import { CRUDE, type Make, plain } from './inputs';
-import { type Target, Violation } from './target';
+import { CRUDE, plain, signHeader } from './inputs';
+import { type Make, type Target, Violation } from './target';
 
 const WORD_BYTES = 6;
 /** A member that holds the piece whose verifier share is false. */
 const MEMBER = 1 as MemberIndex;
 
-export const verifiedInputTargets = (fixture: Fixture): Target[] => [
-  { name: 'checkContribution', weight: 0.5, make: changedCiphertexts(fixture), run: checkCiphertext(fixture) },
-  { name: 'openViews with a changed proof', weight: 0.25, make: changedViews(fixture), run: checkViews(fixture) },
-  { name: 'evidenceOfDisputes', weight: 0.5, make: changedDisputes(fixture), run: settleDisputes(fixture) },
-  {
-    name: 'verifyEvidence',
-    weight: 0.75,
-    make: plain(fixture, evidenceMessage.type),
-    run: (input) => checkEvidence(fixture, input),
-  },
-  {
-    name: 'verifyEvidence with a changed announcement',
-    weight: 0.75,
-    make: changedAnnouncements(fixture),
-    run: (input) => checkEvidence(fixture, input),
-  },
-];
-
-/** Signs a header with the key of the router that `original` names. */
-function signHeader({ fleet }: Fixture, original: Signed, body: Bytes): Signed {
-  const { router } = headerMessage.decode(original.body);
-  const sender = fleet.routers.find(({ identity }) => identity.id === router);
-  return envelope(headerMessage.type, fleet.view.fleet, body, sender?.identity.secretKey as Bytes);
+export function verifiedInputTargets(fixture: Fixture): Target[] {
+  // Evidence is not signed again, because a changed statement with a valid signature would convict its signer.
+  const changedEvidence = plain(fixture, evidenceMessage.type);
+  const run = (input: Bytes) => checkEvidence(fixture, input);
+  return [
+    { name: 'checkContribution', weight: 0.5, make: changedCiphertexts(fixture), run: checkCiphertext(fixture) },
+    { name: 'openViews with a changed proof', weight: 0.25, make: changedViews(fixture), run: checkViews(fixture) },
+    { name: 'evidenceOfDisputes', weight: 0.5, make: changedDisputes(fixture), run: settleDisputes(fixture) },
+    { name: 'verifyEvidence', weight: 0.75, make: changedEvidence, run },
+    { name: 'verifyEvidence with a changed announcement', weight: 0.75, make: changedAnnouncements(fixture), run },
+  ];
 }
 
 /** Verifies evidence, and throws a {@link Violation} if it names a party that has not misbehaved. */
@@ -86,11 +73,8 @@ function changedCiphertexts(fixture: Fixture): Make {
       ...headerMessage.decode(contribution.header.body),
       ciphertext_digest: domainHash('ciphertext-digest', ciphertext),
     });
-    return contributionMessage.encode({
-      ...contribution,
-      ciphertext,
-      header: signHeader(fixture, contribution.header, body),
-    });
+    const header = signHeader(fixture, contribution.header, body);
+    return contributionMessage.encode({ ...contribution, ciphertext, header });
   };
 }
 
