@@ -1,10 +1,11 @@
 /** Entry point of the crash test. */
-import { writeFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { runTool } from '@secagg/sandbox/command-line';
-import { crashTest, type CrashTestReport } from './crash-test';
+import { formatCounts, writeJson } from '@secagg/sandbox/report';
+import { crashTest } from './crash-test';
 import { type CrashTestCommand, parseCommandLine } from './options';
 import { crashPoints } from './points';
+import { type CrashTestReport } from './report';
 
 const built = (path: string) => fileURLToPath(new URL(`../../${path}/main.js`, import.meta.url));
 const scripts = {
@@ -15,24 +16,17 @@ const scripts = {
 const print = (text: string) => console.log(text);
 
 function summarise(report: CrashTestReport, command: CrashTestCommand): void {
-  const { failures, kills, outcomes, contributions } = report;
-  const counts = Object.entries(outcomes).map(([outcome, count]) => `${count} ${outcome}`);
-  const rows: [string, string][] = [
-    [
-      'kills',
-      `${kills} (${report.kills_at_points} at named points, ${report.kills_at_instants} at arbitrary times), ` +
-        `and ${report.stops} graceful shutdowns`,
-    ],
-    ['points covered', `${report.points_killed_at} of ${report.points}`],
-    ['rounds', `${report.rounds} in ${report.fleets} fleets (${counts.join(', ')})`],
-    [
-      'contributions',
-      `${contributions}, ${report.receipts} of them acknowledged; ${report.batches} batches of observations`,
-    ],
-    ['time', `${Math.round(report.wall_s)} s`],
-    ['failures', String(failures)],
-  ];
-  for (const [name, value] of rows) print(`${name.padEnd(17)} ${value}`);
+  const { failures, kills, kills_at_points: atPoints, kills_at_instants: atInstants, stops, contributions } = report;
+  print(
+    `kills             ${kills} (${atPoints} at named points, ${atInstants} at arbitrary times), and ${stops} graceful shutdowns`,
+  );
+  print(`points covered    ${report.points_killed_at} of ${report.points}`);
+  print(`rounds            ${report.rounds} in ${report.fleets} fleets (${formatCounts(report.outcomes)})`);
+  print(
+    `contributions     ${contributions}, ${report.receipts} of them acknowledged; ${report.batches} batches of observations`,
+  );
+  print(`time              ${Math.round(report.wall_s)} s`);
+  print(`failures          ${failures}`);
   for (const problem of report.problems.slice(0, 20)) print(`FAILED: ${problem.split('\n')[0]}`);
   if (failures === 0) return;
   const matrix = command.matrix ? ` --matrix${command.only === undefined ? '' : ` --only '${command.only}'`}` : '';
@@ -48,12 +42,8 @@ async function run(command: CrashTestCommand): Promise<number> {
     for (const { role, name } of crashPoints) print(`${role} ${name}`);
     return 0;
   }
-  const report = await crashTest(command, { scripts, print }).catch((error: unknown) => {
-    console.error(`crash-test: ${error instanceof Error ? error.message : String(error)}`);
-    return undefined;
-  });
-  if (report === undefined) return 1;
-  if (command.json !== undefined) writeFileSync(command.json, `${JSON.stringify(report, null, 2)}\n`);
+  const report = await crashTest(command, { scripts, print });
+  writeJson(command.json, report);
   summarise(report, command);
   return report.failures === 0 ? 0 : 1;
 }

@@ -1,5 +1,6 @@
 /** Command-line options of the crash test. */
 import { outputFile, toolCommand, wholeNumber } from '@secagg/sandbox/command-line';
+import { canTrace } from './power/strace';
 
 const command = () =>
   toolCommand(
@@ -33,6 +34,8 @@ export function parseCommandLine(args: readonly string[]) {
   const program = command().parse([...args], { from: 'user' });
   const given = program.opts();
   if (given.only !== undefined && !given.matrix) program.error('error: --only requires --matrix');
+  if (given.powerLoss && !canTrace())
+    program.error('error: --power-loss requires strace and permission to trace processes');
   return {
     ...given,
     kills: given.kills ?? (given.matrix || given.soak !== undefined ? 0 : 500),

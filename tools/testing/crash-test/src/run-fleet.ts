@@ -2,9 +2,10 @@
 import { readFileSync, rmSync } from 'node:fs';
 import { setTimeout as pause } from 'node:timers/promises';
 import { execFile } from 'node:child_process';
-import { join } from 'node:path';
+import { promisify } from 'node:util';
 import { cleanUpOnExit } from '@secagg/sandbox/launcher';
 import { UnsafeDraw } from '@secagg/sandbox/random';
+import { count, formatStack } from '@secagg/sandbox/report';
 import { pollUntil } from '@secagg/sandbox/wait';
 import { finalChecks } from '@secagg/testbed/crashes/final-checks';
 import { CrashFleet } from '@secagg/testbed/crashes/crash-fleet';
@@ -14,25 +15,28 @@ import { retryUntil, subject, type Fixture } from '@secagg/testbed/crashes/fixtu
 import { renewEpoch, renewFleet } from '@secagg/testbed/crashes/operator';
 import { probe } from '@secagg/testbed/crashes/probe';
 import { type KillOrder, type Orders } from './kills/order';
-import { type Tally } from './kills/tally';
+import { type CrashTestCommand } from './options';
 import { type CrashPoint, type Need, unknownPoints } from './points';
 import { type CrashFixture, createFixture, getProcessesByRole, type Scripts } from './create-fixture';
+import { type CrashTestReport } from './report';
 
-export interface FleetRun {
+export interface Workload {
   readonly kind: FleetKind;
+  readonly orders: Orders;
+  /** Crash points that are reached only on the first start. They are tested first, one at a time. */
+  readonly births?: readonly CrashPoint[];
+  /** Replaces the default rounds, which run until all kills are done. */
+  readonly plan?: RunPlan;
+}
+
+interface FleetRun extends Workload {
+  readonly command: CrashTestCommand;
   readonly seed: string;
   readonly folder: string;
   readonly scripts: Scripts;
-  readonly orders: Orders;
-  /** Crash points that are reached only on the first start. They are tested first, one at a time. */
-  readonly births: readonly CrashPoint[];
-  /** Replaces the default workload, which runs rounds until all kills are done. */
-  readonly plan?: RunPlan;
-  readonly tally: Tally;
-  /** Whether processes that crash at a named point lose their unsynced writes. */
-  readonly powerLoss: boolean;
-  /** Whether to keep databases and logs even if the run passes. */
-  readonly keep: boolean;
+  readonly report: CrashTestReport;
+  /** @param point the named point at which the process killed itself, if any */
+  readonly onKill: (text: string, point?: CrashPoint) => void;
   readonly logProgress: (text: string) => void;
 }
 
@@ -44,21 +48,12 @@ export interface RunPlan {
   readonly run: (fixture: CrashFixture) => Promise<void>;
 }
 
-export interface FleetReport {
-  readonly problems: readonly string[];
-  /** Round counts by outcome. */
-  readonly outcomes: Readonly<Record<string, number>>;
-  readonly contributions: number;
-  readonly receipts: number;
-  readonly batches: number;
-}
-
 const EPOCH_LIMIT_MS = 90_000;
 /** Maximum number of kill-free rounds needed to publish all acknowledged observations. */
 const DRAIN_ROUNDS = 8;
 
-export async function runFleet(run: FleetRun): Promise<FleetReport> {
-  const { kind, seed, folder, scripts, logProgress, plan } = run;
+export async function runFleet(run: FleetRun): Promise<void> {
+  const { kind, seed, folder, scripts, report, logProgress, plan } = run;
   const fleet = new CrashFleet(folder, kind, plan?.routers);
   const fixture = await createFixture(fleet, new UnsafeDraw(seed), scripts, logProgress, plan);
   const { subjects, problems, rounds, witness, backlog } = fixture;
@@ -79,35 +74,38 @@ export async function runFleet(run: FleetRun): Promise<FleetReport> {
     checkTrace(fixture);
     await Promise.all([...subjects.values()].map((child) => child.stop()));
   } catch (error) {
-    fixture.fail(error instanceof Error ? (error.stack ?? error.message) : String(error));
+    fixture.fail(formatStack(error));
   } finally {
     await killer?.end();
     await fixture.end();
     removeExitHandlers();
   }
-  if (problems.length === 0 && !run.keep) rmSync(folder, { recursive: true, force: true });
-  const outcomes: Record<string, number> = {};
-  for (const { outcome } of rounds.values()) outcomes[outcome] = (outcomes[outcome] ?? 0) + 1;
-  const contributions = [...witness.contributions.values()].reduce((sum, { size }) => sum + size, 0);
-  return { problems, outcomes, contributions, receipts: witness.receipts.size, batches: backlog.batches.length };
+  if (problems.length === 0 && !run.command.keep) rmSync(folder, { recursive: true, force: true });
+  for (const { outcome } of rounds.values()) count(report.outcomes, outcome);
+  for (const { size } of witness.contributions.values()) report.contributions += size;
+  report.rounds += rounds.size;
+  report.receipts += witness.receipts.size;
+  report.batches += backlog.batches.length;
+  report.problems.push(...problems);
+  logProgress(
+    `fleet ${report.fleets++} (${kind}): ${rounds.size} rounds, ${problems.length} failures, ${report.kills} kills so far`,
+  );
 }
 
 const isWaiting = ({ backlog, rounds }: Fixture): boolean =>
   backlog.waiting().length > 0 && ![...rounds.values()].some(({ outcome }) => outcome === 'undecided');
 
 /** Starts the fleet. Beforehand, one process of the matching role is killed at each first-start crash point. */
-async function firstStarts(fixture: CrashFixture, { births, tally, powerLoss }: FleetRun): Promise<void> {
+async function firstStarts(fixture: CrashFixture, { births = [], command, report, onKill }: FleetRun): Promise<void> {
   for (const point of births) {
     const name = getProcessesByRole(fixture)[point.role][0];
     const child = subject(fixture, name);
-    await child.start(point.name, { powerLoss });
+    await child.start(point.name, { powerLoss: command.powerLoss });
     await Promise.race([child.ended, pause(100)]);
     if (child.isRunning) {
-      tally.unreached.push(`${point.role} ${point.name}`);
+      report.unreached.push(`${point.role} ${point.name}`);
       await child.kill();
-      continue;
-    }
-    tally.atPoint(point, `${name} at ${point.name}`);
+    } else onKill(`${name} at ${point.name}`, point);
   }
   await subject(fixture, 'coordinator').start();
   await Promise.all(fixture.fleet.routers.map((id) => subject(fixture, id).start()));
@@ -120,25 +118,12 @@ function checkTrace({ traceFile, fail }: CrashFixture): void {
 }
 
 /** Verifies the last round with the `secagg audit` command, as a third party would. */
-async function auditByCommand({ scripts, fleet, proxy, rounds, fail }: CrashFixture): Promise<void> {
-  for (const { round, outcome } of [...rounds.values()].slice(-1)) {
-    if (outcome === 'undecided') continue;
-    const args = [
-      scripts.cli,
-      'audit',
-      proxy.origin,
-      '--cluster',
-      fleet.cluster,
-      '--round',
-      String(round),
-      '--authority',
-      join(fleet.folder, 'authority.pub'),
-    ];
-    const stderr = await new Promise<string | undefined>((resolve) => {
-      execFile(process.execPath, args, (error, _out, text) => resolve(error ? text : undefined));
-    });
-    if (stderr !== undefined) fail(`secagg audit failed for round ${round}: ${stderr}`);
-  }
+async function auditByCommand({ scripts, fleet, proxy, rounds }: CrashFixture): Promise<void> {
+  const last = [...rounds.values()].at(-1);
+  if (!last || last.outcome === 'undecided') return;
+  const flags = ['--cluster', fleet.cluster, '--round', String(last.round), '--authority', fleet.at('authority.pub')];
+  // The error of a failed command contains its output.
+  await promisify(execFile)(process.execPath, [scripts.cli, 'audit', proxy.origin, ...flags]);
 }
 
 /** The kind of round that triggers each type of crash point. */
@@ -185,7 +170,7 @@ class Killer {
 
   constructor(
     private readonly fixture: CrashFixture,
-    private readonly given: Pick<FleetRun, 'orders' | 'tally' | 'powerLoss'>,
+    private readonly given: FleetRun,
   ) {
     this.slots = Array.from({ length: CONCURRENCY }, () => this.run());
   }
@@ -223,7 +208,7 @@ class Killer {
       try {
         await this.carryOut(order);
       } catch (error) {
-        this.fixture.fail(error instanceof Error ? error.message : String(error));
+        this.fixture.fail(formatStack(error));
         this.isOver = true;
       } finally {
         for (const name of names) this.busy.delete(name);
@@ -232,7 +217,7 @@ class Killer {
   }
 
   private async carryOut(order: KillOrder): Promise<void> {
-    const { orders, tally, powerLoss } = this.given;
+    const { orders, onKill, command } = this.given;
     const { name, others, at, afterMs, occurrence } = order;
     if (afterMs > 0) await pause(afterMs);
     await Promise.all([name, ...others].map((victim) => this.stopProcess(victim, order)));
@@ -242,15 +227,15 @@ class Killer {
     const point = occurrence === 1 ? at.name : `${at.name}#${occurrence}`;
     this.needs.set(name, at.need);
     try {
-      await process.start(point, { powerLoss });
+      await process.start(point, { powerLoss: command.powerLoss });
       await pollUntil(() => !process.isRunning || this.hasEnded, CRASH_TIMEOUT_MS);
       if (!process.isRunning) {
         await process.ended;
-        tally.atPoint(at, `${name} at ${point}`);
+        onKill(`${name} at ${point}`, at);
       } else {
         orders.missed(order);
         await process.kill();
-        tally.atInstant(`${name}, which did not reach ${point}`);
+        onKill(`${name}, which did not reach ${point}`);
       }
     } finally {
       this.needs.delete(name);
@@ -262,10 +247,10 @@ class Killer {
     const process = subject(this.fixture, name);
     if (gently) {
       await process.stop();
-      this.given.tally.stops += 1;
+      this.given.report.stops += 1;
       return;
     }
     await process.kill();
-    this.given.tally.atInstant(`${name} after ${afterMs} ms`);
+    this.given.onKill(`${name} after ${afterMs} ms`);
   }
 }

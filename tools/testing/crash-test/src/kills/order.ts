@@ -1,6 +1,6 @@
 /** Decides which process to kill next, and at which crash point. */
 import { type UnsafeDraw } from '@secagg/sandbox/random';
-import { type CrashPoint, crashPoints, type Need } from '../points';
+import { type CrashPoint, crashPoints } from '../points';
 import { getProcessesByRole } from '../create-fixture';
 import { type Fixture } from '@secagg/testbed/crashes/fixture';
 
@@ -74,31 +74,28 @@ function drawOrder(fixture: Fixture, draw: UnsafeDraw): KillOrder {
   const occurrence = draw.chance(0.6) ? 1 : 1 + draw.below(MAX_OCCURRENCE);
   const others = blackout ? ['coordinator', ...fixture.fleet.routers].filter((other) => other !== name) : [];
   if (instant || blackout) return { name, others, afterMs, gently, occurrence: 1 };
-  return { name, others, afterMs, gently, at: point, occurrence: isFrequent(point.need) ? occurrence : 1 };
+  // Only the points of an ordinary round are reached several times.
+  return { name, others, afterMs, gently, at: point, occurrence: point.need === 'round' ? occurrence : 1 };
 }
-
-/** Returns whether a process reaches this kind of point several times per round. */
-const isFrequent = (need: Need): boolean => need === 'round';
 
 const MAX_ATTEMPTS = 4;
 
 /** Generates one order per crash point. A missed point is requeued, for up to four attempts in total. */
 export function matrixOrders(points: readonly CrashPoint[], onUnreached: (point: CrashPoint) => void): Orders {
-  const left = points.map((point) => ({ point, tries: 0 }));
+  const left = [...points];
   const attempts = new Map<CrashPoint, number>();
   return {
     next(fixture, busy) {
-      const index = left.findIndex(({ point }) => candidates(fixture, point).some((name) => !busy.has(name)));
+      const index = left.findIndex((point) => candidates(fixture, point).some((name) => !busy.has(name)));
       if (index < 0) return undefined;
-      const [{ point, tries }] = left.splice(index, 1);
-      attempts.set(point, tries + 1);
+      const [point] = left.splice(index, 1);
+      attempts.set(point, (attempts.get(point) ?? 0) + 1);
       const free = candidates(fixture, point).filter((name) => !busy.has(name));
       return { name: fixture.draw.pick(free), others: [], afterMs: 0, gently: false, at: point, occurrence: 1 };
     },
     missed({ at }) {
       if (!at) return;
-      const tries = attempts.get(at) ?? 1;
-      if (tries < MAX_ATTEMPTS) left.push({ point: at, tries });
+      if ((attempts.get(at) ?? 1) < MAX_ATTEMPTS) left.push(at);
       else onUnreached(at);
     },
     get isDone() {

@@ -1,6 +1,6 @@
 /** Crash points of the coordinator (apps/coordinator/src/failpoint.ts). */
 import { type CoordinatorEvent } from '@secagg/protocol';
-import { around, type CrashPoint, type Need } from './crash-point';
+import { around, type CrashPoint, type Need, points, serving } from './crash-point';
 
 /**
  * Events that this test does not trigger. `contributions-listed` is written only by coordinators that share a database
@@ -107,13 +107,7 @@ const operations: Readonly<Record<string, Need>> = {
 
 export const coordinatorOperations: readonly string[] = Object.keys(operations);
 
-const point = (name: string, need: Need): CrashPoint => ({ role: 'coordinator', name, need });
-
 export const coordinatorPoints: readonly CrashPoint[] = [
-  ...Object.entries({ ...writes, ...events }).flatMap(([write, need]) =>
-    around(write).map((name) => point(name, need)),
-  ),
-  ...Object.entries(operations).flatMap(([operation, need]) =>
-    ['received', 'before-reply', 'after-reply'].map((moment) => point(`${moment}:${operation}`, need)),
-  ),
+  ...points('coordinator', { ...writes, ...events }, around),
+  ...points('coordinator', operations, serving),
 ];

@@ -1,6 +1,6 @@
 /** Crash points of a node in its router and committee member roles (apps/router-node/src/failpoint.ts). */
 import { type MemberEvent, type RouterEvent } from '@secagg/protocol';
-import { around, type CrashPoint, type Need, type Role } from './crash-point';
+import { around, type CrashPoint, type Need, points, serving } from './crash-point';
 
 /**
  * Two events are excluded, because `quarantine-told` needs several malicious rounds and `restored` needs a backup. Both
@@ -85,8 +85,6 @@ const operations: Readonly<Record<string, Need>> = {
   'get-metrics': 'probe',
 };
 
-const points = (role: Role, needs: Readonly<Record<string, Need>>, names: (what: string) => string[]): CrashPoint[] =>
-  Object.entries(needs).flatMap(([what, need]) => names(what).map((name) => ({ role, name, need })));
 const within = (journal: string) => (event: string) => around(`${journal}/${event}`);
 const writePoints = (what: string) => [`before-send:${what}`, `in-send:${what}`, `after-send:${what}`];
 const readPoints = (what: string) => [`before-send:${what}`, `after-send:${what}`];
@@ -97,11 +95,7 @@ export const routerPoints: readonly CrashPoint[] = [
   ...points('router', routerEvents, within('router')),
   ...points('router', routerPosts, writePoints),
   ...points('router', routerReads, readPoints),
-  ...points('router', operations, (operation) => [
-    `received:${operation}`,
-    `before-reply:${operation}`,
-    `after-reply:${operation}`,
-  ]),
+  ...points('router', operations, serving),
 ];
 
 export const memberPoints: readonly CrashPoint[] = [

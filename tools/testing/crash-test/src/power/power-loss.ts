@@ -1,7 +1,7 @@
 /** Simulates a power loss by reverting a dead process's data directory to its last synced state. */
 import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { setTimeout as pause } from 'node:timers/promises';
+import { eventually } from '@secagg/sandbox/wait';
 
 /** Reads every file in a directory tree into a map keyed by path. */
 export function readFileTree(directory: string): Map<string, Buffer> {
@@ -24,16 +24,12 @@ export function restoreFiles(directory: string, files: ReadonlyMap<string, Buffe
   }
 }
 
-const LOG_LIMIT_MS = 20_000;
-
 /** Waits until strace has finished writing the log of an exited process, and returns the log. */
 export async function waitForLog(logFile: string, pid: number): Promise<string> {
   const last = new RegExp(`^${pid} +\\+\\+\\+ (killed|exited)`, 'm');
-  for (const deadline = Date.now() + LOG_LIMIT_MS; Date.now() < deadline; await pause(10)) {
-    const text = existsSync(logFile) ? readFileSync(logFile, 'latin1') : '';
-    if (last.test(text)) return text;
-  }
-  throw new Error(`timed out waiting for strace to finish writing ${logFile}`);
+  const read = (): string => (existsSync(logFile) ? readFileSync(logFile, 'latin1') : '');
+  await eventually(`strace to finish writing ${logFile}`, () => last.test(read()));
+  return read();
 }
 
 /**
@@ -52,11 +48,6 @@ export async function losePower(
   return disk.unsynced();
 }
 
-/**
- * Models a disk that retains only synced data after a power loss, which is all that POSIX guarantees. A file's contents
- * survive once the file is synced, and its name survives once its directory is synced. Existing files count as synced,
- * and deletions take effect immediately.
- */
 type Change = { readonly offset: number; readonly bytes: Buffer } | { readonly length: number };
 
 interface File {
@@ -69,8 +60,11 @@ interface File {
   nameIsSynced: boolean;
 }
 
-const getParent = (path: string): string => path.slice(0, path.lastIndexOf('/')) || '/';
-
+/**
+ * Models a disk that retains only synced data after a power loss, which is all that POSIX guarantees. A file's contents
+ * survive once the file is synced, and its name survives once its directory is synced. Existing files count as synced,
+ * and deletions take effect immediately.
+ */
 export class DurableDisk {
   private readonly files = new Map<string, File>();
   /** New directories that are lost unless their parent directory is synced. */
@@ -91,33 +85,22 @@ export class DurableDisk {
   apply(call: SystemCall): void {
     if (!('path' in call) || !this.isInside(call.path)) return;
     const { path } = call;
-    switch (call.kind) {
-      case 'create':
-        this.file(path);
-        return;
-      case 'make-folder':
-        this.unsyncedDirectories.add(path);
-        return;
-      case 'write':
-        write(this.file(path), call.offset, call.bytes);
-        return;
-      case 'truncate': {
-        const file = this.file(path);
-        file.length = call.length;
-        file.pending.push({ length: call.length });
-        return;
-      }
-      case 'sync':
-        this.sync(path);
-        return;
-      case 'remove':
-        this.files.delete(path);
-        return;
-      case 'rename': {
-        const file = this.file(path);
-        this.files.delete(path);
-        this.files.set(call.to, { ...file, nameIsSynced: false });
-      }
+    if (call.kind === 'make-folder') return void this.unsyncedDirectories.add(path);
+    if (call.kind === 'sync') return this.sync(path);
+    if (call.kind === 'remove') return void this.files.delete(path);
+    // Every other call creates the file if it does not exist.
+    const file = this.files.get(path) ?? { synced: Buffer.alloc(0), length: 0, pending: [], nameIsSynced: false };
+    this.files.set(path, file);
+    if (call.kind === 'write') {
+      const { offset = file.length, bytes } = call;
+      file.length = Math.max(file.length, offset + bytes.length);
+      file.pending.push({ offset, bytes });
+    } else if (call.kind === 'truncate') {
+      file.length = call.length;
+      file.pending.push({ length: call.length });
+    } else if (call.kind === 'rename') {
+      this.files.delete(path);
+      this.files.set(call.to, { ...file, nameIsSynced: false });
     }
   }
 
@@ -125,7 +108,7 @@ export class DurableDisk {
   afterPowerLoss(): Map<string, Buffer> {
     const left = new Map<string, Buffer>();
     for (const [path, { synced, nameIsSynced }] of this.files)
-      if (nameIsSynced && !this.isLoose(getParent(path))) left.set(path, synced);
+      if (nameIsSynced && !this.isLoose(dirname(path))) left.set(path, synced);
     return left;
   }
 
@@ -143,33 +126,19 @@ export class DurableDisk {
       for (const change of file.pending.splice(0)) file.synced = applyChange(file.synced, change);
       return;
     }
-    for (const [name, entry] of this.files) if (getParent(name) === path) entry.nameIsSynced = true;
+    for (const [name, entry] of this.files) if (dirname(name) === path) entry.nameIsSynced = true;
     for (const directory of this.unsyncedDirectories)
-      if (getParent(directory) === path) this.unsyncedDirectories.delete(directory);
-  }
-
-  private file(path: string): File {
-    const known = this.files.get(path);
-    if (known) return known;
-    const fresh = { synced: Buffer.alloc(0), length: 0, pending: [], nameIsSynced: false };
-    this.files.set(path, fresh);
-    return fresh;
+      if (dirname(directory) === path) this.unsyncedDirectories.delete(directory);
   }
 
   private isInside = (path: string): boolean =>
-    path === this.root || path.startsWith(`${this.root}/`) || path === getParent(this.root);
+    path === this.root || path.startsWith(`${this.root}/`) || path === dirname(this.root);
 
   private isLoose(directory: string): boolean {
-    for (let ancestor = directory; ancestor !== '/'; ancestor = getParent(ancestor))
+    for (let ancestor = directory; ancestor !== '/'; ancestor = dirname(ancestor))
       if (this.unsyncedDirectories.has(ancestor)) return true;
     return false;
   }
-}
-
-function write(file: File, offset: number | undefined, bytes: Buffer): void {
-  const start = offset ?? file.length;
-  file.length = Math.max(file.length, start + bytes.length);
-  file.pending.push({ offset: start, bytes });
 }
 
 /** Applies a change, possibly modifying `bytes` in place. */
