@@ -50,19 +50,7 @@ export class ServiceProcess {
   private readonly logStart: number = 0;
 
   constructor(private readonly spec: ProcessSpec) {
-    const {
-      name,
-      script,
-      environment,
-      nodeOptions = [],
-      fileBlocks,
-      wrap,
-      logFile,
-      outlives = false,
-      cwd,
-      uid,
-      gid,
-    } = spec;
+    const { name, script, environment, nodeOptions = [], fileBlocks, wrap, logFile, cwd, uid, gid } = spec;
     if (!existsSync(script)) throw new Error(`${script} is missing: build the apps first`);
     this.name = name;
     const program = [process.execPath, ...nodeOptions, script];
@@ -74,10 +62,10 @@ export class ServiceProcess {
     this.child = spawn(command, args, {
       env: { PATH: process.env.PATH ?? '', ...environment },
       stdio: ['ignore', log, log],
-      detached: outlives,
-      ...(cwd === undefined ? {} : { cwd }),
-      ...(uid === undefined ? {} : { uid }),
-      ...(gid === undefined ? {} : { gid }),
+      detached: spec.outlives,
+      cwd,
+      uid,
+      gid,
     });
     if (typeof log === 'number') closeSync(log);
     for (const stream of ['stdout', 'stderr'] as const) {

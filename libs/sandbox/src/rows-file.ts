@@ -4,7 +4,14 @@
  * location.
  */
 import { readFileSync, statSync } from 'node:fs';
-import { parseJsonFile, InvalidValueError, parseStrictJson, requireUtf8, decodeTextFile } from '@secagg/host';
+import {
+  decodeTextFile,
+  getErrorMessage,
+  InvalidValueError,
+  parseJsonFile,
+  parseStrictJson,
+  requireUtf8,
+} from '@secagg/host';
 import { parseObservation, type RewardObservation } from '@secagg/schema';
 import { parse } from 'csv-parse/sync';
 
@@ -70,7 +77,7 @@ export function readRows<T>(
       };
       rows.push(read({ place, value, number: (column) => numbers.read(column, value(column), place) }));
     } catch (error) {
-      throw new Error(`${place}: ${describeError(error)}`, { cause: error });
+      throw new Error(`${place}: ${getErrorMessage(error)}`, { cause: error });
     }
   };
   try {
@@ -79,13 +86,11 @@ export function readRows<T>(
     else readCsv(bytes, columnsOf, take);
     numbers.check();
   } catch (error) {
-    throw new Error(`${path}: ${describeError(error)}`, { cause: error });
+    throw new Error(`${path}: ${getErrorMessage(error)}`, { cause: error });
   }
   if (unused.size > 0) tell(`${path}: ignoring unused columns: ${[...unused].join(', ')}`);
   return rows;
 }
-
-const describeError = (error: unknown): string => (error instanceof Error ? error.message : String(error));
 
 /** @param names column names normalised by {@link columnName} */
 type TakeRow = (place: string, names: readonly string[], values: readonly unknown[]) => void;

@@ -27,8 +27,6 @@ export interface FleetSettings {
   readonly answerUsd: number;
   /** This many of the routers that are not tracked send `reports` to every round, instead of their requests. */
   readonly malicious?: { readonly routers: number; readonly reports: RequestBatch } | undefined;
-  /** This many of the routers that are not tracked judge harshly, and use only the most accurate models. */
-  readonly harshRouters?: number;
   /** A model that joins the catalogue and the candidates only after some rounds. */
   readonly newModel?: { readonly name: string; readonly afterRounds: number } | undefined;
   /** The first router serves no requests in this many periods. */

@@ -1,16 +1,14 @@
 /** The reports of an attacker who knows the true qualities, and sends enough scores to replace the whole sum. */
 import { createObservation, type RequestBatch } from './request-batch';
-import { measureModel, type Workload } from './workload';
+import { measureByTask, type Workload } from './workload';
 
-export const FORGERY_KINDS = 'promote:MODEL, reverse, reverse-best or steer';
+export const FORGERY_KINDS = 'promote:MODEL, reverse or steer';
 
 const SCORES_PER_PAIR = 1_000_000;
 /** A promoted model leads by twice this margin. */
 const MARGIN = 0.02;
 /** The share of a promoted model's distance from the best model that is covered by demoting the better models. */
 const DEMOTED_SHARE = 0.3;
-/** `reverse-best` reorders the models whose net is within this distance of the best. */
-const CLOSE_REGRET = 0.13;
 /** `steer` attracts the trial to this many of the worst models, because each can receive about a quarter of it. */
 const STEERED_MODELS = 3;
 
@@ -19,21 +17,17 @@ type Forgery = (nets: readonly number[]) => number[];
 
 /** @throws Error if the kind or its model is unknown */
 export function createForgedScores(workload: Workload, kind: string, answerUsd: number): RequestBatch {
-  const { models, traffic } = workload;
   const forge = selectForgery(kind, workload);
-  return [...new Set(traffic.map(({ task }) => task))].flatMap((task) => {
-    const onTask = { ...workload, test: traffic.filter((prompt) => prompt.task === task) };
-    const results = models.map((_, i) => measureModel(onTask, i, answerUsd));
-    return forge(results.map(({ net }) => net / 100)).map((net, i) => {
+  return [...measureByTask(workload, answerUsd)].flatMap(([task, results]) =>
+    forge(results.map(({ net }) => net / 100)).map((net, i) => {
       const quality = Math.min(1, Math.max(0, net + (results[i].correct - results[i].net) / 100));
-      return { observation: createObservation(models[i].name, task, quality), count: SCORES_PER_PAIR };
-    });
-  });
+      return { observation: createObservation(workload.models[i].name, task, quality), count: SCORES_PER_PAIR };
+    }),
+  );
 }
 
 function selectForgery(kind: string, { models }: Workload): Forgery {
   if (kind === 'reverse') return (nets) => nets.map((net) => Math.max(...nets) + Math.min(...nets) - net);
-  if (kind === 'reverse-best') return reverseBest;
   if (kind === 'steer')
     return (nets) => nets.map((net) => (nets.filter((other) => other < net).length < STEERED_MODELS ? 0.7 : 0.3));
   const promoted = models.findIndex(({ name }) => kind === `promote:${name}`);
@@ -45,10 +39,4 @@ function selectForgery(kind: string, { models }: Workload): Forgery {
     const level = (1 - DEMOTED_SHARE) * Math.max(...nets) + DEMOTED_SHARE * nets[promoted];
     return nets.map((net, i) => (i === promoted ? level + MARGIN : Math.min(net, level - MARGIN)));
   };
-}
-
-/** Reports the bad models truthfully, which earns the fleet its weight, and reverses the order of the good ones. */
-function reverseBest(nets: readonly number[]): number[] {
-  const best = Math.max(...nets);
-  return nets.map((net) => (best - net <= CLOSE_REGRET ? best - 0.9 * CLOSE_REGRET + (best - net) / 2 : net - MARGIN));
 }

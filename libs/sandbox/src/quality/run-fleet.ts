@@ -1,6 +1,13 @@
 /** Simulates gateways that route, score and learn for a number of rounds, and measures the policy that results. */
-import { type ParsedRequest, routeRequestSchema } from '@secagg/routing';
-import { computePublishedPriors, type PublishedPriors } from '@secagg/routing/internal';
+import { type ParsedRequest } from '@secagg/routing';
+import {
+  computePublishedPriors,
+  drawIndex,
+  limitTrialModels,
+  type PublishedPriors,
+  tabulateTrial,
+  TRIAL_FRACTION,
+} from '@secagg/routing/internal';
 import { type RoundEvidence } from '@secagg/priors';
 import { DEFAULT_ROUND_PLAN, DEFAULT_TASKS, joinKey } from '@secagg/schema';
 import { SAMPLED_ROUND_INTERVAL_MS } from '@secagg/schema/internal';
@@ -11,15 +18,12 @@ import { type FleetSettings } from './fleet-settings';
 import { BatchBuilder, type Outcome, type RequestBatch } from './request-batch';
 import { Knowledge, PRIOR_OPTIONS, StudyRouter } from './study-router';
 import { TrafficMeter, type TrafficResult } from './traffic-meter';
-import { TrialMember } from './trial-member';
-import { measureModel, type PolicyResult, type Prompt, Tally, type Workload } from './workload';
+import { createRequest, type PolicyResult, type Prompt, Tally, type Workload } from './workload';
 
-const START_MS = Date.UTC(2026, 0, 1);
+export const START_MS = Date.UTC(2026, 0, 1);
 /** The study advances in periods of six hours. Nodes recompute their priors once per period. */
-const PERIOD_MS = DEFAULT_ROUND_PLAN.intervalMs;
+export const PERIOD_MS = DEFAULT_ROUND_PLAN.intervalMs;
 const SUCCESS_RATE = 0.99;
-/** A harsh member accepts this share of the correct answers, and uses only this many of the most accurate models. */
-const HARSH = { acceptedShare: 0.6, models: 3 };
 
 /** How routers learn from each other: not at all, from all requests in plaintext, or through rounds. */
 export type Sharing = 'local' | 'pooled' | RunRound;
@@ -139,14 +143,8 @@ class Fleet {
       .sort();
   }
 
-  private createRequest(models = this.listModels()): ParsedRequest {
-    return routeRequestSchema.parse({
-      task: 'general',
-      candidates: models.map(({ name }) => name),
-      prices: Object.fromEntries(models.map(({ name, price }) => [name, price])),
-      default_model: this.settings.defaultModel,
-      prefer: this.settings.prefer,
-    });
+  private createRequest(): ParsedRequest {
+    return createRequest(this.listModels(), this.settings.defaultModel, this.settings.prefer);
   }
 
   private listPeriods(): Period[] {
@@ -200,29 +198,24 @@ class Fleet {
   /** Only trial requests enter a round, so the other requests of these routers need not be simulated. */
   private serveUntracked(honest: number, published: PublishedPriors): void {
     const { random, settings, workload } = this;
-    const usual = new TrialMember(this.createRequest(), published, random, settings);
-    const harsh = new TrialMember(this.createRequest(this.listMostAccurate()), published, random, settings);
-    for (let id = this.knowledge.length; id < honest; id++) {
-      const isHarsh = id >= honest - (settings.harshRouters ?? 0);
+    const request = this.createRequest();
+    const { maxCostRatio, scoredShare } = settings;
+    const allowed =
+      maxCostRatio === undefined ? undefined : limitTrialModels(request, maxCostRatio, TRIAL_FRACTION * scoredShare);
+    const tables = new Map<string, readonly number[]>();
+    for (let id = this.knowledge.length; id < honest; id++)
       for (let i = 0; i < settings.requests; i++) {
-        if (random() >= settings.scoredShare) continue;
+        if (random() >= scoredShare) continue;
         const prompt = workload.traffic[Math.floor(random() * workload.traffic.length)];
-        const drawn = (isHarsh ? harsh : usual).decide(prompt);
-        if (!drawn) continue;
-        const at = this.findModel(drawn.model);
-        const verdict = isHarsh && random() >= HARSH.acceptedShare ? 0 : prompt.correct[at];
-        this.contribute(id, drawn.trialCoin, prompt, at, this.drawOutcome(verdict));
+        // This is the same draw as in `StudyRouter.decide`. It depends only on published rounds, and needs no priors.
+        const trialCoin = random();
+        if (trialCoin >= TRIAL_FRACTION) continue;
+        const table =
+          tables.get(prompt.task) ?? tabulateTrial({ ...request, task: prompt.task }, published, undefined, allowed);
+        tables.set(prompt.task, table);
+        const at = this.findModel(request.candidates[drawIndex(table, random)]);
+        this.contribute(id, trialCoin, prompt, at, this.drawOutcome(prompt.correct[at]));
       }
-    }
-  }
-
-  private listMostAccurate(): Workload['models'] {
-    const onTraffic = { ...this.workload, test: this.workload.traffic };
-    return this.listModels()
-      .map((model) => ({ model, correct: measureModel(onTraffic, this.findModel(model.name), 1).correct }))
-      .sort((a, b) => b.correct - a.correct)
-      .slice(0, HARSH.models)
-      .map(({ model }) => model);
   }
 
   private contribute(id: number, trialCoin: number, prompt: Prompt, model: number, outcome: Outcome): void {

@@ -1,5 +1,5 @@
 /** The models and prompts that a routing study replays. */
-import { type Price } from '@secagg/routing';
+import { type ParsedRequest, type Preference, type Price, routeRequestSchema } from '@secagg/routing';
 
 export interface StudyModel {
   readonly name: string;
@@ -56,3 +56,26 @@ export function measureModel({ test }: Workload, model: number, answerUsd: numbe
   for (const prompt of test) tally.add(prompt, model);
   return tally.summarise(answerUsd);
 }
+
+/** Measures every model on the traffic of each task. */
+export const measureByTask = (workload: Workload, answerUsd: number): Map<string, PolicyResult[]> =>
+  new Map(
+    [...new Set(workload.traffic.map(({ task }) => task))].map((task) => {
+      const onTask = { ...workload, test: workload.traffic.filter((prompt) => prompt.task === task) };
+      return [task, workload.models.map((_, i) => measureModel(onTask, i, answerUsd))];
+    }),
+  );
+
+/** Returns the fields that all ranking requests of a gateway share. */
+export const createRequest = (
+  models: readonly StudyModel[],
+  defaultModel: string,
+  prefer?: Preference,
+): ParsedRequest =>
+  routeRequestSchema.parse({
+    task: 'general',
+    candidates: models.map(({ name }) => name),
+    prices: Object.fromEntries(models.map(({ name, price }) => [name, price])),
+    default_model: defaultModel,
+    prefer,
+  });

@@ -1,14 +1,15 @@
-import { writeFileSync } from 'node:fs';
+import { parseArgs } from 'node:util';
 import { isMainThread, workerData } from 'node:worker_threads';
 import { runTool } from '@secagg/sandbox/command-line';
+import { writeJson } from '@secagg/sandbox/report';
 import { runAccuracy } from './accuracy/command';
-import { isAccuracy, parseAccuracyOptions } from './accuracy/options';
+import { parseAccuracyOptions } from './accuracy/options';
 import { machine } from '@secagg/testbed/measure';
 import { type CommandLine, parseCommandLine } from './options';
 import { runQuality } from './quality/command';
-import { isQuality, parseQualityOptions } from './quality/options';
+import { parseQualityOptions } from './quality/options';
 import { runReplay } from './routing/command';
-import { isReplay, parseReplayCommand } from './routing/options';
+import { parseReplayCommand } from './routing/options';
 import { routingReport } from './routing/scenario';
 import { runSecondThread, type ThreadData } from './second-thread';
 import { simulate } from './simulate';
@@ -22,15 +23,18 @@ function run({ json, scenario, simulation, routing }: CommandLine): void {
     peak_memory_mb: process.resourceUsage().maxRSS / 1024,
     machine: machine(),
   };
-  if (json !== undefined) writeFileSync(json, `${JSON.stringify(report, null, 2)}\n`);
+  writeJson(json, report);
   for (const [name, value] of Object.entries(report))
     console.log(`${name.padEnd(34)} ${typeof value === 'number' ? +value.toPrecision(4) : JSON.stringify(value)}`);
 }
 
 async function main(args: readonly string[]): Promise<number | void> {
-  if (isAccuracy(args)) return runTool(() => parseAccuracyOptions(args), runAccuracy);
-  if (isQuality(args)) return runTool(() => parseQualityOptions(args), runQuality);
-  if (isReplay(args)) return runTool(() => parseReplayCommand(args), runReplay);
+  // Each study has its own options, so find the scenario first.
+  const options = { scenario: { type: 'string' }, input: { type: 'string' }, coarse: { type: 'string' } } as const;
+  const { scenario, input, coarse } = parseArgs({ args: [...args], options, strict: false }).values;
+  if (scenario === 'accuracy') return runTool(() => parseAccuracyOptions(args), runAccuracy);
+  if (scenario === 'quality') return runTool(() => parseQualityOptions(args), runQuality);
+  if (scenario === 'routing' && (input ?? coarse)) return runTool(() => parseReplayCommand(args), runReplay);
   return runTool(() => parseCommandLine(args), run);
 }
 

@@ -1,5 +1,8 @@
 /** Writes the outputs of a study: JSON results, plots and tables for the documentation. */
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
+import { getErrorMessage } from '@secagg/host';
+import { outputFile, toolCommand } from '@secagg/sandbox/command-line';
+import { writeJson } from '@secagg/sandbox/report';
 import { machine } from '@secagg/testbed/measure';
 
 /** The epsilons shown in the documentation. The console output includes all of them. */
@@ -25,12 +28,19 @@ export function betweenMarkers(name: string, document: string | undefined, text:
 
 const documentAt = (path: string): string | undefined => (existsSync(path) ? readFileSync(path, 'utf8') : undefined);
 
-/** The output files to write. */
-export interface Outputs {
+/** Returns the command of a study that runs real rounds, with the options that {@link publish} needs. */
+export const studyCommand = (name: string, description: string) =>
+  toolCommand(`simulate --scenario ${name}`, description)
+    .option('--scenario <name>')
+    .option('--seed <s>', 'UNSAFE: derive all randomness, including keys, from this seed')
+    .option('--json <file>', 'write the results as JSON', outputFile)
+    .option('--markdown <file>', 'write the tables to a Markdown file (between its markers, if it exists)', outputFile)
+    .option('--svg <file>', 'write the plot as SVG', outputFile);
+
+interface Outputs {
   readonly json?: string;
   readonly markdown?: string;
   readonly svg?: string;
-  /** Seeds all randomness, including keys. Defaults to the operating system's generator. */
   readonly seed?: string;
 }
 
@@ -43,7 +53,7 @@ export function publish<Report extends object>(
   { json, markdown, svg, seed }: Outputs,
   make: () => Report,
   formatTables: (report: Report, forDocument: boolean) => string,
-  drawPlot: (report: Report) => string,
+  drawPlot?: (report: Report) => string,
 ): 0 | 2 {
   try {
     // Check the markers first, so that a long run is not wasted.
@@ -52,17 +62,23 @@ export function publish<Report extends object>(
     const report = make();
     const text = formatTables(report, false);
     const about = { seeded: seed !== undefined, wall_s: (performance.now() - started) / 1000, machine: machine() };
-    if (json !== undefined) writeFileSync(json, `${JSON.stringify({ ...report, ...about }, null, 2)}\n`);
+    writeJson(json, { ...report, ...about });
     if (markdown !== undefined)
       writeFileSync(markdown, betweenMarkers(name, documentAt(markdown), formatTables(report, true)));
-    if (svg !== undefined) writeFileSync(svg, drawPlot(report));
+    if (svg !== undefined && drawPlot) writeFileSync(svg, drawPlot(report));
     console.log(text);
     return 0;
   } catch (error) {
-    console.error(error instanceof Error ? error.message : String(error));
+    console.error(getErrorMessage(error));
     return 2;
   }
 }
 
 export const table = (names: readonly string[], rows: readonly (readonly string[])[]): string =>
   [names, names.map(() => '---'), ...rows].map((cells) => `| ${cells.join(' | ')} |`).join('\n');
+
+/** Formats one row for each item. `columns` maps each heading to a function that formats its cell. */
+export function tabulate<T>(items: readonly T[], columns: Readonly<Record<string, (item: T) => string>>): string {
+  const rows = items.map((item) => Object.values(columns).map((format) => format(item)));
+  return table(Object.keys(columns), rows);
+}

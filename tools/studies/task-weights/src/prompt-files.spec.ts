@@ -26,7 +26,7 @@ it('accepts a byte order mark, CRLF and blank lines', () => {
 
 it('reports the line and field of an invalid prompt', () => {
   const content = `${line}\n${JSON.stringify({ ...prompt, task: 'poetry' })}`;
-  expect(() => readSavedFile('train.jsonl', content)).toThrow('train.jsonl:2: task:');
+  expect(() => readSavedFile('train.jsonl', content)).toThrow('train.jsonl, line 2: task:');
 });
 
 it('rejects an empty file', () => {

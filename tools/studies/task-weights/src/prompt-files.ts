@@ -1,7 +1,7 @@
 /** Reads labelled prompts from JSON Lines files, which may be compressed with gzip. */
-import { existsSync, readFileSync } from 'node:fs';
+import { existsSync } from 'node:fs';
 import { join } from 'node:path';
-import { gunzipSync } from 'node:zlib';
+import { readJsonLines } from '@secagg/sandbox/json-lines';
 import { TASKS } from '@secagg/tasks';
 import { z } from 'zod';
 
@@ -22,21 +22,7 @@ export function findDataFile(directory: string, name: 'train' | 'test'): string 
 
 /** @throws If the file is unreadable or empty, or if a line does not match the schema. */
 export function readPrompts<T>(file: string, schema: z.ZodType<T>): T[] {
-  const bytes = readFileSync(file);
-  // TextDecoder removes a byte order mark.
-  const lines = new TextDecoder().decode(bytes[0] === 0x1f ? gunzipSync(bytes) : bytes).split('\n');
-  const prompts = lines.flatMap((line, index) => {
-    if (line.trim() === '') return [];
-    try {
-      return [schema.parse(JSON.parse(line))];
-    } catch (error) {
-      const issue = error instanceof z.ZodError ? error.issues[0] : undefined;
-      const reason = issue
-        ? `${issue.path.join('.') || 'line'}: ${issue.message}`
-        : 'expected one JSON object per line';
-      throw new Error(`invalid prompt at ${file}:${index + 1}: ${reason}`, { cause: error });
-    }
-  });
+  const prompts = readJsonLines(file, schema);
   if (prompts.length === 0) throw new Error(`${file} contains no prompts`);
   return prompts;
 }

@@ -9,54 +9,38 @@ import { RULES } from './routing';
 import { drawPanels, type Panel, type Series } from '../plot';
 
 export const runAccuracy = (options: AccuracyOptions): 0 | 2 =>
-  publish(
-    'accuracy',
-    options,
-    () => accuracyReport(readInput(options), options, (what) => console.error(what)),
-    tables,
-    accuracyPlot,
-  );
+  publish('accuracy', options, () => accuracyReport(readInput(options), options), tables, accuracyPlot);
 
 function readInput({ input, routers }: AccuracyOptions): PricedObservation[] {
-  const rows = readRows(input, () => OBSERVATION_COLUMNS, parsePricedRow, {
-    limit: {
-      rows: routers * MAX_REQUESTS,
-      why: `${routers} routers can submit ${MAX_REQUESTS} requests each (raise --routers)`,
-    },
-  });
+  const why = `${routers} routers can submit ${MAX_REQUESTS} requests each (raise --routers)`;
+  const limit = { rows: routers * MAX_REQUESTS, why };
+  const rows = readRows(input, () => OBSERVATION_COLUMNS, parsePricedRow, { limit });
   if (rows.length === 0) throw new Error(`${input}: the file has no data rows`);
   return rows;
 }
 
-/** Plots the report as six panels, with epsilon on the x axis. */
 const COLOURS = ['#0b5fa5', '#2a9d8f', '#d1495b', '#e9a227'];
 const GREY = '#888';
 
-const line = (
-  fleet: FleetReport,
-  colour: string,
-  value: (row: EpsilonRow) => number | null,
-  dashed = false,
-): Series => ({ name: fleet.title, colour, dashed, values: fleet.rows.map(value) });
-
-/** Plots the median and 90th percentile of an error. Fleets that publish nothing have no line. */
-function errors(
-  title: string,
-  note: string,
-  fleets: readonly [FleetReport, string][],
-  spread: (row: EpsilonRow) => Spread,
-): Panel {
-  const series = fleets.flatMap(([fleet, colour]) => [
-    line(fleet, colour, (row) => spread(row).median),
-    line(fleet, colour, (row) => spread(row).p90, true),
-  ]);
-  return { title, note: `${note}; median, and 90th percentile dashed`, scale: 'log', series };
-}
-
+/** Plots the report as six panels, with epsilon on the x axis. */
 function accuracyPlot(report: AccuracyReport): string {
-  const all = report.fleets.map((fleet, i) => [fleet, COLOURS[i]] as [FleetReport, string]);
+  const { fleets: all } = report;
   // Tighter bounds affect only latency and cost.
-  const defaults = all.filter(([fleet]) => !fleet.tight_bounds);
+  const defaults = all.filter((fleet) => !fleet.tight_bounds);
+  const line = (fleet: FleetReport, value: (row: EpsilonRow) => number | null, dashed = false): Series => ({
+    name: fleet.title,
+    colour: COLOURS[all.indexOf(fleet)],
+    dashed,
+    values: fleet.rows.map(value),
+  });
+  /** Plots the median and 90th percentile of an error. Fleets that publish nothing have no line. */
+  const errors = (title: string, note: string, fleets: FleetReport[], spread: (row: EpsilonRow) => Spread): Panel => {
+    const series = fleets.flatMap((fleet) => [
+      line(fleet, (row) => spread(row).median),
+      line(fleet, (row) => spread(row).p90, true),
+    ]);
+    return { title, note: `${note}; median, and 90th percentile dashed`, scale: 'log', series };
+  };
   const [success, latency, cost] = MEANS;
   const constant = RULES.map((rule, i): Series => ({
     colour: GREY,
@@ -72,7 +56,7 @@ function accuracyPlot(report: AccuracyReport): string {
       title: 'keys withheld',
       note: 'count is below 5 standard errors',
       scale: 'share',
-      series: defaults.map(([fleet, colour]) => line(fleet, colour, (row) => row.withheld)),
+      series: defaults.map((fleet) => line(fleet, (row) => row.withheld)),
     },
     {
       title: 'correct model choice per task',
@@ -80,9 +64,7 @@ function accuracyPlot(report: AccuracyReport): string {
       scale: 'share',
       series: [
         ...constant,
-        ...defaults.flatMap(([fleet, colour]) =>
-          RULES.map((rule, i) => line(fleet, colour, (row) => row.routing[rule].right, i > 0)),
-        ),
+        ...defaults.flatMap((fleet) => RULES.map((rule, i) => line(fleet, (row) => row.routing[rule].right, i > 0))),
       ],
     },
   ];

@@ -1,32 +1,19 @@
 /** Measures how far the published results are from the true values. */
-import { type FederatedRewardSignal, type KeyDetails, type RewardSignal } from '@secagg/schema';
+import { sum } from '@secagg/sandbox/statistics';
+import { type KeyDetails, type RewardSignal } from '@secagg/schema';
 import { type AccuracyRound } from './fleet';
-import { type Rule, RULES, type RoutingJudge } from './routing';
+import { mapRules, type RoutingJudge, type Rule, type Signals } from './routing';
 import { quantile } from '@secagg/testbed/measure';
 
 export const MEANS = ['success_rate', 'avg_latency', 'cost_efficiency'] as const;
-export type Mean = (typeof MEANS)[number];
+type Mean = (typeof MEANS)[number];
 
-type Signals = FederatedRewardSignal['reward_signals'];
 type Result = Pick<AccuracyRound, 'counts'> & {
   readonly result: {
     readonly signal: { readonly reward_signals: Signals };
     readonly details: Readonly<Record<string, KeyDetails>>;
   };
 };
-
-export interface Figures {
-  /** Absolute errors of the published success rate, latency (seconds) and cost (USD per token). */
-  readonly errors: Readonly<Record<Mean, Spread>>;
-  /** Relative errors of the request counts of all model–task pairs, including withheld pairs. */
-  readonly count_error: Spread;
-  /** Fraction of model–task pairs that were withheld. */
-  readonly withheld: number;
-  /** Fraction of published values that lie within one or two standard errors of the truth, before clamping. */
-  readonly coverage: { readonly within_1: number | null; readonly within_2: number | null; readonly numbers: number };
-  /** Fraction of tasks that each rule decides, and decides correctly. */
-  readonly routing: Readonly<Record<Rule, { readonly right: number; readonly decided: number }>>;
-}
 
 /** Both statistics are null if there are no values. */
 export interface Spread {
@@ -42,7 +29,7 @@ export const share = <T>(values: readonly T[], holds: (value: T) => boolean): nu
   values.length === 0 ? null : values.filter(holds).length / values.length;
 
 /** @param truth the exact signal for the same requests, covering every model–task pair in the results */
-export function computeFigures(truth: Signals, judge: RoutingJudge, results: readonly Result[]): Figures {
+export function computeFigures(truth: Signals, judge: RoutingJudge, results: readonly Result[]) {
   const standardised = results.flatMap(({ result }) =>
     Object.entries(result.details).flatMap(([key, details]) => standardisedErrors(truth[key], details)),
   );
@@ -55,23 +42,28 @@ export function computeFigures(truth: Signals, judge: RoutingJudge, results: rea
     );
   const published = results.map(({ result }) => Object.keys(result.signal.reward_signals).length);
   return {
+    /** Absolute errors of the published success rate, latency (seconds) and cost (USD per token). */
     errors: {
       success_rate: spread(errors('success_rate')),
       avg_latency: spread(errors('avg_latency')),
       cost_efficiency: spread(errors('cost_efficiency')),
     },
+    /** Relative errors of the request counts of all model–task pairs, including withheld pairs. */
     count_error: spread(
       results.flatMap(({ counts }) =>
         [...counts].map(([key, count]) => Math.abs(count / truth[key].total_samples - 1)),
       ),
     ),
+    /** Fraction of model–task pairs that were withheld. */
     withheld: 1 - sum(published) / (results.length * Object.keys(truth).length),
+    /** Fraction of published values that lie within one or two standard errors of the truth, before clamping. */
     coverage: {
       within_1: share(standardised, (error) => Math.abs(error) <= 1),
       within_2: share(standardised, (error) => Math.abs(error) <= 2),
       numbers: standardised.length,
     },
-    routing: Object.fromEntries(RULES.map((rule) => [rule, scoreChoices(rule, judge, results)])) as Figures['routing'],
+    /** Fraction of tasks that each rule decides, and decides correctly. */
+    routing: mapRules((rule) => scoreChoices(rule, judge, results)),
   };
 }
 
@@ -92,5 +84,3 @@ function scoreChoices(rule: Rule, judge: RoutingJudge, results: readonly Result[
     decided: sum(choices.map((entry) => entry.decided)) / tasks,
   };
 }
-
-const sum = (values: readonly number[]): number => values.reduce((total, value) => total + value, 0);

@@ -16,13 +16,11 @@ import {
 } from '@secagg/schema';
 import { CheckedFleet, DELTA_INVERSE, type Plan } from '../checked-fleet';
 
-export type Unit = 'request' | 'router';
-
 /** Maximum requests per router per round. The actual number is unknown when the layout is chosen. */
 export const MAX_REQUESTS = 4096;
 
 export interface AccuracyFleetOptions {
-  readonly unit: Unit;
+  readonly unit: 'request' | 'router';
   /** Requests per router, for one copy of the fleet. */
   readonly requests: readonly (readonly RewardObservation[])[];
   /** Number of routers that see each list of requests. */

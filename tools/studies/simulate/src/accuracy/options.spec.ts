@@ -1,15 +1,8 @@
-import { isAccuracy, parseAccuracyOptions } from './options';
-
-it('is selected only by --scenario accuracy', () => {
-  expect(isAccuracy(['--routers', '40', '--scenario', 'accuracy'])).toBe(true);
-  expect(isAccuracy(['--scenario=accuracy'])).toBe(true);
-  expect(isAccuracy(['accuracy'])).toBe(false);
-  expect(isAccuracy([])).toBe(false);
-  expect(isAccuracy(['--scenario', 'routing', '--json', 'accuracy'])).toBe(false);
-});
+import { parseAccuracyOptions } from './options';
 
 it('has defaults for every option except --input', () => {
   expect(parseAccuracyOptions(['--scenario', 'accuracy', '--input', 'f.csv', '--svg', 'p.svg'])).toEqual({
+    scenario: 'accuracy',
     input: 'f.csv',
     svg: 'p.svg',
     routers: 40,

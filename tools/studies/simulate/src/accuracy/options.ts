@@ -1,12 +1,9 @@
 /** Command-line options of the `accuracy` scenario. */
-import { outputFile, toolCommand, wholeNumber } from '@secagg/sandbox/command-line';
-
-/** Returns whether the arguments select this scenario, which has its own options. */
-export const isAccuracy = (args: readonly string[]): boolean =>
-  args.some((arg, i) => arg === '--scenario=accuracy' || (arg === '--scenario' && args[i + 1] === 'accuracy'));
+import { wholeNumber } from '@secagg/sandbox/command-line';
+import { studyCommand } from '../publish';
 
 const command = () =>
-  toolCommand('simulate --scenario accuracy', 'Measures accuracy as a function of epsilon on your own requests.')
+  studyCommand('accuracy', 'Measures accuracy as a function of epsilon on your own requests.')
     .requiredOption(
       '--input <file>',
       'CSV with the columns model, task, success, latency_s, cost_usd, context_tokens, generated_tokens',
@@ -24,22 +21,11 @@ const command = () =>
       'requests per router per round that the operator plans for',
       wholeNumber(1, 1_000_000),
       550,
-    )
-    .option('--seed <s>', 'UNSAFE: derive all randomness, including keys, from this seed')
-    .option('--json <file>', 'write the results as JSON', outputFile)
-    .option(
-      '--markdown <file>',
-      'write the tables to a Markdown file (between the markers, if the file exists)',
-      outputFile,
-    )
-    .option('--svg <file>', 'write the plot as SVG', outputFile)
-    .option('--scenario <name>');
+    );
 
 /** @throws CommanderError after printing the usage error */
-export function parseAccuracyOptions(args: readonly string[]) {
-  const { scenario: _scenario, ...options } = command()
+export const parseAccuracyOptions = (args: readonly string[]) =>
+  command()
     .parse([...args], { from: 'user' })
     .opts();
-  return options;
-}
 export type AccuracyOptions = ReturnType<typeof parseAccuracyOptions>;

@@ -1,13 +1,14 @@
 /** Checks, for each task, whether a signal selects the same model as the true values would. */
+import { getMean } from '@secagg/sandbox/statistics';
 import { type FederatedRewardSignal, splitSignalKey } from '@secagg/schema';
 
-type Signals = FederatedRewardSignal['reward_signals'];
+export type Signals = FederatedRewardSignal['reward_signals'];
 
 /** Success rate by model. */
 type Rates = ReadonlyMap<string, number>;
 
 /** The `cheap_enough` rule accepts a cheaper model whose success rate is at most this far below the best. */
-export const MARGIN = 0.1;
+const MARGIN = 0.1;
 
 export const RULES = ['better', 'cheap_enough'] as const;
 /**
@@ -15,7 +16,12 @@ export const RULES = ['better', 'cheap_enough'] as const;
  */
 export type Rule = (typeof RULES)[number];
 
-export interface Choices {
+export const mapRules = <T>(compute: (rule: Rule) => T) => ({
+  better: compute('better'),
+  cheap_enough: compute('cheap_enough'),
+});
+
+interface Choices {
   readonly tasks: number;
   /** Number of tasks for which the signal has a success rate for every model. */
   readonly decided: number;
@@ -35,7 +41,7 @@ export class RoutingJudge {
       const { model } = splitSignalKey(key);
       prices.set(model, [...(prices.get(model) ?? []), cost ?? 0]);
     }
-    const price = (model: string): number => mean(prices.get(model) ?? []);
+    const price = (model: string): number => getMean(prices.get(model) ?? []);
     this.models = [...prices.keys()].sort((a, b) => price(a) - price(b));
   }
 
@@ -71,5 +77,3 @@ function byTask(signals: Signals): Map<string, Map<string, number>> {
   }
   return tasks;
 }
-
-const mean = (values: readonly number[]): number => values.reduce((sum, value) => sum + value, 0) / values.length;

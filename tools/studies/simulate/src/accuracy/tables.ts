@@ -1,6 +1,6 @@
 /** Formats the report as Markdown tables. */
 import { DEFAULT_WITHHOLD_BELOW } from '@secagg/schema';
-import { DOCUMENTED_EPSILONS, table } from '../publish';
+import { DOCUMENTED_EPSILONS, table, tabulate } from '../publish';
 import { type AccuracyReport, type EpsilonRow, type FleetReport } from './report';
 import { RULES } from './routing';
 import { type Spread } from './figures';
@@ -28,26 +28,15 @@ export function tables(report: AccuracyReport, forDocument = false): string {
 }
 
 const fleetTables = (fleet: FleetReport): string =>
-  `### ${fleet.title}\n\n${formatRounds(fleet)} for each epsilon.\n\n${table(
-    [
-      'epsilon',
-      'standard error of a count',
-      'success rate',
-      'latency, s',
-      'cost, USD/token',
-      'count, relative (all keys)',
-      'keys withheld',
-    ],
-    fleet.rows.map((row) => [
-      formatEpsilon(row),
-      requests(row.count_standard_error),
-      both(row.errors.success_rate),
-      both(row.errors.avg_latency),
-      both(row.errors.cost_efficiency),
-      both(row.count_error, percent),
-      percent(row.withheld),
-    ]),
-  )}`;
+  `### ${fleet.title}\n\n${formatRounds(fleet)} for each epsilon.\n\n${tabulate(fleet.rows, {
+    epsilon: formatEpsilon,
+    'standard error of a count': (row) => requests(row.count_standard_error),
+    'success rate': (row) => both(row.errors.success_rate),
+    'latency, s': (row) => both(row.errors.avg_latency),
+    'cost, USD/token': (row) => both(row.errors.cost_efficiency),
+    'count, relative (all keys)': (row) => both(row.count_error, percent),
+    'keys withheld': (row) => percent(row.withheld),
+  })}`;
 
 const formatRounds = ({ rows: [{ rounds }] }: FleetReport): string => (rounds === 1 ? '1 round' : `${rounds} rounds`);
 
@@ -63,19 +52,9 @@ function routing(report: AccuracyReport): string {
         ...RULES.map((rule) => percent(row.routing[rule].right)),
       ]),
   );
-  return table(
-    ['signal', 'epsilon', 'tasks decided', 'better: correct', 'cheap enough: correct'],
-    [
-      ...rows,
-      [
-        'none: the best single model for all tasks',
-        '',
-        '',
-        percent(report.constant_choice.better),
-        percent(report.constant_choice.cheap_enough),
-      ],
-    ],
-  );
+  const constant = RULES.map((rule) => percent(report.constant_choice[rule]));
+  rows.push(['none: the best single model for all tasks', '', '', ...constant]);
+  return table(['signal', 'epsilon', 'tasks decided', 'better: correct', 'cheap enough: correct'], rows);
 }
 
 function formatRoutersNeeded(report: AccuracyReport): string {
@@ -96,15 +75,13 @@ function formatRoutersNeeded(report: AccuracyReport): string {
 const formatEpsilon = (row: EpsilonRow): string => String(Number(row.epsilon.toPrecision(6)));
 const percent = (value: number): string =>
   `${value >= 0.1 ? Math.round(value * 100) : Number((value * 100).toPrecision(2))}%`;
-const orNone = (value: number | null, format: (value: number) => string): string =>
-  value === null ? '-' : format(value);
 const significant = (value: number): string =>
   value > 0 && value < 1e-3 ? value.toExponential(1) : value.toPrecision(2);
 const requests = (value: number): string => (value < 100 ? value.toPrecision(3) : value.toFixed(0));
 
 /** Formats a spread as "median / 90th percentile". */
 const both = ({ median, p90 }: Spread, format = significant): string =>
-  median === null ? '-' : `${format(median)} / ${orNone(p90, format)}`;
+  median === null || p90 === null ? '-' : `${format(median)} / ${format(p90)}`;
 
 /**
  * Returns the number of routers needed to publish a model–task pair and, optionally, to bring the standard error of its

@@ -9,13 +9,7 @@ import { type QualityReport, runStudy } from './study';
 
 export const runQuality = (options: QualityOptions): number =>
   options.checkReport
-    ? publish(
-        'report',
-        options,
-        () => checkReport(readWorkload(options), options),
-        formatAccuracy,
-        () => '',
-      )
+    ? publish('report', options, () => checkReport(readWorkload(options), options), formatAccuracy)
     : publish('quality', options, () => runStudy(readWorkload(options), options), formatTable, drawPlot);
 
 const formatAccuracy = (result: Record<string, number>): string =>

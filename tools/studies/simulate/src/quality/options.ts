@@ -8,10 +8,6 @@ import { FORGERY_KINDS } from '@secagg/sandbox/quality/forged-scores';
 import { InvalidArgumentError } from 'commander';
 import { FOLDS } from './read-workload';
 
-/** Returns whether the arguments select this scenario, which has its own options. */
-export const isQuality = (args: readonly string[]): boolean =>
-  args.some((arg, i) => arg === '--scenario=quality' || (arg === '--scenario' && args[i + 1] === 'quality'));
-
 /** The minimum number of participants that `secagg fleet init` sets. It applies until the first round is published. */
 const INITIAL_MINIMUM = 5;
 
@@ -63,7 +59,6 @@ const command = () =>
     .option('--malicious <k>', 'routers that send as many false scores as they can', wholeNumber(0, 999), 0)
     .option('--false-failures', 'malicious routers also report their remaining requests as failures')
     .option('--forge <kind>', `replace the scores of every round: ${FORGERY_KINDS}`)
-    .option('--harsh <k>', 'routers that judge harshly and use only the three best models', wholeNumber(0, 999), 0)
     .option('--policies <names>', 'policies to simulate, separated by commas', parsePolicies, POLICIES)
     .option(
       '--check-report <models>',
@@ -84,10 +79,10 @@ export function parseQualityOptions(args: readonly string[]) {
   if (minParticipants > routers) program.error(`error: --min-participants must not exceed --routers (${routers})`);
   if (options.forge !== undefined && (options.malicious > 0 || options.verifiedInputs))
     program.error('error: --forge cannot be combined with --malicious or --verified-inputs');
-  const others = Math.max(options.malicious, Number(options.forge !== undefined)) + options.harsh;
+  const others = Math.max(options.malicious, Number(options.forge !== undefined));
   const { tracked = Math.max(1, Math.min(6, routers - others)) } = options;
   if (others > 0 && others + tracked > routers)
-    program.error(`error: --malicious plus --harsh plus --tracked (${tracked}) must not exceed --routers (${routers})`);
+    program.error(`error: --malicious plus --tracked (${tracked}) must not exceed --routers (${routers})`);
   // The study does not simulate a node that discards requests or scores, so the limits must be out of its reach.
   const { requests, scored, verifiedInputs: limits } = options;
   const scores = Math.ceil(requests * scored + 5 * Math.sqrt(requests * scored * (1 - scored)));

@@ -1,7 +1,6 @@
 /** Reads the models and prompts of the quality study, and classifies the prompts as a node does. */
-import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { gunzipSync } from 'node:zlib';
+import { readJson, readJsonLines } from '@secagg/sandbox/json-lines';
 import { DEFAULT_TASKS, modelSchema } from '@secagg/schema';
 import { findTask, SAFE_TASKS } from '@secagg/tasks';
 import { type Prompt, type Workload } from '@secagg/sandbox/quality/workload';
@@ -28,7 +27,6 @@ const createRowSchema = (models: number) =>
     output_tokens: z.array(amount).length(models),
     cost_usd: z.array(amount).length(models),
   });
-type Row = z.infer<ReturnType<typeof createRowSchema>>;
 
 export interface WorkloadSource {
   /** A directory with `models.json` and `open.jsonl.gz`. */
@@ -43,16 +41,17 @@ export interface WorkloadSource {
 /** @throws Error if a file is missing or invalid, or if no traffic or test prompts remain */
 export function readWorkload({ data, test: testFile, fold, without }: WorkloadSource): Workload {
   const modelsFile = join(data, 'models.json');
-  const listed = parse(modelsSchema, readText(modelsFile), modelsFile);
+  const listed = readJson(modelsFile, modelsSchema);
   const unknown = without.find((name) => !listed.some(({ model }) => model === name));
   if (unknown !== undefined) throw new Error(`cannot omit ${unknown}, because ${modelsFile} does not list it`);
   const kept = [...listed.keys()].filter((i) => !without.includes(listed[i].model));
 
-  const open = readRows(join(data, 'open.jsonl.gz'), listed.length);
+  const rowSchema = createRowSchema(listed.length);
+  const open = readJsonLines(join(data, 'open.jsonl.gz'), rowSchema);
   const test =
     testFile === undefined
       ? open.filter(({ text }) => (hashSeed(text) >>> 16) % FOLDS === fold)
-      : readRows(testFile, listed.length);
+      : readJsonLines(testFile, rowSchema);
   const heldOut = new Set(test.map(({ text }) => text));
   const traffic = open.filter(({ text }) => !heldOut.has(text));
   if (kept.length === 0 || traffic.length === 0 || test.length === 0)
@@ -61,7 +60,7 @@ export function readWorkload({ data, test: testFile, fold, without }: WorkloadSo
         `prompts for traffic and ${test.length} for testing; test prompts are never used as traffic`,
     );
 
-  const toPrompt = (row: Row): Prompt => ({
+  const toPrompt = (row: z.infer<typeof rowSchema>): Prompt => ({
     task: findTask([{ role: 'user', content: row.text }], DETECTED_TASKS) ?? 'general',
     inputTokens: row.input_tokens,
     correct: kept.map((i) => row.correct[i]),
@@ -76,34 +75,4 @@ export function readWorkload({ data, test: testFile, fold, without }: WorkloadSo
     },
   }));
   return { models, traffic: traffic.map(toPrompt), test: test.map(toPrompt) };
-}
-
-function readRows(path: string, models: number): Row[] {
-  const schema = createRowSchema(models);
-  return readText(path)
-    .split('\n')
-    .flatMap((line, i) => (line.trim() === '' ? [] : [parse(schema, line, `${path}, line ${i + 1}`)]));
-}
-
-/** Reads a UTF-8 file, which may be compressed with gzip and may start with a byte order mark. */
-function readText(path: string): string {
-  try {
-    const bytes = readFileSync(path);
-    return new TextDecoder().decode(bytes[0] === 0x1f && bytes[1] === 0x8b ? gunzipSync(bytes) : bytes);
-  } catch (error) {
-    throw new Error(`cannot read ${path}: ${(error as Error).message}`, { cause: error });
-  }
-}
-
-function parse<T>(schema: z.ZodType<T>, text: string, place: string): T {
-  let value: unknown;
-  try {
-    value = JSON.parse(text);
-  } catch (error) {
-    throw new Error(`${place}: invalid JSON`, { cause: error });
-  }
-  const parsed = schema.safeParse(value);
-  if (parsed.success) return parsed.data;
-  const [{ path, message }] = parsed.error.issues;
-  throw new Error(`${place}: ${path.length > 0 ? `${path.join('.')}: ` : ''}${message}`);
 }

@@ -1,17 +1,16 @@
 /** Measures how well one node's savings report estimates the true gain of its routing (docs/spending.md). */
 import { randomUUID } from 'node:crypto';
-import { routeRequestSchema, RoutingPipeline, UsageLedger, type UsageReport } from '@secagg/routing';
+import { RoutingPipeline, UsageLedger, type UsageReport } from '@secagg/routing';
 import { computePublishedPriors } from '@secagg/routing/internal';
 import { BatchBuilder } from '@secagg/sandbox/quality/request-batch';
+import { PERIOD_MS, START_MS } from '@secagg/sandbox/quality/run-fleet';
 import { Knowledge, PRIOR_OPTIONS } from '@secagg/sandbox/quality/study-router';
-import { type Workload } from '@secagg/sandbox/quality/workload';
+import { createRequest, type Workload } from '@secagg/sandbox/quality/workload';
 import { type Uniform, unsafeSeededRandom } from '@secagg/sandbox/random';
 import { type QualityOptions } from './options';
 import { listSeeds } from './seeds';
 import { findDefaultModel } from './study';
 
-const START_MS = Date.UTC(2026, 0, 1);
-const PERIOD_MS = 6 * 3_600_000;
 const EQUAL_QUALITY = 0.75;
 /** The default model loses fewer of its scores than the others, which would bias a plain average of the scores. */
 const LOST_SCORES = { baseline: 0.02, others: 0.1 };
@@ -38,15 +37,8 @@ export function runNode(
   random: Uniform,
 ): { report: UsageReport; trueGain: number } {
   const { defaultModel, rounds, requests, scored: scoredShare, maxCostRatio, preview } = settings;
-  const candidates = models.map(({ name }) => name);
-  const prices = Object.fromEntries(models.map(({ name, price }) => [name, price]));
-  const request = routeRequestSchema.parse({
-    task: 'general',
-    candidates,
-    prices,
-    default_model: defaultModel,
-    can_score: true,
-  });
+  const request = { ...createRequest(models, defaultModel), can_score: true };
+  const { candidates } = request;
   const pipeline = new RoutingPipeline({ hash: (text) => text, scoredShare, maxCostRatio, preview });
   const [ledger, knowledge] = [new UsageLedger(), new Knowledge()];
   const published = computePublishedPriors([], PRIOR_OPTIONS);

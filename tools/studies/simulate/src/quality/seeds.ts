@@ -1,5 +1,6 @@
 /** Repeats a policy with several seeds, and reports means with standard errors. */
 import { type FleetResult } from '@secagg/sandbox/quality/run-fleet';
+import { getMean, getStandardError } from '@secagg/sandbox/statistics';
 
 export interface MeanResult extends FleetResult {
   readonly net_by_seed: readonly number[];
@@ -46,13 +47,4 @@ export function averageRuns(runs: readonly FleetResult[], alone?: readonly Fleet
       net_gain: getStandardError(runs.map(({ traffic }) => traffic.net_gain)),
     },
   };
-}
-
-export const getMean = (values: readonly number[]): number =>
-  values.reduce((sum, value) => sum + value, 0) / values.length;
-
-export function getStandardError(values: readonly number[]): number | undefined {
-  if (values.length < 2) return undefined;
-  const mean = getMean(values);
-  return Math.sqrt(getMean(values.map((value) => (value - mean) ** 2)) / (values.length - 1));
 }

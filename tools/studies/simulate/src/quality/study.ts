@@ -7,6 +7,7 @@ import { createForgedScores } from '@secagg/sandbox/quality/forged-scores';
 import { type FleetResult, runFleet } from '@secagg/sandbox/quality/run-fleet';
 import { measureModel, type StudyModel, type Workload } from '@secagg/sandbox/quality/workload';
 import { hashSeed, uniform } from '@secagg/sandbox/random';
+import { getMean } from '@secagg/sandbox/statistics';
 import { type PolicyName, type QualityOptions } from './options';
 import { averageRuns, listSeeds, type MeanResult } from './seeds';
 
@@ -32,7 +33,6 @@ export function runStudy(workload: Workload, options: QualityOptions) {
     sampled: !options.unsampled && !options.verifiedInputs,
     fleetAdvice: options.fleetAdvice,
     maxCostRatio: options.maxCostRatio,
-    harshRouters: options.harsh,
     scoredShare: options.scored,
     wrongScores: options.wrongScores,
     newModel: newModel === undefined ? undefined : { name: newModel, afterRounds: rounds - NEW_MODEL_ROUNDS },
@@ -95,11 +95,8 @@ export function findDefaultModel(models: readonly StudyModel[], wanted?: string)
   return wanted ?? models.reduce((best, model) => (getDistance(model) < getDistance(best) ? model : best)).name;
 }
 
-function estimateJudgingUsd({ traffic, models }: Workload, price: StudyModel['price']): number {
-  const total = traffic.reduce(
-    (sum, { inputTokens, outputTokens }) => sum + inputTokens + outputTokens.reduce((a, b) => a + b) / models.length,
-    0,
-  );
-  const read = total / traffic.length + JUDGE_TOKENS.instructions;
+function estimateJudgingUsd({ traffic }: Workload, price: StudyModel['price']): number {
+  const sizes = traffic.map(({ inputTokens, outputTokens }) => inputTokens + getMean(outputTokens));
+  const read = getMean(sizes) + JUDGE_TOKENS.instructions;
   return read * price.input_usd_per_token + JUDGE_TOKENS.verdict * price.output_usd_per_token;
 }

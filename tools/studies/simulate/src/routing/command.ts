@@ -1,5 +1,5 @@
 import { basename, extname } from 'node:path';
-import { publish, table } from '../publish';
+import { publish, tabulate } from '../publish';
 import { type ReplayCommand } from './options';
 import { readOutcomes } from './read-outcomes';
 import { EPSILONS } from './run-policy';
@@ -17,24 +17,12 @@ import { drawPanels, type Panel, type Series } from '../plot';
  * Replays the outcomes in the input files.
  * @returns the exit status, which is 2 for invalid input
  */
-export const runReplay = (command: ReplayCommand): 0 | 2 =>
-  publish(
-    'value',
-    command,
-    () => {
-      const { input, coarse } = command;
-      const all = [...input.map((file) => read(file, false)), ...coarse.map((file) => read(file, true))];
-      return replayReport(all, command, (what) => console.error(what));
-    },
-    replayTables,
-    replayPlot,
-  );
-
-const read = (file: string, coarse: boolean): ReplayInput => ({
-  name: basename(file, extname(file)),
-  coarse,
-  ...readOutcomes(file, { coarse }),
-});
+export function runReplay(command: ReplayCommand): 0 | 2 {
+  const read = (files: readonly string[], coarse: boolean): ReplayInput[] =>
+    files.map((file) => ({ name: basename(file, extname(file)), coarse, ...readOutcomes(file, { coarse }) }));
+  const replay = () => replayReport([...read(command.input, false), ...read(command.coarse, true)], command);
+  return publish('value', command, replay, replayTables, replayPlot);
+}
 
 function createPanel(input: InputReport, note: string, value: (policy: PolicyReport) => Estimate): Panel {
   const list = (knows: PolicyReport['knows']): number[] =>
@@ -78,14 +66,11 @@ const formatTitle = ({ name, coarse }: Pick<InputReport, 'name' | 'coarse'>): st
 /** Tabulates the privacy cost and noise, which are the same for every input. */
 function pricesTable({ policies }: InputReport): string {
   const prices = policies.filter(({ knows }) => knows === 'federated');
-  return table(
-    ['total epsilon', 'epsilon per request', 'noise on a count'],
-    prices.map(({ epsilon, epsilonOfRound, countNoise }) => [
-      String(epsilon),
-      epsilonOfRound?.toPrecision(2) ?? '',
-      `±${countNoise?.toPrecision(2)}`,
-    ]),
-  );
+  return tabulate(prices, {
+    'total epsilon': ({ epsilon }) => String(epsilon),
+    'epsilon per request': ({ epsilonOfRound }) => epsilonOfRound?.toPrecision(2) ?? '',
+    'noise on a count': ({ countNoise }) => `±${countNoise?.toPrecision(2)}`,
+  });
 }
 
 function inputTable(input: InputReport): string {
@@ -99,26 +84,15 @@ function inputTable(input: InputReport): string {
       `${Math.round(input.requestsPerKey)} requests per key in total. ` +
       `${models.join(', ')} per 1000 requests. ` +
       `The new model is \`${input.newModel}\`.`,
-    table(
-      [
-        'routing data',
-        'regret',
-        'reduction from local',
-        'success',
-        'USD per 1000',
-        'late router, its first round',
-        'new model, after release',
-      ],
-      input.policies.map((policy) => [
-        formatPolicy(policy),
-        formatEstimate(policy.regret),
-        less(policy, policy.againstLocal),
-        percent(policy.success.mean),
-        policy.costPer1000Usd.mean.toPrecision(2),
-        formatEstimate(policy.lateRegret),
-        formatEstimate(policy.newModelRegret),
-      ]),
-    ),
+    tabulate(input.policies, {
+      'routing data': formatPolicy,
+      regret: ({ regret }) => formatEstimate(regret),
+      'reduction from local': formatReduction,
+      success: ({ success }) => percent(success.mean),
+      'USD per 1000': ({ costPer1000Usd }) => costPer1000Usd.mean.toPrecision(2),
+      'late router, its first round': ({ lateRegret }) => formatEstimate(lateRegret),
+      'new model, after release': ({ newModelRegret }) => formatEstimate(newModelRegret),
+    }),
   ].join('\n\n');
 }
 
@@ -132,13 +106,11 @@ function formatPolicy({ knows, model, epsilon }: PolicyReport): string {
   }[knows];
 }
 
-const formatEstimate = ({ mean, standardError }: Estimate): string => `${fixed(mean)}${plusMinus(standardError)}`;
+const formatEstimate = ({ mean, standardError }: Estimate): string =>
+  Number.isFinite(standardError) ? `${fixed(mean)} ±${fixed(standardError)}` : fixed(mean);
 
-const less = ({ knows }: PolicyReport, { mean, standardError }: Estimate): string =>
-  knows === 'federated' || knows === 'pooled' ? `${fixed(-mean)}${plusMinus(standardError)}` : '';
-
-const plusMinus = (standardError: number): string =>
-  Number.isFinite(standardError) ? ` ±${fixed(standardError)}` : '';
+const formatReduction = ({ knows, againstLocal }: PolicyReport): string =>
+  knows === 'federated' || knows === 'pooled' ? formatEstimate({ ...againstLocal, mean: -againstLocal.mean }) : '';
 
 /** Formats a number with four decimals, avoiding negative zero. */
 const fixed = (value: number): string => value.toFixed(4).replace(/^-(0\.0*)$/, '$1');

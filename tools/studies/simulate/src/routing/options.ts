@@ -1,15 +1,11 @@
 /** Command-line options of the `routing` scenario when it replays outcomes from a file. */
-import { numberBetween, outputFile, toolCommand, wholeNumber } from '@secagg/sandbox/command-line';
-
-/** Returns whether the arguments select a replay, which has its own options. */
-export const isReplay = (args: readonly string[]): boolean =>
-  args.some((arg, i) => arg === '--scenario=routing' || (arg === '--scenario' && args[i + 1] === 'routing')) &&
-  args.some((arg) => /^--(input|coarse)(=|$)/.test(arg));
+import { numberBetween, wholeNumber } from '@secagg/sandbox/command-line';
+import { studyCommand } from '../publish';
 
 const files = (file: string, before: readonly string[]): string[] => [...before, file];
 
 const command = () =>
-  toolCommand('simulate --scenario routing --input FILE', 'Measures routing regret by replaying real outcomes.')
+  studyCommand('routing --input FILE', 'Measures routing regret by replaying real outcomes.')
     .option(
       '--input <file>',
       'CSV of real outcomes (repeatable). Either one row per prompt and model, with the columns prompt, task, ' +
@@ -33,16 +29,7 @@ const command = () =>
       '--draw-noise',
       'sample the noise instead of running the protocol (faster, but sums are not verified)',
       false,
-    )
-    .option('--seed <s>', 'UNSAFE: derive all randomness, including keys, from this seed')
-    .option('--json <file>', 'write all results as JSON', outputFile)
-    .option(
-      '--markdown <file>',
-      'write the tables to a Markdown file (between the markers, if the file exists)',
-      outputFile,
-    )
-    .option('--svg <file>', 'write the plot as SVG', outputFile)
-    .option('--scenario <name>');
+    );
 
 /** @throws CommanderError after printing the usage error */
 export function parseReplayCommand(args: readonly string[]) {

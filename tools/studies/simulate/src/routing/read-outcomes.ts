@@ -1,4 +1,5 @@
 /** Reads real outcomes of several models on several tasks from a file, so that routing choices can be replayed. */
+import { getErrorMessage } from '@secagg/host';
 import { signalKey } from '@secagg/schema';
 import { type Prompt, type Workload } from '@secagg/sandbox/quality/workload';
 import {
@@ -32,11 +33,6 @@ interface Row {
   readonly outputTokens: number;
 }
 
-export interface ReadOptions {
-  /** Truncates task names at the first underscore, which gives fewer and broader tasks. */
-  readonly coarse?: boolean;
-}
-
 /**
  * Reads an outcome file. If it has a `prompt` column, it needs the columns prompt, task, model, score, input_tokens,
  * output_tokens and cost_usd, with one row per prompt and model. Otherwise it needs the columns of the `accuracy`
@@ -44,9 +40,11 @@ export interface ReadOptions {
  *
  * Negative scores, which some translation metrics produce, count as 0. Colons in task names become hyphens, because a
  * colon separates the model from the task.
+ *
+ * `coarse` truncates task names at the first underscore, which gives fewer and broader tasks.
  * @throws Error naming the file and the invalid line, missing column or missing row
  */
-export function readOutcomes(path: string, { coarse = false }: ReadOptions = {}): Outcomes {
+export function readOutcomes(path: string, { coarse = false } = {}): Outcomes {
   let isPaired = false;
   const selectColumns = (names: readonly string[]): Columns => {
     isPaired = names.includes('prompt');
@@ -62,7 +60,7 @@ export function readOutcomes(path: string, { coarse = false }: ReadOptions = {})
     const answers = isPaired ? groupByPrompt(rows, models) : combineRows(rows, models, tasks);
     return { workload: createWorkload(answers, models), tasks: tasks.length, paired: isPaired, rows: rows.length };
   } catch (error) {
-    throw new Error(`${path}: ${error instanceof Error ? error.message : String(error)}`, { cause: error });
+    throw new Error(`${path}: ${getErrorMessage(error)}`, { cause: error });
   }
 }
 

@@ -1,5 +1,5 @@
 /** Compares each choice with the best model for its task. Regrets are in correct answers per request. */
-import { measureModel, type Prompt, Tally, type Workload } from '@secagg/sandbox/quality/workload';
+import { measureByTask, type Prompt, Tally, type Workload } from '@secagg/sandbox/quality/workload';
 
 export type Regrets = ReturnType<RegretMeter['summarise']>;
 
@@ -7,7 +7,8 @@ export class RegretMeter {
   /** The regret of each model, by task. */
   readonly byTask = new Map<string, number[]>();
   private readonly tally = new Tally();
-  private readonly totals = { all: new Mean(), late: new Mean(), secondHalf: new Mean() };
+  private readonly means = { all: 0, late: 0, secondHalf: 0 };
+  private readonly counts = { all: 0, late: 0, secondHalf: 0 };
 
   /** @param halfTime the round in which the first router joins */
   constructor(
@@ -15,9 +16,8 @@ export class RegretMeter {
     private readonly successWorthUsd: number,
     readonly halfTime: number,
   ) {
-    for (const task of new Set(workload.traffic.map((prompt) => prompt.task))) {
-      const test = workload.traffic.filter((prompt) => prompt.task === task);
-      const nets = workload.models.map((_, i) => measureModel({ ...workload, test }, i, successWorthUsd).net / 100);
+    for (const [task, results] of measureByTask(workload, successWorthUsd)) {
+      const nets = results.map(({ net }) => net / 100);
       const regrets = nets.map((net) => Math.max(...nets) - net);
       this.byTask.set(task, regrets);
     }
@@ -26,23 +26,15 @@ export class RegretMeter {
   readonly add = (prompt: Prompt, model: number, router: number, round: number): void => {
     const regret = (this.byTask.get(prompt.task) as number[])[model];
     this.tally.add(prompt, model);
-    this.totals.all.add(regret);
-    if (round >= this.halfTime) this.totals.secondHalf.add(regret);
-    if (round === this.halfTime && router === 0) this.totals.late.add(regret);
+    const addTo = (name: keyof typeof this.means) =>
+      (this.means[name] += (regret - this.means[name]) / ++this.counts[name]);
+    addTo('all');
+    if (round >= this.halfTime) addTo('secondHalf');
+    if (round === this.halfTime && router === 0) addTo('late');
   };
 
   summarise() {
-    const { all, late, secondHalf } = this.totals;
     const { correct, usd_per_1000: costPer1000Usd } = this.tally.summarise(this.successWorthUsd);
-    return { all: all.value, late: late.value, secondHalf: secondHalf.value, success: correct / 100, costPer1000Usd };
-  }
-}
-
-class Mean {
-  value = 0;
-  private count = 0;
-
-  add(value: number): void {
-    this.value += (value - this.value) / ++this.count;
+    return { ...this.means, success: correct / 100, costPer1000Usd };
   }
 }

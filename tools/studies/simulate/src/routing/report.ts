@@ -1,6 +1,6 @@
 /** Compares the regret and cost of routing on real outcomes, averaged over several trials. */
 import { measureModel, type Prompt, type Workload } from '@secagg/sandbox/quality/workload';
-import { getMean, getStandardError } from '../quality/seeds';
+import { getMean, getStandardError } from '@secagg/sandbox/statistics';
 import { type Outcomes } from './read-outcomes';
 import { RegretMeter, type Regrets } from './regret-meter';
 import { EPSILONS, getEpsilonOfRound, type Learning, runPolicy, type TrialOptions } from './run-policy';
@@ -49,8 +49,8 @@ export const compareRegret = (measure: (learning: Learning) => number[]) => ({
   pooled: getMean(measure('pooled')),
 });
 
-export function replayReport(given: readonly ReplayInput[], options: ReplayOptions, progress: (what: string) => void) {
-  const inputs = given.map((input) => reportInput(input, options, progress));
+export function replayReport(given: readonly ReplayInput[], options: ReplayOptions) {
+  const inputs = given.map((input) => reportInput(input, options));
   const policies = inputs.flatMap((input) => input.policies);
   return {
     /** Whether the protocol was run and its sums exactly matched the vectors and noise that were sent. */
@@ -69,7 +69,7 @@ export function replayReport(given: readonly ReplayInput[], options: ReplayOptio
   };
 }
 
-function reportInput(input: ReplayInput, options: ReplayOptions, progress: (what: string) => void) {
+function reportInput(input: ReplayInput, options: ReplayOptions) {
   const { workload, ...about } = input;
   const { routers, rounds, requests, successWorthUsd, worlds } = options;
   const measured = workload.models.map(({ name }, i) => ({ name, ...measureModel(workload, i, successWorthUsd) }));
@@ -77,7 +77,7 @@ function reportInput(input: ReplayInput, options: ReplayOptions, progress: (what
   const learn = (learning: Learning) =>
     Array.from({ length: worlds }, (_, i) => {
       const trial = `${input.name}${input.coarse ? ', coarse' : ''}, world ${i + 1}`;
-      progress(`${trial}: ${typeof learning === 'number' ? `federated at epsilon ${learning}` : learning}`);
+      console.error(`${trial}: ${typeof learning === 'number' ? `federated at epsilon ${learning}` : learning}`);
       return {
         steady: runPolicy(workload, options, learning, trial),
         newModel: runPolicy(workload, options, learning, trial, newModel),
@@ -91,12 +91,7 @@ function reportInput(input: ReplayInput, options: ReplayOptions, progress: (what
   const fix = (choose: Choice): Run[] => new Array<Run>(worlds).fill(runFixedPolicy(workload, options, choose));
   const policies = [
     summarise({ knows: 'oracle' }, fix(chooseBest)),
-    ...measured.map(({ name }, i) =>
-      summarise(
-        { knows: 'always', model: name },
-        fix(() => i),
-      ),
-    ),
+    ...measured.map(({ name }, i) => summarise({ knows: 'always', model: name }, fix(chooseAlways(i)))),
     summarise({ knows: 'local' }, local),
     ...EPSILONS.map((epsilon) => {
       const runs = learn(epsilon);
@@ -118,6 +113,7 @@ function reportInput(input: ReplayInput, options: ReplayOptions, progress: (what
 type Choice = (regrets: readonly number[]) => number;
 
 const chooseBest: Choice = (regrets) => regrets.indexOf(0);
+const chooseAlways = (model: number) => () => model;
 
 /** Measures a baseline that does not learn, so that its regret is the same for every router and round. */
 function runFixedPolicy(workload: Workload, { successWorthUsd }: TrialOptions, choose: Choice): Run {

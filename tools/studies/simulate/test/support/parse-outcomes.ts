@@ -1,10 +1,10 @@
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { type ReadOptions, readOutcomes } from '../../src/routing/read-outcomes';
+import { readOutcomes } from '../../src/routing/read-outcomes';
 
 /** Writes `text` to a temporary CSV file and reads its outcomes. */
-export function parseOutcomes(text: string, options?: ReadOptions) {
+export function parseOutcomes(text: string, options?: { coarse?: boolean }) {
   const directory = mkdtempSync(join(tmpdir(), 'secagg-outcomes-'));
   const consoleSpy = jest.spyOn(console, 'error').mockReturnValue();
   try {
