@@ -1,23 +1,23 @@
 // Checks the round announcement against the policy (docs/protocol.md, "Layout: from observations to integers" and
 // "Announcement").
 import { checkSignature, domainHash } from './crypto.mjs';
-import { check } from './errors.mjs';
+import { check, createCheck } from './errors.mjs';
 import { partyInRole } from './fleet.mjs';
-import { parse } from './messages.mjs';
+import { ceilDivide, ceilSqrt } from './integers.mjs';
+import { parseSigned } from './messages.mjs';
 import { worstCaseUnits } from './privacy.mjs';
 import { fitsSuite } from './rlwe.mjs';
 import { checkSampledRound, computeCharge, getChargeTolerance } from './sampling.mjs';
-import { checkVerifiedInputs } from './verified-inputs/parameters.mjs';
+import { checkVerifiedInputs, getMagnitude, max, sumSquares } from './verified-inputs/parameters.mjs';
 
 // Runs the checks that come before the epoch certificate is verified: the signer and the signature.
 export function openAnnouncement(documents, bytes) {
-  const signed = parse('signed', bytes, 'announcement');
-  const config = parse('announcement', signed.body, 'announcement');
+  const [config, signed] = parseSigned('announcement', bytes, 'announcement');
   const version = config.privacy.sampling_ppm === undefined ? 1 : 2;
   check(config.v === version, 'invalid', `announcement.v: expected ${version}, got ${config.v}`);
   const { policy, roster } = documents;
   const coordinator = partyInRole(documents, config.coordinator, 'coordinator', config.round_time_ms);
-  checkSignature(coordinator.public_key, 'round-config', policy.fleet, signed.body, signed.signature, 'announcement');
+  checkSignature(coordinator.public_key, 'round-config', policy.fleet, signed, 'announcement');
   check(
     config.round_time_ms <= policy.not_after_ms && config.round_time_ms <= roster.not_after_ms,
     'policy',
@@ -28,7 +28,7 @@ export function openAnnouncement(documents, bytes) {
 
 export function checkAnnouncement(documents, epoch, config) {
   const { policy, roster } = documents;
-  const checkPolicy = (condition, detail) => check(condition, 'policy', `announcement: ${detail}`);
+  const checkPolicy = createCheck('policy', 'announcement');
   check(
     config.epoch === epoch.epoch && config.epoch_hash.equals(epoch.hash),
     'wrong_epoch',
@@ -111,30 +111,16 @@ const matchesVector = ({ unit, clip_norm }, { length, bound_units, max_examples 
     ? unit === 'router' && clip_norm === bound_units
     : unit === 'example' && clip_norm === bound_units + Math.ceil(Math.sqrt(length)) + 1;
 
-const magnitude = (spec) => Math.max(spec.centre_units, spec.bound_units - spec.centre_units);
-
 // The request norm is the square root of this value, rounded up. Comparing squares keeps the check in exact integers.
-const squaredRequestNorm = (layout) => layout.fields.reduce((sum, spec) => sum + BigInt(magnitude(spec)) ** 2n, 0n);
+const squaredRequestNorm = (layout) => sumSquares(layout.fields.map(getMagnitude));
 
 function minWordBits(config) {
   const { layout, privacy } = config;
   const participants = BigInt(layout.max_participants);
-  const largestValue = layout.vector?.bound_units ?? Math.max(...layout.fields.map(magnitude));
+  const largestValue = layout.vector?.bound_units ?? max(...layout.fields.map(getMagnitude));
   const values =
     participants * BigInt(layout.vector?.max_examples ?? layout.max_requests_per_router) * BigInt(largestValue);
   const numerator = participants * BigInt(privacy.noise_variance_numerator);
-  const largest = values + 12n * ceilRoot(numerator, BigInt(privacy.noise_variance_denominator));
+  const largest = values + 12n * ceilSqrt(ceilDivide(numerator, BigInt(privacy.noise_variance_denominator)));
   return largest.toString(2).length + 2;
-}
-
-// Computes ceil(sqrt(numerator / denominator)), the smallest c with c^2 * denominator >= numerator.
-function ceilRoot(numerator, denominator) {
-  let low = 0n;
-  let high = numerator + 1n;
-  while (low < high) {
-    const middle = (low + high) / 2n;
-    if (middle * middle * denominator >= numerator) high = middle;
-    else low = middle + 1n;
-  }
-  return low;
 }

@@ -61,14 +61,9 @@ export function audit(directory, authority) {
 function auditAbort(transcript, decision) {
   const empty = ['contributions', 'reports', 'answers'].every((name) => transcript[name].length === 0);
   check(
-    empty && transcript.pieces.size === 0 && transcript.sums.size === 0,
+    empty && transcript.pieces.size === 0 && transcript.sums.size === 0 && transcript.signal === undefined,
     'malformed',
-    'the transcript of an aborted round must not contain contributions, reports, answers, pieces or sums',
-  );
-  check(
-    transcript.signal === undefined,
-    'malformed',
-    'the transcript of an aborted round must not contain signal.json',
+    'the transcript of an aborted round must not contain contributions, reports, answers, pieces, sums or signal.json',
   );
   return `round ${decision.round}, aborted: ${decision.reason}`;
 }

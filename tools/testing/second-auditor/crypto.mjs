@@ -63,13 +63,10 @@ function isAcceptedPoint(encoded) {
 
 // OpenSSL verifies without the cofactor, rejects an S that is not below the group order, and compares R as bytes. This
 // function adds the remaining checks.
-export function checkSignature(publicKey, type, fleet, body, signature, what) {
+export function checkSignature(publicKey, type, fleet, { body, signature }, what) {
   const accepted = isAcceptedPoint(publicKey) && isAcceptedPoint(signature.subarray(0, 32));
-  check(
-    accepted && verifyEd25519(publicKey, Buffer.concat([domainMessage(type, fleet), body]), signature),
-    'bad_signature',
-    what,
-  );
+  const message = Buffer.concat([domainMessage(type, fleet), body]);
+  check(accepted && verifyEd25519(publicKey, message, signature), 'bad_signature', what);
 }
 
 function verifyEd25519(publicKey, message, signature) {
@@ -80,21 +77,18 @@ function verifyEd25519(publicKey, message, signature) {
   }
 }
 
+const importKey = (prefix, key) => createPublicKey({ key: Buffer.concat([prefix, key]), format: 'der', type: 'spki' });
+
 function ed25519Key(publicKey) {
   const name = publicKey.toString('hex');
-  if (!ed25519Keys.has(name)) {
-    ed25519Keys.set(
-      name,
-      createPublicKey({ key: Buffer.concat([SPKI_ED25519, publicKey]), format: 'der', type: 'spki' }),
-    );
-  }
+  if (!ed25519Keys.has(name)) ed25519Keys.set(name, importKey(SPKI_ED25519, publicKey));
   return ed25519Keys.get(name);
 }
 
 // X25519 returns all zeros if and only if the point has small order, and OpenSSL rejects that result.
 function isUsableX25519(publicKey) {
   try {
-    const other = createPublicKey({ key: Buffer.concat([SPKI_X25519, publicKey]), format: 'der', type: 'spki' });
+    const other = importKey(SPKI_X25519, publicKey);
     return diffieHellman({ privateKey: anySecret, publicKey: other }).some((byte) => byte !== 0);
   } catch {
     return false;

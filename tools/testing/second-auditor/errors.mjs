@@ -14,3 +14,9 @@ export function fail(code, detail) {
 export function check(condition, code, detail) {
   if (!condition) fail(code, detail);
 }
+
+// Returns a check whose failures share a problem code and a subject.
+export const createCheck = (code, what) => (condition, detail) => check(condition, code, `${what}: ${detail}`);
+
+export const checkLength = (bytes, length, what) =>
+  check(bytes.length === length, 'malformed', `${what}: expected ${length} bytes, got ${bytes.length}`);

@@ -4,51 +4,41 @@ import { check } from './errors.mjs';
 
 const LARGEST = Number.MAX_SAFE_INTEGER;
 
-export const uint = (min, max) => (value, path) => {
-  check(
-    typeof value === 'number' && value >= min && value <= max,
-    'invalid',
-    `${path}: expected an integer from ${min} to ${max}`,
+const validator = (isValid, expected) => (value, path) =>
+  check(isValid(value), 'invalid', `${path}: expected ${expected}`);
+
+const hasLength = ({ length }, min, max) => length >= min && length <= max;
+
+export const uint = (min, max) =>
+  validator((value) => typeof value === 'number' && value >= min && value <= max, `an integer from ${min} to ${max}`);
+
+export const bytes = (min, max = min) =>
+  validator((value) => Buffer.isBuffer(value) && hasLength(value, min, max), `${min} to ${max} bytes`);
+
+export const text = (min, max, pattern) =>
+  validator(
+    (value) => typeof value === 'string' && hasLength(value, min, max) && (!pattern || pattern.test(value)),
+    `a well-formed string of ${min} to ${max} characters`,
   );
-};
 
-export const bytes =
-  (min, max = min) =>
-  (value, path) => {
-    check(
-      Buffer.isBuffer(value) && value.length >= min && value.length <= max,
-      'invalid',
-      `${path}: expected ${min} to ${max} bytes`,
-    );
-  };
-
-export const text = (min, max, pattern) => (value, path) => {
-  const fits =
-    typeof value === 'string' && value.length >= min && value.length <= max && (!pattern || pattern.test(value));
-  check(fits, 'invalid', `${path}: expected a well-formed string of ${min} to ${max} characters`);
-};
-
-export const oneOf =
-  (...values) =>
-  (value, path) => {
-    check(values.includes(value), 'invalid', `${path}: expected one of ${values.join(', ')}`);
-  };
+export const oneOf = (...values) => validator((value) => values.includes(value), `one of ${values.join(', ')}`);
 
 export const bool = oneOf(true, false);
 
 export const array = (min, max, item, order) => (value, path) => {
   check(
-    Array.isArray(value) && value.length >= min && value.length <= max,
+    Array.isArray(value) && hasLength(value, min, max),
     'invalid',
     `${path}: expected an array of ${min} to ${max} items`,
   );
   value.forEach((entry, i) => item(entry, `${path}[${i}]`));
-  if (order) checkIncreasing(value.map(order), path);
+  if (order) checkIncreasing(value, order, path);
 };
 
 export const sorted = (min, max, item) => array(min, max, item, (entry) => entry);
 
-export function checkIncreasing(values, path) {
+export function checkIncreasing(entries, order, path) {
+  const values = entries.map(order);
   for (let i = 1; i < values.length; i++)
     check(values[i - 1] < values[i], 'invalid', `${path}: entries must be strictly increasing`);
 }

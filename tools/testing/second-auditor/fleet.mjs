@@ -2,8 +2,8 @@
 // "Epochs").
 import { describeCommittee } from './committee.mjs';
 import { checkSignature, domainHash, isUsableKemKey } from './crypto.mjs';
-import { check } from './errors.mjs';
-import { parse } from './messages.mjs';
+import { check, createCheck } from './errors.mjs';
+import { parse, parseSigned } from './messages.mjs';
 
 /** Verifies the chain of hand-overs against `trustedKey` and returns the key that must have signed the documents. */
 function authorityAfter(trustedKey, fleet, handOvers) {
@@ -11,10 +11,10 @@ function authorityAfter(trustedKey, fleet, handOvers) {
   const keys = [];
   handOvers.forEach(({ body, signature, next_signature: nextSignature }, i) => {
     const what = `hand-over ${i}`;
-    const { fleet: indexByName, previous, next } = parse('handOver', body, what);
-    checkSignature(previous, 'hand-over', fleet, body, signature, what);
-    checkSignature(next, 'hand-over', fleet, body, nextSignature, what);
-    check(indexByName === fleet, 'bad_signature', `${what}: belongs to a different fleet`);
+    const { fleet: namedFleet, previous, next } = parse('handOver', body, what);
+    checkSignature(previous, 'hand-over', fleet, { body, signature }, what);
+    checkSignature(next, 'hand-over', fleet, { body, signature: nextSignature }, what);
+    check(namedFleet === fleet, 'bad_signature', `${what}: belongs to a different fleet`);
     if (i === 0) keys.push(previous);
     check(previous.equals(keys[i]), 'policy', `${what}: does not continue from the previous hand-over`);
     check(!keys.some((key) => key.equals(next)), 'policy', `${what}: returns to an earlier key`);
@@ -29,13 +29,11 @@ function authorityAfter(trustedKey, fleet, handOvers) {
 }
 
 export function openFleet(trustedKey, files) {
-  const signedPolicy = parse('signed', files.policy, 'policy');
-  const signedRoster = parse('signed', files.roster, 'roster');
-  const policy = parse('policy', signedPolicy.body, 'policy');
-  const roster = parse('roster', signedRoster.body, 'roster');
+  const [policy, signedPolicy] = parseSigned('policy', files.policy, 'policy');
+  const [roster, signedRoster] = parseSigned('roster', files.roster, 'roster');
   const authorityKey = authorityAfter(trustedKey, policy.fleet, roster.hand_overs);
-  checkSignature(authorityKey, 'policy', policy.fleet, signedPolicy.body, signedPolicy.signature, 'policy');
-  checkSignature(authorityKey, 'roster', policy.fleet, signedRoster.body, signedRoster.signature, 'roster');
+  checkSignature(authorityKey, 'policy', policy.fleet, signedPolicy, 'policy');
+  checkSignature(authorityKey, 'roster', policy.fleet, signedRoster, 'roster');
   check(roster.fleet === policy.fleet, 'policy', 'the roster and the policy belong to different fleets');
   const { candidates, size, threshold } = policy.committee;
   check(size >= 2 * threshold - 1, 'policy', `a committee of ${size} is too small for threshold ${threshold}`);
@@ -57,7 +55,7 @@ function openCertificates(authorityKey, fleet, roster) {
   roster.certificates.forEach((signed, i) => {
     const what = `certificate ${i}`;
     const certificate = parse('certificate', signed.body, what);
-    checkSignature(authorityKey, 'certificate', fleet, signed.body, signed.signature, what);
+    checkSignature(authorityKey, 'certificate', fleet, signed, what);
     check(certificate.fleet === fleet, 'bad_certificate', `${what}: belongs to a different fleet`);
     check(!parties.has(certificate.id), 'bad_certificate', `${what}: duplicate id ${certificate.id}`);
     parties.set(certificate.id, certificate);
@@ -79,39 +77,33 @@ export function openEpoch(documents, bytes, roundTime) {
   const epoch = parse('epoch', certificate.body, 'epoch');
   const { policy } = documents;
   const terms = policy.committee;
-  check(epoch.fleet === policy.fleet, 'policy', 'epoch: belongs to a different fleet');
-  check(
+  const checkPolicy = createCheck('policy', 'epoch');
+  checkPolicy(epoch.fleet === policy.fleet, 'belongs to a different fleet');
+  checkPolicy(
     epoch.members.length === terms.size && epoch.threshold === terms.threshold,
-    'policy',
-    'epoch: committee size or threshold does not match the policy',
+    'committee size or threshold does not match the policy',
   );
-  check(
-    (policy.protocol_versions ?? [1]).includes(epoch.v),
-    'policy',
-    'epoch: protocol version is not allowed by the policy',
-  );
+  checkPolicy((policy.protocol_versions ?? [1]).includes(epoch.v), 'protocol version is not allowed by the policy');
   const suites = epoch.policy_version === policy.version ? policy.sealing_suites.slice(0, 1) : policy.sealing_suites;
-  check(suites.includes(epoch.sealing_suite), 'policy', 'epoch: sealing suite is not allowed by the policy');
-  check(
+  checkPolicy(suites.includes(epoch.sealing_suite), 'sealing suite is not allowed by the policy');
+  checkPolicy(
     epoch.not_after_ms <= roundTime + terms.max_epoch_ms + policy.clock_tolerance_ms,
-    'policy',
-    'epoch: lifetime exceeds max_epoch_ms',
+    'lifetime exceeds max_epoch_ms',
   );
   for (const field of ['kem_key', 'vote_key']) {
     const keys = new Set(epoch.members.map((member) => member[field].toString('hex')));
-    check(keys.size === epoch.members.length, 'policy', `epoch: two members have the same ${field}`);
+    checkPolicy(keys.size === epoch.members.length, `two members have the same ${field}`);
   }
   const identities = epoch.members.map((member) => {
-    check(isUsableKemKey(epoch.sealing_suite, member.kem_key), 'policy', `epoch: ${member.id} has an invalid KEM key`);
-    check(terms.candidates.includes(member.id), 'policy', `epoch: ${member.id} is not a candidate`);
+    checkPolicy(isUsableKemKey(epoch.sealing_suite, member.kem_key), `${member.id} has an invalid KEM key`);
+    checkPolicy(terms.candidates.includes(member.id), `${member.id} is not a candidate`);
     return partyInRole(documents, member.id, 'committee', roundTime);
   });
   for (const { organisation } of identities) {
     const seats = identities.filter((identity) => identity.organisation === organisation).length;
-    check(
+    checkPolicy(
       seats <= (terms.max_per_organisation ?? 30),
-      'policy',
-      `epoch: organisation ${organisation} holds ${seats} seats, which exceeds max_per_organisation`,
+      `organisation ${organisation} holds ${seats} seats, which exceeds max_per_organisation`,
     );
   }
   check(roundTime <= epoch.not_after_ms, 'wrong_epoch', 'epoch: expired before the round');
@@ -121,14 +113,8 @@ export function openEpoch(documents, bytes, roundTime) {
     `epoch: expected ${epoch.members.length} signatures, got ${certificate.signatures.length}`,
   );
   certificate.signatures.forEach((signature, i) => {
-    checkSignature(
-      identities[i].public_key,
-      'epoch',
-      policy.fleet,
-      certificate.body,
-      signature,
-      `epoch signature of ${identities[i].id}`,
-    );
+    const { id, public_key: key } = identities[i];
+    checkSignature(key, 'epoch', policy.fleet, { body: certificate.body, signature }, `epoch signature of ${id}`);
   });
   return {
     ...epoch,

@@ -1,7 +1,7 @@
 // Defines the fields and size limits of the messages in a transcript (docs/protocol.md, "Fleet documents" to
 // "Answering").
 import { decodeCbor } from './cbor.mjs';
-import { check } from './errors.mjs';
+import { check, createCheck } from './errors.mjs';
 import * as f from './fields.mjs';
 
 const KIB = 1024;
@@ -106,9 +106,10 @@ const epochCertificate = message(160 * KIB, { body: f.bytes(0, 128 * KIB), signa
 
 function layoutKey(value, path) {
   f.text(3, 200)(value, path);
+  const checkValid = createCheck('invalid', path);
   const colon = value.lastIndexOf(':');
-  check(colon > 0 && colon < value.length - 1, 'invalid', `${path}: expected the form model:task`);
-  check(!HOSTILE_IN_KEYS.test(value), 'invalid', `${path}: control characters are not allowed`);
+  checkValid(colon > 0 && colon < value.length - 1, 'expected the form model:task');
+  checkValid(!HOSTILE_IN_KEYS.test(value), 'control characters are not allowed');
 }
 
 const FIELD_NAMES = ['samples', 'successes', 'latency', 'quality', 'quality_samples', 'cost', 'cost_samples'];
@@ -122,32 +123,20 @@ const fieldSpec = f.map({
 
 function layoutFields(value, path) {
   f.array(3, 7, fieldSpec, (spec) => FIELD_NAMES.indexOf(spec.name))(value, path);
+  const checkValid = createCheck('invalid', path);
   const names = value.map((spec) => spec.name);
-  check(
-    names.slice(0, 3).join() === FIELD_NAMES.slice(0, 3).join(),
-    'invalid',
-    `${path}: a mandatory field is missing`,
-  );
+  checkValid(names.slice(0, 3).join() === FIELD_NAMES.slice(0, 3).join(), 'a mandatory field is missing');
   for (const optional of ['quality', 'cost']) {
-    check(
+    checkValid(
       names.includes(optional) === names.includes(`${optional}_samples`),
-      'invalid',
-      `${path}: ${optional} and ${optional}_samples must be used together`,
+      `${optional} and ${optional}_samples must be used together`,
     );
   }
   for (const spec of value) {
     const unbounded = spec.name === 'latency' || spec.name === 'cost';
-    check(
-      unbounded || spec.bound_units === spec.scale,
-      'invalid',
-      `${path}: bound_units of ${spec.name} must equal its scale`,
-    );
+    checkValid(unbounded || spec.bound_units === spec.scale, `bound_units of ${spec.name} must equal its scale`);
     const isCount = spec.name.endsWith('samples');
-    check(
-      spec.centre_units <= (isCount ? 0 : spec.bound_units),
-      'invalid',
-      `${path}: centre_units of ${spec.name} is out of range`,
-    );
+    checkValid(spec.centre_units <= (isCount ? 0 : spec.bound_units), `centre_units of ${spec.name} is out of range`);
   }
 }
 
@@ -289,14 +278,17 @@ export const SHAPES = {
 };
 
 export function parse(shape, bytes, what) {
-  check(
-    bytes.length <= SHAPES[shape].limit,
-    'too_large',
-    `${what}: expected at most ${SHAPES[shape].limit} bytes, got ${bytes.length}`,
-  );
+  const { limit, kind } = SHAPES[shape];
+  check(bytes.length <= limit, 'too_large', `${what}: expected at most ${limit} bytes, got ${bytes.length}`);
   const value = decodeCbor(bytes, what);
-  SHAPES[shape].kind(value, what);
+  kind(value, what);
   return value;
 }
 
 export const getDimension = ({ layout }) => layout.vector?.length ?? layout.keys.length * layout.fields.length;
+
+// Parses a signed message. Returns its fields, and the envelope whose signature the caller must check.
+export function parseSigned(shape, bytes, what) {
+  const envelope = parse('signed', bytes, what);
+  return [parse(shape, envelope.body, what), envelope];
+}

@@ -1,15 +1,11 @@
 // Implements packed vectors (docs/protocol.md, "Packed vectors"). Words are below 2^48, so doubles represent them
 // exactly.
-import { check } from './errors.mjs';
+import { check, checkLength } from './errors.mjs';
 
 export const packedLength = (dimension, bits) => Math.ceil((dimension * bits) / 8);
 
 export function unpack(bytes, dimension, bits, what) {
-  check(
-    bytes.length === packedLength(dimension, bits),
-    'malformed',
-    `${what}: expected ${packedLength(dimension, bits)} bytes, got ${bytes.length}`,
-  );
+  checkLength(bytes, packedLength(dimension, bits), what);
   const used = dimension * bits;
   check(
     used % 8 === 0 || bytes[bytes.length - 1] >> (used % 8) === 0,

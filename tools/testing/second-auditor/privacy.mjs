@@ -1,23 +1,18 @@
 // Computes the privacy cost of a round (docs/protocol.md, "Privacy cost and ledger"). Costs are exact integers in units
 // of 2^-40 rho, while tau and epsilon are doubles.
+import { ceilDivide } from './integers.mjs';
 import { getDimension } from './messages.mjs';
-import { check } from './errors.mjs';
+import { createCheck } from './errors.mjs';
 
 const UNITS_PER_RHO = 2 ** 40;
+const checkPolicy = createCheck('policy', 'announcement');
 
 // Returns undefined if tau is not negligible, meaning that rho exceeds u^2/2 by more than 1%.
 function unitsFor(config, counted) {
-  const {
-    clip_norm: clip,
-    noise_variance_numerator: numerator,
-    noise_variance_denominator: denominator,
-  } = config.privacy;
+  const { noise_variance_numerator: numerator, noise_variance_denominator: denominator } = config.privacy;
+  const clip = config.privacy.clip_norm;
   const dimension = getDimension(config);
-  check(
-    4 * numerator >= denominator,
-    'policy',
-    'announcement: the standard deviation of the noise per router is below 1/2',
-  );
+  checkPolicy(4 * numerator >= denominator, 'the standard deviation of the noise per router is below 1/2');
   const variance = numerator / denominator;
   const deviation = Math.sqrt(variance);
   let tau = 0;
@@ -35,15 +30,9 @@ function unitsFor(config, counted) {
   return shared < alone ? shared : alone;
 }
 
-const ceilDivide = (a, b) => (a + b - 1n) / b;
-
 export function worstCaseUnits(config) {
   const units = unitsFor(config, config.min_participants_per_group - config.privacy.assumed_colluders);
-  check(
-    units !== undefined,
-    'policy',
-    'announcement: the noise is too small to approximate its sum by a discrete Gaussian',
-  );
+  checkPolicy(units !== undefined, 'the noise is too small to approximate its sum by a discrete Gaussian');
   return units;
 }
 

@@ -2,7 +2,8 @@
 // otherwise. All values handled here are public.
 import { createHash } from 'node:crypto';
 import { domainMessage } from './crypto.mjs';
-import { check } from './errors.mjs';
+import { check, checkLength } from './errors.mjs';
+import { power } from './integers.mjs';
 import { centred, unpack } from './packing.mjs';
 
 const SETS = {
@@ -32,11 +33,7 @@ export function latticeCipher(config, dimension) {
   const partBytes = (coefficients * RESIDUE_BITS) / 8;
 
   function open(bytes, what) {
-    check(
-      bytes.length === keyBytes + primes.length * partBytes,
-      'malformed',
-      `${what}: expected ${keyBytes + primes.length * partBytes} bytes, got ${bytes.length}`,
-    );
+    checkLength(bytes, keyBytes + primes.length * partBytes, what);
     const residues = primes.map((p, i) => {
       const start = keyBytes + i * partBytes;
       const part = unpack(bytes.subarray(start, start + partBytes), coefficients, RESIDUE_BITS, what);
@@ -52,7 +49,11 @@ export function latticeCipher(config, dimension) {
 
   // Returns the words of the sum modulo 2^b. If the sum cannot be decoded, every word is 2^(b-1).
   function total(ciphertexts, pieces) {
-    const key = sum([...ciphertexts.map((ciphertext) => ciphertext.key)], degree, 2 ** KEY_BITS);
+    const key = sum(
+      ciphertexts.map((ciphertext) => ciphertext.key),
+      degree,
+      2 ** KEY_BITS,
+    );
     const pads = sum(pieces, degree, 2 ** KEY_BITS);
     const secret = key.map((word, i) => centred((word - pads[i] + 2 ** KEY_BITS) % 2 ** KEY_BITS, KEY_BITS));
     // Tests |x| > 8 * 4.6 * sqrt(n) using only integers.
@@ -79,11 +80,7 @@ export function latticeCipher(config, dimension) {
     return words.subarray(0, dimension);
 
     function decode(residues) {
-      let v = 0n;
-      residues.forEach((residue, i) => {
-        v += BigInt(residue) * units[i];
-      });
-      v %= q;
+      let v = residues.reduce((total, residue, i) => total + BigInt(residue) * units[i], 0n) % q;
       if (v > q / 2n) v -= q;
       const x = (v + scale / 2n) >> BigInt(scale.toString(2).length - 1);
       return isAbove(Number(v - x * scale)) ? undefined : x;
@@ -109,23 +106,8 @@ function sum(vectors, length, modulus) {
   return total;
 }
 
-function power(base, exponent, modulus) {
-  let result = 1n;
-  for (; exponent > 0n; exponent >>= 1n, base = (base * base) % modulus)
-    if (exponent & 1n) result = (result * base) % modulus;
-  return result;
-}
-
-const roots = new Map();
-
 // Returns the smallest primitive root of unity of order 2N.
 function smallestRoot(degree, p) {
-  const name = `${degree} ${p}`;
-  if (!roots.has(name)) roots.set(name, findRoot(degree, p));
-  return roots.get(name);
-}
-
-function findRoot(degree, p) {
   const order = BigInt(2 * degree);
   const prime = BigInt(p);
   for (let base = 2n; ; base++) {

@@ -4,10 +4,10 @@ import { encodeMap } from './cbor.mjs';
 import { createCipher } from './ciphers.mjs';
 import { holds } from './committee.mjs';
 import { checkSignature, domainHash, merkleRoot } from './crypto.mjs';
-import { check, fail } from './errors.mjs';
+import { check, createCheck, fail } from './errors.mjs';
 import { checkIncreasing } from './fields.mjs';
 import { partyInRole } from './fleet.mjs';
-import { getDimension, parse } from './messages.mjs';
+import { getDimension, parse, parseSigned } from './messages.mjs';
 import { unpack } from './packing.mjs';
 
 function checkInRound(context, body, what) {
@@ -25,6 +25,15 @@ function getSeat(context, member, what) {
   return context.epoch.members[member];
 }
 
+// Parses and verifies the report or answer in the file of `member`.
+function openMemberMessage(context, type, { member, bytes }, what) {
+  const [message, signed] = parseSigned(type, bytes, what);
+  checkSignature(getSeat(context, message.member, what).vote_key, type, context.config.fleet, signed, what);
+  checkInRound(context, message, what);
+  check(message.member === member, 'invalid', `${what}: the file contains the ${type} of member ${message.member}`);
+  return [message, signed];
+}
+
 export function openDecision(context, bytes) {
   const { config, epoch } = context;
   const decision = parse('decision', bytes, 'decision');
@@ -38,7 +47,7 @@ export function openDecision(context, bytes) {
       `${what}: only an abort vote can have a reason`,
     );
     const body = reason === undefined ? decision.body : encodeMap({ ...vote, reason });
-    checkSignature(getSeat(context, member, what).vote_key, 'vote', config.fleet, body, signature, what);
+    checkSignature(getSeat(context, member, what).vote_key, 'vote', config.fleet, { body, signature }, what);
   }
   check(
     decision.votes.some(({ reason }) => reason === undefined),
@@ -62,20 +71,16 @@ export function openHeaders(context, contributions) {
     `expected at most ${context.config.max_participants} contributions, got ${contributions.length}`,
   );
   const headers = contributions.map((entry) => openHeader(context, entry));
-  checkIncreasing(
-    headers.map((header) => header.router),
-    'contributions',
-  );
+  checkIncreasing(headers, (header) => header.router, 'contributions');
   return headers;
 }
 
 function openHeader(context, { name, header: bytes, ciphertext }) {
   const { documents, config, epoch, rules } = context;
   const what = `header of ${name}`;
-  const signed = parse('signed', bytes, what);
-  const header = parse('header', signed.body, what);
+  const [header, signed] = parseSigned('header', bytes, what);
   const certificate = partyInRole(documents, header.router, 'router', config.round_time_ms);
-  checkSignature(certificate.public_key, 'contribution', config.fleet, signed.body, signed.signature, what);
+  checkSignature(certificate.public_key, 'contribution', config.fleet, signed, what);
   check(
     rules.members.length === 0 || rules.members.includes(header.router),
     'policy',
@@ -107,44 +112,25 @@ function assignGroup(config, epoch, router) {
 export function openReports(context, headers, entries) {
   const root = merkleRoot(headers.map((header) => header.hash));
   const signedParts = [];
-  const reports = entries.map(({ member: name, bytes }) => {
-    const what = `report of member ${name}`;
-    const signed = parse('signed', bytes, what);
-    const report = parse('report', signed.body, what);
-    checkSignature(
-      getSeat(context, report.member, what).vote_key,
-      'report',
-      context.config.fleet,
-      signed.body,
-      signed.signature,
-      what,
-    );
-    checkInRound(context, report, what);
-    check(report.member === name, 'invalid', `${what}: the file contains the report of member ${report.member}`);
-    check(
+  const reports = entries.map((entry) => {
+    const what = `report of member ${entry.member}`;
+    const [report, signed] = openMemberMessage(context, 'report', entry, what);
+    const checkReport = createCheck('bad_proposal', what);
+    checkReport(
       report.headers_root.equals(root) && report.count === headers.length,
-      'bad_proposal',
-      `${what}: refers to a different list of headers`,
+      'refers to a different list of headers',
     );
-    check(
-      report.usable.length === Math.ceil(headers.length / 8),
-      'bad_proposal',
-      `${what}: the usable bitmap has the wrong length`,
-    );
+    checkReport(report.usable.length === Math.ceil(headers.length / 8), 'the usable bitmap has the wrong length');
     const last = headers.length % 8;
-    check(
+    checkReport(
       last === 0 || report.usable[report.usable.length - 1] >> last === 0,
-      'bad_proposal',
-      `${what}: padding bits in the usable bitmap must be zero`,
+      'padding bits in the usable bitmap must be zero',
     );
     if (report.disputes) checkDisputes(context.config, report, what);
     signedParts.push(signed.body, signed.signature);
     return report;
   });
-  checkIncreasing(
-    reports.map((report) => report.member),
-    'reports',
-  );
+  checkIncreasing(reports, (report) => report.member, 'reports');
   check(reports.length > 0, 'bad_proposal', 'the transcript contains no reports');
   return { reports, hash: domainHash('reports', ...signedParts) };
 }
@@ -212,26 +198,10 @@ export function openCiphertexts(context, headers, groups) {
 // Verifies the answers and counts how many members signed each hash, per group and piece.
 export function openAnswers(context, decision, groups, entries) {
   const counts = new Map();
-  let previous = -1;
+  checkIncreasing(entries, ({ member }) => member, 'answers');
   for (const { member, bytes } of entries) {
     const what = `answer of member ${member}`;
-    const signed = parse('signed', bytes, what);
-    const answer = parse('answer', signed.body, what);
-    checkSignature(
-      getSeat(context, answer.member, what).vote_key,
-      'answer',
-      context.config.fleet,
-      signed.body,
-      signed.signature,
-      what,
-    );
-    checkInRound(context, answer, what);
-    check(
-      answer.member === member && member > previous,
-      'invalid',
-      `${what}: the file contains the answer of member ${answer.member}`,
-    );
-    previous = member;
+    const [answer] = openMemberMessage(context, 'answer', { member, bytes }, what);
     check(answer.decision_hash.equals(decision.hash), 'no_decision', `${what}: refers to a different decision`);
     const held = context.epoch.committee.pieces.filter((piece) => holds(member, piece));
     const expected = groups.flatMap(({ group }) => held.map((piece) => `${group}-${piece}`));
@@ -254,11 +224,8 @@ export function checkSums(context, decision, groups, ciphertextWords, counts, pi
   const cipher = createCipher(context);
   const names = groups.flatMap(({ group }) => epoch.committee.pieces.map((piece) => `${group}-${piece}`));
   checkNames(pieces, names, 'pieces');
-  checkNames(
-    sums,
-    groups.map(({ group }) => `${group}`),
-    'sums',
-  );
+  const groupNames = groups.map(({ group }) => `${group}`);
+  checkNames(sums, groupNames, 'sums');
   return groups.map(({ group, members }) => {
     const opened = epoch.committee.pieces.map((piece) => {
       const what = `piece ${group}-${piece}`;

@@ -11,11 +11,7 @@ const DELTA_TOLERANCE = 1e-12;
 const centredSums = (config, sums) =>
   sums.map((words) => Array.from(words, (word) => centred(word, config.layout.word_bits)));
 
-function addGroups(config, values) {
-  const totals = new Array(config.layout.keys.length * config.layout.fields.length).fill(0);
-  for (const group of values) group.forEach((value, i) => (totals[i] += value));
-  return totals;
-}
+const addGroups = (values) => values[0].map((_, i) => values.reduce((total, group) => total + group[i], 0));
 
 export function buildResult(config, groups, leftOut, sums, cost) {
   const participants = groups
@@ -29,7 +25,7 @@ export function buildResult(config, groups, leftOut, sums, cost) {
   const decoded =
     implausible.length > 0
       ? { signals: {}, details: {}, withheld: layout.keys.map((key) => ({ key, reason: 'implausible' })) }
-      : decodeKeys(config, layout.vector ? [] : addGroups(config, values), sigma);
+      : decodeKeys(config, layout.vector ? [] : addGroups(values), sigma);
   const noise = cost && {
     privacy_budget_used: cost.epsilon,
     ...(!layout.vector && { noise_scale: sigma / layout.fields[0].scale }),

@@ -1,6 +1,7 @@
 // Implements the prime field and its cubic extension (docs/verified-inputs.md, "Fields"). A word is a BigInt below P,
 // and an element is an array of three words.
-import { check } from '../errors.mjs';
+import { check, checkLength } from '../errors.mjs';
+import { power } from '../integers.mjs';
 
 export const P = 2n ** 48n - 2n ** 20n + 1n;
 export const WORD_BYTES = 6;
@@ -8,11 +9,7 @@ export const WORD_BYTES = 6;
 export const reduce = (x) => ((x % P) + P) % P;
 
 export function decodeWords(bytes, count, what) {
-  check(
-    bytes.length === count * WORD_BYTES,
-    'malformed',
-    `${what}: expected ${count * WORD_BYTES} bytes, got ${bytes.length}`,
-  );
+  checkLength(bytes, count * WORD_BYTES, what);
   const words = Array.from({ length: count }, (_, i) => BigInt(bytes.readUIntLE(i * WORD_BYTES, WORD_BYTES)));
   check(
     words.every((word) => word < P),
@@ -57,23 +54,17 @@ export function combine(elements, words) {
 export const evaluate = (coefficients, x) =>
   coefficients.reduceRight((value, coefficient) => add(multiply(value, x), coefficient), embed(0n));
 
-function raise(base, exponent) {
-  if (exponent === 0n) return 1n;
-  const half = raise((base * base) % P, exponent / 2n);
-  return exponent % 2n === 1n ? (half * base) % P : half;
-}
-
 // Returns w_n^0 to w_n^(n - 1).
 export function listRoots(n) {
-  const root = raise(7n, (P - 1n) / BigInt(n));
-  return Array.from({ length: n }, (_, i) => raise(root, BigInt(i)));
+  const root = power(7n, (P - 1n) / BigInt(n), P);
+  return Array.from({ length: n }, (_, i) => power(root, BigInt(i), P));
 }
 
 // Evaluates the Lagrange basis of the n-th roots of unity at x. Polynomial l is the sum of (x / w^l)^j / n over j < n.
 export function evaluateBasis(n, x) {
   const roots = listRoots(n);
   const powers = listPowers(x, n);
-  const inverse = raise(BigInt(n), P - 2n);
+  const inverse = power(BigInt(n), P - 2n, P);
   return roots.map((_, l) =>
     combine(
       powers,

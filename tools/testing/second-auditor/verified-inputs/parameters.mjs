@@ -1,23 +1,16 @@
 // Derives the parameters of a round with verified inputs, and checks its announcement against the policy
 // (docs/verified-inputs.md, "Parameters").
 import { check } from '../errors.mjs';
+import { ceilDivide, ceilSqrt } from '../integers.mjs';
 import { getDimension } from '../messages.mjs';
 import { P } from './field.mjs';
 
 const MAX_DIMENSION = 5000;
 const ROUNDED_FIELDS = ['latency', 'quality', 'cost'];
 
-export const ceilDivide = (a, b) => (a + b - 1n) / b;
-const max = (...values) => values.reduce((a, b) => (a > b ? a : b));
-const sumSquares = (values) => values.reduce((sum, value) => sum + value * value, 0n);
-const getMagnitude = (spec) => BigInt(Math.max(spec.centre_units, spec.bound_units - spec.centre_units));
-
-function ceilSqrt(x) {
-  let root = BigInt(Math.floor(Math.sqrt(Number(x))));
-  while (root * root > x) root--;
-  while (root * root < x) root++;
-  return root;
-}
+export const max = (...values) => values.reduce((a, b) => (a > b ? a : b));
+export const sumSquares = (values) => values.reduce((sum, value) => sum + value * value, 0n);
+export const getMagnitude = (spec) => BigInt(Math.max(spec.centre_units, spec.bound_units - spec.centre_units));
 
 // Returns tau, which bounds each offset, and nu, which bounds the norm of the offsets.
 export function deriveBounds(config) {

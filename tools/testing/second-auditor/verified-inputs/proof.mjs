@@ -2,7 +2,7 @@
 // proof" and "The query").
 import { holds } from '../committee.mjs';
 import { domainHash } from '../crypto.mjs';
-import { check } from '../errors.mjs';
+import { createCheck } from '../errors.mjs';
 import { getDimension } from '../messages.mjs';
 import {
   add,
@@ -108,7 +108,7 @@ function evaluateGadget({ digitBlocks }, { r, mu }, wires) {
 
 // `words` is the decoded form of `header.ciphertext`.
 export function verifyProof(shape, committee, header, words, what) {
-  const checkProof = (condition, detail) => check(condition, 'bad_proof', `${what}: ${detail}`);
+  const checkProof = createCheck('bad_proof', what);
   const shareLengths = committee.pieces.map(() => shape.shareWords);
   const encoded = split(
     header.ciphertext,

@@ -1,7 +1,8 @@
 // Reads the values of the statement from a list of digits, and computes the linear constraints and the output map
 // (docs/verified-inputs.md, "The statement"). All three are affine, so they also apply to masked digits.
+import { ceilDivide } from '../integers.mjs';
 import { getDimension } from '../messages.mjs';
-import { ceilDivide, deriveBounds } from './parameters.mjs';
+import { deriveBounds } from './parameters.mjs';
 
 const COUNTED_FIELD = { samples: 'successes', quality_samples: 'quality', cost_samples: 'cost' };
 const OPTIONAL_FIELDS = ['quality', 'cost'];
