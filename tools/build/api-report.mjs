@@ -4,8 +4,8 @@
  */
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
-import { Command } from 'commander';
 import { CompilerState } from '@microsoft/api-extractor';
+import { scriptCommand } from './command.mjs';
 import { declare, root } from './declarations.mjs';
 import { configureExtractor, runExtractor } from './extractor.mjs';
 import { libraries as published } from './packages/src/library.mjs';
@@ -13,7 +13,6 @@ import { libraries as published } from './packages/src/library.mjs';
 /** The journal is not published, but its types are part of the protocol library's API. */
 const libraries = [...published, 'journal'];
 const types = join(root, 'tmp/api');
-const getEntryPoint = (name) => join(types, 'libs', name, 'src/index.d.ts');
 
 const configure = (name) =>
   configureExtractor(types, getEntryPoint(name), libraries, {
@@ -35,15 +34,14 @@ function report(name, compilerState, update) {
   return update ? succeeded : succeeded && !apiReportChanged;
 }
 
-const { update } = new Command('api-report')
-  .description("Compares the libraries' exports with their API reports, and exits with status 1 if they differ.")
+const { update } = scriptCommand(
+  'api-report',
+  "Compares the libraries' exports with their API reports, and exits with status 1 if they differ.",
+)
   .option('--update', 'regenerate the reports', false)
-  .allowExcessArguments(false)
-  .showHelpAfterError('(run with --help for usage)')
-  .exitOverride(({ exitCode }) => process.exit(exitCode === 0 ? 0 : 2))
   .parse()
   .opts();
-declare(types, libraries);
+const getEntryPoint = declare(types, libraries);
 // Share one compiler between the libraries, so that their declarations are parsed and checked only once.
 const compilerState = CompilerState.create(configure(libraries[0]), {
   additionalEntryPoints: libraries.map(getEntryPoint),

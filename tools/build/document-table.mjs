@@ -4,10 +4,8 @@
  */
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
-import { Command } from 'commander';
-
-const root = fileURLToPath(new URL('../..', import.meta.url));
+import { scriptCommand } from './command.mjs';
+import { root } from './declarations.mjs';
 
 /** Groups entries by their `of` field and renders each non-empty group under its title, in the order of `titles`. */
 export const sections = (titles, entries, render) =>
@@ -24,12 +22,8 @@ export const sections = (titles, entries, render) =>
  * @param text returns the section as Markdown
  */
 export async function writePart({ name, what, page, text }) {
-  const { check } = new Command(name)
-    .description(`Writes the list of ${what} in ${page}.`)
+  const { check } = scriptCommand(name, `Writes the list of ${what} in ${page}.`)
     .option('--check', 'do not write; exit with status 1 if the list is out of date', false)
-    .allowExcessArguments(false)
-    .showHelpAfterError('(run with --help for usage)')
-    .exitOverride(({ exitCode }) => process.exit(exitCode === 0 ? 0 : 2))
     .parse()
     .opts();
   const begin = `<!-- ${name}: written by npm run ${name} -->`;

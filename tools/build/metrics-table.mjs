@@ -4,11 +4,10 @@
  */
 import { mkdtempSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
-import { fileURLToPath, pathToFileURL } from 'node:url';
+import { pathToFileURL } from 'node:url';
 import { build } from 'esbuild';
+import { root } from './declarations.mjs';
 import { sections, writePart } from './document-table.mjs';
-
-const root = fileURLToPath(new URL('../..', import.meta.url));
 
 /** Bundles and imports the metrics library. The bundle is written inside the workspace so that its imports resolve. */
 async function library() {

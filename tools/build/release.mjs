@@ -5,18 +5,15 @@
  */
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
-import { Command } from 'commander';
+import { scriptCommand } from './command.mjs';
+import { root } from './declarations.mjs';
 
-const root = fileURLToPath(new URL('../..', import.meta.url));
-
-const command = new Command('release')
-  .description('Sets the version of every package and dates the changelog. Does not commit or publish.')
+const command = scriptCommand(
+  'release',
+  'Sets the version of every package and dates the changelog. Does not commit or publish.',
+)
   .argument('<version>', 'a version such as 0.2.0, or major, minor or patch')
   .option('--dry-run', 'print the changes without applying them', false)
-  .allowExcessArguments(false)
-  .showHelpAfterError('(run with --help for usage)')
-  .exitOverride(({ exitCode }) => process.exit(exitCode === 0 ? 0 : 2))
   .parse();
 const [specifier] = command.args;
 const { dryRun } = command.opts();

@@ -2,18 +2,14 @@
 import { execFileSync } from 'node:child_process';
 import { mkdirSync, rmSync } from 'node:fs';
 import { join, resolve } from 'node:path';
-import { Command } from 'commander';
+import { scriptCommand } from '../../command.mjs';
 import { declare, root } from '../../declarations.mjs';
 import { checkTarball } from './check.mjs';
 import { buildLibrary, libraries } from './library.mjs';
 import { asPackages } from './types.mjs';
 
-const { out } = new Command('pack')
-  .description('Writes one tarball for each published package.')
+const { out } = scriptCommand('pack', 'Writes one tarball for each published package.')
   .option('--out <dir>', 'output directory', 'dist/tarballs')
-  .allowExcessArguments(false)
-  .showHelpAfterError('(run with --help for usage)')
-  .exitOverride(({ exitCode }) => process.exit(exitCode === 0 ? 0 : 2))
   .parse()
   .opts();
 

@@ -28,22 +28,6 @@ function getVersionRange(name) {
   return exact.test(name) ? version : `^${version}`;
 }
 
-const common = ({ name, version, description, keywords, dependencies, optionalDependencies }, imported) => ({
-  name,
-  version,
-  description,
-  keywords,
-  license: workspace.license,
-  engines: workspace.engines,
-  // Lazily loaded dependencies are declared in the library's own package.json.
-  dependencies: {
-    ...Object.fromEntries(imported.map((dependency) => [dependency, getVersionRange(dependency)])),
-    ...dependencies,
-  },
-  optionalDependencies,
-  publishConfig: { access: 'public', provenance: true },
-});
-
 const nodeEntryPoints = {
   import: { types: './index.d.mts', module: './bundler.mjs', default: './index.mjs' },
   require: { types: './index.d.ts', default: './index.js' },
@@ -67,7 +51,19 @@ function listInternalEntryPoints(name, isPortable) {
 }
 
 export const libraryManifest = (source, imported, isPortable) => ({
-  ...common(source, imported),
+  name: source.name,
+  version: source.version,
+  description: source.description,
+  keywords: source.keywords,
+  license: workspace.license,
+  engines: workspace.engines,
+  // Lazily loaded dependencies are declared in the library's own package.json.
+  dependencies: {
+    ...Object.fromEntries(imported.map((dependency) => [dependency, getVersionRange(dependency)])),
+    ...source.dependencies,
+  },
+  optionalDependencies: source.optionalDependencies,
+  publishConfig: { access: 'public', provenance: true },
   peerDependencies: source.peerDependencies,
   peerDependenciesMeta: source.peerDependenciesMeta,
   type: 'commonjs',
