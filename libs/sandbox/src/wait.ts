@@ -28,3 +28,16 @@ export async function eventually(what: string, condition: Condition, limitMs = L
 /** Like {@link eventually}, but uses the condition's source code as the description. */
 export const until = (condition: Condition, limitMs = LIMIT_MS): Promise<void> =>
   eventually(condition.toString(), condition, limitMs);
+
+/** Processes the items in order, with at most `limit` calls in progress. */
+export async function forEachConcurrently<T>(
+  items: readonly T[],
+  limit: number,
+  act: (item: T) => Promise<void>,
+): Promise<void> {
+  const left = items.values();
+  const work = async (): Promise<void> => {
+    for (const item of left) await act(item);
+  };
+  await Promise.all(Array.from({ length: limit }, work));
+}

@@ -6,6 +6,7 @@ import { CoordinatorClient, RouterNodeClient } from '@secagg/client';
 import { atRest, sealIdentityKey } from '@secagg/crypto';
 import { rhoToBudgetUnits } from '@secagg/dp-noise';
 import { clusterTerms, type Identity } from '@secagg/protocol';
+import { forEachConcurrently, pollUntil } from '@secagg/sandbox/wait';
 import { type PartyId, type Role } from '@secagg/schema';
 import { DAY_MS, TrialFleetDirectory } from '@secagg/sandbox/fleet';
 import { cleanUpOnExit, Launcher } from '@secagg/sandbox/launcher';
@@ -111,17 +112,13 @@ export class DemoFleet extends TrialFleetDirectory {
 
   /** @param crashing routers that should crash between their vote and their answer */
   async startRouters(ids: readonly string[], crashing: readonly string[] = []): Promise<void> {
-    const left = [...ids];
-    const startNext = async (): Promise<void> => {
-      for (let id = left.shift(); id !== undefined; id = left.shift()) {
-        const crash = crashing.includes(id) ? { SECAGG_UNSAFE_CRASH_AT: 'after-send:vote' } : undefined;
-        const url = await this.startProcess(id, this.scripts.routerNode, crash);
-        // A restarted node listens on a different port.
-        void this.clients.get(id)?.close();
-        this.clients.set(id, new RouterNodeClient({ url, connections: 2 }));
-      }
-    };
-    await Promise.all(Array.from({ length: MAX_CONCURRENT_STARTS }, startNext));
+    await forEachConcurrently(ids, MAX_CONCURRENT_STARTS, async (id) => {
+      const crash = crashing.includes(id) ? { SECAGG_UNSAFE_CRASH_AT: 'after-send:vote' } : undefined;
+      const url = await this.startProcess(id, this.scripts.routerNode, crash);
+      // A restarted node listens on a different port.
+      void this.clients.get(id)?.close();
+      this.clients.set(id, new RouterNodeClient({ url, connections: 2 }));
+    });
   }
 
   /** Starts a process and resolves to its URL. If the process exits instead, rejects with the end of its log. */
@@ -147,6 +144,16 @@ export class DemoFleet extends TrialFleetDirectory {
   }
 
   isRunning = (id: string): boolean => this.launcher.get(id).isRunning;
+
+  /**
+   * Polls until `read` returns a value.
+   * @throws Error with the end of the party's log, after `limitMs`
+   */
+  async waitFor<T>(what: string, party: string, limitMs: number, read: () => Promise<T | undefined>): Promise<T> {
+    let value: T | undefined;
+    if (await pollUntil(async () => (value = await read()) !== undefined, limitMs)) return value as T;
+    throw new Error(`timed out waiting for ${what}\n${this.launcher.get(party).lastWords(12)}`);
+  }
 
   /** Lets the demo exit while the processes continue to run. */
   async detach(): Promise<void> {

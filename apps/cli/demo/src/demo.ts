@@ -1,8 +1,9 @@
 /** Runs the demo: creates a fleet, starts its processes, runs the rounds and reports the result. */
 import { existsSync, mkdirSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
-import { dirname, join, resolve } from 'node:path';
-import { shellQuote } from '@secagg/host';
+import { dirname, join } from 'node:path';
+import { getErrorMessage, shellQuote } from '@secagg/host';
 import { hex } from '@secagg/protocol';
+import { createProgressPrinter, writeJson } from '@secagg/sandbox/report';
 import { type RewardObservation } from '@secagg/schema';
 import { OBSERVATION_COLUMNS, parseRow, readRows } from '@secagg/sandbox/rows-file';
 import { DemoFleet, type Scripts } from './demo-fleet';
@@ -13,15 +14,7 @@ import { waitForChoices, formatChoices, computeTrueRates } from './report/choice
 import { describePrivacy, privacyStatement } from './report/privacy';
 import { formatRoutingComparison } from './report/routing-comparison';
 import { accuracy, isFinished, table } from './report/table';
-import {
-  pollUntil,
-  chooseDropouts,
-  type Demo,
-  postObservations,
-  type RoundReport,
-  runRound,
-  waitUntilSettled,
-} from './run-round';
+import { chooseDropouts, type Demo, postObservations, type RoundReport, runRound, waitUntilSettled } from './run-round';
 import { Backlog, ServedSignal, splitRows } from './truth';
 
 const GENERATED_ROWS = 40_000;
@@ -42,12 +35,6 @@ export function loadRows({ input }: DemoOptions, print: ToolContext['print']): R
   return rows;
 }
 
-/** Returns a function that prints a message after the elapsed time. */
-export const createProgressPrinter =
-  (print: ToolContext['print'], startedAt = Date.now()): Demo['logProgress'] =>
-  (text) =>
-    print(`[${((Date.now() - startedAt) / 1000).toFixed(1).padStart(5)} s] ${text}`);
-
 /** Returns the exit status, which is 0 only if everything was verified. */
 export async function runDemo(options: DemoOptions, { scripts, print }: ToolContext): Promise<number> {
   const startedAt = Date.now();
@@ -57,13 +44,10 @@ export async function runDemo(options: DemoOptions, { scripts, print }: ToolCont
   const logProgress = createProgressPrinter(print, startedAt);
   let status: number;
   try {
-    introduce(fleet, rows, logProgress);
+    const demo = { fleet, backlog: new Backlog(), served: new ServedSignal(), logProgress };
+    introduce(demo, rows);
     const timings: Timings = {};
-    const reports = await runRounds(
-      { fleet, backlog: new Backlog(), served: new ServedSignal(), logProgress },
-      rows,
-      timings,
-    );
+    const reports = await runRounds(demo, rows, timings);
     timings.total_ms = Date.now() - startedAt;
     const kept = options.keep ? await listRunningProcesses(fleet) : undefined;
     status = conclude(fleet, reports, timings, print, kept);
@@ -81,7 +65,7 @@ export async function runDemo(options: DemoOptions, { scripts, print }: ToolCont
       return status;
     }
   } catch (error) {
-    print(`FAILED: ${error instanceof Error ? error.message : String(error)}`);
+    print(`FAILED: ${getErrorMessage(error)}`);
     status = 1;
   }
   await fleet.stop();
@@ -90,11 +74,7 @@ export async function runDemo(options: DemoOptions, { scripts, print }: ToolCont
   return status;
 }
 
-function introduce(
-  { options, plan }: DemoFleet,
-  rows: readonly RewardObservation[],
-  logProgress: Demo['logProgress'],
-): void {
+function introduce({ fleet: { options, plan }, logProgress }: Demo, rows: readonly RewardObservation[]): void {
   const { routers, minParticipants, input = 'generated traffic' } = options;
   logProgress(
     `${rows.length} observations (${input}) of ${plan.keys.length} model–task pairs across ${routers} ` +
@@ -124,8 +104,7 @@ export async function startFleet(
     `started a coordinator at ${await fleet.launcher.get('coordinator').url} and ${routers.length} router-nodes`,
   );
   const began = Date.now();
-  const problem = () => 'timed out waiting for the first epoch';
-  await pollUntil(fleet, 'coordinator', EPOCH_TIMEOUT_MS, problem, () => fleet.coordinator.currentEpoch());
+  await fleet.waitFor('the first epoch', 'coordinator', EPOCH_TIMEOUT_MS, () => fleet.coordinator.currentEpoch());
   timings.epoch_set_up_ms = Date.now() - began;
   logProgress(`committee formed: ${members.join(', ')} (threshold ${options.threshold})`);
 }
@@ -166,19 +145,16 @@ function conclude(
   print('');
   if (isFinished(last))
     for (const line of [...table(last), '', ...accuracy(last, plan, !options.unsafeNoNoise)]) print(line);
-  print(
-    'participants: ' +
-      `${last.participants.join(', ') || 'none'}` +
-      `${last.dropped.length > 0 ? `; absent: ${last.dropped.join(', ')}` : ''}`,
-  );
+  const absent = last.dropped.length > 0 ? `; absent: ${last.dropped.join(', ')}` : '';
+  print(`participants: ${last.participants.join(', ') || 'none'}${absent}`);
   for (const line of describePrivacy(fleet, last)) print(line);
   const failed = reports.filter(
     ({ problems, outcome, expected }) => problems.length > 0 || !(outcome === 'published' || expected),
   );
   const verified = failed.length === 0;
-  print(
-    `audit: ${verified ? `VERIFIED, ${reports.length === 1 ? 'the round' : `all ${reports.length} rounds`} from published transcripts and the authority's key alone` : `FAILED in round ${failed.map(({ round }) => round).join(', ')}`}`,
-  );
+  const audited = reports.length === 1 ? 'the round' : `all ${reports.length} rounds`;
+  if (verified) print(`audit: VERIFIED, ${audited} from published transcripts and the authority's key alone`);
+  else print(`audit: FAILED in round ${failed.map(({ round }) => round).join(', ')}`);
   if (last.expected)
     print(
       `  the round was aborted as expected: fewer than ${options.minParticipants} routers remained, so ` +
@@ -190,8 +166,7 @@ function conclude(
       `announcement to close ${announced_to_closed_ms} ms, close to result ${closed_to_result_ms} ms, ` +
       `total ${timings.total_ms} ms`,
   );
-  if (options.out !== undefined)
-    writeFileSync(resolve(options.out), `${JSON.stringify(buildJsonResult(fleet, reports, timings, kept), null, 2)}\n`);
+  writeJson(options.out, buildJsonResult(fleet, reports, timings, kept));
   if (options.transcript !== undefined && last.transcriptFiles.size > 0) {
     writeTranscript(options.transcript, last.transcriptFiles);
     print(`transcript: ${SECAGG} audit ${shellQuote(options.transcript)}`);

@@ -5,7 +5,8 @@
  */
 import { callLitellm, deployment, HOOK_CALLBACK, type Litellm } from '@secagg/sandbox/litellm';
 import { type ProviderCall, startProvider } from '@secagg/sandbox/provider';
-import { eventually } from '@secagg/sandbox/wait';
+import { getMean } from '@secagg/sandbox/statistics';
+import { eventually, forEachConcurrently } from '@secagg/sandbox/wait';
 import { type ToolContext } from './demo';
 import { DemoFleet } from './demo-fleet';
 import { parseOptions } from './options';
@@ -113,7 +114,7 @@ export async function runGateways(callback: string, { scripts, print }: ToolCont
       );
       shares.push(share);
     }
-    const share = shares.reduce((sum, each) => sum + each, 0) / shares.length;
+    const share = getMean(shares);
     print(`${Math.round(100 * share)}% went to the better model for their task (target: ${100 * TARGET_SHARE}%)`);
     return share >= TARGET_SHARE ? 0 : 1;
   } finally {
@@ -123,25 +124,16 @@ export async function runGateways(callback: string, { scripts, print }: ToolCont
   }
 }
 
-interface Call {
-  readonly model: string;
-  readonly prompt: string;
-}
-
-const createCalls = (task: Task, count: number, model: string): Call[] =>
+const createCalls = (task: Task, count: number, model: string) =>
   Array.from({ length: count }, (_, i) => ({ model, prompt: PROMPTS[task][i % PROMPTS[task].length] }));
 
 /** @returns the model selected for each call */
-async function callAll(gateway: Litellm, calls: readonly Call[]): Promise<(string | null)[]> {
-  const left = [...calls];
+async function callAll(gateway: Litellm, calls: ReturnType<typeof createCalls>): Promise<(string | null)[]> {
   const chosen: (string | null)[] = [];
-  const work = async (): Promise<void> => {
-    for (let next = left.pop(); next; next = left.pop()) {
-      // Fallbacks would hide a wrong first choice.
-      const body = { model: next.model, messages: [{ role: 'user', content: next.prompt }], disable_fallbacks: true };
-      chosen.push((await callLitellm(gateway, '/v1/chat/completions', body)).model);
-    }
-  };
-  await Promise.all(Array.from({ length: CONCURRENCY }, work));
+  await forEachConcurrently([...calls].reverse(), CONCURRENCY, async ({ model, prompt }) => {
+    // Fallbacks would hide a wrong first choice.
+    const body = { model, messages: [{ role: 'user', content: prompt }], disable_fallbacks: true };
+    chosen.push((await callLitellm(gateway, '/v1/chat/completions', body)).model);
+  });
   return chosen;
 }

@@ -4,6 +4,7 @@ import { callLitellm, type Litellm } from '@secagg/sandbox/litellm';
 import { type Behaviour } from '@secagg/sandbox/provider';
 import { type ToolContext } from './demo';
 import { GATEWAY_HEADERS, GATEWAY_MODELS, LitellmGateway } from './litellm-gateway';
+import { layOut } from './report/table';
 
 const [PRIMARY] = GATEWAY_MODELS;
 const TASK = 'support';
@@ -92,18 +93,16 @@ export async function simulateIncident(gateway: LitellmGateway, proxy: Litellm):
 }
 
 export function formatIncident({ phases, recoverySeconds }: Incident): string[] {
-  const header = ['phase ', 'calls', `failed (${PRIMARY})`, 'failed (best)', `best tried ${PRIMARY}`];
+  const header = ['phase', 'calls', `failed (${PRIMARY})`, 'failed (best)', `best tried ${PRIMARY}`];
   const rows = phases.map(({ name, calls, fixedFailures, bestFailures, primaryAttempts }) =>
-    [name, calls, fixedFailures, bestFailures, primaryAttempts].map((value, i) =>
-      i === 0 ? String(value).padEnd(header[i].length) : String(value).padStart(header[i].length),
-    ),
+    [name, calls, fixedFailures, bestFailures, primaryAttempts].map(String),
   );
   const recoveries = Object.entries(recoverySeconds).map(([name, seconds]) =>
     seconds === undefined
       ? `Traffic did not return to ${PRIMARY} within ${RECOVERY_LIMIT_S} s after the ${name}.`
       : `Traffic was back on ${PRIMARY} ${Math.ceil(seconds)} s after the ${name} ended.`,
   );
-  return [...[header, ...rows].map((cells) => cells.join('   ')), ...recoveries];
+  return [...layOut([header, ...rows]), ...recoveries];
 }
 
 /** Returns the exit status: 0 if traffic returned, and calls for `best` failed only at the start of the hang. */

@@ -1,4 +1,5 @@
 import { fileURLToPath } from 'node:url';
+import { getErrorMessage } from '@secagg/host';
 import { runTool } from '@secagg/sandbox/command-line';
 import { runAttackDemo } from './attack/attack-demo';
 import { type Attack, MALICIOUS_ROUTER_COMMAND, runMaliciousRouter } from './attack/malicious-router';
@@ -21,7 +22,7 @@ async function demo(options: DemoOptions): Promise<number> {
     if (options.litellmLatency) return await runLatency(callback, context);
     return await (options.litellm ? runGateways(callback, context) : runDemo(options, context));
   } catch (error) {
-    process.stderr.write(`demo: ${error instanceof Error ? error.message : String(error)}\n`);
+    process.stderr.write(`demo: ${getErrorMessage(error)}\n`);
     return 1;
   }
 }

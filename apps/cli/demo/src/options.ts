@@ -1,4 +1,5 @@
 import { tolerance } from '@secagg/crypto';
+import { getErrorMessage } from '@secagg/host';
 import { numberBetween, oneOf, outputFile, toolCommand, wholeNumber } from '@secagg/sandbox/command-line';
 
 export type DemoOptions = ReturnType<typeof parseOptions>;
@@ -22,7 +23,7 @@ const command = () =>
     )
     .option(
       '--min-participants <n>',
-      'minimum number of contributions in a round (default: two thirds of the routers, or all survivors if ' + 'fewer)',
+      'minimum number of contributions in a round (default: two thirds of the routers, or all survivors if fewer)',
       wholeNumber(1, 200),
     )
     .option(
@@ -88,7 +89,7 @@ export function parseOptions(args: readonly string[]) {
   try {
     tolerance(committee, threshold);
   } catch (error) {
-    reject(error instanceof Error ? error.message : 'invalid committee');
+    reject(getErrorMessage(error));
   }
   // Members are also routers, so corrupt members reduce the reliable noise. This is irrelevant in rounds without noise.
   const corrupt = given.unsafeNoNoise ? 0 : threshold - 1;

@@ -24,11 +24,7 @@ const FINEST_UNITS = 2 ** 24;
 const NOISE_UNITS = 2 ** 16;
 
 const powerOfTwoFrom = (value: number): number => 2 ** Math.ceil(Math.log2(Math.max(1, value)));
-const largest = (values: Iterable<number>): number => {
-  let most = 0;
-  for (const value of values) most = Math.max(most, value);
-  return most;
-};
+const largest = (values: readonly number[]): number => values.reduce((a, b) => Math.max(a, b), 0);
 
 function bounds(rows: readonly RewardObservation[], options: DemoOptions) {
   if (!options.unsafeNoNoise)
@@ -86,16 +82,14 @@ export function makePlan(rows: readonly RewardObservation[], options: DemoOption
     ).length,
     /** The largest rounding error of each mean without noise: half of its field's integer unit. */
     resolution: Object.fromEntries(
-      fields.flatMap(({ name, scale }) =>
-        name in measures ? [[measures[name as keyof typeof measures], 0.5 / scale]] : [],
-      ),
-    ) as Readonly<Record<string, number>>,
+      fields.flatMap(({ name, scale }) => (measures[name] ? [[measures[name], 0.5 / scale]] : [])),
+    ),
   };
 }
 
-const measures = {
+const measures: Readonly<Record<string, string>> = {
   successes: 'success_rate',
   latency: 'avg_latency',
   quality: 'quality_score',
   cost: 'cost_efficiency',
-} as const;
+};

@@ -74,24 +74,6 @@ export function chooseDropouts(
     : { afterAnnouncement: plain, beforeAnswer: committee };
 }
 
-/**
- * Polls until `ask` returns a value.
- * @param problem returns the error message for a timeout, to which the end of the party's log is appended
- */
-export async function pollUntil<T>(
-  fleet: DemoFleet,
-  party: string,
-  limitMs: number,
-  problem: () => string,
-  ask: () => Promise<T | undefined>,
-): Promise<T> {
-  for (const deadline = Date.now() + limitMs; ; await pause(50)) {
-    const answer = await ask();
-    if (answer !== undefined) return answer;
-    if (Date.now() > deadline) throw new Error(`${problem()}\n${fleet.launcher.get(party).lastWords(12)}`);
-  }
-}
-
 /** Posts rows to the nodes, as their gateways would. */
 export async function postObservations(
   { fleet, backlog }: Demo,
@@ -111,20 +93,18 @@ export async function postObservations(
 
 /** Waits until every node has settled its earlier rounds and stored all its observations. Throws after 30 seconds. */
 export async function waitUntilSettled({ backlog, fleet }: Demo): Promise<void> {
-  await Promise.all(
-    fleet.routers.map((id) => {
-      const wanted = backlog.count(id);
-      let held = { waiting: 0, taken: 0 };
-      const problem = () =>
-        `${id} has ${held.waiting} waiting observations and ${held.taken} in open rounds; expected ${wanted} ` +
-        'and 0';
-      return pollUntil(fleet, id, SETTLE_TIMEOUT_MS, problem, async () => {
+  for (const id of fleet.routers) {
+    const wanted = backlog.count(id);
+    await fleet.waitFor(
+      `${id} to settle its rounds and store ${wanted} observations`,
+      id,
+      SETTLE_TIMEOUT_MS,
+      async () => {
         const { observations, coordinator } = await fleet.router(id).status();
-        held = observations;
-        return (held.taken === 0 && held.waiting === wanted && coordinator.reachable) || undefined;
-      });
-    }),
-  );
+        return (observations.taken === 0 && observations.waiting === wanted && coordinator.reachable) || undefined;
+      },
+    );
+  }
 }
 
 /** @param onAnnounced Runs while the round is collecting contributions. */
@@ -147,12 +127,8 @@ export async function runRound(
   const finishedAt = Date.now();
   for (const id of dropouts.beforeAnswer) {
     await Promise.race([fleet.launcher.get(id).ended, pause(2000)]);
-    logProgress(
-      `${id} ` +
-        (fleet.isRunning(id)
-          ? 'was not asked for a vote and is still running'
-          : 'crashed between its vote and its answer'),
-    );
+    if (fleet.isRunning(id)) logProgress(`${id} was not asked for a vote and is still running`);
+    else logProgress(`${id} crashed between its vote and its answer`);
   }
   const killed = [...dropouts.afterAnnouncement, ...dropouts.beforeAnswer.filter((id) => !fleet.isRunning(id))].sort();
   const timings = { announced_to_closed_ms: closedAt - announcedAt, closed_to_result_ms: finishedAt - closedAt };
@@ -224,29 +200,20 @@ async function killAfterAnnouncement({ fleet, logProgress }: Demo, { afterAnnoun
 }
 
 /** Waits until the round stops accepting contributions, and returns its status. */
-const waitForClose = (fleet: DemoFleet, round: number) =>
-  pollUntil(
-    fleet,
-    'coordinator',
-    fleet.plan.durationMs + 2 * fleet.startedInMs + 60_000,
-    () => `timed out waiting for round ${round} to close`,
-    async () => {
-      const phase = 'collecting';
-      const status = await fleet.coordinator.roundStatus(fleet.cluster, round, { waitMs: 10_000, phase });
-      return status?.phase === phase ? undefined : status;
-    },
-  );
-
-/** Waits for a round to finish, and returns its status. */
-export function waitForOutcome(fleet: DemoFleet, round: number) {
-  let phase: RoundPhase | undefined;
-  const problem = () => `timed out waiting for round ${round} to finish (phase: ${phase})`;
-  return pollUntil(fleet, 'coordinator', 120_000, problem, async () => {
-    const status = await fleet.coordinator.roundStatus(fleet.cluster, round, { waitMs: 10_000 });
-    phase = status?.phase;
-    return phase && FINAL.includes(phase) ? status : undefined;
+function waitForClose(fleet: DemoFleet, round: number) {
+  const limitMs = fleet.plan.durationMs + 2 * fleet.startedInMs + 60_000;
+  return fleet.waitFor(`round ${round} to close`, 'coordinator', limitMs, async () => {
+    const status = await fleet.coordinator.roundStatus(fleet.cluster, round, { waitMs: 10_000, phase: 'collecting' });
+    return status?.phase === 'collecting' ? undefined : status;
   });
 }
+
+/** Waits for a round to finish, and returns its status. */
+export const waitForOutcome = (fleet: DemoFleet, round: number) =>
+  fleet.waitFor(`round ${round} to finish`, 'coordinator', 120_000, async () => {
+    const status = await fleet.coordinator.roundStatus(fleet.cluster, round, { waitMs: 10_000 });
+    return status && FINAL.includes(status.phase) ? status : undefined;
+  });
 
 async function checkCoordinatorSignal(fleet: DemoFleet, served: FederatedRewardSignal): Promise<string[]> {
   const stated = await fleet.coordinator.signal(fleet.cluster);

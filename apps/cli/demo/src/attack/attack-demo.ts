@@ -1,9 +1,9 @@
 /** Runs `--malicious`: the same attack on two fleets with the same traffic, without and with verified inputs. */
-import { writeFileSync } from 'node:fs';
 import { hex, verifyEvidence } from '@secagg/protocol';
+import { createProgressPrinter, writeJson } from '@secagg/sandbox/report';
 import { type RewardObservation } from '@secagg/schema';
 import { findProblems } from '../compare';
-import { createProgressPrinter, loadRows, startFleet, type ToolContext } from '../demo';
+import { loadRows, startFleet, type ToolContext } from '../demo';
 import { DemoFleet } from '../demo-fleet';
 import { type DemoOptions } from '../options';
 import { makePlan } from '../plan';
@@ -31,10 +31,7 @@ export async function runAttackDemo(options: DemoOptions, context: ToolContext, 
   const unprotected = await runTrial(scenario, false);
   const verified = await runTrial(scenario, true);
   for (const line of ['', ...formatAttack(targets, unprotected, verified)]) print(line);
-  if (options.out !== undefined) {
-    const result = { targets, without_proofs: unprotected, with_proofs: verified };
-    writeFileSync(options.out, `${JSON.stringify(result, null, 2)}\n`);
-  }
+  writeJson(options.out, { targets, without_proofs: unprotected, with_proofs: verified });
   const problems = [...unprotected.problems, ...verified.problems];
   for (const problem of problems.slice(0, 20)) print(`PROBLEM: ${problem}`);
   return problems.length === 0 ? 0 : 1;

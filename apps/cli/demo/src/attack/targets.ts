@@ -11,16 +11,21 @@ export interface Target {
 
 const MAX_TARGETS = 10;
 
-/** Returns the model with the highest success rate for each task, starting with the busiest of these pairs. */
-export function chooseTargets(rows: readonly RewardObservation[]): Target[] {
+/** Counts the requests and successes of each model–task pair. */
+export function countSuccesses(rows: readonly RewardObservation[]): Target[] {
   const pairs = new Map<string, Target>();
   for (const { model, task, success } of rows) {
     const key = signalKey(model, task);
     const { requests = 0, successes = 0 } = pairs.get(key) ?? {};
     pairs.set(key, { key, task, model, requests: requests + 1, successes: successes + Number(success) });
   }
+  return [...pairs.values()];
+}
+
+/** Returns the model with the highest success rate for each task, starting with the busiest of these pairs. */
+export function chooseTargets(rows: readonly RewardObservation[]): Target[] {
   const bestByTask = new Map<string, Target>();
-  for (const pair of [...pairs.values()].sort((a, b) => a.successes / a.requests - b.successes / b.requests))
+  for (const pair of countSuccesses(rows).sort((a, b) => a.successes / a.requests - b.successes / b.requests))
     bestByTask.set(pair.task, pair);
   return [...bestByTask.values()].sort((a, b) => b.requests - a.requests).slice(0, MAX_TARGETS);
 }

@@ -1,6 +1,7 @@
 /** Compares the models that one gateway would choose alone and with the fleet's data against the truly best models. */
 import { type Choices, type RouterNodeClient } from '@secagg/client';
-import { joinKey, type RewardObservation, signalKey } from '@secagg/schema';
+import { joinKey, type RewardObservation } from '@secagg/schema';
+import { countSuccesses } from '../attack/targets';
 import { trueChances } from '../input/generate-traffic';
 import { layOut } from './table';
 
@@ -24,19 +25,10 @@ export async function waitForChoices(client: RouterNodeClient, round: number): P
  * Returns the success probability of each model–task pair. It is known exactly for generated traffic, and is the
  * overall success rate otherwise.
  */
-export function computeTrueRates(
-  rows: readonly RewardObservation[],
-  isGenerated: boolean,
-): ReadonlyMap<string, number> {
-  if (isGenerated) return trueChances;
-  const counts = new Map<string, { requests: number; successes: number }>();
-  for (const { model, task, success } of rows) {
-    const key = signalKey(model, task);
-    const { requests, successes } = counts.get(key) ?? { requests: 0, successes: 0 };
-    counts.set(key, { requests: requests + 1, successes: successes + Number(success) });
-  }
-  return new Map([...counts].map(([key, { requests, successes }]) => [key, successes / requests]));
-}
+export const computeTrueRates = (rows: readonly RewardObservation[], isGenerated: boolean) =>
+  isGenerated
+    ? trueChances
+    : new Map(countSuccesses(rows).map(({ key, requests, successes }) => [key, successes / requests]));
 
 export function formatChoices(
   router: string,
