@@ -33,7 +33,7 @@ export async function simulate(platform: Platform<typeof Scenario>, { seed, trac
   const workload = { rounds, changes: 0, pauseMs: 0, isLong: false, ...given };
   const faults = { ...selectMix(String(seed), workload.changes > 0), ...mix };
   const stage = new Stage(platform, String(seed), faults, workload, trace ? console.log : undefined);
-  const driver = new Party({ name: STAGE, address: '10.0.1.1', seed: `${seed}/${STAGE}` });
+  const driver = new Party(STAGE, '10.0.1.1', `${seed}/${STAGE}`);
   let result: Scenario.ScenarioResult = { rounds: {}, epochChanges: 0 };
   let isFinished = false;
   scheduler.after(0, driver, () => {

@@ -78,9 +78,10 @@ function summary(report: Report): string[] {
     ([transition, times]) => times > 0 || !(transition in NEVER),
   );
   const missing = transitions.filter(([, times]) => times === 0);
+  const cpuPerSeed = (cpu / seeds).toFixed(1);
   const size = (counts: object) => Object.keys(counts).length;
   return [
-    `seeds        ${seeds}, ${hours.toFixed(1)} hours of virtual time, ${(cpu / seeds).toFixed(1)} s of CPU time per seed`,
+    `seeds        ${seeds}, ${hours.toFixed(1)} hours of virtual time, ${cpuPerSeed} s of CPU time per seed`,
     `crashes      ${crashes}, at ${size(coverage.deaths)} of ${size(coverage.points)} crash points and between them`,
     `rounds       ${rounds} (${formatCounts(outcomes)})`,
     `epochs       at least ${report.least_epoch_changes} changes per seed while faults were active`,

@@ -133,8 +133,7 @@ export class Machine {
   private launch(): void {
     const { name, address, port, seed, clockMs, program, folder } = this.options;
     mkdirSync(folder, { recursive: true });
-    const startedMs = this.scheduler.nowMs;
-    const party = new Party({ name, address, clockMs, seed: `${seed}/${this.runs}`, startedMs });
+    const party = new Party(name, address, `${seed}/${this.runs}`, this.scheduler.nowMs, clockMs);
     this.party = party;
     // Copy the files before any other handler closes them, to capture exactly what a crashed process leaves behind.
     party.onDeath.add(() => {

@@ -64,7 +64,7 @@ export interface Server {
 
 const silentCaller: Caller = () => undefined;
 /** A client that never reads responses and never disconnects. */
-const idleReader = new Party({ name: 'idle reader', address: '10.0.2.1', seed: '' });
+const idleReader = new Party('idle reader', '10.0.2.1');
 
 /** The per-simulation configuration of the network. */
 export interface NetworkEnvironment {

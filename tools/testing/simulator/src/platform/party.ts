@@ -6,17 +6,6 @@ import { unsafeSeededRandom } from '@secagg/sandbox/random';
 /** Random bytes are generated in blocks of this size, because most callers need only a few. */
 const POOL_BYTES = 4096;
 
-export interface PartyOptions {
-  readonly name: string;
-  /** The network address of the party's machine. */
-  readonly address: string;
-  readonly seed: string;
-  /** Start time on the virtual clock. */
-  readonly startedMs?: number;
-  /** Returns how far the party's clock is currently ahead. */
-  readonly clockMs?: () => number;
-}
-
 export class Party {
   /** Once this is false, the party is never scheduled again and its remaining actions are ignored. */
   isAlive = true;
@@ -31,16 +20,18 @@ export class Party {
   readonly random: RandomBytes;
   private pool = Buffer.alloc(0);
 
-  readonly name: string;
-  readonly address: string;
-  readonly startedMs: number;
-  readonly clockMs: () => number;
-
-  constructor({ name, address, seed, startedMs = 0, clockMs = () => 0 }: PartyOptions) {
-    this.name = name;
-    this.address = address;
-    this.startedMs = startedMs;
-    this.clockMs = clockMs;
+  /**
+   * @param address the network address of the party's machine
+   * @param startedMs the start time on the virtual clock
+   * @param clockMs returns how far the party's clock is currently ahead
+   */
+  constructor(
+    readonly name: string,
+    readonly address = '',
+    seed = '',
+    readonly startedMs = 0,
+    readonly clockMs = () => 0,
+  ) {
     this.random = unsafeSeededRandom(seed);
   }
 

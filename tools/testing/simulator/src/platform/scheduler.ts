@@ -24,7 +24,7 @@ const turn = (): Promise<void> => new Promise((resolve) => setImmediate(resolve)
 export class Scheduler {
   nowMs = 0;
   /** Owns the events that belong to no service: the network, supervisors and faults. */
-  readonly outside = new Party({ name: 'outside', address: '', seed: '' });
+  readonly outside = new Party('outside');
   /** The party whose code is currently running. */
   current: Party | undefined;
   /** The next entry to run is the last. */
