@@ -309,8 +309,9 @@ export const settingRows = (schema: z.ZodType, others: readonly OtherVariable[] 
     values: describeValues(setting),
     default: setting.required ? 'required' : formatDefault(setting.default),
     description:
-      setting.description +
-      (setting.formerly === undefined ? '' : `. The former name ${setting.formerly} is still accepted`),
+      setting.formerly === undefined
+        ? setting.description
+        : `${setting.description.replace(/\.$/, '')}. The former name ${setting.formerly} is still accepted.`,
   })),
   ...others.map(({ variable, description }) => ({ variable, field: '', values: '', default: '', description })),
 ];

@@ -100,8 +100,9 @@ export type StoredContributions = ReadonlyMap<PartyId, Bytes>;
  * Decodes a router's stored contribution.
  * @throws SecaggError `internal` if the caller did not load it.
  */
-export const storedParts = (stored: StoredContributions, router: PartyId): Contribution =>
-  acceptedParts(getStored(stored, router));
+export function storedParts(stored: StoredContributions, router: PartyId): Contribution {
+  return acceptedParts(getStored(stored, router));
+}
 
 /** Returns the ciphertext of {@link storedParts} without decoding the other parts. */
 export function storedCiphertext(stored: StoredContributions, router: PartyId): Bytes {
