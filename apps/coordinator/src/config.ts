@@ -74,7 +74,8 @@ export const configSchema = z
     epochRenewBeforeMs: count(0, YEAR_MS)
       .describe(
         'How long before its expiry an epoch is replaced. Defaults to a tenth of its lifetime, or the ' +
-          'longest round plus epochSetupTimeoutMs if that is greater, up to half of the lifetime.',
+          'longest round plus epochSetupTimeoutMs if that is greater, up to half of the lifetime. ' +
+          "It never exceeds half of the policy's maximum lifetime.",
       )
       .optional(),
     epochSetupTimeoutMs: count(100, DAY_MS)

@@ -103,6 +103,15 @@ describe('AutoEpochs', () => {
     expect(epochNeeded(state, settings, start)).toBe('the policy has changed');
   });
 
+  it('uses an epoch that the policy makes shorter than the lead time', () => {
+    const { fleet, state } = setUp();
+    fleet.startEpoch(start);
+    const lifetimeMs = state.view.policy.committee.max_epoch_ms;
+    const early = { renewBeforeMs: 2 * lifetimeMs };
+    expect(epochNeeded(state, early, start + lifetimeMs / 2)).toBeUndefined();
+    expect(epochNeeded(state, early, start + lifetimeMs / 2 + 1)).toBe('the epoch is about to expire');
+  });
+
   it("replaces an epoch if a member's key has changed", () => {
     const { fleet, state } = setUp();
     fleet.startEpoch(start);

@@ -22,7 +22,9 @@ export function epochNeeded(
   const { epoch, view } = state;
   if (!epoch) return 'no epoch exists';
   if (epoch.body.policy_version !== view.policy.version) return 'the policy has changed';
-  if (epoch.body.not_after_ms - nowMs < settings.renewBeforeMs) return 'the epoch is about to expire';
+  // If the policy shortens the lifetime, a longer lead time would replace every epoch as soon as it has formed.
+  const renewBeforeMs = Math.min(settings.renewBeforeMs, view.policy.committee.max_epoch_ms / 2);
+  if (epoch.body.not_after_ms - nowMs < renewBeforeMs) return 'the epoch is about to expire';
   if (!isOfNow(view, epoch.body, nowMs))
     return 'the epoch expires too far in the future; a clock was ahead when it was created';
   for (const { id } of epoch.body.members) {
