@@ -29,6 +29,7 @@ const partOfUndici = {
         export { default as Pool } from 'undici/lib/dispatcher/pool.js';
         // Install the request methods, as undici's main entry point does.
         Object.assign(Dispatcher.prototype, api);`,
+      resolveDir: __dirname,
     }));
   },
 };

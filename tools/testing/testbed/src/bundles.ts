@@ -1,7 +1,8 @@
 /** Bundles the services and the CLI from the current sources, so that tests never run a stale build. */
-import { copyFileSync, existsSync, readdirSync, renameSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import { copyFileSync, existsSync, mkdirSync, readdirSync, renameSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import { createRequire } from 'node:module';
 import { basename, dirname, join } from 'node:path';
-import { build, type Plugin, stop } from 'esbuild';
+import { build, type BuildOptions, type Plugin, stop } from 'esbuild';
 
 const workspace = join(__dirname, '../../../..');
 /** The cache is inside the workspace so that native packages resolve. */
@@ -12,6 +13,9 @@ const directories = {
   parent: 'apps/parent',
   cli: 'apps/cli',
 } as const;
+const shipped = createRequire(__filename)('../../../build/split-bundle.cjs') as Required<BuildOptions>;
+/** The shipped programs omit the unused parts of these packages, which shortens every start. */
+const TRIMMED_PACKAGES = ['undici', 'zod'];
 const bundles = new Map<string, Promise<string>>();
 /** Old bundles are retained for this long, because another test run may still be using them. */
 const RETENTION_MS = 3_600_000;
@@ -48,22 +52,26 @@ async function bundle(app: keyof typeof directories, kind: string, plugins: read
   const source = join(workspace, directories[app], 'src');
   const making = `${directory}-${process.pid}`;
   const programs = readdirSync(source).filter((name) => name === 'main.ts' || name.endsWith('-worker.ts'));
-  await build({
+  mkdirSync(making, { recursive: true });
+  const { outputFiles } = await build({
     entryPoints: programs.map((name) => join(source, name)),
     outdir: making,
     outExtension: { '.js': '.cjs' },
+    write: false,
     bundle: true,
     platform: 'node',
     format: 'cjs',
     target: 'node20',
-    external: ['libsql', 'pg-native', '@opentelemetry/*'],
+    external: ['libsql', 'pg-native', '@opentelemetry/sdk-*', '@opentelemetry/exporter-*', '@opentelemetry/resources'],
+    mainFields: shipped.mainFields,
     // Code loaded from the V8 cache cannot use dynamic `import()`.
     supported: { 'dynamic-import': false },
     define: { 'import.meta.url': 'moduleUrl' },
     banner: { js: "const moduleUrl = require('node:url').pathToFileURL(__filename).href;" },
     tsconfig: join(workspace, 'tsconfig.base.json'),
-    plugins: [...plugins],
+    plugins: [...plugins, ...shipped.plugins.filter(({ name }) => TRIMMED_PACKAGES.includes(name))],
   }).finally(stop);
+  for (const { path, text } of outputFiles) writeFileSync(path, toFunction(text));
   writeFileSync(join(making, 'package.json'), '{ "type": "commonjs" }');
   for (const name of programs)
     copyFileSync(join(__dirname, 'load-bundle.cjs'), join(making, name.replace(/ts$/, 'js')));
@@ -75,6 +83,13 @@ async function bundle(app: keyof typeof directories, kind: string, plugins: read
   }
   removeOld(dirname(directory));
   return main;
+}
+
+/** Wraps a bundle for load-bundle.cjs. The result is ASCII, which Node.js reads without decoding. */
+function toFunction(code: string): string {
+  const escape = (character: string) => `\\u${character.charCodeAt(0).toString(16).padStart(4, '0')}`;
+  const body = code.replace(/^#!/, '//').replace(/[\u0080-\uffff]/g, escape);
+  return `(function (require, module, exports, __filename, __dirname) {${body}\n})`;
 }
 
 function removeOld(directory: string): void {
