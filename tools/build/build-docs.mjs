@@ -1,8 +1,10 @@
 /** Builds the documentation as a static site in dist/docs. Run it with `npm run docs`. */
 import { spawnSync } from 'node:child_process';
-import { cpSync, existsSync, readdirSync, rmSync, statSync } from 'node:fs';
+import { cpSync, existsSync, mkdirSync, readdirSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { libraries } from './packages/src/library.mjs';
+import { listPublicExports } from './site/public-api.cjs';
 
 const root = fileURLToPath(new URL('../..', import.meta.url));
 const site = join(root, 'tools/build/site');
@@ -31,5 +33,16 @@ cpSync(join(root, 'examples'), join(pages, 'public/examples'), {
 });
 process.env.VITE_EXTRA_EXTENSIONS = 'py';
 run(process.execPath, 'node_modules/vitepress/bin/vitepress.js', 'build', '.');
+
+// Give TypeDoc one program with only the public exports. It would ignore `@internal` on a group of re-exports.
+const entryPoints = join(root, 'tmp/reference');
+rmSync(entryPoints, { recursive: true, force: true });
+mkdirSync(entryPoints, { recursive: true });
+writeFileSync(join(entryPoints, 'tsconfig.json'), '{ "extends": "../../tsconfig.base.json" }');
+for (const name of libraries) {
+  const names = listPublicExports(join(root, 'libs', name, 'src/index.ts')).join(', ');
+  const source = `/** @module @secagg/${name} */\nexport { ${names} } from '@secagg/${name}';\n`;
+  writeFileSync(join(entryPoints, `${name}.ts`), source);
+}
 // VitePress empties dist/docs, so the library reference must be generated afterwards.
 run(process.execPath, 'node_modules/typedoc/bin/typedoc');

@@ -1,6 +1,6 @@
 /**
- * A TypeDoc plugin that applies `excludeInternal` to groups of re-exports, whose comments TypeDoc ignores. A library's
- * index.ts names its public exports first. Everything after the `// @internal` line is internal.
+ * Lists a library's public exports, and is the TypeDoc plugin that shares their examples. A library's index.ts names
+ * its public exports first. Everything after the `// @internal` line is internal.
  */
 const { readFileSync } = require('node:fs');
 
@@ -35,10 +35,7 @@ function shareExamples(exported) {
 /** @param {import('typedoc').Application} app */
 function load(app) {
   app.converter.on('resolveBegin', ({ project }) => {
-    if (!app.options.getValue('excludeInternal')) return;
-    const names = app.options.getValue('entryPoints').flatMap(listPublicExports);
-    for (const child of [...(project.children ?? [])]) if (!names.includes(child.name)) project.removeReflection(child);
-    shareExamples(project.children ?? []);
+    for (const library of project.children) shareExamples(library.children ?? []);
   });
 }
 
