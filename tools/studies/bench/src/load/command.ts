@@ -55,7 +55,8 @@ async function load(options: LoadOptions, programs: Programs): Promise<number> {
 
 /** A typical number of connections from a reverse proxy with a connection pool. */
 const PEAK_CONNECTIONS = 32;
-const PEAK_CONTRIBUTIONS = 2000;
+const MAX_PEAK_CONTRIBUTIONS = 2000;
+const MAX_FLOOR_SECONDS = 5;
 /** The socket limit for simulated routers. Each router holds a socket while it waits for its receipt. */
 const MAX_SOCKETS = 8000;
 /** A coordinator caches the most recently requested transcript for ten seconds. */
@@ -66,19 +67,22 @@ const ROUND_SIZE = 10_000;
 function runLoad(options: LoadOptions, programs: Programs): Promise<Figures> {
   const { routers, seconds, factor, overloadSeconds } = options;
   const total = Math.round((factor * routers * overloadSeconds) / seconds);
-  const size = Math.max(routers, PEAK_CONTRIBUTIONS, Math.min(ROUND_SIZE, total));
+  // A small run also shortens the peak and floor phases.
+  const peakContributions = Math.min(MAX_PEAK_CONTRIBUTIONS, 20 * routers);
+  const floorSeconds = Math.min(MAX_FLOOR_SECONDS, seconds / 2);
+  const size = Math.max(routers, peakContributions, Math.min(ROUND_SIZE, total));
   const create = (directory: string) => new HttpCluster(new BenchFleet(directory, size), programs, true);
   return withCluster(create, async (cluster) => {
     const client = new CoordinatorClient({ url: await cluster.coordinator.url, connections: MAX_SOCKETS });
     try {
       const steady = await steadyPhase(cluster, client, options);
-      const peak = await peakPhase(cluster);
+      const peak = await peakPhase(cluster, peakContributions);
       const overload = total === 0 ? {} : await overloadPhase(cluster, client, options, total, peak);
       return {
         ...steady,
         peak_per_s: peak,
         ...overload,
-        ...(await floorPhase(programs, cluster.fleet.at('floor.db'), steady.body_bytes, peak)),
+        ...(await floorPhase(programs, cluster.fleet.at('floor.db'), steady.body_bytes, peak, floorSeconds)),
       };
     } finally {
       await client.close();
@@ -132,13 +136,13 @@ async function steadyPhase(
 }
 
 /** @returns acknowledged contributions per second */
-async function peakPhase(cluster: HttpCluster): Promise<number> {
+async function peakPhase(cluster: HttpCluster, contributions: number): Promise<number> {
   const { fleet } = cluster;
   // Leave at least one place free, so that the round does not close and start the committee's work during the
   // measurement.
   const { round, bodies } = await cluster.prepare(
     fleet.routers.length,
-    Math.min(PEAK_CONTRIBUTIONS, fleet.routers.length - 1),
+    Math.min(contributions, fleet.routers.length - 1),
   );
   const tally = emptyTally();
   let next = 0;
@@ -218,10 +222,16 @@ async function overloadPhase(
   };
 }
 
-async function floorPhase({ self }: Programs, database: string, bytes: number, peak: number): Promise<Figures> {
-  const http = await httpFloor(self, bytes, PEAK_CONNECTIONS);
-  const disk = diskFloor(database, bytes, PEAK_CONNECTIONS);
-  const alone = diskFloor(database, bytes, 1);
+async function floorPhase(
+  { self }: Programs,
+  database: string,
+  bytes: number,
+  peak: number,
+  seconds: number,
+): Promise<Figures> {
+  const http = await httpFloor(self, bytes, PEAK_CONNECTIONS, seconds);
+  const disk = diskFloor(database, bytes, PEAK_CONNECTIONS, seconds);
+  const alone = diskFloor(database, bytes, 1, seconds);
   console.log(
     `floor, ${bytes} bytes each: ${http.toFixed(0)} requests per second to an empty handler, ` +
       `${disk.toFixed(0)} durable inserts per second in groups of ${PEAK_CONNECTIONS} (${alone.toFixed(0)} ungrouped)`,

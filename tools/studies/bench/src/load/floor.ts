@@ -8,8 +8,6 @@ import { getPort } from '@secagg/sandbox/ports';
 import Database from 'libsql';
 import { Pool } from 'undici';
 
-const HTTP_SECONDS = 5;
-const DISK_SECONDS = 5;
 /** The approximate size of a signed receipt. */
 const REPLY_BYTES = 300;
 
@@ -27,7 +25,7 @@ export function serveEmptyHandler(): void {
 }
 
 /** Measures the requests per second that the empty handler serves for the given body size and connection count. */
-export async function httpFloor(script: string, bytes: number, connections: number): Promise<number> {
+export async function httpFloor(script: string, bytes: number, connections: number, seconds: number): Promise<number> {
   const child: ChildProcess = spawn(process.execPath, [script, 'empty-handler'], {
     stdio: ['ignore', 'pipe', 'inherit'],
   });
@@ -35,7 +33,7 @@ export async function httpFloor(script: string, bytes: number, connections: numb
     const [port] = (await once(createInterface({ input: child.stdout as NodeJS.ReadableStream }), 'line')) as [string];
     const pool = new Pool(`http://127.0.0.1:${port}`, { connections, pipelining: 1 });
     const body = new Uint8Array(bytes);
-    const endMs = performance.now() + 1000 * HTTP_SECONDS;
+    const endMs = performance.now() + 1000 * seconds;
     let done = 0;
     const send = async (): Promise<void> => {
       while (performance.now() < endMs) {
@@ -46,14 +44,14 @@ export async function httpFloor(script: string, bytes: number, connections: numb
     };
     await Promise.all(Array.from({ length: connections }, send));
     await pool.destroy();
-    return done / HTTP_SECONDS;
+    return done / seconds;
   } finally {
     child.kill('SIGKILL');
   }
 }
 
 /** Measures durable inserts per second for the given row size, with `group` rows per transaction. */
-export function diskFloor(path: string, bytes: number, group: number): number {
+export function diskFloor(path: string, bytes: number, group: number, seconds: number): number {
   const db = new Database(path);
   try {
     db.exec('PRAGMA journal_mode = WAL');
@@ -63,7 +61,7 @@ export function diskFloor(path: string, bytes: number, group: number): number {
     const body = Buffer.alloc(bytes, 7);
     const startedMs = performance.now();
     let done = 0;
-    while (performance.now() - startedMs < 1000 * DISK_SECONDS) {
+    while (performance.now() - startedMs < 1000 * seconds) {
       db.exec('BEGIN IMMEDIATE');
       for (let i = 0; i < group; i++) insert.run([body]);
       db.exec('COMMIT');
