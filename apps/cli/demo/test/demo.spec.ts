@@ -256,7 +256,7 @@ it('runs as the README describes and leaves a working fleet', async () => {
 it('suggests commands that work if a task contains an apostrophe', async () => {
   const [input, out] = [join(folder, 'apostrophe.csv'), join(folder, 'apostrophe.json')];
   writeFileSync(input, `model,task,success,latency_s\n${"a,user's question,1,1.5\n".repeat(10)}`);
-  const { output } = await run(demo, '--input', input, '--keep', '--out', out);
+  const { output } = await run(demo, '--routers=3', '--committee=3', '--input', input, '--keep', '--out', out);
   const { running } = JSON.parse(readFileSync(out, 'utf8')) as { running: { pid: number }[] };
   try {
     const ranked = await shell(/^ +(curl .+)$/m.exec(output)?.[1] ?? 'false');

@@ -2,12 +2,12 @@
  * Runs the HTTP specs and the installed package's demo on the other major versions of Node.js. The rest of the suite
  * covers the version that runs this file.
  */
-import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { readFileSync } from 'node:fs';
 import { delimiter, dirname, join } from 'node:path';
 import { otherNodeVersions } from '@secagg/testbed/node-versions';
 import { workspace } from './examples';
-import { createProject, packWorkspace, run, SMALL_DEMO } from './installed-package';
+import { run, SMALL_DEMO } from './installed-package';
+import { usePackedProject } from './packed-project';
 
 const HTTP_SPECS = [
   'libs/http/src/',
@@ -16,17 +16,13 @@ const HTTP_SPECS = [
   'apps/router-node/test/api.spec.ts',
   'apps/router-node/test/split-bodies.spec.ts',
 ];
+const CLI = 'node_modules/secagg/dist/tools/cli/main.js';
 
 jest.setTimeout(1_500_000);
 
 if (otherNodeVersions.length === 0) it.skip('needs the versions that .ci/install-programs installs', () => undefined);
 else {
-  const directory = mkdtempSync(join(tmpdir(), 'secagg-node-versions-'));
-  let project: string;
-  beforeAll(async () => {
-    project = await createProject(join(directory, 'project'), await packWorkspace(directory));
-  });
-  afterAll(() => rmSync(directory, { recursive: true, force: true }));
+  const project = usePackedProject(['secagg']);
 
   describe.each(otherNodeVersions)('on Node.js $major', ({ major, program }) => {
     /** Runs a command with this version first on the PATH, so that `#!/usr/bin/env node` selects it too. */
@@ -34,7 +30,7 @@ else {
       run(cwd, 'env', `PATH=${dirname(program)}${delimiter}${process.env.PATH}`, ...command);
 
     it('passes the HTTP specs', async () => {
-      const report = join(directory, `${major}.json`);
+      const report = join(project.directory, `${major}.json`);
       const options = ['--runInBand', '--ci', '--json', `--outputFile=${report}`];
       await runOnVersion(workspace, 'node', 'tools/testing/run-jest.mjs', 'all', ...options, ...HTTP_SPECS);
       const { testResults } = JSON.parse(readFileSync(report, 'utf8')) as { testResults: { name: string }[] };
@@ -42,12 +38,12 @@ else {
     });
 
     it("ends the installed package's demo with a verified audit", async () => {
-      expect(await runOnVersion(project, 'node_modules/.bin/secagg', ...SMALL_DEMO)).toContain('audit: VERIFIED');
+      expect(await runOnVersion(project.directory, 'node', CLI, ...SMALL_DEMO)).toContain('audit: VERIFIED');
     });
 
     it('starts child processes with that version', async () => {
       const script = "child_process.execFileSync(process.execPath, ['-p', 'process.version'], { env: {} }).toString()";
-      expect(await runOnVersion(project, 'node', '-p', script)).toMatch(new RegExp(`^v${major}\\.`));
+      expect(await runOnVersion(project.directory, 'node', '-p', script)).toMatch(new RegExp(`^v${major}\\.`));
     });
   });
 }

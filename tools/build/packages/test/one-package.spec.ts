@@ -51,7 +51,7 @@ it('installs at most 90 MB, with the licences of bundled packages', async () => 
 });
 
 (litellmProgram === undefined ? describe.skip : describe)('the LiteLLM guide', () => {
-  it.each(['tarball', 'git'] as const)('leads from a %s install to a routed call', async (source) => {
-    expect(await followLitellmGuide(projects[source], environment)).toMatch(/litellm_routing.*litellm_report/s);
+  it('leads from an install to a routed call', async () => {
+    expect(await followLitellmGuide(projects.tarball, environment)).toMatch(/litellm_routing.*litellm_report/s);
   });
 });

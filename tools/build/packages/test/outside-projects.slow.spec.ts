@@ -17,26 +17,35 @@ const read = (file: string) => JSON.parse(readFileSync(join(workspace, file), 'u
  * Creates an empty project and installs every package. It starts from the workspace's lock file, so that dependencies
  * resolve to versions already in npm's cache. Unneeded entries are dropped.
  */
-function project(name: string, type: 'module' | 'commonjs'): string {
-  const home = join(directory, name);
-  mkdirSync(home);
+function installPackages(): void {
+  const name = 'outside';
   const packed = readdirSync(tarballs).map((file) => [
     file.replace(/^secagg-(?=\D)/, '@secagg/').replace(/-\d.*$/, ''),
     `file:${join(tarballs, file)}`,
   ]);
   const devDependencies = { '@types/node': read('package.json').devDependencies['@types/node'] };
-  const manifest = { name, type, dependencies: Object.fromEntries(packed), devDependencies };
+  const manifest = { name, dependencies: Object.fromEntries(packed), devDependencies };
   const { lockfileVersion, packages } = read('package-lock.json');
-  writeFileSync(join(home, 'package.json'), JSON.stringify(manifest));
+  writeFileSync(join(directory, 'package.json'), JSON.stringify(manifest));
   writeFileSync(
-    join(home, 'package-lock.json'),
+    join(directory, 'package-lock.json'),
     JSON.stringify({ name, lockfileVersion, packages: { ...packages, '': { name, devDependencies } } }),
   );
-  run(home, 'npm', 'install', '--prefer-offline', '--no-audit', '--no-fund', '--loglevel=error');
+  run(directory, 'npm', 'install', '--prefer-offline', '--no-audit', '--no-fund', '--loglevel=error');
+}
+
+/** Creates a subproject with its own module type, which imports the installed packages. */
+function project(name: string, type: 'module' | 'commonjs'): string {
+  const home = join(directory, name);
+  mkdirSync(home);
+  writeFileSync(join(home, 'package.json'), JSON.stringify({ type }));
   return home;
 }
 
-beforeAll(() => run(workspace, 'npm', 'run', 'pack', '--', '--out', tarballs), 600_000);
+beforeAll(() => {
+  run(workspace, 'npm', 'run', 'pack', '--', '--out', tarballs);
+  installPackages();
+}, 900_000);
 afterAll(() => rmSync(directory, { recursive: true, force: true }));
 
 it.each([
@@ -52,10 +61,13 @@ it.each([
       writeFileSync(script, transpile(shape(code), { module, target: ScriptTarget.ES2022 }));
       expect([library, node(home, script)]).toEqual([library, `${prints}\n`]);
     }
-    expect(run(home, 'npx', 'secagg', '--help')).toContain('Usage: secagg');
   },
   600_000,
 );
+
+it('installs the secagg command', () => {
+  expect(run(directory, 'npx', '--no', '--', 'secagg', '--help')).toContain('Usage: secagg');
+});
 
 it('compiles every example under strict TypeScript as ESM and CommonJS', () => {
   const home = project('typescript', 'module');

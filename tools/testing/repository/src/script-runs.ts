@@ -11,8 +11,6 @@ const NOTHING = /^$/;
 /** The scripts that test/npm-scripts.spec.ts runs. None of these runs may change a tracked file. */
 export const SCRIPT_RUNS: Readonly<Record<string, ScriptRun>> = {
   prepare: { prints: NOTHING },
-  build: { prints: NOTHING },
-  demo: { args: '--routers 3 --committee 3 --input apps/cli/demo/test/observations.csv', prints: /audit: VERIFIED/ },
   'test:services': { args: '--listTests', prints: /one-round\.spec\.ts/ },
   adversary: { args: '--listTests', prints: /malicious-announcements\.slow\.spec\.ts/ },
   coverage: { args: 'libs/http/src/problem.spec.ts', prints: /Statements +: [1-9]/ },
@@ -42,6 +40,8 @@ export const RUN_ELSEWHERE: Readonly<Record<string, readonly [file: string, text
   test: ['.ci/run', 'npm test --'],
   lint: ['.ci/run', 'checks=(typecheck lint)'],
   typecheck: ['.ci/run', 'checks=(typecheck lint)'],
+  build: ['tools/testing/repository/test/npm-scripts.spec.ts', 'npm run build'],
+  demo: ['apps/cli/demo/test/demo.spec.ts', '(npm run demo)'],
   release: ['tools/testing/repository/src/release.spec.ts', "'run', 'release'"],
   pack: ['tools/build/packages/test/outside-projects.slow.spec.ts', "'npm', 'run', 'pack'"],
 };

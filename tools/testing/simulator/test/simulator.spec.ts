@@ -31,7 +31,7 @@ describe('the simulator', () => {
   /** The digest of the first seed. */
   let digest: string | undefined;
 
-  it('produces a distinct, reproducible event log for each seed', async () => {
+  it('produces a distinct event log for each seed', async () => {
     const first = await run('--seeds', '2', '--workers', '2');
     expect(first).toMatchObject({ failures: 0, output: '' });
     expect(first.crashes).toBeGreaterThan(20);
@@ -41,21 +41,16 @@ describe('the simulator', () => {
     );
     expect(new Set(Object.values(first.digests)).size).toBe(2);
     digest = first.digests[1];
-    expect((await run('--seed', '1')).digests).toEqual({ 1: digest });
   }, 600_000);
 
-  (others.length > 0 ? it : it.skip)(
-    `produces the same log on other Node.js versions (${others.length} installed)`,
-    async () => {
-      digest ??= (await run('--seed', '1')).digests[1];
-      for (const node of others)
-        expect([node, await runOn(node, '--seed', '1')]).toMatchObject([
-          node,
-          { failures: 0, output: '', digests: { 1: digest } },
-        ]);
-    },
-    600_000,
-  );
+  it(`reproduces the log on every Node.js version (${others.length} others installed)`, async () => {
+    digest ??= (await run('--seed', '1')).digests[1];
+    for (const node of others.length > 0 ? others : [process.execPath])
+      expect([node, await runOn(node, '--seed', '1')]).toMatchObject([
+        node,
+        { failures: 0, output: '', digests: { 1: digest } },
+      ]);
+  }, 600_000);
 
   it('recovers from downtime long enough for nodes to abandon a round', async () => {
     expect(await run('--seed', '110', '--scene', 'days-off')).toMatchObject({ failures: 0, output: '' });
