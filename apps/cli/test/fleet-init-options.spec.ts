@@ -3,9 +3,8 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type ClusterBudget } from '@secagg/client';
-import { bundled } from '@secagg/testbed/bundles';
 import { freePort } from '@secagg/sandbox/ports';
-import { ServiceProcess } from '@secagg/sandbox/processes';
+import { EmbeddedServices } from './support/embedded-services';
 import { json, secagg } from './support/secagg';
 
 const TIMEOUT_MS = 300_000;
@@ -25,10 +24,10 @@ const FLEETS = {
 };
 
 const directory = mkdtempSync(join(tmpdir(), 'secagg-init-options-'));
-const services: ServiceProcess[] = [];
+const services = new EmbeddedServices();
 const started: Record<string, { url: string; cluster: string }> = {};
 afterAll(async () => {
-  await Promise.all(services.map((service) => service.kill()));
+  await services.close();
   rmSync(directory, { recursive: true, force: true });
 });
 
@@ -37,25 +36,18 @@ const initArguments = (name: string, options: string, url: string): string[] => 
   ...`${COMMON} ${options}`.split(' '),
 ];
 
-async function startService(name: 'coordinator' | 'router-node', environment: Record<string, string>): Promise<void> {
-  const service = new ServiceProcess({ name, script: await bundled(name), cwd: directory, environment });
-  services.push(service);
-  await service.url;
-}
-
 /** Follows docs/fleet.md, and applies the settings that `join` asks the router's owner for. */
 async function startFleet(name: string, options: string): Promise<void> {
   const url = `http://127.0.0.1:${await freePort()}`;
   const dir = ['--dir', join(directory, name)];
   const { coordinator, cluster } = await json(...initArguments(name, options, url));
-  await startService('coordinator', { SECAGG_CONFIG: String(coordinator) });
+  await services.start('coordinator', String(coordinator));
   for (const id of ROUTERS) {
     const { invitations } = await json('routers', 'invite', id, '--organisation', id, ...dir);
     const invitation = (invitations as { join: string }[])[0].join.split(' ').at(-1) as string;
     const { config, warnings = [] } = await json('join', url, invitation, '--dir', join(directory, `${name}-${id}`));
     const consent = (warnings as string[]).map((warning) => warning.split(' ').at(-1)?.split('=') as [string, string]);
-    await startService('router-node', {
-      SECAGG_CONFIG: String(config),
+    await services.start('router-node', String(config), {
       SECAGG_PORT: '0',
       // Leaves time to prepare a contribution while the next fleet starts on the same machine.
       SECAGG_PREPARE_MS: '12000',

@@ -5,21 +5,20 @@ import { type AddressInfo, createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { freePort } from '@secagg/sandbox/ports';
-import { listChildren, ServiceProcess } from '@secagg/sandbox/processes';
+import { Launcher } from '@secagg/sandbox/launcher';
+import { listChildren, type ServiceProcess } from '@secagg/sandbox/processes';
 import { eventually } from '@secagg/sandbox/wait';
 import { json } from './support/secagg';
 
 const script = resolve(__dirname, '../../../dist/tools/cli/main.js');
 const directory = mkdtempSync(join(tmpdir(), 'secagg-launch-'));
-const started: ServiceProcess[] = [];
+const launcher = new Launcher();
 let url: string;
 let invitation: string;
 
 function spawnCli(args: readonly string[], environment: Record<string, string> = {}): ServiceProcess {
   const wrap = (command: readonly string[]) => [...command, ...args];
-  const service = new ServiceProcess({ name: args[0], script, cwd: directory, environment, wrap });
-  started.push(service);
-  return service;
+  return launcher.spawn({ name: args[0], script, cwd: directory, environment, wrap });
 }
 
 beforeAll(async () => {
@@ -31,7 +30,7 @@ beforeAll(async () => {
   invitation = (invitations as { join: string }[])[0].join.split(' ').at(-1) as string;
 });
 afterAll(async () => {
-  await Promise.all(started.map((service) => service.kill()));
+  await launcher.killAll();
   rmSync(directory, { recursive: true, force: true });
 });
 

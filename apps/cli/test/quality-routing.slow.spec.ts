@@ -1,6 +1,6 @@
 /**
  * A gateway that scores nothing learns from the fleet which model to use. The coordinator, five nodes and two LiteLLM
- * proxies are real processes. The models and the judge are mocks.
+ * proxies are real. The models and the judge are mocks.
  *
  * The fleet has the defaults of `secagg fleet init`, with these exceptions:
  * - The test starts the rounds, instead of a six-hour schedule.
@@ -19,7 +19,6 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { RouterNodeClient } from '@secagg/client';
 import { DEFAULT_ROUND_PLAN } from '@secagg/schema';
-import { bundled } from '@secagg/testbed/bundles';
 import {
   callLitellm,
   deployment,
@@ -29,9 +28,9 @@ import {
   startLitellm,
 } from '@secagg/sandbox/litellm';
 import { freePort } from '@secagg/sandbox/ports';
-import { ServiceProcess } from '@secagg/sandbox/processes';
 import { type Provider, type ProviderCall, startProvider } from '@secagg/sandbox/provider';
 import { eventually, pollUntil } from '@secagg/sandbox/wait';
+import { EmbeddedServices } from './support/embedded-services';
 import { json, secagg } from './support/secagg';
 
 const TIMEOUT_MS = 900_000;
@@ -61,7 +60,8 @@ interface RoundResult {
 
 const directory = mkdtempSync(join(tmpdir(), 'secagg-quality-routing-'));
 const fleet = join(directory, 'fleet');
-const processes: ServiceProcess[] = [];
+const services = new EmbeddedServices();
+const gateways: Litellm[] = [];
 const nodes: RouterNodeClient[] = [];
 let provider: Provider;
 let coordinatorUrl: string;
@@ -78,12 +78,6 @@ function respond({ model, messages }: ProviderCall): string {
   return JSON.stringify({ score: VERDICTS[author] });
 }
 
-async function startService(name: 'coordinator' | 'router-node', environment: Record<string, string>): Promise<string> {
-  const service = new ServiceProcess({ name, script: await bundled(name), cwd: directory, environment });
-  processes.push(service);
-  return service.url;
-}
-
 /** Follows docs/fleet.md, and returns the URLs of the nodes. */
 async function startFleet(): Promise<string[]> {
   coordinatorUrl = `http://127.0.0.1:${await freePort()}`;
@@ -96,7 +90,7 @@ async function startFleet(): Promise<string[]> {
   const config = JSON.parse(readFileSync(configFile, 'utf8')) as { clusters: { trigger?: object }[] };
   delete config.clusters[0].trigger;
   writeFileSync(configFile, JSON.stringify(config));
-  await startService('coordinator', { SECAGG_CONFIG: configFile });
+  await services.start('coordinator', configFile);
   const urls: string[] = [];
   for (const id of ROUTERS) {
     const { invitations } = await json('routers', 'invite', id, '--dir', fleet);
@@ -110,7 +104,7 @@ async function startFleet(): Promise<string[]> {
       SECAGG_PREPARE_MS: '5000',
       ...(id === ROUTERS[0] ? { SECAGG_FLEET_ADVICE: 'follow' } : { SECAGG_SCORED_SHARE: '1' }),
     };
-    urls.push(await startService('router-node', { SECAGG_CONFIG: String(joined.config), ...settings }));
+    urls.push(await services.start('router-node', String(joined.config), settings));
   }
   await json('routers', 'approve', '--all', '--dir', fleet);
   return urls;
@@ -131,7 +125,7 @@ async function startGateway(name: string, environment: Record<string, string>): 
     },
     environment: { ROUTER_NODE_TIMEOUT_MS: '30000', ...environment },
   });
-  processes.push(gateway.process);
+  gateways.push(gateway);
   return gateway;
 }
 
@@ -194,7 +188,8 @@ async function expectMove(task: string, model: string): Promise<void> {
 }
 
 afterAll(async () => {
-  await Promise.all([...nodes.map((node) => node.close()), ...processes.map((service) => service.kill())]);
+  await Promise.all([...nodes.map((node) => node.close()), ...gateways.map(({ process }) => process.kill())]);
+  await services.close();
   provider?.close();
   rmSync(directory, { recursive: true, force: true });
 });

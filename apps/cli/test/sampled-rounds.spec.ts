@@ -9,7 +9,7 @@ import { decodeAuthorityKey, type PublishedResult, splitTranscript } from '@seca
 import { bundled } from '@secagg/testbed/bundles';
 import { extractRelease, RELEASES } from '@secagg/testbed/last-release';
 import { freePort } from '@secagg/sandbox/ports';
-import { ServiceProcess } from '@secagg/sandbox/processes';
+import { Launcher } from '@secagg/sandbox/launcher';
 import { eventually } from '@secagg/sandbox/wait';
 import { json, secagg } from './support/secagg';
 
@@ -22,7 +22,7 @@ const CURRENT = ['a', 'b', 'c'];
 const directory = mkdtempSync(join(tmpdir(), 'secagg-sampled-'));
 const dir = ['--dir', join(directory, 'fleet')];
 const released = new Map<string, ReturnType<typeof extractRelease>>(RELEASES.map((id) => [id, extractRelease(id)]));
-const processes: ServiceProcess[] = [];
+const launcher = new Launcher();
 const nodes: Record<string, RouterNodeClient> = {};
 const urls: Record<string, string> = {};
 let coordinator: CoordinatorClient;
@@ -32,14 +32,12 @@ let url: string;
 const runScript = async (...args: string[]): Promise<string> => (await promisify(execFile)('node', args)).stdout;
 
 async function start(name: string, script: string, config: string, environment = {}): Promise<void> {
-  const service = new ServiceProcess({
+  await launcher.spawn({
     name,
     script,
     cwd: directory,
     environment: { SECAGG_CONFIG: config, ...environment },
-  });
-  processes.push(service);
-  await service.url;
+  }).url;
 }
 
 const startNode = (id: string, script: string) =>
@@ -106,7 +104,7 @@ beforeAll(async () => {
 
 afterAll(async () => {
   delete process.env.SECAGG_FLEET_DIR;
-  await Promise.all(processes.map((service) => service.kill()));
+  await launcher.killAll();
   await Promise.all([coordinator, ...Object.values(nodes)].map((client) => client.close()));
   rmSync(directory, { recursive: true, force: true });
 });

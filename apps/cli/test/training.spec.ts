@@ -4,10 +4,9 @@ import { spawn } from 'node:child_process';
 import { homedir, tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { CoordinatorClient, RouterNodeClient } from '@secagg/client';
-import { bundled } from '@secagg/testbed/bundles';
 import { freePort } from '@secagg/sandbox/ports';
-import { ServiceProcess } from '@secagg/sandbox/processes';
 import { eventually } from '@secagg/sandbox/wait';
+import { EmbeddedServices } from './support/embedded-services';
 import { json, secagg } from './support/secagg';
 
 jest.setTimeout(1_200_000);
@@ -24,23 +23,12 @@ const ids = Array.from({ length: 10 }, (_, i) => `router-${i}`);
 (existsSync(python) ? describe : describe.skip)('with ten nodes and a total epsilon of 8', () => {
   const directory = mkdtempSync(join(tmpdir(), 'secagg-training-'));
   const dir = ['--dir', join(directory, 'fleet')];
-  const services: ServiceProcess[] = [];
+  const services = new EmbeddedServices();
   const urls: string[] = [];
   let coordinator: CoordinatorClient;
   let node: RouterNodeClient;
   let cluster: string;
   let url: string;
-
-  async function start(app: 'coordinator' | 'router-node', config: unknown, environment = {}): Promise<string> {
-    const service = new ServiceProcess({
-      name: app,
-      script: await bundled(app),
-      cwd: directory,
-      environment: { SECAGG_CONFIG: String(config), ...environment },
-    });
-    services.push(service);
-    return service.url;
-  }
 
   async function invite(id: string): Promise<string[]> {
     const { invitations } = await json('routers', 'invite', id, ...dir);
@@ -68,18 +56,18 @@ const ids = Array.from({ length: 10 }, (_, i) => `router-${i}`);
     const made = await json('fleet', 'init', 'digits', '--json', '--coordinator', url, ...dir, ...INIT.split(' '));
     cluster = String(made.cluster);
     coordinator = new CoordinatorClient({ url });
-    await start('coordinator', made.coordinator);
+    await services.start('coordinator', String(made.coordinator));
     const configs = [];
     for (const id of ids) configs.push((await json(...(await invite(id)), '--unit', 'example')).config);
     await json('routers', 'approve', '--all', ...dir);
     const environment = { SECAGG_PORT: '0', SECAGG_SEND_SPREAD_MS: '0' };
-    for (const config of configs) urls.push(await start('router-node', config, environment));
+    for (const config of configs) urls.push(await services.start('router-node', String(config), environment));
     node = new RouterNodeClient({ url: urls[0] });
   });
 
   afterAll(async () => {
     delete process.env.SECAGG_FLEET_DIR;
-    await Promise.all([coordinator?.close(), node?.close(), ...services.map((service) => service.kill())]);
+    await Promise.all([coordinator?.close(), node?.close(), services.close()]);
     rmSync(directory, { recursive: true, force: true });
   });
 

@@ -1,16 +1,15 @@
 /**
- * Six gateways learn from sampled rounds, and then one of them sends false scores. The coordinator and the nodes are
- * real processes with the settings of `secagg fleet init --sampled`, including the noise and the secret coins. The test
+ * Six gateways learn from sampled rounds, and then one of them sends false scores. The coordinator and the nodes
+ * have the settings of `secagg fleet init --sampled`, including the noise and the secret coins. The test
  * acts as the gateways, and starts the rounds instead of waiting a day. The tests must run in order.
  */
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type PublishedSignal, RouterNodeClient } from '@secagg/client';
-import { bundled } from '@secagg/testbed/bundles';
 import { freePort } from '@secagg/sandbox/ports';
-import { ServiceProcess } from '@secagg/sandbox/processes';
 import { eventually } from '@secagg/sandbox/wait';
+import { EmbeddedServices } from './support/embedded-services';
 import { json, secagg } from './support/secagg';
 
 jest.setTimeout(900_000);
@@ -25,14 +24,8 @@ const CALL = { timeoutMs: 120_000 };
 
 const directory = mkdtempSync(join(tmpdir(), 'secagg-trial-rounds-'));
 const dir = ['--dir', join(directory, 'fleet')];
-const processes: ServiceProcess[] = [];
+const services = new EmbeddedServices();
 const nodes: RouterNodeClient[] = [];
-
-async function startService(name: 'coordinator' | 'router-node', environment: Record<string, string>): Promise<string> {
-  const service = new ServiceProcess({ name, script: await bundled(name), cwd: directory, environment });
-  processes.push(service);
-  return service.url;
-}
 
 /** Ranks and reports requests, with a score whenever the node asks for one. */
 async function sendTraffic(node: RouterNodeClient, count: number, scores: Record<string, number>): Promise<void> {
@@ -81,7 +74,7 @@ beforeAll(async () => {
   const config = JSON.parse(readFileSync(configFile, 'utf8')) as { clusters: { trigger?: object }[] };
   delete config.clusters[0].trigger;
   writeFileSync(configFile, JSON.stringify(config));
-  await startService('coordinator', { SECAGG_CONFIG: configFile });
+  await services.start('coordinator', configFile);
   const configs: string[] = [];
   for (const id of ROUTERS) {
     const { invitations } = await json('routers', 'invite', id, ...dir);
@@ -92,8 +85,7 @@ beforeAll(async () => {
   const settings = { SECAGG_PORT: '0', SECAGG_PREPARE_MS: '5000', SECAGG_SEND_SPREAD_MS: '0' };
   // The first gateway has no scores of its own, so it can learn only from the others.
   const started = configs.map((file, i) =>
-    startService('router-node', {
-      SECAGG_CONFIG: file,
+    services.start('router-node', file, {
       ...settings,
       ...(i === 0 && { SECAGG_FLEET_ADVICE: 'follow' }),
     }),
@@ -104,7 +96,7 @@ beforeAll(async () => {
 
 afterAll(async () => {
   delete process.env.SECAGG_FLEET_DIR;
-  await Promise.all([...nodes.map((node) => node.close()), ...processes.map((service) => service.kill())]);
+  await Promise.all([...nodes.map((node) => node.close()), services.close()]);
   rmSync(directory, { recursive: true, force: true });
 });
 

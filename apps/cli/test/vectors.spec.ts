@@ -7,7 +7,7 @@ import { type RoundStatus, vectorToBytes } from '@secagg/schema';
 import { bundled } from '@secagg/testbed/bundles';
 import { extractRelease } from '@secagg/testbed/last-release';
 import { freePort } from '@secagg/sandbox/ports';
-import { ServiceProcess } from '@secagg/sandbox/processes';
+import { Launcher } from '@secagg/sandbox/launcher';
 import { eventually } from '@secagg/sandbox/wait';
 import { json, secagg } from './support/secagg';
 
@@ -21,16 +21,14 @@ const INIT =
 
 const directory = mkdtempSync(join(tmpdir(), 'secagg-vectors-'));
 const dir = ['--dir', join(directory, 'fleet')];
-const processes = new Map<string, ServiceProcess>();
+const launcher = new Launcher();
 const nodes: Record<string, RouterNodeClient> = {};
 const urls: Record<string, string> = {};
 let coordinator: CoordinatorClient;
 let cluster: string;
 
 async function start(name: string, script: string, environment: Record<string, string>): Promise<void> {
-  const service = new ServiceProcess({ name, script, cwd: directory, environment });
-  processes.set(name, service);
-  await service.url;
+  await launcher.spawn({ name, script, cwd: directory, environment }).url;
 }
 
 const startNode = async (id: string, script?: string) =>
@@ -42,7 +40,7 @@ const startNode = async (id: string, script?: string) =>
     SECAGG_SEND_SPREAD_MS: '0',
   });
 
-const kill = (id: string) => (processes.get(id) as ServiceProcess).kill();
+const kill = (id: string) => launcher.get(id).kill();
 
 async function startRound(): Promise<number> {
   let out = '';
@@ -118,7 +116,7 @@ beforeAll(async () => {
 
 afterAll(async () => {
   delete process.env.SECAGG_FLEET_DIR;
-  await Promise.all([...processes.values()].map((service) => service.kill()));
+  await launcher.killAll();
   await Promise.all([coordinator, ...Object.values(nodes)].map((client) => client.close()));
   rmSync(directory, { recursive: true, force: true });
 });

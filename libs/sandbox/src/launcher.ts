@@ -10,9 +10,13 @@ export class Launcher {
 
   /** Starts a service with a configuration file. `options.environment` adds further variables. */
   start(name: string, script: string, configFile: string, options: Partial<ProcessSpec> = {}): ServiceProcess {
-    const environment = { SECAGG_CONFIG: configFile, ...options.environment };
-    const service = new ServiceProcess({ name, script, ...options, environment });
-    this.processes.set(name, service);
+    return this.spawn({ name, script, ...options, environment: { SECAGG_CONFIG: configFile, ...options.environment } });
+  }
+
+  /** Starts any process. */
+  spawn(spec: ProcessSpec): ServiceProcess {
+    const service = new ServiceProcess(spec);
+    this.processes.set(spec.name, service);
     this.started.push(service);
     return service;
   }

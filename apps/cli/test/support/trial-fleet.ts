@@ -4,7 +4,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type IngestAnswer, RouterNodeClient } from '@secagg/client';
 import { bundled } from '@secagg/testbed/bundles';
-import { ServiceProcess } from '@secagg/sandbox/processes';
+import { Launcher } from '@secagg/sandbox/launcher';
+import { type ServiceProcess } from '@secagg/sandbox/processes';
 import { eventually } from '@secagg/sandbox/wait';
 import { secagg } from './secagg';
 
@@ -20,6 +21,7 @@ export class TrialFleet {
   readonly folder: string;
   readonly nodes = new Map<string, Running>();
   cluster = '';
+  private readonly launcher = new Launcher();
   private cliEnvironment: Readonly<Record<string, string>> = {};
   coordinator: Running | undefined;
   /** Returns the entry point for services started from now on. */
@@ -204,14 +206,14 @@ export class TrialFleet {
   }
 
   async remove(): Promise<void> {
-    await Promise.all([...this.nodes.values(), ...(this.coordinator ? [this.coordinator] : [])].map(kill));
+    await this.launcher.killAll();
     process.chdir(home);
     rmSync(this.folder, { recursive: true, force: true });
   }
 
   private async start(name: 'coordinator' | 'router-node', environment: Record<string, string>): Promise<Running> {
     const said: string[] = [];
-    const service = new ServiceProcess({
+    const service = this.launcher.spawn({
       name,
       script: await this.program(name),
       cwd: this.folder,
