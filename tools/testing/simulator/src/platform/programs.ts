@@ -78,6 +78,6 @@ export function loadPrograms<Scenario>(
   const module = { exports: {} };
   const names = ['require', 'module', 'exports', ...Object.keys(globals)];
   const run = compileFunction(readFileSync(bundle, 'utf8'), names, { filename: bundle });
-  run(require, module, module.exports, ...Object.values(globals));
+  Reflect.apply(run, undefined, [require, module, module.exports, ...Object.values(globals)]);
   return module.exports as Programs<Scenario>;
 }
