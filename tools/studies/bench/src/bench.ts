@@ -38,10 +38,10 @@ export class Bench {
     return figures;
   }
 
-  /** Returns how much slower the processor was in the median simulation than in the fastest one. */
-  getSlowdown(): number {
+  /** Returns how much slower the processor was in the median simulation than in the fastest one, if any ran. */
+  getSlowdown(): number | undefined {
     const times = [...this.simulations.values()].map((figures) => figures.reference_verify_ms);
-    return median(times) / Math.min(...times);
+    return times.length > 0 ? median(times) / Math.min(...times) : undefined;
   }
 
   /** Measures the median time, in seconds, from closing a round of `n` routers to its published result, over HTTP. */

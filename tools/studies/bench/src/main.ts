@@ -85,7 +85,8 @@ async function run({ json, only, compare, profile }: Options): Promise<number> {
       console.log(cells(name, ['-']));
     }
   }
-  if (only === undefined) bench.notes.push({ name: 'machine_slowed_by_others', value: bench.getSlowdown() });
+  const slowdown = bench.getSlowdown();
+  if (only === undefined && slowdown) bench.notes.push({ name: 'machine_slowed_by_others', value: slowdown });
   const notes = bench.notes.map((note) => ({ ...note, unit: getUnit(note.name) }));
   for (const note of notes) console.log(noteLine(note));
   if (json !== undefined) writeFileSync(json, `${JSON.stringify({ machine: measuredOn, results, notes }, null, 2)}\n`);
