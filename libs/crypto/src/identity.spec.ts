@@ -31,6 +31,15 @@ describe('signMessage and verifyMessage', () => {
     );
   });
 
+  it('signs whole messages around the size of its shared buffer', () => {
+    const prefix = Buffer.concat([lengthPrefixed('secagg/1/vote'), lengthPrefixed('f')]);
+    for (const length of [4097, 4096, 4095, prefix.length]) {
+      const body = random(length - prefix.length);
+      const signature = signMessage(secretKey, { type: 'vote', fleet: 'f' }, body);
+      expect(sodium.crypto_sign_verify_detached(signature, Buffer.concat([prefix, body]), publicKey)).toBe(true);
+    }
+  });
+
   it('binds a signature unambiguously to its type, fleet and body', () => {
     fc.assert(
       fc.property(domain, bytes, domain, bytes, (where, body, otherWhere, otherBody) => {

@@ -63,8 +63,9 @@ function rootByDefinition(data: Uint8Array[]): Uint8Array {
   return sha256(Uint8Array.of(1), rootByDefinition(data.slice(0, k)), rootByDefinition(data.slice(k)));
 }
 
-const someLeaves = (minimum: number) =>
-  fc.array(fc.uint8Array({ maxLength: 40 }), { minLength: minimum, maxLength: 40 });
+/** Leaves of 32 bytes are hashed in a shared buffer. */
+const anyLeaf = fc.oneof(fc.uint8Array({ maxLength: 40 }), fc.uint8Array({ minLength: 31, maxLength: 33 }));
+const someLeaves = (minimum: number) => fc.array(anyLeaf, { minLength: minimum, maxLength: 40 });
 const treeWithIndex = someLeaves(1).chain((data) =>
   fc.record({ data: fc.constant(data), index: fc.nat(data.length - 1) }),
 );
