@@ -29,5 +29,14 @@ it.each([
   expect({ stdout, stderr }).toEqual({ stdout: `${completed}\n`, stderr: '' });
 });
 
+it.each(['secagg1-', 'secagg2-'])('does not repeat a misplaced %s invitation in an error', async (prefix) => {
+  const invitation = prefix + 'Secret_-'.repeat(30);
+  for (const args of [[invitation], ['join', 'http://127.0.0.1:1', '--port', invitation]]) {
+    const { err } = await secagg(...args);
+    expect(err).toContain('[invitation]');
+    expect(err).not.toContain('Secret');
+  }
+});
+
 it('prints the completion script even with --json', async () =>
   expect(await secagg('completion', 'bash', '--json')).toEqual(await secagg('completion', 'bash')));

@@ -7,10 +7,13 @@ export interface Output {
 /** Matches characters that could move the terminal's cursor or hide text. Some output comes from untrusted services. */
 const CONTROL_CHARACTERS = /[^\P{Cc}\n\t]|[\u202a-\u202e\u2066-\u2069]/gu;
 
-/** Wraps an output to replace control characters. */
+/** Matches an invitation, which an error would repeat if it is passed in place of another argument. */
+const INVITATION = /secagg[12]-[\w-]{32,}/g;
+
+/** Wraps an output to replace control characters, and invitations in errors. */
 export const sanitiseOutput = ({ out, err }: Output): Output => ({
   out: (text) => out(text.replace(CONTROL_CHARACTERS, '\ufffd')),
-  err: (text) => err(text.replace(CONTROL_CHARACTERS, '\ufffd')),
+  err: (text) => err(text.replace(CONTROL_CHARACTERS, '\ufffd').replace(INVITATION, '[invitation]')),
 });
 
 /**

@@ -25,8 +25,18 @@ it('expands to the same signed token as the long form', () => {
   fc.assert(property, { seed: 1, numRuns: 50 });
 });
 
-it('accepts line breaks that an email has inserted', () =>
-  expect(parseAnyInvitation(short.replace(/.{72}/g, '$&\r\n'))).toEqual(parseAnyInvitation(short)));
+describe.each([short, invitationText(parseAnyInvitation(short))])('form %#', (text) => {
+  it('accepts line breaks that an email has inserted', () =>
+    expect(parseAnyInvitation(text.replace(/.{72}/g, '$&\r\n'))).toEqual(parseAnyInvitation(short)));
+
+  it.each(['""', "''", '``', '“”'])('accepts the quotes %s', ([open, close]) =>
+    expect(parseAnyInvitation(open + text + close)).toEqual(parseAnyInvitation(short)),
+  );
+});
+
+it.each(['', 'invitation.txt', short.slice(1)])('names both prefixes if text %# has neither', (text) =>
+  expect(() => parseAnyInvitation(text)).toThrow('must start with secagg2- or secagg1-'),
+);
 
 it('rejects every truncation without revealing the text', () => {
   for (let length = 'secagg2-'.length; length < short.length; length++)

@@ -16,6 +16,7 @@ import {
 } from '@secagg/schema';
 
 const PREFIX = 'secagg2-';
+const LONG_PREFIX = 'secagg1-';
 const LIMITS = { items: 32, objects: 32 };
 /** The fields of the invitation that are included unchanged. */
 const FIELDS = ['fleet', 'operator', 'id', 'roles', 'organisation', 'issued_at_ms', 'not_after_ms'] as const;
@@ -28,13 +29,16 @@ export function formatShortInvitation({ authority, secret, invitation, cluster_n
 }
 
 /**
- * Parses the short or the long form.
+ * Parses the short or the long form, ignoring the quotes and line breaks that an email may have added.
  * @throws SecaggError `malformed`, whose message never includes the secret text
  */
-export function parseAnyInvitation(text: string): InvitationToken {
-  if (!text.trim().startsWith(PREFIX)) return parseInvitation(text);
+export function parseAnyInvitation(pasted: string): InvitationToken {
+  const text = pasted.replace(/[\s`\p{Quotation_Mark}]/gu, '');
+  if (text.startsWith(LONG_PREFIX)) return parseInvitation(text);
+  if (!text.startsWith(PREFIX))
+    throw new SecaggError('malformed', `invalid invitation: it must start with ${PREFIX} or ${LONG_PREFIX}`);
   try {
-    const bytes = new Uint8Array(Buffer.from(text.trim().slice(PREFIX.length), 'base64url'));
+    const bytes = new Uint8Array(Buffer.from(text.slice(PREFIX.length), 'base64url'));
     // The two schemas validate every item.
     const [authority, secret, signature, cluster, name, ...values] = decodeCanonical(bytes, LIMITS) as unknown[];
     const body = invitationMessage.encode({
