@@ -1,0 +1,17 @@
+import { type Overview } from '@secagg/client';
+
+/** The problems that every fleet has until its first routers are admitted. `secagg status` omits the same ones. */
+const NEW_FLEET_REASONS = ['members_unknown', 'too_few_candidates', 'no_epoch', 'schedule'];
+
+/** Lists the required actions of a fleet without routers, with one step in place of its consequences. */
+export const listFirstSteps = (due: Overview['due']): Overview['due'] => [
+  {
+    reason: 'no_routers',
+    severity: 'broken',
+    detail: 'no router has been admitted yet',
+    action: 'invite routers, and approve them after they have joined',
+    command: 'secagg routers invite NAME',
+    cluster: null,
+  },
+  ...due.filter(({ reason }) => !NEW_FLEET_REASONS.includes(reason)),
+];
