@@ -24,14 +24,14 @@ async function setUpAndRunNode(args: readonly string[]): Promise<void> {
   // Hide an invitation from the process list.
   process.title = `secagg ${args[0]}`;
   const child = fork(process.argv[1], [SET_UP_FOR_PARENT, ...args]);
-  let config: string | undefined;
+  let node: Parameters<typeof runNode> | undefined;
   child.on('message', (message) => {
     // Node.js and preloaded modules may send messages of their own.
-    if (typeof message === 'string') config = message;
+    if (Array.isArray(message)) node = message as typeof node;
   });
   const [status, signal] = (await once(child, 'close')) as [number, NodeJS.Signals | null];
   if (signal) process.kill(process.pid, signal);
-  else if (status === 0 && config !== undefined) await runNode(config);
+  else if (status === 0 && node) await runNode(...node);
   else process.exitCode = status;
 }
 

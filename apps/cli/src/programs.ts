@@ -39,10 +39,12 @@ export async function runProgram(name: ProgramName, args: readonly string[] = []
  * Turns the command into a running node. Call it last, because it returns before the node has started. If the node
  * fails, the command reports the node's exit status and exits with status 1.
  * @param config the path of the node's configuration file
+ * @param notice the text to print once the node is listening
  */
-export async function runNode(config: string): Promise<void> {
+export async function runNode(config: string, notice = ''): Promise<void> {
   requireProgram('router-node');
-  if (process.argv[2] === SET_UP_FOR_PARENT) return new Promise((resolve) => process.send?.(config, () => resolve()));
+  if (process.argv[2] === SET_UP_FOR_PARENT)
+    return new Promise((resolve) => process.send?.([config, notice], () => resolve()));
   // Do not pass on a local operator's store key. The node's configuration names its own.
   delete process.env.SECAGG_STORE_KEY;
   delete process.env.SECAGG_STORE_KEY_FILE;
@@ -55,5 +57,6 @@ export async function runNode(config: string): Promise<void> {
     process.stderr.write(`${isJson ? JSON.stringify({ code: 'refused', message }) : `secagg: refused: ${message}`}\n`);
     process.exitCode = 1;
   });
+  process.once('router-node:listening', () => process.stderr.write(notice));
   await runProgram('router-node');
 }

@@ -15,9 +15,11 @@ import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { promisify } from 'node:util';
 import { RouterNodeClient } from '@secagg/client';
+import { invitationText, parseInvitation } from '@secagg/protocol';
 import { freePort } from '@secagg/sandbox/ports';
 import { ServiceProcess } from '@secagg/sandbox/processes';
 import { eventually } from '@secagg/sandbox/wait';
+import { clusterHash, invitationMessage } from '@secagg/schema';
 import { json, secagg } from './support/secagg';
 
 jest.setTimeout(180_000);
@@ -121,8 +123,16 @@ describe('a standalone node', () => {
   it('reports its status by URL', async () =>
     expect((await secagg('status', await node.url)).out).toMatch(/^node standalone: well\n/));
 
-  it('reports that it is already running if it is started twice', () =>
-    expect(run('start')).rejects.toThrow('because the same node is already running'));
+  it('prints the URL of its page', async () => {
+    const line = `See the results at ${await node.url}/dashboard/`;
+    await eventually('the URL', () => node.lastWords().includes(line));
+  });
+
+  it('reports only that it is already running if it is started twice', async () => {
+    const failure = await run('start').catch(String);
+    expect(failure).toContain('because the same node is already running');
+    expect(failure).not.toContain('/dashboard/');
+  });
 
   it('retains its port if it is started twice', async () => {
     const before = readFiles();
@@ -241,6 +251,18 @@ describe('when the node joins a fleet', () => {
     await eventually('the certificate', async () => (await client.status()).certificate !== null);
     expect(await client.status()).not.toHaveProperty('standalone');
   });
+});
+
+it('retains nothing from a rejected invitation with a mistyped cluster', async () => {
+  const text = await invite('mistyped');
+  const token = parseInvitation(text);
+  const terms = invitationMessage.decode(token.invitation.body);
+  const body = invitationMessage.encode({ ...terms, cluster: clusterHash.parse('0'.repeat(64)) });
+  const mistyped = invitationText({ ...token, invitation: { ...token.invitation, body } });
+  const dir = ['--dir', join(cwd, 'mistyped')];
+  expect((await secagg('join', coordinatorUrl, mistyped, ...dir)).err).toContain('bad_signature');
+  const { config } = await json('join', coordinatorUrl, text, ...dir);
+  expect(JSON.parse(readFileSync(String(config), 'utf8'))).toMatchObject({ cluster: terms.cluster });
 });
 
 it('writes the interval of --every-s into the plan', () => {

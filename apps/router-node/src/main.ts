@@ -29,6 +29,8 @@ async function main(): Promise<void> {
     },
     (handler) => void (stop = handler),
   );
+  // `secagg start` waits for this event. An export would make the bundler add a static import.
+  (process as NodeJS.EventEmitter).emit('router-node:listening');
 }
 
 void main();

@@ -106,14 +106,13 @@ const join = (
     const enrolment = enrolmentMessage.decode(request.body);
     // An admitted router skips enrolment, so it can change its port or coordinator even after its invitation expires.
     const isAdmitted = isCertified(present, enrolment);
-    // A working standalone node must stay unchanged if the coordinator rejects the invitation.
-    if (wasStandalone && !isAdmitted) await client.enrol(request);
+    // The coordinator verifies the invitation, so the configuration must not change until it has accepted the request.
+    if (!isAdmitted) await client.enrol(request);
     standaloneKey?.reseal();
     if (!hasAuthorityKey) replaceFile(at('authority.pub'), Buffer.from(`${hex(token.authority)}\n`));
     replaceFile(at('enrolment.cbor'), enrolmentRequestMessage.encode(request));
     const changes = { coordinatorUrl: url, ...(port !== undefined && { port }), ...unit };
     writeNodeSettings(directory, buildSettings(before, { id, cluster, clusterName: token.cluster_name }, changes));
-    if (!wasStandalone && !isAdmitted) await client.enrol(request);
     const config = getConfigPath(directory);
     const warnings = policy ? listRequiredConsent(policy) : [];
     if (needsRestart) warnings.push('the standalone node is still running; restart it to connect it to the fleet');

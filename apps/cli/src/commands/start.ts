@@ -31,9 +31,8 @@ export const startCommand = () =>
             `Spending ceiling: ${describeCeiling(config)}.`,
         );
       const local = readLocalSetUp(directory);
-      if (local.port && local.socketPath === undefined)
-        output.err(`See the results at ${getServiceUrl(local)}/dashboard/`);
-      return runNode(config);
+      const hasPage = local.port && local.socketPath === undefined;
+      return runNode(config, hasPage ? `See the results at ${getServiceUrl(local)}/dashboard/\n` : '');
     });
 
 /** Returns true if the node is new. */
