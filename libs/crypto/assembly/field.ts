@@ -18,39 +18,33 @@ export const WORD: usize = 8;
 export const ELEMENT: usize = 3 * WORD;
 
 /** Maps an integer in [-p, p) to its residue. */
-// @ts-ignore: decorator
 @inline
 export function residue(x: i64): u64 {
   return <u64>(x + ((x >> 63) & <i64>MODULUS));
 }
 
-// @ts-ignore: decorator
 @inline
 export function plus(a: u64, b: u64): u64 {
   return residue(<i64>(a + b - MODULUS));
 }
 
-// @ts-ignore: decorator
 @inline
 export function minus(a: u64, b: u64): u64 {
   return residue(<i64>(a - b));
 }
 
-// @ts-ignore: decorator
 @inline
 export function approximate(a: u64): f64 {
   return <f64>(<i64>a);
 }
 
 /** Converts two words to doubles. A word is the mantissa of the double that exceeds it by 2^52. */
-// @ts-ignore: decorator
 @inline
 export function approximatePair(words: v128, twoTo52: v128): v128 {
   return f64x2.sub(v128.or(words, twoTo52), twoTo52);
 }
 
 /** Rounds a double of magnitude below 2^51. Adding 1.5 · 2^52 leaves the nearest integer in the low bits. */
-// @ts-ignore: decorator
 @inline
 export function roundToInteger(x: f64): i64 {
   return reinterpret<i64>(x + 1.5 * TWO_TO_52) - reinterpret<i64>(1.5 * TWO_TO_52);
@@ -60,20 +54,17 @@ export function roundToInteger(x: f64): i64 {
  * Returns an integer that is congruent to a · b, if |a · b| = k · p^2 with k <= 5. The estimated quotient has three
  * rounding errors of 2^-53 each, so the magnitude of the result is at most (0.5 + k / 10) · p.
  */
-// @ts-ignore: decorator
 @inline
 export function timesSigned(a: i64, b: i64): i64 {
   return a * b - roundToInteger(<f64>a * <f64>b * RECIPROCAL) * <i64>MODULUS;
 }
 
-// @ts-ignore: decorator
 @inline
 export function times(a: u64, b: u64): u64 {
   return residue(timesSigned(<i64>a, <i64>b));
 }
 
 /** Returns the residue of any unsigned 64-bit integer. It uses the fact that 2^48 is 2^20 - 1 modulo p. */
-// @ts-ignore: decorator
 @inline
 export function reduceSmall(x: u64): u64 {
   return residue(<i64>((x & LOW_48_BITS) + (x >> 48) * 0xfffff - MODULUS));
@@ -86,14 +77,12 @@ export const MAX_TERMS = 256;
  * Returns the residue of a sum of up to MAX_TERMS products, given the sum modulo 2^64 and as a double. The sum is below
  * 2^104, so the double is within 2^59 of it.
  */
-// @ts-ignore: decorator
 @inline
 export function reduce(low: u64, estimate: f64): u64 {
   const quotient = <u64>(<i64>(estimate * RECIPROCAL));
   return reduceSmall(low - quotient * MODULUS + (MODULUS << 12));
 }
 
-// @ts-ignore: decorator
 @inline
 function sumOfProducts(a: u64, x: u64, b: u64, y: u64, c: u64, z: u64): u64 {
   const estimate = approximate(a) * approximate(x) + approximate(b) * approximate(y) + approximate(c) * approximate(z);

@@ -35,13 +35,11 @@ const state = schedule + 1024;
 const blocks = state + 128;
 const inner = blocks + LANES * BLOCK;
 
-// @ts-ignore: decorator
 @inline
 function rotate(x: v128, n: i32): v128 {
   return v128.or(v128.shr<u32>(x, n), v128.shl<u32>(x, 32 - n));
 }
 
-// @ts-ignore: decorator
 @inline
 function bigEndian(x: v128): v128 {
   return v128.shuffle<u8>(x, x, 3, 2, 1, 0, 7, 6, 5, 4, 11, 10, 9, 8, 15, 14, 13, 12);
@@ -295,7 +293,6 @@ export function hmacs(keys: usize, count: u32, messages: usize, length: usize): 
 
 // Words mod 2^b are stored as u64. Overflow is harmless because 2^b divides 2^64, and words are masked when read.
 
-// @ts-ignore: decorator
 @inline
 function maskOf(bits: u32): u64 {
   return (<u64>1 << bits) - 1;

@@ -226,7 +226,6 @@ export function writeWordDigitChecks(out: usize, stride: usize, words: usize, co
 }
 
 /** Writes the sum of an element and a word. */
-// @ts-ignore: decorator
 @inline
 function addConstant(out: usize, element: usize, constant: u64): void {
   store<u64>(out, plus(load<u64>(element), constant));
@@ -235,7 +234,6 @@ function addConstant(out: usize, element: usize, constant: u64): void {
 }
 
 /** Writes (element + first)(element + second). Overwrites `factor`. */
-// @ts-ignore: decorator
 @inline
 function multiplyShifted(out: usize, element: usize, first: u64, second: u64): void {
   addConstant(factor, element, second);

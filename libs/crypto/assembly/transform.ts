@@ -21,7 +21,6 @@ for (let i = 0, word: u64 = 1; i < MAX_POINTS / 2; i++, word = times(word, root)
   store<f64>(twiddles + i * TWIDDLE, <f64>centred / <f64>MODULUS, 8);
 }
 
-// @ts-ignore: decorator
 @inline
 function swap(first: usize, second: usize): void {
   const word = load<u64>(first);
