@@ -4,6 +4,7 @@ import { domainMessage } from './transcript/hashing';
 import { preferLibsodium, type Libsodium } from './libsodium';
 import { loadWasmCipher, type XChaCha20Poly1305 } from './libsodium-wasm';
 import { copySecret, secretBytes, wipe } from './wipe';
+import { checkLength } from './check-length';
 
 /**
  * Encryption of secrets at rest with XChaCha20-Poly1305 (draft-irtf-cfrg-xchacha) under one 32-byte key.
@@ -56,8 +57,7 @@ export interface AtRest {
  * ```
  */
 export function atRest(key: Uint8Array, random: RandomBytes): AtRest {
-  if (key.length !== keyLength)
-    throw new SecaggError('invalid', `invalid at-rest key: expected ${keyLength} bytes, got ${key.length}`);
+  checkLength('at-rest key', key, keyLength, 'invalid');
   return {
     seal: (plaintext, context) => {
       const associated = associatedData(context);
@@ -82,9 +82,7 @@ export function atRest(key: Uint8Array, random: RandomBytes): AtRest {
   };
 }
 
-function associatedData(context: string): Uint8Array {
-  return domainMessage('at-rest', Uint8Array.of(version), context);
-}
+const associatedData = (context: string): Uint8Array => domainMessage('at-rest', Uint8Array.of(version), context);
 
 export function aeadOverLibsodium(sodium: Libsodium): XChaCha20Poly1305 {
   // Reused by every call and wiped after each, because allocating outside the heap costs more than the cipher.

@@ -4,6 +4,7 @@ import { domainMessage } from './transcript/hashing';
 import { boundedCache } from './bounded-cache';
 import { preferLibsodium, type Libsodium } from './libsodium';
 import { base64url, secretBytes, secretKeyObject, wipe } from './wipe';
+import { checkLength } from './check-length';
 
 /** The domain of a signature. A signature is not valid for any other message type, fleet or protocol version. */
 export interface MessageDomain {
@@ -121,9 +122,7 @@ function withValidation<Key extends Imported>(arithmetic: Arithmetic<Key>) {
   const secretKeys = new WeakMap<Uint8Array, { readonly digest: string; readonly key: Key }>();
 
   function imported(secretKey: Uint8Array): Key {
-    if (secretKey.length !== ed25519Lengths.secretKey) {
-      throw new SecaggError('invalid', `invalid Ed25519 secret key: expected 32 bytes, got ${secretKey.length}`);
-    }
+    checkLength('Ed25519 secret key', secretKey, ed25519Lengths.secretKey, 'invalid');
     const digest = hash('sha256', secretKey, 'base64');
     const known = secretKeys.get(secretKey);
     if (known?.digest === digest) return known.key;

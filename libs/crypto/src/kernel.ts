@@ -1,4 +1,4 @@
-/** The exports of the WebAssembly module compiled from libs/crypto/assembly. */
+/** Loads the WebAssembly module that is compiled from libs/crypto/assembly, and manages its memory. */
 import { scalarModule, simdModule } from './kernel.generated';
 
 interface Exports {

@@ -47,7 +47,7 @@ export const getReadiness = <Shown extends z.ZodRawShape>(
 
 /**
  * Defines `GET /readyz/store`.
- * @param look Attempts a write to the store and returns any problems.
+ * @param check Attempts a write to the store and returns any problems.
  */
 export const getStoreReadiness = (
   summary: string,

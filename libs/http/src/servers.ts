@@ -216,10 +216,10 @@ function rejectUnreadableRequests(
   };
   server.on('clientError', (error: NodeJS.ErrnoException, socket: Duplex) => {
     const { bytesRead } = socket as Socket;
-    const request = connections.findRequest(socket as Socket);
-    if (request && error.code?.startsWith('HPE_')) rejectBody(request);
+    const reply = connections.findReply(socket as Socket);
+    if (reply && error.code?.startsWith('HPE_')) rejectBody(reply.req);
     // Do not respond if the client has disconnected, has sent nothing, or has already received part of a response.
-    const cannotRespond = !socket.writable || bytesRead === 0 || connections.hasBegunReply(socket as Socket);
+    const cannotRespond = !socket.writable || bytesRead === 0 || reply?.headersSent;
     if (cannotRespond || error.code === 'ECONNRESET') socket.destroy();
     else rejectConnection(socket, toProblem(error.code));
   });
@@ -278,14 +278,9 @@ class Connections {
     server.on('drop', () => server.closeIdleConnections());
   }
 
-  /** Returns the socket's request in progress, if any. */
-  findRequest(socket: Socket): IncomingMessage | undefined {
-    return this.replies.get(socket)?.req;
-  }
-
-  /** Returns whether any part of a response has been sent on the socket. */
-  hasBegunReply(socket: Socket): boolean {
-    return this.replies.get(socket)?.headersSent === true;
+  /** Returns the socket's response in progress, if any. */
+  findReply(socket: Socket): ServerResponse | undefined {
+    return this.replies.get(socket);
   }
 
   /**

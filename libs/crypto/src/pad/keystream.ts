@@ -3,6 +3,7 @@ import { SecaggError, type SubsetMask } from '@secagg/schema';
 import { domainMessage, lengthPrefixed } from '../transcript/hashing';
 import { secretBytes } from '../wipe';
 import { padKernel } from '../kernel';
+import { checkLength } from '../check-length';
 
 /** The round parameters that every keystream is bound to. */
 export interface PadRound {
@@ -42,8 +43,6 @@ export interface RouterPad {
   streamKeys(pieces: readonly SubsetMask[], seeds: readonly Uint8Array[]): Uint8Array[];
 }
 
-const HASH_BYTES = 32;
-
 /**
  * Prepares keystream derivation for a round. The part of the context that all routers share is encoded only once.
  *
@@ -51,11 +50,7 @@ const HASH_BYTES = 32;
  * @throws SecaggError `invalid` if the config hash is not 32 bytes or the round number is not a positive safe integer.
  */
 export function padContext(round: PadRound): (routerId: string) => RouterPad {
-  if (round.configHash.length !== HASH_BYTES)
-    throw new SecaggError(
-      'invalid',
-      `invalid config hash: expected ${HASH_BYTES} bytes, got ${round.configHash.length}`,
-    );
+  checkLength('config hash', round.configHash, DIGEST_BYTES, 'invalid');
   if (!Number.isSafeInteger(round.round) || round.round < 1)
     throw new SecaggError('invalid', `invalid round number: expected a positive integer, got ${round.round}`);
   const shared = domainMessage('pad/keystream', round.suite, round.fleet, round.cluster, round.round, round.configHash);

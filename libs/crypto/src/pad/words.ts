@@ -1,6 +1,7 @@
 import { SecaggError } from '@secagg/schema';
 import { type Address, type Kernel, padKernel } from '../kernel';
 import { Keystream } from './keystream';
+import { checkLength } from '../check-length';
 
 /**
  * A vector of words mod 2^b, where 1 <= b <= 48. Each word is stored in 64 bits. Because 2^b divides 2^64, overflow is
@@ -31,25 +32,20 @@ const MARGIN_BYTES = 16;
 if (new Uint8Array(Uint16Array.of(1).buffer)[0] !== 1)
   throw new SecaggError('internal', 'only little-endian machines are supported');
 
-/** @throws SecaggError `invalid` unless the word size is an integer from 1 to 48. */
-function checkWordBits(bits: number): void {
-  if (!Number.isInteger(bits) || bits < 1 || bits > MAX_WORD_BITS)
-    throw new SecaggError('invalid', `invalid word size: expected 1 to ${MAX_WORD_BITS} bits, got ${bits}`);
-}
-
-/** @throws SecaggError `invalid` unless the dimension is an integer from 1 to {@link MAX_DIMENSION}. */
-function checkDimension(dimension: number): void {
+/** @throws SecaggError `invalid` unless the dimension and the word size are integers within their limits. */
+function checkShape(dimension: number, bits: number): void {
   if (!Number.isInteger(dimension) || dimension < 1 || dimension > MAX_DIMENSION)
     throw new SecaggError(
       'invalid',
       `invalid vector dimension: expected 1 to ${MAX_DIMENSION} words, got ${dimension}`,
     );
+  if (!Number.isInteger(bits) || bits < 1 || bits > MAX_WORD_BITS)
+    throw new SecaggError('invalid', `invalid word size: expected 1 to ${MAX_WORD_BITS} bits, got ${bits}`);
 }
 
 /** Returns the length in bytes of d packed b-bit words. */
 export function packedLength(dimension: number, bits: number): number {
-  checkDimension(dimension);
-  checkWordBits(bits);
+  checkShape(dimension, bits);
   return Math.ceil((dimension * bits) / 8);
 }
 
@@ -59,11 +55,7 @@ export function packedLength(dimension: number, bits: number): number {
  */
 export function checkPacked(packed: Uint8Array, dimension: number, bits: number): void {
   const length = packedLength(dimension, bits);
-  if (packed.length !== length)
-    throw new SecaggError(
-      'malformed',
-      `expected ${length} bytes for ${dimension} words of ${bits} bits, got ${packed.length}`,
-    );
+  checkLength('packed vector', packed, length, 'malformed');
   const paddingBits = 8 * length - dimension * bits;
   if (packed[length - 1] >>> (8 - paddingBits) !== 0)
     throw new SecaggError('not_canonical', 'the padding bits after the last word must be zero');
@@ -158,8 +150,7 @@ function readWords(vector: Words, bits: number, range: 'unsigned' | 'signed'): F
  * @throws SecaggError `invalid` if a value is out of range.
  */
 export function pack(words: Float64Array, bits: number): Uint8Array {
-  checkDimension(words.length);
-  checkWordBits(bits);
+  checkShape(words.length, bits);
   const limit = 2 ** bits;
   for (let i = 0; i < words.length; i++) {
     const word = words[i];
@@ -208,8 +199,7 @@ export class WordSum {
     readonly bits: number,
     private readonly streamLimbs: 1 | 3 = 3,
   ) {
-    checkDimension(dimension);
-    checkWordBits(bits);
+    checkShape(dimension, bits);
     this.sums = new BigUint64Array(dimension);
   }
 

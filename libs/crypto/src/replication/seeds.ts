@@ -4,6 +4,7 @@ import { hashSeeds, SEED_BYTES } from '../pad/keystream';
 import { copySecret, secretBytes } from '../wipe';
 import { piecesHeldBy } from './committee';
 import { domainHash, domainMessage } from '../transcript/hashing';
+import { checkLength } from '../check-length';
 
 /** The secret 32-byte seeds k_S, indexed by piece. */
 export type Seeds = ReadonlyMap<SubsetMask, Uint8Array>;
@@ -63,12 +64,7 @@ export function seedsFromPlaintext(
   plaintext: Uint8Array,
 ): Map<SubsetMask, Uint8Array> {
   const held = piecesHeldBy(member, pieces);
-  if (plaintext.length !== SEED_BYTES * held.length) {
-    throw new SecaggError(
-      'malformed',
-      `invalid box: expected ${SEED_BYTES * held.length} bytes for ${held.length} seeds, got ${plaintext.length}`,
-    );
-  }
+  checkLength('box', plaintext, SEED_BYTES * held.length, 'malformed');
   return copySeeds(held, plaintext);
 }
 
@@ -146,12 +142,7 @@ export function matchesCommitment(
 }
 
 function findCommitment({ pieces }: CommitmentContext, commitments: Uint8Array, piece: SubsetMask): Uint8Array {
-  if (commitments.length !== COMMITMENT_BYTES * pieces.length)
-    throw new SecaggError(
-      'malformed',
-      `invalid commitment list: expected ${COMMITMENT_BYTES * pieces.length} bytes for ${pieces.length} pieces, ` +
-        `got ${commitments.length}`,
-    );
+  checkLength('commitment list', commitments, COMMITMENT_BYTES * pieces.length, 'malformed');
   const index = pieces.indexOf(piece);
   if (index < 0) throw new SecaggError('invalid', `the committee has no piece ${piece}`);
   return commitments.subarray(COMMITMENT_BYTES * index, COMMITMENT_BYTES * (index + 1));

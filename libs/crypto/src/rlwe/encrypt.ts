@@ -1,5 +1,5 @@
 /**
- * Parameters for key-additive lattice encryption, c_l = a_l s + e_l + 2^j x_l (docs/rlwe.md). The scheme is that of
+ * Implements key-additive lattice encryption, c_l = a_l s + e_l + 2^j x_l (docs/rlwe.md). The scheme is that of
  * Brakerski (2012) and Fan and Vercauteren (2012), with a fresh secret key for every vector as in Willow (eprint
  * 2024/936). A sum of ciphertexts decrypts under the sum of their keys.
  */
@@ -7,7 +7,7 @@ import { createHash } from 'node:crypto';
 import { type RandomBytes } from '@secagg/schema';
 import { checkIntegers } from '../pad/words';
 import { MAX_SAMPLE, rlweParameters, type RlweShape, type RlweSuiteName } from './parameters';
-import { type Ring, getRing } from './ring';
+import { getRing } from './ring';
 import { domainMessage } from '../transcript/hashing';
 import { type Address, type Kernel } from '../kernel';
 
@@ -27,19 +27,15 @@ export interface RlweCiphertext {
  * Encrypts d integers under a fresh key.
  *
  * @param values The secret integers, of magnitude below 2^(bits - 1).
+ * @param ring Lets tests select the SIMD or scalar kernel.
  * @throws SecaggError `invalid` if the number of values is wrong or a value is out of range. The message never includes
  * a value.
  */
-export function encryptRlwe(context: RlweContext, values: Float64Array, random: RandomBytes): RlweCiphertext {
-  return encryptWith(getRing(context.suite), context, values, random);
-}
-
-/** Like {@link encryptRlwe}, but with an explicit ring so that tests can select the SIMD or scalar kernel. */
-export function encryptWith(
-  ring: Ring,
+export function encryptRlwe(
   context: RlweContext,
   values: Float64Array,
   random: RandomBytes,
+  ring = getRing(context.suite),
 ): RlweCiphertext {
   const { bits, shape } = context;
   checkIntegers(values, shape.dimension, bits);

@@ -1,7 +1,8 @@
-/** The precomputed tables and constants for one prime of a parameter set. The tables are in kernel memory. */
+/** Arithmetic in the ring of a parameter set, with one transform for each prime of the modulus. */
 import { type Address, Kernel, type KernelKind } from '../kernel';
 import { rlweParameters, type RlweParameters, type RlweSuiteName } from './parameters';
 
+/** The precomputed tables and constants for one prime of a parameter set. The tables are in kernel memory. */
 interface Modulus {
   readonly p: number;
   /** -1/p mod 2^32. */
@@ -142,7 +143,6 @@ export function getRing(name: RlweSuiteName): Ring {
  * Computes a modular power for the public constants. BigInt arithmetic is acceptable here, because nothing is secret
  * and the constants are computed only once.
  */
-
 export function power(base: bigint, exponent: bigint, modulus: bigint): bigint {
   let result = 1n;
   for (let square = base % modulus, left = exponent; left > 0n; left >>= 1n, square = (square * square) % modulus)

@@ -9,6 +9,7 @@ import { type CiphertextSum, type VectorCipher } from '../suites/vector-cipher';
 import { type ElementContext, encryptRlwe, type RlweContext } from './encrypt';
 import { KEY_BITS, rlweParameters, rlweShape } from './parameters';
 import { checkResidues, RlweSum } from './sum';
+import { checkLength } from '../check-length';
 
 /** The number of 16-bit keystream limbs per key word. */
 const KEY_LIMBS = 1;
@@ -34,8 +35,7 @@ export function rlweCipher(
   const ciphertextBytes = keyBytes + shape.ciphertextBytes;
   const newKeystreamSum = (): WordSum => new WordSum(degree, KEY_BITS, KEY_LIMBS);
   const split: Split = (ciphertext) => {
-    if (ciphertext.length !== ciphertextBytes)
-      throw new SecaggError('malformed', `expected ${ciphertextBytes} ciphertext bytes, got ${ciphertext.length}`);
+    checkLength('ciphertext', ciphertext, ciphertextBytes, 'malformed');
     return { key: ciphertext.subarray(0, keyBytes), lattice: ciphertext.subarray(keyBytes) };
   };
   const newSum = (): KeyedSum => new KeyedSum(new WordSum(degree, KEY_BITS), new RlweSum(context), split);

@@ -1,7 +1,7 @@
 /** Sums decrypt exactly, even for extreme values, and their noise stays within the derived bound. */
 import { randomBytes } from 'node:crypto';
 import { type RandomBytes } from '@secagg/schema';
-import { encryptRlwe, encryptWith, type RlweContext } from './encrypt';
+import { encryptRlwe, type RlweContext } from './encrypt';
 import { type KernelKind } from '../kernel';
 import { pack } from '../pad/words';
 import { RESIDUE_BITS, rlweParameters, rlweShape, type RlweSuiteName, sumBound } from './parameters';
@@ -160,9 +160,8 @@ describe.each(['rlwe-2048', 'rlwe-4096'] as const)('%s', (suite) => {
     const drawn = random(2_000_000);
     const encryptOn = (kind: KernelKind) => {
       let at = 0;
-      return encryptWith(new Ring(rlweParameters[suite], kind), context, values, (length) =>
-        drawn.slice(at, (at += length)),
-      );
+      const ring = new Ring(rlweParameters[suite], kind);
+      return encryptRlwe(context, values, (length) => drawn.slice(at, (at += length)), ring);
     };
     expect(encryptOn('scalar')).toEqual(encryptOn('simd'));
   });

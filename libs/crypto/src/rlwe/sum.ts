@@ -4,6 +4,7 @@ import { type Address } from '../kernel';
 import { expandElement, type RlweContext } from './encrypt';
 import { type RlweShape, sumBound } from './parameters';
 import { getRing, type Ring } from './ring';
+import { checkLength } from '../check-length';
 
 /** How far the kernel may read past the end of packed residues. */
 const MARGIN_BYTES = 3;
@@ -11,8 +12,7 @@ const MARGIN_BYTES = 3;
 /** Unpacks a ciphertext in the kernel's current scope, and returns the address of the residues for each prime. */
 function unpackResidues({ kernel, moduli }: Ring, shape: RlweShape, ciphertext: Uint8Array): Address[] {
   const { coefficients, ciphertextBytes } = shape;
-  if (ciphertext.length !== ciphertextBytes)
-    throw new SecaggError('malformed', `expected ${ciphertextBytes} ciphertext bytes, got ${ciphertext.length}`);
+  checkLength('ciphertext', ciphertext, ciphertextBytes, 'malformed');
   const length = ciphertextBytes / moduli.length;
   const packed = kernel.take(length + MARGIN_BYTES);
   return moduli.map(({ p }, i) => {

@@ -3,6 +3,7 @@ import { ml_kem768 } from '@noble/post-quantum/ml-kem.js';
 import { SecaggError } from '@secagg/schema';
 import { type Kem, type KemOpener, type KemRecipient } from './kem';
 import { hasSmallOrder, x25519Ephemeral, x25519Length, x25519Point, type X25519Secret, x25519Secret } from './x25519';
+import { checkLength } from '../check-length';
 
 /**
  * X-Wing (draft-connolly-cfrg-xwing-kem-10; Barbosa et al., eprint 2024/039), a hybrid of ML-KEM-768 (FIPS 203) and
@@ -35,12 +36,7 @@ export const xWing: Kem = {
 };
 
 function recipient(publicKey: Uint8Array): KemRecipient {
-  if (publicKey.length !== publicKeyLength) {
-    throw new SecaggError(
-      'invalid',
-      `invalid X-Wing public key: expected ${publicKeyLength} bytes, got ${publicKey.length}`,
-    );
-  }
+  checkLength('X-Wing public key', publicKey, publicKeyLength, 'invalid');
   const mlKemPublic = publicKey.slice(0, mlKem.publicKeyLength);
   const x25519Public = publicKey.slice(mlKem.publicKeyLength);
   const point = x25519Point(x25519Public);
@@ -97,12 +93,7 @@ function opener(secretKey: Uint8Array): KemOpener {
  * X25519 scalar.
  */
 function expandSecretKey(secretKey: Uint8Array) {
-  if (secretKey.length !== seedLength) {
-    throw new SecaggError(
-      'invalid',
-      `invalid X-Wing secret key: expected ${seedLength} bytes, got ${secretKey.length}`,
-    );
-  }
+  checkLength('X-Wing secret key', secretKey, seedLength, 'invalid');
   const expanded = createHash('shake256', { outputLength: 96 }).update(secretKey).digest();
   const { publicKey: mlKemPublic, secretKey: mlKemSecret } = ml_kem768.keygen(new Uint8Array(expanded.subarray(0, 64)));
   const x25519 = x25519Secret(expanded.subarray(64));

@@ -1,7 +1,7 @@
 import { createPrivateKey, createPublicKey, diffieHellman, type KeyObject } from 'node:crypto';
-import { SecaggError } from '@secagg/schema';
 import { preferLibsodium, type Libsodium } from '../libsodium';
 import { base64url, secretBytes, secretKeyObject, wipe } from '../wipe';
+import { checkLength } from '../check-length';
 
 /**
  * The length of an X25519 (RFC 7748) key. This file uses native libsodium if it is available, and OpenSSL otherwise.
@@ -118,10 +118,10 @@ function shared(privateKey: KeyObject, publicKey: KeyObject): Uint8Array | undef
 
 const x25519 = preferLibsodium(x25519OverLibsodium, x25519OverOpenSsl);
 
-function withLengthCheck<T>(kind: string, use: (key: Uint8Array) => T): (key: Uint8Array) => T {
+function withLengthCheck<T>(name: string, use: (key: Uint8Array) => T): (key: Uint8Array) => T {
   return (key) => {
-    if (key.length === x25519Length) return use(key);
-    throw new SecaggError('invalid', `invalid X25519 ${kind} key: expected 32 bytes, got ${key.length}`);
+    checkLength(name, key, x25519Length, 'invalid');
+    return use(key);
   };
 }
 
@@ -129,10 +129,10 @@ function withLengthCheck<T>(kind: string, use: (key: Uint8Array) => T): (key: Ui
  * Imports a secret key.
  * @throws SecaggError `invalid` if the key is not 32 bytes. The two functions below do the same.
  */
-export const x25519Secret = withLengthCheck('secret', (scalar) => x25519().secret(scalar));
+export const x25519Secret = withLengthCheck('X25519 secret key', (scalar) => x25519().secret(scalar));
 /** Imports a single-use secret key. The caller must erase it. */
-export const x25519Ephemeral = withLengthCheck('secret', (scalar) => x25519().ephemeral(scalar));
-export const x25519Point = withLengthCheck('public', (bytes) => x25519().point(bytes));
+export const x25519Ephemeral = withLengthCheck('X25519 secret key', (scalar) => x25519().ephemeral(scalar));
+export const x25519Point = withLengthCheck('X25519 public key', (bytes) => x25519().point(bytes));
 
 let probe: X25519Secret | undefined;
 

@@ -62,7 +62,8 @@ export function merkleTree(leaves: readonly Uint8Array[]): MerkleTree {
     size,
     root: Uint8Array.from(top ?? emptyRoot),
     proof: (index) => {
-      checkIndex(index, size);
+      if (!Number.isInteger(index) || index < 0 || index >= size)
+        throw new SecaggError('invalid', `leaf index ${index} is out of range for a tree of ${size} leaves`);
       return auditPath(levels, index);
     },
   };
@@ -115,11 +116,6 @@ function auditPath(levels: readonly Uint8Array[][], index: number): Uint8Array[]
     position = Math.floor(position / 2);
   }
   return path;
-}
-
-function checkIndex(index: number, size: number): void {
-  if (!Number.isInteger(index) || index < 0 || index >= size)
-    throw new SecaggError('invalid', `leaf index ${index} is out of range for a tree of ${size} leaves`);
 }
 
 /** The protocol's leaves are hashes, so one buffer serves almost every leaf, and another serves every inner node. */

@@ -7,6 +7,7 @@
 import { SecaggError } from '@secagg/schema';
 import { type Address, type Kernel, padKernel } from '../kernel';
 import { Keystream } from '../pad/keystream';
+import { checkLength } from '../check-length';
 
 export const MODULUS = 2 ** 48 - 2 ** 20 + 1;
 /** The size of a word on the wire. */
@@ -83,8 +84,7 @@ export class Field {
    * @throws SecaggError `malformed` if the length is wrong, or `not_canonical` if a word is p or more.
    */
   unpack(packed: Uint8Array, count: number): Address {
-    if (packed.length !== WORD_BYTES * count)
-      throw new SecaggError('malformed', `expected ${WORD_BYTES * count} bytes of field words, got ${packed.length}`);
+    checkLength('field vector', packed, WORD_BYTES * count, 'malformed');
     const out = this.words(count);
     if (this.read(out, packed) < count) throw new SecaggError('not_canonical', 'a word is not below the field modulus');
     return out;

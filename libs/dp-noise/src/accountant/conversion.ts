@@ -12,7 +12,7 @@
  * is the case for rho from 2^-40 (the ledger unit) to 100, and delta from 10^-300 to 0.9. Outside these ranges the
  * result is still a valid bound.
  */
-import { DpNoiseError } from '../errors';
+import { invalid } from '../validation';
 
 const LN_BETA_MIN = Math.log(1e-15);
 const LN_BETA_MAX = Math.log(1e15);
@@ -21,10 +21,6 @@ const LN_BETA_MAX = Math.log(1e15);
  * of half a machine epsilon, plus one ulp for a logarithm.
  */
 const ROUNDING = 8 * Number.EPSILON;
-
-function assertIn(name: string, value: number, valid: boolean): void {
-  if (!valid) throw new DpNoiseError('invalid', `${name} is out of range: got ${value}`, { [name]: value });
-}
 
 /**
  * Finds the adjacent numbers between which a condition turns false. The condition must be true at `from` and false at
@@ -54,8 +50,8 @@ export function bisect(from: number, to: number, holds: (value: number) => boole
  * ```
  */
 export function rhoToEpsilon(rho: number, delta: number): number {
-  assertIn('rho', rho, rho >= 0 && Number.isFinite(rho));
-  assertIn('delta', delta, delta > 0 && delta < 1);
+  if (!(rho >= 0 && Number.isFinite(rho))) throw invalid('rho', 'a non-negative number', rho);
+  if (!(delta > 0 && delta < 1)) throw invalid('delta', 'a number between 0 and 1', delta);
   if (rho === 0) return 0;
   // The derivative with respect to the order is zero when rho beta^2 + ln(alpha delta) = 0.
   const lnDelta = Math.log(delta);
@@ -79,7 +75,7 @@ export function rhoToEpsilon(rho: number, delta: number): number {
  * @throws DpNoiseError `invalid` if an argument is out of range
  */
 export function epsilonToRho(epsilon: number, delta: number): number {
-  assertIn('epsilon', epsilon, epsilon > 0 && Number.isFinite(epsilon));
+  if (!(epsilon > 0 && Number.isFinite(epsilon))) throw invalid('epsilon', 'a positive number', epsilon);
   const fits = (rho: number): boolean => rhoToEpsilon(rho, delta) <= epsilon;
   // For delta below about 1/e, epsilon is at least rho. Doubling finds an upper bound in the other cases.
   let [low, high] = [0, epsilon];

@@ -5,6 +5,7 @@
 import { DpNoiseError } from '../errors';
 import { assertSupportedVariance, type Variance } from '../samplers/discrete-gaussian';
 import { contributorsToCount, privacyOfSum } from './sum-of-gaussians';
+import { invalid, isCount } from '../validation';
 
 /** The number of units in one rho (2^40). A safe integer can hold 8191 rho. */
 export const UNITS_PER_RHO = 2 ** 40;
@@ -53,10 +54,7 @@ const computeScale = ({ numerator, denominator }: Variance): number => Math.sqrt
 export function costOfSum(release: Release, contributors: number): Cost {
   const { shareVariance, sensitivity, dimension } = release;
   assertSupportedVariance(shareVariance);
-  if (!Number.isSafeInteger(sensitivity) || sensitivity < 1)
-    throw new DpNoiseError('invalid', `invalid sensitivity: expected a positive integer, got ${sensitivity}`, {
-      sensitivity,
-    });
+  if (!isCount(sensitivity)) throw invalid('sensitivity', 'a positive integer', sensitivity);
   const scale = computeScale(shareVariance);
   const { tau, rho } = privacyOfSum({ contributors, scale, sensitivity, dimension });
 
@@ -90,12 +88,7 @@ export function costOfRound(release: Release, groupSizes: readonly number[], ass
   // The smallest group has the highest cost.
   const smallest = groupSizes.reduce((least, size) => Math.min(least, size), Infinity);
   const honest = smallest - assumedColluders;
-  if (!Number.isSafeInteger(assumedColluders) || assumedColluders < 0)
-    throw new DpNoiseError(
-      'invalid',
-      `invalid number of assumed colluders: expected a non-negative integer, got ${assumedColluders}`,
-      { assumedColluders },
-    );
+  if (!isCount(assumedColluders, 0)) throw invalid('assumedColluders', 'a non-negative integer', assumedColluders);
   const problem = `a group has only ${smallest} contributions, but ${assumedColluders} colluders are assumed`;
   if (!(honest >= 1)) throw new DpNoiseError('no_honest_contribution', problem, { smallest, assumedColluders });
   const counted = contributorsToCount({ ...release, contributors: honest, scale: computeScale(release.shareVariance) });

@@ -6,6 +6,7 @@
  * within a factor of exp(+-tau) of that distribution.
  */
 import { DpNoiseError } from '../errors';
+import { invalid } from '../validation';
 
 export interface SumOfShares {
   /** N, the number of honest contributions in the sum. At least 1. */
@@ -38,9 +39,7 @@ export function tauOfSum(contributors: number, scale: number): number {
 
 const assertPositive = (name: string, value: number, integer: boolean): void => {
   if (value > 0 && Number.isFinite(value) && (!integer || Number.isSafeInteger(value))) return;
-  throw new DpNoiseError('invalid', `${name} must be a positive ${integer ? 'integer' : 'number'}, got ${value}`, {
-    [name]: value,
-  });
+  throw invalid(name, `a positive ${integer ? 'integer' : 'number'}`, value);
 };
 
 function assertSum({ contributors, scale, sensitivity, dimension }: SumOfShares): void {

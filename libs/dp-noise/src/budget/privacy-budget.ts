@@ -7,6 +7,7 @@ import { assumeSpent, DAY_MS, emptyLedger } from '../ledger/state';
 import { availableAt, type Budget, ledgerBalance } from '../ledger/window';
 import { addNoise, planNoise } from '../mechanism/plan-noise';
 import { type RandomBytes } from '../samplers/discrete-gaussian';
+import { invalid, isCount } from '../validation';
 
 /** The limit that a {@link PrivacyBudget} enforces. */
 export interface PrivacyLimit {
@@ -84,8 +85,7 @@ export class PrivacyBudget {
     if (unknownField !== undefined) throw invalid('field', 'epsilon, delta or windowDays', unknownField);
     if (!isPositive(epsilon)) throw invalid('epsilon', 'a positive number', epsilon);
     if (!isPositive(delta) || delta >= 1) throw invalid('delta', 'a number between 0 and 1', delta);
-    if (windowDays !== undefined && !(Number.isSafeInteger(windowDays) && windowDays >= 1))
-      throw invalid('windowDays', 'a positive integer', windowDays);
+    if (windowDays !== undefined && !isCount(windowDays)) throw invalid('windowDays', 'a positive integer', windowDays);
     this.limit = { epsilon, delta, ...(windowDays === undefined ? {} : { windowDays }) };
     this.budget = { units: this.toUnits({ epsilon }), window: windowDays ? { days: windowDays } : 'lifetime' };
     this.clock = clock;
@@ -166,8 +166,7 @@ export class PrivacyBudget {
     for (let bin = 0; bin < trueCounts.length; bin++) checkCount(trueCounts[bin], `count in bin ${bin}`);
     const units = this.parseCost(cost, ['sensitivity']);
     const { sensitivity = 1 } = cost;
-    if (!Number.isSafeInteger(sensitivity) || sensitivity < 1)
-      throw invalid('sensitivity', 'a positive integer', sensitivity);
+    if (!isCount(sensitivity)) throw invalid('sensitivity', 'a positive integer', sensitivity);
     // The sum of a person's changes bounds their L2 norm.
     const { shareVariance } = planNoise({ units, sensitivity, honestQuorum: 1, dimension: trueCounts.length });
     this.charge(units);
@@ -232,9 +231,4 @@ function checkCount(count: unknown, name: string): void {
   const number = Number.isInteger(count) ? 'a larger one' : 'a fraction';
   const actual = isNamed ? String(count) : typeof count === 'number' ? number : `a value of type ${typeof count}`;
   throw new DpNoiseError('invalid', `invalid ${name}: expected an integer of magnitude at most 2^52, got ${actual}`);
-}
-
-function invalid(name: string, expected: string, value: unknown): DpNoiseError {
-  const actual = typeof value === 'number' ? value : typeof value === 'bigint' ? `${value}n` : JSON.stringify(value);
-  return new DpNoiseError('invalid', `invalid ${name}: expected ${expected}, got ${actual}`, { [name]: value });
 }

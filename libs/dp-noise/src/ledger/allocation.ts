@@ -1,6 +1,7 @@
 import { DpNoiseError } from '../errors';
 import { DAY_MS } from './state';
 import { assertBudget, type Balance, type Budget } from './window';
+import { invalid, isCount } from '../validation';
 
 /**
  * Determines how much of the remaining budget the next round may cost. `planNoise` derives the noise from that amount.
@@ -15,8 +16,6 @@ export type Allocation =
   | { readonly kind: 'horizon'; readonly rounds: number }
   /** Allocates a fixed fraction of the remaining budget. The budget never runs out, but rounds become noisier. */
   | { readonly kind: 'decay'; readonly numerator: number; readonly denominator: number };
-
-const isCount = (value: number): boolean => Number.isSafeInteger(value) && value >= 1;
 
 function assertAllocation(allocation: Allocation): void {
   const valid =
@@ -48,10 +47,7 @@ export function allocateRound(
   expectedShare = 1,
 ): number {
   assertAllocation(allocation);
-  if (!(expectedShare > 0 && expectedShare <= 1))
-    throw new DpNoiseError('invalid', `invalid expected share: expected a number in (0, 1], got ${expectedShare}`, {
-      expectedShare,
-    });
+  if (!(expectedShare > 0 && expectedShare <= 1)) throw invalid('expectedShare', 'a number in (0, 1]', expectedShare);
   const { remainingUnits, rounds } = balance;
   switch (allocation.kind) {
     case 'fixed':

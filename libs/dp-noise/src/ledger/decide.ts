@@ -1,6 +1,7 @@
 import { DpNoiseError } from '../errors';
 import { type ChargeKey, type LedgerEvent, type LedgerState, type OpenCharge, openKey } from './state';
 import { availableAt, type Budget, ledgerBalance, mostCarriedUnits } from './window';
+import { isCount } from '../validation';
 
 /** The reason for rejecting a charge. The codes are the system-wide problem codes. */
 export type ChargeRefusal =
@@ -43,8 +44,6 @@ export interface ChargeRequest extends ChargeKey {
   readonly endMs?: number;
 }
 
-const isUnits = (units: number, least: number): boolean => Number.isSafeInteger(units) && units >= least;
-
 /**
  * Decides whether a round may be charged its worst-case cost. Call this before sending anything for the round.
  * @throws DpNoiseError `invalid` if the units or the round number are not positive integers, or the budget is malformed
@@ -58,7 +57,7 @@ export function decideCharge(
   const { cluster, round, configHash, units, carriedUnits = 0, endMs } = request;
   const isTime = Number.isFinite(nowMs) && (endMs === undefined || Number.isFinite(endMs));
   const problem = 'invalid charge: the cost and the round number must be positive integers';
-  if (!isUnits(units, 1) || !isUnits(carriedUnits, 0) || !isUnits(round, 1) || !isTime)
+  if (!isCount(units) || !isCount(carriedUnits, 0) || !isCount(round) || !isTime)
     throw new DpNoiseError('invalid', problem, { units, carriedUnits, round });
   const existing = state.open.get(openKey(request));
   if (existing !== undefined) {
@@ -94,7 +93,7 @@ export function decideCorrection(state: LedgerState, key: ChargeKey, units: numb
   const charge = openCharge(state, key);
   if (charge === undefined) return { outcome: 'not_open' };
   const { cluster, round, configHash, units: charged } = charge;
-  if (!isUnits(units, 0) || units > charged)
+  if (!isCount(units, 0) || units > charged)
     throw new DpNoiseError('invalid', `invalid correction: expected an integer from 0 to ${charged}, got ${units}`, {
       units,
       charged,

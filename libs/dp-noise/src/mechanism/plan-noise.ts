@@ -1,4 +1,4 @@
-/** The inputs that determine how much noise each router adds (docs/privacy-analysis.md). */
+/** Plans the noise that each router adds, and adds it (docs/privacy-analysis.md). */
 import { type Cost, costOfSum, type Release } from '../accountant/round-cost';
 import { DpNoiseError } from '../errors';
 import {
@@ -10,6 +10,7 @@ import {
   type Variance,
 } from '../samplers/discrete-gaussian';
 import { MAX_CLIP_MAGNITUDE } from './clip';
+import { isCount } from '../validation';
 
 export interface NoiseRequest {
   /** The maximum cost of the round in units of 2^-40 rho. A positive integer. */
@@ -53,14 +54,13 @@ function roundUpVariance(numerator: bigint, denominator: bigint): Variance {
       'the required noise exceeds sigma = 2^25 per router; use a smaller bound (coarser scales) or a larger budget';
     throw new DpNoiseError('variance_out_of_range', problem, { variance: Number(rounded) / Number(grid) });
   }
-  // The privacy proof requires a standard deviation of at least 1/2 (LEAST_SCALE). The grid is a power of two.
+  // The privacy proof requires a standard deviation of at least 1/2 (MIN_SCALE). The grid is a power of two.
   if (rounded * 4n < grid) rounded = (grid + 3n) / 4n;
   while (grid > 1n && rounded % 2n === 0n) [rounded, grid] = [rounded / 2n, grid / 2n];
   return { numerator: Number(rounded), denominator: Number(grid) };
 }
 
 function assertRequest({ units, sensitivity, honestQuorum: h, dimension }: NoiseRequest): void {
-  const isCount = (value: number): boolean => Number.isSafeInteger(value) && value >= 1;
   if (isCount(units) && isCount(sensitivity) && sensitivity <= MAX_CLIP_MAGNITUDE && isCount(h) && isCount(dimension))
     return;
   const problem =

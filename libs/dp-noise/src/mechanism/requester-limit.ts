@@ -2,6 +2,7 @@ import { hmac } from '@noble/hashes/hmac.js';
 import { sha256 } from '@noble/hashes/sha2.js';
 import { bytesToHex, utf8ToBytes } from '@noble/hashes/utils.js';
 import { DpNoiseError } from '../errors';
+import { isCount } from '../validation';
 
 export interface RequestLimits {
   /** c, the maximum number of requests from one requester in a round. At least 1. */
@@ -32,9 +33,7 @@ export class RequesterLimit {
     private readonly limits: RequestLimits,
     private readonly hashKey: Uint8Array,
   ) {
-    const { requestsPerRequester, maxRequests } = limits;
-    const areCounts = [requestsPerRequester, maxRequests].every((value) => Number.isSafeInteger(value) && value >= 1);
-    if (areCounts && hashKey.length >= 16) return;
+    if (isCount(limits.requestsPerRequester) && isCount(limits.maxRequests) && hashKey.length >= 16) return;
     throw new DpNoiseError(
       'invalid',
       'the limits must be positive integers, and the hash key must have at least 16 bytes',

@@ -34,6 +34,7 @@ import { type AuditedRound } from '../core/result/audited-round';
 import { type PublishedResult, publishedResult, publishedResultBytes } from '../core/result/published-result';
 import { inPart } from '../core/wire/transcript-part';
 import { auditTranscript } from './audit-round';
+import { compare } from '../core/collections';
 
 /** File contents indexed by relative path. Paths use `/` as the separator. */
 export type TranscriptFiles = ReadonlyMap<string, Bytes>;
@@ -129,7 +130,7 @@ export function joinTranscript(files: TranscriptFiles): JoinedTranscript {
       const names = patterns[kind].exec(path)?.slice(1);
       return names ? [{ path, names }] : [];
     });
-    found.sort((a, b) => (kind === 'headers' ? compareText(a.names[0], b.names[0]) : compareNumbers(a.names, b.names)));
+    found.sort((a, b) => (kind === 'headers' ? compare(a.names[0], b.names[0]) : compareNumbers(a.names, b.names)));
     return found.map(({ path, names }) => read(path, (bytes) => decode(bytes, names)));
   };
   const transcript: Transcript = {
@@ -178,8 +179,6 @@ export function decodeAuthorityKey(bytes: Bytes): Bytes {
     throw new SecaggError('invalid', 'invalid authority key: expected 64 lower-case hexadecimal digits and a newline');
   return new Uint8Array(Buffer.from(text.trim(), 'hex'));
 }
-
-const compareText = (a: string, b: string): number => (a < b ? -1 : a > b ? 1 : 0);
 
 function compareNumbers(a: readonly string[], b: readonly string[]): number {
   const first = a.findIndex((name, i) => name !== b[i]);

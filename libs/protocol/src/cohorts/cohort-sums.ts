@@ -15,6 +15,7 @@ import { verifyFleet } from '../core/fleet/fleet-view';
 import { type OpenedSums } from '../core/result/audited-round';
 import { publishedResult, roundEvidence } from '../core/result/published-result';
 import { type Identity, openDocument, sameBytes, signDocument } from '../core/wire/documents';
+import { compare } from '../core/collections';
 
 /**
  * Extracts the sums of a verified round.
@@ -89,7 +90,6 @@ export function addUp(parts: readonly CohortSums[]): CohortSums {
 export const largestOf = ({ sums }: CohortSums): number =>
   sums.reduce((max, value) => Math.max(max, Math.abs(value)), 0);
 
-const compare = <T>(a: T, b: T): number => (a < b ? -1 : a > b ? 1 : 0);
 const byName = (a: CountedRound, b: CountedRound): number =>
   compare(a.fleet, b.fleet) || compare(a.cluster, b.cluster) || a.round - b.round;
 

@@ -1,4 +1,4 @@
-/** Options for a {@link LocalFleet}, which runs the authority, coordinator, committee and routers in one process. */
+/** Runs the authority, coordinator, committee and routers of a fleet in one process. */
 import { generateIdentityKey, type IdentityKey } from '@secagg/crypto';
 import {
   type ClusterHash,

@@ -1,5 +1,4 @@
 /** Runs vector rounds in one process, for trying parameters before you start a fleet of services. */
-import { randomFillSync } from 'node:crypto';
 import { epsilonToRho, rhoToBudgetUnits } from '@secagg/dp-noise';
 import {
   encodeVector,
@@ -20,6 +19,7 @@ import { withPrivacyErrors } from '../core/round/privacy';
 import { decodeVectorSum, summariseVector } from '../core/result/vector-result';
 import { LocalFleet } from './local-fleet';
 import { runCommittee } from './local-member';
+import { systemRandom } from './system';
 
 export interface LocalVectorFleetOptions extends VectorShape {
   /** The number of routers, at least 3. The first four, or all three, form a committee with threshold 2. */
@@ -90,7 +90,7 @@ export class LocalVectorFleet {
     this.fleet = new LocalFleet({
       routers,
       committee: { size: Math.min(routers, 4), threshold: THRESHOLD },
-      random: (bytes) => randomFillSync(new Uint8Array(bytes)),
+      random: systemRandom,
       nowMs: NOW_MS,
       limits: { privacyUnit: 'router', budget: { units, window: 'lifetime' } },
     });

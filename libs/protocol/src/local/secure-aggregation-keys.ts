@@ -73,6 +73,8 @@ export interface SecureAggregationKeys {
   readonly clock: () => number;
 }
 
+const invalid = (path: string, problem: string): SecaggError => new SecaggError('invalid', problem, { path });
+
 const DAY_MS = 86_400_000;
 const DEFAULT_MAX_REQUESTS = { router: 1000, request: 10_000_000 };
 const defaultCommittee = (n: number) =>
@@ -95,23 +97,14 @@ const defaultCommittee = (n: number) =>
  */
 export function createSecureAggregationKeys(n: number, options: SecureAggregationOptions): SecureAggregationKeys {
   if (!Array.isArray(options?.catalogue))
-    throw new SecaggError(
-      'invalid',
-      "the option catalogue is missing; pass, for example, { catalogue: ['gpt-4:code'] }",
-      {
-        path: 'catalogue',
-      },
-    );
+    throw invalid('catalogue', "the option catalogue is missing; pass, for example, { catalogue: ['gpt-4:code'] }");
   const { unit = 'router', clock = systemClock, random = systemRandom } = options;
   if (!Object.hasOwn(DEFAULT_MAX_REQUESTS, unit))
-    throw new SecaggError('invalid', `invalid unit: expected router or request, got ${unit}`, { path: 'unit' });
+    throw invalid('unit', `invalid unit: expected router or request, got ${unit}`);
   const { minParticipants = Math.min(2, n), maxRequestsPerRouter = DEFAULT_MAX_REQUESTS[unit] } = options;
-  if (!Number.isInteger(n) || n < 1)
-    throw new SecaggError('invalid', `the number of routers must be a positive integer, got ${n}`, { path: 'n' });
+  if (!Number.isInteger(n) || n < 1) throw invalid('n', `the number of routers must be a positive integer, got ${n}`);
   if (!Number.isInteger(minParticipants) || minParticipants < 1 || minParticipants > n)
-    throw new SecaggError('invalid', `minParticipants must be an integer from 1 to ${n}, got ${minParticipants}`, {
-      path: 'minParticipants',
-    });
+    throw invalid('minParticipants', `minParticipants must be an integer from 1 to ${n}, got ${minParticipants}`);
   const { epsilon = 1, deltaInverse = 1_000_000, rounds = 100 } = options.privacy ?? {};
   const noNoise = options.unsafeNoNoise === true;
   const committee = options.committee ?? defaultCommittee(n);
@@ -120,9 +113,7 @@ export function createSecureAggregationKeys(n: number, options: SecureAggregatio
   const honest = minParticipants - assumedColluders;
   const few = `${assumedColluders} of the ${minParticipants} participants may be corrupt committee members`;
   if (honest < 1)
-    throw new SecaggError('invalid', `${few}, so minParticipants must be at least ${assumedColluders + 1}`, {
-      path: 'minParticipants',
-    });
+    throw invalid('minParticipants', `${few}, so minParticipants must be at least ${assumedColluders + 1}`);
   const rho = epsilonToRho(epsilon, 1 / deltaInverse);
   const roundUnits = rhoToBudgetUnits(rho);
   const fields = defaultFields({

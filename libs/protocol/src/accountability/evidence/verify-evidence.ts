@@ -1,4 +1,4 @@
-/** The misbehaviour that a piece of verified evidence proves. */
+/** Encodes and verifies evidence, which proves to any party that another party misbehaved. */
 import { holds, verifyMessage } from '@secagg/crypto';
 import {
   answerMessage,
@@ -32,6 +32,7 @@ import { type FleetView } from '../../core/fleet/fleet-view';
 import { hex, isSignedBy, openDocument, sameBytes } from '../../core/wire/documents';
 import { verifyInvalidInput, verifyWrongCheck } from './input-evidence';
 
+/** The misbehaviour that a piece of verified evidence proves. */
 export interface Misbehaviour extends StatementScope {
   readonly kind: EvidenceKind;
   readonly party: string;

@@ -5,7 +5,6 @@
 import { WordSum } from '@secagg/crypto';
 import {
   type AttestedOutcome,
-  type Bytes,
   type Decision,
   type Outcome,
   outcomeMessage,
@@ -51,17 +50,17 @@ export function verifyAttestedOutcome(
   const { body } = decision;
   if (body.kind !== 'ready') reject('decision.kind', 'no_decision', 'the round was aborted', at);
   const hash = sumsHash(round, decision, attested.sums);
-  const members = attested.outcomes.map((signed) => verifyAttestation(round, decision, signed, hash));
+  const demand = (holds: boolean, problem: string, details: SecaggError['details']): void =>
+    ensure('outcome.attested', holds, 'wrong_answer', problem, details);
+  const members = attested.outcomes.map((signed) => {
+    const { member, sums_hash } = openOutcome(round, decision, signed);
+    const party = round.epoch.body.members[member].id;
+    demand(sameBytes(sums_hash, hash), `${party} attests different sums`, { party });
+    return member;
+  });
   const distinct = members.every((member, i) => i === 0 || members[i - 1] < member);
-  ensure(
-    'outcome.attested',
-    distinct,
-    'wrong_answer',
-    'the outcomes must come from distinct members in increasing order',
-    at,
-  );
-  const enough = members.length >= agreement(round);
-  ensure('outcome.attested', enough, 'wrong_answer', `fewer than ${agreement(round)} members attest the sums`, at);
+  demand(distinct, 'the outcomes must come from distinct members in increasing order', at);
+  demand(members.length >= agreement(round), `fewer than ${agreement(round)} members attest the sums`, at);
   const sums = body.groups.map(({ group, size }, i) => {
     const sum = new WordSum(dimension, config.layout.word_bits);
     sum.addPacked(attested.sums[i].words);
@@ -84,13 +83,6 @@ const isSameDecision = (
     const vote = other.votes[i];
     return member === vote.member && reason === vote.reason && sameBytes(signature, vote.signature);
   });
-
-function verifyAttestation(round: VerifiedRound, decision: VerifiedDecision, signed: Signed, hash: Bytes): number {
-  const { member, sums_hash } = openOutcome(round, decision, signed);
-  const party = round.epoch.body.members[member].id;
-  ensure('outcome.attested', sameBytes(sums_hash, hash), 'wrong_answer', `${party} attests different sums`, { party });
-  return member;
-}
 
 /**
  * Returns the members that validly signed sums other than those in the round's transcript. If a router accepted such an

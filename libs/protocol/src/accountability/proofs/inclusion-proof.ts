@@ -36,6 +36,7 @@ import {
 } from '../../core/round/decision';
 import { groupOf, type VerifiedRound } from '../../core/round/verified-round';
 import { deriveEpoch } from '../../core/epoch/verified-epoch';
+import { findPosition } from '../../core/collections';
 
 export type VerifiedStanding =
   | { readonly kind: 'included'; readonly headerHash: Bytes; readonly group: number; readonly size: number }
@@ -236,7 +237,7 @@ export function inclusionProof(list: DecidedList, router: PartyId): InclusionPro
 }
 
 function buildStanding({ all, groupOf, groups, reports }: DecidedList, router: PartyId): Standing {
-  const place = findPosition(all, router);
+  const place = findPosition(all.routers, router);
   const shown = [...reports];
   if (all.routers[place] !== router) {
     const [before, after] = [place - 1, place].map((index) =>
@@ -245,7 +246,7 @@ function buildStanding({ all, groupOf, groups, reports }: DecidedList, router: P
     return { kind: 'absent', before, after, reports: shown };
   }
   const set = groups.get(groupOf[place]);
-  const index = set ? findPosition(set, router) : 0;
+  const index = set ? findPosition(set.routers, router) : 0;
   if (set && set.routers[index] === router) return { kind: 'included', ...getLeaf(set, index) };
   return { kind: 'left-out', ...getLeaf(all, place), reports: shown };
 }
@@ -255,17 +256,3 @@ const getLeaf = ({ bodies, tree }: HeaderTree, index: number): HeaderLeaf => ({
   index,
   path: tree.proof(index),
 });
-
-/**
- * Returns the index of the first router id that is greater than or equal to `router`, or the number of routers if there
- * is none.
- */
-function findPosition({ routers }: HeaderTree, router: PartyId): number {
-  let [low, high] = [0, routers.length];
-  while (low < high) {
-    const middle = (low + high) >> 1;
-    if (routers[middle] < router) low = middle + 1;
-    else high = middle;
-  }
-  return low;
-}

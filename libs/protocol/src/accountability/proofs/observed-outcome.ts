@@ -1,7 +1,4 @@
-/**
- * Identifies a round that an observer did not take part in. The observer accepts its sums under the same rules that a
- * participating router applies.
- */
+/** Verifies a round that an observer did not take part in, under the rules that a participating router applies. */
 import { type AttestedOutcome, type RoundConfig, roundConfigMessage, SecaggError } from '@secagg/schema';
 import { ensure } from '../../core/checks/check';
 import { type CheckName } from '../../core/checks/names';

@@ -1,4 +1,4 @@
-/** The result of checking whether one group's sums can be trusted. */
+/** Checks whether the sums of each group can be trusted. */
 import { type Measure, type RoundConfig } from '@secagg/schema';
 import { type GroupStatistic, groupStatistics } from './group-statistics';
 import { type GroupSums, type Implausibility, implausibility } from './plausibility';

@@ -1,6 +1,7 @@
-/** The centre and spread of one statistic over the trusted groups. */
+/** Estimates the centre and spread of each statistic over the trusted groups. */
 import { type Measure } from '@secagg/schema';
 import { type GroupEntry, type GroupStatistic } from './group-statistics';
+import { append } from '../../core/collections';
 
 export interface Fit {
   readonly centre: number;
@@ -73,7 +74,7 @@ export function fitAll(statistics: readonly GroupStatistic[], believed: readonly
   const alone = statistics.map((statistic) => fitUnpooled(statistic, believed));
   const ratios = new Map<Measure, number[]>();
   alone.forEach((fit, i) => {
-    if (fit && fit.level > 0) push(ratios, statistics[i].measure, fit.excess / fit.level ** 2);
+    if (fit && fit.level > 0) append(ratios, statistics[i].measure, fit.excess / fit.level ** 2);
   });
   const typical = new Map(
     [...ratios].map(([measure, values]) => [measure, { ratio: median(values), keys: values.length }]),
@@ -104,12 +105,6 @@ export function fitAll(statistics: readonly GroupStatistic[], believed: readonly
 /** Divides a difference by a standard deviation, treating 0/0 as 0. */
 export const standardised = (difference: number, deviation: number): number =>
   difference === 0 ? 0 : difference / deviation;
-
-function push<Key>(lists: Map<Key, number[]>, key: Key, value: number): void {
-  const list = lists.get(key);
-  if (list) list.push(value);
-  else lists.set(key, [value]);
-}
 
 // Estimators of centre and spread that tolerate a minority of outliers.
 

@@ -1,4 +1,4 @@
-/** One group's value for a statistic that is compared between groups: a mean, or a count per participant. */
+/** Computes the statistics that are compared between groups: means, and counts per participant. */
 import { decodeSums, type Measure, type RoundConfig } from '@secagg/schema';
 import { noiseVariance } from '../../core/round/privacy';
 import { type GroupSums } from './plausibility';

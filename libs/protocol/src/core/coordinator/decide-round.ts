@@ -47,18 +47,21 @@ export function tickRound(
           { type: 'round-undecided', key },
         ];
       return nowMs >= round.verified.config.deadline_ms || accepted >= round.verified.config.max_participants
-        ? closeRound(round, context, key, nowMs)
+        ? closeRound(round, context, nowMs)
         : [];
     case 'checking':
-      return proposeOrAbort(round, context, key, nowMs);
+      return proposeOrAbort(round, context, nowMs);
     case 'aborting':
       // The abort request is still unsigned if the abort came from a restore or from an earlier release's journal.
       if (round.abortReason && !round.abortRequest) return [abort(round, context, round.abortReason, nowMs)];
-      return voteTimeouts(round, context, key, nowMs);
+      return voteTimeouts(round, context, nowMs);
     case 'voting':
-      return voteTimeouts(round, context, key, nowMs);
+      return voteTimeouts(round, context, nowMs);
     case 'answering':
-      return answeringTimeout(round, context, key, nowMs);
+      // The round cannot be opened once its epoch has expired and the members have erased their secret keys.
+      return nowMs > round.verified.epoch.body.not_after_ms + context.timings.undecidedTimeoutMs
+        ? [{ type: 'round-undecided', key }]
+        : [];
     default:
       return [];
   }
@@ -77,8 +80,8 @@ function waitedMs(round: RoundState, nowMs: number): number {
   return isAhead(round, closedAtMs, nowMs) ? Infinity : nowMs - closedAtMs;
 }
 
-function closeRound(round: RoundState, context: CoordinatorContext, key: string, nowMs: number): CoordinatorEvent[] {
-  const closed: CoordinatorEvent = { type: 'round-closed', key, atMs: nowMs };
+function closeRound(round: RoundState, context: CoordinatorContext, nowMs: number): CoordinatorEvent[] {
+  const closed: CoordinatorEvent = { type: 'round-closed', key: round.verified.key, atMs: nowMs };
   const perGroup = new Map<number, number>();
   for (const { header } of round.accepted.values()) perGroup.set(header.group, (perGroup.get(header.group) ?? 0) + 1);
   const enough = [...perGroup.values()].filter((size) => reachesMinimum(round.verified, size)).length;
@@ -99,13 +102,8 @@ function abort(
   return { type: 'abort-proposed', key: round.key, reason, request };
 }
 
-function proposeOrAbort(
-  round: RoundState,
-  context: CoordinatorContext,
-  key: string,
-  nowMs: number,
-): CoordinatorEvent[] {
-  const { config, epoch } = round.verified;
+function proposeOrAbort(round: RoundState, context: CoordinatorContext, nowMs: number): CoordinatorEvent[] {
+  const { config, epoch, key } = round.verified;
   const waited = waitedMs(round, nowMs);
   const all = round.reports.size === epoch.size;
   const needed = Math.max(epoch.usableThreshold, epoch.quorum);
@@ -137,26 +135,13 @@ function dependsOnMissingReports({ headers, reports, verified: round }: RoundSta
   });
 }
 
-function voteTimeouts(round: RoundState, context: CoordinatorContext, key: string, nowMs: number): CoordinatorEvent[] {
+function voteTimeouts(round: RoundState, context: CoordinatorContext, nowMs: number): CoordinatorEvent[] {
   const waited = waitedMs(round, nowMs);
-  if (waited >= context.timings.undecidedTimeoutMs) return [{ type: 'round-undecided', key }];
+  if (waited >= context.timings.undecidedTimeoutMs) return [{ type: 'round-undecided', key: round.verified.key }];
   // Allow one timeout after the close for the proposal, and a second one for the votes.
   if (round.phase === 'voting' && waited >= 2 * context.timings.proposalTimeoutMs && canAbort(round))
     return [abort(round, context, 'no_valid_proposal', nowMs)];
   return [];
-}
-
-/**
- * Gives up on a round whose epoch has expired, because it cannot be opened once members have erased their secret keys.
- */
-function answeringTimeout(
-  round: RoundState,
-  context: CoordinatorContext,
-  key: string,
-  nowMs: number,
-): CoordinatorEvent[] {
-  const { not_after_ms } = round.verified.epoch.body;
-  return nowMs > not_after_ms + context.timings.undecidedTimeoutMs ? [{ type: 'round-undecided', key }] : [];
 }
 
 /**

@@ -2,7 +2,7 @@
  * Opens the sums of a decided round: collects answers, finds the hash that t holders agree on, and selects the holder
  * that sends each piece sum (docs/protocol.md, "Answering" and "Publishing and auditing").
  */
-import { type CiphertextSum, holds, packedLength } from '@secagg/crypto';
+import { type CiphertextSum, holds } from '@secagg/crypto';
 import {
   type Answer,
   type AnswerBody,
@@ -18,6 +18,7 @@ import {
   type Transcript,
   transferMessage,
 } from '@secagg/schema';
+import { checkPacked } from '@secagg/crypto/internal';
 import { ensure } from '../checks/check';
 import { type Step } from '../role';
 import { type VerifiedDecision } from '../round/decision';
@@ -26,12 +27,13 @@ import { agreement, type VerifiedRound } from '../round/verified-round';
 import { pieceHash, pieceKey, sumsHash } from '../wire/bindings';
 import { hex, sameBytes } from '../wire/documents';
 import {
+  checkEncoding,
+  getMemberId,
   isRepeated,
   noChange,
   readyDecision,
-  getMemberId,
-  type StoredContributions,
   storedCiphertext,
+  type StoredContributions,
 } from './round-helpers';
 import {
   type CoordinatorContext,
@@ -41,6 +43,7 @@ import {
   type RoundState,
 } from './state';
 import { openOutcome } from '../../accountability/proofs/attested-outcome';
+import { append } from '../collections';
 
 /** Accepts seeds that one holder transfers to another after the decision. Only the recipient can decrypt them. */
 export function receiveTransfer(state: CoordinatorState, key: string, signed: Signed): Step<CoordinatorEvent> {
@@ -100,29 +103,16 @@ function checkWords(
   party: string,
 ): void {
   const at = { party, ...round.verified.at };
+  const { keyDimension, keyBits } = round.verified.cipher();
   const seen = new Set<string>();
   for (const { group, piece, words } of body.pieces) {
     const key = pieceKey(group, piece);
     if (seen.has(key)) throw new SecaggError('invalid', 'the answer contains the same piece twice', at);
     seen.add(key);
-    checkPieceSum(round.verified, words, at);
+    checkEncoding('piece sum', at, () => checkPacked(words, keyDimension, keyBits));
     const own = hashes.get(key) === hashHex(round.verified, decision.hash, group, piece, words);
     ensure('answer.words', own, 'wrong_answer', `a piece sum from ${party} does not match its signed hash`, at);
   }
-}
-
-/**
- * Checks the encoding of a piece sum.
- * @throws SecaggError `malformed` if the length is wrong for the round, or `not_canonical` if padding bits are set.
- */
-function checkPieceSum(round: VerifiedRound, packed: Bytes, at: SecaggError['details']): void {
-  const { keyDimension, keyBits } = round.cipher();
-  const length = packedLength(keyDimension, keyBits);
-  if (packed.length !== length)
-    throw new SecaggError('malformed', `invalid piece sum: expected ${length} bytes, got ${packed.length}`, at);
-  const paddingBits = 8 * length - keyDimension * keyBits;
-  if (packed[length - 1] >>> (8 - paddingBits) !== 0)
-    throw new SecaggError('not_canonical', 'invalid piece sum: the padding bits after the last word must be zero', at);
 }
 
 /**
@@ -171,10 +161,7 @@ export function assignMissing(
     if (!needsWords(round, pieceKey(group, piece))) continue;
     const holders = eligibleHolders(round, group, piece).filter((member) => asked?.has(member) ?? true);
     if (holders.length === 0) continue;
-    const member = holders[turn % holders.length];
-    const list = assigned.get(member);
-    if (list) list.push({ group, piece });
-    else assigned.set(member, [{ group, piece }]);
+    append(assigned, holders[turn % holders.length], { group, piece });
   }
   return assigned;
 }

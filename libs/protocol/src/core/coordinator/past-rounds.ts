@@ -1,5 +1,5 @@
 /**
- * Returns a summary of a cluster's past rounds, which the scheduler uses to decide whether to defer the next round
+ * Maintains a summary of a cluster's past rounds, which the scheduler uses to decide whether to defer the next round
  * (docs/operations/rounds.md). The summary is derived from events and outlives the rounds, which are released from
  * memory soon after they finish.
  */

@@ -11,6 +11,7 @@ import {
   type Signed,
   signedMessage,
 } from '@secagg/schema';
+import { checkLength } from '@secagg/crypto/internal';
 import { refuseSecond } from '../../accountability/evidence/verify-evidence';
 import { ensure, reject } from '../checks/check';
 import { type FleetView, isRevokedSince, ownKey } from '../fleet/fleet-view';
@@ -20,7 +21,7 @@ import { type VerifiedRound } from '../round/verified-round';
 import { boxDigest, ciphertextDigest, commitmentsDigest } from '../wire/bindings';
 import { sameBytes, signDocument } from '../wire/documents';
 import { checkInputProof } from './disputes';
-import { ownCopy } from './round-helpers';
+import { checkEncoding, ownCopy } from './round-helpers';
 import { checkStanding, provenQuarantineEnd } from './standing';
 import {
   type CheckedContribution,
@@ -129,14 +130,9 @@ export function checkContribution(newest: FleetView, round: VerifiedRound, bytes
   const at = { party: header.router, ...round.at };
   const isRevoked = isRevokedSince(newest, round.view, header.router);
   ensure('header.certificate', !isRevoked, 'revoked', `the certificate of ${header.router} was revoked`, at);
-  checkCiphertext(round, contribution.ciphertext, at);
-  if (contribution.commitments.length !== 32 * round.epoch.pieces.length)
-    throw new SecaggError(
-      'malformed',
-      `invalid commitment list: expected ${32 * round.epoch.pieces.length} bytes, ` +
-        `got ${contribution.commitments.length}`,
-      at,
-    );
+  // Adding an invalid ciphertext to the running sum would fail after it was stored, which would stop the coordinator.
+  checkEncoding('ciphertext', at, () => round.cipher().check(contribution.ciphertext));
+  checkLength('commitment list', contribution.commitments, 32 * round.epoch.pieces.length, 'malformed', at);
   if (contribution.boxes.length !== round.epoch.size)
     throw new SecaggError(
       'malformed',
@@ -156,19 +152,4 @@ export function checkContribution(newest: FleetView, round: VerifiedRound, bytes
   );
   checkInputProof(round, checked, contribution.ciphertext);
   return { checked, contribution };
-}
-
-/**
- * Validates a ciphertext before it is accepted. Adding an invalid ciphertext to the running sum would fail after the
- * bytes were already stored, and the coordinator could not continue.
- * @throws SecaggError `malformed` if the length is wrong for the round, or `not_canonical` for words that no encryption
- * can produce.
- */
-function checkCiphertext(round: VerifiedRound, ciphertext: Bytes, at: SecaggError['details']): void {
-  try {
-    round.cipher().check(ciphertext);
-  } catch (error) {
-    if (!(error instanceof SecaggError)) throw error;
-    throw new SecaggError(error.code, `invalid ciphertext for this round: ${error.message}`, at);
-  }
 }

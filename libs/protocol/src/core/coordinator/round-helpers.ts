@@ -53,6 +53,19 @@ export function isRepeated(
   return refuseSecond(check, round.view, accusation, code, `${party} has already ${did} differently`, round.at);
 }
 
+/**
+ * Runs a check of an encoding, and names the part and its sender in the error.
+ * @throws SecaggError `malformed` if the length is wrong for the round, or `not_canonical` for invalid words.
+ */
+export function checkEncoding(part: string, at: SecaggError['details'], check: () => void): void {
+  try {
+    check();
+  } catch (error) {
+    if (!(error instanceof SecaggError)) throw error;
+    throw new SecaggError(error.code, `the ${part} does not fit this round: ${error.message}`, at);
+  }
+}
+
 export const getMemberId = (round: RoundState, member: MemberIndex): string =>
   round.verified.epoch.body.members[member].id;
 

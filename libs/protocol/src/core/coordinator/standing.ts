@@ -1,5 +1,5 @@
 /** Tracks proven misbehaviour and excludes parties as the policy requires. */
-import { type Bytes, evidenceKind, type PartyId, type RoundConfig } from '@secagg/schema';
+import { type Bytes, type EvidenceKind, evidenceKind, type PartyId, type RoundConfig } from '@secagg/schema';
 import { domainHash } from '@secagg/crypto';
 import { ensure } from '../checks/check';
 import { authorityKeysOf } from '../fleet/fleet-view';
@@ -14,6 +14,7 @@ import {
 import { pieceKey } from '../wire/bindings';
 import { decidedPieces, resolvedHash } from './open-sums';
 import { type CoordinatorEvent, type CoordinatorState, roundOf, type RoundState } from './state';
+import { getMemberId } from './round-helpers';
 
 /**
  * Returns the storage key for evidence. Only one item is stored per kind, party and public key, so that a party cannot
@@ -59,9 +60,13 @@ export function applyMisbehaviour(
  * Misbehaviour that a lost disk could cause in an honest party does not count.
  */
 export function isExcluded(state: CoordinatorState, party: string): boolean {
-  const key = state.view.certificates.get(party as PartyId)?.public_key;
-  if (state.view.policy.misbehaviour !== 'exclude' || !key) return false;
-  return convictions.some((kind) => state.misbehaviour.has(misbehaviourKey({ kind, party, publicKey: key })));
+  return state.view.policy.misbehaviour === 'exclude' && convictions.some((kind) => isProven(state, kind, party));
+}
+
+/** Returns whether evidence of this kind is stored against the key that a party has in `view`. */
+function isProven(state: CoordinatorState, kind: EvidenceKind, party: string, view = state.view): boolean {
+  const publicKey = view.certificates.get(party as PartyId)?.public_key;
+  return publicKey !== undefined && state.misbehaviour.has(misbehaviourKey({ kind, party, publicKey }));
 }
 
 const convictions = evidenceKind.options.filter((kind) => !canBeAccidental(kind));
@@ -72,12 +77,8 @@ const convictions = evidenceKind.options.filter((kind) => !canBeAccidental(kind)
  * at every attempt until the router has a certificate for a new key.
  */
 export function provenQuarantineEnd(state: CoordinatorState, config: RoundConfig, party: PartyId): number | undefined {
-  const { policy, certificates } = state.view;
-  const rounds = policy.clusters.find(({ cluster }) => cluster === config.cluster)?.quarantine_rounds;
-  const publicKey = certificates.get(party)?.public_key;
-  if (rounds === undefined || !publicKey) return undefined;
-  const isProven = state.misbehaviour.has(misbehaviourKey({ kind: 'invalid-input', party, publicKey }));
-  return isProven ? config.round + rounds - 1 : undefined;
+  const rounds = state.view.policy.clusters.find(({ cluster }) => cluster === config.cluster)?.quarantine_rounds;
+  return rounds !== undefined && isProven(state, 'invalid-input', party) ? config.round + rounds - 1 : undefined;
 }
 
 /** Throws `excluded` if the party is excluded for proven misbehaviour. */
@@ -90,20 +91,11 @@ export function checkStanding(state: CoordinatorState, party: string): void {
 export function evidenceOfLiars(state: CoordinatorState, key: string): Bytes[] {
   const round = roundOf(state, key);
   return [...round.liars].flatMap((liar) => {
-    if (isKnown(state, round, liar)) return [];
+    // Do not rebuild stored evidence on every further answer.
+    if (isProven(state, 'wrong-answer', getMemberId(round, liar), round.verified.view)) return [];
     const evidence = buildWrongAnswerEvidence(round, liar);
     return evidence ? [evidence] : [];
   });
-}
-
-/**
- * Returns whether evidence of a wrong answer is already stored for this member, so that it is not rebuilt on every
- * further answer.
- */
-function isKnown(state: CoordinatorState, { verified: round }: RoundState, liar: number): boolean {
-  const party = round.epoch.body.members[liar].id;
-  const publicKey = round.view.certificates.get(party)?.public_key;
-  return publicKey !== undefined && state.misbehaviour.has(misbehaviourKey({ kind: 'wrong-answer', party, publicKey }));
 }
 
 /** Builds evidence using the roster that the round was announced under, because keys may have been replaced since. */

@@ -18,6 +18,7 @@ import { answerTurn, assignMissing, decidedRouters, isToAttest } from './open-su
 import { canAbort, isVotedOn } from './round-helpers';
 import { type CoordinatorContext, type CoordinatorState, type EpochState, type RoundState } from './state';
 import { bitOf } from '../round/decision';
+import { append } from '../collections';
 
 /**
  * The optional features that a member reports it supports. Members running an earlier release reject work items that
@@ -153,9 +154,7 @@ function transferNeeds(round: RoundState, member: MemberIndex): { to: MemberInde
     if (!helpers.some((report) => report.member === member)) return;
     for (const { member: to } of failed) {
       if (round.transfers.has(`${member}>${to}`) || round.answers.has(to)) continue;
-      const routers = needs.get(to);
-      if (routers) routers.push(header.router);
-      else needs.set(to, [header.router]);
+      append(needs, to, header.router);
     }
   });
   return [...needs].map(([to, routers]) => ({ to, routers }));

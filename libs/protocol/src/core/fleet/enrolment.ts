@@ -15,8 +15,10 @@ import {
   invitationMessage,
   type InvitationToken,
   invitationTokenMessage,
+  type ProblemCode,
   type RandomBytes,
   SecaggError,
+  unlessRefused,
 } from '@secagg/schema';
 import { ensure, reject } from '../checks/check';
 import { type Identity, openDocument, sameBytes, signDocument } from '../wire/documents';
@@ -120,9 +122,12 @@ export function verifyEnrolment(view: FleetView, signedRequest: EnrolmentRequest
   const invitation = signedRequest.invitation && verifyInvitation(view, enrolment, signedRequest.invitation, nowMs);
   const isAuthorised = isBy(invitation?.public_key ?? replacedKey(view, enrolment, nowMs), signedRequest.authorisation);
   const problem = `the request is not signed by ${invitation ? "the invitation's key" : "the party's current key"}`;
-  ensure('enrolment.authorised', isAuthorised, 'bad_signature', problem, { party });
+  authorise(party, isAuthorised, 'bad_signature', problem);
   return { enrolment, invitation };
 }
+
+const authorise = (party: string, holds: boolean, code: ProblemCode, problem: string): void =>
+  ensure('enrolment.authorised', holds, code, problem, { party });
 
 function verifyInvitation(
   view: FleetView,
@@ -135,12 +140,10 @@ function verifyInvitation(
   const invitation = openDocument(invitationMessage, view.fleet, signed, operator.public_key, claimed.operator);
   const { issued_at_ms: issued, not_after_ms: end } = invitation;
   const matchesInvitation = invitation.fleet === view.fleet && invitation.id === party && replaces === undefined;
-  ensure('enrolment.authorised', matchesInvitation, 'policy', 'the invitation is for a different party', { party });
+  authorise(party, matchesInvitation, 'policy', 'the invitation is for a different party');
   const isShort = end - issued <= LONGEST_INVITATION_MS && issued <= nowMs + view.policy.clock_tolerance_ms;
-  ensure('enrolment.authorised', isShort, 'policy', 'the invitation is valid for too long or is dated in the future', {
-    party,
-  });
-  ensure('enrolment.authorised', nowMs <= end, 'expired', 'the invitation has expired', { party });
+  authorise(party, isShort, 'policy', 'the invitation is valid for too long or is dated in the future');
+  authorise(party, nowMs <= end, 'expired', 'the invitation has expired');
   const known = view.certificates.get(party);
   const isCertified = known !== undefined && !view.revoked.has(known.serial) && nowMs <= known.not_after_ms;
   if (isCertified && !sameBytes(known.public_key, public_key))
@@ -158,9 +161,7 @@ function replacedKey(
   const known = view.certificates.get(party);
   if (!known) throw new SecaggError('unknown_party', `${party} is not on the roster`, { party });
   const { public_key } = certificateOf(view, party, known.roles[0], nowMs);
-  ensure('enrolment.authorised', known.serial === replaces, 'policy', 'the certificate has already been replaced', {
-    party,
-  });
+  authorise(party, known.serial === replaces, 'policy', 'the certificate has already been replaced');
   // Key-change requests expire because a key that was requested long ago and then abandoned may have been compromised.
   // A request without a timestamp is valid only while the certificate is close to expiry.
   const { clock_tolerance_ms: tolerance } = view.policy;
@@ -169,9 +170,7 @@ function replacedKey(
     (askedMs === undefined
       ? nowMs >= renewsAt(known) - tolerance
       : askedMs <= nowMs + tolerance && nowMs <= askedMs + MAX_REQUEST_AGE_MS);
-  ensure('enrolment.authorised', isCurrent, 'expired', 'the request to change keys has expired or is not valid yet', {
-    party,
-  });
+  authorise(party, isCurrent, 'expired', 'the request to change keys has expired or is not valid yet');
   return public_key;
 }
 
@@ -199,12 +198,10 @@ export function parseInvitation(text: string): InvitationToken {
       'malformed',
       `invalid invitation: it must start with ${TOKEN_PREFIX} and contain no spaces or line breaks`,
     );
-  try {
-    return invitationTokenMessage.decode(new Uint8Array(Buffer.from(trimmed.slice(TOKEN_PREFIX.length), 'base64url')));
-  } catch (error) {
-    if (!(error instanceof SecaggError)) throw error;
-    throw new SecaggError('malformed', 'the invitation is corrupted; check that you copied all of it');
-  }
+  const bytes = new Uint8Array(Buffer.from(trimmed.slice(TOKEN_PREFIX.length), 'base64url'));
+  const token = unlessRefused(() => invitationTokenMessage.decode(bytes));
+  if (!token) throw new SecaggError('malformed', 'the invitation is corrupted; check that you copied all of it');
+  return token;
 }
 
 const MAX_RENEWAL_NOTICE_MS = 14 * 86_400_000;

@@ -1,7 +1,4 @@
-/**
- * The maximum number of party ids that a message lists. The functions in this file diagnose, for `/readyz`, why the
- * verified fleet documents prevent a party from taking part.
- */
+/** Diagnoses, for `/readyz`, why the verified fleet documents prevent a party from taking part. */
 import { identityPublicKey } from '@secagg/crypto';
 import { type ClusterPolicy, type NotReady, type Role, SecaggError, unlessRefused } from '@secagg/schema';
 import { type Identity, sameBytes } from '../wire/documents';

@@ -17,9 +17,11 @@ import {
   rosterMessage,
   SecaggError,
   type Signed,
+  unlessRefused,
 } from '@secagg/schema';
 import { ensure } from '../checks/check';
 import { hex, type Identity, openDocument, sameBytes } from '../wire/documents';
+import { findPosition } from '../collections';
 
 export interface FleetDocuments {
   policy: Signed;
@@ -196,15 +198,8 @@ export function clusterPolicy(view: FleetView, cluster: ClusterHash): ClusterPol
  * roster.
  */
 export function isClusterMember({ members }: Pick<ClusterPolicy, 'members'>, router: string): boolean {
-  if (members.length === 0) return true;
   // Use binary search, because this runs for every contribution and the sorted list may have thousands of members.
-  let [first, end] = [0, members.length];
-  while (first < end) {
-    const middle = (first + end) >> 1;
-    if (members[middle] < router) first = middle + 1;
-    else end = middle;
-  }
-  return members[first] === router;
+  return members.length === 0 || members[findPosition(members, router)] === router;
 }
 
 /** Throws `policy` if the router is not a member of the cluster. */
@@ -281,14 +276,9 @@ export function authorityKeys(fleet: string, handOvers: readonly HandOver[]): re
 }
 
 /** Returns the hand-overs that a roster claims, without verifying anything. */
-function readHandOvers(roster: Signed): readonly HandOver[] {
-  try {
-    return rosterMessage.decode(roster.body).hand_overs ?? [];
-  } catch {
-    // Ignore decoding errors here, so that an invalid signature is reported first.
-    return [];
-  }
-}
+const readHandOvers = (roster: Signed): readonly HandOver[] =>
+  // Ignore decoding errors here, so that an invalid signature is reported first.
+  unlessRefused(() => rosterMessage.decode(roster.body))?.hand_overs ?? [];
 
 /**
  * Finds a hand-over in the roster that conflicts with a known one by passing the same key to a different successor,
@@ -307,18 +297,9 @@ export function rivalHandOvers(
       const [ours, theirs] = [body, rival.body].map((bytes) => handOverMessage.decode(bytes));
       return sameBytes(ours.previous, theirs.previous) && !sameBytes(ours.next, theirs.next);
     });
-    if (held && isValidHandOver(fleet, rival)) return [held, rival];
+    if (held && unlessRefused(() => openHandOver(fleet, rival))) return [held, rival];
   }
   return undefined;
-}
-
-function isValidHandOver(fleet: string, handOver: HandOver): boolean {
-  try {
-    openHandOver(fleet, handOver);
-    return true;
-  } catch {
-    return false;
-  }
 }
 
 /**

@@ -1,7 +1,4 @@
-/**
- * Records that newer fleet documents replaced the previous ones. Documents are never rolled back (docs/protocol.md,
- * "Fleet documents").
- */
+/** Verifies and applies newer fleet documents, which are never rolled back (docs/protocol.md, "Fleet documents"). */
 import { type Bytes, freshnessProofMessage, SecaggError, type Signed } from '@secagg/schema';
 import { AUTHORITY, encodeEvidence, ProvenMisbehaviour } from '../../accountability/evidence/verify-evidence';
 import { ensure } from '../checks/check';
@@ -29,15 +26,10 @@ export function updateFleet(view: FleetView, documents: FleetDocuments, nowMs?: 
   if (next.fleet !== view.fleet) throw new SecaggError('policy', 'the documents belong to a different fleet');
   const compare = (name: 'policy' | 'roster') => {
     const [known, offered] = [view[name].version, next[name].version];
-    ensure(
-      'fleet.newest',
-      offered >= known,
-      'policy',
-      `the ${name} (version ${offered}) is older than the latest known (version ${known})`,
-    );
+    const allow = (holds: boolean, problem: string): void => ensure('fleet.newest', holds, 'policy', problem);
+    allow(offered >= known, `the ${name} (version ${offered}) is older than the latest known (version ${known})`);
     const same = sameBytes(documents[name].body, view.documents[name].body);
-    const problem = `two different ${name} documents have version ${known}`;
-    ensure('fleet.newest', offered !== known || same, 'policy', problem);
+    allow(offered !== known || same, `two different ${name} documents have version ${known}`);
     return same;
   };
   const policySame = compare('policy');

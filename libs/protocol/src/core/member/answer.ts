@@ -40,7 +40,7 @@ import { commitmentContext, pieceHash, pieceKey, sealingInfo, sumsHash } from '.
 import { sameBytes, signDocument } from '../wire/documents';
 import { type OpenedViews } from './check-views';
 import { type MemberEvent, type MemberState } from './state';
-import { voteSecret } from './vote';
+import { ensureOnce, voteSecret } from './vote';
 
 /**
  * Transfers the seeds of decided routers to a holder whose boxes were unusable. The seeds are sealed to that holder's
@@ -118,13 +118,8 @@ export function takeTransfers(
         if (i === undefined || opened.seeds[i]) continue;
         const aad = transferAad(round, decision.hash, router, from, member);
         const plaintext = suite.open(opener, box.encapsulation, info, aad, box.ciphertext);
-        const context = commitmentContext(round, router);
-        const passed = readTransferredSeeds(
-          sharedPieces(round, from, member),
-          context,
-          opened.commitments[i],
-          plaintext,
-        );
+        const shared = sharedPieces(round, from, member);
+        const passed = readTransferredSeeds(shared, commitmentContext(round, router), opened.commitments[i], plaintext);
         collected.set(i, new Map([...(collected.get(i) ?? []), ...passed]));
       }
     } catch (error) {
@@ -175,13 +170,7 @@ export function answer(
   const { round, member } = opened;
   const before = state.rounds.get(round.key)?.answered;
   const one = before === undefined || sameBytes(before, decided.decision.hash);
-  ensure(
-    'answer.one_decision',
-    one,
-    'already_voted',
-    'this member has already answered a different decision in this round',
-    round.at,
-  );
+  ensureOnce('answer.one_decision', one, 'answered a different decision in this round', round.at);
   const index = new Map(opened.headers.map((entry, i) => [entry.header.router, i]));
   const asked = new Set(wanted.map(({ group, piece }) => pieceKey(group, piece)));
   const held = round.epoch.pieces.filter((piece) => holds(member, piece));

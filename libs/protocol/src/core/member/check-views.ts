@@ -15,6 +15,7 @@ import {
   type SubsetMask,
   unlessRefused,
 } from '@secagg/schema';
+import { checkLength } from '@secagg/crypto/internal';
 import { ensure, under } from '../checks/check';
 import { type CheckName } from '../checks/names';
 import { checkInRound, getCoordinator } from '../round/statements';
@@ -74,12 +75,7 @@ export function viewChecker(
       sameBytes(commitments_digest, commitmentsDigest(entry.commitments)) &&
       sameBytes(box_digests[member], boxDigest(entry.box));
     ensure('header.digests', matches, 'wrong_digest', 'the commitments or the box do not match the signed header', at);
-    if (entry.commitments.length !== 32 * round.epoch.pieces.length)
-      throw new SecaggError(
-        'wrong_digest',
-        `invalid commitment list: expected ${32 * round.epoch.pieces.length} bytes, got ${entry.commitments.length}`,
-        at,
-      );
+    checkLength('commitment list', entry.commitments, 32 * round.epoch.pieces.length, 'wrong_digest', at);
     const plaintext = openBox(entry.box, bindToProof(boxAad(round, router, member), round, header.header));
     const seeds = plaintext && readSeeds(round, member, router, plaintext, entry.commitments);
     const dispute = seeds && disputeShares(round, header.header, member, seeds);

@@ -21,6 +21,7 @@ import { checkFresh } from '../fleet/freshness';
 import { type Step } from '../role';
 import { sameBytes, signDocument } from '../wire/documents';
 import { type MemberContext, type MemberEvent, type MemberState } from './state';
+import { ensureOnce } from './vote';
 
 /**
  * How long an uncertified seat makes its member reject lower epoch numbers. The period is limited because seat requests
@@ -116,13 +117,7 @@ export function signEpoch(
   if (!held?.secrets)
     throw new SecaggError('no_seat', `this member has no seat in epoch ${number}`, { ...at, check: 'seat.secrets' });
   const sameList = held.signedBody === undefined || sameBytes(held.signedBody, body);
-  ensure(
-    'epoch.one_list',
-    sameList,
-    'already_voted',
-    `this member has already signed a different list for epoch ${number}`,
-    at,
-  );
+  ensureOnce('epoch.one_list', sameList, `signed a different list for epoch ${number}`, at);
   if (!held.signedBody) checkFresh(state, nowMs);
   checkEpochTerms(state.view, epoch, nowMs);
   const seat = seatMessage.decode(held.seat.body);

@@ -1,4 +1,4 @@
-/** The snapshot format of a committee member's state. Snapshots never contain secret keys. */
+/** A committee member's role for the journal engine: its initial state, its event handling and its snapshot format. */
 import { reportMessage, type Signed, type Vote } from '@secagg/schema';
 import { wipe } from '@secagg/crypto';
 import { type FleetDocuments } from '../fleet/fleet-view';
@@ -13,7 +13,9 @@ import {
   type MemberState,
 } from './state';
 import { ofRoundKey } from '../round/verified-round';
+import { append } from '../collections';
 
+/** Snapshots never contain secret keys. */
 interface MemberSnapshot {
   documents: FleetDocuments[];
   /** The encoded freshness proof. Absent if there is none, and in snapshots from earlier releases. */
@@ -149,9 +151,7 @@ function forgetErasedRounds(state: MemberState): void {
   for (const [key, { epoch }] of state.rounds) {
     if (state.seats.has(epoch)) continue;
     const { cluster, round } = ofRoundKey(key);
-    const erased = byCluster.get(cluster) ?? [];
-    erased.push({ key, round, epoch });
-    byCluster.set(cluster, erased);
+    append(byCluster, cluster, { key, round, epoch });
   }
   for (const erased of byCluster.values()) {
     const highest = Math.max(...erased.map(({ round }) => round));

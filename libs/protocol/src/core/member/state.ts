@@ -1,9 +1,6 @@
 /**
- * The secret keys of a seat. They travel in the `seat-made` event, are stored separately from the journal, are never
- * backed up, and are erased by `epoch-erased` (docs/protocol.md, "Epochs").
- *
- * As with the coordinator, a member's handlers return events, and each event must be durable before the reply is sent.
- * In particular, a member's single vote in a round is durable before it is sent.
+ * A committee member's state and events. Handlers return events, and each event must be durable before the reply is
+ * sent. In particular, a member's single vote in a round is durable before it is sent.
  */
 import { type Bytes, type Report, type Signed, type Vote } from '@secagg/schema';
 import { type FleetView } from '../fleet/fleet-view';
@@ -11,6 +8,10 @@ import { type FreshnessTaken, type VerifiedFreshness } from '../fleet/freshness'
 import { type FleetUpdated } from '../fleet/update-fleet';
 import { type Identity } from '../wire/documents';
 
+/**
+ * The secret keys of a seat. They travel in the `seat-made` event, are stored separately from the journal, are never
+ * backed up, and are erased by `epoch-erased` (docs/protocol.md, "Epochs").
+ */
 export interface EpochSecrets {
   readonly kemSecret: Bytes;
   readonly voteSecret: Bytes;

@@ -9,6 +9,7 @@ import {
   proposalMessage,
   type Report,
   reportMessage,
+  type SecaggError,
   type Signed,
   type Vote,
   type VoteBody,
@@ -16,7 +17,7 @@ import {
   type WorkItem,
 } from '@secagg/schema';
 import { refuseSecond } from '../../accountability/evidence/verify-evidence';
-import { ensure, openUnder, reject, under } from '../checks/check';
+import { type CheckName, ensure, openUnder, reject, under } from '../checks/check';
 import { isWithinReach } from '../epoch/verified-epoch';
 import { type Step } from '../role';
 import {
@@ -37,6 +38,7 @@ import { sameBytes, signDocument } from '../wire/documents';
 import { type OpenedViews } from './check-views';
 import { type MemberEvent, type MemberState } from './state';
 import { isRevokedSince } from '../fleet/fleet-view';
+import { sameDocument } from '../fleet/update-fleet';
 
 /**
  * Signs the member's report on which contributions it can use. Routers revoked since the announcement are marked as
@@ -85,8 +87,7 @@ const proposedSets = new WeakMap<OpenedViews, ProposedSet>();
  */
 function deriveProposedSet(opened: OpenedViews, signed: Signed): ProposedSet {
   const known = proposedSets.get(opened);
-  if (known && sameBytes(known.signed.body, signed.body) && sameBytes(known.signed.signature, signed.signature))
-    return known;
+  if (known && sameDocument(known.signed, signed)) return known;
   const { round } = opened;
   const coordinator = getCoordinator(round);
   const proposal = openUnder('proposal.signed', proposalMessage, round.config.fleet, signed, coordinator);
@@ -125,21 +126,16 @@ export function voteReady(state: MemberState, opened: OpenedViews, proposal: Sig
  */
 function rejectOtherSet(state: MemberState, round: VerifiedRound, proposal: Signed): never {
   const first = state.rounds.get(round.key)?.proposal;
-  const rejection = [
-    'already_voted',
-    'this member has already voted for a different set of contributions',
-    round.at,
-  ] as const;
+  const problem = 'this member has already voted for a different set of contributions';
   if (first) {
-    const { coordinator: party } = round.config;
-    refuseSecond(
-      'vote.once',
-      round.view,
-      { kind: 'two-proposals', party, statements: [first, proposal] },
-      ...rejection,
-    );
+    const accusation = {
+      kind: 'two-proposals',
+      party: round.config.coordinator,
+      statements: [first, proposal],
+    } as const;
+    refuseSecond('vote.once', round.view, accusation, 'already_voted', problem, round.at);
   }
-  return reject('vote.once', ...rejection);
+  return reject('vote.once', 'already_voted', problem, round.at);
 }
 
 /**
@@ -178,6 +174,10 @@ export function askedToAbort(
   return verifiedRequest.reason;
 }
 
+/** Throws `already_voted` unless this member is only repeating what it has signed. `did` describes the conflict. */
+export const ensureOnce = (check: CheckName, isSame: boolean, did: string, at: SecaggError['details']): void =>
+  ensure(check, isSame, 'already_voted', `this member has already ${did}`, at);
+
 /**
  * Returns the vote that this member cast in the round, if any.
  * @throws SecaggError `already_voted` if that vote was for a different configuration of the round.
@@ -185,13 +185,7 @@ export function askedToAbort(
 function getStoredVote(state: MemberState, round: VerifiedRound): Vote | undefined {
   const vote = state.rounds.get(round.key)?.vote;
   const same = vote === undefined || sameBytes(voteBodyMessage.decode(vote.body).config_hash, round.configHash);
-  ensure(
-    'vote.once',
-    same,
-    'already_voted',
-    'this member has already voted on a different configuration of the round',
-    round.at,
-  );
+  ensureOnce('vote.once', same, 'voted on a different configuration of the round', round.at);
   return vote;
 }
 

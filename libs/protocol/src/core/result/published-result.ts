@@ -4,12 +4,7 @@
  */
 import { type DecodedSums, decodeSums, type PartyId } from '@secagg/schema';
 import { type PrivacyUnit } from '@secagg/schema/internal';
-import {
-  type CombinedGroups,
-  combineGroups,
-  computeMajority,
-  type RobustCombination,
-} from '../../accountability/robust/combine';
+import { combineGroups, computeMajority, type RobustCombination } from '../../accountability/robust/combine';
 import { examineGroups, type GroupScore } from '../../accountability/robust/examine';
 import { implausibility, type ImplausibleGroup } from '../../accountability/robust/plausibility';
 import { noiseVariance, withNoise } from '../round/privacy';
@@ -95,22 +90,12 @@ function plainSum(audited: OpenedSums): Combined {
   const participants = countContributions(audited);
   const header = buildHeader(audited, participants);
   const implausible = implausibleGroups(audited);
+  const empty = { signal: { schema_version: 1 as const, ...header, reward_signals: {} }, details: {} };
   // The total of plausible groups fits in a word. If a group is implausible, the total may not even be an exact
   // integer, so skip decoding.
   if (implausible.length > 0)
-    return {
-      signal: { schema_version: 1, ...header, reward_signals: {} },
-      details: {},
-      withheld: config.layout.keys.map((key) => ({ key, reason: 'implausible' })),
-      implausible,
-    };
-  if (config.layout.vector)
-    return {
-      signal: { schema_version: 1, ...header, reward_signals: {} },
-      details: {},
-      withheld: [],
-      vector: summariseVector(config.layout.vector, audited),
-    };
+    return { ...empty, withheld: config.layout.keys.map((key) => ({ key, reason: 'implausible' })), implausible };
+  if (config.layout.vector) return { ...empty, withheld: [], vector: summariseVector(config.layout.vector, audited) };
   return decodeSums(config.layout, sumGroups(audited.sums, dimension), {
     noiseVariance: noiseVariance(config, participants),
     header,
@@ -124,7 +109,18 @@ function sumGroups(sums: OpenedSums['sums'], dimension: number): Float64Array {
 }
 
 function robustSum(audited: OpenedSums, combination: RobustCombination): Combined {
-  const { keys, withheld, report, implausible } = robustResult(audited, combination);
+  const { config } = audited.round;
+  const examined = examineGroups(config, audited.sums);
+  const { keys, withheld } = combineGroups(config, examined, combination);
+  const report: RobustReport = {
+    combination,
+    combined_groups: (keys.size > 0 ? examined.plausible : []).map(({ group }) => group),
+    discarded_groups: implausibleGroups(audited),
+    scores: examined.scores.map(roundScore),
+  };
+  // The round is implausible if so many groups were discarded that no majority remains.
+  const implausible =
+    examined.plausible.length < computeMajority(examined.scores.length) ? report.discarded_groups : [];
   const groups = new Set(report.combined_groups);
   const header = buildHeader(audited, countContributions(audited, groups) || countContributions(audited));
   const entries = [...keys];
@@ -147,8 +143,8 @@ const countContributions = ({ sums }: OpenedSums, groups?: ReadonlySet<number>):
   sums.filter(({ group }) => groups?.has(group) ?? true).reduce((count, { size }) => count + size, 0);
 
 /** Returns the sorted ids of the routers in the given groups, or in all opened groups. */
-const listRouters = (set: NonNullable<OpenedSums['set']>, groups?: ReadonlySet<number>): string[] =>
-  set.groups
+const listRouters = (set: OpenedSums['set'], groups?: ReadonlySet<number>): string[] =>
+  (set?.groups ?? [])
     .filter(({ group }) => groups?.has(group) ?? true)
     .flatMap(({ members }) => members.map((entry) => entry.header.router as string))
     .sort();
@@ -212,41 +208,12 @@ export interface RobustReport {
   readonly scores: readonly GroupScore[];
 }
 
-interface RobustResult extends CombinedGroups {
-  readonly report: RobustReport;
-  /**
-   * The discarded groups, if there are so many that no majority remains and the round is implausible. Otherwise empty.
-   */
-  readonly implausible: readonly ImplausibleGroup[];
-}
-
 /** Returns the groups whose sums could not have come from honest routers, in the order in which they were opened. */
 const implausibleGroups = ({ round: { config }, set, sums }: OpenedSums): ImplausibleGroup[] =>
   sums.flatMap((sum) => {
     const wrong = implausibility(config, sum);
-    return wrong ? [{ group: sum.group, routers: listGroupRouters(set, sum.group), ...wrong }] : [];
+    return wrong ? [{ group: sum.group, routers: listRouters(set, new Set([sum.group])), ...wrong }] : [];
   });
-
-const listGroupRouters = (set: OpenedSums['set'], wanted: number): string[] =>
-  (set?.groups ?? [])
-    .filter(({ group }) => group === wanted)
-    .flatMap(({ members }) => members.map(({ header }) => header.router));
-
-function robustResult(audited: OpenedSums, combination: RobustCombination): RobustResult {
-  const examined = examineGroups(audited.round.config, audited.sums);
-  const combined = combineGroups(audited.round.config, examined, combination);
-  const discarded = examined.scores.flatMap(({ group, implausible }) =>
-    implausible ? [{ group, routers: listGroupRouters(audited.set, group), ...implausible }] : [],
-  );
-  const report: RobustReport = {
-    combination,
-    combined_groups: (combined.keys.size > 0 ? examined.plausible : []).map(({ group }) => group),
-    discarded_groups: discarded,
-    scores: examined.scores.map(roundScore),
-  };
-  const isLost = examined.plausible.length < computeMajority(examined.scores.length);
-  return { ...combined, report, implausible: isLost ? discarded : [] };
-}
 
 const toThousandths = (value: number): number => Math.round(value * 1000) / 1000;
 

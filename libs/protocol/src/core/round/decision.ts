@@ -1,6 +1,4 @@
-/**
- * A decision backed by a verified quorum of identical votes, which binds every party (docs/protocol.md, "Deciding").
- */
+/** Verifies contribution headers, reports and votes, and derives the decided set (docs/protocol.md, "Deciding"). */
 import { domainHash, merkleRoot } from '@secagg/crypto';
 import {
   type AbortReason,
@@ -9,6 +7,7 @@ import {
   type Decision,
   headerMessage,
   type PartyId,
+  type ProblemCode,
   type Report,
   reportMessage,
   SecaggError,
@@ -17,7 +16,8 @@ import {
   type VoteBody,
   voteBodyMessage,
 } from '@secagg/schema';
-import { ensure, reject, under } from '../checks/check';
+import { checkLength } from '@secagg/crypto/internal';
+import { type CheckName, ensure, reject, under } from '../checks/check';
 import { checkDisputes, checkProofDigests } from '../verified-inputs/contributions';
 import { hex, isSignedBy, sameBytes } from '../wire/documents';
 import {
@@ -31,7 +31,9 @@ import {
 } from './verified-round';
 import { checkInRound, getRouterKey, openMemberStatement } from './statements';
 import { checkClusterMember, type FleetView } from '../fleet/fleet-view';
+import { append } from '../collections';
 
+/** A decision backed by a verified quorum of identical votes, which binds every party. */
 export interface VerifiedDecision {
   readonly decision: Decision;
   readonly body: VoteBody;
@@ -71,10 +73,8 @@ export const isSameDecision = (a: Bytes, b: Bytes): boolean =>
 /** Builds a decision from verified votes of distinct members, or returns undefined if no quorum agrees yet. */
 export function decisionOf(round: VerifiedRound, votes: readonly Vote[]): VerifiedDecision | undefined {
   const byDecision = new Map<string, Vote[]>();
-  for (const vote of [...votes].sort((a, b) => a.member - b.member)) {
-    const key = hex(normaliseVote(vote.body));
-    byDecision.set(key, [...(byDecision.get(key) ?? []), vote]);
-  }
+  for (const vote of [...votes].sort((a, b) => a.member - b.member))
+    append(byDecision, hex(normaliseVote(vote.body)), vote);
   const winner = [...byDecision.values()].find(({ length }) => length >= round.epoch.quorum);
   if (!winner) return undefined;
   const { body } = winner[0];
@@ -105,20 +105,10 @@ export function verifyDecision(round: VerifiedRound, decision: Decision): Verifi
   const { body, votes } = decision;
   const { at } = round;
   const members = new Set(votes.map((vote) => vote.member));
-  ensure(
-    'decision.quorum',
-    members.size === votes.length,
-    'no_decision',
-    'the decision has two votes from the same member',
-    at,
-  );
-  ensure(
-    'decision.quorum',
-    members.size >= round.epoch.quorum,
-    'no_decision',
-    'the decision is not signed by a quorum',
-    at,
-  );
+  const demand = (holds: boolean, problem: string): void =>
+    ensure('decision.quorum', holds, 'no_decision', problem, at);
+  demand(members.size === votes.length, 'the decision has two votes from the same member');
+  demand(members.size >= round.epoch.quorum, 'the decision is not signed by a quorum');
   const own = votes.find(({ reason }) => reason === undefined);
   if (!own) throw new SecaggError('no_decision', "no member signed the decision's abort reason", at);
   const decided = verifyVote(round, { body, member: own.member, signature: own.signature });
@@ -159,32 +149,16 @@ export function checkHeader(view: FleetView, round: VerifiedRound, signed: Signe
   const party = header.router;
   const at = { party, ...round.at };
   const isSigned = isSignedBy(headerMessage, view.fleet, signed, getRouterKey(view, party, config.round_time_ms));
-  ensure('header.signature', isSigned, 'bad_signature', `the contribution is not signed by ${party}`, at);
+  const demand = (check: CheckName, holds: boolean, code: ProblemCode, what: string): void =>
+    ensure(check, holds, code, `the contribution is ${what}`, at);
+  demand('header.signature', isSigned, 'bad_signature', `not signed by ${party}`);
   under('header.cluster', () => checkClusterMember(round.policy, party));
   const sameRound = header.fleet === config.fleet && header.cluster === config.cluster && header.round === config.round;
-  ensure('header.round', sameRound, 'stale_round', 'the contribution is for a different round', at);
-  ensure(
-    'header.epoch',
-    sameBytes(header.epoch_hash, config.epoch_hash),
-    'wrong_epoch',
-    'the contribution is for a different epoch',
-    at,
-  );
+  demand('header.round', sameRound, 'stale_round', 'for a different round');
+  demand('header.epoch', sameBytes(header.epoch_hash, config.epoch_hash), 'wrong_epoch', 'for a different epoch');
   const sameConfig = sameBytes(header.config_hash, round.configHash);
-  ensure(
-    'header.config',
-    sameConfig,
-    'wrong_config',
-    'the contribution is for a different configuration of the round',
-    at,
-  );
-  ensure(
-    'header.group',
-    header.group === groupOf(config, party),
-    'wrong_group',
-    'the contribution is not in its assigned group',
-    at,
-  );
+  demand('header.config', sameConfig, 'wrong_config', 'for a different configuration of the round');
+  demand('header.group', header.group === groupOf(config, party), 'wrong_group', 'not in its assigned group');
   if (header.box_digests.length !== round.epoch.size)
     throw new SecaggError(
       'invalid',
@@ -234,12 +208,7 @@ export function openReport(round: VerifiedRound, root: Bytes, count: number, sig
   const at = { party, ...round.at };
   const sameHeaders = report.count === count && sameBytes(report.headers_root, root);
   ensure('report.headers', sameHeaders, 'bad_proposal', `the report from ${party} covers different headers`, at);
-  if (report.usable.length !== Math.ceil(count / 8))
-    throw new SecaggError(
-      'invalid',
-      `invalid report bitmap: expected ${Math.ceil(count / 8)} bytes, got ${report.usable.length}`,
-      { party },
-    );
+  checkLength('report bitmap', report.usable, Math.ceil(count / 8), 'invalid', { party });
   if (count % 8 !== 0 && report.usable[report.usable.length - 1] >>> (count % 8) !== 0)
     throw new SecaggError('not_canonical', 'invalid report bitmap: the padding bits must be zero', { party });
   checkDisputes(round.config, report, party);
@@ -289,11 +258,7 @@ export function deriveSet(
   headers.forEach((entry, index) => {
     const usable = reports.filter((report) => bitOf(report.usable, index)).length;
     if (!isUsable(round, usable)) excluded.push({ router: entry.header.router, reason: 'unusable' });
-    else {
-      const members = byGroup.get(entry.header.group);
-      if (members) members.push(entry);
-      else byGroup.set(entry.header.group, [entry]);
-    }
+    else append(byGroup, entry.header.group, entry);
   });
   const groups: DecidedGroup[] = [];
   for (const group of [...byGroup.keys()].sort((a, b) => a - b)) {

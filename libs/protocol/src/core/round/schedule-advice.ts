@@ -1,4 +1,4 @@
-/** A schedule of rounds and the privacy budget that must cover it (see docs/privacy.md). */
+/** Checks a schedule of rounds against the privacy budget, and suggests alternatives (docs/privacy.md). */
 import {
   type Budget,
   DAY_MS,

@@ -7,6 +7,7 @@ import {
   type Bytes,
   type ClusterHash,
   type OpenRound,
+  type ProblemCode,
   quarantineMessage,
   type QuarantineNotice,
   type RoundConfig,
@@ -96,21 +97,10 @@ export function checkUnanswered(
 ): void {
   const at = { round };
   const highest = state.highestRound.get(cluster) ?? 0;
-  ensure(
-    'round.once',
-    round > highest,
-    'stale_round',
-    `round ${round} is not above the highest round contributed to (${highest})`,
-    at,
-  );
-  const isNear = isWithinReach(round, highest);
-  ensure(
-    'round.once',
-    isNear,
-    'policy',
-    `round ${round} is too far above the highest round contributed to (${highest})`,
-    at,
-  );
+  const demand = (holds: boolean, code: ProblemCode, how: string): void =>
+    ensure('round.once', holds, code, `round ${round} is ${how} the highest round contributed to (${highest})`, at);
+  demand(round > highest, 'stale_round', 'not above');
+  demand(isWithinReach(round, highest), 'policy', 'too far above');
   checkEpochSeen(state.highestEpoch, epoch, at);
 }
 
@@ -257,15 +247,11 @@ export function receiveQuarantine(
   const noChange = { events: [], reply: undefined };
   const participation = state.participations.get(key);
   if (!participation || typeof notice !== 'string' || notice.length > MAX_NOTICE_LENGTH) return noChange;
-  try {
-    const signed = signedMessage.decode(new Uint8Array(Buffer.from(notice, 'base64')));
-    const { cluster, round, until_round: untilRound } = openNotice(state, context, participation, signed);
-    if (untilRound < round) return noChange;
-    return { events: [{ type: 'quarantine-told', cluster, round, untilRound }], reply: undefined };
-  } catch (error) {
-    if (error instanceof SecaggError) return noChange;
-    throw error;
-  }
+  const bytes = new Uint8Array(Buffer.from(notice, 'base64'));
+  const opened = unlessRefused(() => openNotice(state, context, participation, signedMessage.decode(bytes)));
+  if (!opened || opened.until_round < opened.round) return noChange;
+  const { cluster, round, until_round: untilRound } = opened;
+  return { events: [{ type: 'quarantine-told', cluster, round, untilRound }], reply: undefined };
 }
 
 function openNotice(

@@ -24,13 +24,7 @@ import { type Step } from '../role';
 import { withNoise, withPrivacyErrors } from '../round/privacy';
 import { getCoordinator, isToRouter } from '../round/statements';
 import { type AnnouncedRound, groupOf, roundKey, type VerifiedRound } from '../round/verified-round';
-import {
-  bindToProof,
-  drawBoundedNoise,
-  encryptWithProof,
-  proofContext,
-  type ProofHeader,
-} from '../verified-inputs/contributions';
+import { bindToProof, drawBoundedNoise, proofContext, type ProofHeader } from '../verified-inputs/contributions';
 import {
   boxAad,
   boxDigest,
@@ -118,8 +112,10 @@ export function buildContribution(
     commitments = commitmentList(commitmentContext(round, identity.id), seeds);
     const sender = { router: identity.id, commitments_digest: commitmentsDigest(commitments) };
     if (proofs && noise) {
-      const input = { vector, noise, seeds, forgery: unsafeForgery };
-      ({ ciphertext, proof } = encryptWithProof(proofs, proofContext(round, sender), input, random));
+      const context = proofContext(round, sender);
+      ({ ciphertext, proof } = unsafeForgery
+        ? proofs.unsafeForge(context, { vector, forgery: unsafeForgery }, seeds, random)
+        : proofs.prove(context, { vector, noise }, seeds, random));
     } else ciphertext = round.cipher().encrypt(round.pad(identity.id), vector, seeds, random);
     boxes = sealSeeds(round, { ...sender, proof }, seeds, random);
   } finally {

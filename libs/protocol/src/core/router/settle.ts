@@ -1,5 +1,5 @@
 /**
- * The result of settling a router's participation in a published round (docs/protocol.md, "Publishing and auditing",
+ * Settles a router's participation in a round, and its charge (docs/protocol.md, "Publishing and auditing",
  * "Attested outcome" and "Deciding").
  */
 import { decideCorrection, decideRelease } from '@secagg/dp-noise';

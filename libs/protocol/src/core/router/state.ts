@@ -1,5 +1,5 @@
 /**
- * The identity and limits that a router's handlers need.
+ * A router's state and events.
  *
  * Handlers return events, and each event must be durable before the reply is sent. The `contribution-prepared` event
  * carries the charge, the selected observations and the bytes together, so that one durable write commits all three

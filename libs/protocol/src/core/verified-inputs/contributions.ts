@@ -2,11 +2,9 @@
 import {
   boxPlaintext,
   type ContributionContext,
-  type Forgery,
   type InputProofs,
   lengthPrefixed,
   proofBinding,
-  type ProvenCiphertext,
   type Seeds,
 } from '@secagg/crypto';
 import { addNoise } from '@secagg/dp-noise';
@@ -46,25 +44,6 @@ export function drawBoundedNoise(
   do addNoise(noise.fill(0), { numerator, denominator }, random);
   while (!proofs.acceptsNoise(noise));
   return noise;
-}
-
-export interface SecretInput {
-  readonly vector: Float64Array;
-  readonly noise: Float64Array;
-  readonly seeds: Seeds;
-  readonly forgery: Forgery | undefined;
-}
-
-/** Encrypts a vector and its noise with a proof. */
-export function encryptWithProof(
-  proofs: InputProofs,
-  context: ContributionContext,
-  { vector, noise, seeds, forgery }: SecretInput,
-  random: RandomBytes,
-): ProvenCiphertext {
-  return forgery
-    ? proofs.unsafeForge(context, { vector, forgery }, seeds, random)
-    : proofs.prove(context, { vector, noise }, seeds, random);
 }
 
 /** Extends the associated data of a box, so that the box opens only under a header with the same proof. */

@@ -1,4 +1,4 @@
-/** Encodes a message and signs it under the signature domain of its type and fleet. */
+/** Signs and verifies documents, each under the signature domain of its type and fleet. */
 import { signMessage, verifyMessage } from '@secagg/crypto';
 import { type Bytes, type Message, type PartyId, SecaggError, type Signed } from '@secagg/schema';
 

@@ -8,6 +8,7 @@ import {
   SecaggError,
   type Signed,
   type Transcript,
+  unlessRefused,
 } from '@secagg/schema';
 import { ensure } from '../checks/check';
 import { isSignedBy, sameBytes } from './documents';
@@ -31,13 +32,8 @@ export function blameFleet(authorityKey: Bytes, documents: { policy: Signed; ros
   return isPolicyValid ? 'roster' : 'policy';
 }
 
-function isGenuine<T extends { fleet: string }>(message: Message<T>, signed: Signed, key: Bytes): boolean {
-  try {
-    return isSignedBy(message, message.decode(signed.body).fleet, signed, key);
-  } catch {
-    return false;
-  }
-}
+const isGenuine = <T extends { fleet: string }>(message: Message<T>, signed: Signed, key: Bytes): boolean =>
+  unlessRefused(() => isSignedBy(message, message.decode(signed.body).fleet, signed, key)) === true;
 
 /** Throws `recovery_failed` unless the transcript publishes exactly this sum for the group. */
 export function checkSum(sum: WordSum, group: number, published: Transcript['sums']): void {

@@ -1,0 +1,3 @@
+/** Exports for Secagg's own projects. They are not public, and may change in any release. */
+export { checkLength } from './check-length';
+export { checkPacked } from './pad/words';
