@@ -23,7 +23,7 @@ export class Bench {
   readonly notes: Note[] = [];
   /** The time to verify one signature during the simulation that was read last. It scales that benchmark's floor. */
   verifyMs?: number;
-  private readonly note: RecordMetric = (name, value) => void this.notes.push({ name, value });
+  readonly note: RecordMetric = (name, value) => void this.notes.push({ name, value });
   private readonly simulations = new Map<string, SimulatorFigures>();
 
   constructor(readonly scripts: Scripts & { readonly simulate: string }) {}

@@ -2,14 +2,7 @@
  * Measures the cost of cryptographic and memory primitives on this machine. A benchmark's floor is the total cost of
  * the primitives that it cannot avoid.
  */
-import {
-  createCipheriv,
-  createHash,
-  diffieHellman,
-  generateKeyPairSync,
-  type KeyObject,
-  randomBytes,
-} from 'node:crypto';
+import { createCipheriv, createHash, diffieHellman, generateKeyPairSync, randomBytes } from 'node:crypto';
 import { median } from '@secagg/testbed/measure';
 import { measureVerifyMs, signReference } from '@secagg/testbed/pace';
 
@@ -52,10 +45,7 @@ export function getFloors(verifyMs: number): Floors {
 
 function measureCosts(): Floors {
   const [own, other] = [generateKeyPairSync('x25519'), generateKeyPairSync('x25519')];
-  const pair: { privateKey: KeyObject; publicKey: KeyObject } = {
-    privateKey: own.privateKey,
-    publicKey: other.publicKey,
-  };
+  const pair = { privateKey: own.privateKey, publicKey: other.publicKey };
   const bytes = Buffer.alloc(MEGABYTE);
   const key = randomBytes(32);
   const nonce = Buffer.alloc(16);

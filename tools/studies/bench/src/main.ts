@@ -97,9 +97,8 @@ async function run({ json, only, compare, profile }: Options): Promise<number> {
 }
 
 const [command, ...rest] = process.argv.slice(2);
-if (command === 'load' || command === 'empty-handler') {
-  process.exitCode = await loadCommand(command === 'load' ? rest : [command], { ...scripts, self });
-} else
+if (command === 'load') process.exitCode = await loadCommand(rest, scripts);
+else
   process.exitCode = await runTool(
     () =>
       toolCommand('bench', 'Runs every benchmark cited in the documentation and prints each result next to its target.')

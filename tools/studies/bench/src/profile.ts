@@ -54,18 +54,13 @@ export function attributeSamples({ nodes, samples, timeDeltas }: Profile): Map<s
   const byId = new Map(nodes.map((node) => [node.id, node]));
   const parents = new Map(nodes.flatMap(({ id, children = [] }) => children.map((child) => [child, id] as const)));
   const classifyFrame = (id: number): { role?: string; operation?: string } => {
-    let place: { role?: string; operation?: string } = {};
+    let [role, operation]: (string | undefined)[] = [];
     for (let at: number | undefined = id; at !== undefined; at = parents.get(at)) {
       const { functionName, url } = (byId.get(at) as Profile['nodes'][number]).callFrame;
-      const operation = operations.find(([pattern]) => pattern.test(functionName) || pattern.test(url))?.[1];
-      const role = roles.get(functionName);
-      place = {
-        ...(operation === undefined ? {} : { operation }),
-        ...place,
-        ...(role === undefined ? {} : { role }),
-      };
+      operation ??= operations.find(([pattern]) => pattern.test(functionName) || pattern.test(url))?.[1];
+      role = roles.get(functionName) ?? role;
     }
-    return place;
+    return { role, operation };
   };
   const places = new Map(nodes.map(({ id }) => [id, classifyFrame(id)]));
   const shares = new Map<string, Map<string, number>>();

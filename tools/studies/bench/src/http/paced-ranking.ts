@@ -4,27 +4,24 @@
  */
 import { readFileSync } from 'node:fs';
 import { setTimeout as pause } from 'node:timers/promises';
-import { ServiceProcess } from '@secagg/sandbox/processes';
+import { type ServiceProcess } from '@secagg/sandbox/processes';
 import { median } from '@secagg/testbed/measure';
-import { request } from 'undici';
 import { type RecordMetric } from '../services';
 import { type HttpCluster } from './cluster';
-import { models, reportModels, startNode, tasks, useNode } from './ranking';
+import { models, postJson, reportModels, startNode, tasks, useNode } from './ranking';
+import { startBareServer } from '../baselines';
 
 const WARM_UP = 200;
 const PAIRS = 1000;
 const PAUSE_MS = 5;
 
-/** A server that only parses the request and lists its candidates. */
-const BARE_SERVER = `
-  const server = require('node:http').createServer((request, response) => {
-    const chunks = [];
-    request.on('data', (chunk) => chunks.push(chunk)).on('end', () => {
-      response.setHeader('content-type', 'application/json');
-      response.end(JSON.stringify({ ranking: JSON.parse(Buffer.concat(chunks)).candidates }));
-    });
-  });
-  server.listen(0, '127.0.0.1', () => console.log(JSON.stringify({ msg: 'listening', ...server.address() })));`;
+/** Only parses the request and lists its candidates. */
+const BARE_HANDLER = `
+  const chunks = [];
+  request.on('data', (chunk) => chunks.push(chunk)).on('end', () => {
+    response.setHeader('content-type', 'application/json');
+    response.end(JSON.stringify({ ranking: JSON.parse(Buffer.concat(chunks)).candidates }));
+  });`;
 
 const candidates = models.slice(-3);
 const price = { input_usd_per_token: 1e-6, output_usd_per_token: 4e-6 };
@@ -46,8 +43,7 @@ export async function rankCpuRatio(cluster: HttpCluster, note: RecordMetric): Pr
   const node = await startNode(cluster);
   return useNode(node, async (client) => {
     await reportModels(client);
-    const wrap = () => [process.execPath, '-e', BARE_SERVER];
-    const bare = new ServiceProcess({ name: 'bare', script: process.execPath, environment: {}, wrap });
+    const bare = startBareServer(BARE_HANDLER);
     const servers = [node, bare].map((server) => ({ server, cpu: [] as number[], roundTrip: [] as number[] }));
     try {
       for (let i = 0; i < WARM_UP + PAIRS; i++)
@@ -75,7 +71,7 @@ async function sample(server: ServiceProcess, i: number): Promise<{ cpuMs: numbe
   const [url, body] = [`${await server.url}/v1/rank`, JSON.stringify(buildHookRequest(i))];
   const cpuBeforeMs = readCpuMs(server);
   const startMs = performance.now();
-  const reply = await request(url, { method: 'POST', headers: { 'content-type': 'application/json' }, body });
+  const reply = await postJson(url, body);
   const { ranking } = (await reply.body.json()) as { ranking?: unknown[] };
   const roundTripMs = performance.now() - startMs;
   if (ranking?.length !== candidates.length) throw new Error(`${server.name} did not rank every candidate`);

@@ -42,6 +42,9 @@ export async function rankP99Ms(cluster: HttpCluster, note: RecordMetric): Promi
   });
 }
 
+export const postJson = (url: string, body: string) =>
+  request(url, { method: 'POST', headers: { 'content-type': 'application/json' }, body });
+
 /** Starts a node that accepts observations and serves rankings. */
 export const startNode = (cluster: HttpCluster, settings: object = {}): Promise<ServiceProcess> =>
   cluster.startRouter(cluster.fleet.routers[0].id, { minHonestPerGroup: 1, ...settings });
@@ -54,11 +57,7 @@ export async function useNode<T>(
   try {
     const url = await service.url;
     const client = new RouterNodeClient({ url });
-    try {
-      return await use(client, url);
-    } finally {
-      await client.close();
-    }
+    return await use(client, url).finally(() => client.close());
   } finally {
     await service.stop();
   }
@@ -93,11 +92,7 @@ export async function reportModels(client: RouterNodeClient): Promise<void> {
  * @throws Error on an invalid response
  */
 export async function rankOnce(url: string, i: number): Promise<number> {
-  const reply = await request(`${url}/v1/rank`, {
-    method: 'POST',
-    headers: { 'content-type': 'application/json' },
-    body: JSON.stringify(buildRankRequest(tasks[i % TASKS])),
-  });
+  const reply = await postJson(`${url}/v1/rank`, JSON.stringify(buildRankRequest(tasks[i % TASKS])));
   const { ranking } = (await reply.body.json()) as { ranking?: unknown[] };
   const serverMs = Number(/dur=([\d.]+)/.exec(String(reply.headers['server-timing']))?.[1]);
   if (!(serverMs >= 0)) throw new Error('the response has no Server-Timing duration');

@@ -2,10 +2,9 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import { quantile } from '@secagg/testbed/measure';
 import { getCpuSeconds } from '@secagg/sandbox/processes';
-import { request } from 'undici';
 import { type RecordMetric } from '../services';
 import { type HttpCluster } from './cluster';
-import { rankOnce, reportModels, startNode, useNode } from './ranking';
+import { postJson, rankOnce, reportModels, startNode, useNode } from './ranking';
 
 const ROWS = 100;
 /** Warm-up batches. Before the code is optimised, the JIT compiler adds up to 20% to the cost of a batch. */
@@ -46,11 +45,7 @@ export async function batchCpuMs(cluster: HttpCluster, note: RecordMetric): Prom
 
 /** Posts LiteLLM calls, and throws unless the node accepts all of them. */
 export async function postCalls(url: string, calls: readonly object[]): Promise<void> {
-  const reply = await request(`${url}/v1/ingest/litellm`, {
-    method: 'POST',
-    headers: { 'content-type': 'application/json' },
-    body: JSON.stringify(calls),
-  });
+  const reply = await postJson(`${url}/v1/ingest/litellm`, JSON.stringify(calls));
   const { accepted } = (await reply.body.json()) as { accepted?: number };
   if (accepted !== calls.length) throw new Error(`the node accepted only ${accepted} of ${calls.length} calls`);
 }

@@ -18,32 +18,25 @@ import { type OpenRound, roundConfigMessage } from '@secagg/schema';
 import { type FleetView, type Identity } from '@secagg/protocol';
 import { HttpCluster } from '../http/cluster';
 import { type Scripts, withCluster } from '../services';
-import { diskFloor, httpFloor, serveEmptyHandler } from './floor';
+import { diskFloor, httpFloor } from './floor';
 import { prepareContributions } from '../http/contributions';
 import { BenchFleet } from '../http/fleet';
 import { contributeUntilAccepted, emptyTally, type Tally } from './simulated-router';
 
-/** `self` is this script, which serves the HTTP baseline when started with `empty-handler`. */
-type Programs = Scripts & { readonly self: string };
 type Figures = Record<string, number>;
 
 /** @returns the exit status, which is 0 if no acknowledged contribution was lost and every request got a response */
-export async function loadCommand(args: readonly string[], programs: Programs): Promise<number | undefined> {
-  if (args[0] === 'empty-handler') {
-    serveEmptyHandler();
-    return undefined;
-  }
-  return runTool(
+export const loadCommand = (args: readonly string[], scripts: Scripts): Promise<number> =>
+  runTool(
     () => loadOptions(args),
-    (options) => load(options, programs),
+    (options) => load(options, scripts),
   );
-}
 
-async function load(options: LoadOptions, programs: Programs): Promise<number> {
+async function load(options: LoadOptions, scripts: Scripts): Promise<number> {
   const measuredOn = machine();
   console.log(machineLine(measuredOn));
   try {
-    const figures = await runLoad(options, programs);
+    const figures = await runLoad(options, scripts);
     if (options.json !== undefined)
       writeFileSync(options.json, `${JSON.stringify({ machine: measuredOn, options, figures }, null, 2)}\n`);
     return 0;
@@ -64,14 +57,14 @@ const TRANSCRIPT_KEPT_MS = 11_000;
 /** Routers per round in the overload phase. */
 const ROUND_SIZE = 10_000;
 
-function runLoad(options: LoadOptions, programs: Programs): Promise<Figures> {
+function runLoad(options: LoadOptions, scripts: Scripts): Promise<Figures> {
   const { routers, seconds, factor, overloadSeconds } = options;
   const total = Math.round((factor * routers * overloadSeconds) / seconds);
   // A small run also shortens the peak and floor phases.
   const peakContributions = Math.min(MAX_PEAK_CONTRIBUTIONS, 20 * routers);
   const floorSeconds = Math.min(MAX_FLOOR_SECONDS, seconds / 2);
   const size = Math.max(routers, peakContributions, Math.min(ROUND_SIZE, total));
-  const create = (directory: string) => new HttpCluster(new BenchFleet(directory, size), programs, true);
+  const create = (directory: string) => new HttpCluster(new BenchFleet(directory, size), scripts, true);
   return withCluster(create, async (cluster) => {
     const client = new CoordinatorClient({ url: await cluster.coordinator.url, connections: MAX_SOCKETS });
     try {
@@ -82,7 +75,7 @@ function runLoad(options: LoadOptions, programs: Programs): Promise<Figures> {
         ...steady,
         peak_per_s: peak,
         ...overload,
-        ...(await floorPhase(programs, cluster.fleet.at('floor.db'), steady.body_bytes, peak, floorSeconds)),
+        ...(await floorPhase(cluster.fleet.at('floor.db'), steady.body_bytes, peak, floorSeconds)),
       };
     } finally {
       await client.close();
@@ -222,16 +215,10 @@ async function overloadPhase(
   };
 }
 
-async function floorPhase(
-  { self }: Programs,
-  database: string,
-  bytes: number,
-  peak: number,
-  seconds: number,
-): Promise<Figures> {
-  const http = await httpFloor(self, bytes, PEAK_CONNECTIONS, seconds);
-  const disk = diskFloor(database, bytes, PEAK_CONNECTIONS, seconds);
-  const alone = diskFloor(database, bytes, 1, seconds);
+async function floorPhase(database: string, bytes: number, peak: number, seconds: number): Promise<Figures> {
+  const http = await httpFloor(bytes, PEAK_CONNECTIONS, seconds);
+  const disk = await diskFloor(database, bytes, PEAK_CONNECTIONS, seconds);
+  const alone = await diskFloor(database, bytes, 1, seconds);
   console.log(
     `floor, ${bytes} bytes each: ${http.toFixed(0)} requests per second to an empty handler, ` +
       `${disk.toFixed(0)} durable inserts per second in groups of ${PEAK_CONNECTIONS} (${alone.toFixed(0)} ungrouped)`,
@@ -259,7 +246,7 @@ function assertNoLosses(all: readonly boolean[], { failed }: Tally): void {
 }
 
 /**
- * Throws unless the coordinator stores every acknowledged contribution. If `most` gives the number sent, the
+ * Throws unless the coordinator stores every acknowledged contribution. If `sent` gives the number sent, the
  * coordinator may store more than were acknowledged, because responses can be lost.
  */
 async function checkCounts(

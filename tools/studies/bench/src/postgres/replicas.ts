@@ -10,12 +10,14 @@ import { getCpuSeconds, type ServiceProcess } from '@secagg/sandbox/processes';
 import pg from 'pg';
 import { type HttpCluster, type HttpRound } from '../http/cluster';
 import { type RecordMetric } from '../services';
+import { measureRate } from '../baselines';
 
 const MAX_REPLICAS = 3;
 /** A multiple of the number of replicas, so that each runs alone equally often. */
 const REPETITIONS = 3 * MAX_REPLICAS;
 /** Rows per statement in the baseline insert. */
 const BATCH = 32;
+const SECONDS = 5;
 
 /**
  * Returns the median ratio of the three-replica rate to the one-replica rate. Also records both median rates, the CPU
@@ -55,8 +57,6 @@ export async function replicaRatio(server: TestPostgres, cluster: HttpCluster, n
 const sumCpuSeconds = (services: readonly ServiceProcess[]): number =>
   services.reduce((sum, { pid }) => sum + getCpuSeconds(pid), 0);
 
-const SECONDS = 5;
-
 /**
  * Measures durable inserts per second over one connection, with `batch` rows per statement, as a baseline for
  * PostgreSQL.
@@ -69,13 +69,7 @@ async function bareInserts(url: string, bytes: number, batch: number): Promise<n
     await client.query('ALTER TABLE floor ALTER COLUMN body SET STORAGE EXTERNAL');
     const text = `INSERT INTO floor (body) VALUES ${Array.from({ length: batch }, (_, i) => `($${i + 1})`).join(', ')}`;
     const values = Array.from({ length: batch }, () => Buffer.alloc(bytes, 7));
-    const startedMs = performance.now();
-    let done = 0;
-    while (performance.now() - startedMs < 1000 * SECONDS) {
-      await client.query({ name: 'bare', text, values });
-      done += batch;
-    }
-    return done / ((performance.now() - startedMs) / 1000);
+    return batch * (await measureRate(() => client.query({ name: 'bare', text, values }), SECONDS));
   } finally {
     await client.end();
   }
