@@ -2045,17 +2045,15 @@ async def call_judge(grading: Grading, prompt: JudgePrompt, graded: Attempt, ori
     call.is_judge_call = True
     call.graded_choice = graded.choice
 
-    async def stay_connected() -> Message:
-        await asyncio.Event().wait()
-        return {"type": "http.disconnect"}
-
     async def send(message: Message) -> None:
         call.observe(message)
 
+    # The call never disconnects: after the body, `receive` waits on a queue that stays empty.
+    receive = replay_body(content, asyncio.Queue[Message]().get)
     current_attempt.set(call)
     # LiteLLM would count its own timeout against the deployment, and could put it on cooldown for callers too.
     with suppress(asyncio.TimeoutError):
-        await asyncio.wait_for(find_internal("app")(scope, replay_body(content, stay_connected), send), JUDGE_TIMEOUT_S)
+        await asyncio.wait_for(find_internal("app")(scope, receive, send), JUDGE_TIMEOUT_S)
     return call
 
 
@@ -3069,7 +3067,7 @@ async def _build_error(scope: Scope, status: int, text: str, choice: Choice) -> 
 
 
 class Submission:
-    def __init__(self, attempt: Attempt, reporter: Reporter, send: Send, departure: asyncio.Task[Message]) -> None:
+    def __init__(self, attempt: Attempt, reporter: Reporter, send: Send, departure: asyncio.Future[Message]) -> None:
         self._attempt = attempt
         self._reporter = reporter
         self._send = send
@@ -3198,7 +3196,7 @@ class Submission:
             with never_fail("report a call"):
                 self._reporter.add_wait(self._attempt, is_pending=True)
 
-    def _report_departure(self, departure: asyncio.Task[Message]) -> None:
+    def _report_departure(self, departure: asyncio.Future[Message]) -> None:
         """LiteLLM decides whether the call continues, because the provider may still charge for it."""
         attempt = self._attempt
         # Many clients disconnect as soon as they have read the final event.
@@ -3257,11 +3255,7 @@ async def handle_request(hook: SecaggRouter, app: ASGIApp, scope: Scope, receive
             return
         content += message.get("body", b"")
         has_more = message.get("more_body", False)
-
-    async def wait_for_departure() -> Message:
-        return await receive()
-
-    departure = asyncio.create_task(wait_for_departure())
+    departure = asyncio.ensure_future(receive())
     try:
         await Exchange(hook, app, scope, send, departure).run(bytes(content))
     finally:
@@ -3270,7 +3264,7 @@ async def handle_request(hook: SecaggRouter, app: ASGIApp, scope: Scope, receive
 
 class Exchange:
     def __init__(
-        self, hook: SecaggRouter, app: ASGIApp, scope: Scope, send: Send, departure: asyncio.Task[Message]
+        self, hook: SecaggRouter, app: ASGIApp, scope: Scope, send: Send, departure: asyncio.Future[Message]
     ) -> None:
         self._hook = hook
         self._model = hook.settings.model
@@ -3476,9 +3470,7 @@ class SecaggRouter(CustomLogger):  # type: ignore[misc]
         with never_fail("report a call"):
             self.reporter.add_event(kwargs)
 
-    async def async_log_failure_event(self, kwargs: Json, response_obj: Any, start_time: Any, end_time: Any) -> None:
-        with never_fail("report a call"):
-            self.reporter.add_event(kwargs)
+    async_log_failure_event = async_log_success_event
 
 
 secagg_router = SecaggRouter()

@@ -98,9 +98,7 @@ class SecaggRouter(CustomLogger):  # type: ignore[misc]
         with never_fail("report a call"):
             self.reporter.add_event(kwargs)
 
-    async def async_log_failure_event(self, kwargs: Json, response_obj: Any, start_time: Any, end_time: Any) -> None:
-        with never_fail("report a call"):
-            self.reporter.add_event(kwargs)
+    async_log_failure_event = async_log_success_event
 
 
 secagg_router = SecaggRouter()

@@ -72,11 +72,7 @@ async def handle_request(hook: SecaggRouter, app: ASGIApp, scope: Scope, receive
             return
         content += message.get("body", b"")
         has_more = message.get("more_body", False)
-
-    async def wait_for_departure() -> Message:
-        return await receive()
-
-    departure = asyncio.create_task(wait_for_departure())
+    departure = asyncio.ensure_future(receive())
     try:
         await Exchange(hook, app, scope, send, departure).run(bytes(content))
     finally:
@@ -85,7 +81,7 @@ async def handle_request(hook: SecaggRouter, app: ASGIApp, scope: Scope, receive
 
 class Exchange:
     def __init__(
-        self, hook: SecaggRouter, app: ASGIApp, scope: Scope, send: Send, departure: asyncio.Task[Message]
+        self, hook: SecaggRouter, app: ASGIApp, scope: Scope, send: Send, departure: asyncio.Future[Message]
     ) -> None:
         self._hook = hook
         self._model = hook.settings.model

@@ -84,15 +84,13 @@ async def call_judge(grading: Grading, prompt: JudgePrompt, graded: Attempt, ori
     call.is_judge_call = True
     call.graded_choice = graded.choice
 
-    async def stay_connected() -> Message:
-        await asyncio.Event().wait()
-        return {"type": "http.disconnect"}
-
     async def send(message: Message) -> None:
         call.observe(message)
 
+    # The call never disconnects: after the body, `receive` waits on a queue that stays empty.
+    receive = replay_body(content, asyncio.Queue[Message]().get)
     current_attempt.set(call)
     # LiteLLM would count its own timeout against the deployment, and could put it on cooldown for callers too.
     with suppress(asyncio.TimeoutError):
-        await asyncio.wait_for(find_internal("app")(scope, replay_body(content, stay_connected), send), JUDGE_TIMEOUT_S)
+        await asyncio.wait_for(find_internal("app")(scope, receive, send), JUDGE_TIMEOUT_S)
     return call

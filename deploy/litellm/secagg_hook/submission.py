@@ -60,7 +60,7 @@ async def _build_error(scope: Scope, status: int, text: str, choice: Choice) -> 
 
 
 class Submission:
-    def __init__(self, attempt: Attempt, reporter: Reporter, send: Send, departure: asyncio.Task[Message]) -> None:
+    def __init__(self, attempt: Attempt, reporter: Reporter, send: Send, departure: asyncio.Future[Message]) -> None:
         self._attempt = attempt
         self._reporter = reporter
         self._send = send
@@ -189,7 +189,7 @@ class Submission:
             with never_fail("report a call"):
                 self._reporter.add_wait(self._attempt, is_pending=True)
 
-    def _report_departure(self, departure: asyncio.Task[Message]) -> None:
+    def _report_departure(self, departure: asyncio.Future[Message]) -> None:
         """LiteLLM decides whether the call continues, because the provider may still charge for it."""
         attempt = self._attempt
         # Many clients disconnect as soon as they have read the final event.
