@@ -184,7 +184,8 @@ function* recomputeSum(
     const { words } = transcript.pieces[index];
     const hash = hex(pieceHash(round, decision.hash, group.group, piece, words));
     const isAgreed = agreed.get(pieceKey(group.group, piece)) === hash;
-    const problem = `piece ${piece} of group ${group.group} does not match a hash signed by ${round.epoch.threshold} holders`;
+    const problem =
+      `piece ${piece} of group ${group.group} ` + `does not match a hash signed by ${round.epoch.threshold} holders`;
     ensure('piece.agreed', isAgreed, 'wrong_answer', problem, { part: `pieces[${index}]` });
     pads.addPacked(words);
     yield;

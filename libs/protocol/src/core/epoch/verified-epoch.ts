@@ -108,7 +108,8 @@ export function verifyEpoch(view: FleetView, certificate: EpochCertificate, atMs
   const at = { epoch: epoch.epoch };
   ensure('epoch.lifetime', atMs <= epoch.not_after_ms, 'wrong_epoch', `epoch ${epoch.epoch} has expired`, at);
   const { length } = epoch.members;
-  const problem = `epoch ${epoch.epoch}: expected signatures from all ${length} members, got ${certificate.signatures.length}`;
+  const problem =
+    `epoch ${epoch.epoch}: expected signatures from all ${length} members, ` + `got ${certificate.signatures.length}`;
   ensure('epoch.signed_by_all', certificate.signatures.length === length, 'bad_signature', problem, at);
   checkSignatures(view, certificate, epoch);
   return deriveEpoch(certificate);
