@@ -24,6 +24,21 @@ export const deployment = (name: string, providerUrl: string, info: object = {},
   model_info: { mode: 'chat', ...info },
 });
 
+/**
+ * Python runs this module before the proxy. It skips garbage collection during LiteLLM's imports and at exit, which
+ * saves a third of the CPU time of a short run. Collection works as usual while the proxy serves requests.
+ */
+const SITE_CUSTOMIZE = `import atexit, gc
+gc.disable()
+try:
+    import litellm.proxy.proxy_server
+finally:
+    gc.freeze()
+    gc.unfreeze()  # Moves all objects to the oldest generation.
+    gc.enable()
+atexit.register(gc.freeze)
+`;
+
 export interface LitellmOptions {
   /** The directory for the configuration. It is created if necessary. */
   readonly folder: string;
@@ -54,6 +69,7 @@ export async function startLitellm(options: LitellmOptions): Promise<Litellm> {
   mkdirSync(sso, { recursive: true });
   for (const name of ['base', 'generic', 'microsoft'])
     writeFileSync(join(sso, `${name}.py`), 'def __getattr__(name):\n    return type(name, (), {})\n');
+  writeFileSync(join(folder, 'modules/sitecustomize.py'), SITE_CUSTOMIZE);
   for (const module of modules) copyFileSync(module, join(folder, basename(module)));
   const configFile = join(folder, 'config.yaml');
   writeFileSync(configFile, JSON.stringify(config));
