@@ -2,7 +2,7 @@
 import './support/without-checks';
 import { type RewardObservation, type RoundConfig } from '@secagg/schema';
 import { eventually } from '@secagg/sandbox/wait';
-import { RejectedError, AttackHarness, VICTIM } from './support/attack-harness';
+import { RejectedError, AttackHarness, HONEST, VICTIM } from './support/attack-harness';
 import { Stopwatch } from '../support/stopwatch';
 import { areDistinguishable } from '../support/rank-test';
 
@@ -26,6 +26,8 @@ beforeAll(async () => {
   fair = round.config;
   epoch = round.epoch.certificate;
   harness.giveUpRounds();
+  // The victim needs only the epoch's certificate, so the members would only add load.
+  await Promise.all(HONEST.map((id) => harness.node(id).stop('SIGKILL')));
   harness.answer = (url, request, response) => {
     stopwatch.see(request, response);
     if (url.pathname.endsWith('/contributions')) contributedMs ??= performance.now();

@@ -9,7 +9,6 @@
 import { type IncomingMessage, type ServerResponse } from 'node:http';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { setTimeout as pause } from 'node:timers/promises';
 import { signMessage } from '@secagg/crypto';
 import {
   type CheckedHeader,
@@ -64,7 +63,7 @@ import {
   workMessage,
 } from '@secagg/schema';
 import { random } from '@secagg/sandbox/random';
-import { eventually } from '@secagg/sandbox/wait';
+import { eventually, pollUntil } from '@secagg/sandbox/wait';
 import { CoordinatorDouble } from '../../support/coordinator-double';
 import { TestFleet, type TestFleetOptions } from '../../support/fleet';
 import { type LogLine, NodeProcess } from '../../support/node-process';
@@ -541,8 +540,7 @@ export class AttackHarness {
 
   /** Holds a member's poll until there is work for it, as a real coordinator would. */
   private async sendWork(id: string, response: ServerResponse): Promise<void> {
-    const endMs = performance.now() + WORK_POLL_MS;
-    while (this.isScripted && !this.asked.has(id) && performance.now() < endMs) await pause(15);
+    await pollUntil(() => !this.isScripted || this.asked.has(id), WORK_POLL_MS);
     if (response.destroyed) return;
     const work = this.asked.get(id);
     this.asked.delete(id);
