@@ -10,6 +10,13 @@ const { TestEnvironment } = require('jest-environment-node');
 // versions of Node.js do not have this flag.
 if (process.version.startsWith('v20.')) setFlagsFromString('--interrupt-budget=700000');
 
+/**
+ * Replaces a loaded module's exports with their values, because SWC exports through getters, which slow down every call
+ * between modules. A module must therefore not reassign an export. In an import cycle, the getters throw and remain.
+ */
+const FLATTEN_EXPORTS =
+  ";try { module.exports = Object.defineProperty({ ...module.exports }, '__esModule', { value: true }); } catch {}";
+
 const { compileFunction, createContext } = vm;
 /** The latest compilation of each file. */
 const compiled = new Map();
@@ -21,7 +28,8 @@ function compileOnce(code, parameters, options) {
   const head = `(function (${parameters.join(', ')}) {`;
   let entry = compiled.get(filename);
   if (entry?.code !== code || entry.head !== head) {
-    const source = `${head}\n${code.replace(/^#!/, '//')}\n})`;
+    const tail = filename.endsWith('.ts') ? FLATTEN_EXPORTS : '';
+    const source = `${head}\n${code.replace(/^#!/, '//')}\n${tail}})`;
     entry = { code, head, script: new vm.Script(source, { filename, lineOffset: -1 }) };
     compiled.set(filename, entry);
   }
