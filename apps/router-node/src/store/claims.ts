@@ -55,14 +55,17 @@ export class Claims {
     ensure('round.once', isNew, 'stale_round', 'this node has already selected its data for the round');
     const omitted = coverage ? this.reservoir.omitted : 0;
     this.reservoir.countOmitted(-omitted);
-    this.database.insert('claim', {
+    const claim = {
       round_key: roundKey,
       observations,
       omitted,
       after_id: coverage?.after ?? 0,
       until_id: coverage?.until ?? 0,
       unmarked_keys: coverage ? JSON.stringify(coverage.keys) : null,
-    });
+    };
+    // A conflict is possible only in the adversary tests, which disable the check above (docs/adr/0031).
+    const onConflict = 'ON CONFLICT (round_key) DO UPDATE SET observations = observations + excluded.observations';
+    this.database.insert('claim', claim, onConflict);
   }
 
   all(): Claim[] {
