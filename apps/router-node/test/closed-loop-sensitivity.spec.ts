@@ -14,8 +14,8 @@ import { TestFleet } from './support/fleet';
 import { LocalNode } from './support/running-node';
 
 let mockRandom: () => number = Math.random;
-jest.mock('../src/routing/secret-random', () => ({
-  ...jest.requireActual('../src/routing/secret-random'),
+jest.mock('../src/secret-random', () => ({
+  ...jest.requireActual('../src/secret-random'),
   drawUniform: () => mockRandom(),
 }));
 jest.setTimeout(600_000);

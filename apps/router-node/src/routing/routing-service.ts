@@ -21,7 +21,7 @@ import { type RoutingFeedback } from './feedback';
 import { RankingCoverage } from './ranking-coverage';
 import { RankingIds } from '../store/ranking-ids';
 import { saveCostsRegularly } from './saved-costs';
-import { drawUniform } from './secret-random';
+import { drawUniform } from '../secret-random';
 import { UsageService } from './usage-service';
 
 const NO_PRIORS: Priors = new Map();

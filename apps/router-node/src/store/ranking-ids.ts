@@ -8,7 +8,7 @@
  */
 import { createCipheriv, createDecipheriv, createSecretKey, hkdfSync, type KeyObject, randomBytes } from 'node:crypto';
 import { type Comparison } from '@secagg/routing/internal';
-import { drawId } from '../routing/secret-random';
+import { drawId } from '../secret-random';
 
 const NONCE_BYTES = 12;
 /** The offsets of the encrypted fields. The flags state which of the coin and the comparison are present. */
