@@ -20,7 +20,9 @@ const listPrograms = (project: string): string[] =>
 const projects = { tarball: '', git: '' };
 beforeAll(async () => {
   projects.tarball = await createProject(join(directory, 'packed'), await packWorkspace(directory));
-  projects.git = await createProject(join(directory, 'cloned'), `git+file://${workspace}`);
+  // npm clones the repository three times, so omit the history.
+  await run(directory, 'git', 'clone', '--quiet', '--bare', '--depth=1', `file://${workspace}`, 'secagg.git');
+  projects.git = await createProject(join(directory, 'cloned'), `git+file://${directory}/secagg.git`);
 });
 
 it('installs all programs from git or a tarball and runs a round', async () => {
