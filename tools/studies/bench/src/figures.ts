@@ -13,8 +13,8 @@ import { vectorFigures } from './vector/figures';
 import { verifiedInputBenchmarks } from './verified-inputs';
 import { type Benchmark, isolated, simulated, timesFloor } from './benchmark';
 
-/** The JIT compiler is busy during the first three rounds, so the median needs many more than that. */
-const manyRounds = ['--rounds', '15'];
+/** The JIT compiler's threads add up to a third to the CPU time of the first five rounds. */
+const manyRounds = ['--warm-up', '5', '--rounds', '15'];
 const n300 = ['--routers', '300', ...manyRounds];
 /** A fleet with the default policy uses the lattice suite for vectors of this length. */
 const long = ['--dimension', '100000', '--suite', 'rlwe-4096'];

@@ -30,6 +30,8 @@ export interface SimulationOptions {
   readonly settle: boolean;
   /** Number of consecutive rounds, all in one epoch. The reported metrics are medians across rounds. */
   readonly rounds: number;
+  /** Number of additional rounds that run first. They are checked, but not measured. */
+  readonly warmUp?: number;
   /** With 2, a second thread simulates half of the routers and members. */
   readonly threads: 1 | 2;
   /** Seeds all randomness, including keys and noise. Defaults to the operating system's generator. */
@@ -76,6 +78,7 @@ const command = () =>
       'number of rounds; metrics are medians (default: 1, or 12 for routing)',
       wholeNumber(1, 1000),
     )
+    .option('--warm-up <k>', 'number of unmeasured rounds to run first (default: none)', wholeNumber(1, 1000))
     .option(
       '--threads <t>',
       `1 or 2 (default: 2 for ${LARGE} or more routers, if per-thread CPU time is available)`,

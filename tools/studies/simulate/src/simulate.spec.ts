@@ -1,5 +1,6 @@
 import { auditTranscript, LocalFleet, runCommittee } from '@secagg/protocol';
 import { defaultFields, transcriptMessage } from '@secagg/schema';
+import { CheckedFleet } from './checked-fleet';
 import { ExpectedSums } from './expected-sums';
 import { parseCommandLine, type SimulationOptions } from './options';
 import { UnsafeRecorder } from './randomness';
@@ -124,4 +125,12 @@ describe('ExpectedSums', () => {
       'differ from those that contributed',
     );
   });
+});
+
+it('runs warm-up rounds in addition to the measured ones', () => {
+  const runRound = jest.spyOn(CheckedFleet.prototype, 'runRound');
+  const { warmUp } = parseCommandLine(['--warm-up', '2']).simulation;
+  expect(simulate({ ...small, warmUp }).rounds).toBe(1);
+  expect(runRound).toHaveBeenCalledTimes(3);
+  runRound.mockRestore();
 });

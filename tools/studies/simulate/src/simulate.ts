@@ -84,6 +84,7 @@ const coordinatorMethods = [
  */
 export function simulate(options: SimulationOptions, script?: URL): SimulationResult {
   const simulation = new Simulation(options, options.threads === 2 ? script : undefined);
+  for (let i = 0; i < (options.warmUp ?? 0); i++) simulation.runRound();
   const rounds = Array.from({ length: options.rounds }, () => simulation.runRound());
   const { layout, privacy } = rounds[0].config;
   return {
