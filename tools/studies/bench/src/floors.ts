@@ -24,16 +24,19 @@ export type Floors = {
 
 const MEGABYTE = 1_000_000;
 
-/** Returns the CPU time of an operation in signature verifications, as the median of nine paired series. */
-function measureCost(times: number, run: () => unknown): number {
+/** Returns the CPU time of an operation in signature verifications, from nine paired series. */
+function measureCost(times: number, run: () => unknown, summarise = median): number {
   const series = Array.from({ length: 9 }, () => {
     const [verifyMs, before] = [measureVerifyMs(), process.cpuUsage()];
     for (let i = 0; i < times; i++) run();
     const { user, system } = process.cpuUsage(before);
     return (user + system) / 1000 / times / ((verifyMs + measureVerifyMs()) / 2);
   });
-  return median(series);
+  return summarise(series);
 }
+
+/** Page faults can double the time of an operation that allocates, so only its fastest series is a lower bound. */
+const fastest = (series: readonly number[]): number => Math.min(...series);
 
 let costs: Floors | undefined;
 
@@ -56,10 +59,10 @@ function measureCosts(): Floors {
     sign: measureCost(500, signReference),
     verify: 1,
     exchange: measureCost(500, () => diffieHellman(pair)),
-    aes: measureCost(20, () => outputs.push(createCipheriv('aes-256-ctr', key, nonce).update(bytes))),
+    aes: measureCost(20, () => outputs.push(createCipheriv('aes-256-ctr', key, nonce).update(bytes)), fastest),
     hash: measureCost(20, () => createHash('sha256').update(bytes).digest()),
     copy: measureCost(500, () => to.set(bytes)),
-    allocate: measureCost(20, () => outputs.push(Buffer.from(bytes))),
+    allocate: measureCost(20, () => outputs.push(Buffer.from(bytes)), fastest),
   };
 }
 
