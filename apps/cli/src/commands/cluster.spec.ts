@@ -7,6 +7,7 @@ import { createServer, type Server, type ServerResponse } from 'node:http';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { listen, getPort } from '@secagg/sandbox/ports';
+import { DEFAULT_TASKS } from '@secagg/schema';
 import { json, secagg } from '../../test/support/secagg';
 
 let folder: string;
@@ -101,4 +102,35 @@ it.each(['add-model', 'remove-model'])('rejects %s for a cluster that has no pla
   answer = (response) => response.writeHead(204).end();
   const result = await secagg('cluster', command, 'a', '--cluster', 'f'.repeat(16), '--dir', fleet());
   expect(result).toMatchObject({ status: 1, err: expect.stringContaining('has no plan for the cluster') });
+});
+
+describe('tasks', () => {
+  const run = (name: string, line: string) => secagg(...line.split(' '), '--dir', join(folder, name));
+  const init = (name: string, options: string) =>
+    run(name, `fleet init demo --cluster eu --coordinator http://127.0.0.1:${getPort(server)} ${options}`);
+  const read = (name: string): unknown =>
+    JSON.parse(readFileSync(join(folder, name, 'parties/coordinator/coordinator.json'), 'utf8'));
+  beforeEach(() => {
+    answer = (response) => response.writeHead(204).end();
+  });
+
+  it('retains the tasks of fleet init when the catalogue changes', async () => {
+    await init('custom', '--models a --tasks chat,code,chat');
+    for (const line of ['add-model b', 'add-task search', 'remove-task code']) await run('custom', `cluster ${line}`);
+    expect(read('custom')).toMatchObject({ clusters: [{ models: ['a', 'b'], tasks: ['chat', 'search'] }] });
+  });
+
+  it('adds a task to the default tasks', async () => {
+    await run('fleet', 'cluster add-task chat');
+    expect(read('fleet')).toMatchObject({ clusters: [{ tasks: [...DEFAULT_TASKS, 'chat'] }] });
+  });
+
+  it.each([
+    ['a pair as a task', '--models a --tasks a:chat', 'without the model'],
+    ['a long name', `--models a --tasks ${'x'.repeat(1000)}`, 'characters'],
+    ['tasks for vectors', '--vector-length 4 --l2-bound 1 --tasks chat', '--tasks requires'],
+  ])('rejects %s before it creates the fleet', async (_, options, problem) => {
+    expect((await init('rejected', options)).err).toContain(problem);
+    expect(existsSync(join(folder, 'rejected'))).toBe(false);
+  });
 });

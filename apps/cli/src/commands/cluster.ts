@@ -4,8 +4,8 @@
  */
 import { existsSync, readFileSync, rmSync } from 'node:fs';
 import { isDeepStrictEqual } from 'node:util';
-import { lookAlike, formatSuggestion, replaceKeyFile, type OptionsOf } from '@secagg/host';
-import { type FieldOptions, QUALITY_FIELD_OPTIONS, SecaggError, type VectorShape } from '@secagg/schema';
+import { replaceKeyFile, type OptionsOf } from '@secagg/host';
+import { DEFAULT_TASKS, type FieldOptions, QUALITY_FIELD_OPTIONS, SecaggError, type VectorShape } from '@secagg/schema';
 import { type Command, command, group } from '../command';
 import { describeFailure, isOutcomeUnknown } from '../failure';
 import { jsonText, readJson, withFileLock } from '../files';
@@ -22,6 +22,7 @@ import {
 import { CommandError, UsageError } from '../output';
 import { list } from '../parse';
 import { withCoordinator } from '../services';
+import { addNames, checkCatalogue, type NameKind, removeNames } from './catalogue-names';
 import { signRequest } from './operator';
 import { warnAboutDuration, warnAboutSchedule, warnAboutSuites } from './vector-advice';
 import { addVectorOptions, createVectorSettings, type VectorOptions } from './vector-options';
@@ -30,6 +31,7 @@ import { addVectorOptions, createVectorSettings, type VectorOptions } from './ve
 interface ConfiguredCluster {
   readonly cluster: string;
   readonly models?: readonly string[];
+  readonly tasks?: readonly string[];
   readonly keys?: readonly string[];
   readonly vector?: VectorShape;
   readonly privacy?: object;
@@ -57,35 +59,24 @@ const createChangeCommand = (name: string, what: string) =>
 
 type ChangeOptions = OptionsOf<typeof createChangeCommand>;
 
+const createNameCommands = (kind: NameKind) => [
+  createChangeCommand(`add-${kind}`, `add ${kind}s to future rounds`)
+    .argument(`<${kind}s...>`)
+    .option('--new', `add the ${kind} even if its name differs from an existing one only in case or spacing`)
+    .action((names, options) =>
+      changeNames(kind, options, (before) => addNames(kind, before, names.flatMap(list), options.new)),
+    ),
+  createChangeCommand(`remove-${kind}`, `remove ${kind}s from future rounds`)
+    .argument(`<${kind}s...>`)
+    .action((names, options) => changeNames(kind, options, (before) => removeNames(kind, before, names.flatMap(list)))),
+];
+
 export const clusterCommand = () =>
   group(
     'cluster',
     'change the catalogue, schedule and plans of a running coordinator',
-    createChangeCommand('add-model', 'add models to future rounds')
-      .argument('<models...>')
-      .option('--new', 'add the model even if its name differs from an existing one only in case or spacing')
-      .action((models, options) =>
-        changeModels(models, options, (before, added) => {
-          for (const model of options.new ? [] : added) {
-            const alike = before.includes(model) ? undefined : lookAlike(model, before);
-            if (alike !== undefined)
-              throw new CommandError(
-                `a model named ${alike} already exists; pass --new to add ${model} as a separate model`,
-              );
-          }
-          return [...new Set([...before, ...added])];
-        }),
-      ),
-    createChangeCommand('remove-model', 'remove models from future rounds')
-      .argument('<models...>')
-      .action((models, options) =>
-        changeModels(models, options, (before, removed) => {
-          const unknown = removed.find((model) => !before.includes(model));
-          if (unknown !== undefined)
-            throw new CommandError(`unknown model ${unknown}${formatSuggestion(unknown, before)}`);
-          return before.filter((model) => !removed.includes(model));
-        }),
-      ),
+    ...createNameCommands('model'),
+    ...createNameCommands('task'),
     addVectorOptions(
       createChangeCommand('set-vector', 'make a cluster sum arbitrary vectors, or change its vector or schedule'),
     ).action(setVector),
@@ -121,19 +112,22 @@ function addQuality(entry: ConfiguredCluster): ConfiguredCluster {
   };
 }
 
-async function changeModels(
-  models: readonly string[],
+async function changeNames(
+  kind: NameKind,
   options: ChangeOptions,
-  change: (before: readonly string[], named: readonly string[]) => string[],
+  change: (before: readonly string[]) => string[],
 ): Promise<object> {
-  const named = models.flatMap(list);
+  const field = `${kind}s` as const;
   const after = await changeCluster(options, (entry) => {
-    if (entry.vector) throw new UsageError('the cluster sums vectors, so it has no models');
+    if (entry.vector) throw new UsageError(`the cluster sums vectors, so it has no ${field}`);
     if (!entry.models)
       throw new UsageError('the cluster is configured with keys instead of models; use secagg cluster apply <file>');
-    return { ...entry, models: change(entry.models, named) };
+    const names = { models: entry.models, tasks: entry.tasks ?? DEFAULT_TASKS };
+    names[field] = change(names[field]);
+    checkCatalogue(names.models, names.tasks);
+    return { ...entry, [field]: names[field] };
   });
-  return { cluster: clusterName(after.cluster, options.dir), models: after.models };
+  return { cluster: clusterName(after.cluster, options.dir), [field]: after[field] };
 }
 
 /** The fields that only a cluster with a catalogue has. */

@@ -8,7 +8,7 @@ import { parseServiceUrl } from '@secagg/client';
 import { tolerance } from '@secagg/crypto';
 import { lookAlike, formatSuggestion } from '@secagg/host';
 import { type Authority, createAuthority, type PolicyTerms, signPolicy } from '@secagg/protocol';
-import { type ClusterHash, createClusterHash, policyMessage, type Role } from '@secagg/schema';
+import { type ClusterHash, createClusterHash, DEFAULT_TASKS, policyMessage, type Role } from '@secagg/schema';
 import { certify, changePolicy, DAY_MS, refreshStatement, signNextRoster } from '../authority';
 import { command, group } from '../command';
 import { signRequests } from '../enrolment/approve-command';
@@ -53,6 +53,7 @@ export const fleetCommand = () =>
             serviceUrl,
           )
           .option('--models <names>', 'models to aggregate signals for; requires --coordinator', list)
+          .option('--tasks <names>', `tasks to aggregate for each model (default: ${DEFAULT_TASKS.join(', ')})`, list)
           .option(
             '--sampled',
             'use sampled rounds, which need far less noise; for gateways that route through their node',

@@ -5,6 +5,7 @@ import { MAX_EXAMPLES } from '@secagg/schema/internal';
 import { type Command } from '../command';
 import { UsageError } from '../output';
 import { positive, positiveCount } from '../parse';
+import { checkCatalogue } from './catalogue-names';
 
 const DEFAULT_MAX_EXAMPLES = 10_000;
 const MAX_PARTICIPANTS = 1_000_000;
@@ -44,6 +45,7 @@ export interface VectorSettings {
 /** The same for a cluster that aggregates reward signals. */
 export interface SignalSettings {
   readonly models: readonly string[];
+  readonly tasks?: readonly string[];
   readonly trigger?: object;
 }
 
@@ -79,21 +81,25 @@ export function chooseFirstContent(
   options: VectorOptions & {
     readonly coordinator?: string;
     readonly models?: string[];
+    readonly tasks?: string[];
     readonly unit?: string;
     readonly verifiedInputs?: unknown;
   },
 ): SignalSettings | VectorSettings {
-  const { coordinator, models = [], unit = 'router', everyS } = options;
+  const { coordinator, models = [], tasks, unit = 'router', everyS } = options;
+  if (tasks && models.length === 0) throw new UsageError('--tasks requires --coordinator and --models');
   if (!hasVectorOptions(options)) {
     if ((coordinator === undefined) !== (models.length === 0))
       throw new UsageError(
         '--coordinator and --models must be used together; for vectors, use --vector-length instead of --models',
       );
     if (unit === 'example') throw new UsageError('--unit example requires --vector-length and --l2-bound');
-    if (everyS === undefined) return { models };
+    const names = { models: [...new Set(models)], ...(tasks && { tasks: [...new Set(tasks)] }) };
+    checkCatalogue(names.models, names.tasks);
+    if (everyS === undefined) return names;
     if (coordinator === undefined) throw new UsageError('--every-s requires --coordinator');
     checkRange('--every-s', everyS, 1, MAX_INTERVAL_SECONDS);
-    return { models, trigger: { kind: 'interval', everyMs: everyS * 1000, sampledEveryMs: everyS * 1000 } };
+    return { ...names, trigger: { kind: 'interval', everyMs: everyS * 1000, sampledEveryMs: everyS * 1000 } };
   }
   const settings = createVectorSettings(
     unit === 'example' ? { maxExamples: DEFAULT_MAX_EXAMPLES, ...options } : options,
