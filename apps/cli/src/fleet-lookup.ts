@@ -8,7 +8,7 @@ import { formatSuggestion, type TypedOption } from '@secagg/host';
 import { type FleetDocuments, isSignedBy } from '@secagg/protocol';
 import { type ClusterHash, clusterHash, handOverMessage, policyMessage } from '@secagg/schema';
 import { InvalidArgumentError, Option } from 'commander';
-import { FleetDirectory } from './fleet-directory';
+import { FleetDirectory, readAuthorityKey } from './fleet-directory';
 import { CommandError, UsageError } from './output';
 import { serviceUrl, parseText } from './parse';
 import { cliSettings } from './settings';
@@ -71,6 +71,19 @@ export const coordinatorOption = [
 
 /** @param given the file from the command line; defaults to authority.pub in the fleet directory */
 export const authorityFile = (given: string | undefined): string => given ?? getDefaultFleet().at('authority.pub');
+
+export const authorityOption = [
+  '--authority <file>',
+  "the fleet's authority.pub, the only trusted input (default: the file in the fleet directory)",
+] as const;
+
+/** Reads the key that a verification relies on, from `--authority` or else from the fleet directory. */
+export function readTrustedKey(given: string | undefined): Uint8Array {
+  const file = authorityFile(given);
+  if (given === undefined && !existsSync(file))
+    throw new UsageError(`${file} does not exist; pass the fleet's authority.pub with --authority <file>`);
+  return readAuthorityKey(file);
+}
 
 /** Returns the current or former authority key that signed a transcript's policy. */
 export function findSigningAuthority({ policy }: Pick<FleetDocuments, 'policy'>, present: Uint8Array): Uint8Array {

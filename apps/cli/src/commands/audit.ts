@@ -17,9 +17,8 @@ import { type AttestedOutcome, type ClusterHash, SecaggError, type Transcript } 
 import { command } from '../command';
 import { readTree } from '../files';
 import { readAuthorityKey } from '../fleet-directory';
-import { cluster, clusterName } from '../fleet-lookup';
-import { UsageError } from '../output';
-import { positiveCount, serviceUrl } from '../parse';
+import { cluster, clusterName, coordinatorUrl, onlyCluster, readTrustedKey } from '../fleet-lookup';
+import { positiveCount } from '../parse';
 import { isUrl, parseRoundUrl } from '../proof-source';
 import { withCoordinator } from '../services';
 import { describeImplausible } from './implausible';
@@ -41,23 +40,24 @@ interface Verified {
 
 export const auditCommand = () =>
   command('audit', 'verify a published round; exits with status 0 if all checks pass, and 1 otherwise')
-    .argument('<url or directory>', 'coordinator URL, transcript URL, or directory that contains a transcript')
-    .option('--authority <file>', "the fleet's authority.pub (default: trust the key in the transcript directory)")
-    .option('--cluster <name>', 'cluster to audit, with a coordinator URL', cluster)
+    .argument(
+      '[url or directory]',
+      "coordinator URL, transcript URL, or directory that contains a transcript (default: the fleet's coordinator)",
+    )
+    .option(
+      '--authority <file>',
+      "the fleet's authority.pub (default: the file in the transcript directory, or for a URL, in the fleet directory)",
+    )
+    .option('--cluster <name>', "cluster to audit, with a coordinator URL (default: the fleet's only cluster)", cluster)
     .option('--round <n>', 'round to audit, with a coordinator URL (default: the latest)', positiveCount)
     .action((where, { authority, ...options }) =>
       runVerification(['verified', 'NOT VERIFIED'], async () => {
-        if (!isUrl(where)) {
+        if (where !== undefined && !isUrl(where)) {
           const key = authority === undefined ? undefined : readAuthorityKey(authority);
           return buildVerdict(auditFiles(readTree(where), key), key === undefined);
         }
-        const { url, cluster, round } = parseRoundUrl(serviceUrl(where), options);
-        if (authority === undefined)
-          throw new UsageError(
-            '--authority <file> is required with a URL, because a coordinator is not trusted to supply the key',
-          );
-        const key = readAuthorityKey(authority);
-        if (cluster === undefined) throw new UsageError('--cluster <hash> is required with a coordinator URL');
+        const { url, cluster = onlyCluster(), round } = parseRoundUrl(coordinatorUrl(where), options);
+        const key = readTrustedKey(authority);
         try {
           return buildVerdict(await auditServed(key, url, cluster, round), false);
         } catch (error) {

@@ -7,8 +7,7 @@ import { type DecidedRound, verifyDecisionProof } from '@secagg/protocol';
 import { SecaggError } from '@secagg/schema';
 import { command } from '../command';
 import { replaceFile } from '../files';
-import { readAuthorityKey } from '../fleet-directory';
-import { cluster, clusterName } from '../fleet-lookup';
+import { authorityOption, cluster, clusterName, onlyCluster, readTrustedKey } from '../fleet-lookup';
 import { UsageError } from '../output';
 import { positiveCount, serviceUrl } from '../parse';
 import { isUrl, readProof, parseRoundUrl } from '../proof-source';
@@ -22,16 +21,16 @@ export const decisionCommand = () =>
       'proof is valid, and 1 otherwise',
   )
     .argument('[file or url]', 'proof file, or URL of a coordinator or router-node (default: standard input)')
-    .requiredOption('--authority <file>', "the fleet's authority.pub, the only trusted input")
-    .option('--cluster <name>', 'cluster name; required if the URL does not include it', cluster)
+    .option(...authorityOption)
+    .option('--cluster <name>', "cluster name (default: the one in the URL, or the fleet's only cluster)", cluster)
     .option('--round <n>', 'round number; required if the URL does not include it', positiveCount)
     .option('--out <file>', 'save the verified proof to this file')
     .option('--send <url>', 'send the verified proof to this router-node', serviceUrl)
     .addOption(tokenFile())
     .action((where, { authority, out, send, tokenFile: token, ...options }) =>
       runVerification(['verified', 'NOT VERIFIED'], async () => {
-        const key = readAuthorityKey(authority);
-        const wanted = where !== undefined && isUrl(where) ? parseRoundUrl(serviceUrl(where), options) : options;
+        const key = readTrustedKey(authority);
+        const wanted = where !== undefined && isUrl(where) ? locateProof(where, options) : options;
         const bytes = 'url' in wanted ? await fetchProof(wanted, token) : readProof(where);
         const decided = verifyDecisionProof(key, bytes);
         const { cluster, round } = decided;
@@ -44,13 +43,17 @@ export const decisionCommand = () =>
       }),
     );
 
+function locateProof(url: string, options: Parameters<typeof parseRoundUrl>[1]) {
+  const location = parseRoundUrl(serviceUrl(url), options);
+  return { ...location, cluster: location.cluster ?? onlyCluster() };
+}
+
 /** Fetches a decision proof. Coordinators and nodes serve it at the same path. */
 async function fetchProof(
-  { url, cluster, round }: ReturnType<typeof parseRoundUrl>,
+  { url, cluster, round }: ReturnType<typeof locateProof>,
   token?: string,
 ): Promise<Uint8Array> {
-  if (cluster === undefined || round === undefined)
-    throw new UsageError('--cluster <hash> and --round <n> are required with this URL');
+  if (round === undefined) throw new UsageError('--round <n> is required with this URL');
   const bytes = await withRouterNode(url, token, (node) => node.decision(cluster, round));
   if (bytes) return bytes;
   throw new SecaggError('not_found', `${parseServiceUrl(url).shown} has no decision on round ${round}`, { round });

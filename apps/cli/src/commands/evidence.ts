@@ -9,8 +9,7 @@ import {
 } from '@secagg/protocol';
 import { decodeCanonical, SecaggError } from '@secagg/schema';
 import { command, group } from '../command';
-import { readAuthorityKey } from '../fleet-directory';
-import { clusterName } from '../fleet-lookup';
+import { authorityOption, clusterName, readTrustedKey, urlArgument } from '../fleet-lookup';
 import { CommandResult, UsageError } from '../output';
 import { serviceUrl } from '../parse';
 import { isUrl, readProof, splitUrl } from '../proof-source';
@@ -83,19 +82,19 @@ export const evidenceCommand = () =>
     'evidence',
     'verify evidence that a party violated the protocol',
     command('list', 'fetch and verify all evidence stored by a coordinator; exits with status 1 if any is invalid')
-      .argument('<url>', 'URL of the coordinator', serviceUrl)
-      .requiredOption('--authority <file>', "the fleet's authority.pub, the only trusted input")
-      .action((url, { authority }) => list(url, readAuthorityKey(authority))),
+      .argument(...urlArgument)
+      .option(...authorityOption)
+      .action((url, { authority }) => list(url, readTrustedKey(authority))),
     command(
       'check',
       "verify evidence using only the authority's key; exits with status 0 if it is valid, and 1 otherwise",
     )
       .argument('[file or url]', 'evidence file, or its URL on a coordinator or router-node (default: standard input)')
-      .requiredOption('--authority <file>', "the fleet's authority.pub, the only trusted input")
+      .option(...authorityOption)
       .addOption(tokenFile())
       .action((where, { authority, tokenFile: token }) =>
         runVerification(['proved', 'NOT PROVED'], async () => {
-          const key = readAuthorityKey(authority);
+          const key = readTrustedKey(authority);
           const isServed = where !== undefined && isUrl(where);
           const bytes = isServed ? await fetchEvidence(serviceUrl(where), token) : readProof(where);
           return selectVerifier(bytes)(key, bytes);
@@ -103,7 +102,7 @@ export const evidenceCommand = () =>
       ),
   );
 
-const list = (url: string, authorityKey: Uint8Array): Promise<CommandResult> =>
+const list = (url: string | undefined, authorityKey: Uint8Array): Promise<CommandResult> =>
   withCoordinator(url, async (client) => {
     const evidence: (Omit<Misbehaviour, 'publicKey'> & { id: string; at: string; excluded: boolean })[] = [];
     const listed = await client.evidenceList();

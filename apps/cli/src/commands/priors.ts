@@ -31,8 +31,7 @@ import {
 } from '@secagg/protocol';
 import { command, group } from '../command';
 import { readJson, readTree, replaceFile } from '../files';
-import { readAuthorityKey } from '../fleet-directory';
-import { clusterName } from '../fleet-lookup';
+import { authorityOption, clusterName, readTrustedKey } from '../fleet-lookup';
 import { CommandError } from '../output';
 import { oneOf, serviceUrl } from '../parse';
 import { isUrl } from '../proof-source';
@@ -49,7 +48,7 @@ export const priorsCommand = () =>
     verifyOptions().action((file, options) =>
       runVerification([options.roundsOnly ? 'rounds_verified' : 'verified', 'NOT VERIFIED'], async () => {
         const pack = readPack(file);
-        const key = readAuthorityKey(options.authority);
+        const key = readTrustedKey(options.authority);
         checkPack(pack, Date.now(), options.anyOptions);
         for (const round of pack.rounds) checkDecision(key, pack, round);
         if (!options.roundsOnly) await recompute(pack, createAuditor(key, pack, options));
@@ -185,7 +184,7 @@ const verifyOptions = () =>
       'if it is valid, and 1 otherwise',
   )
     .argument('<file>', 'a pack, as written by `priors export --format json`')
-    .requiredOption('--authority <file>', "the fleet's authority.pub, the only trusted input")
+    .option(...authorityOption)
     .option('--coordinator <url>', 'fetch the transcripts from this coordinator', serviceUrl)
     .option(
       '--transcripts <directory>',
