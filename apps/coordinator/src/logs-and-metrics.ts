@@ -33,16 +33,7 @@ export function attachLogsAndMetrics(
       metrics.participants(cluster, included, rate);
     }
     if (event.type !== 'contribution-accepted') {
-      if (event.type === 'restored' && !elsewhere)
-        logger.error(
-          {
-            next_rounds: Object.fromEntries(event.rounds),
-            next_round_elsewhere: event.otherRounds,
-            epoch: event.epochs,
-          },
-          'database rollback detected: received an announcement that this coordinator signed but has no record of; ' +
-            'dropping open rounds, and continuing round and epoch numbering above these numbers',
-        );
+      if (event.type === 'restored' && !elsewhere) logUnknownRound(logger, event, journal.state);
       const key = getRoundKey(event);
       const about = { ...(key === undefined ? {} : ofRoundKey(key)), ...describe(event, journal.state) };
       logger[elsewhere ? 'debug' : 'info']({ event: event.type, ...about }, 'event');
@@ -130,4 +121,25 @@ function describe(event: CoordinatorEvent, { rounds }: CoordinatorState): object
     default:
       return {};
   }
+}
+
+/** Explains why the numbers jump after a node has sent back an announcement that the database lacks. */
+function logUnknownRound(
+  logger: Logger,
+  { rounds, otherRounds, epochs }: Extract<CoordinatorEvent, { type: 'restored' }>,
+  { latestRound }: CoordinatorState,
+): void {
+  const numbers = { next_rounds: Object.fromEntries(rounds), next_round_elsewhere: otherRounds, epoch: epochs };
+  if (latestRound.size === 0)
+    logger.warn(
+      numbers,
+      "this database has none of the fleet's earlier rounds, which is expected only after a move to a new database; " +
+        'continuing round and epoch numbering above these numbers',
+    );
+  else
+    logger.error(
+      numbers,
+      'database rollback detected: received an announcement that this coordinator signed but has no record of; ' +
+        'dropping open rounds, and continuing round and epoch numbering above these numbers',
+    );
 }
