@@ -55,7 +55,7 @@ describe('secagg doctor --litellm', () => {
     const findings = (JSON.parse(out) as { findings: Finding[] }).findings.slice(1);
     const faults = findings.filter(({ state }) => state === 'fault');
     expect(status).toBe(faults.length === 0 ? 0 : 1);
-    return { checks: findings.map(({ check }) => check), faults };
+    return { checks: findings.filter(({ severity }) => !severity).map(({ check }) => check), faults };
   }
   const faultWith = (check: string, action: string) => [{ check, action: expect.stringContaining(action) as string }];
 

@@ -4,6 +4,7 @@ import { chmodSync, readFileSync, writeFileSync } from 'node:fs';
 import { createServer, type Server } from 'node:http';
 import { type AddressInfo, connect } from 'node:net';
 import { createServer as createTlsServer } from 'node:tls';
+import { type Overview } from '@secagg/client';
 import { bundled } from '@secagg/testbed/bundles';
 import { DAY_MS } from '@secagg/sandbox/fleet';
 import { eventually } from '@secagg/sandbox/wait';
@@ -165,6 +166,15 @@ describe('status', () => {
     expect(status).toBe(2);
   });
 
+  it('lists the same problems as the doctor in a fleet directory', async () => {
+    await json('fleet', 'coordinator', fleet.origin, '--dir', fleet.at('fleet'));
+    const { findings } = await doctor({ SECAGG_FLEET_DIR: fleet.at('fleet') });
+    const { due } = JSON.parse((await secagg('status', '--json')).out) as Overview;
+    expect(findings.map(({ check }) => check)).toEqual(
+      expect.arrayContaining(['documents', 'no_epoch', ...due.map(({ reason }) => reason)]),
+    );
+  });
+
   it('exits with 0 once the committee is seated and nothing expires', async () => {
     // A round needs five routers, and a revoked one does not count.
     await json('fleet', 'issue', 'r5', '--roles', 'router', '--dir', fleet.at('fleet'));
@@ -184,6 +194,27 @@ describe('status', () => {
       const warning = (await doctor(environment)).findings.find(({ check }) => check === 'model_not_in_catalogue');
       return /vendor\/M \(did you mean m\?\).*aliasesFile/.test(`${warning?.detail} ${warning?.action}`);
     });
+  });
+
+  it("agrees with the doctor on a node's problems", async () => {
+    const { url } = fleet.node('r2');
+    const listDue = async () => (await fleet.status('r2')).due ?? [];
+    const rank = () => fleet.ask('r2', (client) => client.rank({ task: 'chat', candidates: ['m'] }));
+    await rank();
+    expect(await listDue()).toContainEqual(expect.objectContaining({ reason: 'no_scores', severity: 'note' }));
+    for (let request = 1; request < 100; request++) await rank();
+    const body = JSON.stringify({ client: 'app', warnings: [{ code: 'custom', detail: 'cause', action: 'fix' }] });
+    await fetch(`${url}/v1/warnings`, { method: 'POST', headers: { 'content-type': 'application/json' }, body });
+
+    const status = await secagg('status', url);
+    const key = fleet.at('fleet/parties/r2/identity.key');
+    process.env = router({ SECAGG_ID: 'r2', SECAGG_PORT: new URL(url).port, SECAGG_IDENTITY_KEY_FILE: key });
+    const { out } = await secagg('doctor');
+    const reasons = (await listDue()).map(({ reason }) => reason);
+    expect(reasons).toEqual(expect.arrayContaining(['custom', 'no_scores']));
+    expect(status.out.match(/(?<=^ {2})\w+(?=:)/gm)).toEqual(reasons);
+    expect(out.match(/(?<=^WARN +)\w+/gm)).toEqual(reasons);
+    expect([status.status, (await json('doctor', '--json')).well]).toEqual([2, false]);
   });
 
   it('trusts NODE_EXTRA_CA_CERTS and suggests it for an unknown CA', async () => {

@@ -149,17 +149,6 @@ withBrowser('the dashboard', () => {
     await elsewhere.close();
   });
 
-  it('shows only the next step for a fleet without routers', async () => {
-    const elsewhere = await browser.newContext();
-    const overview = troubledCoordinator['/v1/overview'];
-    const due = ['no_epoch', 'schedule'].map((reason) => ({ ...overview.due[0], reason, detail: reason }));
-    await stubResponses(elsewhere, { ...troubledCoordinator, '/v1/overview': { ...overview, routers: 0, due } });
-    const { page } = await openPage(elsewhere, coordinator.page.url());
-    await expectText(page, 'Rounds cannot run', 'secagg routers invite NAME');
-    expect(await page.getByRole('region', { name: 'At a glance' }).getByRole('listitem').count()).toBe(1);
-    await elsewhere.close();
-  });
-
   it('hides estimates that are dominated by noise', async () => {
     const elsewhere = await browser.newContext();
     await stubResponses(elsewhere, troubledCoordinator);

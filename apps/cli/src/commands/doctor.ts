@@ -9,15 +9,24 @@ import { type PartyId } from '@secagg/schema';
 import { version } from '../../package.json';
 import { command } from '../command';
 import { checkCoordinator, COORDINATOR_TITLE } from '../doctor/coordinator';
-import { fault, type Finding, ok } from '../doctor/finding';
+import { buildReport, fault, type Finding, ok, toFindings } from '../doctor/finding';
 import { checkLitellm, type NodeAddress } from '../doctor/litellm';
 import { MAX_OUTPUT_TOKENS, parseProxyUrl, readProxyKey } from '../doctor/litellm-proxy';
-import { listWarnings } from '../doctor/node-warnings';
 import { isStandaloneStopped, readLocalSetUp } from '../enrolment/node-directory';
 import { describeFailure } from '../failure';
-import { CommandResult, ExitWithStatus, UsageError } from '../output';
+import { getDefaultFleet, readTrustedKey } from '../fleet-lookup';
+import { UsageError } from '../output';
 import { positiveCount, serviceUrl } from '../parse';
-import { getServiceUrl, isConfigured, isNode, readOwnToken, type SetUp, setUpSchema } from '../service-set-up';
+import { listNodeProblems } from '../problems';
+import {
+  getServiceUrl,
+  isConfigured,
+  isNode,
+  readOwnToken,
+  readServiceSetUp,
+  type SetUp,
+  setUpSchema,
+} from '../service-set-up';
 import { readToken, tokenFile, withClient } from '../services';
 
 const DEFAULT_NODE_URL = 'http://127.0.0.1:8500';
@@ -28,7 +37,7 @@ export const doctorCommand = () =>
   command(
     'doctor',
     "diagnose a service's setup and suggest fixes; run it on the same machine with the same environment. " +
-      'Exits with status 1 if it finds a problem',
+      'Exits with status 1 if the setup has a fault',
   )
     .argument('[command...]', 'command that starts the service, after --; it is run with --check-config')
     .option('--coordinator <url>', 'coordinator URL to use instead of the configured one', serviceUrl)
@@ -53,20 +62,11 @@ export const doctorCommand = () =>
       if (litellm !== undefined) {
         const proxy = { url: litellm, key: readProxyKey(litellmKeyFile), model: litellmModel ?? 'best' };
         const proxyFindings = await checkLitellm(proxy, findNode(node, tokenFile), waitS ?? REPORT_WAIT_S);
-        // Both sets of checks list the warnings if they query the same node.
+        // Both sets of checks list the problems if they query the same node.
         const listed = new Set(findings.map(({ check, action }) => `${check} ${action}`));
         findings.push(...proxyFindings.filter(({ check, action }) => !listed.has(`${check} ${action}`)));
       }
-      const isHealthy = findings.every(({ state }) => state === 'ok');
-      const lines = findings.flatMap(({ check, state, detail, action }) => [
-        `${state === 'fault' ? 'FAULT' : action ? 'note ' : 'ok   '}  ${check}: ${detail}`,
-        ...(action ? [`       -> ${action}`] : []),
-      ]);
-      return new CommandResult(
-        { well: isHealthy, findings },
-        lines.join('\n'),
-        isHealthy ? undefined : new ExitWithStatus(1),
-      );
+      return buildReport(findings);
     });
 
 async function examine(
@@ -80,16 +80,25 @@ async function examine(
   // If the service is a running coordinator, query it directly.
   const own = port.runs && !isNode(setUp) ? getServiceUrl(setUp) : undefined;
   const url = coordinator ?? setUp.coordinatorUrl ?? own;
+  const fleet = settings.length > 0 || url !== undefined || hasProxy ? [] : await checkFleetDirectory(setUp);
   return [
     ok('versions', `secagg ${version}, Node ${process.versions.node}`),
     ...(start.length > 0 ? checkSettings(start) : []),
     ...settings,
-    ...(settings.length > 0 || url !== undefined || hasProxy || isConfigured(setUp) ? [] : [nothingSet]),
     ...found,
     ...checkDataDirectory(setUp),
     ...port.found,
     ...(url === undefined ? [] : await checkCoordinator(url, setUp, keys)),
+    ...fleet,
   ];
+}
+
+/** Checks the coordinator of the fleet directory, unless the environment selects a service. */
+async function checkFleetDirectory(setUp: SetUp): Promise<Finding[]> {
+  if (isConfigured(readServiceSetUp(process.env))) return [];
+  const url = getDefaultFleet().findRecord()?.coordinator;
+  if (url === undefined) return isConfigured(setUp) ? [] : [nothingSet];
+  return checkCoordinator(url, {}, { identity: undefined, authorityKey: readTrustedKey(undefined) });
 }
 
 /** Locates the proxy's node. A token from the environment is used only with the URL from the same source. */
@@ -198,9 +207,9 @@ async function checkPort(setUp: SetUp): Promise<{ readonly runs: boolean; readon
   const code = await (socketPath === undefined ? probePort(setUp) : probeSocket(socketPath));
   const where = socketPath ?? `port ${port} of ${host}`;
   const isInUse = code === 'EADDRINUSE';
-  const warnings = isInUse && !isStandaloneStopped(setUp) ? await queryService(setUp) : undefined;
-  const runs = warnings !== undefined;
-  if (runs) return { runs, found: [ok('port', `the service is running on ${where}`), ...warnings] };
+  const problems = isInUse && !isStandaloneStopped(setUp) ? await queryService(setUp) : undefined;
+  const runs = problems !== undefined;
+  if (runs) return { runs, found: [ok('port', `the service is running on ${where}`), ...problems] };
   if (code === undefined) return { runs, found: [ok('port', `${where} is free, so the service is not running`)] };
   const detail = isInUse ? `another process is listening on ${where}` : `${where} cannot be used: ${code}`;
   const action = `stop that process, or change ${settingName(socketPath === undefined ? 'port' : 'socketPath')}`;
@@ -233,18 +242,18 @@ const probeSocket = (path: string): Promise<string | undefined> =>
 const once = { attempts: 1 };
 
 /**
- * Returns the warnings of the service on the port, or undefined if it is not the expected service: a node with the
+ * Returns the problems of the service on the port, or undefined if it is not the expected service: a node with the
  * configured id, or any coordinator.
  */
 function queryService(setUp: SetUp): Promise<Finding[] | undefined> {
   const url = getServiceUrl(setUp);
-  const warnings = !isNode(setUp)
+  const problems = !isNode(setUp)
     ? withClient(new CoordinatorClient({ url }), async (client) =>
         (await client.service(once)).title === COORDINATOR_TITLE ? [] : undefined,
       )
     : withClient(new RouterNodeClient({ url, token: readOwnToken(setUp) }), async (client) => {
         const status = await client.status(once);
-        return status.id === setUp.id ? listWarnings(status) : undefined;
+        return status.id === setUp.id ? toFindings(listNodeProblems(status)) : undefined;
       });
-  return warnings.catch(() => undefined);
+  return problems.catch(() => undefined);
 }

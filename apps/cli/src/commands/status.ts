@@ -1,5 +1,6 @@
 import {
   CoordinatorClient,
+  type Due,
   type Overview,
   ParentClient,
   type ParentCohorts,
@@ -9,11 +10,12 @@ import {
 import { SecaggError } from '@secagg/schema';
 import { command } from '../command';
 import { isStandaloneStopped, readLocalSetUp } from '../enrolment/node-directory';
-import { clusterName, coordinatorUrl, getDefaultFleet } from '../fleet-lookup';
+import { coordinatorUrl, getDefaultFleet } from '../fleet-lookup';
 import { CommandResult, ExitWithStatus } from '../output';
 import { serviceUrl } from '../parse';
+import { formatAction, formatCluster, listFleetProblems, listNodeProblems, needsAttention } from '../problems';
 import { getServiceUrl, isNode, readOwnToken, type SetUp } from '../service-set-up';
-import { withClient } from '../services';
+import { readToken, tokenFile, withClient } from '../services';
 
 const DEGRADED = 2;
 
@@ -24,40 +26,46 @@ export const statusCommand = () =>
       'if it needs attention, and 1 if it is unreachable',
   )
     .argument('[url]', "URL of the service (default: the fleet's coordinator, or else the local node)", serviceUrl)
-    .action((url) => {
+    .addOption(tokenFile())
+    .action((url, { tokenFile: file }) => {
+      const token = file === undefined ? undefined : readToken(file);
       const hasFleet = url !== undefined || getDefaultFleet().findRecord() !== undefined;
       const local = hasFleet ? undefined : readLocalSetUp();
-      const report = local && isNode(local) ? fetchLocalNodeReport(local) : fetchReport(coordinatorUrl(url));
+      const report =
+        local && isNode(local) ? fetchLocalNodeReport(local, token) : fetchReport(coordinatorUrl(url), token);
       return report.catch((error: unknown) => {
         throw new ExitWithStatus(1, error);
       });
     });
 
-async function fetchLocalNodeReport(setUp: SetUp): Promise<CommandResult> {
+async function fetchLocalNodeReport(setUp: SetUp, token?: string): Promise<CommandResult> {
   if (isStandaloneStopped(setUp)) throw new SecaggError('unavailable', 'the node is not running; run secagg start');
-  return fetchNodeReport(getServiceUrl(setUp), readOwnToken(setUp));
+  return fetchNodeReport(getServiceUrl(setUp), token ?? readOwnToken(setUp));
 }
 
 async function fetchNodeReport(url: string, token?: string): Promise<CommandResult> {
   const status = await withClient(new RouterNodeClient({ url, token }), (node) => node.status());
-  const { id, standalone, not_ready: problems = [], warnings = [], scores } = status;
+  const { id, standalone, scores } = status;
+  const problems = listNodeProblems(status);
   const { shown, socketPath } = parseServiceUrl(url);
-  return answer(problems.length === 0, status, (state) => [
+  return answer(!needsAttention(problems), status, (state) => [
     `node ${id}: ${state}`,
     '',
     `fleet      ${standalone ? 'none' : (status.fleet ?? 'not contacted yet')}`,
     `last day   ${scores?.routed_requests ?? 0} requests routed, ${scores?.received ?? 0} scores received`,
     socketPath === undefined ? `page       ${shown}/dashboard/` : `socket     ${socketPath}`,
-    ...[...problems, ...warnings].flatMap(({ detail, action }) => ['', `  ${detail}`, `    -> ${action}`]),
+    ...formatProblems(problems),
   ]);
 }
 
 /** Tries each kind of service in turn. */
-const fetchReport = (url: string): Promise<CommandResult> =>
-  withClient(new CoordinatorClient({ url }), (client) => client.overview())
+const fetchReport = (url: string, token?: string): Promise<CommandResult> =>
+  withClient(new CoordinatorClient({ url, token }), (client) => client.overview())
     .then(reportFleet)
-    .catch(ifNotFound(() => withClient(new ParentClient({ url }), (client) => client.cohorts()).then(reportParent)))
-    .catch(ifNotFound(() => fetchNodeReport(url)));
+    .catch(
+      ifNotFound(() => withClient(new ParentClient({ url, token }), (client) => client.cohorts()).then(reportParent)),
+    )
+    .catch(ifNotFound(() => fetchNodeReport(url, token)));
 
 const ifNotFound = (next: () => Promise<CommandResult>) => (error: unknown) => {
   if (!(error instanceof SecaggError) || error.code !== 'not_found') throw error;
@@ -74,11 +82,7 @@ const answer = (isHealthy: boolean, json: object, formatLines: (state: string) =
 };
 
 const reportFleet = (overview: Overview): CommandResult =>
-  answer(
-    overview.due.every(({ severity }) => severity === 'note'),
-    overview,
-    (state) => formatLines(overview, state),
-  );
+  answer(!needsAttention(overview.due), overview, (state) => formatLines(overview, state));
 
 const reportParent = (cohorts: ParentCohorts['cohorts']): CommandResult =>
   answer(
@@ -96,22 +100,13 @@ const reportParent = (cohorts: ParentCohorts['cohorts']): CommandResult =>
 
 const formatMinute = (time: string): string => `${time.slice(0, 16).replace('T', ' ')} UTC`;
 
-/** The problems that every fleet has until its first routers are admitted. */
-const NEW_FLEET_REASONS = ['members_unknown', 'too_few_candidates', 'no_epoch', 'schedule'];
-const NO_ROUTERS = {
-  reason: 'no_routers',
-  detail: 'no router has been admitted yet',
-  action: 'invite routers, and approve them after they have joined',
-  command: 'secagg routers invite NAME',
-  cluster: null,
-};
+const formatProblems = (problems: readonly Due[]): string[] => [
+  ...(problems.length > 0 ? ['', 'To do:'] : []),
+  ...problems.flatMap((problem) => [`  ${problem.reason}: ${problem.detail}`, `    -> ${formatAction(problem)}`]),
+];
 
 function formatLines(overview: Overview, state: string): string[] {
   const { fleet, documents, routers, committee, epoch, clusters } = overview;
-  const due =
-    routers > 0
-      ? overview.due
-      : [NO_ROUTERS, ...overview.due.filter(({ reason }) => !NEW_FLEET_REASONS.includes(reason))];
   const { seats, to_decide: toDecide, to_open: toOpen } = committee;
   return [
     `fleet ${fleet}: ${state}`,
@@ -121,19 +116,10 @@ function formatLines(overview: Overview, state: string): string[] {
     `committee  ${epoch?.members.length ?? 0} of ${seats} seats; ${toDecide} decide a round, ${toOpen} open a sum`,
     `epoch      ${epoch ? `${epoch.epoch}, until ${formatMinute(epoch.not_after)}` : 'none'}`,
     ...clusters.map(
-      (cluster) => `cluster    ${shortName(cluster.cluster)}  ${formatRound(cluster)}${formatBudget(cluster)}`,
+      (cluster) => `cluster    ${formatCluster(cluster.cluster)}  ${formatRound(cluster)}${formatBudget(cluster)}`,
     ),
-    ...(due.length > 0 ? ['', 'To do:'] : []),
-    ...due.flatMap(({ reason, detail, action, command, cluster }) => [
-      `  ${reason}: ${cluster === null || clusters.length === 1 ? '' : `${shortName(cluster)}: `}${detail}`,
-      `    -> ${action}${command === null ? '' : ` (${command})`}`,
-    ]),
+    ...formatProblems(listFleetProblems(overview)),
   ];
-}
-
-function shortName(cluster: string): string {
-  const name = clusterName(cluster);
-  return name === cluster ? cluster.slice(0, 12) : name;
 }
 
 type Cluster = Overview['clusters'][number];

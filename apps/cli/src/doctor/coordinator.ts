@@ -1,5 +1,5 @@
 /** Checks the coordinator, and this party against the fleet's documents. */
-import { CoordinatorClient } from '@secagg/client';
+import { CoordinatorClient, type Overview } from '@secagg/client';
 import { contactProblem, readCertificates, settingName } from '@secagg/host';
 import {
   certificateProblem,
@@ -12,8 +12,9 @@ import {
   verifyFleet,
 } from '@secagg/protocol';
 import { SecaggError } from '@secagg/schema';
+import { listFleetProblems } from '../problems';
 import { withClient } from '../services';
-import { fault, type Finding, ok } from './finding';
+import { fault, type Finding, ok, toFindings } from './finding';
 
 export const COORDINATOR_TITLE = 'Secagg coordinator';
 const once = { attempts: 1 };
@@ -52,15 +53,19 @@ export async function checkCoordinator(
     }
     const reached = ok('coordinator', `responds with API version ${version}`);
     const documents = await client.fleet();
-    if (!authorityKey) return [reached];
+    const overview = await client.overview();
+    // A node's operator gets the node's problems instead of the fleet's.
+    const problems = setUp.cluster === undefined ? toFindings(listFleetProblems(overview)) : [];
+    if (!authorityKey) return [reached, ...problems];
     const view = verifyFleet(authorityKey, documents);
     return [
       reached,
       ...checkClock(clock, view),
       ...checkDocuments(view),
       ...(identity ? checkMembership(view, identity, setUp) : []),
-      ...(await checkSchedule(client, view, setUp)),
-      ...(await checkFleet(client, setUp)),
+      ...(overview.routers > 0 ? await checkSchedule(client, view, setUp) : []),
+      ...checkFleet(overview, setUp),
+      ...problems,
     ];
   }).catch((error: unknown) => {
     if (!(error instanceof SecaggError)) throw error;
@@ -120,8 +125,7 @@ function checkMembership(view: FleetView, identity: Identity, { cluster }: SetUp
 }
 
 /** Reports problems that the coordinator sees as blocking rounds. Documents and plans are checked separately. */
-async function checkFleet(client: CoordinatorClient, setUp: SetUp): Promise<Finding[]> {
-  const { due, clusters } = await client.overview();
+function checkFleet({ due, clusters }: Overview, setUp: SetUp): Finding[] {
   const reported = due.filter(
     ({ reason, severity }) => reason === 'routers_decline' || (reason === 'members_idle' && severity === 'broken'),
   );

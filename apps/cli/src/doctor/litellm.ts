@@ -1,10 +1,10 @@
 /** Follows one call through a LiteLLM proxy and its node, by comparing the node's counters before and after the call. */
 import { parseServiceUrl, pause, RouterNodeClient, type RouterNodeStatus } from '@secagg/client';
 import { SecaggError } from '@secagg/schema';
+import { listNodeProblems } from '../problems';
 import { withClient } from '../services';
-import { fault, type Finding, ok } from './finding';
+import { fault, type Finding, ok, toFindings } from './finding';
 import { checkLiveness, type Choice, makeTestCall, type Proxy } from './litellm-proxy';
-import { listWarnings } from './node-warnings';
 
 const POLL_MS = 250;
 
@@ -25,7 +25,7 @@ export function checkLitellm(proxy: Proxy, address: NodeAddress, waitS: number):
     const findings = [liveness];
     try {
       const before = await readStatus();
-      findings.push(ok('node', `${before.id} responds at ${shown}`), ...listWarnings(before));
+      findings.push(ok('node', `${before.id} responds at ${shown}`), ...toFindings(listNodeProblems(before)));
       if (liveness.state === 'fault') return findings;
       const { findings: callFindings, choice } = await makeTestCall(proxy);
       findings.push(...callFindings);

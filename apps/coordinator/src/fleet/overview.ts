@@ -17,6 +17,7 @@ import { type Found, type NextFacts, obstacles } from '../rounds/next-round';
 import { listWarnings } from '../rounds/plan-problems';
 import { isTooSmallForRouting } from '../rounds/sampling';
 import { type RouteParts } from '../routes/route';
+import { listFirstSteps } from './first-steps';
 import { listInvalidSenders } from './invalid-inputs';
 import { eligibleRouters, listRosterRouters } from './routers';
 import { quarantineRounds, suspicionReport } from './scores';
@@ -44,19 +45,21 @@ export async function buildOverview(
   const clusters = await Promise.all(
     view.policy.clusters.map((policy) => describeCluster(state, sources, policy, withParties, nowMs)),
   );
+  const routers = listRosterRouters(view).length;
+  const due = [
+    ...listFleetActions({ notReady, view, epoch, committee, approvals, nowMs }, withParties),
+    ...clusters.flatMap((cluster) => cluster.due),
+  ];
   return {
     id: context.identity.id,
     fleet: view.fleet,
     now: iso(nowMs),
-    due: [
-      ...listFleetActions({ notReady, view, epoch, committee, approvals, nowMs }, withParties),
-      ...clusters.flatMap(({ due }) => due),
-    ],
+    due: routers > 0 ? due : listFirstSteps(due),
     documents: {
       ...documentsReport(state, nowMs),
       ends: iso(Math.min(view.policy.not_after_ms, view.roster.not_after_ms)),
     },
-    routers: listRosterRouters(view).length,
+    routers,
     committee,
     epoch: epoch && {
       ...epoch,

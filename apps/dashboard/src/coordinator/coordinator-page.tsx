@@ -18,7 +18,6 @@ import { type DueItem, Verdict } from '../parts/verdict';
 import { Aggregate } from '../parts/aggregate';
 import { hasQuality } from '../parts/signal-rows';
 import { EstimatesPanel } from './estimates-panel';
-import { listFirstSteps } from './first-steps';
 import { isRunning, describeOutcome, RoundPanel } from './round-panel';
 import { RoutersPanel } from './routers-panel';
 import { TrendsPanel } from './trends-panel';
@@ -307,8 +306,8 @@ function Headline({ glance: { data, problem }, cluster, published, now }: Headli
 }
 
 /** Lists the required actions, labelled by cluster if there is more than one cluster. */
-const listDueItems = ({ due, routers, clusters }: Overview): DueItem[] =>
-  (routers > 0 ? due : listFirstSteps(due)).map(({ cluster, ...item }) => {
+const listDueItems = ({ due, clusters }: Overview): DueItem[] =>
+  due.map(({ cluster, ...item }) => {
     const about = clusters.length > 1 ? clusters.find((entry) => entry.cluster === cluster) : undefined;
     return about ? { ...item, of: getClusterName(about) } : item;
   });

@@ -2,7 +2,7 @@
 import { type ComponentChildren } from 'preact';
 import { Command, Sign } from './panel';
 
-/** A required action, either reported by the coordinator or derived from a node's status. */
+/** A required action, as the coordinator or the node reports it. */
 export interface DueItem {
   readonly severity: 'broken' | 'due' | 'note';
   readonly detail: string;

@@ -4,7 +4,6 @@ import { type Polled } from '../api/request';
 import { formatTime, formatCount, formatDuration, formatUsd } from '../parts/format';
 import { Empty, Loaded, Panel, Status, type Tone } from '../parts/panel';
 import { Table } from '../parts/table';
-import { type DueItem } from '../parts/verdict';
 
 type ModelHealth = NonNullable<RouterNodeStatus['routing']>['models'][number];
 type Decision = RoutingDecisions['decisions'][number];
@@ -18,25 +17,13 @@ const STATES: Record<ModelHealth['health'], { readonly tone: Tone; readonly labe
   unhealthy: { tone: 'bad', label: 'Unhealthy' },
 };
 
-const CAUSES: Record<NonNullable<ModelHealth['cause']>, { readonly label: string; readonly action: string }> = {
-  error: { label: 'errors or timeouts', action: "Check the provider's status page." },
-  rate_limit: { label: 'rate limits', action: "Raise the provider's rate limit, or add a deployment." },
-  account: { label: 'account errors', action: "Check the provider account's credit and API key." },
-  not_found: { label: '"not found" errors', action: 'Check whether the provider has retired the model.' },
-  request: { label: 'rejected requests', action: "Check the caller's requests." },
+const CAUSES: Record<NonNullable<ModelHealth['cause']>, string> = {
+  error: 'errors or timeouts',
+  rate_limit: 'rate limits',
+  account: 'account errors',
+  not_found: '"not found" errors',
+  request: 'rejected requests',
 };
-
-/** Returns a warning for each model that the node is avoiding. */
-export const listHealthWarnings = (models: readonly ModelHealth[] = []): DueItem[] =>
-  models.slice(0, MAX_MODELS).flatMap(({ model, cause }) =>
-    cause === null
-      ? []
-      : {
-          severity: 'due' as const,
-          detail: `Routing is avoiding ${model} because of ${CAUSES[cause].label}.`,
-          action: CAUSES[cause].action,
-        },
-  );
 
 export const HealthPanel = ({ models, now }: { models: readonly ModelHealth[]; now: number }) => (
   <Panel id="health" title="Model health">
@@ -73,7 +60,7 @@ function HealthState({ model, now }: { model: ModelHealth; now: number }) {
       <Status tone={STATES[health].tone}>{STATES[health].label}</Status>
       {cause !== null && since !== null ? (
         <small>
-          {CAUSES[cause].label} for {formatDuration(now - Date.parse(since))}
+          {CAUSES[cause]} for {formatDuration(now - Date.parse(since))}
         </small>
       ) : null}
       {cause === null && callers > 0 ? (

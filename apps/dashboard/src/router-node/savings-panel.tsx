@@ -1,11 +1,10 @@
 /** Compares the cost and quality of the routed requests with always using the default model. */
-import { type RouterNodeStatus, type UsagePeriod, type UsageReport } from '@secagg/client';
+import { type UsagePeriod, type UsageReport } from '@secagg/client';
 import { type Polled } from '../api/request';
 import { formatCount, formatPercent, formatUsd } from '../parts/format';
 import { Empty, Fact, Loaded, Panel } from '../parts/panel';
 import { Select } from '../parts/select';
 import { Table } from '../parts/table';
-import { type DueItem } from '../parts/verdict';
 import {
   describeCostChange,
   describeRatio,
@@ -17,21 +16,6 @@ import {
 } from './savings-summary';
 
 const PERIODS: Record<UsagePeriod, string> = { day: 'Last 24 hours', week: 'Last 7 days', month: 'Last 30 days' };
-
-/**
- * Returns a warning if the node routes requests but receives no scores.
- * @param fleetHasScores If the fleet's results include quality, routing still works, so the warning is only a note.
- */
-export const listScoreWarnings = (scores: RouterNodeStatus['scores'], fleetHasScores: boolean): DueItem[] =>
-  scores?.advice && scores.routed_requests > 0
-    ? [
-        {
-          severity: fleetHasScores ? 'note' : 'due',
-          detail: 'No quality scores have arrived in the last 24 hours.',
-          action: scores.advice,
-        },
-      ]
-    : [];
 
 interface Props {
   readonly usage: Polled<UsageReport>;

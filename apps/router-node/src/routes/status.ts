@@ -6,6 +6,7 @@ import { voteBodyMessage } from '@secagg/schema';
 import { z } from 'zod';
 import { describeAdvice } from '../beliefs/advice-status';
 import { type Member, memberState } from '../committee/member';
+import { listProblems } from '../problems';
 import { type Readiness } from '../readiness';
 import { type StoreStatus } from '../observations/messages';
 import { routerPrivacy } from '../rounds/budget';
@@ -39,7 +40,7 @@ async function buildStatus({ router, participant, readiness, member }: StatusSou
   const { config, store, contact } = router;
   const held = await router.observations.status();
   const known = store.journal.hasBegun;
-  return {
+  const status: Status = {
     id: config.id,
     fleet: known ? getRouterState(router).view.fleet : null,
     cluster: config.cluster,
@@ -80,6 +81,7 @@ async function buildStatus({ router, participant, readiness, member }: StatusSou
       last_problem: contact.lastProblem ?? null,
     },
   };
+  return { ...status, due: listProblems(status, known ? getRouterState(router).restoredAtMs : undefined) };
 }
 
 function participations(router: Router, { undecided }: Participant, { claims }: StoreStatus): Status['participations'] {

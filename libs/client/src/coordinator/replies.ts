@@ -1,7 +1,7 @@
 /** Schemas of the coordinator's JSON responses. */
 import { clusterHash } from '@secagg/schema';
 import { z } from 'zod';
-import { documentsStatusSchema, samplingSchema } from '../router-node/status';
+import { documentsStatusSchema, dueSchema, samplingSchema } from '../router-node/status';
 
 const time = z.iso.datetime();
 
@@ -44,19 +44,6 @@ export const roundListSchema = z.looseObject({
 });
 
 export type RoundList = z.infer<typeof roundListSchema>;
-
-const dueSchema = z.looseObject({
-  /** Stable, machine-readable code. */
-  reason: z.string(),
-  detail: z.string(),
-  action: z.string(),
-  /** `broken`: no round can run. `due`: action is required. `note`: action is optional. */
-  severity: z.enum(['broken', 'due', 'note']),
-  /** A suggested command, or null if there is none. */
-  command: z.string().nullable(),
-  /** Null if the item applies to the whole fleet. */
-  cluster: z.string().nullable(),
-});
 
 export type Due = z.infer<typeof dueSchema>;
 

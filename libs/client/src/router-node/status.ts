@@ -99,6 +99,20 @@ const warningSchema = z.looseObject({
   last_seen: z.iso.datetime().optional(),
 });
 
+/** An entry in the list of problems of a coordinator or a node. */
+export const dueSchema = z.looseObject({
+  /** Stable, machine-readable code. */
+  reason: z.string(),
+  detail: z.string(),
+  action: z.string(),
+  /** `broken`: no round can run. `due`: action is required. `note`: action is optional. */
+  severity: z.enum(['broken', 'due', 'note']),
+  /** A suggested command, or null if there is none. */
+  command: z.string().nullable(),
+  /** Null if the item applies to the whole fleet, or to a node. */
+  cluster: z.string().nullable(),
+});
+
 const valueCounts = z.record(z.string(), z.record(z.string(), z.int().min(1)));
 
 export const routerNodeStatusSchema = z.looseObject({
@@ -111,6 +125,8 @@ export const routerNodeStatusSchema = z.looseObject({
   standalone: z.boolean().optional(),
   /** The current time on the node's clock. */
   now: z.iso.datetime().optional(),
+  /** All problems, most urgent first, including `not_ready` and `warnings`. Earlier releases omit this field. */
+  due: z.array(dueSchema).optional(),
   /** The reasons why the node is not ready, as reported by `/readyz`. Empty if the node is ready. */
   not_ready: notReady,
   /** Lasting problems that do not affect readiness. Each clears automatically. Earlier releases omit this field. */

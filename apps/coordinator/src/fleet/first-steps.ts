@@ -1,6 +1,6 @@
 import { type Overview } from '@secagg/client';
 
-/** The problems that every fleet has until its first routers are admitted. `secagg status` omits the same ones. */
+/** The problems that every fleet has until its first routers are admitted. */
 const NEW_FLEET_REASONS = ['members_unknown', 'too_few_candidates', 'no_epoch', 'schedule'];
 
 /** Lists the required actions of a fleet without routers, with one step in place of its consequences. */
