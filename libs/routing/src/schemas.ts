@@ -78,6 +78,8 @@ export const routeRequestSchema = rankRequestSchema.extend({
   input_tokens: tokens.optional(),
   /** The request's limit on output tokens, which caps the expected cost. */
   max_output_tokens: tokens.optional(),
+  /** Names what changes the bill apart from the text, such as `images,tier=flex`. Costs are learned for each class. */
+  billing_class: z.string().max(200).optional(),
   /** True if the gateway will have the answer scored when the response sets `score_requested`. */
   can_score: z.boolean().optional(),
   /** The expected cost of scoring the answer, from list prices. A spending ceiling uses it to limit the scores. */
