@@ -10,6 +10,7 @@ import { type Logger } from 'pino';
 import { type Config } from './config';
 import { CoordinatorContact } from './connection/coordinator-contact';
 import { FleetTracker } from './connection/fleet-tracker';
+import { NetworkWarnings } from './connection/network-warnings';
 import { OwnIdentity, type StartFiles } from './key-files';
 import { type Aliases, createAliases } from './aliases';
 import { Warnings } from './warnings';
@@ -22,6 +23,7 @@ export interface Node {
   readonly identity: OwnIdentity;
   readonly client: CoordinatorClient;
   readonly contact: CoordinatorContact;
+  readonly network: NetworkWarnings;
   readonly fleet: FleetTracker;
   readonly metrics: RouterNodeMetrics;
   /** Maps the gateway's model and task names to the fleet's names. */
@@ -45,7 +47,10 @@ export function createNode(
   if (!file.sealed)
     log.warn('the identity key is stored unencrypted; run `secagg identity seal` to seal it under the store key');
   const identity = new OwnIdentity(config.id, config.identityKeyFile, file, storeKey?.sealing);
-  const contact = new CoordinatorContact(now, config.retryMaxMs);
+  const warnings = new Warnings(now, log);
+  const network = new NetworkWarnings(now, log);
+  warnings.watch(() => network.list());
+  const contact = new CoordinatorContact(now, config.retryMaxMs, network);
   const client = new CoordinatorClient({
     // A standalone node does not start the loops that use this client.
     url: config.coordinatorUrl ?? 'http://coordinator.invalid',
@@ -64,11 +69,12 @@ export function createNode(
     identity,
     client,
     contact,
+    network,
     fleet: new FleetTracker(authorityKey, client, contact, log, now),
     metrics,
     aliases: createAliases(aliases),
     log,
-    warnings: new Warnings(now, log),
+    warnings,
     traces,
     random: systemRandom,
     now,

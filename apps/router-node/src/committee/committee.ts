@@ -3,6 +3,7 @@
  * that a crash interrupted.
  */
 import { setImmediate as turn } from 'node:timers/promises';
+import { type CallOptions } from '@secagg/client';
 import { failureFields } from '@secagg/host';
 import {
   answer,
@@ -35,6 +36,7 @@ import { untilOnRoster } from '../fleet/enrolment';
 import { EpochManager, type Item, seat, sign } from './epochs';
 import { type Member, memberState } from './member';
 import { OpenedRounds, type UnverifiedRound } from './opened-rounds';
+import { ANSWER_STEP_MS, getStepMs } from './step-deadlines';
 import { SeenWork } from '../fleet/unsigned-responses';
 import { audit } from '../fleet/audit';
 
@@ -84,9 +86,10 @@ export class Committee {
     try {
       const getView = () => memberState(member).view;
       await untilOnRoster(member, 'committee', getView, signal, () => this.eraseDue());
-      const { id, pollWaitMs: waitMs } = member.config;
+      const { id, pollWaitMs } = member.config;
+      const { waitMs, silenceMs } = this.rounds.pollTiming.plan(pollWaitMs, member.contact.coordinatorNowMs);
       const reply = await member.contact.poll('work', 'work', () =>
-        member.client.work(id, { waitMs, seen: this.seen.take() }, { signal }),
+        member.client.work(id, { waitMs, seen: this.seen.take() }, { signal, silenceMs }),
       );
       if (!reply) return true;
       await member.fleet.freshen(signal);
@@ -191,7 +194,7 @@ export class RoundWork {
     const opened = await this.rounds.open(shown, signal);
     const reply = this.member.store.journal.commit((state) => report(state, opened));
     await this.member.contact.ask('report', () =>
-      this.member.client.sendReport(item.cluster, item.round, reply, { signal }),
+      this.member.client.sendReport(item.cluster, item.round, reply, getStepOptions(item, signal)),
     );
   }
 
@@ -230,8 +233,10 @@ export class RoundWork {
     await this.sendVote(item, vote, signal);
   }
 
-  private async sendVote({ cluster, round }: RoundItem, vote: Vote, signal: AbortSignal): Promise<void> {
-    await this.member.contact.ask('vote', () => this.member.client.sendVote(cluster, round, vote, { signal }));
+  private async sendVote(item: RoundItem, vote: Vote, signal: AbortSignal): Promise<void> {
+    await this.member.contact.ask('vote', () =>
+      this.member.client.sendVote(item.cluster, item.round, vote, getStepOptions(item, signal)),
+    );
   }
 
   private async transfer(item: Item<'transfer'>, shown: UnverifiedRound, signal: AbortSignal): Promise<void> {
@@ -241,7 +246,7 @@ export class RoundWork {
     for (const need of item.needs) {
       const transfer = transferSeeds(memberState(member), opened, decided, need, member.random);
       await member.contact.ask('transfer', () =>
-        member.client.sendTransfer(item.cluster, item.round, transfer, { signal }),
+        member.client.sendTransfer(item.cluster, item.round, transfer, getStepOptions(item, signal)),
       );
     }
   }
@@ -254,7 +259,9 @@ export class RoundWork {
     if (wrong.length > 0)
       member.log.warn({ round: item.round, members: wrong }, 'these members transferred invalid seeds');
     const reply = member.store.journal.commit((state) => answer(state, opened, decided, item.pieces));
-    await member.contact.ask('answer', () => member.client.sendAnswer(item.cluster, item.round, reply, { signal }));
+    await member.contact.ask('answer', () =>
+      member.client.sendAnswer(item.cluster, item.round, reply, { signal, dueInMs: ANSWER_STEP_MS }),
+    );
     member.log.info({ round: item.round, pieces: reply.pieces.length }, 'decision answered');
   }
 
@@ -266,7 +273,7 @@ export class RoundWork {
     let outcome = this.attested.get(name);
     if (!outcome || ('error' in outcome && outcome.untilMs <= performance.now())) {
       const transcript = await member.contact.ask('transcript', () =>
-        member.client.transcript(cluster, number, { signal }),
+        member.client.transcript(cluster, number, getStepOptions(item, signal)),
       );
       outcome = await this.auditAndAttest(round, index, transcript, outcome?.times ?? 0, signal);
       this.attested.set(name, outcome);
@@ -275,7 +282,9 @@ export class RoundWork {
     }
     if ('error' in outcome) throw outcome.error;
     const signed = outcome;
-    await member.contact.ask('outcome', () => member.client.sendOutcome(cluster, number, signed, { signal }));
+    await member.contact.ask('outcome', () =>
+      member.client.sendOutcome(cluster, number, signed, getStepOptions(item, signal)),
+    );
     member.log.info({ round: number }, 'published sums recomputed and attested');
   }
 
@@ -296,6 +305,11 @@ export class RoundWork {
     }
   }
 }
+
+const getStepOptions = ({ announcement }: RoundItem, signal: AbortSignal): CallOptions => ({
+  signal,
+  dueInMs: getStepMs(roundConfigMessage.decode(announcement.body)),
+});
 
 /**
  * Returns true if the round may still be opened later. HTTP errors and invalid views are unsigned, so neither is final.

@@ -13,6 +13,7 @@ import {
 } from '@secagg/protocol';
 import { type EpochCertificate, epochMessage, SecaggError, type WorkItem } from '@secagg/schema';
 import { type Member, memberState } from './member';
+import { EPOCH_STEP_MS } from './step-deadlines';
 
 export type Item<Kind extends WorkItem['kind']> = Extract<WorkItem, { kind: Kind }>;
 
@@ -25,7 +26,7 @@ export async function seat(member: Member, item: Item<'seat'>, signal: AbortSign
     member.log.warn({ epochs: erased }, 'seats abandoned because too many epochs never became active');
   if (events.some(({ type }) => type === 'seat-made'))
     member.log.info({ epoch: item.epoch }, 'took a seat on the committee');
-  await member.contact.ask('seat', () => member.client.sendSeat(reply, { signal }));
+  await member.contact.ask('seat', () => member.client.sendSeat(reply, { signal, dueInMs: EPOCH_STEP_MS }));
 }
 
 /** Appends events in one transaction with the secrets that they create and erase. @returns the erased epochs */
@@ -41,7 +42,9 @@ function commitSecrets({ store }: Member, events: readonly MemberEvent[]): numbe
 
 export async function sign(member: Member, item: Item<'sign-epoch'>, signal: AbortSignal): Promise<void> {
   const reply = member.store.journal.commit((state) => signEpoch(state, member.context, item.body, member.now()));
-  await member.contact.ask('epoch-signature', () => member.client.sendEpochSignature(reply, { signal }));
+  await member.contact.ask('epoch-signature', () =>
+    member.client.sendEpochSignature(reply, { signal, dueInMs: EPOCH_STEP_MS }),
+  );
 }
 
 export class EpochManager {

@@ -35,6 +35,7 @@ import {
 import { pause } from '@secagg/client';
 import { getEpochSecrets } from './epochs';
 import { type Member, memberState } from './member';
+import { getStepMs, WorkPollTiming } from './step-deadlines';
 
 /** A round that is unused for this long is wiped. It is reopened if it is needed again. */
 const IDLE_MS = 60_000;
@@ -51,6 +52,7 @@ interface CachedRound {
 }
 
 export class OpenedRounds {
+  readonly pollTiming = new WorkPollTiming();
   private readonly kept = new Map<string, CachedRound>();
   private readonly early: EarlyChecks;
   /** The deadline of the last round of each epoch. */
@@ -135,7 +137,7 @@ export class OpenedRounds {
     const { cluster, round: number, epoch } = round.config;
     try {
       const { views, closing } = await member.contact.ask('views', () =>
-        member.client.views(cluster, number, index, { signal }),
+        member.client.views(cluster, number, index, { signal, dueInMs: getStepMs(round.config) }),
       );
       const startedMs = performance.now();
       const opened = openViews(round, index, getEpochSecrets(member, epoch).kemSecret, views, this.early.take(round));
@@ -181,6 +183,7 @@ export class OpenedRounds {
     const round = verifyAnnouncement(state.view, verified, announcement);
     checkLimits(round, member.context.limits);
     member.standing.check(state.view, config.coordinator);
+    this.pollTiming.observe(config);
     this.deadlines.set(config.epoch, Math.max(config.deadline_ms, this.deadlines.get(config.epoch) ?? 0));
     return { round, index: index as MemberIndex };
   }

@@ -3,6 +3,7 @@ import { backoffDelay, pause, waitAfter } from '@secagg/client';
 import { type NotReady, type ProblemCode, SecaggError } from '@secagg/schema';
 import { contactProblem, type ContactReason, createNoResponseProblem } from '@secagg/host';
 import { failpoint } from '../failpoint';
+import { type NetworkWarnings } from './network-warnings';
 
 const TRANSIENT = new Set<ProblemCode>(['unavailable', 'overloaded', 'too_slow', 'internal', 'stale_documents']);
 
@@ -39,6 +40,7 @@ export class CoordinatorContact {
   constructor(
     private readonly now: () => number,
     private readonly retryMaxMs: number,
+    private readonly network?: NetworkWarnings,
   ) {
     this.polls = new Polls(PAUSES_UNTIL_FAILED * retryMaxMs);
   }
@@ -58,23 +60,25 @@ export class CoordinatorContact {
   /** Like {@link track}, with failpoints before and after the call. */
   async ask<T>(what: string, call: () => Promise<T>): Promise<T> {
     failpoint(`before-send:${what}`);
-    const reply = await this.track(call());
+    const reply = await this.track(call(), what);
     failpoint(`after-send:${what}`);
     return reply;
   }
 
   /** Records the outcome of a call. Any response from the coordinator counts as contact, even a rejection. */
-  async track<T>(call: Promise<T>): Promise<T> {
+  async track<T>(call: Promise<T>, what = 'latest'): Promise<T> {
     try {
       const result = await call;
       this.recordContact();
       this.lastProblem = undefined;
+      this.network?.recordRequest(what);
       return result;
     } catch (error) {
       if (error instanceof SecaggError) {
         if (error.details.unreachable === true) this.reachable = false;
         else this.recordContact();
         this.lastProblem = `${error.code}: ${error.message}`;
+        this.network?.recordRequest(what, error);
         this.notBeforeMs = Math.max(this.notBeforeMs, this.now() + waitAfter(error, 0, Math.random()));
       }
       throw error;
@@ -84,6 +88,11 @@ export class CoordinatorContact {
   /** @param atMs the `Date` header of the response that just arrived, truncated to whole seconds */
   recordResponseDate(atMs: number): void {
     this.clockOffsetSeconds = (atMs + 500 - this.now()) / 1000;
+  }
+
+  /** Estimates the time on the coordinator's clock. The estimate is unsigned, so use it only to time requests. */
+  get coordinatorNowMs(): number {
+    return this.now() + 1000 * Math.trunc(this.clockOffsetSeconds ?? 0);
   }
 
   /** Whether this node's clock agrees with the coordinator's. False until the coordinator has responded. */

@@ -18,6 +18,9 @@ import { type FreshnessProof, SecaggError } from '@secagg/schema';
 import { type Logger } from 'pino';
 import { assertSecaggError, type CoordinatorContact } from './coordinator-contact';
 
+/** A round may be waiting for the documents, and its deadline cannot be verified without them. */
+const DOCUMENTS_DUE_MS = 10_000;
+
 interface KnownFleet {
   readonly view: FleetView;
   readonly freshness?: VerifiedFreshness;
@@ -166,7 +169,7 @@ export class FleetTracker {
   }
 
   private async fetch(signal: AbortSignal): Promise<void> {
-    const documents = await this.contact.ask('fleet', () => this.client.fleet({ signal }));
+    const documents = await this.contact.ask('fleet', () => this.client.fleet({ signal, dueInMs: DOCUMENTS_DUE_MS }));
     await this.unlocked();
     this.take(documents);
     await this.fetchStatement(signal);
@@ -175,7 +178,9 @@ export class FleetTracker {
 
   /** Fetches the freshness statement, and also the documents if the statement names newer ones. */
   private async fetchStatement(signal: AbortSignal): Promise<void> {
-    const proof = await this.contact.ask('freshness', () => this.client.freshness({ signal }));
+    const proof = await this.contact.ask('freshness', () =>
+      this.client.freshness({ signal, dueInMs: DOCUMENTS_DUE_MS }),
+    );
     const { known } = this;
     if (!proof || !known) return;
     await this.unlocked();
@@ -189,7 +194,7 @@ export class FleetTracker {
     // Accept the statement even if the documents are withheld, because it shows that this node is out of date.
     if (isBehind) {
       try {
-        this.take(await this.contact.ask('fleet', () => this.client.fleet({ signal })));
+        this.take(await this.contact.ask('fleet', () => this.client.fleet({ signal, dueInMs: DOCUMENTS_DUE_MS })));
         this.contact.polls.succeeded('documents');
       } catch (error) {
         assertSecaggError(error, signal);

@@ -60,7 +60,7 @@ export class Enrolment {
   private async ask(request: EnrolmentRequest, signal: AbortSignal): Promise<boolean> {
     const { client, contact } = this.node;
     try {
-      await contact.track(client.enrol(request, { signal }));
+      await contact.track(client.enrol(request, { signal }), 'enrolment');
       const what = request.invitation ? 'a certificate' : 'a certificate renewal';
       this.logOnce('info', `requested ${what}; the fleet authority must approve it (secagg routers approve)`);
       return true;

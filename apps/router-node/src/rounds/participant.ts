@@ -219,20 +219,22 @@ const ROSTER_ERROR_CODES: readonly string[] = ['revoked', 'unknown_party', 'expi
  * of time. A rejection does not settle the round: only the published result shows whether the contribution counted.
  */
 async function deliver(router: Router, key: string, slot: Slot, signal: AbortSignal): Promise<void> {
-  const { client, contact, metrics, log, traces } = router;
+  const { client, contact, network, metrics, log, traces } = router;
   const participation = getRouterState(router).participations.get(key);
   if (!participation?.bytes) return;
   const { bytes } = participation;
   const { cluster, round, deadline_ms } = roundConfigMessage.decode(participation.announcement.body);
   await untilSlot(slot, router.now(), signal);
   const slotMs = router.now();
+  const getLeftMs = (): number => deadline_ms - contact.coordinatorNowMs;
   for (let attempt = 1, rejections = 0; ; attempt++) {
     try {
       const receipt = await contact.ask('contribution', () =>
-        client.contribute(cluster, round, bytes, { signal, attempts: 1, timeoutMs: 30_000 }),
+        client.contribute(cluster, round, bytes, { signal, attempts: 1, timeoutMs: 30_000, dueInMs: getLeftMs() }),
       );
       await router.store.unlocked();
       router.store.journal.commit((state) => receiveReceipt(state, router.context, key, receipt));
+      network.recordDelivery(round);
       metrics.contributionSent(cluster);
       traces.step(key, 'contribute', slotMs, router.now());
       log.info({ round }, 'contribution acknowledged');
@@ -252,8 +254,9 @@ async function deliver(router: Router, key: string, slot: Slot, signal: AbortSig
         await pause(getRejectionDelayMs(leftMs), signal);
         continue;
       }
+      if (getLeftMs() <= 0) network.recordDelivery(round, error);
       if (router.now() > deadline_ms + RETRY_AFTER_DEADLINE_MS) {
-        log.warn({ round, code: error.code }, 'contribution could not be delivered in time');
+        log.warn({ round, ...failureFields(error) }, 'contribution could not be delivered in time');
         return;
       }
       log.debug({ round, attempt, code: error.code }, 'retrying the contribution');

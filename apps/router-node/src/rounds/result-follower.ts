@@ -205,7 +205,7 @@ class Reminder {
     this.remindAtMs = performance.now() + REMIND_EVERY_MS;
     const { round, announcement } = answered;
     try {
-      await contact.track(client.remind(announcement, { signal, attempts: 1 }));
+      await contact.track(client.remind(announcement, { signal, attempts: 1 }), 'announcement');
     } catch (error) {
       assertSecaggError(error, signal);
       if (isTransient(error)) this.remindAtMs = 0;

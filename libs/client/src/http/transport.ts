@@ -2,10 +2,12 @@
  * Options for the HTTP transport, which pools connections to one service, limits response sizes, applies a timeout to
  * every request and converts error responses to coded errors.
  */
-import { type ProblemCode, problems, SecaggError } from '@secagg/schema';
+import { SecaggError } from '@secagg/schema';
 import { type Dispatcher, EnvHttpProxyAgent, Pool } from 'undici';
 import { version } from '../../package.json';
 import { type Backoff, backoffDelay, defaultBackoff, MAX_TIMER_MS, pause, parseRetryAfter, waitAfter } from './backoff';
+import { problemToError } from './error-response';
+import { planTimeouts, sendHedged, type Timeouts } from './hedging';
 import { parseServiceUrl, type ServiceUrl } from './service-url';
 
 export interface TransportOptions {
@@ -48,6 +50,12 @@ export interface CallOptions {
    * request, to retry a stalled transfer sooner. Defaults to `timeoutMs`.
    */
   readonly silenceMs?: number;
+  /**
+   * Time in milliseconds until the response is needed. If no response has begun after a fraction of this time, the
+   * client sends a copy on a new connection and uses the first response. A large upload may exceed `timeoutMs` until
+   * this time. Ignored for requests that are not idempotent. Do not set it for long polls.
+   */
+  readonly dueInMs?: number;
   /**
    * Maximum attempts, including the first. Pass 1 if you have your own retry loop. Ignored for requests that are not
    * idempotent.
@@ -179,10 +187,18 @@ export class Transport {
     old.close().then(forget, forget);
   }
 
+  /** Makes later requests use new connections. If a firewall silently dropped one, it has probably dropped others. */
+  private expirePool(): void {
+    this.connectedMs = -Infinity;
+  }
+
   private async sendOnce(request: Request, call: CallOptions): Promise<Reply> {
     call.signal?.throwIfAborted();
     this.assertOpen();
-    const limitMs = call.timeoutMs ?? this.options.timeoutMs ?? 10_000;
+    const timeoutMs = call.timeoutMs ?? this.options.timeoutMs ?? 10_000;
+    const dueInMs = request.idempotent ? call.dueInMs : undefined;
+    const timeouts = planTimeouts({ timeoutMs, silenceMs: call.silenceMs, dueInMs }, getBodyBytes(request));
+    const limitMs = timeouts.totalMs;
     const limit = new AbortController();
     const cancel = () => limit.abort();
     const timer = setTimeout(
@@ -193,18 +209,18 @@ export class Transport {
     const aheadMs = Date.now() - performance.now();
     const watch = setInterval(() => {
       if (Date.now() - performance.now() - aheadMs < SLEEP_THRESHOLD_MS) return;
-      this.connectedMs = -Infinity;
       limit.abort(new Error('request interrupted by system sleep'));
     }, SLEEP_CHECK_MS);
     call.signal?.addEventListener('abort', cancel, { once: true });
     try {
       const maxBytes = Math.min(request.maxBytes, call.maxBytes ?? Infinity);
-      return await this.exchange({ ...request, maxBytes }, call.silenceMs ?? limitMs, limit.signal);
+      return await this.exchange({ ...request, maxBytes }, timeouts, limit.signal);
     } catch (error) {
       call.signal?.throwIfAborted();
       if (error instanceof SecaggError) throw error;
       const cause: unknown = limit.signal.aborted ? limit.signal.reason : error;
       const network = getNetworkCode(cause);
+      if (limit.signal.aborted || SILENCE.test(network.network ?? '')) this.expirePool();
       const description = cause instanceof Error ? cause.message : 'unknown error';
       const advice = UNKNOWN_AUTHORITY.test(network.network ?? '')
         ? ' (to trust a private CA, set NODE_EXTRA_CA_CERTS to its certificate file)'
@@ -220,12 +236,12 @@ export class Transport {
     }
   }
 
-  private async exchange(request: Request, silenceMs: number, signal: AbortSignal): Promise<Reply> {
-    const { method, path, query, body, headers, maxBytes } = request;
+  private dispatch(request: Request, timeouts: Timeouts, signal: AbortSignal): Promise<Dispatcher.ResponseData> {
+    const { method, path, query, body, headers } = request;
     const { origin, prefix } = this.service;
     const { authorization } = this;
     this.replaceStalePool();
-    const response = await this.dispatcher.request({
+    return this.dispatcher.request({
       origin,
       method,
       path: prefix + path + formatQuery(query),
@@ -235,10 +251,18 @@ export class Transport {
         authorization,
       },
       body,
-      headersTimeout: silenceMs,
-      bodyTimeout: silenceMs,
+      headersTimeout: timeouts.headersMs,
+      bodyTimeout: timeouts.bodyMs,
       signal,
     });
+  }
+
+  private async exchange(request: Request, timeouts: Timeouts, signal: AbortSignal): Promise<Reply> {
+    const send = (cancelled: AbortSignal, isCopy = false) => {
+      if (isCopy) this.expirePool();
+      return this.dispatch(request, timeouts, cancelled);
+    };
+    const response = await (timeouts.hedgeMs === undefined ? send(signal) : sendHedged(send, timeouts.hedgeMs, signal));
     const dateMs = Date.parse(String(response.headers.date));
     if (Number.isFinite(dateMs)) this.options.onDate?.(dateMs);
     const type = String(response.headers['content-type'] ?? '');
@@ -256,15 +280,19 @@ export class Transport {
         response.statusCode,
         type,
         problem,
+        getBodyBytes(request),
         parseRetryAfter(response.headers['retry-after'], Date.now()),
       );
     }
-    const bytes = await readBody(response, maxBytes);
+    const bytes = await readBody(response, request.maxBytes);
     const { etag } = response.headers;
     return { status: response.statusCode, body: bytes, ...(typeof etag === 'string' ? { etag } : {}) };
   }
 }
 
+const getBodyBytes = ({ body = '' }: Request): number => Buffer.byteLength(body);
+
+const SILENCE = /^UND_ERR_(HEADERS|BODY)_TIMEOUT$/;
 /** OpenSSL error codes for a certificate that does not chain to a trusted CA. */
 const UNKNOWN_AUTHORITY = /^(SELF_SIGNED_CERT_IN_CHAIN|DEPTH_ZERO_SELF_SIGNED_CERT|UNABLE_TO_(GET|VERIFY)_.*)$/;
 
@@ -295,40 +323,6 @@ async function readBody({ body, headers }: Dispatcher.ResponseData, maxBytes: nu
     chunks.push(chunk);
   }
   return chunks.length === 1 ? chunks[0] : Buffer.concat(chunks, length);
-}
-
-/** Standard fields of a problem response, which are not copied into the error's details. */
-const STANDARD_FIELDS = new Set(['type', 'title', 'status', 'detail', 'code', 'instance']);
-
-/**
- * Converts a problem response (RFC 9457) back to the original error.
- *
- * Any other response, such as a proxy's error page or a truncated body, sets `details.foreign`. Its code is
- * `unavailable` for status 408, 429 or 5xx, and `malformed` otherwise. `details.status` is always the HTTP status, and
- * `details.retryAfterMs` is the Retry-After delay, if any.
- */
-function problemToError(status: number, contentType: string, body: Uint8Array, retryAfterMs?: number): SecaggError {
-  const responseDetails = retryAfterMs === undefined ? { status } : { status, retryAfterMs };
-  const problem = contentType.startsWith('application/problem+json') ? parseObject(body) : undefined;
-  if (typeof problem?.code === 'string' && Object.hasOwn(problems, problem.code)) {
-    const code = problem.code as ProblemCode;
-    const details = Object.fromEntries(Object.entries(problem).filter(([name]) => !STANDARD_FIELDS.has(name)));
-    const text = typeof problem.detail === 'string' ? problem.detail : problems[code].title;
-    return new SecaggError(code, text.slice(0, 2000), { ...details, ...responseDetails });
-  }
-  const code = status >= 500 || status === 429 || status === 408 ? 'unavailable' : 'malformed';
-  return new SecaggError(code, `the service responded with status ${status}`, { ...responseDetails, foreign: true });
-}
-
-function parseObject(body: Uint8Array): Record<string, unknown> | undefined {
-  try {
-    const value: unknown = JSON.parse(Buffer.from(body).toString('utf8'));
-    return typeof value === 'object' && value !== null && !Array.isArray(value)
-      ? (value as Record<string, unknown>)
-      : undefined;
-  } catch {
-    return undefined;
-  }
 }
 
 type Environment = Readonly<Record<string, string | undefined>>;

@@ -1,0 +1,61 @@
+/** Reports requests that do not reach the coordinator although others do, so that the node still appears ready. */
+import { type SecaggError } from '@secagg/schema';
+import { type Logger } from 'pino';
+import { type Warning, WARNING_TTL_MS } from '../warnings';
+
+interface ProxyError {
+  readonly warning: Warning;
+  readonly status: number;
+  readonly atMs: number;
+}
+
+export class NetworkWarnings {
+  /** The latest response from a proxy, for each kind of request that has not reached the coordinator since. */
+  private readonly proxyErrors = new Map<string, ProxyError>();
+  private readonly loggedAtMs = new Map<number, number>();
+  private latestDelivery: { readonly round: number; readonly error?: SecaggError } = { round: 0 };
+
+  constructor(
+    private readonly now: () => number,
+    private readonly log: Pick<Logger, 'warn'>,
+  ) {}
+
+  /** Records the outcome of a request of the given kind. */
+  recordRequest(kind: string, error?: SecaggError): void {
+    if (error?.details.unreachable === true) return;
+    if (error?.details.foreign !== true) {
+      this.proxyErrors.delete(kind);
+      return;
+    }
+    const status = Number(error.details.status);
+    const code = 'proxy_error';
+    const detail = `a proxy or another server responded to the ${kind} request with HTTP status ${status}`;
+    const action = String(error.details.advice);
+    this.proxyErrors.set(kind, { warning: { code, detail, action }, status, atMs: this.now() });
+    if (this.isRecent(this.loggedAtMs.get(status) ?? -Infinity)) return;
+    this.loggedAtMs.set(status, this.now());
+    this.log.warn({ code, status }, `${detail}; ${action}`);
+  }
+
+  /** Records that a contribution was acknowledged, or the error with which it missed its deadline. */
+  recordDelivery(round: number, error?: SecaggError): void {
+    if (round >= this.latestDelivery.round) this.latestDelivery = { round, error };
+  }
+
+  list(): Warning[] {
+    const recent = [...this.proxyErrors.values()].filter(({ atMs }) => this.isRecent(atMs));
+    const warnings = [...new Map(recent.map(({ status, warning }) => [status, warning])).values()];
+    const { round, error } = this.latestDelivery;
+    if (error)
+      warnings.push({
+        code: 'contribution_unacknowledged',
+        detail: `the contribution to round ${round} was not acknowledged by its deadline: ${error.message}`,
+        action: 'check that the coordinator was running, and that proxies and firewalls allow large uploads to it',
+      });
+    return warnings;
+  }
+
+  private isRecent(atMs: number): boolean {
+    return Math.abs(this.now() - atMs) < WARNING_TTL_MS;
+  }
+}

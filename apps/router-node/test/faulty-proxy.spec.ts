@@ -1,0 +1,81 @@
+/** Tests a node, which is also the only committee member, behind a proxy that loses or rejects some requests. */
+import { type ServerResponse } from 'node:http';
+import { eventually } from '@secagg/sandbox/wait';
+import { CoordinatorDouble } from './support/coordinator-double';
+import { TestFleet } from './support/fleet';
+import { LocalNode } from './support/running-node';
+
+let fleet: TestFleet;
+let coordinator: CoordinatorDouble;
+let node: LocalNode;
+
+const plan = { minParticipantsPerGroup: 1, maxParticipants: 1, durationMs: 20_000 };
+const timings = { reportGraceMs: 200, answerGraceMs: 3000, proposalTimeoutMs: 30_000, undecidedTimeoutMs: 300_000 };
+const getOperation = (url = ''): string => url.split('?')[0].replace(/.*\//, '');
+const findWarning = async (name: string) => (await node.client.status()).warnings?.find(({ code }) => code === name);
+
+beforeEach(async () => {
+  fleet = new TestFleet({ routers: 1, committee: { size: 1, threshold: 1 }, minParticipants: 1 });
+  coordinator = new CoordinatorDouble(fleet, timings);
+  await coordinator.listen();
+  node = await LocalNode.start(fleet.environment('router-0', coordinator.port, { SECAGG_POLL_WAIT_MS: '25000' }));
+  coordinator.startEpoch();
+  await eventually('an epoch', () => coordinator.local.state.epoch !== undefined);
+});
+
+afterEach(async () => {
+  await node.stop();
+  await coordinator.close();
+  fleet.remove();
+});
+
+it('publishes a round that loses one request of every step', async () => {
+  const steps = ['contributions', 'views', 'reports', 'votes', 'answers'];
+  const lost = new Map<string, ServerResponse>();
+  const hedged = new Set<string>();
+  coordinator.intercept = ({ url }, response) => {
+    const operation = getOperation(url);
+    const original = lost.get(operation);
+    if (original?.closed === false) hedged.add(operation);
+    const isLost = !original && (steps.includes(operation) || (operation === 'work' && lost.has('reports')));
+    if (isLost) lost.set(operation, response);
+    return isLost;
+  };
+  const key = coordinator.startRound(plan);
+  await eventually('publication', () => coordinator.round(key).phase === 'published');
+  expect([...hedged]).toEqual(expect.arrayContaining(steps));
+  expect(lost.get('work')?.req.url).toContain('wait_ms=3334');
+});
+
+describe('when the proxy rejects contributions', () => {
+  const rejectWith = (status: number): void => {
+    coordinator.intercept = ({ url }, response) =>
+      getOperation(url) === 'contributions' && Boolean(response.writeHead(status).end('<h1>Error</h1>'));
+  };
+
+  it('reports each status with its fix until an upload succeeds', async () => {
+    rejectWith(413);
+    coordinator.startRound({ ...plan, durationMs: 600_000 });
+    for (const [status, fix] of [
+      [413, /client_max_body_size in nginx\) above \d{3,} bytes/],
+      [403, /firewall/],
+      [502, /the proxy can reach it/],
+    ] as const) {
+      rejectWith(status);
+      await eventually('a warning', async () => (await findWarning('proxy_error'))?.detail.endsWith(String(status)));
+      expect((await findWarning('proxy_error'))?.action).toMatch(fix);
+    }
+    coordinator.intercept = () => false;
+    await eventually('recovery', async () => !(await findWarning('proxy_error')));
+  });
+
+  it('reports the missed round until a later contribution is acknowledged', async () => {
+    rejectWith(413);
+    coordinator.startRound({ ...plan, durationMs: 5000 });
+    await eventually('a warning', () => findWarning('contribution_unacknowledged'));
+    expect((await findWarning('contribution_unacknowledged'))?.detail).toMatch(/round 1 .* status 413/);
+    coordinator.intercept = () => false;
+    coordinator.startRound(plan);
+    await eventually('recovery', async () => !(await findWarning('contribution_unacknowledged')));
+  });
+});

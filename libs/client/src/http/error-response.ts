@@ -1,0 +1,63 @@
+/** Converts error responses, from a service or from a proxy in front of it, to coded errors. */
+import { type ProblemCode, problems, SecaggError } from '@secagg/schema';
+
+export const isBusyStatus = (status: number): boolean => status >= 500 || status === 429 || status === 408;
+
+/** Standard fields of a problem response, which are not copied into the error's details. */
+const STANDARD_FIELDS = new Set(['type', 'title', 'status', 'detail', 'code', 'instance']);
+
+/**
+ * Converts a problem response (RFC 9457) back to the original error.
+ *
+ * Any other response, such as a proxy's error page or a truncated body, sets `details.foreign`. Its code is
+ * `unavailable` for status 408, 429 or 5xx, and `malformed` otherwise. `details.status` is always the HTTP status, and
+ * `details.retryAfterMs` is the Retry-After delay, if any. `details.advice` is the likely fix for a foreign response.
+ */
+export function problemToError(
+  status: number,
+  contentType: string,
+  body: Uint8Array,
+  requestBytes: number,
+  retryAfterMs?: number,
+): SecaggError {
+  const responseDetails = retryAfterMs === undefined ? { status } : { status, retryAfterMs };
+  const problem = contentType.startsWith('application/problem+json') ? parseObject(body) : undefined;
+  if (typeof problem?.code === 'string' && Object.hasOwn(problems, problem.code)) {
+    const code = problem.code as ProblemCode;
+    const details = Object.fromEntries(Object.entries(problem).filter(([name]) => !STANDARD_FIELDS.has(name)));
+    const text = typeof problem.detail === 'string' ? problem.detail : problems[code].title;
+    return new SecaggError(code, text.slice(0, 2000), { ...details, ...responseDetails });
+  }
+  const code = isBusyStatus(status) ? 'unavailable' : 'malformed';
+  const advice = suggestFix(status, requestBytes);
+  const message = `a proxy or another server responded with status ${status}; ${advice}`;
+  return new SecaggError(code, message, { ...responseDetails, foreign: true, advice });
+}
+
+function parseObject(body: Uint8Array): Record<string, unknown> | undefined {
+  try {
+    const value: unknown = JSON.parse(Buffer.from(body).toString('utf8'));
+    return typeof value === 'object' && value !== null && !Array.isArray(value)
+      ? (value as Record<string, unknown>)
+      : undefined;
+  } catch {
+    return undefined;
+  }
+}
+
+/** Returns the likely fix for a status that the service did not send. */
+function suggestFix(status: number, requestBytes: number): string {
+  if (status === 413)
+    return `raise the proxy's request body limit (client_max_body_size in nginx) above ${requestBytes} bytes`;
+  if (status === 401) return "put the proxy's user name and password in the URL";
+  if (status === 407) return "put the proxy's user name and password in HTTPS_PROXY or HTTP_PROXY";
+  if ([403, 406, 415].includes(status))
+    return 'allow this client, and bodies of type application/cbor, in the proxy or web application firewall';
+  if (status === 429) return "raise the proxy's rate limit";
+  if ([408, 504, 524].includes(status))
+    return 'check that the service is running, and that the proxy lets requests stay open for 60 s';
+  if (status >= 500) return 'check that the service is running, and that the proxy can reach it';
+  if (status >= 400) return 'check the URL, and that the proxy forwards every path and method';
+  if (status >= 300) return 'use the final URL and bypass any login page, because redirects are not followed';
+  return 'check the URL, and bypass any login or maintenance page';
+}
