@@ -168,6 +168,21 @@ describe('spend', () => {
   });
 });
 
+describe('when the remaining rho is divided evenly', () => {
+  const splits = [0.1, 0.5, 1, 2, 8].flatMap((epsilon) => [2, 3, 7, 30].map((parts) => [epsilon, parts]));
+
+  it.each(splits)('fits epsilon %p in exactly %p releases', (epsilon, parts) => {
+    const [counting, spending] = [new PrivacyBudget({ epsilon }), new PrivacyBudget({ epsilon })];
+    const total = counting.remaining().rho;
+    const cost = { rho: total / parts };
+    // Gaussian noise with the standard deviation s costs 1 / (2 s^2) (Bun and Steinke 2016, proposition 1.6).
+    for (const release of [() => 0.5 / counting.count(100, cost).standardError ** 2, () => spending.spend(cost).rho]) {
+      expect(Array.from({ length: parts }, release).reduce((sum, rho) => sum + rho)).toBeLessThanOrEqual(total);
+      expect(release).toThrow('privacy budget exhausted');
+    }
+  });
+});
+
 describe('a stored budget', () => {
   const stored = { version: 1, epsilon: 1, delta: 1e-6, spent: [{ day: 20_000, units: 5 }] };
 

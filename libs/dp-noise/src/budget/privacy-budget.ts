@@ -123,7 +123,8 @@ export class PrivacyBudget {
 
   /**
    * Charges the cost of a release whose noise you add yourself.
-   * @returns the charged amount. Your mechanism must satisfy zCDP with this `rho`.
+   * @returns the charged amount, which is the cost rounded down to a positive multiple of 2^-40 rho. Your mechanism
+   * must satisfy zCDP with this `rho`.
    * @throws DpNoiseError `invalid`, or `budget_exhausted` with `details.availableAtMs`, which is the time at which the
    * cost will fit, or null if it never will. Nothing is charged in either case.
    */
@@ -186,8 +187,9 @@ export class PrivacyBudget {
     return nowMs;
   }
 
+  /** Rounds down, so that the parts of a budget always fit. The noise is calibrated to the rounded cost. */
   private toUnits({ epsilon, rho }: PrivacyCost): number {
-    if (rho !== undefined) return Math.ceil(rho * UNITS_PER_RHO);
+    if (rho !== undefined) return Math.floor(rho * UNITS_PER_RHO);
     return rhoToBudgetUnits(epsilonToRho(epsilon, this.limit.delta));
   }
 
