@@ -55,3 +55,25 @@ it('scales only the examples that exceed the bound', () => {
 it('rejects a gradient of the wrong length', () => {
   expect(() => sumClippedExamples([[1]], { length: 2, l2Bound: 1 })).toThrow('expected 2 elements, got 1');
 });
+
+it.each<[string, unknown]>([
+  ['half-precision bits', Uint16Array.of(0x3800, 0xb800)],
+  ['bytes', Buffer.of(1, 2)],
+  [
+    'nested arrays',
+    [
+      [1, 2],
+      [3, 4],
+    ],
+  ],
+  ['strings', ['1', '2']],
+  ['null after NaN', [NaN, null]],
+  ['a single number', 1],
+  ['null', null],
+])('rejects %s as a gradient', (_, values) => {
+  expect(() => sumClippedExamples([values as never], { length: 2, l2Bound: 1 })).toThrow('invalid gradient');
+});
+
+it.each([undefined, 0, 1.5, '2'])('rejects the length %p', (length) => {
+  expect(() => sumClippedExamples([], { length: length as never, l2Bound: 1 })).toThrow('invalid length');
+});

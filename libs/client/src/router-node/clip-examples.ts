@@ -1,5 +1,6 @@
 /** Per-example clipping for the privacy unit `example` (Abadi et al. 2016, algorithm 1). */
 import { measureVector, SecaggError, type VectorShape, type VectorValues } from '@secagg/schema';
+import { parseGradient } from '@secagg/schema/internal';
 
 /**
  * Scales each example's gradient down to the L2 bound and returns their sum. Submit the sum with the same bound as
@@ -7,7 +8,8 @@ import { measureVector, SecaggError, type VectorShape, type VectorValues } from 
  *
  * Each gradient must depend only on its own example and on published results, which rules out batch normalisation. A
  * gradient with NaN or an infinity counts as zero, because an error would let one example remove the whole sum.
- * @throws SecaggError `invalid` if the bound is not a positive number, or a gradient has the wrong length
+ * @throws SecaggError `invalid` if the bound or the length is not positive, or if a gradient is not a Float32Array, a
+ * Float64Array or a flat array of numbers of that length
  * @example
  * ```ts
  * import { RouterNodeClient, sumClippedExamples } from '@secagg/client';
@@ -23,11 +25,11 @@ export function sumClippedExamples(
 ): Float64Array {
   if (!(Number.isFinite(l2Bound) && l2Bound > 0))
     throw new SecaggError('invalid', `invalid l2Bound: expected a positive number, got ${typeof l2Bound} ${l2Bound}`);
+  if (!(Number.isSafeInteger(length) && length > 0))
+    throw new SecaggError('invalid', `invalid length: expected a positive integer, got ${typeof length} ${length}`);
   const sum = new Float64Array(length);
   for (const values of gradients) {
-    if (values.length !== length)
-      throw new SecaggError('invalid', `invalid gradient: expected ${length} elements, got ${values.length}`);
-    const gradient = Float64Array.from(values);
+    const gradient = parseGradient(values, length);
     if (!gradient.every(Number.isFinite)) continue;
     const { norm } = measureVector(gradient, l2Bound);
     // The norm is reported as the largest double if it overflows, and scaling by that would not be enough.

@@ -77,16 +77,23 @@ export const getVectorResolution = (layout: VectorLayout): number =>
  * @throws SecaggError `invalid` if `values` is not a list of finite numbers of the expected length.
  */
 export function parseVector(values: unknown, length?: number): Float64Array {
-  const invalid = (problem: string, path = 'vector') =>
-    new SecaggError('invalid', `invalid vector: ${problem}`, { path });
+  return copyVector(values, length, 'vector');
+}
+
+/** Like {@link parseVector}, but accepts NaN and infinities, which one training example can cause. */
+export const parseGradient = (values: unknown, length: number): Float64Array => copyVector(values, length, 'gradient');
+
+function copyVector(values: unknown, length: number | undefined, kind: 'vector' | 'gradient'): Float64Array {
+  const invalid = (problem: string, path: string = kind) =>
+    new SecaggError('invalid', `invalid ${kind}: ${problem}`, { path });
   if (!isVectorValues(values)) throw invalid('expected a Float32Array, a Float64Array or an array of numbers');
   if (length !== undefined && values.length !== length)
     throw invalid(`expected ${length} elements, got ${values.length}`);
   const vector = new Float64Array(values.length);
   for (let i = 0; i < vector.length; i++) {
     const value: unknown = values[i];
-    if (typeof value !== 'number' || !Number.isFinite(value))
-      throw invalid(`expected a finite number at index ${i}, got ${describeElement(value)}`, `vector.${i}`);
+    if (typeof value !== 'number' || (!Number.isFinite(value) && kind === 'vector'))
+      throw invalid(`expected a finite number at index ${i}, got ${describeElement(value)}`, `${kind}.${i}`);
     vector[i] = value;
   }
   return vector;
