@@ -41,7 +41,7 @@ import { openStores, type Stores } from './open-stores';
 import { Participant } from './rounds/participant';
 import { type Router } from './rounds/router';
 import { findExhaustedBudget } from './rounds/vector-budget';
-import { VectorService } from './rounds/vector-service';
+import { SHAPE_EVERY_MS, VectorService } from './rounds/vector-service';
 import { createOperations } from './routes';
 import { MAX_PAYLOADS_BYTES } from './routes/ingest';
 import { type BatchOutcome } from './observations/messages';
@@ -236,15 +236,21 @@ async function warnWithoutStoreKey({ fleet, context, now, log }: Node, signal: A
 /** Polls the planned catalogue, so that the operator can check the gateway's names before the first round. */
 async function watchPlan(router: Router, signal: AbortSignal): Promise<void> {
   const { client, config, contact, observations, values, vectors } = router;
-  const everyMs = config.privacyUnit === 'request' ? PLAN_EVERY_MS : VECTOR_PLAN_EVERY_MS;
+  let budgetDueAtMs = 0;
   for (let failures = 0; !signal.aborted;) {
+    let everyMs = config.privacyUnit === 'request' ? PLAN_EVERY_MS : VECTOR_PLAN_EVERY_MS;
     try {
+      const requestedAtMs = performance.now();
       const plan = await client.catalogue(config.cluster, { signal, attempts: 1 });
       // Ignore errors, because the plan is used only for display and a failing store reports its own error.
       if (plan) observations.plan(plan.keys).catch(() => undefined);
       if (plan && !plan.vector) values.learn(plan, 'planned');
-      vectors.learn(plan?.vector);
-      vectors.budgetReport = plan?.vector && (await client.budget(config.cluster, { signal, attempts: 1 }));
+      vectors.learnPlan(plan?.vector, requestedAtMs);
+      if (plan?.vector) everyMs = SHAPE_EVERY_MS;
+      if (requestedAtMs >= budgetDueAtMs) {
+        vectors.budgetReport = plan?.vector && (await client.budget(config.cluster, { signal, attempts: 1 }));
+        budgetDueAtMs = requestedAtMs + VECTOR_PLAN_EVERY_MS;
+      }
       failures = 0;
     } catch (error) {
       if (signal.aborted) return;

@@ -19,10 +19,10 @@ let node: RouterNode;
 let clockOffsetMs: number;
 
 /** Serves the plan of a vector cluster, and passes other requests to `intercept`. */
-function servePlan(intercept: CoordinatorDouble['intercept'] = () => false): void {
+function servePlan(intercept: CoordinatorDouble['intercept'] = () => false, length = 2): void {
   coordinator.intercept = (request, response) => {
     if (!request.url?.endsWith('/catalogue')) return intercept(request, response);
-    const vector = { length: 2, bound_nanos: 1e9, bound_units: 2 ** 24 };
+    const vector = { length, bound_nanos: 1e9, bound_units: 2 ** 24 };
     response.end(JSON.stringify({ cluster: fleet.cluster, keys: [], fields: [], vector }));
     return true;
   };
@@ -108,5 +108,13 @@ describe('when the coordinator changes the type of its rounds', () => {
     await node.observe({ model: 'm1', task: 't1', success: true, latency_s: 1 });
     await prepareRound(vectorPlan);
     expect((await node.status()).observations).toEqual({ waiting: 1, taken: 0 });
+  });
+});
+
+describe('when the operator has just changed the length', () => {
+  it('accepts a vector of the new length before any round', async () => {
+    await submit();
+    servePlan(undefined, 3);
+    expect(await node.vectors.submit([0.6, 0, 0])).toMatchObject({ status: 'replaced' });
   });
 });

@@ -29,6 +29,8 @@ import { checkAfter, checkExampleBound } from './vector-options';
 
 /** How long a submission waits for the first responses from the coordinator after the node has started. */
 const START_WAIT_MS = 5000;
+/** How often a node polls the plan of a vector cluster. */
+export const SHAPE_EVERY_MS = 5000;
 /** How often a waiting call checks the conditions that do not notify it. */
 const RECHECK_MS = 250;
 /** Round numbers jump after a coordinator is restored, so only this many rounds of a gap are looked up. */
@@ -57,6 +59,8 @@ export class VectorService {
   /** Undefined until the cluster's plan is known, and null if the cluster does not sum vectors. */
   private shape: VectorShape | null | undefined;
   private announcedRound = 0;
+  /** When the node requested the latest plan that it has received, on the monotonic clock. */
+  private planRequestedAtMs = -Infinity;
   /** The coordinator's latest budget report, unless a round has started since. */
   budgetReport: ClusterBudget | undefined;
 
@@ -74,6 +78,12 @@ export class VectorService {
     if (round > this.announcedRound) this.budgetReport = undefined;
     this.announcedRound = Math.max(this.announcedRound, round);
     this.changes.notify();
+  }
+
+  /** Records the response to a poll of the plan that started at `requestedAtMs`, a value of `performance.now()`. */
+  learnPlan(layout: VectorLayout | undefined, requestedAtMs: number): void {
+    this.planRequestedAtMs = requestedAtMs;
+    this.learn(layout);
   }
 
   findExhaustedBudget(): ExhaustedBudget | undefined {
@@ -100,7 +110,7 @@ export class VectorService {
     // Copy the vector before the first wait, because the caller may reuse its array.
     const vector = parseVector(values);
     checkAfter(options.after);
-    const shape = await this.waitForShape(options.signal);
+    const shape = await this.waitForMatchingShape(vector.length, options);
     const { length, l2Bound, maxExamples = 1 } = shape;
     const { exampleBound } = options;
     checkExampleBound(exampleBound, shape, this.config.privacyUnit);
@@ -171,6 +181,24 @@ export class VectorService {
     return missed;
   }
 
+  /**
+   * If a vector does not fit the known plan, waits for the next regular poll, because the operator may have just changed
+   * the plan. Polling immediately would reveal the submission to the coordinator.
+   */
+  private async waitForMatchingShape(
+    length: number,
+    { exampleBound = 0, signal }: VectorOptions,
+  ): Promise<VectorShape> {
+    const submittedAtMs = performance.now();
+    const known = await this.waitForShape(signal);
+    const fits = (shape: VectorShape | null | undefined): boolean =>
+      shape?.length === length && exampleBound <= shape.l2Bound;
+    if (fits(known)) return known;
+    const isDecided = () => fits(this.shape) || this.planRequestedAtMs > submittedAtMs || undefined;
+    await this.waitFor(isDecided, 2 * SHAPE_EVERY_MS, signal);
+    return this.waitForShape(signal);
+  }
+
   private async waitForShape(signal: AbortSignal | undefined): Promise<VectorShape> {
     if (this.config.privacyUnit === 'request')
       throw new SecaggError(
@@ -187,7 +215,7 @@ export class VectorService {
     if (shape === null)
       throw new SecaggError(
         'policy',
-        "this node's cluster does not sum vectors; declare one with `secagg cluster set-vector`",
+        "this node's cluster does not sum vectors; declare one with `secagg cluster set-vector`, and retry after 30 s",
       );
     return shape;
   }
