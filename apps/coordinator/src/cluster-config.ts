@@ -35,6 +35,8 @@ export interface ClusterPlan extends Omit<RoundPlan, 'round' | 'privacy'> {
   readonly adaptiveMinimum?: boolean;
   /** If false, the rounds are not sampled even if the policy allows it. */
   readonly sampled?: boolean;
+  /** The trigger stops once the cluster has published this many vector rounds. */
+  readonly maxRounds?: number;
   readonly privacy: Omit<RoundPlan['privacy'], 'rho' | 'samplingPpm'> & {
     /** The target cost of a round, or a rule that derives it from the cluster's remaining budget. */
     readonly rho: RoundPlan['privacy']['rho'] | Allocation;
@@ -125,7 +127,7 @@ const trigger = z.discriminatedUnion('kind', [
   z.strictObject({ kind: z.literal('manual') }),
   /**
    * Starts a round every `everyMs`, measured between announcements, unless the round is deferred. Two rounds never
-   * collect contributions at the same time.
+   * collect contributions at the same time. In a vector cluster, the interval starts when the last round has finished.
    */
   z.strictObject({
     kind: z.literal('interval'),
@@ -188,6 +190,8 @@ export const cluster = z
     sendDelayMs: count(0, DAY_MS).default(200),
     /** The time from the announcement to the deadline for contributions. */
     durationMs: count(1, 7 * DAY_MS).default(30_000),
+    /** The trigger stops once the cluster has published this many vector rounds, including manually started rounds. */
+    maxRounds: count(1, Number.MAX_SAFE_INTEGER).optional(),
     trigger: trigger.default({ kind: 'manual' }),
   })
   .superRefine((plan, context) => {
@@ -209,6 +213,7 @@ export const cluster = z
       );
     if (plan.sendDelayMs >= plan.durationMs)
       reject(['sendDelayMs'], `must be less than durationMs (${plan.durationMs})`);
+    if (plan.maxRounds !== undefined && !plan.vector) reject(['maxRounds'], 'is allowed only in a vector cluster');
     if (plan.vector) {
       if ((plan.keys ?? plan.models ?? plan.tasks) || Object.keys(plan.fields).length > 0)
         reject(['vector'], 'a vector cluster cannot have keys, models, tasks or fields');

@@ -65,6 +65,7 @@ export function budgetReport(
     trigger.kind === 'interval' && costUnits !== undefined
       ? { ...withActiveInterval(state.view, plan, trigger), costUnits }
       : undefined;
+  const outlook = budgetOutlook(ledger, budget, chargeUnits, nowMs, pastRounds(state, plan.cluster), schedule);
   return {
     cluster: plan.cluster,
     protects,
@@ -80,7 +81,9 @@ export function budgetReport(
     window_days: budget.window === 'lifetime' ? null : budget.window.days,
     rounds,
     ...nextRound(state, plan, policy, nowMs),
-    outlook: budgetOutlook(ledger, budget, chargeUnits, nowMs, pastRounds(state, plan.cluster), schedule),
+    // The projection assumes that rounds continue indefinitely, so omit it for a schedule that stops.
+    outlook:
+      outlook && plan.maxRounds !== undefined ? { ...outlook, ahead: outlook.past.slice(-1), runs_out: null } : outlook,
     warnings,
   };
 }

@@ -18,12 +18,15 @@ import { type ClusterPlan, type Trigger, type TriggeredCluster } from '../cluste
 import { getAccount, estimateNextCost } from './budget';
 import { getSamplingPpm, withActiveInterval } from './sampling';
 import { waitOfPhase } from './live-rounds';
+import { isAwaitingResult, isScheduleFinished } from './vector-schedule';
 
 export interface NextRound {
   /** The earliest time that the round starts automatically. Undefined unless the trigger is an interval. */
   readonly atMs?: number;
   /** Why the round is deferred beyond its interval. */
   readonly deferral?: Deferral;
+  /** The number of planned rounds, if the schedule has stopped because all of them are published. */
+  readonly finishedAfter?: number;
   /** The conditions that the cluster's current and next rounds are waiting for. */
   readonly waitsFor: ReadonlySet<RoundWait>;
 }
@@ -39,7 +42,7 @@ export interface Deferral {
 
 /** Information about a cluster that is not part of the journalled state. */
 export interface Situation {
-  /** When the last round was announced. */
+  /** When the last round was announced or, if it was a vector round, when it finished. */
   readonly lastMs: number;
   /** The number of waiting routers, both now and (if known) at the last announcement. */
   readonly waiting: { readonly now: number; readonly atAnnouncement: number | undefined };
@@ -53,8 +56,14 @@ export function nextRound(
   { plan, trigger }: TriggeredCluster,
   situation: Situation,
 ): NextRound {
+  if (isScheduleFinished(state, plan))
+    return {
+      finishedAfter: plan.maxRounds,
+      waitsFor: waitsFor(state, plan.cluster, 'manual', { nowMs: situation.nowMs }, false),
+    };
+  const lastMs = isAwaitingResult(state, plan) ? situation.nowMs : situation.lastMs;
   const due: Pick<NextRound, 'atMs' | 'deferral'> =
-    trigger.kind === 'interval' ? nextDue(state, plan, trigger, situation) : {};
+    trigger.kind === 'interval' ? nextDue(state, plan, trigger, { ...situation, lastMs }) : {};
   return { ...due, waitsFor: waitsFor(state, plan.cluster, trigger.kind, situation, due.deferral !== undefined) };
 }
 
@@ -215,7 +224,7 @@ export interface NextFacts {
   readonly isPlanned: boolean;
   readonly isInProgress: boolean;
   readonly budget: ClusterBudget | undefined;
-  readonly next: Pick<NextRound, 'atMs' | 'deferral'> | undefined;
+  readonly next: Pick<NextRound, 'atMs' | 'deferral' | 'finishedAfter'> | undefined;
   /** The number of waiting routers, or null if the caller may not see it. */
   readonly waiting: number | null;
   readonly needed: number;
@@ -225,7 +234,17 @@ export type Found = Pick<Due, 'reason' | 'detail' | 'action'> & Partial<Due>;
 
 /** Describes what prevents or will prevent the next round, with a suggested action for each problem. */
 export function obstacles(facts: NextFacts): Found[] {
-  const { budget } = facts;
+  const { budget, next } = facts;
+  if (next?.finishedAfter !== undefined)
+    return [
+      {
+        reason: 'schedule_finished',
+        detail: `the schedule has stopped, because its ${next.finishedAfter} rounds are published`,
+        action: 'to continue with the remaining budget, raise the total number of rounds',
+        command: 'secagg cluster set-vector --rounds <n>',
+        severity: 'note',
+      },
+    ];
   // Policy violations are already reported by the readiness check.
   if (budget?.refusal?.code === 'policy') return [];
   const found: Found[] = [];

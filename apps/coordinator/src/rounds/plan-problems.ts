@@ -162,6 +162,7 @@ export function scheduleWarnings(state: CoordinatorState, { plan, trigger }: Tri
 
 function checkBudget(state: CoordinatorState, policy: ClusterPolicy, plan: ClusterPlan, trigger: Trigger): string[] {
   const { rho, unit, deltaInverse } = plan.privacy;
+  const { maxRounds = Infinity } = plan;
   const budget = clusterBudget(policy);
   if (rho === 'unsafe-none' || trigger.kind === 'manual') return [];
   const everyMs =
@@ -175,13 +176,13 @@ function checkBudget(state: CoordinatorState, policy: ClusterPolicy, plan: Clust
           'has nothing to spread over rounds; every round costs ' +
           `${rho.kind === 'horizon' ? 'the entire' : 'the same fraction of the'} per-request budget`,
       ];
-    return rho.kind === 'horizon' ? checkHorizon(rho.rounds, budget, everyMs) : [];
+    return rho.kind === 'horizon' && rho.rounds < maxRounds ? checkHorizon(rho.rounds, budget, everyMs) : [];
   }
   const units = targetUnits(plan.privacy) ?? 0;
   try {
     const cost = plannedCost(state.view, plan, units, clusterLedger(state, plan.cluster).settled);
     const advice = scheduleAdvice({ budget, unit, delta: 1 / deltaInverse, ...cost, everyMs });
-    if (!advice) return [];
+    if (!advice || advice.rounds_possible >= maxRounds) return [];
     return [trigger.kind === 'waiting' ? `at the highest rate that the trigger allows: ${advice.text}` : advice.text];
   } catch (error) {
     if (error instanceof SecaggError) return [`cannot plan a round: ${error.message}`];

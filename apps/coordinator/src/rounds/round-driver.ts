@@ -125,13 +125,15 @@ export async function storedContributions(
  * @param sums The sums of the round's ciphertexts. Required if the state does not contain them.
  */
 export async function publish(
-  { journal, store }: Pick<RuntimeState, 'journal' | 'store'>,
+  { journal, store, now }: Pick<RuntimeState, 'journal' | 'store' | 'now'>,
   key: string,
   round: RoundState,
   sums?: readonly CiphertextSum[],
 ): Promise<void> {
   const stored = await storedContributions(store, key, leftOut(round));
-  await journal.record((state) => (state.rounds.has(key) ? publishRound(state, key, stored, sums) : []));
+  await journal.record((state) =>
+    state.rounds.has(key) ? publishRound(state, key, stored, sums).map((event) => ({ ...event, atMs: now() })) : [],
+  );
 }
 
 /** Emits a trace span for each round and each of its phases when it ends. */

@@ -12,6 +12,7 @@ import { withCost } from './budget';
 import { collectingRounds, isFinal, liveRound, toOpenRound } from './live-rounds';
 import { nextDue, type NextRound, nextRound, type Deferral, type Situation } from './next-round';
 import { assertPlanAllowed } from './plan-problems';
+import { isAwaitingReconnection, isAwaitingResult, isScheduleFinished } from './vector-schedule';
 
 /** The delay after a failed start (no epoch yet, budget exhausted), because an immediate retry would fail too. */
 const RETRY_DELAY_MS = 1000;
@@ -24,6 +25,7 @@ export class RoundTriggers extends Watch {
   /** How many routers were waiting at each cluster's last announcement. Unknown for rounds before startup. */
   private readonly waitedAtAnnouncement = new Map<string, number>();
   private readonly reportedDeferrals = new Map<string, Deferral['reason'] | undefined>();
+  private readonly startedAtMs: number;
 
   constructor(
     private readonly runtime: RuntimeState,
@@ -35,6 +37,7 @@ export class RoundTriggers extends Watch {
     private readonly onDeferred: (cluster: string, found: Deferral | undefined) => void = () => undefined,
   ) {
     super('triggers', 100);
+    this.startedAtMs = runtime.now();
     runtime.journal.onEvent((event) => {
       if (event.type !== 'round-announced') return;
       const { cluster } = roundConfigMessage.decode(event.announcement.body);
@@ -65,7 +68,7 @@ export class RoundTriggers extends Watch {
     const nowMs = this.runtime.now();
     const atAnnouncement = this.waitedAtAnnouncement.get(cluster);
     return {
-      lastMs: lastAnnouncedMs(state, cluster, nowMs),
+      lastMs: findIntervalStart(state, cluster, nowMs),
       waiting: { now: this.waiting.countWaiting(cluster), atAnnouncement },
       refusal: this.lastErrors.get(cluster),
       nowMs,
@@ -88,6 +91,8 @@ export class RoundTriggers extends Watch {
     const pauseMs = (this.notBeforeMs.get(cluster) ?? 0) - now();
     if (trigger.kind === 'manual' || (pauseMs > 0 && pauseMs <= RETRY_DELAY_MS)) return false;
     if (collectingRounds(state, cluster).length > 0) return false;
+    if (isScheduleFinished(state, plan) || isAwaitingResult(state, plan)) return false;
+    if (isAwaitingReconnection(state, plan, trigger, now() - this.startedAtMs)) return false;
     const situation = this.situation(state, cluster);
     if (trigger.kind === 'interval') return now() >= nextDue(state, plan, trigger, situation).atMs;
     return now() >= situation.lastMs + trigger.atMostEveryMs && situation.waiting.now >= trigger.routers;
@@ -115,14 +120,18 @@ export class RoundTriggers extends Watch {
   }
 }
 
-/** Returns the time of the last announcement, or 0 if there is none. Ignores announcements dated in the future. */
-function lastAnnouncedMs(state: CoordinatorState, cluster: string, nowMs: number): number {
+/**
+ * Returns the time of the last announcement or the end of the last vector round, whichever is later. Ignores times in
+ * the future, and returns 0 before the first round.
+ */
+function findIntervalStart(state: CoordinatorState, cluster: string, nowMs: number): number {
   const latest = nowMs + state.view.policy.clock_tolerance_ms;
   const times = [...state.rounds.values()]
     .filter(({ verified: round }) => round.config.cluster === cluster)
     .map(({ verified: round }) => round.config.round_time_ms);
   // Include the past rounds, because finished rounds soon leave memory.
-  return Math.max(0, ...[...times, pastRounds(state, cluster).announcedAtMs].filter((atMs) => atMs <= latest));
+  const { announcedAtMs, vectors } = pastRounds(state, cluster);
+  return Math.max(0, ...[...times, announcedAtMs, vectors?.endedAtMs ?? 0].filter((atMs) => atMs <= latest));
 }
 
 /** Returns a journal step that announces the plan's next round. It throws the same errors as {@link startRound}. */

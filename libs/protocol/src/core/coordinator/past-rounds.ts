@@ -10,6 +10,9 @@ import { chargeEndMs, noiseVariance, withNoise } from '../round/privacy';
 import { addSampledRound } from '../round/sampling';
 import { type CoordinatorState, type Fruitless, type PastRounds, type RoundState } from './state';
 
+/** Limits the list of pending vector rounds, because an undecided round may never leave it. */
+const MAX_PENDING = 64;
+
 export const pastRounds = ({ pastRounds: all }: CoordinatorState, cluster: string): PastRounds =>
   all.get(cluster) ?? { announced: 0, announcedAtMs: 0, ended: 0, fruitless: 0 };
 
@@ -26,7 +29,31 @@ export function noteAnnounced(
   const { round: announced, round_time_ms: announcedAtMs } = config;
   const first = before.announced === 0 ? { firstAtMs: announcedAtMs, awaitsFirstResult: true as const } : {};
   const sampled = addSampledRound(before.sampled, config, chargeEndMs(epoch.body));
-  state.pastRounds.set(config.cluster, { ...before, ...first, ...(sampled && { sampled }), announced, announcedAtMs });
+  const { vectors = { published: 0, pending: [], endedAtMs: 0 } } = before;
+  const pending = [...vectors.pending, announced].slice(-MAX_PENDING);
+  state.pastRounds.set(config.cluster, {
+    ...before,
+    ...first,
+    ...(sampled && { sampled }),
+    ...(config.layout.vector && { vectors: { ...vectors, pending } }),
+    announced,
+    announcedAtMs,
+  });
+}
+
+/** Records a published or aborted vector round exactly once, even if rounds finish out of order or are replayed. */
+export function noteVectorOutcome(
+  state: CoordinatorState,
+  round: RoundState,
+  endedAtMs = round.decidedAtMs ?? 0,
+): void {
+  if (round.phase !== 'published' && round.phase !== 'aborted') return;
+  const { cluster, round: number } = round.verified.config;
+  const before = pastRounds(state, cluster);
+  if (!before.vectors?.pending.includes(number)) return;
+  const published = before.vectors.published + (round.phase === 'published' ? 1 : 0);
+  const pending = before.vectors.pending.filter((other) => other !== number);
+  state.pastRounds.set(cluster, { ...before, vectors: { published, pending, endedAtMs } });
 }
 
 /** Updates the summary if the round has finished. Call it after applying each round event. */

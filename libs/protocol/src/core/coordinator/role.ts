@@ -15,7 +15,7 @@ import {
 import { beginWith, evolveDocuments } from '../fleet/update-fleet';
 import { restoredLedger, storedLedger, type StoredLedger } from '../round/budget';
 import { checkTransition, type Role, type Transitions } from '../role';
-import { noteAnnounced, noteOutcome } from './past-rounds';
+import { noteAnnounced, noteOutcome, noteVectorOutcome } from './past-rounds';
 import {
   type CoordinatorEvent,
   type CoordinatorState,
@@ -166,6 +166,7 @@ export function evolveCoordinator(state: CoordinatorState, event: CoordinatorEve
       const round = roundOf(state, event.key);
       evolveRound(state, round, event);
       noteOutcome(state, round);
+      noteVectorOutcome(state, round, 'atMs' in event ? event.atMs : undefined);
     }
   }
 }

@@ -174,6 +174,15 @@ export interface PastRounds {
   readonly why?: Fruitless;
   /** The number of routers in round `ended`. Absent unless that round was published. */
   readonly participants?: number;
+  /** Present if a vector round has been announced. Rounds that an earlier release recorded may be missing. */
+  readonly vectors?: {
+    /** The number of published vector rounds. */
+    readonly published: number;
+    /** The announced rounds that may still be published. A round is counted when it leaves this list. */
+    readonly pending: readonly number[];
+    /** When a vector round was last published or aborted. */
+    readonly endedAtMs: number;
+  };
 }
 
 /** A pending request for a certificate. */
@@ -258,6 +267,8 @@ export type CoordinatorEvent =
   | {
       readonly type: 'round-published';
       readonly key: string;
+      /** The time of publication. Absent in the events of earlier releases and of in-process fleets. */
+      readonly atMs?: number;
       readonly sums: readonly { readonly group: number; readonly words: Bytes }[];
     }
   | {

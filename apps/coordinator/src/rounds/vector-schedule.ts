@@ -1,0 +1,32 @@
+/**
+ * The rules by which the schedule of a vector cluster differs from other schedules (docs/adr/0093). Trainers compute
+ * each vector from the previous result, so a round that starts before they have that result sums only noise.
+ */
+import { type CoordinatorState, pastRounds, roundKey } from '@secagg/protocol';
+import { type ClusterPlan, type Trigger } from '../cluster-config';
+import { isFinal } from './live-rounds';
+
+/** The longest time that nodes get to reconnect and fetch the last result after the coordinator has started. */
+const MAX_START_DELAY_MS = 60_000;
+
+/** Returns true if the cluster has published all of its planned rounds. */
+export const isScheduleFinished = (state: CoordinatorState, { cluster, maxRounds = Infinity }: ClusterPlan): boolean =>
+  (pastRounds(state, cluster).vectors?.published ?? 0) >= maxRounds;
+
+/** Returns true if the cluster sums vectors and its latest round has not finished. */
+export function isAwaitingResult(state: CoordinatorState, { cluster, vector }: ClusterPlan): boolean {
+  const latest = vector && state.rounds.get(roundKey(cluster, pastRounds(state, cluster).announced));
+  return latest !== undefined && !isFinal(latest.phase);
+}
+
+/** Returns true if the coordinator started so recently that the trainers may not have the last result yet. */
+export function isAwaitingReconnection(
+  state: CoordinatorState,
+  { cluster, vector }: ClusterPlan,
+  trigger: Trigger,
+  uptimeMs: number,
+): boolean {
+  if (!vector || trigger.kind === 'manual' || pastRounds(state, cluster).announced === 0) return false;
+  const intervalMs = trigger.kind === 'interval' ? trigger.everyMs : trigger.atMostEveryMs;
+  return uptimeMs >= 0 && uptimeMs < Math.min(intervalMs, MAX_START_DELAY_MS);
+}
