@@ -5,7 +5,7 @@ import { once } from 'node:events';
 import { createSamples, getLoss, LENGTH } from './model.mjs';
 import { startTrialFleet } from './trial-fleet.mjs';
 
-const fleet = await startTrialFleet(['a', 'b', 'c', 'd', 'e'], LENGTH);
+const fleet = await startTrialFleet(['a', 'b', 'c', 'd', 'e'], LENGTH + 1);
 const trainers = fleet.configFiles.map((file) =>
   fork(new URL('./trainer.mjs', import.meta.url), [file]).on('exit', (code) => code && process.exit(code)),
 );

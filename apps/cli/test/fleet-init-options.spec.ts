@@ -20,7 +20,7 @@ const FLEETS = {
     '--max-per-organisation 1 --freshness-hours 12 --freshness-grace-hours 1 --misbehaviour exclude',
   exact:
     '--unit both --assumed-colluders 0 --unsafe-no-noise --max-groups 3 --quarantine-rounds 5 --suites rlwe-2048 ' +
-    '--clock-tolerance-s 120',
+    '--clock-tolerance-s 120 --tasks chat,search',
 };
 
 const directory = mkdtempSync(join(tmpdir(), 'secagg-init-options-'));
@@ -63,9 +63,9 @@ it('covers every option of fleet init', async () => {
   const used = Object.entries(FLEETS).flatMap(([name, options]) => initArguments(name, options, ''));
   const options = [...out.matchAll(/^ {2}(?:-\w, )?(--[\w-]+)/gm)].map(([, option]) => option);
   expect(options).toContain('--unit');
-  // --dry-run and --help create no fleet, and other specs cover --sampled and the options of a vector cluster.
+  // --dry-run and --help create no fleet, and other specs cover --sampled, --decay and the options of a vector cluster.
   const others =
-    '--dry-run --help --vector-length --l2-bound --max-participants --round-s --every-s --max-examples --rounds --sampled'.split(
+    '--dry-run --help --vector-length --l2-bound --max-participants --round-s --every-s --max-examples --rounds --sampled --decay'.split(
       ' ',
     );
   expect(options.filter((option) => !used.includes(option) && !others.includes(option))).toEqual([]);

@@ -1,5 +1,5 @@
 /** Follows "Train a model" in docs/vectors.md with ten real nodes. The tests share one fleet and run in order. */
-import { existsSync, mkdtempSync, rmSync } from 'node:fs';
+import { existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { spawn } from 'node:child_process';
 import { homedir, tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -17,7 +17,8 @@ if (!existsSync(python)) console.error('scikit-learn is not installed, so the tr
 
 const ROUNDS = 30;
 const INIT =
-  '--cluster eu --vector-length 640 --l2-bound 1 --unit example --max-participants 10 --budget-epsilon 8 --rounds 30';
+  '--cluster eu --vector-length 641 --l2-bound 1 --unit example --min-participants 8 --max-participants 10 ' +
+  '--budget-epsilon 8 --rounds 30';
 const ids = Array.from({ length: 10 }, (_, i) => `router-${i}`);
 
 (existsSync(python) ? describe : describe.skip)('with ten nodes and a total epsilon of 8', () => {
@@ -78,11 +79,19 @@ const ids = Array.from({ length: 10 }, (_, i) => `router-${i}`);
     });
   });
 
+  it("makes the lifetime budget the node's own limit", () => {
+    expect(JSON.parse(readFileSync(join(directory, ids[0], 'router-node.json'), 'utf8'))).toMatchObject({
+      budgetWindowDays: 0,
+    });
+  });
+
   it.each([undefined, 2])('rejects a vector with the example bound %s', async (exampleBound) => {
-    await expect(node.submitVector(new Float32Array(640), { exampleBound })).rejects.toThrow('at most 1');
+    await expect(node.submitVector(new Float32Array(641), { exampleBound })).rejects.toThrow('at most 1');
   });
 
   it('trains the same accurate classifier at every party', async () => {
+    // This round precedes the trainers, so its sum is only noise.
+    await publishRound();
     const outputs = ids.map(() => '');
     const trainers = urls.map((nodeUrl, party) => {
       const env = { PARTY: String(party), ROUTER_NODE_URL: nodeUrl, OPENBLAS_NUM_THREADS: '1' };
@@ -101,7 +110,7 @@ const ids = Array.from({ length: 10 }, (_, i) => `router-${i}`);
         300_000,
       );
     try {
-      for (let step = 1; step <= ROUNDS; step++) {
+      for (let step = 2; step <= ROUNDS; step++) {
         await waitForAll(`step ${step}: submitted`);
         await publishRound();
       }
@@ -111,6 +120,7 @@ const ids = Array.from({ length: 10 }, (_, i) => `router-${i}`);
     }
     const accuracies = new Set(outputs.map((output) => Number(/accuracy: (.*)/.exec(output)?.[1])));
     console.log('accuracy on the test set:', ...accuracies);
+    for (const output of outputs) expect(output).toMatch(/step 1: round \d+ does not include .*\nstep 1: skipped/);
     expect(accuracies.size).toBe(1);
     // The noise is fresh in each run. The accuracy has a mean of 0.944 and a standard deviation of 0.008.
     expect([...accuracies][0]).toBeGreaterThan(0.905);
@@ -122,8 +132,8 @@ const ids = Array.from({ length: 10 }, (_, i) => `router-${i}`);
     // The 30 rounds have already cost more than the budget of this policy.
     await json('fleet', 'policy', '--cluster', 'eu', '--budget-epsilon', '2', ...dir);
     await json('fleet', 'publish', ...dir);
-    const expected = { code: 'budget_exhausted', message: expect.stringMatching(/another round until \d{4}-/) };
-    await expect(node.aggregateVector(new Float32Array(640), { after, exampleBound: 1 })).rejects.toMatchObject(
+    const expected = { code: 'budget_exhausted', message: expect.stringMatching(/another round and never refills/) };
+    await expect(node.aggregateVector(new Float32Array(641), { after, exampleBound: 1 })).rejects.toMatchObject(
       expected,
     );
     // The node learns of the cluster's budget with its next poll, within 30 seconds.

@@ -222,7 +222,7 @@ describe('after `cluster set-vector` has changed the length', () => {
     const { after } = await nodes.a.submitVector(spike(0, 1));
     const changed = await json('cluster', 'set-vector', '--vector-length', '4', '--every-s', '86400', ...dir);
     const warnings = [expect.stringContaining('can run out after 12 rounds (12 days)')];
-    expect(changed).toEqual({ cluster: 'eu', vector: { length: 4, l2Bound: 1 }, warnings });
+    expect(changed).toMatchObject({ cluster: 'eu', vector: { length: 4, l2Bound: 1 }, warnings });
     await publishRound();
     const result = (await nodes.a.vectorResult({ after, waitMs: 30_000 })) as VectorResult;
     expect(result).toMatchObject({ length: 4, included: false });

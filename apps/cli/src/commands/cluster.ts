@@ -5,7 +5,7 @@
 import { existsSync, readFileSync, rmSync } from 'node:fs';
 import { isDeepStrictEqual } from 'node:util';
 import { replaceKeyFile, type OptionsOf } from '@secagg/host';
-import { DEFAULT_TASKS, type FieldOptions, QUALITY_FIELD_OPTIONS, SecaggError, type VectorShape } from '@secagg/schema';
+import { DEFAULT_TASKS, type FieldOptions, QUALITY_FIELD_OPTIONS, SecaggError } from '@secagg/schema';
 import { type Command, command, group } from '../command';
 import { describeFailure, isOutcomeUnknown } from '../failure';
 import { jsonText, readJson, withFileLock } from '../files';
@@ -20,24 +20,23 @@ import {
   operatorOption,
 } from '../fleet-lookup';
 import { CommandError, UsageError } from '../output';
-import { list } from '../parse';
+import { count, list } from '../parse';
 import { withCoordinator } from '../services';
 import { addNames, checkCatalogue, type NameKind, removeNames } from './catalogue-names';
 import { signRequest } from './operator';
-import { warnAboutDuration, warnAboutSchedule, warnAboutSuites } from './vector-advice';
-import { addVectorOptions, createVectorSettings, type VectorOptions } from './vector-options';
+import { warnAboutRefill } from './policy-options';
+import { describeSchedule, warnAboutDuration, warnAboutSchedule, warnAboutSuites } from './vector-advice';
+import { addVectorOptions, createVectorSettings, type VectorOptions, type VectorSettings } from './vector-options';
 
 /** A cluster in the configuration file. The coordinator validates the remaining fields. */
-interface ConfiguredCluster {
+interface ConfiguredCluster extends Partial<VectorSettings> {
   readonly cluster: string;
   readonly models?: readonly string[];
   readonly tasks?: readonly string[];
   readonly keys?: readonly string[];
-  readonly vector?: VectorShape;
-  readonly privacy?: object;
+  readonly privacy?: { readonly allocation?: { readonly kind: string } };
   readonly fields?: FieldOptions;
   readonly adaptiveMinimum?: boolean;
-  readonly durationMs?: number;
 }
 
 type Change = (before: readonly ConfiguredCluster[]) => readonly ConfiguredCluster[];
@@ -79,7 +78,17 @@ export const clusterCommand = () =>
     ...createNameCommands('task'),
     addVectorOptions(
       createChangeCommand('set-vector', 'make a cluster sum arbitrary vectors, or change its vector or schedule'),
-    ).action(setVector),
+    )
+      .option(
+        '--rounds <n>',
+        'stop the schedule once this many rounds in total are published, or 0 for no limit; the cost per round stays',
+        count,
+      )
+      .action(setVector),
+    createChangeCommand(
+      'stop-schedule',
+      'stop starting the rounds of a vector cluster; a round in progress finishes',
+    ).action(stopSchedule),
     createChangeCommand(
       'add-quality',
       'aggregate quality scores in future rounds, with most of the privacy budget',
@@ -140,17 +149,33 @@ async function setVector(options: ChangeOptions & VectorOptions): Promise<object
     cluster: entry.cluster,
     privacy: omit(entry.privacy ?? {}, ['unit', 'routerClipNorm']),
   });
-  const { cluster, vector, durationMs } = await changeCluster(options, (entry) => ({
+  const changed = await changeCluster(options, (entry) => ({
     ...(entry.vector ? entry : convert(entry)),
     ...createVectorSettings(options, entry.vector),
   }));
+  const { cluster, vector, durationMs, trigger, maxRounds, privacy } = changed;
+  const everyMs = privacy?.allocation?.kind === 'decay' ? undefined : trigger?.everyMs;
   const signed = directory.document('policy') && directory.policy().clusters.find((entry) => entry.cluster === cluster);
   const warnings = [
     ...(vector ? warnAboutDuration({ vector, durationMs }) : []),
     ...(signed && vector ? warnAboutSuites(directory.policy(), vector.length) : []),
-    ...(signed ? warnAboutSchedule(signed, options.everyS) : []),
+    ...(signed ? [...warnAboutSchedule(signed, everyMs && everyMs / 1000, maxRounds), ...warnAboutRefill(signed)] : []),
   ];
-  return { cluster: clusterName(cluster, directory), vector, ...(warnings.length > 0 && { warnings }) };
+  return {
+    cluster: clusterName(cluster, directory),
+    vector,
+    schedule: describeSchedule(changed),
+    ...(warnings.length > 0 && { warnings }),
+  };
+}
+
+async function stopSchedule(options: ChangeOptions): Promise<object> {
+  const changed = await changeCluster(options, (entry) => {
+    if (!entry.vector)
+      throw new UsageError('the cluster does not sum vectors; change its trigger with secagg cluster apply <file>');
+    return { ...entry, trigger: { kind: 'manual' } };
+  });
+  return { cluster: clusterName(changed.cluster, options.dir), schedule: describeSchedule(changed) };
 }
 
 const omit = (value: object, names: readonly string[]): object =>

@@ -25,6 +25,7 @@ import { listDropped, fetchPublishedFleet, mergePublished } from '../published-f
 import { random } from '../random';
 import { tokenFile } from '../services';
 import { checkColluders, describeColluders } from './colluders';
+import { checkDecay, describeDecay, parseDecay } from './decay-option';
 import { fleetHandOverCommand } from './fleet-hand-over';
 import {
   checkSampledDelta,
@@ -36,8 +37,8 @@ import {
 import { fleetShowCommand } from './fleet-show';
 import { freshnessCommand } from './freshness';
 import { addPolicyOptions, nextPolicy, type PolicyOptions, policyWarnings } from './policy-options';
-import { addVectorAdvice } from './vector-advice';
 import { addVectorOptions, checkMaxParticipants, chooseFirstContent } from './vector-options';
+import { addVectorPlan } from './vector-plan';
 
 export const fleetCommand = () =>
   group(
@@ -58,11 +59,17 @@ export const fleetCommand = () =>
             '--sampled',
             'use sampled rounds, which need far less noise; for gateways that route through their node',
           )
+          .option(
+            '--decay <fraction>',
+            'spend this fraction of the remaining budget per round, such as 2%, so that noise grows as the budget shrinks',
+            parseDecay,
+          )
           .addOption(fleetDir()),
       ),
       'first',
     ).action((name, options) => {
-      const { coordinator: url, dir: directory } = options;
+      const { coordinator: url, dir: directory, decay, everyS } = options;
+      checkDecay(options);
       const content = chooseFirstContent(options);
       const unit = options.unit ?? ('vector' in content ? 'router' : undefined);
       const authority = createAuthority(name, random);
@@ -71,10 +78,11 @@ export const fleetCommand = () =>
       checkMaxParticipants(options, next.terms.clusters[0].min_participants_per_group);
       // With --rounds, the policy's limit per round applies, and it never exceeds the budget.
       const epsilon = (options.rounds === undefined ? options.epsilon : (options.budgetEpsilon ?? 8)) ?? 1;
-      const withAdvice = (description: { readonly warnings?: string[] }): object => {
+      const withAdvice = (summary: { readonly warnings?: string[] }): object => {
         const [policy] = next.terms.clusters;
-        if ('vector' in content) return addVectorAdvice(description, next.terms, content, options);
-        const late = options.everyS === undefined ? [] : warnAboutInterval(policy, epsilon, options.everyS);
+        const description = { ...summary, ...(decay && { decay: describeDecay(policy, decay, options.delta) }) };
+        if ('vector' in content) return addVectorPlan(description, next.terms, content, options);
+        const late = everyS === undefined || decay ? [] : warnAboutInterval(policy, epsilon, everyS);
         return late.length === 0
           ? description
           : { ...description, warnings: [...(description.warnings ?? []), ...late] };
@@ -85,7 +93,10 @@ export const fleetCommand = () =>
         directory.create(authority);
         const saved = withAdvice(savePolicy(directory, next));
         if (url === undefined) return saved;
-        return { ...saved, coordinator: addCoordinator(directory, authority, next.terms, url, content, epsilon) };
+        return {
+          ...saved,
+          coordinator: addCoordinator(directory, authority, next.terms, url, content, { epsilon, decay }),
+        };
       });
     }),
     addPolicyOptions(

@@ -37,6 +37,7 @@ import { readAuthorityKey } from '../fleet-directory';
 import { CommandError } from '../output';
 import { listenPort, oneOf, serviceUrl } from '../parse';
 import { withCoordinator } from '../services';
+import { warnAboutRefill } from './policy-options';
 
 export const joinCommand = () =>
   command(
@@ -111,10 +112,18 @@ const join = (
     standaloneKey?.reseal();
     if (!hasAuthorityKey) replaceFile(at('authority.pub'), Buffer.from(`${hex(token.authority)}\n`));
     replaceFile(at('enrolment.cbor'), enrolmentRequestMessage.encode(request));
-    const changes = { coordinatorUrl: url, ...(port !== undefined && { port }), ...unit };
+    // Record a lifetime budget as the node's own limit, so that a later policy cannot make it refill.
+    const isLifetime = accepted && policy?.budget_window_days === 0 && before?.budgetWindowDays === undefined;
+    const changes = {
+      coordinatorUrl: url,
+      ...(port !== undefined && { port }),
+      ...unit,
+      ...(isLifetime && { budgetWindowDays: 0 }),
+    };
     writeNodeSettings(directory, buildSettings(before, { id, cluster, clusterName: token.cluster_name }, changes));
     const config = getConfigPath(directory);
     const warnings = policy ? listRequiredConsent(policy) : [];
+    if (policy && accepted) warnings.push(...warnAboutRefill(policy));
     if (needsRestart) warnings.push('the standalone node is still running; restart it to connect it to the fleet');
     const next = isAdmitted
       ? 'start or restart the router-node; it is already on the roster'

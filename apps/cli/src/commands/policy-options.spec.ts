@@ -114,3 +114,28 @@ describe('help', () => {
     ]);
   });
 });
+
+describe('--unit example', () => {
+  const run = (line: string) => json('fleet', ...line.split(' '), '--dir', folder);
+  const INIT = 'init f --json --cluster eu --coordinator http://127.0.0.1:8400 --vector-length 4 --l2-bound 1';
+
+  it('gives a new fleet a lifetime budget', async () => {
+    await run(`${INIT} --unit example`);
+    expect(terms().budget_window_days).toBe(0);
+  });
+
+  it('gives a converted or added cluster a lifetime budget', async () => {
+    await run(INIT);
+    expect(terms().budget_window_days).toBe(30);
+    for (const cluster of ['eu', 'us']) await run(`policy --cluster ${cluster} --unit example`);
+    expect(policy().clusters).toMatchObject([{ budget_window_days: 0 }, { budget_window_days: 0 }]);
+  });
+
+  it('retains an existing window, with a warning', async () => {
+    await run(`${INIT} --unit example --budget-days 30`);
+    expect((await run('policy --cluster eu --unit example')).warnings).toEqual([
+      expect.stringContaining('refills after 30 days'),
+    ]);
+    expect(terms().budget_window_days).toBe(30);
+  });
+});

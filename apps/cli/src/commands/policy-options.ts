@@ -52,14 +52,15 @@ export function addPolicyOptions<Arguments extends unknown[], Options>(
     .option('--epsilon <e>', `maximum privacy cost of one round${ofCluster('1')}`, positive)
     .option(
       '--rounds <n>',
-      'instead of --epsilon, divide --budget-epsilon evenly among this many rounds',
+      'instead of --epsilon, divide --budget-epsilon evenly among this many rounds' +
+        (signs === 'first' ? '; the schedule of a vector cluster stops after them' : ''),
       positiveCount,
     )
     .option('--delta <d>', 'delta for --epsilon and --budget-epsilon (default: 1e-6)', delta)
     .option('--budget-epsilon <e>', `maximum total privacy cost of all rounds in a window${ofCluster('8')}`, positive)
     .option(
       '--budget-days <n>',
-      `length of the budget window in days, or 0 for a lifetime budget${ofCluster('30')}`,
+      `length of the budget window in days, or 0 for a lifetime budget${ofCluster('30, or 0 with --unit example')}`,
       count,
     )
     .option(
@@ -160,8 +161,10 @@ function updateClusters(
   options: PolicyOptions,
   committee: Committee,
 ): ClusterTerms[] {
-  const changes = clusterChanges(options);
   const known = before?.clusters ?? [];
+  const wasTraining = known.some((entry) => entry.cluster === cluster && entry.privacy_units.includes('example'));
+  // The same examples enter every round, so only a lifetime budget limits their total cost.
+  const changes = clusterChanges(options.unit === 'example' && !wasTraining ? { budgetDays: 0, ...options } : options);
   if (cluster === undefined) {
     if (known.length === 0) throw new UsageError('a policy needs at least one cluster; pass --cluster <id>');
     if (Object.keys(changes).length > 0 || (options.assumedColluders ?? options.rounds) !== undefined)
@@ -212,12 +215,22 @@ function newCluster(
 /** With this many scores per round, one router outweighs a fleet whose gateways score a few dozen requests each. */
 const LOOSE_SCORE_LIMIT = 1000;
 
+/** Warns if training examples have a budget that refills. */
+export function warnAboutRefill({ privacy_units: privacyUnits, budget_window_days: days }: ClusterPolicy): string[] {
+  if (!privacyUnits.includes('example') || days === 0) return [];
+  return [
+    `the budget refills after ${days} days, so it does not limit the total cost of an example that is used for ` +
+      'longer; the authority can sign a lifetime budget with secagg fleet policy --cluster <id> --budget-days 0',
+  ];
+}
+
 /** Returns warnings for settings that are allowed but rarely intended. */
 export function policyWarnings({ committee, clusters }: PolicyTerms, cluster: ClusterHash | undefined): string[] {
   const terms = clusters.find((entry) => entry.cluster === cluster);
   if (!terms) return [];
   const scoreLimit = terms.verified_inputs?.max_scored_per_router ?? 0;
   return [
+    ...warnAboutRefill(terms),
     terms.budget_protects === 'event' &&
       'each request is protected individually, so protection weakens with the number of requests that a ' +
         'user sends; a node participates only if its own SECAGG_BUDGET_PROTECTS is event',

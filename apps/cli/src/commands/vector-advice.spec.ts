@@ -17,11 +17,26 @@ const initArguments = (options: string, length = 640) => [
 describe('with a total epsilon and a number of rounds', () => {
   it('divides the budget, and prints the standard error', async () => {
     const made = await json(...initArguments('--unit example --max-participants 10 --budget-epsilon 8 --rounds 30'));
-    const [{ privacy, vector }] = JSON.parse(readFileSync(String(made.coordinator), 'utf8')).clusters;
+    const [{ privacy, vector, maxRounds }] = JSON.parse(readFileSync(String(made.coordinator), 'utf8')).clusters;
     expect(30 * privacy.rho).toBeCloseTo(epsilonToRho(8, 1e-6), 8);
+    expect(maxRounds).toBe(30);
     expect(vector).toEqual({ length: 640, l2Bound: 1, maxExamples: 10_000 });
     // Three honest nodes supply the variance 1 / (2 rho), and ten contribute.
     expect(made.plan).toMatchObject({ rounds: 30, standard_error: { sum: 6.89, mean: 0.689 } });
+  });
+
+  it('states the calibration and suggests a minimum for the real fleet', async () => {
+    expect(await json(...initArguments('--unit example --max-participants 10 --rounds 30'))).toMatchObject({
+      plan: { calibrated_for: { participants: 5, colluders: 2 }, expected_spending: { share_of_budget: 0.375 } },
+      warnings: [expect.stringMatching(/--min-participants 8 lowers .* from 6.89 to 4.87/)],
+    });
+  });
+
+  it('does not warn about a plan for the real fleet', async () => {
+    const made = await json(
+      ...initArguments('--unit example --min-participants 8 --max-participants 10 --rounds 30 --every-s 10'),
+    );
+    expect(made.plan).toMatchObject({ standard_error: { sum: 4.87 }, expected_spending: { share_of_budget: 0.75 } });
     expect(made.warnings).toBeUndefined();
   });
 });
@@ -49,6 +64,10 @@ it.each([
 });
 
 it.each([
+  ['--decay 5', 'such as 0.02, 2% or 1/50'],
+  ['--decay 0,02', 'such as 0.02, 2% or 1/50'],
+  ['--decay 2% --rounds 5', 'mutually exclusive'],
+  ['--decay 2% --unsafe-no-noise', 'mutually exclusive'],
   ['--max-examples 5', 'requires --unit example'],
   ['--rounds 5 --epsilon 1', 'mutually exclusive'],
   ['--unit example --budget-protects event', 'requires --unit request'],

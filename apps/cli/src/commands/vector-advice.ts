@@ -1,15 +1,13 @@
-/** Predicts the accuracy of a vector cluster, and warns about plans that cannot work. */
-import { rhoToEpsilon, unitsToRho } from '@secagg/dp-noise';
+/** Describes the schedule of a vector cluster, and warns about settings that cannot work. */
 import { type PolicyTerms } from '@secagg/protocol';
 import { isCheaperThanPad } from '@secagg/protocol/internal';
 import { type ClusterPolicy } from '@secagg/schema';
 import { DAY_MS } from '../authority';
 import { type VectorSettings } from './vector-options';
 
-/** These values are the defaults of a node's `prepareMs` and `maxRoundRho`, and its allowance per element. */
+/** These values are the default of a node's `prepareMs` and its allowance per element. */
 const NODE_PREPARE_MS = 2000;
 const NODE_MS_PER_ELEMENT = 0.03;
-const NODE_MAX_ROUND_RHO = 0.1;
 
 const format = (value: number): string => String(Number(value.toPrecision(3)));
 
@@ -39,10 +37,14 @@ export function warnAboutSuites({ suites, sealing_suites: [sealing] }: PolicyTer
 }
 
 /** Warns if rounds at the policy's maximum cost would use up the budget long before it refills. */
-export function warnAboutSchedule(policy: ClusterPolicy, everySeconds: number | undefined): string[] {
+export function warnAboutSchedule(
+  policy: ClusterPolicy,
+  everySeconds: number | undefined,
+  maxRounds = Infinity,
+): string[] {
   const rounds = countRounds(policy);
   const { budget_window_days: days } = policy;
-  if (everySeconds === undefined || policy.unsafe_no_noise) return [];
+  if (everySeconds === undefined || policy.unsafe_no_noise || maxRounds <= rounds) return [];
   if (days > 0 && rounds * everySeconds * 1000 >= days * DAY_MS) return [];
   return [
     `at this interval, the budget can run out after ${rounds} rounds (${formatDuration(rounds * everySeconds)}), ` +
@@ -50,41 +52,14 @@ export function warnAboutSchedule(policy: ClusterPolicy, everySeconds: number | 
   ];
 }
 
-const countRounds = (policy: ClusterPolicy): number =>
+export const countRounds = (policy: ClusterPolicy): number =>
   Math.max(1, Math.floor(policy.budget_rho_units / policy.max_round_rho_units));
 
-/** Adds the plan of a new vector fleet and its warnings to the description of its policy. */
-export function addVectorAdvice(
-  description: { readonly warnings?: string[] },
-  terms: PolicyTerms,
-  settings: VectorSettings,
-  { everyS, rounds }: { readonly everyS?: number; readonly rounds?: number },
-): object {
-  const [policy] = terms.clusters;
-  const { length, l2Bound, maxExamples } = settings.vector;
-  const { maxParticipants: participants = policy.min_participants_per_group } = settings;
-  const rho = unitsToRho(Math.min(policy.max_round_rho_units, policy.budget_rho_units));
-  const honest = policy.min_participants_per_group - policy.min_assumed_colluders;
-  const sum = policy.unsafe_no_noise ? 0 : l2Bound * Math.sqrt(participants / (2 * rho * honest));
-  const noiseNorm = (sum * Math.sqrt(length)) / (participants * (maxExamples ?? 1));
-  const warnings = [...(description.warnings ?? []), ...warnAboutDuration(settings), ...warnAboutSuites(terms, length)];
-  // An operator who states the number of rounds expects the budget to end with them.
-  if (rounds === undefined) warnings.push(...warnAboutSchedule(policy, everyS));
-  if (noiseNorm > l2Bound)
-    warnings.push(
-      `the noise in the mean has an L2 norm of ${format(noiseNorm)}, which exceeds any possible mean ` +
-        `(${l2Bound}); use ${maxExamples ? 'more examples' : '--unit example'}, more nodes or a larger epsilon`,
-    );
-  if (rho > NODE_MAX_ROUND_RHO && !policy.unsafe_no_noise)
-    warnings.push(`a round costs rho ${format(rho)}, so each node must raise maxRoundRho from ${NODE_MAX_ROUND_RHO}`);
-  return {
-    ...description,
-    plan: {
-      rounds: countRounds(policy),
-      round_epsilon: Number(format(rhoToEpsilon(rho, 1e-6))),
-      participants,
-      standard_error: { sum: Number(format(sum)), mean: Number(format(sum / participants)) },
-    },
-    warnings: warnings.length > 0 ? warnings : undefined,
-  };
+export function describeSchedule({ trigger, maxRounds }: Pick<VectorSettings, 'trigger' | 'maxRounds'>): string {
+  const limit = maxRounds === undefined ? 'the budget is spent' : `${maxRounds} rounds in total are published`;
+  if (trigger === undefined || trigger.kind === 'manual')
+    return `none; secagg cluster set-vector --every-s <n> starts rounds until ${limit}`;
+  const start =
+    trigger.everyMs === undefined ? 'when enough nodes wait' : `${trigger.everyMs / 1000} s after each result`;
+  return `a round starts ${start}, until ${limit} or you run secagg cluster stop-schedule`;
 }

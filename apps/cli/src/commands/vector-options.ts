@@ -29,17 +29,19 @@ export const addVectorOptions = <Arguments extends unknown[], Options>(command: 
     .option('--round-s <n>', 'seconds for which a vector round collects contributions (initially 30)', positiveCount)
     .option(
       '--every-s <n>',
-      'seconds between rounds (initially 6 hours, a day if sampled, and for vectors only on `secagg round start`)',
+      'seconds between rounds (initially 6 hours, or a day if sampled); for vectors, seconds from a result to the ' +
+        'next round (initially no schedule)',
       positiveCount,
     );
-export type VectorOptions = OptionsOf<typeof addVectorOptions>;
+export type VectorOptions = OptionsOf<typeof addVectorOptions> & { readonly rounds?: number };
 
 /** The fields of a cluster's configuration that the vector options set. */
 export interface VectorSettings {
   readonly vector: VectorShape;
   readonly maxParticipants?: number;
   readonly durationMs?: number;
-  readonly trigger?: object;
+  readonly trigger?: { readonly kind: string; readonly everyMs?: number };
+  readonly maxRounds?: number;
 }
 
 /** The same for a cluster that aggregates reward signals. */
@@ -58,7 +60,7 @@ const hasVectorOptions = ({ vectorLength, l2Bound, maxExamples, maxParticipants,
  */
 export function createVectorSettings(options: VectorOptions, before?: VectorShape): VectorSettings {
   const { vectorLength: length = before?.length, l2Bound = before?.l2Bound, maxParticipants, roundS, everyS } = options;
-  const { maxExamples = before?.maxExamples } = options;
+  const { maxExamples = before?.maxExamples, rounds } = options;
   if (length === undefined || l2Bound === undefined)
     throw new UsageError('a vector cluster requires both --vector-length and --l2-bound');
   checkRange('--vector-length', length, 1, MAX_VECTOR_LENGTH);
@@ -71,6 +73,7 @@ export function createVectorSettings(options: VectorOptions, before?: VectorShap
     vector: { length, l2Bound, ...(maxExamples !== undefined && { maxExamples }) },
     ...(maxParticipants !== undefined && { maxParticipants }),
     ...(roundS !== undefined && { durationMs: roundS * 1000 }),
+    ...(rounds !== undefined && { maxRounds: rounds === 0 ? undefined : rounds }),
     // A training run spends its budget in one session, so do not spread its rounds over the budget window.
     ...(everyS !== undefined && { trigger: { kind: 'interval', everyMs: everyS * 1000, spreadBudget: false } }),
   };

@@ -7,22 +7,19 @@ import { certify, signNextRoster } from '../authority';
 import { type SignalSettings, type VectorSettings } from '../commands/vector-options';
 import { jsonText, writeSecret } from '../files';
 import { type FleetDirectory } from '../fleet-directory';
-import { createFirstPlan, createFirstVectorPlan } from './first-plan';
+import { createFirstPlan, createFirstVectorPlan, type RoundCost } from './first-plan';
 
 const DAYS = 365;
 const DOCUMENTS = ['policy.cbor', 'roster.cbor', 'freshness.cbor'] as const;
 
-/**
- * Returns the path of the coordinator's configuration.
- * @param epsilon the policy's maximum cost per round
- */
+/** Returns the path of the coordinator's configuration. */
 export function addCoordinator(
   directory: FleetDirectory,
   authority: Authority,
   { clusters: [cluster], suites, protocol_versions: versions }: PolicyTerms,
   url: string,
   content: SignalSettings | VectorSettings,
-  epsilon: number,
+  cost: RoundCost,
 ): string {
   for (const id of ['coordinator', 'operator'] as const) {
     const { publicKey, secretKey } = directory.partyKey(id);
@@ -46,8 +43,8 @@ export function addCoordinator(
         cluster: cluster.cluster,
         name: Object.keys(directory.record().clusters)[0],
         ...('vector' in content
-          ? { ...createFirstVectorPlan(cluster, epsilon), ...content }
-          : { ...createFirstPlan(cluster, suites, epsilon, versions?.includes(SAMPLED_ROUND_VERSION)), ...content }),
+          ? { ...createFirstVectorPlan(cluster, cost), ...content }
+          : { ...createFirstPlan(cluster, suites, cost, versions?.includes(SAMPLED_ROUND_VERSION)), ...content }),
       },
     ],
   };

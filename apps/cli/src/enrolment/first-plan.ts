@@ -2,6 +2,7 @@
 import { epsilonToRho, rhoToBudgetUnits, unitsToRho } from '@secagg/dp-noise';
 import { type ClusterPolicy, DEFAULT_ROUND_PLAN, defaultFields, type FleetPolicy, requestNorm } from '@secagg/schema';
 import { SAMPLED_ROUND_INTERVAL_MS } from '@secagg/schema/internal';
+import { createDecayAllocation, predictDecayedRho } from '../commands/decay-option';
 
 const MAX_PARTICIPANTS = 1000;
 /** The delta at which the coordinator interprets `epsilon` by default. */
@@ -12,18 +13,24 @@ const REQUESTS_PER_ROUTER = 1000;
 const COARSE_UNITS_PER_REQUEST = 1024;
 /** Half of the largest standard deviation that the noise sampler supports. */
 const MAX_NOISE_UNITS = 2 ** 24;
+/** The number of rounds in a budget window with the default settings. */
+const ROUNDS_PER_WINDOW = 124;
 
-/**
- * Returns the fields of a cluster's configuration that must fit its policy.
- * @param maxEpsilon the value of `--epsilon`, which may refer to another delta
- */
+export interface RoundCost {
+  /** The value of `--epsilon`, which may refer to another delta. */
+  readonly epsilon: number;
+  /** The fraction of the remaining budget that a round may spend. By default, every round has the same cost. */
+  readonly decay?: number;
+}
+
+/** Returns the fields of a cluster's configuration that must fit its policy. */
 export function createFirstPlan(
   policy: ClusterPolicy,
   suites: FleetPolicy['suites'],
-  maxEpsilon: number,
+  { epsilon, decay }: RoundCost,
   isSampled = false,
 ): object {
-  const { rho, cost } = planCost(policy, Math.min(maxEpsilon, DEFAULT_ROUND_PLAN.epsilon));
+  const { rho, cost } = planCost(policy, Math.min(epsilon, DEFAULT_ROUND_PLAN.epsilon), decay);
   return {
     minParticipantsPerGroup: policy.min_participants_per_group,
     adaptiveMinimum: true,
@@ -46,11 +53,11 @@ export function createFirstPlan(
  * Returns the same fields for a vector cluster. Its rounds cost the policy's maximum and start only on request, because
  * a round spends budget even if no node has a vector.
  */
-export function createFirstVectorPlan(policy: ClusterPolicy, maxEpsilon: number): object {
+export function createFirstVectorPlan(policy: ClusterPolicy, { epsilon, decay }: RoundCost): object {
   return {
     minParticipantsPerGroup: policy.min_participants_per_group,
     maxParticipants: Math.max(MAX_PARTICIPANTS, policy.min_participants_per_group),
-    privacy: planCost(policy, maxEpsilon).cost,
+    privacy: planCost(policy, epsilon, decay).cost,
     durationMs: 30_000,
     trigger: { kind: 'manual' },
   };
@@ -70,8 +77,17 @@ export function warnAboutInterval(policy: ClusterPolicy, maxEpsilon: number, eve
   ];
 }
 
-/** Limits the cost of a round to what the policy allows. */
-function planCost(policy: ClusterPolicy, epsilon: number): { readonly rho: number; readonly cost: object } {
+/** Limits the cost of a round to what the policy allows. With a decay, `rho` is that of a window's noisiest round. */
+function planCost(
+  policy: ClusterPolicy,
+  epsilon: number,
+  decay?: number,
+): { readonly rho: number; readonly cost: object } {
+  if (decay !== undefined)
+    return {
+      rho: predictDecayedRho(policy, decay, ROUNDS_PER_WINDOW),
+      cost: { allocation: createDecayAllocation(decay) },
+    };
   const wantedUnits = rhoToBudgetUnits(epsilonToRho(epsilon, DELTA));
   const units = Math.min(wantedUnits, policy.max_round_rho_units, policy.budget_rho_units);
   const rho = unitsToRho(units);

@@ -173,7 +173,8 @@ export type ClusterTerms = Omit<ClusterPolicy, 'min_assumed_colluders'> &
 
 /**
  * Fills in the defaults for a cluster: open to all routers on the roster, one group, privacy unit `request` and a
- * 30-day budget window.
+ * 30-day budget window. With the unit `example`, pass `budget_window_days: 0`, because the same examples enter every
+ * round and only a lifetime budget limits their total cost.
  */
 export const clusterTerms = (
   cluster: ClusterHash,
