@@ -40,7 +40,7 @@ export interface VectorSettings {
   readonly vector: VectorShape;
   readonly maxParticipants?: number;
   readonly durationMs?: number;
-  readonly trigger?: { readonly kind: string; readonly everyMs?: number };
+  readonly trigger?: { readonly kind: string; readonly everyMs?: number; readonly spreadBudget?: boolean };
   readonly maxRounds?: number;
 }
 
