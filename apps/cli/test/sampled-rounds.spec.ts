@@ -18,6 +18,9 @@ jest.setTimeout(300_000);
 const INIT =
   '--cluster eu --models m --min-participants 3 --candidates a --committee 1 --threshold 1 --assumed-colluders 0';
 const CURRENT = ['a', 'b', 'c'];
+/** This node joins with the default options, so its owner has accepted only ordinary rounds. */
+const CAUTIOUS = 'd';
+const ALL = [...CURRENT, CAUTIOUS, ...RELEASES];
 
 const directory = mkdtempSync(join(tmpdir(), 'secagg-sampled-'));
 const dir = ['--dir', join(directory, 'fleet')];
@@ -85,19 +88,21 @@ beforeAll(async () => {
   writeFileSync(config, text.replace('"everyMs"', '"maxSkippedIntervals": 0, "everyMs"'));
   coordinator = new CoordinatorClient({ url });
   await start('coordinator', await bundled('coordinator'), config);
-  for (const id of [...CURRENT, ...RELEASES]) {
+  for (const id of ALL) {
     const { invitations } = await json('routers', 'invite', id, ...dir);
     const invitation = (invitations as { join: string }[])[0].join.split(' ').at(-1) as string;
     const port = await freePort();
     const joinArgs = ['join', url, invitation, '--dir', join(directory, id), '--port', String(port)];
-    const release = released.get(id);
+    // Node c is upgraded after it has joined.
+    const release = released.get(id === 'c' ? RELEASES[0] : id);
+    if (!release && id !== CAUTIOUS) joinArgs.push('--max-drawn-epsilon', '4');
     await (release ? runScript(release('cli'), ...joinArgs) : json(...joinArgs));
     urls[id] = `http://127.0.0.1:${port}`;
     nodes[id] = new RouterNodeClient({ url: urls[id] });
   }
   await json('routers', 'approve', '--all', ...dir);
   await Promise.all([
-    ...CURRENT.map(async (id) => startNode(id, await bundled('router-node'))),
+    ...[...CURRENT, CAUTIOUS].map(async (id) => startNode(id, await bundled('router-node'))),
     ...[...released].map(([id, release]) => startNode(id, release('router-node'))),
   ]);
 });
@@ -115,7 +120,7 @@ describe('after `fleet sampling on`', () => {
   const getSpent = () => Promise.all(RELEASES.map(async (id) => (await nodes[id].status()).privacy?.spent_rho));
 
   it('publishes a sampled round with both epsilons', async () => {
-    expect((await publishRound([...CURRENT, ...RELEASES])).privacy).not.toHaveProperty('sampling');
+    expect((await publishRound(ALL)).privacy).not.toHaveProperty('sampling');
     spentBefore = await getSpent();
     expect((await switchSampling('on')).sampling).toMatch(/epsilon 1\.00, or 4\.31 for a request that is known/);
     result = await publishRound(CURRENT);
@@ -124,6 +129,38 @@ describe('after `fleet sampling on`', () => {
       epsilon: expect.closeTo(0.5, 4),
       sampling: { rate: 0.025, drawn_epsilon: expect.closeTo(3.94, 2) },
     });
+  });
+
+  it('omits a node whose owner has not accepted the higher epsilon', async () => {
+    const { last_refusal: rejection, privacy } = await nodes[CAUTIOUS].status();
+    expect(rejection?.problem).toMatch(/epsilon 3\.94 .* maxDrawnEpsilon is 1$/);
+    expect(privacy).not.toHaveProperty('sampling');
+  });
+
+  it('warns only on a node that has recorded no limit', async () => {
+    const findWarning = async (id: string) =>
+      (await nodes[id].status()).warnings?.find(({ code }) => code === 'drawn_epsilon_not_accepted');
+    expect((await findWarning('c'))?.detail).toMatch(/up to 4\.3\d/);
+    expect(await findWarning('a')).toBeUndefined();
+  });
+
+  it('prints and records the higher epsilon for a new member', async () => {
+    const { invitations } = await json('routers', 'invite', 'e', ...dir);
+    const invitation = (invitations as { join: string }[])[0].join.split(' ').at(-1) as string;
+    const run = (...args: string[]) => json('join', url, invitation, '--dir', join(directory, 'e'), ...args);
+    const { privacy, config } = await run();
+    expect(String(privacy)).toMatch(/epsilon 1 per round and a budget of epsilon 8,.*up to 4\.3\d against/);
+    expect(readFileSync(String(config), 'utf8')).toMatch(/"maxDrawnEpsilon": 4\.3\d/);
+    await run('--max-drawn-epsilon', '2');
+    expect(String((await run()).privacy)).toContain('accepts up to 2,');
+  });
+
+  it('exports the higher epsilon and the used share as metrics', async () => {
+    for (const service of [url, urls.a]) {
+      const metrics = await (await fetch(`${service}/metrics`)).text();
+      expect(metrics).toMatch(/^secure_agg_privacy_drawn_request_epsilon\S+ 3\.93/m);
+      expect(metrics).toMatch(/^secure_agg_privacy_budget_used_ratio\S+ 0\.0\d+/m);
+    }
   });
 
   it('schedules the next round a day later', async () => {
@@ -143,6 +180,7 @@ describe('after `fleet sampling on`', () => {
     expect(privacy?.spent_epsilon).toBeGreaterThan(1.02);
     expect(await json('budget', 'show', urls.a, '--json')).toMatchObject({
       ...stated,
+      summary: expect.arrayContaining([expect.stringContaining('at most 3.94')]),
       epsilon: { spent: privacy?.spent_epsilon, request: privacy?.request_epsilon },
     });
     expect(await coordinator.budget(cluster)).toMatchObject({ ...stated, warnings: [] });
@@ -177,7 +215,7 @@ describe('after `fleet sampling on`', () => {
 describe('after `fleet sampling off`', () => {
   it('publishes an ordinary round that includes the released nodes', async () => {
     await switchSampling('off');
-    expect((await publishRound([...CURRENT, ...RELEASES])).privacy).not.toHaveProperty('sampling');
+    expect((await publishRound(ALL)).privacy).not.toHaveProperty('sampling');
   });
 });
 

@@ -132,6 +132,14 @@ const settings = z.strictObject({
       'Join sampled rounds if the policy allows them. Set this to false if your privacy limits must also hold ' +
         'against parties that know which requests were drawn.',
     ),
+  maxDrawnEpsilon: z
+    .number()
+    .min(0)
+    .describe(
+      'Maximum epsilon of a sampled round for a request that is known to be drawn. By default there is no limit, and ' +
+        "the node warns if the policy allows sampled rounds. `secagg join` writes the current policy's limit.",
+    )
+    .optional(),
   unsafeNoNoise: z
     .boolean()
     .default(false)

@@ -13,6 +13,7 @@ import { FleetTracker } from './connection/fleet-tracker';
 import { NetworkWarnings } from './connection/network-warnings';
 import { OwnIdentity, type StartFiles } from './key-files';
 import { type Aliases, createAliases } from './aliases';
+import { checkSamplingConsent } from './rounds/sampling-consent';
 import { Warnings } from './warnings';
 
 export interface Node {
@@ -60,6 +61,8 @@ export function createNode(
     ca,
     environment,
   });
+  const fleet = new FleetTracker(authorityKey, client, contact, log, now);
+  warnings.watch(() => checkSamplingConsent(config, fleet.view));
   const metrics = createMetrics({ app: 'router-node', processMetrics: ownsProcess });
   metrics.clustersKnown(config.standalone ? [] : [config.cluster]);
   return {
@@ -70,7 +73,7 @@ export function createNode(
     client,
     contact,
     network,
-    fleet: new FleetTracker(authorityKey, client, contact, log, now),
+    fleet,
     metrics,
     aliases: createAliases(aliases),
     log,
@@ -95,7 +98,9 @@ function createContext(config: Config, identity: Identity): RouterContext {
       budgetProtects: config.budgetProtects,
       minHonestPerGroup: config.minHonestPerGroup,
       unsafeNoNoise: config.unsafeNoNoise,
-      ...(config.sampledRounds && { sampling: { ppm: TRIAL_SAMPLING_PPM, delta: config.budgetDelta } }),
+      ...(config.sampledRounds && {
+        sampling: { ppm: TRIAL_SAMPLING_PPM, delta: config.budgetDelta, maxDrawnEpsilon: config.maxDrawnEpsilon },
+      }),
     },
   };
 }

@@ -28,6 +28,8 @@ const COMMON = {
   secure_agg_privacy_budget_spent_epsilon: 'gauge',
   secure_agg_privacy_budget_remaining_epsilon: 'gauge',
   secure_agg_privacy_request_epsilon: 'gauge',
+  secure_agg_privacy_drawn_request_epsilon: 'gauge',
+  secure_agg_privacy_budget_used_ratio: 'gauge',
   secure_agg_privacy_protects: 'gauge',
   federation_failed_authentications_total: 'counter',
   federation_malformed_messages_total: 'counter',

@@ -126,6 +126,10 @@ export interface BudgetFigures {
   readonly remaining: number;
   /** The highest total charged to a single request. */
   readonly request: number;
+  /** The highest epsilon of a sampled round for a request that is known to be drawn. */
+  readonly drawn?: number;
+  /** The spent rho divided by the budget's rho. */
+  readonly usedRatio?: number;
   readonly protects: 'window' | 'event';
 }
 /** Budgets by cluster hash. */
@@ -140,12 +144,24 @@ export function budgetMetric(instruments: Instruments): (budgets: BudgetsByClust
   );
   const remainingEpsilon = instruments.gauge(
     'secure_agg_privacy_budget_remaining_epsilon',
-    'Remaining epsilon of the window budget, or of the limit for a new request (see secure_agg_privacy_protects)',
+    'Remaining epsilon of the window budget, or of the limit for a new request (see secure_agg_privacy_protects). ' +
+      'Epsilons are not additive, so this is not the budget minus the spent epsilon',
     ['cluster'],
   );
   const requestEpsilon = instruments.gauge(
     'secure_agg_privacy_request_epsilon',
     'Highest epsilon charged to a single request in the window',
+    ['cluster'],
+  );
+  const drawnEpsilon = instruments.gauge(
+    'secure_agg_privacy_drawn_request_epsilon',
+    'Highest epsilon of a single request against a party that knows whether it was drawn for a sampled round. ' +
+      'Without sampled rounds, it equals secure_agg_privacy_request_epsilon',
+    ['cluster'],
+  );
+  const used = instruments.gauge(
+    'secure_agg_privacy_budget_used_ratio',
+    'Share of the window budget that is spent, measured in rho; rounds stop at 1. Absent if the budget limits single requests',
     ['cluster'],
   );
   const protection = instruments.gauge(
@@ -154,11 +170,14 @@ export function budgetMetric(instruments: Instruments): (budgets: BudgetsByClust
     ['cluster', 'protection'],
   );
   return (budgets) => {
-    for (const metric of [spentEpsilon, remainingEpsilon, requestEpsilon, protection]) metric.reset();
-    for (const [cluster, { spent, remaining, request, protects }] of budgets) {
+    for (const metric of [spentEpsilon, remainingEpsilon, requestEpsilon, drawnEpsilon, used, protection])
+      metric.reset();
+    for (const [cluster, { spent, remaining, request, drawn = 0, usedRatio, protects }] of budgets) {
       spentEpsilon.set({ cluster }, spent);
       remainingEpsilon.set({ cluster }, remaining);
       requestEpsilon.set({ cluster }, request);
+      drawnEpsilon.set({ cluster }, Math.max(request, drawn));
+      if (protects === 'window' && usedRatio !== undefined) used.set({ cluster }, usedRatio);
       for (const name of ['window', 'event']) protection.set({ cluster, protection: name }, name === protects ? 1 : 0);
     }
   };

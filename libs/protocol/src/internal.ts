@@ -8,6 +8,7 @@ export {
   allowsSampledRounds,
   describeSampling,
   findSamplingObstacle,
+  getDrawnEpsilonLimit,
   getNoiseUnits,
   windowEpsilon,
 } from './core/round/sampling';

@@ -11,3 +11,4 @@ export { getVectorSensitivity, MAX_EXAMPLES, parseGradient } from './layout/vect
 export { describeFirstIssue } from './input';
 export { type PrivacyUnit } from './messages/fields';
 export { SAMPLED_ROUND_VERSION } from './messages/round';
+export { getChangedRequestFactor } from './layout/request-distance';

@@ -5,6 +5,7 @@ import { command, group } from '../command';
 import { CommandError } from '../output';
 import { delta, positiveCount, serviceUrl } from '../parse';
 import { withRouterNode, tokenFile } from '../services';
+import { summariseSpending } from './budget-summary';
 
 const url = ['<url>', 'URL of the router-node', serviceUrl] as const;
 
@@ -35,15 +36,17 @@ export const budgetCommand = () =>
           of,
           value === null ? null : (isRestricted(of) ? sampledWindowEpsilon : rhoToEpsilon)(value, atDelta),
         ]);
+        const epsilon = { delta: atDelta, ...(Object.fromEntries(epsilons) as typeof rho) };
         return {
           id,
           cluster: name ?? cluster,
+          summary: summariseSpending(privacy, epsilon),
           // Older nodes omit this field and only enforce the window.
           protects: privacy.protects ?? 'window',
           protected: privacy.protected ?? null,
           window_days: privacy.window_days ?? null,
           rho,
-          epsilon: { delta: atDelta, ...(Object.fromEntries(epsilons) as typeof rho) },
+          epsilon,
           ...(sampling && { sampling: { ...sampling, delta: privacy.delta } }),
         };
       }),

@@ -53,7 +53,7 @@ export function describeSampledRounds({ protocol_versions }: PolicyTerms, policy
     `rounds contain only the ${TRIAL_SAMPLING_PPM / 10_000}% of requests that nodes secretly draw; the policy limits ` +
     `a round to epsilon ${format(limit)}, or ${format(getNoiseUnits(limit, TRIAL_SAMPLING_PPM, deltaInverse))} for a ` +
     `request that is known to be drawn; both values are valid only at a delta of ${1 / deltaInverse} or more; ` +
-    'nodes whose release does not support sampled rounds decline them'
+    'a node declines them if its release does not support them, or until its owner raises a lower maxDrawnEpsilon'
   );
 }
 

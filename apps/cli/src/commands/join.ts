@@ -30,6 +30,7 @@ import {
   writeNodeSettings,
 } from '../enrolment/node-directory';
 import { partyKey } from '../enrolment/party-key';
+import { describeGuarantee, maxDrawnEpsilonOption, recordConsent } from '../enrolment/privacy-consent';
 import { parseAnyInvitation } from '../enrolment/short-invitation';
 import { runNode } from '../programs';
 import { ignoreSecretsInGit, makeDirectory, replaceFile, withFileLock } from '../files';
@@ -61,6 +62,7 @@ export const joinCommand = () =>
       "pass 'example' to accept a fleet whose privacy relies on your trainer's clipping",
       oneOf('example'),
     )
+    .option(...maxDrawnEpsilonOption)
     .option('--start', 'start the node after joining')
     .action(async (url, invitation, { start, ...options }, output) => {
       // Hide the invitation from the process list.
@@ -81,7 +83,12 @@ const formatStartCommand = (config: string): string => `SECAGG_CONFIG=${shellQuo
 const join = (
   url: string,
   token: InvitationToken,
-  { dir, port, unit: accepted }: { dir?: string; port?: number; unit?: 'example' },
+  {
+    dir,
+    port,
+    maxDrawnEpsilon,
+    unit: accepted,
+  }: { dir?: string; port?: number; maxDrawnEpsilon?: number; unit?: 'example' },
 ) =>
   withCoordinator(url, async (client) => {
     const { id, fleet, cluster } = invitationMessage.decode(token.invitation.body);
@@ -117,10 +124,13 @@ const join = (
     const changes = {
       coordinatorUrl: url,
       ...(port !== undefined && { port }),
+      ...(maxDrawnEpsilon !== undefined && { maxDrawnEpsilon }),
       ...unit,
       ...(isLifetime && { budgetWindowDays: 0 }),
     };
-    writeNodeSettings(directory, buildSettings(before, { id, cluster, clusterName: token.cluster_name }, changes));
+    const built = buildSettings(before, { id, cluster, clusterName: token.cluster_name }, changes);
+    const settings = policy && (!before || wasStandalone) ? recordConsent(present, policy, built) : built;
+    writeNodeSettings(directory, settings);
     const config = getConfigPath(directory);
     const warnings = policy ? listRequiredConsent(policy) : [];
     if (policy && accepted) warnings.push(...warnAboutRefill(policy));
@@ -134,6 +144,7 @@ const join = (
       public_key: hex(enrolment.public_key),
       folder: directory,
       config,
+      ...(policy && { privacy: describeGuarantee(present, policy, settings) }),
       spending_ceiling: describeCeiling(config),
       next,
       ...(warnings.length > 0 && { warnings }),

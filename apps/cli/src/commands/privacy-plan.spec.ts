@@ -1,4 +1,4 @@
-import { decodeSums, DEFAULT_ROUND_PLAN, defaultFields, type RoundLayout } from '@secagg/schema';
+import { accumulate, decodeSums, DEFAULT_ROUND_PLAN, defaultFields, type RoundLayout } from '@secagg/schema';
 import { json, secagg } from '../../test/support/secagg';
 
 interface Plan {
@@ -12,6 +12,24 @@ interface Plan {
 const plan = async (...args: string[]) => (await json('privacy', 'plan', ...args)) as unknown as Plan;
 
 describe('privacy plan', () => {
+  it('bounds the exact epsilon of the worst change of a request', async () => {
+    const figures = await json('privacy', 'plan', '--epsilon', '0.5', '--fleet-fields');
+    const layout = { keys: ['a:t'], fields: defaultFields(DEFAULT_ROUND_PLAN.fields), max_requests_per_router: 1 };
+    const [bad, good] = [0, 1].map(
+      (x) => accumulate(layout, [{ model: 'a', task: 't', success: x > 0, latency_s: 60 * x, quality: x }]).vector,
+    );
+    const sigma = Number(figures.noise_per_router) * Math.sqrt(Number(figures.honest_quorum));
+    const shift = Math.hypot(...good.map((value, i) => value - bad[i])) / sigma;
+    const integrateDelta = (epsilon: number): number => {
+      let sum = 0;
+      for (let x = 0; x < 12; x += 1e-3)
+        sum += Math.max(0, Math.exp(-((x - shift) ** 2) / 2) - Math.exp(epsilon - x ** 2 / 2));
+      return (sum * 1e-3) / Math.sqrt(2 * Math.PI);
+    };
+    expect(integrateDelta(Number(figures.changed_request_epsilon))).toBeLessThan(1e-6);
+    expect(integrateDelta(0.9 * Number(figures.changed_request_epsilon))).toBeGreaterThan(1e-6);
+  });
+
   it('reports a lower cost with more participants than the minimum', async () => {
     const figures = await json('privacy', 'plan', '--epsilon', '1', '--min-participants', '5', '--routers', '10');
     expect(figures.epsilon).toBeLessThanOrEqual(1);

@@ -19,6 +19,7 @@ import {
 import { type OptionsOf } from '@secagg/host';
 import { protectionStatement, scheduleAdvice } from '@secagg/protocol';
 import { DEFAULT_ROUND_PLAN, DEFAULT_WITHHOLD_BELOW, defaultFields, DENOMINATOR, requestNorm } from '@secagg/schema';
+import { getChangedRequestFactor } from '@secagg/schema/internal';
 import { command, group } from '../command';
 import { CommandResult, UsageError } from '../output';
 import { count, delta, number, oneOf, positive, positiveCount } from '../parse';
@@ -171,6 +172,10 @@ function plan(options: PlanOptions) {
   const variance = shareVariance.numerator / shareVariance.denominator;
   return {
     epsilon: epsilon(charged),
+    changed_request_epsilon: epsilon(getChangedRequestFactor(fields, keys) * charged),
+    compares:
+      '`epsilon` and the budget compare a request with its absence; `changed_request_epsilon` compares any two ' +
+      'values of a request, such as a good and a bad answer',
     rho: charged,
     tau: worstCase.tau,
     delta: atDelta,

@@ -258,7 +258,8 @@ export interface ClusterFacts extends Omit<NextFacts, 'isInProgress'> {
 /** Maps the name of each limit check to an explanation that names the node's setting. */
 const LIMITS: Readonly<Record<string, string>> = {
   'limits.round_cost': 'its cost exceeds `maxRoundRho`',
-  'limits.sampling': 'it is sampled, which their `sampledRounds`, `budgetDelta` or `budgetRho` does not allow',
+  'limits.sampling':
+    'it is sampled, which their `maxDrawnEpsilon`, `sampledRounds`, `budgetDelta` or `budgetRho` does not allow',
   'limits.honest_quorum': 'its groups have fewer honest routers than `minHonestPerGroup`',
   'limits.noise': 'it has no noise, and `unsafeNoNoise` is not set',
   'limits.privacy_unit': 'its privacy unit differs from `privacyUnit`',

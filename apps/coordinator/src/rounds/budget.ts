@@ -98,12 +98,14 @@ export function computeBudgetMetrics(
   for (const { plan } of clusters) {
     const policy = state.view.policy.clusters.find(({ cluster }) => cluster === plan.cluster);
     if (!policy) continue;
-    const { balance, exact, sampled } = getAccount(state, policy, nowMs);
+    const { budget, balance, exact, sampled } = getAccount(state, policy, nowMs);
     const epsilon = (units: number) => rhoToEpsilon(unitsToRho(units), 1 / plan.privacy.deltaInverse);
     figures.set(plan.cluster, {
       spent: exact ? Infinity : windowEpsilon(balance.spentUnits, 1 / plan.privacy.deltaInverse, sampled),
       remaining: epsilon(balance.remainingUnits),
       request: exact ? Infinity : epsilon(balance.requestUnits),
+      drawn: sampled && epsilon(sampled.drawnUnits),
+      usedRatio: balance.spentUnits / budget.units,
       protects: balance.protects,
     });
   }

@@ -55,8 +55,10 @@ export function routerPrivacy(router: Router): RouterPrivacy & Required<Pick<Rou
 }
 
 export function showBudget(router: Router): void {
-  const { spent_epsilon, remaining_epsilon, request_epsilon, protects, without_noise } = routerPrivacy(router);
+  const privacy = routerPrivacy(router);
+  const { spent_epsilon, remaining_epsilon, request_epsilon, protects, without_noise, sampling } = privacy;
+  const usedRatio = privacy.spent_rho / privacy.budget_rho;
   const [spent, request] = without_noise === null ? [spent_epsilon, request_epsilon] : [Infinity, Infinity];
-  const figures = { spent, remaining: remaining_epsilon, request, protects };
+  const figures = { spent, remaining: remaining_epsilon, request, protects, usedRatio, drawn: sampling?.drawn_epsilon };
   router.metrics.privacyBudget(new Map([[router.config.cluster, figures]]));
 }

@@ -2,7 +2,7 @@
 import { type Budget, rhoToBudgetUnits, rhoToEpsilon, unitsToRho } from '@secagg/dp-noise';
 import { coversSampledRounds, sampledEpsilon, sampledWindowEpsilon, unamplifiedRho } from '@secagg/dp-noise/internal';
 import { type ClusterPolicy, type RoundConfig } from '@secagg/schema';
-import { SAMPLED_ROUND_VERSION, type PrivacyUnit } from '@secagg/schema/internal';
+import { SAMPLED_ROUND_VERSION, type PrivacyUnit, TRIAL_SAMPLING_PPM } from '@secagg/schema/internal';
 import { allowsVersion, type FleetView } from '../fleet/fleet-view';
 import { clusterBudget, type RouterLimits, type SampledRounds } from './budget';
 import { allowIn, getSampling, PPM, unamplifiedUnits, withNoise, withPrivacyErrors, worstCaseRho } from './privacy';
@@ -41,7 +41,7 @@ export function checkSampling(policy: ClusterPolicy, config: RoundConfig): void 
   allowIn(config)('policy.sampling', obstacle === undefined, obstacle ?? '');
 }
 
-/** Throws `policy` if the charge of a sampled round would understate its cost to this router's requests. */
+/** Throws `policy` if the charge of a sampled round understates its cost, or the router does not accept that cost. */
 export function checkOwnSampling(config: RoundConfig, { sampling: own }: RouterLimits, budget: Budget): void {
   const announced = getSampling(config);
   if (!announced) return;
@@ -49,7 +49,7 @@ export function checkOwnSampling(config: RoundConfig, { sampling: own }: RouterL
   if (!own) return allow(false, 'this router does not accept sampled rounds');
   const rate = own.ppm / PPM;
   allow(announced.rate >= rate, `the announced sampling rate ${announced.rate} is below this router's rate of ${rate}`);
-  const { delta } = own;
+  const { delta, maxDrawnEpsilon = Infinity } = own;
   const epsilon = withPrivacyErrors(() => sampledEpsilon(unitsToRho(unamplifiedUnits(config)), { rate, delta }));
   // At a smaller delta, a valid worst-case charge is not enough, because the ledger later lowers it to the actual cost.
   allow(
@@ -57,6 +57,30 @@ export function checkOwnSampling(config: RoundConfig, { sampling: own }: RouterL
     `the charge of the sampled round is valid at delta ${announced.delta}, but not at this router's delta of ${delta}`,
   );
   allow(isCovered(budget, delta), SMALL_BUDGET);
+  const drawn = rhoToEpsilon(unitsToRho(unamplifiedUnits(config)), delta);
+  allow(
+    drawn <= maxDrawnEpsilon,
+    `the sampled round has epsilon ${roundUp(drawn)} for a request that is known to be drawn, but this router's ` +
+      `maxDrawnEpsilon is ${maxDrawnEpsilon}`,
+  );
+}
+
+const roundUp = (epsilon: number): number => Math.ceil(epsilon * 100) / 100;
+
+/**
+ * Returns the highest epsilon that a policy allows for a request that is known to be drawn, rounded up to two decimals.
+ * Returns undefined if the cluster cannot have sampled rounds.
+ */
+export function getDrawnEpsilonLimit(
+  view: Pick<FleetView, 'policy'>,
+  policy: ClusterPolicy,
+  delta: number,
+): number | undefined {
+  const deltaInverse = Math.max(MIN_DELTA_INVERSE, policy.min_delta_inverse);
+  if (!allowsSampledRounds(view) || !policy.privacy_units.includes('request')) return undefined;
+  if (findSamplingObstacle(policy, { unit: 'request', hasNoise: true, deltaInverse }) !== undefined) return undefined;
+  const units = getNoiseUnits(policy.max_round_rho_units, TRIAL_SAMPLING_PPM, deltaInverse);
+  return roundUp(rhoToEpsilon(unitsToRho(units), delta));
 }
 
 /** Returns the cost to which a round's noise must be calibrated, so that the round is charged at most `units`. */
@@ -96,7 +120,7 @@ export function describeSampling(
     protected:
       `${statement} In sampled rounds, this holds against parties that do not know which requests were drawn; ` +
       `a request that is known to be drawn, for example by its caller, provider or judge, has an epsilon of at most ` +
-      `${Math.ceil(epsilon * 100) / 100}.`,
+      `${roundUp(epsilon)}.`,
     sampling: { rate: sampled.ppm / PPM, drawn_epsilon: epsilon },
   };
 }

@@ -1,0 +1,65 @@
+/** States the privacy guarantee of the fleet that a node joins, and records what the node's owner accepts. */
+import { rhoToEpsilon, unitsToRho } from '@secagg/dp-noise';
+import { clusterBudget, type FleetView, protectionStatement } from '@secagg/protocol';
+import { getDrawnEpsilonLimit } from '@secagg/protocol/internal';
+import { type ClusterPolicy } from '@secagg/schema';
+import { type PrivacyUnit } from '@secagg/schema/internal';
+import { positive } from '../parse';
+import { type NodeSettings } from './node-directory';
+
+const DEFAULT_DELTA = 1e-6;
+/** The policy does not fix the layout. In any layout, two units are at most twice the sensitivity apart. */
+const MAX_CHANGED_FACTOR = 4;
+
+export const maxDrawnEpsilonOption = [
+  '--max-drawn-epsilon <e>',
+  "highest epsilon to accept in sampled rounds for a request that is known to be drawn (default: the current policy's limit)",
+  positive,
+] as const;
+
+const roundUp = (epsilon: number): number => Math.ceil(100 * epsilon) / 100;
+
+function readTerms(view: FleetView, policy: ClusterPolicy, settings: NodeSettings) {
+  const delta = Number(settings.budgetDelta ?? DEFAULT_DELTA);
+  return {
+    delta,
+    unit: (settings.privacyUnit ?? 'request') as PrivacyUnit,
+    drawn: getDrawnEpsilonLimit(view, policy, delta),
+    toEpsilon: (units: number): number => roundUp(rhoToEpsilon(unitsToRho(units), delta)),
+  };
+}
+
+/** Adds the current policy's limit to a new member's settings, so that a later policy cannot exceed it unnoticed. */
+export function recordConsent(view: FleetView, policy: ClusterPolicy, settings: NodeSettings): NodeSettings {
+  const { unit, drawn, toEpsilon } = readTerms(view, policy, settings);
+  if (unit !== 'request') return settings;
+  return { ...settings, maxDrawnEpsilon: settings.maxDrawnEpsilon ?? drawn ?? toEpsilon(policy.max_round_rho_units) };
+}
+
+export function describeGuarantee(view: FleetView, policy: ClusterPolicy, settings: NodeSettings): string[] {
+  const { delta, unit, drawn, toEpsilon } = readTerms(view, policy, settings);
+  const budget = clusterBudget(policy);
+  const round = policy.max_round_rho_units;
+  const lines = [
+    protectionStatement(budget, unit),
+    `The policy allows epsilon ${toEpsilon(round)} per round and a budget of epsilon ${toEpsilon(budget.units)}, at ` +
+      `delta ${delta}. A later policy can raise these values only up to your settings maxRoundRho and budgetRho.`,
+    `Epsilon compares one ${unit}'s data with its absence. Between two different values of that data, an ordinary ` +
+      `round has an epsilon of at most ${toEpsilon(MAX_CHANGED_FACTOR * round)}.`,
+  ];
+  if (policy.unsafe_no_noise) lines.push('The policy also allows rounds without noise, which have no guarantee.');
+  if (unit !== 'request') return lines;
+  const sampling =
+    drawn === undefined
+      ? 'The policy does not allow sampled rounds, which have a higher epsilon for a request that is known to be drawn.'
+      : `The policy allows sampled rounds, with an epsilon of up to ${drawn} against a caller, provider or judge that ` +
+        'knows that a request was drawn. The budget does not limit this value.';
+  return [...lines, `${sampling} ${describeOwnLimit(settings)}`];
+}
+
+function describeOwnLimit({ sampledRounds, maxDrawnEpsilon }: NodeSettings): string {
+  if (String(sampledRounds) === 'false') return 'Your node declines them, because sampledRounds is false.';
+  return maxDrawnEpsilon === undefined
+    ? 'Your node has no limit for it; set one with --max-drawn-epsilon.'
+    : `Your node accepts up to ${Number(maxDrawnEpsilon)}, which is recorded as maxDrawnEpsilon in its configuration.`;
+}
