@@ -19,6 +19,7 @@ export const setUpSchema = z.looseObject({
   authorityKeyFile: path(),
   storeKeyFile: path(),
   tokenFile: path(),
+  maxCostRatio: z.number().positive().max(1000).optional(),
   groupAccess: z.boolean().default(false),
 });
 export type SetUp = z.output<typeof setUpSchema>;

@@ -163,7 +163,11 @@ describe('a standalone node', () => {
 
 describe('a second standalone node on a Unix socket', () => {
   const second = join(cwd, 'second');
-  const environment = { SECAGG_CONFIG: join(second, 'router-node.json'), SECAGG_SOCKET_PATH: join(cwd, 'node.sock') };
+  const environment = {
+    SECAGG_CONFIG: join(second, 'router-node.json'),
+    SECAGG_SOCKET_PATH: join(cwd, 'node.sock'),
+    SECAGG_MAX_COST_RATIO: '5',
+  };
   const originalEnvironment = process.env;
   const check = (command: string, variables: object = environment) => {
     process.env = { ...originalEnvironment, ...variables };
@@ -179,6 +183,9 @@ describe('a second standalone node on a Unix socket', () => {
     expect((await check('status')).out).toContain(`socket     ${environment.SECAGG_SOCKET_PATH}`);
     expect((await check('doctor')).out).toContain(`is running on ${environment.SECAGG_SOCKET_PATH}`);
   });
+
+  it('prints the ceiling from the environment, which overrides the file', () =>
+    expect(other.lastWords()).toMatch(/Spending ceiling: 5 times.*SECAGG_MAX_COST_RATIO/));
 
   it('is reported as stopped after a kill, although its socket remains', async () => {
     other.signal('SIGKILL');

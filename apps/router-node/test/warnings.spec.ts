@@ -19,6 +19,16 @@ it('rejects prices per million tokens, and warns about it', async () => {
   expect(await listWarnings()).toMatchObject([{ code: 'ranking_rejected', detail, count: 2 }]);
 });
 
+describe('without a spending ceiling', () => {
+  it.each([
+    ['warns after a ranking', 1e-6, [{ code: 'no_ceiling' }]],
+    ['does not warn if the default model is free', 0, []],
+  ])('%s', async (_, usd, expected) => {
+    await rank({ default_model: 'small', prices: { small: price(usd) } });
+    expect(await listWarnings()).toMatchObject(expected);
+  });
+});
+
 describe('when the letter case differs from the candidate', () => {
   it('finds the default model and the price', async () => {
     const { json } = await rank({ default_model: 'large', prices: { LARGE: price(1e-6) } });

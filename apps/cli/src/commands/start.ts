@@ -26,10 +26,8 @@ export const startCommand = () =>
       const config = getConfigPath(directory);
       makeDirectory(directory);
       if (await withFileLock(directory, () => setUp(directory, port)))
-        output.err(
-          `Wrote ${config}. The node learns only from your gateway until you run \`secagg join\`.\n` +
-            `Spending ceiling: ${describeCeiling(config)}.`,
-        );
+        output.err(`Wrote ${config}. The node learns only from your gateway until you run \`secagg join\`.`);
+      output.err(`Spending ceiling: ${describeCeiling(config)}.`);
       const local = readLocalSetUp(directory);
       const hasPage = local.port && local.socketPath === undefined;
       return runNode(config, hasPage ? `See the results at ${getServiceUrl(local)}/dashboard/\n` : '');

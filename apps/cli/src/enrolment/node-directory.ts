@@ -66,11 +66,13 @@ export function isNodeRunning({ dataDir }: SetUp): boolean | undefined {
 export const isStandaloneStopped = (setUp: SetUp): boolean =>
   setUp.standalone === true && isNodeRunning(setUp) === false;
 
+/** Describes the ceiling that a node has if it starts with this file in the current environment. */
 export function describeCeiling(path: string): string {
-  const { maxCostRatio } = withoutNulls(readJson(path)) as { maxCostRatio?: number };
+  const { maxCostRatio } = readServiceSetUp(process.env, path);
+  const source = process.env.SECAGG_MAX_COST_RATIO ? 'SECAGG_MAX_COST_RATIO' : 'maxCostRatio in the configuration';
   return maxCostRatio === undefined
-    ? 'none; set maxCostRatio in the configuration to limit what routing may spend'
-    : `${maxCostRatio} times the cost of your default model; change it with maxCostRatio in the configuration`;
+    ? `none; set ${source} to limit what routing may spend`
+    : `${maxCostRatio} times the cost of your default model; change it with ${source}`;
 }
 
 /** A configuration file may also spell a boolean as text. */

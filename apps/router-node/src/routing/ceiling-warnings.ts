@@ -8,6 +8,16 @@ const MIN_REQUESTS = 1000;
 const TOLERANCE = 0.05;
 const AVERAGED_REQUESTS = 100;
 
+const NO_CEILING: Warning = {
+  code: 'no_ceiling',
+  detail: 'the node routes without a spending ceiling, so it can spend many times as much as the default model',
+  action: 'set maxCostRatio (SECAGG_MAX_COST_RATIO), for example to 2, and restart the node',
+};
+
+/** Warns about a node that has no ceiling, unless the default model is free, because no multiple of zero is useful. */
+export const checkMissingCeiling = (request: ParsedRequest): Warning | undefined =>
+  checkCeiling(request)?.code === 'ceiling_default_free' ? undefined : NO_CEILING;
+
 /** Checks whether the ceiling can be applied to a request as usual. */
 export function checkCeiling(request: ParsedRequest): Warning | undefined {
   const { default_model: model, prices = {} } = request;
@@ -15,7 +25,7 @@ export function checkCeiling(request: ParsedRequest): Warning | undefined {
     return {
       code: 'ceiling_without_default',
       detail: 'the spending ceiling does not apply to requests that name no default model',
-      action: 'send default_model in ranking requests, or remove maxCostRatio',
+      action: 'send default_model in ranking requests',
     };
   if (!Object.hasOwn(prices, model))
     return {
@@ -23,7 +33,7 @@ export function checkCeiling(request: ParsedRequest): Warning | undefined {
       detail:
         `the default model ${model} has no list price, so the spending ceiling cannot limit the models that have ` +
         'none either, and treats the default model as free until reports show its cost',
-      action: "set the models' prices in the gateway, or remove maxCostRatio",
+      action: "set the models' prices in the gateway",
     };
   if (prices[model].input_usd_per_token + prices[model].output_usd_per_token === 0)
     return {

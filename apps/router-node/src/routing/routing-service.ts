@@ -16,7 +16,7 @@ import { type Node } from '../node';
 import { aliasedKey } from '../aliases';
 import { type ObservationStore } from '../observations/observation-service';
 import { type RequesterHash, requesterHash } from '../store/row-seal';
-import { checkCeiling, checkExcess, ScoreLimitWatch } from './ceiling-warnings';
+import { checkCeiling, checkExcess, checkMissingCeiling, ScoreLimitWatch } from './ceiling-warnings';
 import { type RoutingFeedback } from './feedback';
 import { RankingCoverage } from './ranking-coverage';
 import { RankingIds } from '../store/ranking-ids';
@@ -142,7 +142,9 @@ export class RoutingService {
   private warnAboutCeiling(request: ParsedRequest): void {
     const { maxCostRatio, scoredShare } = this.node.config;
     const warning =
-      maxCostRatio && (checkCeiling(request) ?? this.scoreLimit.check(request, maxCostRatio, scoredShare));
+      maxCostRatio === undefined
+        ? checkMissingCeiling(request)
+        : (checkCeiling(request) ?? this.scoreLimit.check(request, maxCostRatio, scoredShare));
     if (warning) this.node.warnings.raise(warning);
   }
 
