@@ -2,7 +2,11 @@
 import { startRouterNode } from 'secagg';
 import { startTrialFleet } from './trial-fleet.mjs';
 
-const models = ['gpt-4o', 'llama3:70b'];
+const prices = {
+  'gpt-4o': { input_usd_per_token: 2.5e-6, output_usd_per_token: 10e-6 },
+  'gpt-4o-mini': { input_usd_per_token: 0.15e-6, output_usd_per_token: 0.6e-6 },
+};
+const models = Object.keys(prices);
 const fleet = await startTrialFleet(models);
 const node = await startRouterNode({ configFile: fleet.configFile, port: 0, logLevel: 'error' });
 try {
@@ -10,7 +14,7 @@ try {
   await node.waitUntilReady();
   for (let request = 0; request < 20; request++) {
     const id = `request-${request}`;
-    const ranking = await node.rank({ task: 'code', candidates: models });
+    const ranking = await node.rank({ task: 'code', candidates: models, default_model: 'gpt-4o-mini', prices });
     const model = ranking.best;
     // Call the model here, and measure the outcome.
     await ranking.observe({ id, success: true, latency_s: 1.2 });

@@ -173,7 +173,7 @@ it('selects the better model in each ranking example', async () => {
   expect(answer).toMatchObject({ task: 'writing', task_origin: 'found' });
   // Raise the example's 50 ms timeout, which a busy test machine may not meet.
   const patient = only('Choose a model', 'python').replace('timeout=0.05', 'timeout=20');
-  const request = `[{"role": "user", "content": "Write a poem about the sea."}], ["gpt-4o", "gpt-4o-mini"], "none"`;
+  const request = `[{"role": "user", "content": "Write a poem about the sea."}], ["gpt-4o", "gpt-4o-mini"], "gpt-4o-mini", {}`;
   const inPython = join(scratch, 'best.py');
   writeFileSync(inPython, here(`${patient}\nprint(*best(${request}))\n`));
   expect(await shell(`! command -v python3 >/dev/null || python3 '${inPython}'`)).toMatch(

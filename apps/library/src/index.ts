@@ -18,7 +18,11 @@ import { type RouterNode } from '../../router-node/src/handle';
  *
  * // `secagg join` writes this file.
  * const node = await startRouterNode({ configFile: 'router-0/router-node.json', port: 0 });
- * const ranking = await node.rank({ task: 'code', candidates: ['gpt-4o', 'llama3:70b'] });
+ * const prices = {
+ *   'gpt-4o': { input_usd_per_token: 2.5e-6, output_usd_per_token: 10e-6 },
+ *   'gpt-4o-mini': { input_usd_per_token: 0.15e-6, output_usd_per_token: 0.6e-6 },
+ * };
+ * const ranking = await node.rank({ task: 'code', candidates: Object.keys(prices), default_model: 'gpt-4o', prices });
  * // Call `ranking.best` here.
  * await ranking.observe({ success: true, latency_s: 1.2 });
  * await node.close();

@@ -62,7 +62,12 @@ export type RouterNodeClientOptions = Omit<TransportOptions, 'name'>;
  * import { RouterNodeClient } from '@secagg/client';
  *
  * const node = new RouterNodeClient({ url: 'http://127.0.0.1:8500' });
- * const { best } = await node.rank({ task: 'code', candidates: ['gpt-4o', 'gpt-4o-mini'] });
+ * const prices = {
+ *   'gpt-4o': { input_usd_per_token: 2.5e-6, output_usd_per_token: 10e-6 },
+ *   'gpt-4o-mini': { input_usd_per_token: 0.15e-6, output_usd_per_token: 0.6e-6 },
+ * };
+ * const candidates = Object.keys(prices);
+ * const { best } = await node.rank({ task: 'code', candidates, default_model: 'gpt-4o-mini', prices });
  * await node.postObservations([{ model: best, task: 'code', success: true, latency_s: 1.2, id: 'call-1' }]);
  * await node.postScores([{ id: 'call-1', quality: 0.9 }]);
  * await node.close();
