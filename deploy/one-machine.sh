@@ -20,7 +20,7 @@ start_node() {
   SECAGG_ID=$1 SECAGG_PORT=$2 SECAGG_MONITOR_PORT=$3 SECAGG_COORDINATOR_URL=http://127.0.0.1:8400 \
     SECAGG_CLUSTER=128c8605f9adf78804d41607bbf54e7c614fd40b5b54e2fc5e241a0aa6bd762c SECAGG_DATA_DIR=data/$1 \
     SECAGG_IDENTITY_KEY_FILE=fleet/parties/$1/identity.key SECAGG_STORE_KEY_FILE=fleet/parties/$1/store.key \
-    secagg router-node > "$1.log" &
+    SECAGG_MAX_COST_RATIO=2 SECAGG_FLEET_ADVICE=verify secagg router-node > "$1.log" &
   nodes+=("http://127.0.0.1:$2")
 }
 start_node router-0 8500 9500

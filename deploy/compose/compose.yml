@@ -21,6 +21,8 @@ x-router-environment: &router-environment
   SECAGG_CLUSTER: 128c8605f9adf78804d41607bbf54e7c614fd40b5b54e2fc5e241a0aa6bd762c
   SECAGG_COORDINATOR_URL: http://coordinator:8400
   SECAGG_AUTHORITY_KEY_FILE: /fleet/authority.pub
+  SECAGG_MAX_COST_RATIO: '2'
+  SECAGG_FLEET_ADVICE: verify
 
 services:
   # Generates the keys, policy and roster on the first run, then exits.

@@ -34,12 +34,21 @@ coordinator:
 
 # One entry per node, including committee members. For example:
 # - id: router-0
+#   # For a node without a fleet, replace this with `standalone: true`.
 #   cluster: <hash>
 #   # Name of the Secret that contains identity.key and store.key.
 #   identity: router-0
 #   # The gateway's containers. The node starts before them and listens on http://127.0.0.1:8500. They also run as user
 #   # 10001 unless their securityContext overrides it.
+#   # The chart gives them ROUTER_NODE_JUDGE_SPEND_FILE on a persistent volume, unless their `env` sets it.
 #   app: []
+#   # Set this to share the node between several replicas of a gateway. Other pods then reach the node at
+#   # http://RELEASE-ID:8500, and `app` runs in its own pods, with ROUTER_NODE_URL and ROUTER_NODE_TOKEN.
+#   shared:
+#     # Name of the Secret whose key `token` contains the node's token (at least 16 characters).
+#     tokenSecret: router-0-token
+#     # Number of pods that run `app`.
+#     replicas: 2
 #   # Additional environment variables for the node.
 #   env: {}
 #   # Additional volumes for this pod. Containers in `app` can mount them with their own volumeMounts.
@@ -52,6 +61,10 @@ node:
   image: secagg/router-node
   # Defaults to the URL of this release's coordinator.
   coordinatorUrl: ''
+  # The same spending ceiling and fleet advice as `secagg start` writes. Set maxCostRatio to null for no ceiling. A
+  # node's `env` overrides these values, and they do not apply to a node whose `env` sets SECAGG_CONFIG.
+  maxCostRatio: 2
+  fleetAdvice: verify
   storage: { size: 5Gi, className: '' }
   resources: { requests: { cpu: 100m, memory: 256Mi }, limits: { memory: 1Gi } }
   # Additional volumes and mounts for every node. A node's own entries in `nodes` are appended to these.
@@ -62,6 +75,8 @@ networkPolicy:
   enabled: true
   # NetworkPolicy peers that are allowed to scrape metrics.
   monitoring: [{ namespaceSelector: { matchLabels: { kubernetes.io/metadata.name: monitoring } } }]
+  # NetworkPolicy peers that are allowed to reach a shared node's API. The default is every pod in the namespace.
+  gateways: [{ podSelector: {} }]
 
 # Creates a ServiceMonitor and a PrometheusRule for the Prometheus Operator.
 monitoring: { enabled: false, labels: {} }

@@ -1,34 +1,68 @@
+{{/* The node's environment variables. Its own `env` overrides them. */}}
+{{- define "secagg.nodeEnv" -}}
+SECAGG_ID: {{ include "secagg.string" .node.id | quote }}
+{{- if .node.standalone }}
+{{- if .node.cluster }}{{ fail "nodes[].cluster must not be set if standalone is true" }}{{ end }}
+SECAGG_STANDALONE: 'true'
+{{- else }}
+SECAGG_CLUSTER: {{ required "nodes[].cluster is required: set it to the cluster hash, or set standalone to true" .node.cluster | quote }}
+SECAGG_COORDINATOR_URL: {{ .root.Values.node.coordinatorUrl | default (printf "http://%s-coordinator:8400" .root.Release.Name) | quote }}
+SECAGG_AUTHORITY_KEY_FILE: /etc/secagg/documents/authority.pub
+{{- end }}
+{{- if .node.shared }}
+SECAGG_HOST: '::'
+SECAGG_TOKEN_FILE: /etc/secagg/token/token
+# A Service has several names, and the token already protects against DNS rebinding.
+SECAGG_ALLOWED_HOSTS: '*'
+{{- else }}
+# Any client can post observations, so the API listens only inside the pod. The monitor port is reachable externally.
+SECAGG_HOST: 127.0.0.1
+{{- end }}
+SECAGG_MONITOR_PORT: '9500'
+SECAGG_GROUP_ACCESS: 'true'
+SECAGG_IDENTITY_KEY_FILE: /etc/secagg/identity/identity.key
+SECAGG_STORE_KEY_FILE: /etc/secagg/identity/store.key
+# These variables would override the operator's own configuration file. The node ignores an empty variable.
+{{- if not (hasKey (.node.env | default dict) "SECAGG_CONFIG") }}
+SECAGG_MAX_COST_RATIO: {{ include "secagg.string" .root.Values.node.maxCostRatio | quote }}
+SECAGG_FLEET_ADVICE: {{ include "secagg.string" .root.Values.node.fleetAdvice | quote }}
+{{- end }}
+{{- end }}
+
 {{/* The node's container, used either as a pod's main container or as a sidecar. */}}
 {{- define "secagg.node" -}}
 name: router-node
 image: {{ include "secagg.image" (dict "root" .root "image" .root.Values.node.image) }}
 imagePullPolicy: {{ .root.Values.image.pullPolicy }}
-ports: [{ name: monitor, containerPort: 9500 }]
+ports:
+  - { name: monitor, containerPort: 9500 }
+  {{- if .node.shared }}
+  - { name: api, containerPort: 8500 }
+  {{- end }}
 env:
-  - { name: SECAGG_ID, value: {{ include "secagg.string" .node.id | quote }} }
-  - { name: SECAGG_CLUSTER, value: {{ required "nodes[].cluster is required: set it to the cluster hash" .node.cluster | quote }} }
-  - name: SECAGG_COORDINATOR_URL
-    value: {{ .root.Values.node.coordinatorUrl | default (printf "http://%s-coordinator:8400" .root.Release.Name) | quote }}
-  # Any client can post observations, so the API listens only inside the pod. The monitor port is reachable externally.
-  - { name: SECAGG_HOST, value: 127.0.0.1 }
-  - { name: SECAGG_MONITOR_PORT, value: '9500' }
-  - { name: SECAGG_GROUP_ACCESS, value: 'true' }
-  - { name: SECAGG_IDENTITY_KEY_FILE, value: /etc/secagg/identity/identity.key }
-  - { name: SECAGG_STORE_KEY_FILE, value: /etc/secagg/identity/store.key }
-  - { name: SECAGG_AUTHORITY_KEY_FILE, value: /etc/secagg/documents/authority.pub }
+  {{- range $name, $value := include "secagg.nodeEnv" . | fromYaml }}
+  {{- if not (hasKey ($.node.env | default dict) $name) }}
+  - { name: {{ $name }}, value: {{ quote $value }} }
+  {{- end }}
+  {{- end }}
   {{- range $name, $value := .node.env }}
   - { name: {{ $name }}, value: {{ include "secagg.string" $value | quote }} }
   {{- end }}
 {{ include "secagg.container" .root }}
 {{- /* A sidecar has no readiness probe, because a full disk would then remove the gateway from its Services. The
 SecaggNotReady alert reports the problem instead. */}}
-{{- if not .node.app }}
+{{- if or .node.shared (not .node.app) }}
 {{ include "secagg.readiness" .root }}
 {{- end }}
 resources: {{- toYaml .root.Values.node.resources | nindent 2 }}
 volumeMounts:
   - { name: identity, mountPath: /etc/secagg/identity, readOnly: true }
+  {{- if not .node.standalone }}
   - { name: documents, mountPath: /etc/secagg/documents, readOnly: true }
+  {{- end }}
+  {{- if .node.shared }}
+  - { name: secagg-token, mountPath: /etc/secagg/token, readOnly: true }
+  {{- end }}
   - { name: data, mountPath: /var/lib/secagg }
   {{- with concat (.root.Values.node.extraVolumeMounts | default list) (.node.extraVolumeMounts | default list) }}
   {{- toYaml . | nindent 2 }}

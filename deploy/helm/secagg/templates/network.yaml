@@ -22,7 +22,7 @@ spec:
 {{- end }}
 {{- if .Values.nodes }}
 ---
-# A node trusts every client, so its API is limited to its own pod. Prometheus may scrape its metrics.
+# A node without a token trusts every client, so its API is limited to its pod. Prometheus may scrape its metrics.
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:
@@ -39,5 +39,28 @@ spec:
       ports: [{ port: monitor }]
     # All other ports belong to the gateway.
     - ports: [{ port: 1, endPort: 8499 }, { port: 8501, endPort: 9499 }, { port: 9501, endPort: 65535 }]
+{{- end }}
+{{- range $node := .Values.nodes }}
+{{- if $node.shared }}
+---
+apiVersion: networking.k8s.io/v1
+kind: NetworkPolicy
+metadata:
+  name: {{ include "secagg.nodeName" (dict "root" $ "node" $node) }}-api
+  labels: {{- include "secagg.labels" $ | nindent 4 }}
+spec:
+  podSelector:
+    matchLabels:
+      {{- include "secagg.labels" $ | nindent 6 }}
+      secagg/id: {{ include "secagg.nodeLabel" $node }}
+  policyTypes: [Ingress]
+  ingress:
+    - from:
+        - podSelector: { matchLabels: { secagg/gateway: {{ include "secagg.nodeLabel" $node }} } }
+        {{- with $.Values.networkPolicy.gateways }}
+        {{- toYaml . | nindent 8 }}
+        {{- end }}
+      ports: [{ port: api }]
+{{- end }}
 {{- end }}
 {{- end }}

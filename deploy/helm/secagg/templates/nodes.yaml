@@ -1,5 +1,8 @@
 {{- range $node := .Values.nodes }}
 {{- $name := include "secagg.nodeName" (dict "root" $ "node" $node) }}
+{{- if and $node.shared (not (and (kindIs "map" $node.shared) $node.shared.tokenSecret)) }}
+{{- fail "nodes[].shared.tokenSecret is required: set it to the name of a Secret with the key `token`" }}
+{{- end }}
 ---
 apiVersion: apps/v1
 kind: StatefulSet
@@ -22,19 +25,24 @@ spec:
         secagg/id: {{ include "secagg.nodeLabel" $node }}
     spec:
       {{- include "secagg.pod" $ | nindent 6 }}
-      {{- if $node.app }}
+      {{- if and $node.app (not $node.shared) }}
       initContainers:
         - {{- include "secagg.node" (dict "root" $ "node" $node) | nindent 10 }}
           # Makes this a native sidecar, which starts before the other containers and stops after them.
           restartPolicy: Always
-      containers: {{- toYaml $node.app | nindent 8 }}
+      containers: {{- include "secagg.gateway" (dict "root" $ "node" $node) | nindent 8 }}
       {{- else }}
       containers:
         - {{- include "secagg.node" (dict "root" $ "node" $node) | nindent 10 }}
       {{- end }}
       volumes:
         - { name: identity, secret: { secretName: {{ $node.identity }}, defaultMode: 0400 } }
+        {{- if not $node.standalone }}
         - { name: documents, configMap: { name: {{ $.Values.documents }} } }
+        {{- end }}
+        {{- with $node.shared }}
+        - { name: secagg-token, secret: { secretName: {{ .tokenSecret }}, defaultMode: 0400 } }
+        {{- end }}
         {{- with concat ($.Values.node.extraVolumes | default list) ($node.extraVolumes | default list) }}
         {{- toYaml . | nindent 8 }}
         {{- end }}
@@ -59,7 +67,11 @@ spec:
   selector:
     {{- include "secagg.labels" $ | nindent 4 }}
     secagg/id: {{ include "secagg.nodeLabel" $node }}
-  ports: [{ name: monitor, port: 9500, targetPort: monitor }]
+  ports:
+    - { name: monitor, port: 9500, targetPort: monitor }
+    {{- if $node.shared }}
+    - { name: api, port: 8500, targetPort: api }
+    {{- end }}
 {{- end }}
 {{- if .Values.nodes }}
 ---

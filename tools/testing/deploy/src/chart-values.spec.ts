@@ -82,7 +82,7 @@ const getPod = ({ spec }: Resource) => (spec as { template: Pod }).template;
     const { volumes, containers } = findPod('fleet-router-0', renderChart(...values)).spec;
     expect(volumes).toContainEqual(volume('litellm'));
     expect(containers).toMatchObject([
-      { args: ['--config', '/etc/litellm/config.yaml'], volumeMounts: [mount('litellm')] },
+      { args: ['--config', '/etc/litellm/config.yaml'], volumeMounts: [mount('litellm'), { name: 'data' }] },
     ]);
   });
 });

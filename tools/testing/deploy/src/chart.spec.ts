@@ -1,7 +1,7 @@
 /** Renders the Helm chart and checks that every object matches the Kubernetes API, without unknown fields. */
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { chart, helm, renderChart, type Resource, values } from './chart';
+import { chart, helm, renderChart, type Resource, sharedValues, values } from './chart';
 import { run, workspace, readDeployYaml } from './files';
 
 const getModelModule = ({ apiVersion }: Resource): string =>
@@ -33,7 +33,7 @@ function typeCheck(resources: readonly Resource[]): string {
   });
 
   it('renders valid Kubernetes and Prometheus Operator objects', async () => {
-    const resources = renderChart(...values);
+    const resources = [...renderChart(...values), ...renderChart(...sharedValues)];
     const kinds = new Set(resources.map(({ kind }) => kind));
     for (const kind of [
       'Deployment',

@@ -16,8 +16,26 @@ export const helm = findExecutable('helm');
 export const chart = deployPath('helm/secagg');
 /** Helm arguments for the example fleet of four nodes, with all optional resources enabled. */
 export const values = ['-f', deployPath('helm/example.yaml'), '--set', 'monitoring.enabled=true'];
+/** Helm arguments for two proxy replicas that share a node. */
+export const sharedValues = ['-f', deployPath('helm/shared-node.yaml')];
 
 export function renderChart(...args: string[]): Resource[] {
   const text = execFileSync(helm as string, ['template', 'fleet', chart, ...args], { encoding: 'utf8', stdio: 'pipe' });
   return parseAllDocuments(text).flatMap((document) => (document.toJSON() as Resource | null) ?? []);
 }
+
+export interface Container {
+  readonly name: string;
+  readonly env: readonly { readonly name: string; readonly value?: string }[];
+  readonly volumeMounts: readonly object[];
+}
+
+/** Returns the containers and sidecars with this name in all workloads. */
+export const findContainers = (resources: readonly Resource[], wanted: string): Container[] =>
+  resources.flatMap(({ spec = {} }) => {
+    const pod = (spec as { template?: { spec: Record<string, Container[] | undefined> } }).template?.spec;
+    return [...(pod?.initContainers ?? []), ...(pod?.containers ?? [])].filter(({ name }) => name === wanted);
+  });
+
+export const getEnvironment = ({ env }: Container): Record<string, string> =>
+  Object.fromEntries(env.map(({ name, value = '' }) => [name, value]));

@@ -1,4 +1,4 @@
-/** Reads the services in deploy/compose/compose.yml, limited to the fields that the tests use. */
+/** Reads the services in the Compose files, limited to the fields that the tests use. */
 import { readDeployYaml } from './files';
 
 export interface Service {
@@ -19,3 +19,4 @@ interface Compose {
 }
 
 export const compose = readDeployYaml('compose/compose.yml') as Compose;
+export const sharedCompose = readDeployYaml('compose/shared-node.yml') as Compose;

@@ -20,3 +20,12 @@ export function run(program: string, args: readonly string[], input = ''): { sta
   const { status, stdout, stderr } = spawnSync(program, args, { input, encoding: 'utf8' });
   return { status, output: `${stdout}${stderr}` };
 }
+
+/** Returns the first code block after a heading of a page in docs. */
+export function readCodeBlock(page: string, heading: string, language: string): string {
+  const [, section] = readFileSync(join(workspace, 'docs', page), 'utf8').split(`# ${heading}\n`);
+  return section.split(`\`\`\`${language}\n`)[1].split('```')[0];
+}
+
+export const readSystemdNodeConfig = (): object =>
+  JSON.parse(readCodeBlock('deploy.md', 'Under systemd', 'json')) as object;

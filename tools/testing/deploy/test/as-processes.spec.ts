@@ -12,7 +12,7 @@ import { TrialFleetDirectory } from '@secagg/sandbox/fleet';
 import { freePort } from '@secagg/sandbox/ports';
 import { ServiceProcess } from '@secagg/sandbox/processes';
 import { helm, renderChart, values } from '../src/chart';
-import { run, readDeployText, workspace } from '../src/files';
+import { run, readDeployText, readSystemdNodeConfig, workspace } from '../src/files';
 import { getImageEnvironment, type ServiceImage } from '../src/image-environment';
 
 const NODES = ['router-0', 'router-1', 'router-2', 'router-3'];
@@ -80,14 +80,8 @@ describe('with the settings from the systemd unit', () => {
     for (const document of ['authority.pub', 'policy.cbor', 'roster.cbor', 'freshness.cbor'])
       copy(document, `etc/secagg/${document}`);
     copy(`${name === 'coordinator' ? name : 'router-0'}.key`, 'etc/secagg/identity.key');
-    const node = {
-      id: 'router-0',
-      cluster,
-      coordinatorUrl: 'http://127.0.0.1:1',
-      identityKeyFile: 'identity.key',
-      authorityKeyFile: 'authority.pub',
-      port: 0,
-    };
+    copy('router-1.store.key', 'etc/secagg/store.key');
+    const node = { ...readSystemdNodeConfig(), cluster, coordinatorUrl: 'http://127.0.0.1:1', port: 0 };
     put(`etc/secagg/${name}.json`, JSON.stringify(name === 'coordinator' ? documentedConfig() : node));
     const service = new ServiceProcess({
       name,

@@ -4,7 +4,7 @@ import { cpSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { eventually } from '@secagg/sandbox/wait';
-import { workspace } from '../src/files';
+import { readCodeBlock, workspace } from '../src/files';
 import { canStartKubernetes, Kubernetes } from './support/kubernetes';
 
 const commands = readFileSync(join(workspace, 'docs/deploy.md'), 'utf8')
@@ -52,6 +52,12 @@ const PODS = {
     kubernetes.sh(commands.join('\n'));
     for (const [start, wanted] of Object.entries(PODS))
       await eventually(`${wanted} of ${start}`, () => count(start) === wanted);
+  });
+
+  it('creates one shared node and two proxies with the documented commands', async () => {
+    const cli = `secagg() { ${process.execPath} ${join(workspace, 'dist/tools/cli/main.js')} "$@"; }`;
+    kubernetes.sh(`${cli}\n${readCodeBlock('deploy.md', 'With Helm', 'sh')}`);
+    await eventually('the pods', () => count('shared-router-0-0') === 1 && count('shared-router-0-gateway-') === 2);
   });
 
   it('passes strict server-side field validation', () => {
