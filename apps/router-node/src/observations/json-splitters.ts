@@ -15,7 +15,11 @@ import {
 } from './json-row-scanner';
 import { BareNumbers } from './json-text';
 
-export type ParsedRow = RowResult & { readonly index: number };
+export type ParsedRow = RowResult & {
+  readonly index: number;
+  /** The name of the row's OTLP instrumentation scope, if the scope precedes the row. */
+  readonly scope?: string;
+};
 
 /** Both methods append to `rows`, and throw a SecaggError if the rest of the body cannot be read. */
 export interface Splitter {
@@ -42,6 +46,7 @@ class Elements {
   constructor(
     private readonly rules: RowRules,
     public index: number,
+    private readonly scope?: string,
   ) {
     this.row = new RowScanner(rules);
   }
@@ -59,7 +64,7 @@ class Elements {
       // After a syntax error, the boundaries of later elements cannot be trusted.
       if (('problem' in result && result.problem.code === 'malformed') || (!this.isClosed && delimiter !== COMMA))
         throw brokenAt(this.index);
-      rows.push({ index: this.index++, ...result });
+      rows.push({ index: this.index++, ...result, ...(this.scope && { scope: this.scope }) });
       this.row = new RowScanner(this.rules);
       this.isFirst = false;
     }
@@ -198,6 +203,8 @@ export class DocumentSplitter implements Splitter {
   private lastString: string | undefined;
   private key: string | undefined;
   private elements: Elements | undefined;
+  private scope: string | undefined;
+  private isInScope = false;
   private count = 0;
   private bytesSinceRows = 0;
 
@@ -253,7 +260,17 @@ export class DocumentSplitter implements Splitter {
     }
   }
 
+  /** Reads `scope.name` in the object that contains the array of rows. */
+  private trackScope(token: TokenType, value: unknown): void {
+    const depth = this.open.length - (2 * this.path.length - 1);
+    if (depth < 0) this.scope = undefined;
+    else if (depth === 0) this.isInScope = this.key === 'scope';
+    else if (depth === 1 && this.isInScope && this.key === 'name' && token === TokenType.STRING)
+      this.scope = value as string;
+  }
+
   private track(token: TokenType, value: unknown): void {
+    this.trackScope(token, value);
     if (token === TokenType.STRING) this.lastString = value as string;
     else if (token === TokenType.RIGHT_BRACE || token === TokenType.RIGHT_BRACKET) this.open.pop();
     else if (token === TokenType.LEFT_BRACE || token === TokenType.LEFT_BRACKET) {
@@ -261,7 +278,7 @@ export class DocumentSplitter implements Splitter {
         throw tooDeep('the body');
       // Each step of the path opens two levels: an object, and the array under the step's key.
       if (this.open.length === 2 * this.path.length && this.path.every((key, i) => this.open[2 * i + 1] === key))
-        this.elements = new Elements(this.rules, this.count);
+        this.elements = new Elements(this.rules, this.count, this.scope);
     }
     this.key = token === TokenType.COLON ? this.lastString : undefined;
   }

@@ -19,6 +19,7 @@ import {
 import { Evaluations } from './otlp/evaluations';
 import { LOGS, type Signal, TRACES } from './otlp/format';
 import { mapLogRecord, mapSpan } from './otlp/gen-ai';
+import { withSpanContext } from './otlp/span-context';
 import { type IncomingRow, type IngestStore, mapScore, type Row, type SkippedRow } from './rows';
 import { type ValueBounds, type ValueNotes } from './values';
 
@@ -28,6 +29,7 @@ export class OpenBatches {
   private readonly open = new Map<number, IngestSession>();
   /** The row mapper for each source. Plain observations are not streamed, because `Intake` reads them in one piece. */
   private readonly mappers: Readonly<Record<IngestStart['source'], Mapper>>;
+  private readonly contextNames: readonly string[];
 
   constructor(
     config: ObservationStoreOptions['config'],
@@ -35,6 +37,7 @@ export class OpenBatches {
     private readonly store: IngestStore,
   ) {
     const settings = { ...config, names, evaluations: new Evaluations(config) };
+    this.contextNames = [config.taskAttribute, 'secagg.ranking_id', config.requesterAttribute ?? []].flat();
     this.mappers = {
       litellm: (value) => addPayloadRankingId(annotatePayload(mapPayload(value, settings), value, names), value),
       traces: (value) =>
@@ -47,13 +50,18 @@ export class OpenBatches {
   /** Processes the next chunks of a body. Storage errors propagate to the caller. */
   async step({ id, start, pieces, end }: IngestStep): Promise<Omit<IngestProgress, 'isFullOfUnlisted'>> {
     const session = start
-      ? new IngestSession(createRowReader(start), this.mappers[start.source], this.store, start.bounds)
+      ? new IngestSession(this.openReader(start), this.mappers[start.source], this.store, start.bounds)
       : this.open.get(id);
     if (!session) throw new Error(`no open batch with id ${id}`);
     this.open.delete(id);
     const progress = await session.take(pieces.length === 1 ? pieces[0] : Buffer.concat(pieces), end);
     if (!progress.result) this.open.set(id, session);
     return { ...progress, ...session.feedback.drain() };
+  }
+
+  private openReader(start: IngestStart): RowReader {
+    const read = createRowReader(start);
+    return start.source === 'traces' ? withSpanContext(read, this.contextNames) : read;
   }
 }
 

@@ -23,6 +23,10 @@ it.each([
 it.each([
   { input: 600, output: 30, input_cached_tokens: 300, input_cache_creation: 100, output_reasoning_tokens: 20 },
   { input: 600, output: 50, cache_read_input_tokens: 300, cache_creation_input_tokens: 100, total: 1050 },
+  { input: 500, output: 50, input_cached_tokens: 300, input_cache_write_tokens: 100, input_audio_tokens: 100 },
+  { input: 0, output: 50, input_text_tokens: 1000, input_cache_read: 300, input_cache_creation: 100, total: 1050 },
+  { input_tokens: 600, output_tokens: 50, cache_read_input_tokens: 300, cache_creation_input_tokens: 100 },
+  { input_tokens: 1000, output_tokens: 50, input_tokens_details: { cached_tokens: 300, cache_write_tokens: 100 } },
   {
     prompt_tokens: 1000,
     completion_tokens: 50,
@@ -30,6 +34,15 @@ it.each([
   },
 ])('reads the Langfuse usage %j', (details) => {
   expect(readSpanUsage(new Map([['langfuse.observation.usage_details', JSON.stringify(details)]]))).toEqual(USAGE);
+});
+
+it.each([
+  ['adds the cache for Anthropic through ai 5', 'anthropic.messages', 700, 1000],
+  ['does not add the cache for other providers', 'openai.chat', 700, 700],
+  ['reports no usage if the counts contradict the convention', 'other', 200, 0],
+])('%s', (_, provider, reported, input) => {
+  const span = { 'ai.model.provider': provider, 'ai.usage.inputTokens': reported, 'ai.usage.cachedInputTokens': 300 };
+  expect(readSpanUsage(new Map(Object.entries(span))).input).toBe(input);
 });
 
 describe('a LiteLLM payload', () => {

@@ -5,7 +5,7 @@ import { asNumber, asObject, type JsonObject } from './fields';
 
 type ReportedTokens = Partial<Record<keyof TokenUsage | 'reasoning' | 'total', unknown>>;
 
-function readCount(value: unknown): number {
+export function readCount(value: unknown): number {
   const count = asNumber(value) ?? 0;
   return count > 0 && count <= 1e9 ? count : 0;
 }
@@ -29,7 +29,7 @@ export function readUsageDetails(usage: JsonObject): ReportedTokens {
   const output = asObject(usage.completion_tokens_details ?? usage.output_tokens_details);
   return {
     cacheRead: usage.cache_read_input_tokens || input?.cached_tokens,
-    cacheWrite: usage.cache_creation_input_tokens || input?.cache_creation_tokens,
+    cacheWrite: usage.cache_creation_input_tokens || input?.cache_creation_tokens || input?.cache_write_tokens,
     reasoning: output?.reasoning_tokens,
   };
 }

@@ -3,10 +3,15 @@
  * OpenLLMetry, the Vercel AI SDK and Langfuse.
  */
 import { type TokenUsage } from '@secagg/routing/internal';
-import { asNumber, asObject } from '../fields';
+import { asNumber, asObject, asText, type JsonObject } from '../fields';
 import { isCallType } from '../litellm';
-import { readUsageDetails, toTokenUsage } from '../token-usage';
+import { readCount, readUsageDetails, toTokenUsage } from '../token-usage';
 import { type Attributes, findScalar, readStructure } from './format';
+
+/** The standard attribute for a span's instrumentation scope, which span-context.ts adds. */
+export const SCOPE_ATTRIBUTE = 'otel.scope.name';
+/** The prefix of the runtime context in `ai` 7. */
+export const CONTEXT_PREFIX = 'ai.settings.context.';
 
 /** In each list, the first attribute that the span has is used. */
 export const NAMES = {
@@ -82,7 +87,7 @@ export function isModelCall(attributes: Attributes): boolean {
 
 /** The Vercel AI SDK and Langfuse put a prefix before the attributes that the application sets. */
 export const withMetadataPrefixes = (name: string): string[] =>
-  ['', 'ai.telemetry.metadata.', 'langfuse.observation.metadata.', 'langfuse.trace.metadata.'].map(
+  ['', 'ai.telemetry.metadata.', CONTEXT_PREFIX, 'langfuse.observation.metadata.', 'langfuse.trace.metadata.'].map(
     (prefix) => prefix + name,
   );
 
@@ -98,7 +103,10 @@ export function readUsage(attributes: Attributes): Usage {
   const read = (names: readonly string[]): number | undefined => asNumber(findScalar(attributes, names));
   const langfuse = asObject(readStructure(attributes, 'langfuse.observation.usage_details')) ?? {};
   const langfuseCost = asObject(readStructure(attributes, 'langfuse.observation.cost_details')) ?? {};
-  const input = read(NAMES.input) ?? asNumber(langfuse.input ?? langfuse.prompt_tokens ?? langfuse.input_tokens);
+  const { cacheRead, cacheWrite } = readCacheCounts(attributes, langfuse);
+  const reported = read(NAMES.input) ?? asNumber(langfuse.input ?? langfuse.prompt_tokens ?? langfuse.input_tokens);
+  const input =
+    reported !== undefined && excludesCache(attributes, langfuse) ? reported + cacheRead + cacheWrite : reported;
   const output =
     read(NAMES.output) ?? asNumber(langfuse.output ?? langfuse.completion_tokens ?? langfuse.output_tokens);
   const sum = (a?: number, b?: number) => (a === undefined && b === undefined ? undefined : (a ?? 0) + (b ?? 0));
@@ -114,25 +122,55 @@ export function readUsage(attributes: Attributes): Usage {
   };
 }
 
-/** Returns the counts that determine the price of a call. */
+/** Returns true if the span's format omits cached tokens from the input. The counts themselves cannot show this. */
+function excludesCache(attributes: Attributes, langfuse: JsonObject): boolean {
+  // OpenLLMetry for JavaScript copies Anthropic's counts. Its Python version adds them up, under the same names.
+  if (attributes.get(SCOPE_ATTRIBUTE) === '@traceloop/instrumentation-anthropic') return true;
+  // `ai` 5 also copies them. Later versions have `inputTokenDetails`.
+  if (attributes.has('ai.usage.cachedInputTokens') && !attributes.has('ai.usage.inputTokenDetails.cacheReadTokens'))
+    return asText(attributes.get('ai.model.provider'))?.startsWith('anthropic') === true;
+  // Langfuse also accepts Anthropic's usage object, which has no details, unlike that of OpenAI's Responses API.
+  return (
+    findScalar(attributes, NAMES.input) === undefined &&
+    'input_tokens' in langfuse &&
+    !('input_tokens_details' in langfuse)
+  );
+}
+
+function readCacheCounts(attributes: Attributes, langfuse: JsonObject): Pick<TokenUsage, 'cacheRead' | 'cacheWrite'> {
+  const details = readUsageDetails(langfuse);
+  const read = langfuse.input_cached_tokens ?? langfuse.input_cache_read ?? details.cacheRead;
+  const write =
+    langfuse.input_cache_write_tokens ??
+    langfuse.input_cache_creation_tokens ??
+    langfuse.input_cache_creation ??
+    details.cacheWrite;
+  return {
+    cacheRead: readCount(findScalar(attributes, NAMES.cacheRead) ?? read),
+    cacheWrite: readCount(findScalar(attributes, NAMES.cacheWrite) ?? write),
+  };
+}
+
+/** Langfuse subtracts every detail from `input` and `output`, and reports it under a name that contains that word. */
+function sumLangfuseCounts(langfuse: JsonObject, cached: number): Pick<TokenUsage, 'input' | 'output'> {
+  const [input, output] = ['input', 'output'].map((side) =>
+    Object.entries(langfuse).reduce((sum, [name, count]) => sum + (name.includes(side) ? readCount(count) : 0), 0),
+  );
+  // A provider's details can overlap, such as text and cached tokens, so the total limits their sum.
+  const limit = (readCount(langfuse.total) || Infinity) - output;
+  return { input: Math.max(readCount(langfuse.input) + cached, Math.min(input, limit)), output };
+}
+
+/** Returns the counts that determine the price of a call. All are 0 if they contradict the span's convention. */
 export function readSpanUsage(attributes: Attributes): TokenUsage {
   const { input, output, tokens } = readUsage(attributes);
   const langfuse = asObject(readStructure(attributes, 'langfuse.observation.usage_details')) ?? {};
-  const details = readUsageDetails(langfuse);
-  const cacheRead =
-    findScalar(attributes, NAMES.cacheRead) ?? langfuse.input_cached_tokens ?? langfuse.input_cache_read;
-  const cacheWrite = findScalar(attributes, NAMES.cacheWrite) ?? langfuse.input_cache_creation;
-  const reasoning =
-    findScalar(attributes, NAMES.reasoning) ?? langfuse.output_reasoning_tokens ?? langfuse.output_reasoning;
-  const parts = {
-    cacheRead: cacheRead ?? details.cacheRead,
-    cacheWrite: cacheWrite ?? details.cacheWrite,
-    reasoning: reasoning ?? details.reasoning,
-  };
-  // In Langfuse's own format, every token is in exactly one count.
-  const isDisjoint = langfuse.input !== undefined && findScalar(attributes, NAMES.input) === undefined;
-  const total = isDisjoint
-    ? [input, output, ...Object.values(parts)].reduce((sum: number, count) => sum + (asNumber(count) ?? 0), 0)
-    : (findScalar(attributes, NAMES.tokens) ?? tokens);
-  return toTokenUsage({ input, output, total, ...parts });
+  const cache = readCacheCounts(attributes, langfuse);
+  const cached = cache.cacheRead + cache.cacheWrite;
+  if (langfuse.input !== undefined && findScalar(attributes, NAMES.input) === undefined)
+    return { ...sumLangfuseCounts(langfuse, cached), ...cache };
+  const total = readCount(findScalar(attributes, NAMES.tokens) ?? tokens);
+  if (cached > Math.max(readCount(input), total - readCount(output))) return toTokenUsage({});
+  const reasoning = findScalar(attributes, NAMES.reasoning) ?? readUsageDetails(langfuse).reasoning;
+  return toTokenUsage({ input, output, total, reasoning, ...cache });
 }

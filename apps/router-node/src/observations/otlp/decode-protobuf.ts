@@ -9,8 +9,9 @@ import { type Signal } from './format';
 /** The decoder yields to the event loop after this many bytes. */
 const SLICE_BYTES = 64 * 1024;
 const LENGTH_DELIMITED = 2;
+const SCOPE_TAG = (1 << 3) | LENGTH_DELIMITED;
 
-type Range = readonly [start: number, end: number];
+type Range = readonly [start: number, end: number, scope: string | undefined];
 
 /**
  * Yields the items in the shape of OTLP's JSON, except that ids are bytes. If an item cannot be decoded, only that item
@@ -33,11 +34,12 @@ export async function* protobufRows(body: Uint8Array, signal: Signal): AsyncGene
       throw toProblem(error, `the ${signal.request} at item ${count}`);
     }
     if (next.done) break;
-    rows.push(decodeItem(item, body.subarray(...next.value), count++));
-    if (next.value[1] - sliceFrom > SLICE_BYTES) {
+    const [start, end, scope] = next.value;
+    rows.push({ ...decodeItem(item, body.subarray(start, end), count++), ...(scope && { scope }) });
+    if (end - sliceFrom > SLICE_BYTES) {
       yield rows;
       rows = [];
-      sliceFrom = next.value[1];
+      sliceFrom = end;
       await nextTurn();
     }
   }
@@ -62,8 +64,13 @@ function toProblem(error: unknown, what: string): SecaggError {
 
 /** Yields the position of each item. Throws the library's own errors for invalid protobuf. */
 function* descend(reader: Reader, end: number, [field, ...inner]: readonly number[]): Generator<Range> {
+  let scope: string | undefined;
   while (reader.pos < end) {
     const tag = reader.uint32();
+    if (inner.length === 0 && tag === SCOPE_TAG) {
+      scope = (messageType('InstrumentationScope').decode(reader.bytes()) as { name?: string }).name;
+      continue;
+    }
     if (tag >>> 3 !== field || (tag & 7) !== LENGTH_DELIMITED) {
       reader.skipType(tag & 7);
       continue;
@@ -72,7 +79,7 @@ function* descend(reader: Reader, end: number, [field, ...inner]: readonly numbe
     const innerEnd = reader.pos + length;
     if (innerEnd > end) throw new RangeError('a nested message extends past the end of its parent');
     if (inner.length > 0) yield* descend(reader, innerEnd, inner);
-    else yield [reader.pos, innerEnd];
+    else yield [reader.pos, innerEnd, scope];
     reader.pos = innerEnd;
   }
 }

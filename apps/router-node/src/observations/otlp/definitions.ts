@@ -11,7 +11,8 @@ const { root } = protobuf.parse(
 
   message ExportTraceServiceRequest { repeated ResourceSpans resource_spans = 1; }
   message ResourceSpans { repeated ScopeSpans scope_spans = 2; }
-  message ScopeSpans { repeated Span spans = 2; }
+  message ScopeSpans { InstrumentationScope scope = 1; repeated Span spans = 2; }
+  message InstrumentationScope { string name = 1; }
   message Span {
     message Event { string name = 2; repeated KeyValue attributes = 3; }
     bytes trace_id = 1;

@@ -86,3 +86,11 @@ export function parseStructure(value: unknown, attribute: string): unknown {
     return undefined;
   }
 }
+
+/** Returns the id in lower-case hexadecimal, or undefined if it is missing or all zeros. */
+export function hexId(value: unknown): string | undefined {
+  const text = value instanceof Uint8Array ? Buffer.from(value).toString('hex') : value;
+  return typeof text === 'string' && /^[0-9a-f]{16}([0-9a-f]{16})?$/i.test(text) && !/^0+$/.test(text)
+    ? text.toLowerCase()
+    : undefined;
+}

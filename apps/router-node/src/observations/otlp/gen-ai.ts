@@ -5,7 +5,7 @@ import { type Names } from '../names';
 import { type CallTimes, idsOfSpan, type Row, type SpanId } from '../rows';
 import { isModelCall, NAMES, readUsage, withMetadataPrefixes } from './conventions';
 import { EVALUATION, type Evaluations, invalid, scoreRow } from './evaluations';
-import { type Attributes, findScalar, readAttributes } from './format';
+import { type Attributes, findScalar, hexId, readAttributes } from './format';
 import { readPrompt } from './span-content';
 import { judgeSpan, readFailure } from './span-outcome';
 
@@ -104,12 +104,4 @@ function readTimes({ startTimeUnixNano: start, endTimeUnixNano: end }: JsonObjec
 function toSpanId(traceId: unknown, spanId: unknown): SpanId | undefined {
   const [trace, span] = [hexId(traceId), hexId(spanId)];
   return trace !== undefined && span !== undefined ? [trace, span] : undefined;
-}
-
-/** Returns the id in lower-case hexadecimal, or undefined if it is missing or all zeros. */
-function hexId(value: unknown): string | undefined {
-  const text = value instanceof Uint8Array ? Buffer.from(value).toString('hex') : value;
-  return typeof text === 'string' && /^[0-9a-f]{16}([0-9a-f]{16})?$/i.test(text) && !/^0+$/.test(text)
-    ? text.toLowerCase()
-    : undefined;
 }
