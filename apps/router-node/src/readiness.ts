@@ -101,7 +101,7 @@ export class Readiness {
         detail: `this node's own limits reject the rounds of its cluster: ${declined.problem} (${declined.check})`,
         action:
           `plan rounds within these limits, or relax them: ${named('maxRoundRho')}, ${named('minHonestPerGroup')}, ` +
-          `${named('privacyUnit')}`,
+          `${named('privacyUnit')}, ${named('maxDrawnEpsilon')}`,
       },
     ];
   }

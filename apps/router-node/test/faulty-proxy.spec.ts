@@ -62,7 +62,10 @@ describe('when the proxy rejects contributions', () => {
       [502, /the proxy can reach it/],
     ] as const) {
       rejectWith(status);
-      await eventually('a warning', async () => (await findWarning('proxy_error'))?.detail.endsWith(String(status)));
+      await eventually(
+        'a warning',
+        async () => (await findWarning('proxy_error'))?.detail.endsWith(String(status)) === true,
+      );
       expect((await findWarning('proxy_error'))?.action).toMatch(fix);
     }
     coordinator.intercept = () => false;
@@ -72,7 +75,7 @@ describe('when the proxy rejects contributions', () => {
   it('reports the missed round until a later contribution is acknowledged', async () => {
     rejectWith(413);
     coordinator.startRound({ ...plan, durationMs: 5000 });
-    await eventually('a warning', () => findWarning('contribution_unacknowledged'));
+    await eventually('a warning', async () => Boolean(await findWarning('contribution_unacknowledged')));
     expect((await findWarning('contribution_unacknowledged'))?.detail).toMatch(/round 1 .* status 413/);
     coordinator.intercept = () => false;
     coordinator.startRound(plan);

@@ -14,7 +14,13 @@ const plan = async (...args: string[]) => (await json('privacy', 'plan', ...args
 describe('privacy plan', () => {
   it('bounds the exact epsilon of the worst change of a request', async () => {
     const figures = await json('privacy', 'plan', '--epsilon', '0.5', '--fleet-fields');
-    const layout = { keys: ['a:t'], fields: defaultFields(DEFAULT_ROUND_PLAN.fields), max_requests_per_router: 1 };
+    const layout = {
+      keys: ['a:t'],
+      fields: defaultFields(DEFAULT_ROUND_PLAN.fields),
+      max_requests_per_router: 1,
+      max_participants: 1,
+      word_bits: 32,
+    };
     const [bad, good] = [0, 1].map(
       (x) => accumulate(layout, [{ model: 'a', task: 't', success: x > 0, latency_s: 60 * x, quality: x }]).vector,
     );

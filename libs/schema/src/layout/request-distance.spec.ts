@@ -16,7 +16,13 @@ describe.each<FieldOptions>([
   { quality: true, weights: { quality_samples: 4 } },
 ])('with the fields %j', (options) => {
   it.each([[['a:t']], [['a:t', 'b:t']]])('equals the largest distance between encoded requests of %j', (keys) => {
-    const layout = { keys, fields: defaultFields(options), max_requests_per_router: 1 };
+    const layout = {
+      keys,
+      fields: defaultFields(options),
+      max_requests_per_router: 1,
+      max_participants: 1,
+      word_bits: 32,
+    };
     const vectors = extremes.map((request) => accumulate(layout, [request]).vector);
     const squares = vectors.flatMap((a) => vectors.map((b) => a.reduce((sum, x, i) => sum + (x - b[i]) ** 2, 0)));
     const measured = Math.max(...squares) / requestNorm(layout) ** 2;

@@ -40,7 +40,7 @@ describe.each(['json', 'protobuf'] as const)('a %s export', (format) => {
     const type = messageType('ExportTraceServiceRequest');
     const body =
       format === 'json' ? Buffer.from(JSON.stringify(request)) : type.encode(type.fromObject(request)).finish();
-    const start = { source: 'traces', format, bounds: {} } as const;
+    const start = { source: 'traces', format, bounds: { latency_s: 60, cost_usd: 1 } } as const;
     const { result } = await batches.step({ id: 1, start, pieces: [body], end: 'whole' });
     return { rows, response: JSON.stringify(result) };
   }
