@@ -15,19 +15,19 @@ const firstRequests = [
 ];
 const textRequests = [...firstRequests, { prompt: 'Write a poem', candidates, worth: { success_usd: 0.1 } }];
 const routed = { task: 'chat', candidates, default_model: 'broken', prices: { broken: price, good: price } };
+const routedRequests = [
+  ...textRequests,
+  { ...routed, caller: 'team', conversation: { session: 's' }, prefer: 'cost', max_output_tokens: 100 },
+  { ...routed, can_score: true, input_tokens: 500, answer_usd: 0.1 },
+];
+const allReads: (keyof Client)[] = ['status', 'names', 'priors', 'choices', 'rankDecisions', 'rankUsage'];
 
 /** The requests that each release accepts, and the calls with which its client reads the node's routing state. */
 const features: Record<(typeof RELEASES)[number], { requests: object[]; reads: (keyof Client)[] }> = {
   f2396c9b: { requests: firstRequests, reads: ['status', 'names', 'priors'] },
   '61420082': { requests: textRequests, reads: ['status', 'names', 'priors', 'choices'] },
-  c4b41d3e: {
-    requests: [
-      ...textRequests,
-      { ...routed, caller: 'team', conversation: { session: 's' }, prefer: 'cost', max_output_tokens: 100 },
-      { ...routed, can_score: true, input_tokens: 500, answer_usd: 0.1 },
-    ],
-    reads: ['status', 'names', 'priors', 'choices', 'rankDecisions', 'rankUsage'],
-  },
+  c4b41d3e: { requests: routedRequests, reads: allReads },
+  '5fcc3919': { requests: routedRequests, reads: allReads },
 };
 /** Repeats each request often enough that some of them are scored and explore. */
 const REPEATS = 100;

@@ -7,7 +7,7 @@ import { promisify } from 'node:util';
 import { CoordinatorClient, type PublishedSignal, RouterNodeClient } from '@secagg/client';
 import { decodeAuthorityKey, type PublishedResult, splitTranscript } from '@secagg/protocol';
 import { bundled } from '@secagg/testbed/bundles';
-import { extractRelease, RELEASES } from '@secagg/testbed/last-release';
+import { extractRelease } from '@secagg/testbed/last-release';
 import { freePort } from '@secagg/sandbox/ports';
 import { Launcher } from '@secagg/sandbox/launcher';
 import { eventually } from '@secagg/sandbox/wait';
@@ -20,6 +20,8 @@ const INIT =
 const CURRENT = ['a', 'b', 'c'];
 /** This node joins with the default options, so its owner has accepted only ordinary rounds. */
 const CAUTIOUS = 'd';
+/** The releases that do not support sampled rounds. */
+const RELEASES = ['c4b41d3e', '61420082', 'f2396c9b'] as const;
 const ALL = [...CURRENT, CAUTIOUS, ...RELEASES];
 
 const directory = mkdtempSync(join(tmpdir(), 'secagg-sampled-'));
