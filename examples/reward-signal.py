@@ -32,6 +32,7 @@ def call(method, path, body=None):
 period_start = datetime.now(timezone.utc)
 LATENCY_BOUND_S = 60
 totals = {}
+# Omit the requests that your router routes by its own results, because the privacy guarantee cannot cover them.
 for i in range(800):  # Replace these invented requests with your router's.
     pair, success, latency_s, quality = "example-large:writing", i % 10 > 0, 1.25, 0.8 if i % 20 == 0 else None
     total = totals.setdefault(pair, {"requests": 0, "successes": 0, "seconds": 0, "scores": 0, "quality": 0})
@@ -48,7 +49,7 @@ entries = {pair: {
 } for pair, t in totals.items()}
 call("PUT", "/v1/signal", {
     "schema_version": 1, "aggregation_round": 1, "participant_count": 1,
-    "cluster_hash": call("GET", "/v1/status")["cluster"],  # The node rejects any other hash.
+    "cluster_hash": call("GET", "/v1/status")["cluster"],  # Or declare your own in `secagg join`.
     "period_start": period_start.isoformat(), "timestamp": datetime.now(timezone.utc).isoformat(),
     "request_bounds": {"latency_s": LATENCY_BOUND_S}, "reward_signals": entries,
 })

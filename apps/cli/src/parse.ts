@@ -6,7 +6,7 @@ import { InvalidArgumentError } from 'commander';
 import { z } from 'zod';
 import { UsageError } from './output';
 
-const rejectValue = (what: string): never => {
+export const rejectValue = (what: string): never => {
   throw new InvalidArgumentError(`It must be ${what}.`);
 };
 

@@ -23,7 +23,7 @@ import {
   taskSchema,
   unitsPerRequest,
 } from '@secagg/schema';
-import { MAX_EXAMPLES } from '@secagg/schema/internal';
+import { LAYOUT_FIELD_NAMES, MAX_EXAMPLES } from '@secagg/schema/internal';
 import { z } from 'zod';
 
 export const DAY_MS = 86_400_000;
@@ -58,14 +58,10 @@ const fieldOptions = z.strictObject({
   unitsPerRequest: count(16, 2 ** 30).optional(),
   latencyBoundSeconds: z.number().positive().optional(),
   costBoundUsdPerToken: z.number().positive().optional(),
-  weights: z
-    .partialRecord(
-      z.enum(['samples', 'successes', 'latency', 'quality', 'quality_samples', 'cost', 'cost_samples']),
-      z.number().positive(),
-    )
-    .optional(),
+  weights: z.partialRecord(z.enum(LAYOUT_FIELD_NAMES), z.number().positive()).optional(),
   quality: z.boolean().optional(),
   cost: z.boolean().optional(),
+  latencySamples: z.boolean().optional(),
 });
 
 const cost = { epsilon: z.number().positive().max(1000).optional(), rho: z.number().positive().max(1000).optional() };

@@ -11,7 +11,9 @@ import {
   vectorRoundSchema,
   vectorSubmissionSchema,
 } from '@secagg/client';
-import { RewardObservation } from '@secagg/schema';
+import { signalReceiptSchema } from '@secagg/client/internal';
+import { MAX_LAYOUT_KEYS, RewardObservation } from '@secagg/schema';
+import { createRequestSignalSchema } from '@secagg/schema/internal';
 import { z } from 'zod';
 import { configSchema as coordinatorSchema } from '../../coordinator/src/config';
 import { configSchema as nodeSchema } from '../../router-node/src/config';
@@ -24,6 +26,9 @@ const SCHEMAS: readonly (readonly [name: string, schema: z.ZodType, io: 'input' 
   ['RequestRank', requestRankSchema, 'input'],
   ['RequestRankAnswer', requestRankAnswerSchema, 'output'],
   ['IngestAnswer', ingestAnswerSchema, 'output'],
+  // The input of `reward_signals` has no type, because its size is checked first.
+  ['RequestSignal', createRequestSignalSchema(MAX_LAYOUT_KEYS), 'output'],
+  ['SignalReceipt', signalReceiptSchema, 'output'],
   ['PublishedSignal', publishedSignalSchema, 'output'],
   ['RouterNodeStatus', routerNodeStatusSchema, 'output'],
   ['VectorRound', vectorRoundSchema, 'output'],

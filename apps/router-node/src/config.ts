@@ -16,6 +16,7 @@ import { EXPLORATION } from '@secagg/priors';
 import { DEFAULT_AFFINITY_ENTRIES, DEFAULT_AFFINITY_TTL_HOURS, SCORED_SHARE } from '@secagg/routing';
 import { fleetAdviceSchema } from '@secagg/routing/internal';
 import { clusterHash, partyId, taskSchema } from '@secagg/schema';
+import { signalDeclarationFields } from '@secagg/schema/internal';
 import { SAFE_TASKS, TASKS } from '@secagg/tasks';
 import { z } from 'zod';
 
@@ -144,6 +145,7 @@ const settings = z.strictObject({
     .boolean()
     .default(false)
     .describe('Join rounds that add no noise. Use this only for trials with data that needs no protection.'),
+  ...signalDeclarationFields,
 
   limits: limitsSchema({
     // The gateway is the only client, so the rate limits are generous.

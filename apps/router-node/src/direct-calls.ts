@@ -17,6 +17,8 @@ export const createDirectCalls = (caller: DirectCaller, vectors: NodeVectors): D
   score: (scores) => caller.callJson('post-scores', { json: scores }),
   rank: (request) => rank(caller, request),
   reportLitellm: (payloads) => caller.callJson('post-litellm', { json: payloads }),
+  submitSignal: (signal) =>
+    caller.callJson('put-signal', { json: signal, headers: { prefer: 'return=representation' } }),
   signal: () => caller.callJson<PublishedSignal>('get-signal').catch(ignoreNotFound),
   status: () => caller.callJson('get-status'),
   // These bypass the routes, which would encode every vector and limit the wait.

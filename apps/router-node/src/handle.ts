@@ -5,11 +5,12 @@ import {
   type RequestRank,
   type RequestRankAnswer,
   type RouterNodeStatus,
+  type SignalReceipt,
   type VectorRound,
   type VectorSubmission,
 } from '@secagg/client';
 import { type ServiceHandle } from '@secagg/host';
-import { type RewardObservation } from '@secagg/schema';
+import { type RequestSignal, type RewardObservation } from '@secagg/schema';
 
 /** A quality score for a request that is reported separately. */
 export interface Score {
@@ -122,6 +123,8 @@ export interface RouterNode extends ServiceHandle {
   rank(request: RequestRank): Promise<Ranking>;
   /** Reports calls in LiteLLM's `StandardLoggingPayload` format (`POST /v1/ingest/litellm`). */
   reportLitellm(payloads: object | readonly object[]): Promise<IngestAnswer>;
+  /** Stores a precomputed signal durably, and reports what the next round will do with it (`PUT /v1/signal`). */
+  submitSignal(signal: RequestSignal): Promise<SignalReceipt>;
   /** Returns the fleet's latest verified result, or undefined if there is none yet (`GET /v1/signal`). */
   signal(): Promise<PublishedSignal | undefined>;
   /** Returns the state of the node's observations, rounds and privacy budget (`GET /v1/status`). */

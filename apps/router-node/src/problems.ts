@@ -22,6 +22,7 @@ export function listProblems(status: Status, restoredAtMs?: number): Due[] {
     ...checkMembership(status),
     ...checkNames(status),
     ...convertWarnings(status),
+    ...(status.signals?.notes ?? []).map(({ code, ...note }) => ({ reason: code, ...note, severity: 'note' as const })),
     ...checkScores(status),
   ];
   return problems
@@ -104,7 +105,9 @@ function checkMembership({ quarantine, certificate, receipts_not_honoured: recei
   return problems;
 }
 
-function checkNames({ names, missing_keys: missing }: Status): Problem[] {
+function checkNames({ names, missing_keys: missing, observations }: Status): Problem[] {
+  // Unlisted pairs in signals have their own warning.
+  if (observations.waiting === 0) return [];
   if (!names || names.catalogue === null || names.unlisted === 0) return [];
   const [mostCommon] = Object.entries(missing).sort(([, a], [, b]) => b - a);
   return [

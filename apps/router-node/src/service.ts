@@ -47,6 +47,7 @@ import { MAX_PAYLOADS_BYTES } from './routes/ingest';
 import { type BatchOutcome } from './observations/messages';
 import { RoutingService } from './routing/routing-service';
 import { checkExposure, checkValues, ModelsInUse } from './setup-warnings';
+import { SignalService } from './signals/signal-service';
 import { type Warning } from './warnings';
 
 /** How long a shutdown waits for requests in progress. */
@@ -147,6 +148,7 @@ function wire(node: Node, stores: Stores, token: StartFiles['token'], { registry
     reports: new Reports(metrics),
     priors,
     routing,
+    signals: new SignalService(node, observations, values),
     vectors: new VectorService(
       config,
       store,

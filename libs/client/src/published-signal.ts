@@ -1,6 +1,7 @@
 /** The aggregated signal, as served by both the coordinator and the node. */
 import { createSignalSchema, type KeyDetails, MAX_LAYOUT_KEYS, type Withheld } from '@secagg/schema';
 import { z } from 'zod';
+import { signalStatusSchema } from './router-node/signals';
 import { routerPrivacySchema, samplingSchema } from './router-node/status';
 
 /**
@@ -101,6 +102,8 @@ export const publishedSignalSchema = z.looseObject({
   newer_implausible: z
     .looseObject({ round: z.int().min(1), verified_at: z.string().optional(), groups: implausibleGroupsSchema })
     .optional(),
+  /** What the round did with the node's own precomputed signals. Only present in responses from such a node. */
+  local_signal: signalStatusSchema.optional(),
   privacy: privacySchema,
   /** When the node verified the round, in ISO 8601 format. Only present in responses from a node. */
   verified_at: z.string().optional(),

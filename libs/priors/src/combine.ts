@@ -18,6 +18,7 @@ import {
   readCellFromResult,
   readCellFromSums,
   combineEvidence,
+  isLatencyWithheld,
   poolRatios,
   type RoundWeight,
   weighRounds,
@@ -210,7 +211,8 @@ function estimatePositiveMean(
   { variation }: PriorOptions,
 ): Prior['latency_s'] {
   const rounds = poolRatios(used, measure);
-  if (rounds.length === 0 && own[measure].count === 0) return null;
+  if (own[measure].count === 0 && (rounds.length === 0 || (measure === 'latency' && isLatencyWithheld(used))))
+    return null;
   const bounds = used.map(({ round }) => getBound(round, measure)).filter((bound) => bound !== undefined);
   const squared = squaredVariation(own[measure], variation);
   const { count, sum: total, logNoise } = combineEvidence(own[measure], rounds);

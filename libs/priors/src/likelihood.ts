@@ -1,5 +1,6 @@
 /** The likelihood of a mean given noisy sums (docs/priors.md, "Noisy sums"). */
-import { DEFAULT_WITHHOLD_BELOW, DENOMINATOR, keyIndex, type RoundLayout, type Withheld } from '@secagg/schema';
+import { DEFAULT_WITHHOLD_BELOW, keyIndex, type RoundLayout, type Withheld } from '@secagg/schema';
+import { getDenominator, isPlaceholder } from '@secagg/schema/internal';
 import {
   type CellEvidence,
   type Measure,
@@ -107,7 +108,8 @@ export function createReader(
   measure: Measure,
 ): ((index: number) => NoisyRatio) | undefined {
   const at = fields.findIndex(({ name }) => name === getFieldName(measure));
-  const countAt = fields.findIndex(({ name }) => name === DENOMINATOR[getFieldName(measure)]);
+  const denominator = getDenominator(getFieldName(measure), fields);
+  const countAt = fields.findIndex(({ name }) => name === denominator);
   if (at < 0 || countAt < 0) return undefined;
   const { scale, centre_units } = fields[at];
   const countScale = fields[countAt].scale;
@@ -189,7 +191,7 @@ export function readCellFromResult(round: ResultRound, key: string): CellEvidenc
     for (const [measure, name] of Object.entries(NAME) as [Measure, (typeof NAME)[Measure]][]) {
       const mean = unclamped[name];
       const error = errors[name];
-      if (mean === undefined || error === undefined) continue;
+      if (mean === undefined || error === undefined || isPlaceholder(details[key], name)) continue;
       const sent = own?.ratios[measure];
       ratios[measure] = {
         sum: mean * count - (sent?.sum ?? 0),
@@ -320,6 +322,16 @@ export interface WeightedCell {
   readonly weight: number;
 }
 
+const isClear = ({ count, countVariance }: NoisyRatio): boolean =>
+  count >= DEFAULT_WITHHOLD_BELOW * Math.sqrt(countVariance);
+
+/** Returns true if the rounds clearly contain requests, but too few latencies to tell them from noise. */
+export function isLatencyWithheld(cells: readonly WeightedCell[]): boolean {
+  const isCounted = (measure: Measure): boolean =>
+    poolRatios(cells, measure).some((ratio) => ratio.count > 0 && isClear(ratio));
+  return !isCounted('latency') && isCounted('success');
+}
+
 /**
  * Pools one measure of a pair across rounds into independent pieces of evidence. Rounds with many requests are pooled
  * separately, so that they are not diluted by idle rounds or by other cohorts' totals.
@@ -329,8 +341,7 @@ export function poolRatios(cells: readonly WeightedCell[], measure: Measure): No
   for (const { cell, round, use, weight } of cells) {
     const ratio = cell.kind === 'measured' ? cell.ratios[measure] : undefined;
     if (!ratio) continue;
-    const isClear = ratio.count >= DEFAULT_WITHHOLD_BELOW * Math.sqrt(ratio.countVariance);
-    const kind = round.cluster === TOTALS ? TOTALS : isExact(ratio) ? 'exact' : isClear ? 'clear' : 'noisy';
+    const kind = round.cluster === TOTALS ? TOTALS : isExact(ratio) ? 'exact' : isClear(ratio) ? 'clear' : 'noisy';
     let pool = pools.get(kind);
     if (!pool) pools.set(kind, (pool = new Pool()));
     pool.add(ratio, use, weight);

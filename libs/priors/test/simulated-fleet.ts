@@ -93,6 +93,7 @@ function encodeVector({ count, successes, latency, quality, cost }: OwnStatistic
     quality: [quality.sum, quality.count],
     quality_samples: [quality.count, quality.count],
     cost: [cost.sum, cost.count],
+    latency_samples: [count, count],
     cost_samples: [cost.count, cost.count],
   } as const;
   return fields.map(({ name, scale, centre_units }) =>

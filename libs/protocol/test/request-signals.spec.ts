@@ -13,11 +13,11 @@ const KEY = 'gpt-4:code';
 let nowMs = Date.UTC(2026, 0, 1);
 const clock = () => nowMs;
 
-function start(routers: number, options: Partial<SecureAggregationOptions> = {}) {
+function start(routers: number, options: Partial<SecureAggregationOptions> = {}, declarations = {}) {
   const random = unsafeSeededRandom('request signals');
   const keys = createSecureAggregationKeys(routers, { catalogue: [KEY], unit: 'request', clock, random, ...options });
   const coordinator = new SecureRewardAggregatorCoordinator(keys);
-  const nodes = keys.routers.map((router) => new SecureRewardAggregatorNode(router, coordinator));
+  const nodes = keys.routers.map((router) => new SecureRewardAggregatorNode(router, coordinator, declarations));
   const run = (signal: Parameters<SecureRewardAggregatorNode['encryptRewardSignal']>[0], contributors = routers) => {
     for (const node of nodes.slice(0, contributors)) coordinator.collectContribution(node.encryptRewardSignal(signal));
     return coordinator.performSecureAggregation({ minParticipants: 2 });
@@ -42,13 +42,58 @@ describe('when signals have no declarations', () => {
   it('withholds latency and quality, and reports that on both sides', () => {
     const { nodes, run } = start(3);
     expect(run(summary(5000))).toMatchObject({
-      signal: { reward_signals: { [KEY]: { avg_latency: 0 } } },
+      signal: { reward_signals: { [KEY]: { avg_latency: expect.closeTo(60, 1) } } },
+      details: { [KEY]: { latency_withheld: true } },
       withheld: expect.arrayContaining(
         ['avg_latency', 'quality_score'].map((measure) => expect.objectContaining({ measure })),
       ),
     });
     expect(nodes[0].withheldFields.map(({ field }) => field)).toEqual(['avg_latency', 'quality_score']);
   });
+});
+
+describe('when only one of two routers declares a latency bound', () => {
+  function runMixed(options = {}) {
+    const { coordinator, nodes } = start(3, options);
+    for (const [i, declared] of [{ request_bounds: { latency_s: 60 } }, {}].entries())
+      coordinator.collectContribution(nodes[i].encryptRewardSignal({ ...summary(200_000), ...declared }));
+    return { nodes, ...coordinator.performSecureAggregation({ minParticipants: 2 }) };
+  }
+
+  it('publishes the mean of the declared latencies', () => {
+    expect(runMixed().signal?.reward_signals[KEY].avg_latency).toBeCloseTo(1.5, 1);
+  });
+
+  it('warns the other router if the fleet does not count latencies', () => {
+    const { nodes } = runMixed({ fields: { latencySamples: false } });
+    expect(nodes[1].signalReport?.warnings.map(({ code }) => code)).toContain('signal_lowers_latency');
+  });
+});
+
+it.each(['request', 'router'] as const)('reports a scaled signal with the unit %s', (unit) => {
+  const { nodes, run } = start(3, { unit, maxRequestsPerRouter: 1000 });
+  run(summary(5000));
+  expect(nodes[0].signalReport).toMatchObject({ requests: 5000, counted: 1000 });
+  expect(nodes[0].signalReport?.warnings[0].code).toBe('signal_scaled_down');
+});
+
+it('publishes scaled signals in a round without noise', () => {
+  const catalogue = Array.from({ length: 30 }, (_, i) => `m:${i}`);
+  const entries = catalogue.map((key, i) => [key, { success_rate: 1, avg_latency: 1, total_samples: 1000 + i }]);
+  const { run } = start(6, { catalogue, unsafeNoNoise: true, maxRequestsPerRouter: 1000 });
+  const { signal } = run({ reward_signals: Object.fromEntries(entries), request_bounds: { latency_s: 60 } });
+  expect(signal?.reward_signals['m:0'].success_rate).toBe(1);
+});
+
+it('publishes the rounded rates of declared GAP-371 routers in consecutive rounds', () => {
+  const cluster_hash = 'cluster_for_tests_01';
+  const declarations = { signalClusterHash: cluster_hash, signalPeriodsDisjoint: true, signalRateDecimals: 2 };
+  const { run } = start(6, { minParticipants: 6 }, declarations);
+  const entry = { success_rate: 0.95, avg_latency: 1, total_samples: 150, region: 'eu' };
+  for (const aggregation_round of [1, 2, 3]) {
+    const { signal } = run({ aggregation_round, cluster_hash, reward_signals: { [KEY]: entry } });
+    expect(signal?.reward_signals[KEY].success_rate).toBeCloseTo(0.95, 1);
+  }
 });
 
 describe('with an accumulator', () => {

@@ -1,14 +1,33 @@
 /** Exports for Secagg's own projects. They are not public, and may change in any release. */
 export {
-  checkRequestSignal,
-  createRequestSignalSchema,
-  mergeRequestSignals,
-  parseRequestSignal,
-} from './signal/request-signal';
-export { encodeRequestSignal, listWithheldFields, type WithheldField } from './layout/encode-request-signal';
+  checkCluster,
+  checkEntries,
+  checkPeriod,
+  parseDeclarations,
+  type PreviousSignal,
+  ROUTED_REQUESTS_NOTE,
+  signalDeclarationFields,
+  type SignalDeclarations,
+} from './signal/declarations';
+export { createRequestSignalSchema, listUnknownFields, parseRequestSignal } from './signal/request-signal';
+export { addTotals, type SignalTotals, sumPairs, sumRequestSignal, sumRouterSignal } from './signal/totals';
+export { findMaxRoundedEffect } from './layout/encode-totals';
+export {
+  describeOmissions,
+  encodeAndReport,
+  formatNames,
+  reportTotals,
+  selectPairs,
+  type SignalLayout,
+  type SignalReport,
+  type SignalWarning,
+  type WithheldField,
+} from './layout/signal-report';
 export { MIN_ROUTERS_WITHOUT_SAMPLING, SAMPLED_ROUND_INTERVAL_MS, TRIAL_SAMPLING_PPM } from './layout/default-fields';
 export { getVectorSensitivity, MAX_EXAMPLES, parseGradient } from './layout/vector';
 export { describeFirstIssue } from './input';
 export { type PrivacyUnit } from './messages/fields';
 export { SAMPLED_ROUND_VERSION } from './messages/round';
 export { getChangedRequestFactor } from './layout/request-distance';
+export { isPlaceholder } from './layout/decode';
+export { countsLatencies, getDenominator, LAYOUT_FIELD_NAMES, omitLatencyCount } from './layout/fields';

@@ -112,7 +112,16 @@ function layoutKey(value, path) {
   checkValid(!HOSTILE_IN_KEYS.test(value), 'control characters are not allowed');
 }
 
-const FIELD_NAMES = ['samples', 'successes', 'latency', 'quality', 'quality_samples', 'cost', 'cost_samples'];
+const FIELD_NAMES = [
+  'samples',
+  'successes',
+  'latency',
+  'quality',
+  'quality_samples',
+  'cost',
+  'cost_samples',
+  'latency_samples',
+];
 
 const fieldSpec = f.map({
   name: f.oneOf(...FIELD_NAMES),
@@ -122,7 +131,7 @@ const fieldSpec = f.map({
 });
 
 function layoutFields(value, path) {
-  f.array(3, 7, fieldSpec, (spec) => FIELD_NAMES.indexOf(spec.name))(value, path);
+  f.array(3, 8, fieldSpec, (spec) => FIELD_NAMES.indexOf(spec.name))(value, path);
   const checkValid = createCheck('invalid', path);
   const names = value.map((spec) => spec.name);
   checkValid(names.slice(0, 3).join() === FIELD_NAMES.slice(0, 3).join(), 'a mandatory field is missing');

@@ -1,7 +1,7 @@
 // Detects groups whose sums could not have come from honest routers (docs/protocol.md, "The signal").
 import { deriveBounds } from './verified-inputs/parameters.mjs';
 
-const COUNT_OF = { successes: 'samples', latency: 'samples', quality: 'quality_samples', cost: 'cost_samples' };
+const COUNT_OF = { successes: 'samples', latency: 'samples' };
 
 // `values[i]` contains the centred sums of `groups[i]`.
 export function implausibleGroups(config, groups, values) {
@@ -56,7 +56,7 @@ function fits(sums, name, noise, rounding) {
   const field = sums[name];
   const below = (difference, factor) =>
     difference <= noise * Math.sqrt(1 + factor * factor) + rounding * (1 + factor) + 1;
-  const count = sums[COUNT_OF[name]];
+  const count = sums[`${name}_samples`] ?? sums[COUNT_OF[name]];
   if (count) {
     const high = (field.bound_units - field.centre_units) / count.scale;
     const low = field.centre_units / count.scale;

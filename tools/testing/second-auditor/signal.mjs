@@ -86,9 +86,13 @@ function decodeKey(decoded, key, sums, sigma) {
     decoded.withheld.push({ key, reason: samples.unusable });
     return;
   }
+  const latency = sums.get('latency');
+  const timed = decodeCount(sums.get('latency_samples') ?? sums.get('samples'), sigma);
+  if (timed.unusable) decoded.withheld.push({ key, measure: 'avg_latency', reason: timed.unusable });
+  const bound = latency.bound_units / latency.scale;
   const measures = {
     success_rate: decodeMean(sums.get('successes'), samples, sigma),
-    avg_latency: decodeMean(sums.get('latency'), samples, sigma),
+    avg_latency: timed.unusable ? { value: bound, unclamped: bound, error: bound } : decodeMean(latency, timed, sigma),
     total_samples: { value: Math.round(samples.value), unclamped: samples.value, error: samples.error },
   };
   for (const [measure, field] of [
@@ -105,6 +109,7 @@ function decodeKey(decoded, key, sums, sigma) {
   decoded.signals[key] = pick('value');
   const clamped = Object.keys(measures).filter((name) => measures[name].clamped);
   decoded.details[key] = { standard_errors: pick('error'), unclamped: pick('unclamped'), clamped };
+  if (timed.unusable) decoded.details[key].latency_withheld = true;
 }
 
 function decodeCount(field, sigma) {

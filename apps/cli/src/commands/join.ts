@@ -14,6 +14,7 @@ import {
   type PartyId,
   SecaggError,
 } from '@secagg/schema';
+import { type SignalDeclarations } from '@secagg/schema/internal';
 import { command } from '../command';
 import { isCertified } from '../enrolment/approve';
 import {
@@ -32,6 +33,13 @@ import {
 import { partyKey } from '../enrolment/party-key';
 import { describeGuarantee, maxDrawnEpsilonOption, recordConsent } from '../enrolment/privacy-consent';
 import { parseAnyInvitation } from '../enrolment/short-invitation';
+import {
+  clusterHashOption,
+  describeSignalTerms,
+  disjointPeriodsOption,
+  pickDeclarations,
+  rateDecimalsOption,
+} from '../enrolment/signal-declarations';
 import { runNode } from '../programs';
 import { ignoreSecretsInGit, makeDirectory, replaceFile, withFileLock } from '../files';
 import { readAuthorityKey } from '../fleet-directory';
@@ -63,6 +71,9 @@ export const joinCommand = () =>
       oneOf('example'),
     )
     .option(...maxDrawnEpsilonOption)
+    .option(...clusterHashOption)
+    .option(...disjointPeriodsOption)
+    .option(...rateDecimalsOption)
     .option('--start', 'start the node after joining')
     .action(async (url, invitation, { start, ...options }, output) => {
       // Hide the invitation from the process list.
@@ -80,17 +91,16 @@ export const joinCommand = () =>
 
 const formatStartCommand = (config: string): string => `SECAGG_CONFIG=${shellQuote(config)} secagg router-node`;
 
-const join = (
-  url: string,
-  token: InvitationToken,
-  {
-    dir,
-    port,
-    maxDrawnEpsilon,
-    unit: accepted,
-  }: { dir?: string; port?: number; maxDrawnEpsilon?: number; unit?: 'example' },
-) =>
+interface JoinOptions extends SignalDeclarations {
+  readonly dir?: string;
+  readonly port?: number;
+  readonly maxDrawnEpsilon?: number;
+  readonly unit?: 'example';
+}
+
+const join = (url: string, token: InvitationToken, options: JoinOptions) =>
   withCoordinator(url, async (client) => {
+    const { dir, port, maxDrawnEpsilon, unit: accepted } = options;
     const { id, fleet, cluster } = invitationMessage.decode(token.invitation.body);
     const directory = resolve(dir ?? chooseDirectory(id, port));
     const at = (name: string) => pathOf(directory, name);
@@ -126,6 +136,7 @@ const join = (
       ...(port !== undefined && { port }),
       ...(maxDrawnEpsilon !== undefined && { maxDrawnEpsilon }),
       ...unit,
+      ...pickDeclarations(options),
       ...(isLifetime && { budgetWindowDays: 0 }),
     };
     const built = buildSettings(before, { id, cluster, clusterName: token.cluster_name }, changes);
@@ -145,6 +156,7 @@ const join = (
       folder: directory,
       config,
       ...(policy && { privacy: describeGuarantee(present, policy, settings) }),
+      signals: describeSignalTerms(settings),
       spending_ceiling: describeCeiling(config),
       next,
       ...(warnings.length > 0 && { warnings }),

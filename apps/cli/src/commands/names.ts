@@ -19,7 +19,7 @@ const VERDICT_LABELS: Readonly<Record<NameReport['keys'][number]['verdict'], str
 };
 
 export const namesCommand = () =>
-  command('names', "show which of a router-node's waiting observations match the catalogue, and why the others do not")
+  command('names', "show which of a router-node's waiting requests match the catalogue, and why the others do not")
     .argument('<url>', 'URL of the router-node', serviceUrl)
     .option(
       '--aliases <file>',

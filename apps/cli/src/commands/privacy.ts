@@ -18,8 +18,14 @@ import {
 } from '@secagg/dp-noise';
 import { type OptionsOf } from '@secagg/host';
 import { protectionStatement, scheduleAdvice } from '@secagg/protocol';
-import { DEFAULT_ROUND_PLAN, DEFAULT_WITHHOLD_BELOW, defaultFields, DENOMINATOR, requestNorm } from '@secagg/schema';
-import { getChangedRequestFactor } from '@secagg/schema/internal';
+import {
+  DEFAULT_ROUND_PLAN,
+  DEFAULT_WITHHOLD_BELOW,
+  defaultFields,
+  type DENOMINATOR,
+  requestNorm,
+} from '@secagg/schema';
+import { getChangedRequestFactor, getDenominator } from '@secagg/schema/internal';
 import { command, group } from '../command';
 import { CommandResult, UsageError } from '../output';
 import { count, delta, number, oneOf, positive, positiveCount } from '../parse';
@@ -149,7 +155,9 @@ function plan(options: PlanOptions) {
   if (scores > requests) throw new UsageError(`--scores (${scores}) must not exceed --requests (${requests})`);
   const fields = defaultFields({
     latencyBoundSeconds: options.latencyBound,
-    ...(options.fleetFields ? DEFAULT_ROUND_PLAN.fields : { cost: options.cost, quality: options.quality ?? false }),
+    ...(options.fleetFields
+      ? { ...DEFAULT_ROUND_PLAN.fields, latencySamples: true }
+      : { cost: options.cost, quality: options.quality ?? false }),
   });
   const sensitivity = requestNorm({ fields });
   const dimension = keys * fields.length;
@@ -204,7 +212,7 @@ function plan(options: PlanOptions) {
 function errorsPerKey(fields: ReturnType<typeof defaultFields>, noise: number, requests: number, scores: number) {
   const findField = (name: string) => fields.find((entry) => entry.name === name);
   const meanError = (name: keyof typeof DENOMINATOR) => {
-    const [field, denominator] = [findField(name), findField(DENOMINATOR[name])];
+    const [field, denominator] = [findField(name), findField(getDenominator(name, fields))];
     if (!field || !denominator) return undefined;
     const slope = Math.max(field.centre_units, field.bound_units - field.centre_units) / denominator.scale;
     return (noise * Math.sqrt(1 + slope ** 2)) / field.scale / (name === 'quality' ? scores : requests);

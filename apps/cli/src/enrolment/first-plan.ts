@@ -37,6 +37,7 @@ export function createFirstPlan(
     maxParticipants: Math.max(MAX_PARTICIPANTS, policy.min_participants_per_group),
     fields: {
       ...DEFAULT_ROUND_PLAN.fields,
+      latencySamples: true,
       ...(suites.every((suite) => suite === 'rlwe-2048') && { unitsPerRequest: COARSE_UNITS_PER_REQUEST }),
     },
     ...(policy.privacy_units.includes('request') ? { privacy: cost } : planUnitRouter(policy, rho, cost)),

@@ -27,6 +27,7 @@ import {
 import { coarsenFields } from '@secagg/crypto';
 import { documentsReport, epochInForce, isRenewalDue, planLayout } from '@secagg/protocol';
 import { clusterCatalogueSchema, suspicionReportSchema } from '@secagg/schema';
+import { isPlaceholder, omitLatencyCount } from '@secagg/schema/internal';
 import { z } from 'zod';
 import { type RuntimeState } from '../runtime-state';
 import { listInvalidSenders } from '../fleet/invalid-inputs';
@@ -176,7 +177,8 @@ export function reportRoutes(runtime: RuntimeState, parts: RouteParts): Operatio
         return jsonReply({
           cluster: plan.cluster,
           keys,
-          fields: policy?.verified_inputs && !vector ? coarsenFields(fields) : fields,
+          fields: policy?.verified_inputs && !vector ? coarsenFields(omitLatencyCount(fields)) : fields,
+          ...(!vector && { max_requests_per_router: plan.maxRequestsPerRouter }),
           vector,
         });
       },
@@ -240,7 +242,7 @@ async function buildTrends(
     const { signal, details, robust } = JSON.parse(text) as PublishedSignal;
     for (const [name, entry] of Object.entries(signal.reward_signals)) {
       const value = entry[measure];
-      if (value === undefined) continue;
+      if (value === undefined || isPlaceholder(details[name], measure)) continue;
       const series = (keys[name] ??= []);
       const counts = (requests[name] ??= []);
       while (series.length < rounds.length) series.push(null);

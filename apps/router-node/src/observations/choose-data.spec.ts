@@ -1,12 +1,4 @@
-import {
-  accumulate,
-  defaultFields,
-  encodeSignal,
-  type FederatedRewardSignal,
-  type RewardObservation,
-  type RoundConfig,
-  type RoundLayout,
-} from '@secagg/schema';
+import { accumulate, defaultFields, type RewardObservation, type RoundConfig, type RoundLayout } from '@secagg/schema';
 import fc from 'fast-check';
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
@@ -144,29 +136,6 @@ describe('the data of a round', () => {
     expect(Math.hypot(...vector)).toBeGreaterThan(bound);
   });
 
-  it('uses a waiting local signal before observations with unit router', () => {
-    const signal = {
-      schema_version: 1,
-      aggregation_round: 1,
-      cluster_hash: 'abcdef0123456789',
-      participant_count: 1,
-      timestamp: '2026-01-01T00:00:00Z',
-      reward_signals: { 'a:x': { success_rate: 0.5, avg_latency: 2, total_samples: 4 } },
-    } satisfies FederatedRewardSignal;
-    put(rows);
-    store.localSignal.put({ ...signal, reward_signals: {} }, false);
-    store.localSignal.put(signal, false);
-    expect(chooseData(store, roundOf('request')).observations).toBe(4);
-    const elsewhere = { config: { ...roundOf('router').config, cluster: 'ab'.repeat(32) as never } };
-    expect(chooseData(store, elsewhere).observations).toBe(4);
-    const chosen = chooseData(store, roundOf('router'));
-    expect([...chosen.vector]).toEqual([...encodeSignal(layout, signal).vector]);
-    chosen.take('c/1');
-    expect(chooseData(store, roundOf('router')).observations).toBe(4);
-    requeue('c/1');
-    expect(store.localSignal.waiting(false)).toEqual(signal);
-  });
-
   it.each([
     [undefined, 0],
     [2, 0],
@@ -176,24 +145,6 @@ describe('the data of a round', () => {
     store.localVector.put({ after: 0, values: Float64Array.of(5), exampleBound }, 0);
     const config = { ...roundOf('router').config, round: 1, layout: { ...layout, vector } } as RoundConfig;
     expect([...chooseData(store, { config }).vector]).toEqual([500 * observations]);
-  });
-
-  it('does not requeue an older local signal over a newer one', () => {
-    const signal = (round: number): FederatedRewardSignal => ({
-      schema_version: 1,
-      aggregation_round: round,
-      cluster_hash: 'abcdef0123456789',
-      participant_count: 1,
-      timestamp: '2026-01-01T00:00:00Z',
-      reward_signals: {},
-    });
-    store.localSignal.put(signal(1), false);
-    store.localSignal.take('c/1');
-    store.localSignal.put(signal(2), false);
-    store.localSignal.requeue('c/1');
-    expect(store.localSignal.waiting(false)?.aggregation_round).toBe(2);
-    store.localSignal.take('c/2');
-    expect(store.localSignal.waiting(false)).toBeUndefined();
   });
 });
 

@@ -1,16 +1,10 @@
 /** Selects the data that a node contributes to a round (docs/protocol.md, "Layout: from observations to integers"). */
 import { clipToL2Ball } from '@secagg/dp-noise';
+import { systemRandom } from '@secagg/host';
 import { type AnnouncedRound } from '@secagg/protocol';
 import { getSampling, PPM } from '@secagg/protocol/internal';
-import {
-  encodeObservation,
-  encodeSignal,
-  encodeVector,
-  getVectorShape,
-  type RoundConfig,
-  type VectorLayout,
-} from '@secagg/schema';
-import { encodeRequestSignal, TRIAL_SAMPLING_PPM } from '@secagg/schema/internal';
+import { encodeObservation, encodeVector, getVectorShape, type RoundConfig, type VectorLayout } from '@secagg/schema';
+import { encodeAndReport, TRIAL_SAMPLING_PPM } from '@secagg/schema/internal';
 import { type ObservationTables } from '../store/observation-tables';
 import { findMaxTrialDraw } from '../store/trial';
 import { type Warning } from '../warnings';
@@ -59,24 +53,13 @@ export function chooseData(
   { config }: Pick<AnnouncedRound, 'config'>,
   rules: SelectionLimits,
 ): ChosenData {
-  const { cluster, layout, privacy } = config;
+  const { layout, privacy } = config;
   if (layout.vector) return chooseVector(tables, layout.vector, config.round, rules);
-  const isPerRequest = privacy.unit === 'request';
   // A sampled round takes only requests that the node drew, and verified inputs need each request's own values.
   const takesSignals = privacy.sampling_ppm === undefined && !config.verified_inputs;
-  const signal = takesSignals ? tables.localSignal.waiting(isPerRequest) : undefined;
-  // The node may have moved to another cluster after it received the signal.
-  if (signal && signal.cluster_hash === cluster) {
-    const { vector } = (isPerRequest ? encodeRequestSignal : encodeSignal)(layout, signal);
-    return {
-      vector,
-      observations: 0,
-      take: (roundKey) => {
-        tables.claims.put({ roundKey, observations: 0 });
-        tables.localSignal.take(roundKey);
-      },
-    };
-  }
+  const isSameUnit = tables.localSignal.scope.isPerRequest === (privacy.unit === 'request');
+  if (takesSignals && isSameUnit && tables.localSignal.hasData(layout))
+    return chooseSignals(tables, config, rules.nowMs);
   const period = tables.claims.findUnclaimedRange();
   const announced = getSampling(config);
   // The node checks a round against the rate that it declares, which a high `scoredShare` would exceed.
@@ -97,6 +80,18 @@ export function chooseData(
       tables.claims.put({ roundKey, observations: ids.length }, { ...period, keys: layout.keys });
       tables.trial.claim(roundKey, rules.nowMs);
       tables.own.putPart(roundKey, own, rules.nowMs);
+    },
+  };
+}
+
+function chooseSignals({ localSignal, claims }: Tables, config: RoundConfig, nowMs: number): ChosenData {
+  const { vector, report } = encodeAndReport(config, localSignal.sumWaiting(config.layout), systemRandom);
+  return {
+    vector,
+    observations: 0,
+    take: (roundKey) => {
+      claims.put({ roundKey, observations: 0 });
+      localSignal.take(roundKey, config.layout, report, nowMs);
     },
   };
 }

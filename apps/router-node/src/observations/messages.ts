@@ -72,9 +72,13 @@ const SETTINGS = [
   'observationRetentionHours',
   'priorAgeLimitHours',
   'priorHalfLifeHours',
+  'privacyUnit',
   'requesterAttribute',
   'requestsPerRequester',
   'requestWindowHours',
+  'signalClusterHash',
+  'signalPeriodsDisjoint',
+  'signalRateDecimals',
   'standalone',
   'taskAttribute',
 ] as const satisfies readonly (keyof Config)[];

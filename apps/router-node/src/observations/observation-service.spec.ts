@@ -59,6 +59,7 @@ const open = async (change: Partial<ObservationSettings> = {}, isSealed = true):
       taskAttribute: 'task',
       requestWindowHours: 1,
       priorAgeLimitHours: 168,
+      privacyUnit: 'request',
       priorHalfLifeHours: 72,
       ...change,
     },

@@ -3,13 +3,14 @@
  * second.
  */
 import { type RoundHistoryPage } from '@secagg/client';
+import { type SignalStatus } from '@secagg/client/internal';
 import { wipe } from '@secagg/crypto';
 import { createStoreKey, systemRandom } from '@secagg/host';
 import { type Prior, type PriorOptions } from '@secagg/priors';
 import { deriveEpoch, prepareContribution, readAnnouncement, roundKey } from '@secagg/protocol';
 import { type OutageFailures, type StoredUsage } from '@secagg/routing';
 import { type PublishedPriors } from '@secagg/routing/internal';
-import { type WithheldField } from '@secagg/schema/internal';
+import { type SignalLayout, type SignalReport } from '@secagg/schema/internal';
 import {
   type HistoryRequest,
   PriorMaker,
@@ -30,8 +31,9 @@ import { countRetainedRows } from '../store/reservoir';
 import { requesterHash } from '../store/row-seal';
 import { Intake } from './intake';
 import { Jobs, type Urgency } from './jobs';
-import { acceptSignal, type SignalBody } from './accept-signal';
-import { createAliases, isEmpty } from '../aliases';
+import { acceptSignal } from '../signals/accept-signal';
+import { describeSignals } from '../signals/describe-signals';
+import { type Aliases, createAliases, isEmpty } from '../aliases';
 import { createNames } from './names';
 import {
   type BatchOutcome,
@@ -58,6 +60,7 @@ const ignore = (): void => undefined;
 
 export class ObservationService {
   private readonly jobs = new Jobs();
+  private readonly aliases: Aliases;
   private readonly intake: Intake;
   private readonly batches: OpenBatches;
   private readonly waitingNames: WaitingNames;
@@ -72,6 +75,7 @@ export class ObservationService {
     private readonly now: () => number,
   ) {
     const aliases = createAliases(options.aliases);
+    this.aliases = aliases;
     this.priorMaker = new PriorMaker(tables.own);
     const { maxRequestsPerRound, maxUnlistedObservations } = options.config;
     const maxObservations = options.config.maxObservations ?? Math.max(MIN_DEFAULT_CAPACITY, 2 * maxRequestsPerRound);
@@ -163,8 +167,18 @@ export class ObservationService {
   }
 
   /** Stores a precomputed signal to use instead of observations. Returns and throws like {@link acceptSignal}. */
-  putSignal(signal: SignalBody): Promise<WithheldField[]> {
-    return this.once('other', () => acceptSignal(this.tables, signal, this.options.config.cluster, this.now()));
+  putSignal(body: Uint8Array): Promise<number> {
+    const rules = { ...this.options.config, aliases: this.aliases };
+    return this.once('other', () => acceptSignal(this.tables, body, rules, this.now()));
+  }
+
+  describeSignals(layout?: SignalLayout): Promise<SignalStatus | undefined> {
+    return this.once('other', () => describeSignals(this.tables, layout, this.now()));
+  }
+
+  /** Returns what a recent round did with this node's signals, or undefined if it used none. */
+  findSignalReport(key: string): Promise<SignalReport | undefined> {
+    return this.once('other', () => this.tables.localSignal.records.getRound(key));
   }
 
   /** Takes ownership of the body. Throws like {@link parseVectorBody}. */
@@ -298,7 +312,7 @@ export class ObservationService {
       const { observations, catalogue, claims } = this.tables;
       const { waiting, taken } = observations.counts();
       const known = catalogue.isKnown;
-      const missing = known ? observations.listUnlisted(MISSING_KEYS_SHOWN) : [];
+      const missing = known ? this.waitingNames.listUnlisted(MISSING_KEYS_SHOWN) : [];
       return {
         waiting,
         taken,

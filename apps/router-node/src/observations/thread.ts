@@ -106,6 +106,8 @@ export async function observationThread(
     names: call('names'),
     plan: call('plan'),
     putSignal: call('putSignal'),
+    describeSignals: call('describeSignals'),
+    findSignalReport: call('findSignalReport'),
     parseVectorBody: call('parseVectorBody', ({ body }) => [body]),
     formatVectorJson: call('formatVectorJson'),
     putVector: call('putVector'),

@@ -2,6 +2,7 @@
 import { type RouterNodeStatus } from '@secagg/client';
 import { type RouterNodeMetrics } from '@secagg/metrics';
 import { costPerToken, joinKey, type RewardObservation, type RoundLayout } from '@secagg/schema';
+import { type SignalLayout } from '@secagg/schema/internal';
 import { type Logger } from 'pino';
 import { type OptionalValue } from './rows';
 
@@ -104,6 +105,8 @@ interface Recent {
 }
 
 export class ValueLog {
+  /** The layout of the latest round, or else of the planned one. */
+  layout: SignalLayout | undefined;
   private layoutBounds: ValueBounds | undefined;
   private isAnnounced = false;
   private listed: ReadonlySet<string> = new Set();
@@ -131,9 +134,14 @@ export class ValueLog {
   }
 
   /** Records the layout of an announced round, or the layout that the coordinator plans for the next round. */
-  learn(layout: Pick<RoundLayout, 'keys' | 'fields'>, from: 'announced' | 'planned' = 'announced'): void {
+  learn(
+    layout: Pick<RoundLayout, 'keys' | 'fields'> & Partial<SignalLayout>,
+    from: 'announced' | 'planned' = 'announced',
+  ): void {
     if (from === 'planned' && this.isAnnounced) return;
     this.isAnnounced = from === 'announced';
+    const { keys, fields, max_requests_per_router = Infinity } = layout;
+    this.layout = { keys, fields, max_requests_per_router };
     this.layoutBounds = getBounds(layout);
     this.listed = new Set(layout.keys);
   }

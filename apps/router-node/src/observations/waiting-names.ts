@@ -1,4 +1,4 @@
-/** Reports which waiting observations are listed in the latest round's catalogue, or else in the planned one. */
+/** Reports which waiting observations and signals the latest round's catalogue lists, or else the planned one. */
 import { type NameReport } from '@secagg/client';
 import { compareKeys, joinKey, signalKeySchema, splitSignalKey, withoutNulls } from '@secagg/schema';
 import { type ObservationTables } from '../store/observation-tables';
@@ -17,7 +17,7 @@ const NONE = createAliases(NO_ALIASES);
 export class WaitingNames {
   planned: ReadonlySet<string> | undefined;
 
-  constructor(private readonly tables: Pick<ObservationTables, 'observations' | 'catalogue'>) {}
+  constructor(private readonly tables: Pick<ObservationTables, 'observations' | 'localSignal' | 'catalogue'>) {}
 
   /** Returns true if the announced or planned catalogue lists the key, and false if no catalogue is known. */
   isListed(key: string): boolean {
@@ -30,7 +30,17 @@ export class WaitingNames {
     const { waiting } = observations.counts();
     const kind = this.kind();
     const listed = kind === 'announced' ? observations.countListed() : this.countPlanned();
-    return { catalogue: kind, listed, unlisted: waiting - listed };
+    const counts = { catalogue: kind, listed, unlisted: waiting - listed };
+    for (const [key, requests] of this.tables.localSignal.countByKey())
+      counts[this.isListed(key) ? 'listed' : 'unlisted'] += requests;
+    return counts;
+  }
+
+  /** Returns the pairs outside the announced catalogue that have the most waiting requests. */
+  listUnlisted(limit: number): KeyCount[] {
+    const { observations, localSignal, catalogue } = this.tables;
+    const signalled = localSignal.countByKey().filter(([key]) => !catalogue.lists(key));
+    return selectLargest([...observations.listUnlisted(limit), ...signalled], limit);
   }
 
   /**
@@ -44,7 +54,8 @@ export class WaitingNames {
       kind === 'announced' ? this.tables.catalogue.list() : this.planned && [...this.planned],
       aliases,
     );
-    const waiting = this.tables.observations.waitingByKey(KEYS_SHOWN);
+    const { observations, localSignal } = this.tables;
+    const waiting = selectLargest([...observations.waitingByKey(KEYS_SHOWN), ...localSignal.countByKey()], KEYS_SHOWN);
     return () => {
       for (const [key, count] of waiting.splice(0, KEYS_PER_STEP)) explainer.add(key, count);
       if (waiting.length > 0) return undefined;
@@ -63,6 +74,15 @@ export class WaitingNames {
     const waiting = this.tables.observations.waitingByKey(KEYS_SHOWN);
     return waiting.reduce((sum, [key, count]) => (planned.has(key) ? sum + count : sum), 0);
   }
+}
+
+type KeyCount = [key: string, requests: number];
+
+/** Adds up the counts of equal keys, and returns the largest totals. */
+function selectLargest(counts: readonly KeyCount[], limit: number): KeyCount[] {
+  const totals = new Map<string, number>();
+  for (const [key, count] of counts) totals.set(key, (totals.get(key) ?? 0) + count);
+  return [...totals].sort((a, b) => b[1] - a[1]).slice(0, limit);
 }
 
 const parseAliasBody = (body: Uint8Array): Aliases =>

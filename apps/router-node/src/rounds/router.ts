@@ -10,6 +10,7 @@ import { type ValueLog } from '../observations/values';
 import { type RoutingService } from '../routing/routing-service';
 import { type DataReleases } from '../store/data-releases';
 import { type ModelsInUse } from '../setup-warnings';
+import { type SignalService } from '../signals/signal-service';
 import { type RouterStore } from '../store/router-store';
 import { type VectorService } from './vector-service';
 
@@ -24,6 +25,7 @@ export interface Router extends Node {
   readonly reports: Reports;
   readonly priors: PriorCache;
   readonly routing: RoutingService;
+  readonly signals: SignalService;
   readonly vectors: VectorService;
 }
 

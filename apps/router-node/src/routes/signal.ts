@@ -1,10 +1,11 @@
 import { type PublishedSignal, publishedSignalSchema } from '@secagg/client';
+import { signalReceiptSchema } from '@secagg/client/internal';
 import { defineOperation, json, jsonReply, noContent, type Operation, describeReply } from '@secagg/http';
-import { allowsSampledRounds } from '@secagg/protocol/internal';
+import { roundKey } from '@secagg/protocol';
 import { MAX_LAYOUT_KEYS, SecaggError, withholdNoisyValues } from '@secagg/schema';
 import { createRequestSignalSchema } from '@secagg/schema/internal';
 import { routerPrivacy } from '../rounds/budget';
-import { getRouterState, type Router } from '../rounds/router';
+import { type Router } from '../rounds/router';
 
 const MAX_SIGNAL_BYTES = 32 * 1024 * 1024;
 const signal = json(createRequestSignalSchema(MAX_LAYOUT_KEYS));
@@ -35,6 +36,7 @@ export const signalRoutes = (router: Router): Operation[] => [
       return jsonReply({
         ...aggregate,
         ...(newer ? { newer_implausible: newer } : {}),
+        local_signal: await router.observations.findSignalReport(roundKey(cluster, latest.round)),
         privacy: { ...aggregate.privacy, ledger: routerPrivacy(router) },
       });
     },
@@ -45,35 +47,19 @@ export const signalRoutes = (router: Router): Operation[] => [
     path: '/v1/signal',
     summary: 'Accepts a precomputed local signal instead of observations',
     request: [signal],
-    replies: { 204: 'stored for the next round' },
+    replies: {
+      200: describeReply(json(signalReceiptSchema), 'Stored, if the request has `Prefer: return=representation`'),
+      204: 'stored; the header `Secagg-Warnings` has the codes of the reasons why a part does not count',
+    },
     async handle(call) {
-      const { config, observations, values, warnings } = router;
-      if (config.privacyUnit === 'example')
+      if (router.config.privacyUnit === 'example')
         throw new SecaggError('policy', 'this node has the privacy unit example, so it accepts only vectors');
-      const body = new Uint8Array(await call.body(MAX_SIGNAL_BYTES));
-      const isPerRequest = config.privacyUnit === 'request';
-      const withheld = await observations.putSignal({ body, isPerRequest, bounds: values.bounds });
-      const fields = withheld.map(({ field }) => field).join(', ');
-      if (withheld.length > 0)
-        warnings.raise({
-          code: 'signal_fields_withheld',
-          detail: `a signal does not bound the effect of one request on ${fields}, so these values are not sent`,
-          action: `declare ${withheld.map(({ needs }) => needs).join('; ')}`,
-        });
-      if (isPerRequest && needsObservations(router))
-        warnings.raise({
-          code: 'signal_unused',
-          detail: 'the fleet has sampled rounds or verified inputs, and such rounds cannot use a precomputed signal',
-          action: 'report each request to POST /v1/observations instead',
-        });
-      return noContent;
+      const receipt = await router.signals.submit(new Uint8Array(await call.body(MAX_SIGNAL_BYTES)));
+      const codes = receipt.warnings.map(({ code }) => code).join(', ');
+      // Existing routers expect status 204, so a client must request the receipt (RFC 7240).
+      const wantsReceipt = /\breturn\s*=\s*"?representation\b/i.test(String(call.headers.prefer));
+      const reply = wantsReceipt ? jsonReply(receipt) : noContent;
+      return codes ? { ...reply, headers: { 'secagg-warnings': codes } } : reply;
     },
   }),
 ];
-
-function needsObservations(router: Router): boolean {
-  if (!router.store.journal.hasBegun) return false;
-  const { view } = getRouterState(router);
-  const policy = view.policy.clusters.find(({ cluster }) => cluster === router.config.cluster);
-  return allowsSampledRounds(view) || policy?.verified_inputs !== undefined;
-}

@@ -38,7 +38,7 @@ export const getStatus = (sources: StatusSources): Operation =>
 
 async function buildStatus({ router, participant, readiness, member }: StatusSources): Promise<Status> {
   const { config, store, contact } = router;
-  const held = await router.observations.status();
+  const [held, signals] = await Promise.all([router.observations.status(), router.signals.refresh()]);
   const known = store.journal.hasBegun;
   const status: Status = {
     id: config.id,
@@ -51,6 +51,7 @@ async function buildStatus({ router, participant, readiness, member }: StatusSou
     warnings: router.warnings.list(),
     documents: documentsReport(router.fleet.known, router.now()),
     observations: { waiting: held.waiting, taken: held.taken },
+    signals,
     sampling: { ...held.sampling },
     trial: { ...held.trial },
     unlisted: { waiting: held.unlisted, full: held.isFullOfUnlisted, skipped: held.unlistedSkipped },

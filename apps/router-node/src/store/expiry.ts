@@ -25,6 +25,7 @@ export function dropSomeExpired(
     const oldestRememberedId = observations.nextId - retention.maxRememberedRequests;
     batches.dropOlder(observedBeforeMs);
     usage.dropExpired(nowMs);
+    tables.localSignal.dropExpired(nowMs);
     tables.localVector.dropOlder(observedBeforeMs);
     // Statistics outlive the age limit, because priors fall back on them if no newer reports arrive.
     if (own.dropOlder(nowMs - 4 * retention.priorAgeLimitHours * HOUR_MS)) ownKeyLimit.reset();

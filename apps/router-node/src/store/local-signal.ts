@@ -1,83 +1,225 @@
-/** Stores the precomputed signal that waits for a round, and the signals that rounds have claimed. */
+/**
+ * Stores the totals of precomputed signals. One row has the signals since the last round. Further rows have the pairs
+ * that rounds did not list, until they expire, and the totals that rounds have claimed.
+ */
+import { createHash } from 'node:crypto';
 import { type Database, type SqlValue } from '@secagg/journal/sqlite';
-import { MAX_LAYOUT_KEYS, type RequestSignal, SecaggError } from '@secagg/schema';
-import { mergeRequestSignals } from '@secagg/schema/internal';
-import { nextId, type RowSeal, unsealed } from './row-seal';
+import { type RequestSignal } from '@secagg/schema';
+import {
+  addTotals,
+  type PreviousSignal,
+  selectPairs,
+  type SignalLayout,
+  type SignalReport,
+  type SignalTotals,
+  sumPairs,
+  sumRequestSignal,
+  sumRouterSignal,
+} from '@secagg/schema/internal';
+import { nextId, type RowSeal } from './row-seal';
+import { SignalRecords } from './signal-records';
 
-/** Adds up signals of separate periods. Otherwise, the later signal is assumed to include the earlier one. */
-function combine(earlier: RequestSignal | undefined, later: RequestSignal): RequestSignal {
-  const isSeparate =
-    earlier?.cluster_hash === later.cluster_hash &&
-    later.period_start !== undefined &&
-    Date.parse(later.period_start) >= Date.parse(earlier.timestamp);
-  return isSeparate ? mergeRequestSignals(earlier, later) : later;
+/** The totals of one or more consecutive signals. */
+export interface SignalBatch extends SignalTotals {
+  /** The batch has no request of a signal that ended by this time. Undefined if it may have any earlier request. */
+  readonly startMs?: number | undefined;
+  readonly endMs: number;
 }
 
+interface Row extends SignalBatch {
+  readonly id: number;
+  readonly cluster: string;
+  readonly isPerRequest: boolean;
+  readonly unlistedIn: string | null;
+  readonly sinceMs: number | null;
+}
+
+export interface SignalScope {
+  readonly cluster: string;
+  /** True if the node's privacy unit is `request`. */
+  readonly isPerRequest: boolean;
+  readonly retentionMs: number;
+}
+
+type Catalogue = Pick<SignalLayout, 'keys'>;
+
+/** The status reports an event for this long. */
+export const RECENT_MS = 86_400_000;
+/** Unlisted pairs expire in this many steps, which limits the number of rows. */
+const RETENTION_STEPS = 7;
+
+const hashCatalogue = ({ keys }: Catalogue): string => createHash('sha256').update(keys.join('\n')).digest('hex');
+const countRequests = (rows: readonly Row[]): number => rows.reduce((sum, row) => sum + sumPairs(row, 'requests'), 0);
+
+const merge = (batches: readonly SignalBatch[]): SignalBatch => ({
+  ...addTotals(batches),
+  startMs: batches[0].startMs,
+  endMs: Math.max(...batches.map(({ endMs }) => endMs)),
+});
+
+/** Releases before 0.5 stored the signal itself. */
+function parseBody(text: string, isPerRequest: boolean): SignalBatch & Pick<Row, 'cluster'> {
+  const body = JSON.parse(text) as RequestSignal | Row;
+  if ('pairs' in body) return body;
+  const startMs = body.period_start === undefined ? undefined : Date.parse(body.period_start);
+  const totals = isPerRequest ? sumRequestSignal(body) : sumRouterSignal(body);
+  return { ...totals, cluster: body.cluster_hash, startMs, endMs: Date.parse(body.timestamp) };
+}
+
+/** All methods that write run in the caller's transaction. */
 export class LocalSignalTable {
+  readonly records: SignalRecords;
+
   constructor(
     private readonly database: Database,
-    private readonly sealed: RowSeal = unsealed,
-  ) {}
+    private readonly sealed: RowSeal,
+    readonly scope: SignalScope,
+  ) {
+    this.records = new SignalRecords(database, sealed);
+  }
 
-  /** The time up to which requests may have been submitted in signals with the privacy unit `request`. */
-  get coveredUntilMs(): number | undefined {
-    return (this.database.get('SELECT signal_end_ms FROM state')?.[0] as number | null) ?? undefined;
+  get previous(): PreviousSignal | undefined {
+    const [endMs, sequence] = this.database.get('SELECT signal_end_ms, signal_sequence FROM state') as (
+      | number
+      | null
+    )[];
+    return endMs === null ? undefined : { endMs, sequence: sequence ?? undefined };
+  }
+
+  set previous(signal: PreviousSignal | undefined) {
+    const sql = 'UPDATE state SET signal_end_ms = ?, signal_sequence = ?';
+    this.database.run(sql, signal?.endMs ?? null, signal?.sequence ?? null);
+  }
+
+  /** @returns the number of waiting requests that the batch replaced */
+  add(batch: SignalBatch): number {
+    const replaced = this.read().filter((row) => this.supersedes(batch, row));
+    this.delete(replaced);
+    const pending = this.read().filter((row) => row.unlistedIn === null);
+    this.delete(pending);
+    this.insert(merge([...pending, batch]));
+    return countRequests(replaced);
+  }
+
+  /** Returns everything that waits for a round with this catalogue, including the pairs that it does not list. */
+  sumWaiting(catalogue?: Catalogue): SignalTotals {
+    const rows = this.read();
+    const hash = catalogue && rows.length > 0 ? hashCatalogue(catalogue) : undefined;
+    // The bounds of a row without listed pairs must not withhold the values of later signals.
+    return addTotals(rows.map((row) => (row.unlistedIn === hash ? { ...row, bounds: {} } : row)));
+  }
+
+  countByKey(): [key: string, requests: number][] {
+    return Object.entries(this.sumWaiting().pairs).map(([key, { requests = 0 }]) => [key, requests]);
   }
 
   /**
-   * @param isPerRequest true if the signal has passed `checkRequestSignal`
-   * @throws SecaggError `too_large` if the waiting signal would have too many keys
+   * Returns true if a round with this catalogue uses signals instead of observations. With the privacy unit `request`,
+   * this depends only on when signals arrived, and never on their pairs.
    */
-  put(signal: RequestSignal, isPerRequest: boolean): void {
-    const combined = combine(this.waiting(isPerRequest), signal);
-    if (Object.keys(combined.reward_signals).length > MAX_LAYOUT_KEYS)
-      throw new SecaggError('too_large', `the waiting signals have too many keys (limit: ${MAX_LAYOUT_KEYS})`);
-    this.database.durably('signal-put', () => {
-      this.replaceWaiting(combined);
-      this.setCoveredUntil(isPerRequest ? Date.parse(signal.timestamp) : null);
-    });
+  hasData(catalogue: Catalogue): boolean {
+    const rows = this.read();
+    const hash = rows.length > 0 && hashCatalogue(catalogue);
+    return rows.some((row) => row.unlistedIn !== hash);
   }
 
-  /** @param isPerRequest ignores a signal that was stored while the node had the privacy unit `router` */
-  waiting(isPerRequest: boolean): RequestSignal | undefined {
-    if (isPerRequest && this.coveredUntilMs === undefined) return undefined;
-    return this.read(this.database.get('SELECT id, body FROM local_signal WHERE taken_by IS NULL'));
-  }
+  /** Claims the listed pairs for a round, and retains the others. Requires {@link hasData}. */
+  take(roundKey: string, catalogue: Catalogue, report: SignalReport, nowMs: number): void {
+    const hash = hashCatalogue(catalogue);
+    const rows = this.read();
+    this.delete(rows);
+    const offered = merge(rows.filter((row) => row.unlistedIn !== hash));
+    this.insert({ ...offered, ...selectPairs(offered, catalogue, true) }, { taken_by: roundKey });
+    this.records.putRound(roundKey, report, nowMs);
 
-  take(roundKey: string): void {
-    this.database.run('UPDATE local_signal SET taken_by = ? WHERE taken_by IS NULL', roundKey);
+    const stepMs = Math.ceil(this.scope.retentionMs / RETENTION_STEPS);
+    const getSinceMs = (row: Row): number => row.sinceMs ?? nowMs - (nowMs % stepMs);
+    for (const sinceMs of new Set(rows.map(getSinceMs))) {
+      const batch = merge(rows.filter((row) => getSinceMs(row) === sinceMs));
+      const unlisted = selectPairs(batch, catalogue, false);
+      // An empty row is also stored, because otherwise one request could decide the result of `hasData`.
+      if (this.scope.isPerRequest || Object.keys(unlisted.pairs).length > 0)
+        this.insert({ ...batch, ...unlisted }, { unlisted_in: hash, since_ms: sinceMs });
+    }
   }
 
   remove(roundKey: string): void {
     this.database.run('DELETE FROM local_signal WHERE taken_by = ?', roundKey);
   }
 
+  /** Returns a round's totals to the waiting state, unless a later signal includes them. */
+  requeue(roundKey: string): void {
+    const [returned] = this.readAll(roundKey);
+    if (!returned) return;
+    this.records.remove(roundKey);
+    const pending = this.read().filter((row) => row.unlistedIn === null);
+    if (pending.some((row) => this.supersedes(row, returned))) this.remove(roundKey);
+    else this.database.run('UPDATE local_signal SET taken_by = NULL WHERE taken_by = ?', roundKey);
+  }
+
+  /** Renames the waiting pairs, and offers the unlisted ones to the next round again. */
+  rename(rename: (key: string) => string): void {
+    for (const row of this.read()) {
+      this.delete([row]);
+      const columns = { unlisted_in: row.unlistedIn && 'renamed', since_ms: row.sinceMs };
+      this.insert({ ...row, ...addTotals([row], rename) }, columns);
+    }
+  }
+
+  /** Deletes the expired pairs, and the signals that were accepted for another cluster or privacy unit. */
+  dropExpired(nowMs: number): void {
+    const expired = this.readAll(null).filter(
+      (row) => !this.isInScope(row) || (row.sinceMs ?? Infinity) < nowMs - this.scope.retentionMs,
+    );
+    this.delete(expired);
+    this.countDiscarded(countRequests(expired), nowMs);
+  }
+
+  countDiscarded(requests: number, nowMs: number): void {
+    if (requests === 0) return;
+    this.records.put('discarded', requests + (this.records.get('discarded', nowMs - RECENT_MS) ?? 0), nowMs);
+  }
+
   /** Deletes all signals after a restore. Any request before `nowMs` may have been published since the backup. */
   clear(nowMs: number): void {
+    this.countDiscarded(countRequests(this.read()), nowMs);
     this.database.run('DELETE FROM local_signal');
-    this.setCoveredUntil(nowMs);
+    this.previous = { endMs: nowMs };
   }
 
-  /** Returns a round's signal to the waiting state, combined with any newer signal. */
-  requeue(roundKey: string): void {
-    const returned = this.read(this.database.get('SELECT id, body FROM local_signal WHERE taken_by = ?', roundKey));
-    if (!returned) return;
-    const newer = this.waiting(false);
-    this.remove(roundKey);
-    this.replaceWaiting(newer ? combine(returned, newer) : returned);
+  /** With the privacy unit `router`, a signal that may overlap an earlier one is assumed to include it. */
+  private supersedes(later: SignalBatch, earlier: SignalBatch): boolean {
+    return !this.scope.isPerRequest && (later.startMs ?? -Infinity) < earlier.endMs;
   }
 
-  private setCoveredUntil(timeMs: number | null): void {
-    this.database.run('UPDATE state SET signal_end_ms = ?', timeMs);
+  private isInScope({ cluster, isPerRequest }: Row): boolean {
+    return cluster === this.scope.cluster && isPerRequest === this.scope.isPerRequest;
   }
 
-  private replaceWaiting(signal: RequestSignal): void {
-    this.database.run('DELETE FROM local_signal WHERE taken_by IS NULL');
+  private read(): Row[] {
+    return this.readAll(null).filter((row) => this.isInScope(row));
+  }
+
+  private readAll(takenBy: string | null): Row[] {
+    const rows = this.database.rows<Pick<Row, 'id' | 'unlistedIn' | 'sinceMs'> & { body: SqlValue; unit: number }>(
+      `SELECT id, body, is_per_request AS unit, unlisted_in AS unlistedIn, since_ms AS sinceMs FROM local_signal
+       WHERE taken_by IS ? ORDER BY id`,
+      takenBy,
+    );
+    return rows.map(({ body, unit, ...row }) => {
+      const isPerRequest = unit === 1;
+      return { ...parseBody(this.sealed.open(body, 'local_signal', row.id), isPerRequest), ...row, isPerRequest };
+    });
+  }
+
+  private insert({ pairs, bounds, startMs, endMs }: SignalBatch, columns: Record<string, SqlValue> = {}): void {
+    const { cluster, isPerRequest } = this.scope;
     const id = nextId(this.database, 'local_signal');
-    this.database.insert('local_signal', { id, body: this.sealed.seal(JSON.stringify(signal), 'local_signal', id) });
+    const body = this.sealed.seal(JSON.stringify({ cluster, pairs, bounds, startMs, endMs }), 'local_signal', id);
+    this.database.insert('local_signal', { id, body, is_per_request: Number(isPerRequest), ...columns });
   }
 
-  private read(row: readonly SqlValue[] | undefined): RequestSignal | undefined {
-    return row && (JSON.parse(this.sealed.open(row[1], 'local_signal', row[0] as number)) as RequestSignal);
+  private delete(rows: readonly Row[]): void {
+    for (const { id } of rows) this.database.run('DELETE FROM local_signal WHERE id = ?', id);
   }
 }

@@ -194,4 +194,19 @@ export const observationMigrations: readonly Migration[] = [
       -- What the node has learned from bills.
       CREATE TABLE cost_profiles (id INTEGER PRIMARY KEY CHECK (id = 1), body TEXT NOT NULL);
     `,
+  `
+      -- is_per_request: 1 if the signals were checked for the privacy unit request.
+      -- unlisted_in: for the pairs that a round did not list, the hash of that round's catalogue.
+      -- since_ms: the start of the retention period, or NULL while the next round can use the row.
+      ALTER TABLE local_signal ADD COLUMN is_per_request INTEGER NOT NULL DEFAULT 0;
+      ALTER TABLE local_signal ADD COLUMN unlisted_in TEXT;
+      ALTER TABLE local_signal ADD COLUMN since_ms INTEGER;
+      UPDATE local_signal SET is_per_request = (SELECT signal_end_ms IS NOT NULL FROM state);
+
+      -- The aggregation_round of the latest precomputed signal.
+      ALTER TABLE state ADD COLUMN signal_sequence INTEGER;
+
+      -- What happened to precomputed signals. name: a round (cluster/number), or the kind of the record.
+      CREATE TABLE signal_record (id INTEGER PRIMARY KEY AUTOINCREMENT, name TEXT NOT NULL UNIQUE, at_ms INTEGER NOT NULL, body TEXT NOT NULL);
+    `,
 ].map((sql, before) => ({ number: before + 1, sql }));

@@ -3,6 +3,7 @@ import { join } from 'node:path';
 import { Database } from '@secagg/journal/sqlite';
 import { splitSignalKey } from '@secagg/schema';
 import { aliasedKey, type Aliases, type AliasRules, createAliases } from '../aliases';
+import { HOUR_MS } from '../retention-limits';
 import { type RankingIds } from './ranking-ids';
 import { Claims } from './claims';
 import { ComparedRequests } from './compared-requests';
@@ -25,6 +26,8 @@ export type ObservationTables = ReturnType<typeof openObservationTables>;
 interface TablesOptions {
   readonly dataDir: string;
   readonly cluster?: string;
+  readonly privacyUnit?: string;
+  readonly observationRetentionHours?: number;
   readonly hash: RequesterHash;
   /** Without it, no report counts as a trial request. */
   readonly rankingIds?: RankingIds;
@@ -48,7 +51,11 @@ export function openObservationTables({ dataDir, cluster = '', hash, groupAccess
     const reservoir = new Reservoir(database, observations, catalogue, options.requestsPerRequester);
     const trial = new TrialTable(database, options.rankingIds);
     const own = new OwnRequests(database, sealed, options.ownSpanMs);
-    const localSignal = new LocalSignalTable(database, sealed);
+    const localSignal = new LocalSignalTable(database, sealed, {
+      cluster,
+      isPerRequest: (options.privacyUnit ?? 'request') === 'request',
+      retentionMs: (options.observationRetentionHours ?? 168) * HOUR_MS,
+    });
     const localVector = new LocalVectorTable(database, sealed, cluster);
     const routed = new RoutedRequests(database, observations);
     const compared = new ComparedRequests(database, sealed, options.rankingIds);
@@ -69,7 +76,8 @@ export function openObservationTables({ dataDir, cluster = '', hash, groupAccess
       own,
       costs: new CostProfileTable(database, sealed),
       usage: new RoutingUsageTable(database, sealed),
-      renaming: (rules: AliasRules) => new Renaming(database, observations, requests, own, rules),
+      renaming: (rules: AliasRules) =>
+        new Renaming(database, observations, requests, [observations.unsampled, own, localSignal], rules),
       transaction: <T>(work: () => T): T => database.transaction(work),
       durably: <T>(name: string, work: () => T): T => database.durably(name, work),
       checkpoint: () => database.checkpoint(),
@@ -136,7 +144,8 @@ class Renaming {
     private readonly database: Database,
     private readonly observations: ObservationTable,
     private readonly requests: ReportedRequests,
-    private readonly own: OwnRequests,
+    /** The tables that are renamed in one step. */
+    private readonly others: readonly Pick<OwnRequests, 'rename'>[],
     private readonly rules: AliasRules,
   ) {
     this.aliases = createAliases(rules);
@@ -170,8 +179,7 @@ class Renaming {
   private begin(text: string): string[] {
     const begun = this.database.get('SELECT renaming_until FROM state WHERE renaming_by = ?', text)?.[0];
     if (begun === undefined) {
-      this.observations.unsampled.rename((key) => aliasedKey(this.aliases, key));
-      this.own.rename((key) => aliasedKey(this.aliases, key));
+      for (const table of this.others) table.rename((key) => aliasedKey(this.aliases, key));
       const newest = 'SELECT coalesce(max(id), 0) FROM observation';
       this.database.run(`UPDATE state SET renaming_by = ?, renaming_until = (${newest})`, text);
     }

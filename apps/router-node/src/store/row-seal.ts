@@ -16,6 +16,7 @@ const SEALED_TABLES = [
   'observation',
   'unsampled_request',
   'local_signal',
+  'signal_record',
   'local_vector',
   'waiting_score',
   'own_requests',

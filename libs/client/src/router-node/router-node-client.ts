@@ -38,6 +38,7 @@ import {
   type RoutingDecisions,
   routingDecisionsSchema,
 } from './replies';
+import { type SignalReceipt, signalReceiptSchema } from './signals';
 import { type RouterNodeStatus, routerNodeStatusSchema } from './status';
 import {
   createVectorResult,
@@ -125,7 +126,22 @@ export class RouterNodeClient extends PartyClient {
   /**
    * Submits a precomputed signal for the next round. `SignalAccumulator` from `@secagg/schema` builds suitable signals.
    * @throws SecaggError `duplicate` if the privacy unit is `request` and the signal may overlap an earlier one.
+   * @example
+   * ```ts
+   * import { RouterNodeClient, type SignalReceipt } from '@secagg/client';
+   * import { SignalAccumulator } from '@secagg/schema';
+   *
+   * const node = new RouterNodeClient({ url: 'http://127.0.0.1:8500' });
+   * const signal = { ...new SignalAccumulator().take(), cluster_hash: (await node.status()).cluster };
+   * const { counted, warnings }: SignalReceipt = await node.submitSignal(signal);
+   * ```
    */
+  async submitSignal(signal: RequestSignal, call?: CallOptions): Promise<SignalReceipt> {
+    const headers = { ...json, prefer: 'return=representation' };
+    return parseJson(signalReceiptSchema, await this.sendJson('/v1/signal', signal, call, { method: 'PUT', headers }));
+  }
+
+  /** Like {@link submitSignal}, but without the receipt, which nodes before version 0.5 do not send. */
   async putSignal(signal: RequestSignal, call?: CallOptions): Promise<void> {
     await this.sendJson('/v1/signal', signal, call, { method: 'PUT' });
   }

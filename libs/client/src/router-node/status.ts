@@ -2,6 +2,7 @@
 import { routingStatusSchema, scoreStatusSchema } from '@secagg/routing';
 import { fleetAdviceSchema } from '@secagg/routing/internal';
 import { z } from 'zod';
+import { signalStatusSchema } from './signals';
 import { nameReportSchema, taskCounts } from './replies';
 
 const time = z.iso.datetime().nullable();
@@ -137,6 +138,8 @@ export const routerNodeStatusSchema = z.looseObject({
    * `waiting` counts observations pending for a round, and `taken` counts those in rounds with no known outcome yet.
    */
   observations: z.looseObject({ waiting: z.int().min(0), taken: z.int().min(0) }),
+  /** The precomputed signals that wait for a round. Absent if the node has received none recently. */
+  signals: signalStatusSchema.optional(),
   /**
    * The reports of listed model–task pairs since the last round, how many of them a round would take now, and the ratio
    * of the two. A rate below 1 means that rounds receive a uniform random sample.

@@ -13,7 +13,7 @@ import { auditTranscript } from '../auditor/audit-round';
 import { announceRound } from '../core/coordinator/announce-round';
 import { epochInForce, releaseEpochs, startEpoch } from '../core/coordinator/epochs';
 import { roundOf } from '../core/coordinator/state';
-import { type PublishedResult, publishedResult } from '../core/result/published-result';
+import { type PublishedResult } from '../core/result/published-result';
 import { roundKey } from '../core/round/verified-round';
 import { type RoundSource } from './aggregator-node';
 import { CoordinatorEndpoint } from './coordinator-endpoint';
@@ -290,7 +290,7 @@ export class SecureRewardAggregatorCoordinator implements RoundSource {
     const published = withBase64Json(transcriptMessage.encode(transcript));
     const audited = auditTranscript(coordinator.state.view.authorityKey, transcript);
     if (audited.kind === 'opened') {
-      const result = screenResult(publishedResult(audited));
+      const result = screenResult(audited);
       const { implausible } = result;
       if (implausible) return { signal: null, reason: 'implausible', implausible, published };
       return { ...result, ...explainEmptySignal(result, round.verified.config), published };

@@ -1,7 +1,6 @@
 /** The node's side of the high-level API. A node encrypts its signal and verifies the published result. */
 import {
   type Bytes,
-  encodeSignal,
   openRoundMessage,
   receiptMessage,
   type RequestSignal,
@@ -13,18 +12,29 @@ import {
   transcriptMessage,
 } from '@secagg/schema';
 import {
-  checkRequestSignal,
-  encodeRequestSignal,
-  listWithheldFields,
+  checkCluster,
+  checkEntries,
+  checkPeriod,
+  describeOmissions,
+  encodeAndReport,
+  findMaxRoundedEffect,
+  listUnknownFields,
+  parseDeclarations,
   parseRequestSignal,
+  type PreviousSignal,
+  selectPairs,
+  type SignalDeclarations,
+  type SignalReport,
+  sumRequestSignal,
+  sumRouterSignal,
   type WithheldField,
 } from '@secagg/schema/internal';
-import { type PublishedResult, publishedResult } from '../core/result/published-result';
+import { type PublishedResult } from '../core/result/published-result';
 import { roundKey } from '../core/round/verified-round';
 import { type CoordinatorConnection, CoordinatorLink } from './coordinator-link';
 import { readBytes, toBase64 } from './json';
 import { type RouterKeys } from './party-keys';
-import { sleep } from './system';
+import { sleep, systemRandom } from './system';
 import { type EncryptedRewardContribution, toEncryptedContribution } from './contribution-json';
 import { screenResult } from './withheld-advice';
 
@@ -36,6 +46,11 @@ export interface RoundSource {
 
 /** A router's own signal. Only `reward_signals` is required. */
 type LocalSignal = Pick<RequestSignal, 'reward_signals'> & Partial<RequestSignal>;
+
+interface ParsedSignal {
+  readonly signal: RequestSignal;
+  readonly notes: SignalReport['notes'];
+}
 
 /** The time from learning of a round to sending. It hides how long the data and the noise took to prepare. */
 const SEND_DELAY_MS = 250;
@@ -62,13 +77,20 @@ export class SecureRewardAggregatorNode {
   readonly routerId: string;
   private readonly coordinator: RoundSource | CoordinatorLink;
   private missing: readonly string[] = [];
-  private withheld: readonly WithheldField[] = [];
+  private report: SignalReport | undefined;
+  private readonly declared: SignalDeclarations;
   private isParticipating = false;
 
+  /**
+   * @param declarations what the signals of an existing GAP-371 router cannot show
+   * @throws SecaggError `invalid` if the keys or the declarations are invalid
+   */
   constructor(
     private readonly keys: RouterKeys,
     coordinator: RoundSource | CoordinatorConnection,
+    declarations: SignalDeclarations = {},
   ) {
+    this.declared = parseDeclarations(declarations);
     if (!keys.party) throw new SecaggError('invalid', 'invalid keys: pass stored keys to parseRouterKeys first');
     this.routerId = keys.id;
     this.coordinator = 'openRound' in coordinator ? coordinator : new CoordinatorLink(keys, coordinator);
@@ -84,16 +106,19 @@ export class SecureRewardAggregatorNode {
 
   /**
    * The values of the last signal that were not sent, because the privacy unit `request` needs a declaration for them.
-   * A withheld latency counts as 0 seconds.
    */
   get withheldFields(): readonly WithheldField[] {
-    return this.withheld;
+    return this.report?.withheld ?? [];
+  }
+
+  /** How much of the last signal was contributed, and the reason for everything that was omitted or scaled. */
+  get signalReport(): SignalReport | undefined {
+    return this.report;
   }
 
   /**
    * Clips a local signal, adds this router's share of the noise and encrypts it for the open round. This charges the
-   * router's privacy budget. The signal must belong to the round's cluster. Its own round number and privacy fields are
-   * ignored.
+   * router's privacy budget. The signal must belong to the round's cluster. Check `signalReport` afterwards.
    * @throws SecaggError `invalid` if the signal is invalid or belongs to another cluster, `stale_round` if this router
    * has already contributed to the round, `duplicate` if the unit is `request` and the signal may overlap the previous
    * one, or `policy` or `budget_exhausted` if it must not take part.
@@ -123,6 +148,7 @@ export class SecureRewardAggregatorNode {
     const valid = this.parse(signal);
     if (this.isParticipating) throw new SecaggError('round_open', 'another call to participate is in progress');
     this.isParticipating = true;
+    this.report = undefined;
     try {
       return await this.runRound(link, valid, abortSignal);
     } finally {
@@ -150,7 +176,7 @@ export class SecureRewardAggregatorNode {
 
   private async runRound(
     link: CoordinatorLink,
-    signal: RequestSignal,
+    signal: ParsedSignal,
     abortSignal?: AbortSignal,
   ): Promise<ScreenedResult<PublishedResult> | undefined> {
     const open = readBytes(await link.pollUntil((response) => response.open, undefined, abortSignal), 'open round');
@@ -184,41 +210,56 @@ export class SecureRewardAggregatorNode {
     await link.save();
   }
 
-  private parse(signal: LocalSignal): RequestSignal {
+  private parse(local: LocalSignal): ParsedSignal {
     const header = {
       schema_version: 1,
-      aggregation_round: 1,
+      aggregation_round: (this.keys.party.lastSignal?.sequence ?? 0) + 1,
       participant_count: 1,
       cluster_hash: this.keys.party.state.view.policy.clusters[0].cluster,
       timestamp: new Date(this.keys.clock()).toISOString(),
     };
-    return parseRequestSignal(typeof signal === 'object' && signal !== null ? { ...header, ...signal } : signal);
+    const input = typeof local === 'object' && local !== null ? { ...header, ...local } : local;
+    const signal = parseRequestSignal(input);
+    return { signal, notes: describeOmissions(signal, listUnknownFields(input, signal)) };
   }
 
-  private encrypt(signal: RequestSignal, open: Bytes): Bytes {
+  private encrypt({ signal, notes }: ParsedSignal, open: Bytes): Bytes {
     const config = roundConfigMessage.decode(openRoundMessage.decode(open).announcement.body);
-    if (signal.cluster_hash !== config.cluster)
-      throw new SecaggError('invalid', 'the signal belongs to a different cluster', { path: 'cluster_hash' });
+    checkCluster(signal, this.declared, config.cluster, 'invalid');
     const { party, clock } = this.keys;
     const nowMs = clock();
     const round = party.check(open, nowMs);
-    const isPerRequest = round.config.privacy.unit === 'request';
-    const previousEndMs = this.findPreviousEnd();
-    if (isPerRequest) checkRequestSignal(signal, previousEndMs, nowMs);
-    const { vector, missing } = (isPerRequest ? encodeRequestSignal : encodeSignal)(config.layout, signal);
-    this.missing = missing;
-    this.withheld = isPerRequest ? listWithheldFields(config.layout.fields, signal) : [];
+    const isPerRequest = config.privacy.unit === 'request';
+    const previous = this.findPreviousSignal();
+    if (isPerRequest) {
+      checkEntries(signal, this.declared);
+      checkPeriod(signal, this.declared, previous, nowMs);
+    }
+    const { signalRateDecimals: decimals } = this.declared;
+    const rounding = decimals ? { decimals, maxEffect: findMaxRoundedEffect(config.layout.fields) } : undefined;
+    const totals = isPerRequest ? sumRequestSignal(signal, rounding) : sumRouterSignal(signal);
+    const { vector, report } = encodeAndReport(config, totals, systemRandom);
     const bytes = party.build(round, vector, nowMs);
-    const endMs = Date.parse(signal.timestamp);
-    if (isPerRequest) party.lastSignal = { roundKey: roundKey(config.cluster, config.round), endMs, previousEndMs };
+    this.missing = Object.keys(selectPairs(totals, config.layout, false).pairs);
+    this.report = { ...report, notes: [...report.notes, ...notes] };
+    if (isPerRequest)
+      party.lastSignal = {
+        roundKey: roundKey(config.cluster, config.round),
+        endMs: Date.parse(signal.timestamp),
+        sequence: signal.aggregation_round,
+        previousEndMs: previous?.endMs,
+        previousSequence: previous?.sequence,
+      };
     return bytes;
   }
 
-  /** Returns the end of the latest signal that a round has published or may still publish. */
-  private findPreviousEnd(): number | undefined {
+  /** Returns the latest signal that a round has published or may still publish. */
+  private findPreviousSignal(): PreviousSignal | undefined {
     const { lastSignal, state } = this.keys.party;
     const outcome = lastSignal && state.participations.get(lastSignal.roundKey)?.outcome;
-    return outcome === 'aborted' || outcome === 'left_out' ? lastSignal?.previousEndMs : lastSignal?.endMs;
+    if (outcome !== 'aborted' && outcome !== 'left_out') return lastSignal;
+    const { previousEndMs: endMs, previousSequence: sequence } = lastSignal ?? {};
+    return endMs === undefined ? undefined : { endMs, sequence };
   }
 
   /**
@@ -246,7 +287,7 @@ export class SecureRewardAggregatorNode {
     const key = getRoundKey(transcript);
     if (key !== (expectedKey ?? key)) throw new SecaggError('wrong_config', 'the transcript is for a different round');
     const settled = this.keys.party.settleBy(transcript, key, this.keys.clock());
-    return settled?.audited.kind === 'opened' ? screenResult(publishedResult(settled.audited)) : undefined;
+    return settled?.audited.kind === 'opened' ? screenResult(settled.audited) : undefined;
   }
 }
 

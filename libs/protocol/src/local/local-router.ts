@@ -34,8 +34,11 @@ import { type LocalCoordinator } from './local-coordinator';
 export interface LastSignal {
   readonly roundKey: string;
   readonly endMs: number;
+  /** The signal's own `aggregation_round`. */
+  readonly sequence?: number;
   /** The end of the signal before it, which applies again if this round publishes nothing of this router. */
   readonly previousEndMs?: number;
+  readonly previousSequence?: number;
 }
 
 export class LocalRouter extends LocalParty<RouterState, RouterEvent> {

@@ -20,8 +20,10 @@ export interface SecureAggregationOptions {
   readonly catalogue: readonly string[];
   /**
    * What the noise hides. `request` hides any one request, and gives useful results with a few routers, but relies on
-   * the declarations in each signal. Build such signals with `SignalAccumulator` from `@secagg/schema`. `router`, the
-   * default, hides a router's whole signal, and needs about a thousand routers.
+   * the declarations in each signal. It does not cover requests that the router routes by its own results, so omit them,
+   * as `SignalAccumulator` from `@secagg/schema` does.
+   *
+   * `router`, the default, hides a router's whole signal, and needs about a thousand routers.
    */
   readonly unit?: 'router' | 'request';
   /** Returns the current time in Unix milliseconds. Defaults to `Date.now`. */
@@ -119,6 +121,7 @@ export function createSecureAggregationKeys(n: number, options: SecureAggregatio
   const fields = defaultFields({
     cost: true,
     quality: true,
+    latencySamples: unit === 'request',
     ...options.fields,
     ...(unit === 'request'
       ? { unitsPerRequest: fitUnitsToWords(n * maxRequestsPerRouter, chooseUnitsPerRequest(rho, honest, 1), options) }
@@ -176,7 +179,7 @@ export function createSecureAggregationKeys(n: number, options: SecureAggregatio
 
 /**
  * Chooses the integer units per request so that each router's noise, with standard deviation norm * requests / sqrt(2
- * rho h), stays below half of the sampler's maximum of 2^25. The norm of a request is at most sqrt(7) < 3 times the
+ * rho h), stays below half of the sampler's maximum of 2^25. The norm of a request is at most sqrt(8) < 3 times the
  * units.
  */
 function chooseUnitsPerRequest(rho: number, honest: number, requests: number): number {

@@ -1,6 +1,6 @@
 import { SecaggError } from '../problems';
 import { type FederatedRewardSignal, type RewardSignal } from '../signal/signal';
-import { DENOMINATOR, type FieldName, type FieldSpec } from './fields';
+import { type FieldName, type FieldSpec, getDenominator } from './fields';
 import { layoutDimension, type RoundLayout } from './layout';
 
 /** By default, a count is published only if it is at least this many times its standard error. */
@@ -19,6 +19,8 @@ export interface KeyDetails {
   readonly unclamped: MeasureValues;
   /** The means that were clamped. */
   readonly clamped: readonly Mean[];
+  /** Present if `avg_latency` was not measured. Its value and standard error are then the latency bound. */
+  readonly latency_withheld?: true;
 }
 
 /**
@@ -31,10 +33,17 @@ export interface KeyDetails {
  */
 export interface Withheld {
   readonly key: string;
-  /** The mean that is withheld, or absent if the whole key is. Only the high-level API withholds a latency alone. */
+  /**
+   * The mean that is withheld, or absent if the whole key is. The format of a signal requires `avg_latency`, so a
+   * withheld latency remains in its entry as a placeholder.
+   */
   readonly measure?: 'quality_score' | 'cost_efficiency' | 'avg_latency';
   readonly reason: 'no_samples' | 'noise' | 'few_groups' | 'spoiled_groups' | 'implausible';
 }
+
+/** Returns true if an entry's value for this measure is a placeholder and not an estimate. */
+export const isPlaceholder = (details: KeyDetails | undefined, measure: Measure): boolean =>
+  measure === 'avg_latency' && details?.latency_withheld === true;
 
 export interface DecodeOptions {
   /** The variance of the noise on each coordinate of the sums, in squared units. Use 0 for no noise. */
@@ -57,8 +66,6 @@ const MEASURE = {
   quality: 'quality_score',
   cost: 'cost_efficiency',
 } as const;
-const isOptional = (measure: Mean): measure is 'quality_score' | 'cost_efficiency' =>
-  measure === 'quality_score' || measure === 'cost_efficiency';
 
 interface Count {
   readonly units: number;
@@ -100,6 +107,7 @@ export class EntryBuilder {
   private readonly unclamped: RewardSignal;
   private readonly standardErrors: RewardSignal;
   private readonly clamped: Mean[] = [];
+  private isLatencyWithheld = false;
 
   /** @param samples The unrounded sample count. */
   constructor(samples: number, standardError: number) {
@@ -117,8 +125,16 @@ export class EntryBuilder {
     this.standardErrors[measure] = standardError;
   }
 
+  /** Uses the bound as a placeholder, so that a router that ignores `withheld` does not prefer an unmeasured model. */
+  withholdLatency(field: FieldSpec): void {
+    const bound = field.bound_units / field.scale;
+    this.add('avg_latency', field, bound, bound);
+    this.isLatencyWithheld = true;
+  }
+
   get details(): KeyDetails {
-    return { standard_errors: this.standardErrors, unclamped: this.unclamped, clamped: this.clamped };
+    const details = { standard_errors: this.standardErrors, unclamped: this.unclamped, clamped: this.clamped };
+    return this.isLatencyWithheld ? { ...details, latency_withheld: true } : details;
   }
 }
 
@@ -131,6 +147,7 @@ interface DecodedKey {
 /** @param getSum Returns this key's sum for a field, or undefined if the layout does not have the field. */
 function decodeKey(
   key: string,
+  fields: readonly FieldSpec[],
   getSum: (name: FieldName) => { readonly field: FieldSpec; readonly sum: number } | undefined,
   noise: number,
   withholdBelow: number,
@@ -149,11 +166,12 @@ function decodeKey(
   for (const name of Object.keys(MEASURE) as (keyof typeof MEASURE)[]) {
     const measure = MEASURE[name];
     const found = getSum(name);
-    const count = getCount(DENOMINATOR[name]);
+    const count = getCount(getDenominator(name, fields));
     if (found === undefined || count === undefined) continue;
     const why = unusable(count, withholdBelow);
     if (why !== undefined) {
-      if (isOptional(measure)) withheld.push({ key, measure, reason: why });
+      if (measure !== 'success_rate') withheld.push({ key, measure, reason: why });
+      if (measure === 'avg_latency') published.withholdLatency(found.field);
       continue;
     }
     const { value, standardError } = ratio(found.field, found.sum, count, noise);
@@ -187,7 +205,7 @@ export function decodeSums(layout: RoundLayout, sums: Float64Array, options: Dec
       const found = fields.get(name);
       return found && { field: found.field, sum: sums[k * width + found.offset] };
     };
-    return decodeKey(key, getSum, noise, withholdBelow);
+    return decodeKey(key, layout.fields, getSum, noise, withholdBelow);
   });
   const published = decoded.flatMap(({ published }, k) =>
     published === undefined ? [] : [{ key: layout.keys[k], entry: published.entry, details: published.details }],

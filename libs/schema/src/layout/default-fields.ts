@@ -1,5 +1,5 @@
 import { SecaggError } from '../problems';
-import { FIELD_NAMES, type FieldName, type FieldSpec, MAX_UNITS } from './fields';
+import { LAYOUT_FIELD_NAMES, type FieldName, type FieldSpec, MAX_UNITS } from './fields';
 
 export interface FieldOptions {
   /**
@@ -17,6 +17,11 @@ export interface FieldOptions {
   readonly quality?: boolean;
   /** Whether to send costs, which adds two coordinates per key. Defaults to false. */
   readonly cost?: boolean;
+  /**
+   * Whether to count latencies separately, so that a precomputed signal can withhold its latency without changing the
+   * mean. This adds one coordinate per key, with the weight of `latency` by default. Defaults to false.
+   */
+  readonly latencySamples?: boolean;
 }
 
 /**
@@ -58,11 +63,13 @@ export function defaultFields(options: FieldOptions = {}): FieldSpec[] {
     latency: within(options.latencyBoundSeconds ?? 60, 1e-3, 1e6, 'latencyBoundSeconds'),
     cost: within(options.costBoundUsdPerToken ?? 1e-4, 1e-9, 1e6, 'costBoundUsdPerToken'),
   };
-  const wanted = FIELD_NAMES.filter((name) =>
-    name.startsWith('quality') ? options.quality : name.startsWith('cost') ? options.cost : true,
-  );
+  const weights = { latency_samples: options.weights?.latency, ...options.weights };
+  const wanted = LAYOUT_FIELD_NAMES.filter((name) => {
+    if (name === 'latency_samples') return options.latencySamples;
+    return name.startsWith('quality') ? options.quality : name.startsWith('cost') ? options.cost : true;
+  });
   return wanted.map((name) => {
-    const range = Math.max(1, Math.round(units * within(options.weights?.[name] ?? 1, 1 / 64, 64, `weights.${name}`)));
+    const range = Math.max(1, Math.round(units * within(weights[name] ?? 1, 1 / 64, 64, `weights.${name}`)));
     if (name === 'samples' || name.endsWith('_samples'))
       return { name, scale: range, bound_units: range, centre_units: 0 };
     const bound = bounds[name];

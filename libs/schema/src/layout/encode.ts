@@ -122,6 +122,7 @@ export function accumulate(layout: RoundLayout, observations: Iterable<RewardObs
 function naturalValue(name: FieldName, means: Means): number | undefined {
   switch (name) {
     case 'samples':
+    case 'latency_samples':
       return 1;
     case 'successes':
       return means.success;
@@ -144,7 +145,7 @@ function ceilSqrt(n: bigint): bigint {
 
 /**
  * Returns the maximum L2 norm of one request's vector, in units and rounded up. This is the sensitivity Delta_2 for the
- * privacy unit `request`. It is computed exactly, because the squares exceed 2^53, and is at most sqrt(7) * 2^44.
+ * privacy unit `request`. It is computed exactly, because the squares exceed 2^53, and is at most sqrt(8) * 2^44.
  */
 export function requestNorm(layout: { readonly fields: readonly FieldSpec[] }): number {
   return Number(ceilSqrt(layout.fields.reduce((sum, field) => sum + BigInt(fieldMagnitude(field)) ** 2n, 0n)));

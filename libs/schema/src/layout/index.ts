@@ -1,5 +1,4 @@
 export * from './encode';
-export * from './encode-request-signal';
 export * from './decode';
 export * from './default-fields';
 export * from './fields';

@@ -1,7 +1,7 @@
 import { z } from 'zod';
 import { SecaggError } from '../problems';
 import { compareKeys, signalKeySchema } from '../signal/key';
-import { FIELD_NAMES, fieldListProblem, fieldMagnitude, type FieldSpec, fieldSpecSchema } from './fields';
+import { LAYOUT_FIELD_NAMES, fieldListProblem, fieldMagnitude, type FieldSpec, fieldSpecSchema } from './fields';
 import { type VectorLayout, vectorLayoutSchema } from './vector';
 
 /** The maximum width of a word (a vector element). It needs six bytes of keystream, and sums stay exact in float64. */
@@ -24,8 +24,8 @@ export const roundLayoutSchema = z
       .array(signalKeySchema)
       .max(MAX_LAYOUT_KEYS)
       .refine(isStrictlyIncreasing, { error: 'keys must be strictly increasing' }),
-    /** The fields, in the order of `FIELD_NAMES`. Quality and cost, each paired with its count, are optional. */
-    fields: z.array(fieldSpecSchema).max(FIELD_NAMES.length),
+    /** The fields, in the order of `LAYOUT_FIELD_NAMES`. Only the first three are required. */
+    fields: z.array(fieldSpecSchema).max(LAYOUT_FIELD_NAMES.length),
     /** Present only if the round sums arbitrary vectors. */
     vector: vectorLayoutSchema.optional(),
     /** The maximum number of requests that a router reports per round across all keys, from 1 to 2^30. */

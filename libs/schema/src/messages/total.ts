@@ -2,7 +2,7 @@
  * Totals across cohorts, computed by a parent that the cohorts need not trust (docs/protocol.md, "Totals of cohorts").
  */
 import { z } from 'zod';
-import { FIELD_NAMES, fieldListProblem, MAX_LAYOUT_KEYS, roundLayoutSchema } from '../layout';
+import { LAYOUT_FIELD_NAMES, fieldListProblem, MAX_LAYOUT_KEYS, roundLayoutSchema } from '../layout';
 import { defineMessage } from './define';
 import { clusterHash, digest, fleetId, integer, partyId, roundNumber, signedSchema, timeMs, version } from './fields';
 import { attestedOutcomeSchema } from './transcript';
@@ -41,7 +41,7 @@ const cohortSumsShape = {
       (value) => Array.isArray(value) && value.every((sum) => Number.isSafeInteger(sum)),
       'must be integers',
     )
-    .meta({ type: 'array', items: { type: 'integer' }, maxItems: MAX_LAYOUT_KEYS * FIELD_NAMES.length }),
+    .meta({ type: 'array', items: { type: 'integer' }, maxItems: MAX_LAYOUT_KEYS * LAYOUT_FIELD_NAMES.length }),
 };
 const hasAllSums = (value: { keys: unknown[]; fields: unknown[]; sums: unknown[] }): boolean =>
   value.sums.length === value.keys.length * value.fields.length;

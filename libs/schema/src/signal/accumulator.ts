@@ -21,7 +21,8 @@ const systemClock = (): number => Date.now();
 
 /**
  * Summarises requests as signals for the privacy unit `request`. It clamps each request's values, counts the scores and
- * costs, and puts every request into exactly one signal. Its memory depends only on the number of model–task pairs.
+ * costs, omits routed requests, and puts every other request into exactly one signal. Its memory depends only on the
+ * number of model–task pairs.
  * @example
  * ```ts
  * import { type RequestSignal, SignalAccumulator } from '@secagg/schema';
@@ -36,6 +37,7 @@ export class SignalAccumulator {
   private readonly clock: () => number;
   private statistics = new StatisticsByKey();
   private startMs: number;
+  private routed = 0;
 
   /** @throws SecaggError `invalid` if a bound is not a positive number */
   constructor(options: SignalAccumulatorOptions = {}) {
@@ -50,10 +52,18 @@ export class SignalAccumulator {
 
   /**
    * Adds one request. Call this once per request, because `id` and `requester` are ignored.
+   *
+   * Set `ranking_id` to `private` if the router chose the model from its own results, as a bandit, a circuit breaker or
+   * a fallback does. One outcome can move many such requests, so the noise would not hide it. A request with a
+   * `ranking_id` or `fallback_of` counts only in the signal's `routed_samples`, which never enters a round.
    * @throws SecaggError `invalid`, with the offending field in `details.path`
    */
   add(observation: RewardObservation): void {
     const valid = parseObservation(observation);
+    if (valid.ranking_id !== undefined || valid.fallback_of !== undefined) {
+      this.routed++;
+      return;
+    }
     const means = meansOfRequest(valid);
     const latency = Math.min(means.latency, this.bounds.latency_s);
     const cost = means.cost === undefined ? undefined : Math.min(means.cost, this.bounds.cost_usd_per_token);
@@ -62,7 +72,8 @@ export class SignalAccumulator {
 
   /** Returns the signal of the requests since the previous call, without a cluster hash, and starts a new period. */
   take(): Omit<RequestSignal, 'cluster_hash'> {
-    const { statistics, startMs } = this;
+    const { statistics, startMs, routed } = this;
+    this.routed = 0;
     this.statistics = new StatisticsByKey();
     this.startMs = Math.max(Math.floor(this.clock()), startMs + 1);
     const entries = Object.entries(statistics.signals()).map(
@@ -75,6 +86,7 @@ export class SignalAccumulator {
       period_start: new Date(startMs).toISOString(),
       timestamp: new Date(this.startMs).toISOString(),
       request_bounds: { ...this.bounds },
+      ...(routed > 0 && { routed_samples: routed }),
       reward_signals: Object.fromEntries(entries),
     };
   }

@@ -100,7 +100,7 @@ describe('aggregateRewardSignals', () => {
     });
   });
 
-  it('sums participants, uses the latest round, and omits privacy fields', () => {
+  it('sums participants, uses the latest round, and retains privacy fields', () => {
     const combined = aggregateRewardSignals([
       signal(
         {},
@@ -115,7 +115,16 @@ describe('aggregateRewardSignals', () => {
       signal({}, { participant_count: 3, aggregation_round: 5, timestamp: '2024-01-01T01:00:00Z' }),
     ]);
     expect(combined).toEqual(
-      signal({}, { participant_count: 5, aggregation_round: 7, timestamp: '2024-01-01T01:00:00Z' }),
+      signal(
+        {},
+        {
+          privacy_budget_used: 1,
+          noise_scale: 3,
+          participant_count: 5,
+          aggregation_round: 7,
+          timestamp: '2024-01-01T01:00:00Z',
+        },
+      ),
     );
   });
 

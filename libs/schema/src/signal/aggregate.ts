@@ -16,6 +16,8 @@ export type SignalHeader = Pick<FederatedRewardSignal, 'aggregation_round' | 'cl
  * Computes the exact signal of valid observations, using compensated float64 sums. A router uses it for its own data,
  * and tests use it as ground truth. `cost_efficiency` is the mean of each request's USD per token, so every request has
  * the same weight regardless of its length. Without observations, the signal has no entries.
+ *
+ * The signal includes routed requests, so use `SignalAccumulator` instead for the privacy unit `request`.
  * @example
  * ```ts
  * import { aggregateRewardSignals, createClusterHash, parseObservation, signalFromObservations } from '@secagg/schema';
@@ -51,7 +53,8 @@ export function signalFromObservations(
  * For each key, samples are added, and success rate and latency are weighted by samples. Quality and cost are weighted
  * by the samples of the signals that have them, and are absent if none does. `participant_count` is the sum, so the
  * signals must come from disjoint sets of routers. `aggregation_round` and `timestamp` are the latest of the inputs.
- * `privacy_budget_used` and `noise_scale` are omitted, because they cannot be derived from the inputs.
+ * As in GAP-371, `privacy_budget_used` is the sum and `noise_scale` is the mean over the signals that state them. They
+ * are no guarantee for the other signals, and `noise_scale` describes the inputs and not the result.
  * @throws `invalid` if the list is empty, the signals are from different clusters, or a count exceeds 2^53 - 1.
  */
 export function aggregateRewardSignals(signals: readonly FederatedRewardSignal[]): FederatedRewardSignal {
@@ -75,6 +78,8 @@ export function aggregateRewardSignals(signals: readonly FederatedRewardSignal[]
   });
   if (!Number.isSafeInteger(participants))
     throw new SecaggError('invalid', 'the participant count exceeds 2^53 - 1', { path: 'participant_count' });
+  const budgets = signals.flatMap((signal) => signal.privacy_budget_used ?? []);
+  const noises = signals.flatMap((signal) => signal.noise_scale ?? []);
   return {
     schema_version: 1,
     aggregation_round: round,
@@ -82,8 +87,12 @@ export function aggregateRewardSignals(signals: readonly FederatedRewardSignal[]
     reward_signals: statistics.signals(),
     participant_count: participants,
     timestamp,
+    ...(budgets.length > 0 && { privacy_budget_used: sum(budgets) }),
+    ...(noises.length > 0 && { noise_scale: sum(noises) / noises.length }),
   };
 }
+
+const sum = (values: readonly number[]): number => values.reduce((total, value) => total + value, 0);
 
 export const meansOfRequest = (observation: RewardObservation): Means => ({
   success: Number(observation.success),

@@ -42,3 +42,7 @@ describe('createClusterHash', () => {
     expect(make).toThrow(expect.objectContaining({ code: 'invalid', details: { path } }));
   });
 });
+
+it('names a missing salt', () => {
+  expect(() => createClusterHash('eu', undefined as never)).toThrow('invalid salt: expected a string');
+});

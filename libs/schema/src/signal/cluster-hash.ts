@@ -7,6 +7,8 @@ const MAX_BYTES = 4096;
 
 /** Prefixes a string's UTF-8 bytes with their 4-byte big-endian length, which makes concatenation unambiguous. */
 function framed(text: string, path: string): Uint8Array {
+  if (typeof text !== 'string')
+    throw new SecaggError('invalid', `invalid ${path}: expected a string, got ${typeof text}`, { path });
   if (text.length === 0 || text.length > MAX_BYTES)
     throw new SecaggError('invalid', `${path} is empty or too long`, { path });
   // Every lone surrogate encodes as U+FFFD, so two different ids could otherwise have the same hash.

@@ -31,6 +31,12 @@ describe('parseSignal', () => {
     expect(parseSignal({ ...bare, reward_signals: {} })).toEqual({ ...bare, reward_signals: {} });
   });
 
+  it('accepts the cluster hashes and extra fields that GAP-371 allows', () => {
+    const signal = { ...valid(), cluster_hash: 'Cluster_for_tests_01', reward_signals: { 'm:t': entry } };
+    const extras = { ...JSON.parse('{"__proto__": {"a": 1}}'), reward_signals: { 'm:t': { ...entry, p99: 3 } } };
+    expect(parseSignal({ ...signal, ...extras, region: 'eu' })).toStrictEqual(signal);
+  });
+
   it('treats a null optional field as absent', () => {
     const { privacy_budget_used: _budget, noise_scale: _scale, ...bare } = valid();
     const entries = { 'm:t': { ...entry, quality_score: null, cost_efficiency: null } };
@@ -47,7 +53,6 @@ describe('parseSignal', () => {
     ['aggregation_round', { aggregation_round: 2 ** 53 }],
     ['cluster_hash', { cluster_hash: 'a'.repeat(15) }],
     ['cluster_hash', { cluster_hash: 'a'.repeat(65) }],
-    ['cluster_hash', { cluster_hash: 'A'.repeat(16) }],
     ['participant_count', { participant_count: 0 }],
     ['participant_count', { participant_count: '5' }],
     ['timestamp', { timestamp: 'yesterday' }],
@@ -57,8 +62,6 @@ describe('parseSignal', () => {
     ['privacy_budget_used', { privacy_budget_used: -1 }],
     ['privacy_budget_used', { privacy_budget_used: -0 }],
     ['noise_scale', { noise_scale: Infinity }],
-    ['extra', { extra: 1 }],
-    ['__proto__', JSON.parse('{"__proto__": {}}') as Record<string, unknown>],
     ['reward_signals', { reward_signals: [] }],
     ['reward_signals', { reward_signals: new Map() }],
     ['reward_signals', { reward_signals: null }],
@@ -78,7 +81,6 @@ describe('parseSignal', () => {
     ['quality_score', { quality_score: 2 }],
     ['cost_efficiency', { cost_efficiency: -0 }],
     ['avg_latency', { avg_latency: null }],
-    ['router_id', { router_id: 'r' }],
   ])("names an entry's %s in the path", (field, change) => {
     const error = catchRejection({ ...valid(), reward_signals: { 'm:t': { ...entry, ...change } } });
     expect(error).toMatchObject({ code: 'invalid', details: { path: `reward_signals["m:t"].${field}` } });

@@ -7,8 +7,11 @@ import { parseOrRefuse } from './parse';
 /** The default limit on the number of keys in an untrusted signal. */
 export const MAX_SIGNAL_KEYS = 4096;
 
+/** GAP-371 allows any text of this length as a cluster hash. */
+export const signalClusterHash = z.string().min(16).max(64);
+
 /** The statistics for one model–task pair. */
-export const RewardSignal = z.strictObject({
+export const RewardSignal = z.object({
   /** The fraction of requests that succeeded, in [0, 1]. */
   success_rate: quantity(1),
   /** The mean latency in seconds. */
@@ -41,18 +44,16 @@ export const createEntryMap = <Entry extends z.ZodType>(maxKeys: number, entry: 
   boundedMap(maxKeys).pipe(z.record(signalKeySchema, entry));
 
 /**
- * Returns the schema of a signal with at most `maxKeys` keys. It rejects unknown fields, NaN, infinities and negative
- * zero.
+ * Returns the schema of a signal with at most `maxKeys` keys. It rejects NaN, infinities and negative zero. It removes
+ * unknown fields, which GAP-371 allows.
  */
 export const createSignalSchema = (maxKeys: number) =>
-  z.strictObject({
+  z.object({
     schema_version: z.literal(1),
     /** The number of the round that produced the signal, at least 1. */
     aggregation_round: wholeNumber(1),
-    /** The cluster's hash, as 16 to 64 lower-case hexadecimal characters (see `createClusterHash`). */
-    cluster_hash: z
-      .string()
-      .regex(/^[0-9a-f]{16,64}$/, { error: 'must be 16 to 64 lower-case hexadecimal characters' }),
+    /** The cluster's anonymous name, in 16 to 64 characters (see `createClusterHash`). */
+    cluster_hash: signalClusterHash,
     /** The entries by `model:task` key. Empty if nothing was observed or everything was withheld. */
     reward_signals: createEntryMap(maxKeys, RewardSignal),
     /** The number of routers whose data is included, at least 1. */
@@ -70,7 +71,7 @@ export const FederatedRewardSignal = createSignalSchema(MAX_SIGNAL_KEYS);
 export type FederatedRewardSignal = z.infer<typeof FederatedRewardSignal>;
 
 /**
- * Validates an untrusted signal, treating null fields as absent. Set `maxKeys` for rounds with a larger catalogue.
+ * Validates an untrusted signal, and removes null and unknown fields. Set `maxKeys` for a larger catalogue.
  * @throws `invalid`, with the offending field in `details.path` (`''` if the value is not an object).
  * @example
  * ```ts

@@ -32,6 +32,7 @@ export interface Scenario {
   /** Number of boxes that the first router corrupts. */
   readonly spoiled?: number;
   readonly quality?: boolean;
+  readonly latencySamples?: boolean;
   readonly hybrid?: boolean;
   /** Whether the first router sends values that an honest router cannot produce. */
   readonly lies?: boolean;
@@ -149,6 +150,7 @@ export const scenarios: readonly Scenario[] = [
     least: 3,
     restored: true,
   },
+  { name: 'withheld latencies', routers: 6, committee: { size: 4, threshold: 2 }, rho: 0.05, latencySamples: true },
 ];
 
 const now = Date.UTC(2026, 0, 1);
@@ -194,7 +196,11 @@ export function generateTranscript(scenario: Scenario, asBefore = false): Map<st
   const keys = Array.from({ length: scenario.keys ?? 2 }, (_, k) =>
     k === 0 ? ':odd:name:chat' : `model-${k < 10 ? k : `x${1000 + k}`}:8b:chat`,
   );
-  const fields = defaultFields({ cost: true, quality: scenario.quality ?? false });
+  const fields = defaultFields({
+    cost: true,
+    quality: scenario.quality ?? false,
+    latencySamples: scenario.latencySamples,
+  });
   const { key, config } = fleet.announce(
     {
       keys,
@@ -294,10 +300,14 @@ function buildVector(layout: Layout, r: number): Float64Array {
     quality_samples: 1,
     cost: 2e-6,
     cost_samples: 1,
+    latency_samples: 1,
   };
+  const countsLatencies = layout.fields.some(({ name }) => name === 'latency_samples');
   const values = layout.keys.flatMap((_, k) => {
     const requests = k < 9 ? 20 * (k + r + 1) : 0;
     return layout.fields.map((field) => {
+      // The first pair has no latency at all, and router 0 withholds every latency.
+      if (countsLatencies && field.name.startsWith('latency') && (k === 0 || r === 0)) return 0;
       const given = field.name.startsWith('quality') ? requests / 2 : requests;
       return given * (Math.round(natural[field.name] * field.scale) - field.centre_units);
     });

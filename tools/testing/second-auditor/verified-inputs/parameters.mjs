@@ -44,6 +44,7 @@ export function checkVerifiedInputs(rules, config) {
   checkPolicy(config.verified_inputs !== undefined, 'are required by the policy');
   const { layout, privacy } = config;
   checkPolicy(privacy.unit === 'request' && config.suite === 'pad', 'require the unit request and the suite pad');
+  checkPolicy(layout.fields.at(-1).name !== 'latency_samples', 'do not support latency_samples');
 
   const requests = layout.max_requests_per_router;
   const scored = config.verified_inputs.max_scored_per_router;

@@ -14,6 +14,7 @@ import {
   type RoundConfig,
   type Withheld,
 } from '@secagg/schema';
+import { countsLatencies } from '@secagg/schema/internal';
 import { type ExaminedGroups } from './examine';
 import { type Fit, fitAll, normalDensity, normalQuantile } from './fit';
 import { type GroupStatistic } from './group-statistics';
@@ -129,7 +130,8 @@ export function combineGroups(
       estimateMeasure('success_rate'),
       estimateMeasure('avg_latency'),
     ];
-    if (typeof perParticipant === 'string' || typeof success === 'string' || typeof latency === 'string') {
+    const lacksLatency = typeof latency === 'string' && !countsLatencies(config.layout.fields);
+    if (typeof perParticipant === 'string' || typeof success === 'string' || lacksLatency) {
       const reason = [perParticipant, success, latency].find((part) => typeof part === 'string') as WithheldReason;
       withheld.push({ key, reason });
       continue;
@@ -143,7 +145,10 @@ export function combineGroups(
     const add = (measure: Mean, { value, standardError }: Estimate): void =>
       combined.add(measure, fields.get(MEAN_FIELD[measure]) as FieldSpec, value, roundForPublishing(standardError));
     add('success_rate', success);
-    add('avg_latency', latency);
+    if (typeof latency === 'string') {
+      withheld.push({ key, measure: 'avg_latency', reason: latency });
+      combined.withholdLatency(fields.get('latency') as FieldSpec);
+    } else add('avg_latency', latency);
     for (const measure of OPTIONAL) {
       if (!fields.has(MEAN_FIELD[measure])) continue;
       const part = estimateMeasure(measure);

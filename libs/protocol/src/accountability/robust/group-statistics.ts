@@ -1,5 +1,6 @@
 /** Computes the statistics that are compared between groups: means, and counts per participant. */
 import { decodeSums, type Measure, type RoundConfig } from '@secagg/schema';
+import { isPlaceholder } from '@secagg/schema/internal';
 import { noiseVariance } from '../../core/round/privacy';
 import { type GroupSums } from './plausibility';
 
@@ -55,7 +56,7 @@ export function groupStatistics(config: RoundConfig, groups: readonly GroupSums[
     const means = MEANS.map((measure): GroupStatistic => {
       const entries = decoded.flatMap(({ details }, position) => {
         const value = details[key]?.unclamped[measure];
-        if (value === undefined) return [];
+        if (value === undefined || isPlaceholder(details[key], measure)) return [];
         const noise = details[key].standard_errors[measure] as number;
         return [{ position, value, noise, size: groups[position].size }];
       });

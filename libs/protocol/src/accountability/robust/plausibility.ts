@@ -7,6 +7,7 @@ import {
   NOISE_TAIL_STD_DEVS,
   type RoundConfig,
 } from '@secagg/schema';
+import { getDenominator } from '@secagg/schema/internal';
 import { noiseVariance } from '../../core/round/privacy';
 import { provenDeviation } from '../../core/verified-inputs/terms';
 
@@ -127,8 +128,8 @@ function consistencyCheck(fields: readonly FieldSpec[], noise: number, rounding:
       const samples = offset.get('samples') as number;
       return [{ name: field.name, left: f, right: samples, factor: field.scale / getScale('samples'), sign: 1 }];
     }
-    const count = offset.get(DENOMINATOR[field.name]) as number;
-    const scale = getScale(DENOMINATOR[field.name]);
+    const count = offset.get(getDenominator(field.name, fields)) as number;
+    const scale = fields[count].scale;
     return [
       { name: field.name, left: f, right: count, factor: (field.bound_units - field.centre_units) / scale, sign: 1 },
       { name: field.name, left: f, right: count, factor: field.centre_units / scale, sign: -1 },

@@ -9,7 +9,7 @@ import {
   SecaggError,
   type Signed,
 } from '@secagg/schema';
-import { SAMPLED_ROUND_VERSION, type PrivacyUnit } from '@secagg/schema/internal';
+import { omitLatencyCount, SAMPLED_ROUND_VERSION, type PrivacyUnit } from '@secagg/schema/internal';
 import { type VerifiedEpoch, verifyEpoch } from '../epoch/verified-epoch';
 import { clusterPolicy, type FleetView, leastColluders, ownKey } from '../fleet/fleet-view';
 import { checkFresh } from '../fleet/freshness';
@@ -121,7 +121,8 @@ export function planRound(
 ): VerifiedRound {
   const policy = clusterPolicy(view, requested.cluster);
   const inputs = planInputs(view.policy, policy, requested);
-  const plan = { ...requested, ...inputs?.changes };
+  const fields = requested.privacy.samplingPpm === undefined ? requested.fields : omitLatencyCount(requested.fields);
+  const plan = { ...requested, fields, ...inputs?.changes };
   const { shape, dimension, clipNorm: requestClipNorm } = planLayout(plan);
   const clipNorm = inputs?.clipNorm ?? requestClipNorm;
   const { unit, rho, samplingPpm, deltaInverse } = plan.privacy;

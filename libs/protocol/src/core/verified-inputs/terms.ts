@@ -14,7 +14,7 @@ import {
   verifiedWordBits,
 } from '@secagg/crypto';
 import { type ClusterPolicy, type FieldSpec, type FleetPolicy, type RoundConfig, SecaggError } from '@secagg/schema';
-import { type PrivacyUnit } from '@secagg/schema/internal';
+import { countsLatencies, omitLatencyCount, type PrivacyUnit } from '@secagg/schema/internal';
 import { ensure } from '../checks/check';
 
 /** Returns the terms of the round's statement, or undefined if the round does not verify inputs. */
@@ -44,6 +44,7 @@ export function checkInputTerms({ verified_inputs: required }: ClusterPolicy, co
   if (!terms) return allow(false, 'the policy requires verified inputs, but the round does not verify them');
   allow(privacy.unit === 'request', unitProblem(privacy.unit));
   allow(suite === 'pad', suiteProblem(suite));
+  allow(!countsLatencies(layout.fields), 'verified inputs do not support the field latency_samples');
   const [requests, maxRequests] = [layout.max_requests_per_router, required.max_requests_per_router];
   allow(requests <= maxRequests, `expected at most ${maxRequests} requests per router, got ${requests}`);
   const maxScored = Math.min(requests, required.max_scored_per_router);
@@ -101,7 +102,7 @@ export function planInputs(
   if (unit !== 'request') throw new SecaggError('invalid', unitProblem(unit), { path: 'privacy.unit' });
   const offered = plan.suite ? [plan.suite] : suites;
   if (!offered.includes('pad')) throw new SecaggError('invalid', suiteProblem(offered.join(', ')), { path: 'suite' });
-  const fields = coarsenFields(plan.fields);
+  const fields = coarsenFields(omitLatencyCount(plan.fields));
   const maxRequests = Math.min(plan.maxRequestsPerRouter, limits.max_requests_per_router);
   const maxScored = Math.min(maxRequests, limits.max_scored_per_router);
   const { keys, maxParticipants } = plan;

@@ -2,11 +2,14 @@ import { createHash } from 'node:crypto';
 import fc from 'fast-check';
 import { SignalAccumulator } from '../signal/accumulator';
 import { type RewardObservation } from '../signal/observation';
-import { checkRequestSignal, mergeRequestSignals, type RequestSignal } from '../signal/request-signal';
+import { checkEntries, checkPeriod } from '../signal/declarations';
+import { type RequestSignal } from '../signal/request-signal';
+import { addTotals, type SignalTotals, sumRequestSignal } from '../signal/totals';
 import { defaultFields, type FieldOptions, QUALITY_FIELD_OPTIONS } from './default-fields';
 import { accumulate, requestNorm } from './encode';
-import { encodeRequestSignal, listWithheldFields } from './encode-request-signal';
+import { findMaxRoundedEffect } from './encode-totals';
 import { type RoundLayout } from './layout';
+import { encodeAndReport, reportTotals } from './signal-report';
 
 const createLayout = (options: FieldOptions, maxRequests = 1_000_000): RoundLayout => ({
   keys: ['a:x', 'b:x'],
@@ -42,6 +45,7 @@ const request = fc.record(
 const requests = fc.array(request, { maxLength: 60 });
 const fieldOptions = fc.constantFrom<FieldOptions>(
   {},
+  { latencySamples: true },
   { unitsPerRequest: 17 },
   { ...QUALITY_FIELD_OPTIONS, unitsPerRequest: 256 },
   { latencyBoundSeconds: 5, costBoundUsdPerToken: 1e-6 },
@@ -53,6 +57,10 @@ const createRandom = () => {
   return (outputLength: number) => createHash('shake256', { outputLength }).update(`${calls++}`).digest();
 };
 
+const privacy = { unit: 'request', clip_norm: Infinity, noise_variance_numerator: 1 };
+const encode = (layout: RoundLayout, totals: SignalTotals) =>
+  encodeAndReport({ layout, privacy }, totals, createRandom()).vector;
+
 const omit = (signal: RequestSignal, field: string): RequestSignal =>
   JSON.parse(JSON.stringify(signal, (name, value) => (name === field ? undefined : value)));
 const omitted = fc.constantFrom('nothing', 'request_bounds', 'quality_samples', 'cost_samples');
@@ -60,9 +68,9 @@ const omitted = fc.constantFrom('nothing', 'request_bounds', 'quality_samples', 
 describe('when one request is added to a signal', () => {
   const measureEffect = (layout: RoundLayout, others: RewardObservation[], added: RewardObservation, field: string) => {
     const [before, after] = [others, [...others, added]].map((all) => omit(summarise(all), field));
-    checkRequestSignal(after, undefined, 0);
+    checkEntries(after, {});
     // Both signals are encoded with the same random numbers.
-    const [first, second] = [before, after].map((signal) => encodeRequestSignal(layout, signal, createRandom()).vector);
+    const [first, second] = [before, after].map((signal) => encode(layout, sumRequestSignal(signal)));
     return distance(first, second);
   };
 
@@ -95,14 +103,53 @@ describe('when one request is added to a signal', () => {
   });
 });
 
+describe('when a router rounds its rates', () => {
+  const fleet = createLayout({ ...QUALITY_FIELD_OPTIONS, cost: false, latencySamples: true });
+  const uncentred = { ...fleet, fields: fleet.fields.slice(0, 3).map((field) => ({ ...field, centre_units: 0 })) };
+
+  /** Tries every number of successes and both outcomes, and returns the largest effect relative to the sensitivity. */
+  function findLargestEffect(layout: RoundLayout, decimals: number, maxEffect: number): number {
+    let largest = 0;
+    for (const round of [Math.round, Math.floor])
+      for (const requests of [0, 1, 2, 7, 19, 70, 71, 150, 999]) {
+        const encodeCounts = (successes: number, total_samples: number) => {
+          const success_rate = round((successes / total_samples) * 10 ** decimals) / 10 ** decimals;
+          const entries = total_samples > 0 ? [['a:x', { success_rate, total_samples, avg_latency: successes }]] : [];
+          return encode(
+            layout,
+            sumRequestSignal({ reward_signals: Object.fromEntries(entries) }, { decimals, maxEffect }),
+          );
+        };
+        const after = Array.from({ length: requests + 2 }, (_, successes) => encodeCounts(successes, requests + 1));
+        for (let successes = 0; successes <= requests; successes++) {
+          const before = encodeCounts(successes, requests);
+          largest = Math.max(largest, distance(before, after[successes]), distance(before, after[successes + 1]));
+        }
+      }
+    return largest / requestNorm(layout);
+  }
+
+  it.each([
+    ['the default fields', fleet, 2, 1.7],
+    ['the default fields', fleet, 1, 1.7],
+    ['fields without centres', uncentred, 1, 1.7],
+    ['few fields', createLayout({ quality: false, cost: false }), 1, 1.7],
+    ['all fields', createLayout({}), 2, findMaxRoundedEffect(createLayout({}).fields)],
+  ])('uses most of the sensitivity of %s, but never more', (_, layout, decimals, maxEffect) => {
+    const effect = findLargestEffect(layout, decimals, maxEffect);
+    expect(effect).toBeLessThanOrEqual(1);
+    expect(effect).toBeGreaterThan(0.7);
+  });
+});
+
 it('encodes the same sums as the individual requests', () => {
-  const layout = createLayout({});
+  const layout = createLayout({ latencySamples: true });
   const property = fc.property(requests, requests, (first, second) => {
-    const merged = mergeRequestSignals(summarise(first), summarise(second));
+    const merged = addTotals([first, second].map((part) => sumRequestSignal(summarise(part))));
     const expected = accumulate(layout, [...first, ...second]).vector;
     // Each request is rounded by up to half a unit, and the signal's sums are shrunk by up to a quarter.
     const tolerance = 0.75 * (first.length + second.length) + 0.5;
-    encodeRequestSignal(layout, merged).vector.forEach((value, i) => {
+    encode(layout, merged).forEach((value, i) => {
       expect(Math.abs(value - expected[i])).toBeLessThanOrEqual(tolerance);
     });
   });
@@ -121,7 +168,7 @@ describe('with a signal that has every field', () => {
     ['cost_samples', {}, ['cost_efficiency']],
     ['nothing', { latencyBoundSeconds: 30 }, ['avg_latency']],
   ])('lists what is withheld without %s and with the fields %j', (field, options, expected) => {
-    const withheld = listWithheldFields(createLayout(options).fields, omit(signal, field));
+    const { withheld } = reportTotals(createLayout(options), sumRequestSignal(omit(signal, field)));
     expect(withheld.map(({ field }) => field)).toEqual(expected);
   });
 
@@ -129,11 +176,11 @@ describe('with a signal that has every field', () => {
     'rejects an entry with %j',
     (change) => {
       const changed = { ...signal, reward_signals: { 'a:x': { ...entry, ...change } } };
-      expect(() => checkRequestSignal(changed, undefined, 0)).toThrow(Object.keys(change)[0]);
+      expect(() => checkEntries(changed, {})).toThrow(Object.keys(change)[0]);
     },
   );
 
   it('rejects a timestamp in the future', () => {
-    expect(() => checkRequestSignal(signal, undefined, -3_600_000)).toThrow('is in the future');
+    expect(() => checkPeriod(signal, {}, undefined, -3_600_000)).toThrow('is in the future');
   });
 });

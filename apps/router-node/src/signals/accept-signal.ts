@@ -1,0 +1,98 @@
+/** Validates and stores the body of `PUT /v1/signal`, on the observation store's thread. */
+import { MAX_LAYOUT_KEYS, type RequestSignal, SecaggError } from '@secagg/schema';
+import {
+  addTotals,
+  checkCluster,
+  checkEntries,
+  checkPeriod,
+  describeOmissions,
+  listUnknownFields,
+  parseRequestSignal,
+  type SignalDeclarations,
+  type SignalTotals,
+  sumPairs,
+  sumRequestSignal,
+  sumRouterSignal,
+} from '@secagg/schema/internal';
+import { aliasedKey, type Aliases } from '../aliases';
+import { decodeText, parseJson } from '../observations/json-text';
+import { type ObservationTables } from '../store/observation-tables';
+
+type Tables = Pick<ObservationTables, 'localSignal' | 'catalogue' | 'durably'>;
+
+interface SignalRules extends SignalDeclarations {
+  readonly aliases: Aliases;
+  readonly maxUnlistedObservations: number;
+}
+
+/**
+ * The effect that one request may have on the successes of a rounded signal. It fits the sensitivity of the fields
+ * that `secagg fleet init` configures. A round with other fields scales the signal further if it has to.
+ */
+const MAX_ROUNDED_EFFECT = 1.7;
+/** Ensures that every count in the status is an exact integer. */
+const MAX_WAITING_REQUESTS = 1e15;
+
+/**
+ * @returns the number of requests that were stored
+ * @throws SecaggError `policy` if the signal belongs to another cluster, `duplicate` if it could count a request twice,
+ * or `malformed`, `invalid` or `too_large`
+ */
+export function acceptSignal(tables: Tables, body: Uint8Array, rules: SignalRules, nowMs: number): number {
+  const { localSignal } = tables;
+  const { previous, scope } = localSignal;
+  const input = parseJson(decodeText(body), 'the body', MAX_LAYOUT_KEYS);
+  const signal = parseRequestSignal(input, MAX_LAYOUT_KEYS);
+  checkCluster(signal, rules, scope.cluster, 'policy');
+  if (scope.isPerRequest) checkEntries(signal, rules);
+  const isDisjoint = scope.isPerRequest || rules.signalPeriodsDisjoint === true;
+  if (isDisjoint) checkPeriod(signal, rules, previous, nowMs);
+
+  const reported = scope.isPerRequest ? sumDeclared(signal, rules) : sumRouterSignal(signal);
+  const totals = admitPairs(tables, reported, rules);
+  const endMs = Date.parse(signal.timestamp);
+  const startMs = signal.period_start === undefined ? undefined : Date.parse(signal.period_start);
+  const notes = describeOmissions(signal, listUnknownFields(input, signal));
+  if (startMs === undefined && signal.aggregation_round < (previous?.sequence ?? 0))
+    notes.push({
+      code: 'signal_round_decreased',
+      detail: 'aggregation_round decreased, so the node assumes that the router has restarted',
+      action: 'check that the router does not send old signals with new timestamps',
+    });
+
+  return tables.durably('signal-put', () => {
+    const replaced = localSignal.add({ ...totals, startMs: isDisjoint ? endMs : startMs, endMs });
+    if (replaced > 0)
+      notes.push({
+        code: 'signal_replaced',
+        detail: `the latest signal replaced ${replaced} waiting requests, because it may include them`,
+        action: 'if no request is in two of your signals, set signalPeriodsDisjoint',
+      });
+    localSignal.previous = isDisjoint ? { endMs, sequence: signal.aggregation_round } : undefined;
+    localSignal.records.put('latest', { startMs: startMs ?? previous?.endMs ?? 0, notes }, nowMs);
+    const accepted = sumPairs(totals, 'requests');
+    localSignal.countDiscarded(sumPairs(reported, 'requests') - accepted, nowMs);
+    return accepted;
+  });
+}
+
+const sumDeclared = (signal: RequestSignal, { signalRateDecimals: decimals }: SignalDeclarations): SignalTotals =>
+  sumRequestSignal(signal, decimals === undefined ? undefined : { decimals, maxEffect: MAX_ROUNDED_EFFECT });
+
+/** Applies the aliases and the quota of unlisted pairs. An unlisted pair never displaces a listed one. */
+function admitPairs({ localSignal, catalogue }: Tables, totals: SignalTotals, rules: SignalRules): SignalTotals {
+  const stored = localSignal.sumWaiting();
+  if (sumPairs(stored, 'requests') + sumPairs(totals, 'requests') > MAX_WAITING_REQUESTS)
+    throw new SecaggError('too_large', `the waiting signals have too many requests (limit: ${MAX_WAITING_REQUESTS})`);
+  const waiting = Object.keys(stored.pairs);
+  const unlisted = new Set(waiting.filter((key) => !catalogue.lists(key)));
+  const admitted = addTotals([totals], (given) => {
+    const key = aliasedKey(rules.aliases, given);
+    if (catalogue.lists(key)) return key;
+    if (unlisted.size < rules.maxUnlistedObservations) unlisted.add(key);
+    return unlisted.has(key) ? key : undefined;
+  });
+  if (!catalogue.isKnown && new Set([...waiting, ...Object.keys(admitted.pairs)]).size > MAX_LAYOUT_KEYS)
+    throw new SecaggError('too_large', `the waiting signals have too many keys (limit: ${MAX_LAYOUT_KEYS})`);
+  return admitted;
+}

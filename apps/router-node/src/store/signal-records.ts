@@ -1,0 +1,61 @@
+/** Stores what happened to precomputed signals, so that the status and the results still report it after a restart. */
+import { type Database } from '@secagg/journal/sqlite';
+import { type SignalReport, type SignalWarning } from '@secagg/schema/internal';
+import { nextId, type RowSeal } from './row-seal';
+
+interface Records {
+  /** The latest accepted signal. `startMs` is the earliest time that its requests can have. */
+  latest: { readonly startMs: number; readonly notes: readonly SignalWarning[] };
+  /** The number of requests that were deleted before any round used them. */
+  discarded: number;
+}
+
+const ROUNDS_RETAINED = 20;
+const ROUNDS = "FROM signal_record WHERE name LIKE '%/%' ORDER BY id DESC";
+
+/** All methods that write run in the caller's transaction. */
+export class SignalRecords {
+  constructor(
+    private readonly database: Database,
+    private readonly sealed: RowSeal,
+  ) {}
+
+  /** Returns a record, unless it was written before `sinceMs`. */
+  get<Name extends keyof Records>(name: Name, sinceMs = 0): Records[Name] | undefined {
+    return this.read(name, sinceMs) as Records[Name] | undefined;
+  }
+
+  put<Name extends keyof Records>(name: Name, value: Records[Name], nowMs: number): void {
+    this.write(name, value, nowMs);
+  }
+
+  getRound(roundKey: string): SignalReport | undefined {
+    return this.read(roundKey, 0) as SignalReport | undefined;
+  }
+
+  getLatestRound(sinceMs: number): SignalReport | undefined {
+    const name = this.database.get(`SELECT name ${ROUNDS} LIMIT 1`)?.[0] as string | undefined;
+    return name === undefined ? undefined : (this.read(name, sinceMs) as SignalReport | undefined);
+  }
+
+  putRound(roundKey: string, report: SignalReport, nowMs: number): void {
+    this.write(roundKey, report, nowMs);
+    this.database.run(`DELETE FROM signal_record WHERE id IN (SELECT id ${ROUNDS} LIMIT -1 OFFSET ${ROUNDS_RETAINED})`);
+  }
+
+  remove(name: string): void {
+    this.database.run('DELETE FROM signal_record WHERE name = ?', name);
+  }
+
+  private read(name: string, sinceMs: number): unknown {
+    const row = this.database.get('SELECT id, body FROM signal_record WHERE name = ? AND at_ms >= ?', name, sinceMs);
+    return row && JSON.parse(this.sealed.open(row[1], 'signal_record', row[0] as number));
+  }
+
+  private write(name: string, value: unknown, nowMs: number): void {
+    this.remove(name);
+    const id = nextId(this.database, 'signal_record');
+    const body = this.sealed.seal(JSON.stringify(value), 'signal_record', id);
+    this.database.insert('signal_record', { id, name, at_ms: nowMs, body });
+  }
+}

@@ -1,0 +1,46 @@
+/** Checks the kinds of round in which `latency_samples` needs special treatment. */
+import { unsafeSeededRandom } from '@secagg/sandbox/random';
+import { defaultFields } from '@secagg/schema';
+import { countsLatencies, encodeAndReport, sumRequestSignal } from '@secagg/schema/internal';
+import { auditTranscript, LocalFleet, type OpenedRound, publishedResult, runCommittee } from '../src';
+
+const NOW = Date.UTC(2026, 0, 1);
+const random = unsafeSeededRandom('withheld latency');
+const privacy = { unit: 'request', rho: 0.005, deltaInverse: 1_000_000 } as const;
+
+function announce(options: object, plan: object) {
+  const fleet = new LocalFleet({ routers: 4, committee: { size: 1, threshold: 1 }, random, nowMs: NOW, ...options });
+  fleet.startEpoch(NOW);
+  const layout = { keys: ['m:t'], fields: defaultFields({ latencySamples: true }), maxRequestsPerRouter: 10_000 };
+  const sizes = { minParticipantsPerGroup: 3, maxParticipants: 30, groups: 1 };
+  return { fleet, ...fleet.announce({ ...layout, ...sizes, privacy, sendDelayMs: 0, durationMs: 1000, ...plan }, NOW) };
+}
+
+it('publishes a robust success rate without a latency', () => {
+  const { fleet, key, config } = announce({ routers: 24 }, { groups: 3, combination: 'median' });
+  const totals = sumRequestSignal({
+    reward_signals: { 'm:t': { success_rate: 0.9, avg_latency: 4, total_samples: 9000 } },
+  });
+  for (const router of fleet.routers) {
+    const { vector } = encodeAndReport(config, totals, random);
+    router.send(fleet.coordinator, key, router.contribution(fleet.coordinator, key, vector, NOW));
+  }
+  runCommittee(fleet.coordinator, fleet.members, NOW + 1000);
+  const audited = auditTranscript(fleet.authority.publicKey, fleet.coordinator.transcript(key));
+  expect(publishedResult(audited as OpenedRound)).toMatchObject({
+    signal: { reward_signals: { 'm:t': { success_rate: expect.closeTo(0.9) } } },
+    withheld: [{ key: 'm:t', measure: 'avg_latency', reason: 'few_groups' }],
+  });
+});
+
+const verified_inputs = { max_requests_per_router: 100, max_scored_per_router: 10 };
+it.each([
+  ['a sampled round', { policy: { protocol_versions: [1, 2] } }, { privacy: { ...privacy, samplingPpm: 25_000 } }],
+  [
+    'verified inputs',
+    { committee: { size: 4, threshold: 2 }, cluster: { verified_inputs, privacy_units: ['request'] } },
+    {},
+  ],
+])('omits the count for %s', (_, options, plan) => {
+  expect(countsLatencies(announce(options, plan).config.layout.fields)).toBe(false);
+});

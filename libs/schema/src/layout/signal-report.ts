@@ -1,0 +1,191 @@
+/** Explains to a router's owner what a round does with the router's signals. Reports never leave the router's node. */
+import { type RandomBytes } from '../ids';
+import { type RequestSignal } from '../signal/request-signal';
+import { addTotals, type OptionalMeasure, type SignalTotals, sumPairs } from '../signal/totals';
+import { encodeRequestTotals, encodeRouterTotals, findScales, fitsBound } from './encode-totals';
+import { countsLatencies, type FieldSpec } from './fields';
+import { keyIndex, type RoundLayout } from './layout';
+import { computeUnitNorm } from './vector';
+
+/** A value of a signal that is not sent, with what it needs. */
+export interface WithheldField {
+  readonly field: 'avg_latency' | 'quality_score' | 'cost_efficiency';
+  readonly needs: string;
+}
+
+/** A reason why a part of a signal does not count, with the fix. */
+export interface SignalWarning {
+  readonly code: string;
+  readonly detail: string;
+  readonly action: string;
+}
+
+/** What a round does with a router's signals. */
+export interface SignalReport {
+  /** The number of requests in the signals. */
+  requests: number;
+  /** The number of requests that they count as in the round. */
+  counted: number;
+  withheld: WithheldField[];
+  warnings: SignalWarning[];
+  /** The effects that need no action. */
+  notes: SignalWarning[];
+}
+
+export type SignalLayout = Pick<RoundLayout, 'keys' | 'fields' | 'max_requests_per_router'>;
+
+const NAMES_SHOWN = 3;
+const MAX_NAME_LENGTH = 80;
+const MEANS = { latency: 'avg_latency', quality: 'quality_score', cost: 'cost_efficiency' } as const;
+
+/** Lists the first few names. They are quoted, because they come from the signal. */
+export function formatNames(names: readonly string[]): string {
+  const shown = names
+    .slice(0, NAMES_SHOWN)
+    .map((name) => JSON.stringify(name.slice(0, MAX_NAME_LENGTH).replace(/[\p{Cc}\p{Cf}]/gu, ' ')));
+  return shown.join(', ') + (names.length > NAMES_SHOWN ? ` and ${names.length - NAMES_SHOWN} more` : '');
+}
+
+/** Returns the totals of the pairs that are, or are not, in the catalogue. */
+export const selectPairs = (totals: SignalTotals, layout: Pick<RoundLayout, 'keys'>, isListed: boolean): SignalTotals =>
+  addTotals([totals], (key) => (keyIndex(layout as RoundLayout, key) >= 0 === isListed ? key : undefined));
+
+const getBound = ({ bound_units: units, scale }: FieldSpec): number => Number((units / scale).toPrecision(3));
+
+function describeDeclaration(name: OptionalMeasure, field: FieldSpec): string {
+  if (name === 'quality') return 'quality_samples';
+  const atMost = `of at most ${getBound(field)}`;
+  return name === 'latency'
+    ? `request_bounds.latency_s ${atMost}`
+    : `cost_samples and request_bounds.cost_usd_per_token ${atMost}`;
+}
+
+function reportFields(report: SignalReport, fields: readonly FieldSpec[], listed: SignalTotals): void {
+  const { withheld, warnings, notes } = report;
+  for (const name of ['latency', 'quality', 'cost'] as const) {
+    const [sent, discarded] = [sumPairs(listed, `${name}_samples`), sumPairs(listed, `${name}_withheld`)];
+    if (sent + discarded === 0) continue;
+    const field = fields.find((candidate) => candidate.name === name);
+    if (!field)
+      notes.push({
+        code: 'signal_field_not_collected',
+        detail: `the fleet does not collect ${MEANS[name]}`,
+        action: `if you need it, ask the fleet's operator to set fields.${name} to true`,
+      });
+    else if (discarded > 0 || (name !== 'quality' && !fitsBound(fields, name, listed))) {
+      const exact = listed.bounds.rounded === undefined ? '' : 'unrounded values with ';
+      withheld.push({ field: MEANS[name], needs: exact + describeDeclaration(name, field) });
+    } else warnings.push(...checkMeans(name, field, listed));
+  }
+  if (withheld.length === 0) return;
+  warnings.push({
+    code: 'signal_fields_withheld',
+    detail:
+      `a signal does not bound the effect of one request on ${withheld.map(({ field }) => field).join(', ')}, so ` +
+      'these values are not sent; counts and success rates are sent',
+    action: `make the router send ${withheld.map(({ needs }) => needs).join('; ')}`,
+  });
+  if (withheld[0].field === 'avg_latency' && !countsLatencies(fields))
+    warnings.push({
+      code: 'signal_lowers_latency',
+      detail: "the fleet's avg_latency is too low, because its rounds count this router's withheld latency as 0 s",
+      action: "ask the fleet's operator to set fields.latencySamples to true",
+    });
+}
+
+/** With the privacy unit `router`, a mean may exceed its bound. */
+function checkMeans(name: OptionalMeasure, field: FieldSpec, { pairs }: SignalTotals): SignalWarning[] {
+  const clamped = Object.entries(pairs)
+    .filter(([, pair]) => (pair[name] ?? 0) * field.scale > (pair[`${name}_samples`] ?? 0) * (field.bound_units + 1))
+    .map(([key]) => key);
+  const warning = {
+    code: 'signal_values_clamped',
+    detail: `the ${MEANS[name]} of ${formatNames(clamped)} counts as the fleet's bound of ${getBound(field)}`,
+    action: 'check that latencies are in seconds and costs are in USD per token',
+  };
+  return clamped.length > 0 ? [warning] : [];
+}
+
+/**
+ * Reports what a round with this layout does with the totals.
+ * @param clippedBy the factor by which the privacy unit `router` shortens the encoded vector
+ */
+export function reportTotals(layout: SignalLayout, totals: SignalTotals, clippedBy = 1): SignalReport {
+  const [listed, unlisted] = [selectPairs(totals, layout, true), selectPairs(totals, layout, false)];
+  const { weight, limit } = findScales(layout, listed);
+  const counted = Math.round(weight * limit * clippedBy);
+  const report: SignalReport = {
+    requests: sumPairs(totals, 'requests'),
+    counted,
+    withheld: [],
+    warnings: [],
+    notes: [],
+  };
+  const missing = Object.keys(unlisted.pairs);
+  if (missing.length > 0)
+    report.warnings.push({
+      code: 'signal_not_in_catalogue',
+      detail:
+        `${sumPairs(unlisted, 'requests')} requests in signals do not count, because the fleet's catalogue lacks ` +
+        formatNames(missing),
+      action: "use the fleet's names, or ask its operator to add yours (secagg cluster add-task or add-model)",
+    });
+  const requests = sumPairs(listed, 'requests');
+  if (Math.round(weight) < requests)
+    report.notes.push({
+      code: 'signal_rounded',
+      detail: `${requests} requests count as ${Math.round(weight)}, because one request can move a rounded rate by a step`,
+      action: 'to give them more weight, send more decimal places or more frequent signals',
+    });
+  if (limit * clippedBy < 1)
+    report.warnings.push({
+      code: 'signal_scaled_down',
+      detail:
+        `signals with ${requests} requests are scaled down to ${counted}, the most that a round accepts from this ` +
+        "router; their rates and means are unchanged, but the fleet's total_samples is too low",
+      action: `ask the fleet's operator to raise ${clippedBy < 1 ? 'privacy.routerClipNorm' : 'maxRequestsPerRouter'}`,
+    });
+  reportFields(report, layout.fields, listed);
+  return report;
+}
+
+/** Describes the parts of a signal that never reach its totals. */
+export function describeOmissions(
+  { routed_samples: routed }: RequestSignal,
+  unknownFields: readonly string[],
+): SignalWarning[] {
+  const notes: SignalWarning[] = [];
+  if (routed)
+    notes.push({
+      code: 'signal_routed_omitted',
+      detail: `the latest signal omits ${routed} requests that the router routed by its own results`,
+      action: 'to contribute a sample of routed requests, use POST /v1/rank and report observations',
+    });
+  if (unknownFields.length > 0)
+    notes.push({
+      code: 'signal_fields_ignored',
+      detail: `these fields of the latest signal are unknown and were ignored: ${formatNames(unknownFields)}`,
+      action: 'check their spelling if they are meant for Secagg',
+    });
+  return notes;
+}
+
+interface SignalRound {
+  readonly layout: RoundLayout;
+  readonly privacy: { readonly unit: string; readonly clip_norm: number; readonly noise_variance_numerator: number };
+}
+
+/** Encodes totals that were summed for the round's privacy unit, and reports what the vector contains. */
+export function encodeAndReport(
+  { layout, privacy }: SignalRound,
+  totals: SignalTotals,
+  random: RandomBytes,
+): { vector: Float64Array; report: SignalReport } {
+  const listed = selectPairs(totals, layout, true);
+  if (privacy.unit === 'request') {
+    const vector = encodeRequestTotals(layout, listed, privacy.noise_variance_numerator > 0 ? random : undefined);
+    return { vector, report: reportTotals(layout, totals) };
+  }
+  const vector = encodeRouterTotals(layout, listed);
+  return { vector, report: reportTotals(layout, totals, Math.min(1, privacy.clip_norm / computeUnitNorm(vector))) };
+}

@@ -1,0 +1,133 @@
+/** Converts the means of a signal to sums, which can be added up over periods without a loss. */
+import { type RequestSignal, type SignalEntry } from './request-signal';
+
+type Sum =
+  /** The requests as the router reported them. */
+  | 'requests'
+  /** The requests that have an exact success rate, and their successes. */
+  | 'samples'
+  | 'successes'
+  /** The reduced weight of the requests that have a rounded success rate, and the successes at that weight. */
+  | 'rounded_samples'
+  | 'rounded_successes'
+  | OptionalMeasure
+  | `${OptionalMeasure}_samples`
+  /** The requests of the entries whose mean was discarded, because one request has an unbounded effect on it. */
+  | `${OptionalMeasure}_withheld`;
+
+export type OptionalMeasure = 'latency' | 'quality' | 'cost';
+/** The sums of one model–task pair. An absent sum is 0. */
+export type PairTotals = Partial<Record<Sum, number>>;
+
+/** The sums of one or more signals. Nodes store this type as JSON. */
+export interface SignalTotals {
+  readonly pairs: Readonly<Record<string, PairTotals>>;
+  /** The largest effect of one request on each sum. `rounded` applies to `rounded_successes - rounded_samples / 2`. */
+  readonly bounds: { readonly latency?: number; readonly cost?: number; readonly rounded?: number };
+}
+
+export interface Rounding {
+  readonly decimals: number;
+  /** The largest effect that one request may have on the centred number of successes. */
+  readonly maxEffect: number;
+}
+
+/**
+ * Returns the weight of an entry with a rounded rate. One of n requests moves the rate by up to 1/n plus one rounding
+ * step. See docs/privacy-analysis.md, "Rounded rates", for the proof that this weight limits its effect to `maxEffect`.
+ */
+const weighRounded = (requests: number, { decimals, maxEffect }: Rounding): number =>
+  requests * Math.min(1, maxEffect / (1 + requests * 10 ** -decimals));
+
+/** @param count the number of requests behind the mean, or undefined to withhold the mean */
+function sumMean(
+  name: OptionalMeasure,
+  mean: number | undefined,
+  count: number | undefined,
+  requests: number,
+): PairTotals {
+  if (mean === undefined) return {};
+  if (count === undefined) return { [`${name}_withheld`]: requests };
+  return { [name]: Math.min(mean * count, Number.MAX_SAFE_INTEGER), [`${name}_samples`]: count };
+}
+
+function sumEntries(
+  { reward_signals: entries }: Pick<RequestSignal, 'reward_signals'>,
+  count: (entry: SignalEntry) => PairTotals,
+): SignalTotals['pairs'] {
+  const sumEntry = (entry: SignalEntry): PairTotals => {
+    const { total_samples: requests } = entry;
+    const { latency_samples, quality_samples, cost_samples, ...successes } = count(entry);
+    return {
+      requests,
+      ...successes,
+      ...sumMean('latency', entry.avg_latency, latency_samples, requests),
+      ...sumMean('quality', entry.quality_score, quality_samples, requests),
+      ...sumMean('cost', entry.cost_efficiency, cost_samples, requests),
+    };
+  };
+  return Object.fromEntries(Object.entries(entries).map(([key, entry]) => [key, sumEntry(entry)]));
+}
+
+/** Sums a signal for the privacy unit `router`, which needs no declarations. */
+export const sumRouterSignal = (signal: Pick<RequestSignal, 'reward_signals'>): SignalTotals => ({
+  bounds: {},
+  pairs: sumEntries(signal, ({ total_samples: samples, success_rate, quality_samples, cost_samples }) => ({
+    samples,
+    successes: samples * success_rate,
+    latency_samples: samples,
+    quality_samples: quality_samples ?? samples,
+    cost_samples: cost_samples ?? samples,
+  })),
+});
+
+/** Sums a signal that has passed `checkEntries`, and retains only the sums on which a request has a bounded effect. */
+export function sumRequestSignal(
+  signal: Pick<RequestSignal, 'reward_signals' | 'request_bounds'>,
+  rounding?: Rounding,
+): SignalTotals {
+  if (rounding) {
+    const pairs = sumEntries(signal, (entry) => {
+      const weight = weighRounded(entry.total_samples, rounding);
+      return { rounded_samples: weight, rounded_successes: weight * entry.success_rate };
+    });
+    return { pairs, bounds: { rounded: rounding.maxEffect } };
+  }
+  const { latency_s: latency, cost_usd_per_token: cost } = signal.request_bounds ?? {};
+  const pairs = sumEntries(signal, ({ total_samples: samples, success_rate, quality_samples, cost_samples }) => ({
+    samples,
+    successes: Math.round(samples * success_rate),
+    latency_samples: latency === undefined ? undefined : samples,
+    quality_samples,
+    cost_samples: cost === undefined ? undefined : cost_samples,
+  }));
+  return { pairs, bounds: { latency, cost } };
+}
+
+/**
+ * Adds up the totals of separate periods.
+ * @param rename returns the name under which a pair counts, or undefined to omit the pair
+ */
+export function addTotals(
+  parts: readonly SignalTotals[],
+  rename: (key: string) => string | undefined = (key) => key,
+): SignalTotals {
+  const pairs = new Map<string, Record<string, number>>();
+  const bounds: Record<string, number> = {};
+  for (const part of parts) {
+    for (const [name, bound] of Object.entries<number | undefined>(part.bounds))
+      if (bound !== undefined) bounds[name] = Math.max(bounds[name] ?? 0, bound);
+    for (const [given, sums] of Object.entries(part.pairs)) {
+      const key = rename(given);
+      if (key === undefined) continue;
+      const total = pairs.get(key) ?? {};
+      pairs.set(key, total);
+      for (const [name, sum] of Object.entries(sums)) total[name] = (total[name] ?? 0) + sum;
+    }
+  }
+  return { pairs: Object.fromEntries(pairs), bounds };
+}
+
+/** Adds up one sum over all model–task pairs. */
+export const sumPairs = ({ pairs }: Pick<SignalTotals, 'pairs'>, name: Sum): number =>
+  Object.values(pairs).reduce((total, sums) => total + (sums[name] ?? 0), 0);
