@@ -1,0 +1,34 @@
+"""A router that knows only the GAP-371 format. It sends one signal, and prints the response's status and warnings.
+
+Usage: gap371_router.py NODE_URL AGGREGATION_ROUND COUNTS [DECIMALS]
+COUNTS is a JSON object with the successes and requests of each model-task pair.
+"""
+
+import json
+import sys
+from datetime import datetime, timezone
+from urllib.request import Request, urlopen
+
+url, aggregation_round, counts, *decimals = sys.argv[1:]
+signal = {
+    "schema_version": 1,
+    "aggregation_round": int(aggregation_round),
+    "cluster_hash": "production_cluster_EU",
+    "participant_count": 1,
+    "timestamp": datetime.now(timezone.utc).isoformat(),
+    "privacy_budget_used": 0.1,
+    "region": "eu",
+    "reward_signals": {
+        pair: {
+            "success_rate": round(successes / requests, int(decimals[0])) if decimals else successes / requests,
+            "avg_latency": 4.0,
+            "total_samples": requests,
+            "quality_score": 0.8,
+            "cost_efficiency": 0.002,
+        }
+        for pair, (successes, requests) in json.loads(counts).items()
+    },
+}
+request = Request(url + "/v1/signal", json.dumps(signal).encode(), {"Content-Type": "application/json"}, method="PUT")
+with urlopen(request, timeout=60) as response:
+    print(response.status, response.headers["Secagg-Warnings"])
