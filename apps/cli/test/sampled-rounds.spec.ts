@@ -86,7 +86,9 @@ beforeAll(async () => {
   const made = await json('fleet', 'init', 'sampled', '--json', '--coordinator', url, ...dir, ...INIT.split(' '));
   cluster = String(made.cluster);
   const config = String(made.coordinator);
-  const text = readFileSync(config, 'utf8').replace('"durationMs": 30000', '"durationMs": 12000');
+  const text = readFileSync(config, 'utf8')
+    .replace('"latencySamples": true', '"latencySamples": false')
+    .replace('"durationMs": 30000', '"durationMs": 12000');
   writeFileSync(config, text.replace('"everyMs"', '"maxSkippedIntervals": 0, "everyMs"'));
   coordinator = new CoordinatorClient({ url });
   await start('coordinator', await bundled('coordinator'), config);
