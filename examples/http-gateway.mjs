@@ -6,6 +6,10 @@ import { setTimeout as sleep } from 'node:timers/promises';
 const { ROUTER_NODE_URL = 'http://127.0.0.1:8500', ROUTER_NODE_TOKEN: token } = process.env;
 const headers = { 'content-type': 'application/json', ...(token && { authorization: `Bearer ${token}` }) };
 const candidates = ['example-small', 'example-large']; // The first model is the default.
+const prices = {
+  'example-small': { input_usd_per_token: 1e-6, output_usd_per_token: 4e-6 },
+  'example-large': { input_usd_per_token: 2e-6, output_usd_per_token: 8e-6 },
+};
 
 /** Returns the node's response, or undefined on failure. A node that is down must never fail a user's request. */
 async function post(path, body, timeoutMs) {
@@ -30,7 +34,7 @@ async function callModel(model) {
 const reports = [];
 async function complete(task, prompt) {
   // In production, use a timeout of about 50 ms, so that a slow node cannot delay requests.
-  const decision = await post('/v1/rank', { task, candidates, default_model: candidates[0] }, 10_000);
+  const decision = await post('/v1/rank', { task, candidates, default_model: candidates[0], prices }, 10_000);
   let firstError;
   for (const model of decision ? [decision.best, ...decision.fallbacks] : candidates) {
     const start = performance.now();
