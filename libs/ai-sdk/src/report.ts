@@ -64,6 +64,7 @@ export async function buildReport(attempt: Attempt, outcome: Outcome, endedAtMs:
     secagg: {
       ...facts,
       conversation: isExplored ? undefined : { opening, session },
+      has_output_limit: setsOutputLimit(call),
       response_ids: replyIds,
       portable_ids: result.content.every(isPortable) ? replyIds.filter((replyId) => replyId !== responseId) : [],
     },
@@ -86,6 +87,13 @@ function describeUsage({ usage }: GenerateResult, { usdPerMillionTokens: price }
   const cost = computeCost(price, { input, output, cacheRead, cacheWrite });
   return { ...tokens, response_cost: cost, model_map_information: { model_map_value: entry } };
 }
+
+/** Some providers also accept a limit in their own options, such as `maxCompletionTokens`. */
+const setsOutputLimit = ({ maxOutputTokens, providerOptions = {} }: Attempt['plan']['call']): boolean =>
+  maxOutputTokens !== undefined ||
+  Object.values(providerOptions).some((options) =>
+    Object.keys(options ?? {}).some((name) => /^max.*tokens/i.test(name)),
+  );
 
 const joinText = (parts: readonly Part[]): string =>
   parts.map(({ type, text }) => (type === 'text' ? text : '')).join('');

@@ -5,6 +5,8 @@ import { asList, asObject, asText, type JsonObject } from './fields';
 export interface RequestExpectations {
   readonly tools?: unknown;
   readonly json?: boolean;
+  /** True if the caller is known to have set no output limit. */
+  readonly isUnlimited?: boolean;
   /** Whether an exporter may have truncated long texts. Incomplete JSON is then not the model's fault. */
   readonly mayBeShortened?: boolean;
 }
@@ -16,8 +18,7 @@ interface Part {
 
 interface Answer {
   readonly parts: readonly Part[];
-  /** Whether a token limit or a content filter ended the answer, which is not the model's fault. */
-  readonly isCut: boolean;
+  readonly finishReason: unknown;
   /** The provider ended the answer with an error. */
   readonly isFailed?: boolean;
 }
@@ -25,13 +26,25 @@ interface Answer {
 const TEXT: ReadonlySet<unknown> = new Set(['text', 'output_text', 'refusal']);
 const CALL: ReadonlySet<unknown> = new Set(['function', 'function_call', 'tool_call', 'tool_use']);
 const REASONING_TYPES: ReadonlySet<unknown> = new Set(['reasoning', 'thinking', 'redacted_thinking']);
-/** The finish reasons that explain an empty or incomplete answer. */
-export const CUT: ReadonlySet<unknown> = new Set([
-  ...['length', 'max_tokens', 'max_output_tokens', 'incomplete', 'model_context_window_exceeded'],
-  ...['content_filter', 'content-filter', 'refusal'],
+const LIMIT_REASONS: ReadonlySet<unknown> = new Set(['length', 'max_tokens', 'max_output_tokens', 'incomplete']);
+const PROMPT_REASONS: ReadonlySet<unknown> = new Set([
+  'model_context_window_exceeded',
+  'content_filter',
+  'content-filter',
+  'refusal',
 ]);
 /** The placeholders that LiteLLM and OpenInference substitute for redacted text. */
 const REDACTED: ReadonlySet<unknown> = new Set(['redacted-by-litellm', '__REDACTED__']);
+
+/** Returns true if the request explains an empty or incomplete answer, which is then not the model's fault. */
+export const isCutByRequest = (finishReason: unknown, { isUnlimited }: RequestExpectations): boolean =>
+  PROMPT_REASONS.has(finishReason) || (LIMIT_REASONS.has(finishReason) && !isUnlimited);
+
+/** Recognises the names that providers and SDKs use, such as `max_completion_tokens` and `maxOutputTokens`. */
+export const setsOutputLimit = (parameters: JsonObject): boolean =>
+  [parameters, ...Object.values(parameters)]
+    .flatMap((fields) => Object.entries(asObject(fields) ?? {}))
+    .some(([name, value]) => /^max.*tokens|^num_predict$/i.test(name) && value !== null);
 
 /**
  * Returns true if no application could use the response, which is a failure despite the status 200.
@@ -41,7 +54,12 @@ const REDACTED: ReadonlySet<unknown> = new Set(['redacted-by-litellm', '__REDACT
  */
 export function isUseless(response: unknown, expected: RequestExpectations): boolean {
   const answers = parseAnswers(response);
-  return answers?.every(({ isFailed, isCut, parts }) => isFailed || (!isCut && fails(parts, expected))) ?? false;
+  return (
+    answers?.every(
+      ({ isFailed, finishReason, parts }) =>
+        isFailed || (!isCutByRequest(finishReason, expected) && fails(parts, expected)),
+    ) ?? false
+  );
 }
 
 function fails(parts: readonly Part[], { tools, json = false, mayBeShortened = false }: RequestExpectations): boolean {
@@ -72,16 +90,13 @@ function isJson(value: unknown, mayBeShortened: boolean): boolean {
 }
 
 function parseAnswers(response: unknown): Answer[] | undefined {
-  const { choices, output, content, status, stop_reason: stop } = asObject(response) ?? {};
+  const { choices, output, content, status, stop_reason: stop, incomplete_details: details } = asObject(response) ?? {};
   const answers = Array.isArray(response) ? response : choices;
   // An empty list is inconclusive, because the logger may have omitted the answers.
   if (Array.isArray(answers)) return answers.length === 0 ? undefined : answers.map(parseAnswer);
   const parts = [output, content].find(Array.isArray) as unknown[] | undefined;
-  return (
-    parts && [
-      { parts: parts.flatMap(parseParts), isCut: CUT.has(status) || CUT.has(stop), isFailed: status === 'failed' },
-    ]
-  );
+  const finishReason = asObject(details)?.reason === 'content_filter' ? 'content_filter' : (stop ?? status);
+  return parts && [{ parts: parts.flatMap(parseParts), finishReason, isFailed: status === 'failed' }];
 }
 
 /** Parses a chat completion choice, or a message in OpenTelemetry's conventions. */
@@ -90,7 +105,7 @@ function parseAnswer(value: unknown): Answer {
   const message = asObject(choice.message) ?? choice;
   const { content = choice.text, parts, tool_calls: calls, function_call: call, refusal, audio, images } = message;
   return {
-    isCut: CUT.has(choice.finish_reason),
+    finishReason: choice.finish_reason,
     isFailed: choice.finish_reason === 'error',
     parts: [
       ...[content, refusal].flatMap((text) =>

@@ -1,6 +1,7 @@
 import { parseObservation, SecaggError } from '@secagg/schema';
 import * as fc from 'fast-check';
 import { createAliases, NO_ALIASES } from '../aliases';
+import { addPayloadRankingId } from '../routing/reported-ranking';
 import { createNames } from './names';
 import { idsOfLitellm } from './rows';
 import { epochSeconds, mapPayload } from './litellm';
@@ -145,9 +146,44 @@ it.each<[string, Record<string, unknown>]>([
   ['call_type', { call_type: 'aembedding' }],
   ['call_type', { call_type: 'pass_through_endpoint', completion_tokens: 0 }],
   ['call_type', { response: { status: 'queued', output: [] } }],
-  ['judge_call', { metadata: { spend_logs_metadata: { secagg_judge: true } } }],
-  ['health_check', { request_tags: ['litellm-internal-health-check'] }],
+  ['judge_call', { metadata: { user_api_key_auth_metadata: { secagg_judge: true } } }],
+  ['health_check', { request_tags: ['litellm-internal-health-check'], model_group: '' }],
+  ['health_check', { request_tags: ['litellm-internal-health-check'], secagg: {} }],
+  ['health_check', { metadata: { user_api_key_alias: 'litellm-internal-health-check' } }],
 ])('skips a payload as %s', (reason, change) => expect(map(change)).toEqual({ kind: 'skip', reason }));
+
+describe('when a caller imitates an internal call', () => {
+  const marked = { metadata: { spend_logs_metadata: { secagg_judge: true } } };
+
+  it.each<Record<string, unknown>>([
+    marked,
+    { request_tags: ['litellm-internal-health-check'] },
+    { request_tags: ['litellm-internal-health-check'], secagg: { request_id: 'a' } },
+    { call_type: 'aresponses', metadata: { user_api_key_auth_metadata: { secagg_judge: true } } },
+    { call_type: 'aresponses', metadata: { user_api_key_alias: 'litellm-internal-health-check' } },
+  ])('counts the call with %j', (change) => expect(map(change).kind).toBe('observation'));
+
+  it("keeps a call with an earlier hook's mark out of rounds", () =>
+    expect(addPayloadRankingId(map(marked), marked)).toMatchObject({ observation: { ranking_id: 'private' } }));
+});
+
+describe('when an empty answer reached an output limit', () => {
+  const response = { choices: [{ finish_reason: 'length', message: { content: '' } }] };
+  const incomplete = (reason: string) => ({ status: 'incomplete', incomplete_details: { reason }, output: [] });
+  const unlimited = { secagg: { has_output_limit: false } };
+
+  it.each<[Record<string, unknown>, boolean]>([
+    [unlimited, false],
+    [{ ...unlimited, response: incomplete('max_output_tokens') }, false],
+    [{ ...unlimited, response: incomplete('content_filter') }, true],
+    [{ secagg: { has_output_limit: true } }, true],
+    [{ secagg: {}, model_parameters: {} }, true],
+    [{ model_parameters: { max_tokens: null } }, false],
+    [{ model_parameters: { max_completion_tokens: 5 } }, true],
+  ])('maps %j to success=%s', (change, success) =>
+    expect(map({ response, ...change })).toMatchObject({ observation: { success } }),
+  );
+});
 
 const failed = (code: string, name = '') => ({
   status: 'failure',

@@ -2,7 +2,7 @@
 import { SecaggError } from '@secagg/schema';
 import { type Config } from '../config';
 import { classifyError, type ReportedError } from './error-kinds';
-import { type RequestExpectations, isUseless } from './failures';
+import { type RequestExpectations, isUseless, setsOutputLimit } from './failures';
 import {
   asList,
   asNumber,
@@ -14,13 +14,9 @@ import {
   type JsonObject,
   toRequesterId,
 } from './fields';
+import { findInternalCall } from './internal-calls';
 import { type Names } from './names';
 import { type CallTimes, idsOfLitellm, type Row } from './rows';
-
-/** The tag and key alias of the proxy's own health check calls. */
-export const PROBE = 'litellm-internal-health-check';
-/** The field of `spend_logs_metadata` with which deploy/litellm marks the calls to its judge. */
-export const JUDGE_MARK = 'secagg_judge';
 
 interface PayloadSettings extends Pick<Config, 'countRateLimits'> {
   readonly names: Names;
@@ -30,12 +26,12 @@ interface PayloadSettings extends Pick<Config, 'countRateLimits'> {
 export function mapPayload(value: unknown, { names, countRateLimits }: PayloadSettings): Row {
   const payload = asObject(value);
   if (!payload) throw invalid('', 'must be an object');
-  if (asList(payload.request_tags).includes(PROBE)) return { kind: 'skip', reason: 'health_check' };
+  const internal = findInternalCall(payload);
+  if (internal) return { kind: 'skip', reason: internal };
   if (isTrue(payload.cache_hit)) return { kind: 'skip', reason: 'cache_hit' };
   if (!isTextCall(payload) || isUnfinished(payload)) return { kind: 'skip', reason: 'call_type' };
 
   const metadata = asObject(payload.metadata);
-  if (asObject(metadata?.spend_logs_metadata)?.[JUDGE_MARK] === true) return { kind: 'skip', reason: 'judge_call' };
   const hook = asObject(payload.secagg);
   const isAnswered = readSuccess(payload.status);
   if (!isAnswered && isNeverSent(payload)) return { kind: 'skip', reason: 'never_sent' };
@@ -122,9 +118,20 @@ export function readError(payload: JsonObject): ReportedError | undefined {
   return { codes: [...codes, logged.error_class], message };
 }
 
-function readExpectations({ model_parameters: parameters }: JsonObject): RequestExpectations {
-  const { tools, response_format: format } = asObject(parameters) ?? {};
-  return { tools, json: asText(asObject(format)?.type)?.startsWith('json') === true };
+function readExpectations(payload: JsonObject): RequestExpectations {
+  const { tools, response_format: format } = asObject(payload.model_parameters) ?? {};
+  return {
+    tools,
+    json: asText(asObject(format)?.type)?.startsWith('json') === true,
+    isUnlimited: isUnlimited(payload),
+  };
+}
+
+/** Clients of earlier releases do not report the caller's limit, and LiteLLM logs it reliably only for chat calls. */
+function isUnlimited({ secagg, call_type: type, model_parameters: logged }: JsonObject): boolean {
+  const [hook, parameters] = [asObject(secagg), asObject(logged)];
+  if (hook) return hook.has_output_limit === false;
+  return (type === 'acompletion' || type === 'completion') && parameters !== undefined && !setsOutputLimit(parameters);
 }
 
 /** LiteLLM reports 0 if it knows no price. A model counts as free only if the price list has an entry with a mode. */

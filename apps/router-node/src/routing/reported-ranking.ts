@@ -1,5 +1,6 @@
 /** Copies the ranking id of a LiteLLM payload or a span into its observation. */
 import { asList, asNumber, asObject, asText } from '../observations/fields';
+import { hasJudgeMark } from '../observations/internal-calls';
 import { withMetadataPrefixes } from '../observations/otlp/conventions';
 import { readAttributes } from '../observations/otlp/format';
 import { type Row, type SkipReason } from '../observations/rows';
@@ -33,7 +34,7 @@ export function addPayloadRankingId(row: Row, value: unknown): Row {
       billedCall: { kind: 'answer', rankingId: toId(fallbackOf ?? id), model: toId(model), isFree: true },
     };
   const spendLogs = asObject(asObject(metadata)?.spend_logs_metadata);
-  return withRankingId(row, id ?? spendLogs?.[SPEND_LOGS_FIELD], asText(fallbackOf));
+  return withRankingId(row, id ?? spendLogs?.[SPEND_LOGS_FIELD] ?? findJudgeId(spendLogs), asText(fallbackOf));
 }
 
 export function addSpanRankingId(row: Row, span: unknown): Row {
@@ -43,8 +44,14 @@ export function addSpanRankingId(row: Row, span: unknown): Row {
   );
   const entry = SPEND_LOGS_ENTRY.exec(asText(attributes.get(SPEND_LOGS_ATTRIBUTE)) ?? '');
   const given = ID_ATTRIBUTES.map((name) => attributes.get(name)).find((id) => id !== undefined);
-  return withRankingId(row, given ?? (entry ? (entry.at(1) ?? PRIVATE) : undefined));
+  return withRankingId(
+    row,
+    given ?? (entry ? (entry.at(1) ?? PRIVATE) : findJudgeId(attributes.get(SPEND_LOGS_ATTRIBUTE))),
+  );
 }
+
+/** Hooks of earlier releases give grading calls only this forgeable mark. Such a call counts, but not in a round. */
+const findJudgeId = (spendLogs: unknown): string | undefined => (hasJudgeMark(spendLogs) ? PRIVATE : undefined);
 
 /** An unusable id still shows that the request was routed, so the request must stay out of rounds. */
 const toId = (id: unknown): string => (typeof id === 'string' && id.length <= 256 ? id : PRIVATE);

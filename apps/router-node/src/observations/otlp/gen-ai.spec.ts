@@ -170,7 +170,7 @@ describe('a span of a model call', () => {
     ['client_gone', { 'error.type': '499' }, failed],
     ['client_gone', {}, { ...failed, events: [exception('asyncio.exceptions.CancelledError')] }],
     // LiteLLM formats this attribute with Python's `str`.
-    ['judge_call', { 'metadata.spend_logs_metadata': "{'secagg_judge': True, 'team': 'a'}" }, {}],
+    ['judge_call', { 'metadata.user_api_key_auth_metadata': "{'secagg_judge': True, 'team': 'a'}" }, {}],
     ['health_check', { 'metadata.user_api_key_alias': 'litellm-internal-health-check' }, {}],
     ['cache_hit', { hidden_params: '{"cache_key":"4700"}' }, {}],
   ])('is skipped as %s with %j', (reason, values, change) =>
@@ -187,6 +187,21 @@ describe('a span of a model call', () => {
   ])('counts as a model failure with %j', (values, change) =>
     expect(map(values, change)).toMatchObject([{ observation: { success: false } }]),
   );
+
+  it.each([
+    { 'metadata.spend_logs_metadata': "{'secagg_judge': True}" },
+    { 'metadata.user_api_key_auth_metadata': "{'secagg_judge': True}", 'llm.request.type': 'aresponses' },
+  ])("counts despite the caller's mark in %j", (values) =>
+    expect(map(values)).toMatchObject([{ kind: 'observation' }]),
+  );
+
+  it.each([
+    ['{}', false],
+    ['{"max_completion_tokens":5}', true],
+  ])('with the parameters %s, an empty truncated answer has success=%s', (parameters, success) => {
+    const answer = { 'llm.finish_reason': 'length', 'llm.output_messages.0.message.content': ' ' };
+    expect(map({ ...answer, 'llm.invocation_parameters': parameters })).toMatchObject([{ observation: { success } }]);
+  });
 
   it.each([null, 7, []])('is rejected if it is %j', (value) =>
     expect(catchRejection(() => mapSpan(value, settings))).toMatchObject({ code: 'invalid' }),

@@ -1,5 +1,5 @@
 /** Reads the prompt, the offered tools and the answer of a span, if the exporter is configured to send them. */
-import { type RequestExpectations } from '../failures';
+import { type RequestExpectations, setsOutputLimit } from '../failures';
 import { asList, asObject, asText, type JsonObject } from '../fields';
 import { type Attributes, parseStructure, readStructure } from './format';
 
@@ -41,6 +41,9 @@ export function readRequestExpectations(attributes: Attributes): RequestExpectat
   ];
   return {
     tools: readStructure(attributes, 'gen_ai.tool.definitions') ?? toolLists.find(({ length }) => length > 0),
+    // Only OpenInference records all parameters. In other spans, a missing limit proves nothing.
+    isUnlimited:
+      attributes.has('llm.invocation_parameters') && parameters !== undefined && !setsOutputLimit(parameters),
     json:
       attributes.get('gen_ai.output.type') === 'json' ||
       attributes.has('ai.response.object') ||

@@ -1,9 +1,9 @@
 /** Decides whether the span of a model call is a success, a failure, or no evidence about the model. */
 import { type Config } from '../../config';
 import { classifyError, type ReportedError } from '../error-kinds';
-import { CUT, isUseless } from '../failures';
+import { isCutByRequest, isUseless } from '../failures';
 import { asList, asNumber, asObject, asText, type JsonObject } from '../fields';
-import { JUDGE_MARK, PROBE } from '../litellm';
+import { classifyLogin } from '../internal-calls';
 import { type SkipReason } from '../rows';
 import { NAMES, type Usage } from './conventions';
 import { type Attributes, findScalar, readAttributes, readStructure } from './format';
@@ -22,10 +22,8 @@ export function judgeSpan(
   usage: Usage,
   settings: Pick<Config, 'countRateLimits'>,
 ): SpanOutcome {
-  if (attributes.get('metadata.user_api_key_alias') === PROBE) return { skip: 'health_check' };
-  // LiteLLM formats this attribute as a Python dictionary, not as JSON.
-  const spendLogs = asText(attributes.get('metadata.spend_logs_metadata'));
-  if (spendLogs?.includes(`'${JUDGE_MARK}': True`)) return { skip: 'judge_call' };
+  const internal = classifyLogin(attributes.get('llm.request.type'), (name) => attributes.get(`metadata.${name}`));
+  if (internal) return { skip: internal };
   if (asText(asObject(readStructure(attributes, 'hidden_params'))?.cache_key)) return { skip: 'cache_hit' };
   if (hasError(span, attributes)) {
     const { skip } = classifyError(readFailure(span, attributes), settings);
@@ -35,11 +33,12 @@ export function judgeSpan(
   if (reasons?.includes('error')) return { success: false };
   // A stream that ends without an error, a finish reason or usage was abandoned by the caller.
   if (reasons?.length === 0 && usage.output === undefined) return { skip: 'client_gone' };
-  if (reasons?.some((reason) => CUT.has(reason))) return { success: true };
   const answer = readAnswer(attributes);
   if (answer === undefined) return { success: !(reasons?.includes('stop') && usage.output === 0 && usage.input) };
+  const expected = { ...readRequestExpectations(attributes), mayBeShortened: true };
+  if (reasons?.some((reason) => isCutByRequest(reason, expected))) return { success: true };
   if (isPlaceholder(answer, attributes, usage)) return { success: true };
-  return { success: !isUseless(answer, { ...readRequestExpectations(attributes), mayBeShortened: true }) };
+  return { success: !isUseless(answer, expected) };
 }
 
 function hasError({ status }: JsonObject, attributes: Attributes): boolean {

@@ -1,0 +1,28 @@
+/** Recognises the calls that LiteLLM and its hook make themselves, by fields that a request cannot set. */
+import { asList, asObject, asText, type JsonObject } from './fields';
+
+type InternalCall = 'health_check' | 'judge_call';
+
+/** The tag and key alias of the proxy's own health checks. */
+const HEALTH_CHECK = 'litellm-internal-health-check';
+const JUDGE_MARK = 'secagg_judge';
+
+/** Accepts an object of a payload, or an attribute of a span, which LiteLLM formats as a Python dictionary. */
+export const hasJudgeMark = (metadata: unknown): boolean =>
+  typeof metadata === 'string' ? metadata.includes(`'${JUDGE_MARK}': True`) : asObject(metadata)?.[JUDGE_MARK] === true;
+
+/** Classifies a call by the logged fields of its key. */
+export function classifyLogin(callType: unknown, readField: (name: string) => unknown): InternalCall | undefined {
+  // On /v1/responses, LiteLLM 1.82 lets the caller's `metadata` overwrite these fields.
+  if (asText(callType)?.endsWith('responses')) return undefined;
+  if (readField('user_api_key_alias') === HEALTH_CHECK) return 'health_check';
+  return hasJudgeMark(readField('user_api_key_auth_metadata')) ? 'judge_call' : undefined;
+}
+
+export function findInternalCall(payload: JsonObject): InternalCall | undefined {
+  // A caller can set the tag too, but only a caller's request passes through the hook's middleware or the router.
+  const hook = asObject(payload.secagg);
+  const isFromCaller = asText(hook ? hook.request_id : payload.model_group) !== undefined;
+  if (!isFromCaller && asList(payload.request_tags).includes(HEALTH_CHECK)) return 'health_check';
+  return classifyLogin(payload.call_type, (name) => asObject(payload.metadata)?.[name]);
+}
