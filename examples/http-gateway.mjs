@@ -6,10 +6,8 @@ import { setTimeout as sleep } from 'node:timers/promises';
 const { ROUTER_NODE_URL = 'http://127.0.0.1:8500', ROUTER_NODE_TOKEN: token } = process.env;
 const headers = { 'content-type': 'application/json', ...(token && { authorization: `Bearer ${token}` }) };
 const candidates = ['example-small', 'example-large']; // The first model is the default.
-const prices = {
-  'example-small': { input_usd_per_token: 1e-6, output_usd_per_token: 4e-6 },
-  'example-large': { input_usd_per_token: 2e-6, output_usd_per_token: 8e-6 },
-};
+const toPrice = (input, output) => ({ input_usd_per_token: input, output_usd_per_token: output });
+const prices = { 'example-small': toPrice(1e-6, 4e-6), 'example-large': toPrice(2e-6, 8e-6) };
 
 /** Returns the node's response, or undefined on failure. A node that is down must never fail a user's request. */
 async function post(path, body, timeoutMs) {
