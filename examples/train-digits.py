@@ -13,15 +13,11 @@ from sklearn.datasets import load_digits
 from sklearn.model_selection import train_test_split
 
 NODE_URL = os.environ.get("ROUTER_NODE_URL", "http://127.0.0.1:8500")
-HEADERS = {"Content-Type": "application/json"}
-if os.environ.get("ROUTER_NODE_TOKEN"):
-    HEADERS["Authorization"] = "Bearer " + os.environ["ROUTER_NODE_TOKEN"]
+TOKEN = os.environ.get("ROUTER_NODE_TOKEN")
+HEADERS = {"Content-Type": "application/json", **({"Authorization": f"Bearer {TOKEN}"} if TOKEN else {})}
 PARTY, PARTIES, ROUNDS, BOUND = int(os.environ.get("PARTY", "0")), 10, 30, 1.0
-# Each example adds COUNT_WEIGHT to the last element, so the sum states how many examples it includes.
-COUNT_WEIGHT = 0.25
-GRADIENT_BOUND = np.sqrt(BOUND**2 - COUNT_WEIGHT**2)
-# Dividing by a small count would amplify the noise. This floor is half of a public estimate of the fleet's examples.
-LEARNING_RATE, MIN_DIVISOR = 16, 700
+COUNT_WEIGHT = 0.25  # Each example adds this to the last element, so a sum states how many examples it includes.
+LEARNING_RATE, MIN_DIVISOR = 16, 700  # Dividing by less than half of the expected examples would amplify the noise.
 
 
 def call(method, path, body=None):
@@ -46,15 +42,13 @@ for step in range(1, ROUNDS + 1):
     errors = errors / errors.sum(axis=1, keepdims=True) - np.eye(10)[y]
     gradients = (x[:, :, None] * errors[:, None, :]).reshape(len(x), -1)
     # Clip each example. The node cannot check this step, and the privacy guarantee depends on it.
-    gradients /= np.maximum(1, np.linalg.norm(gradients, axis=1, keepdims=True) / GRADIENT_BOUND)
+    gradients /= np.maximum(1, np.linalg.norm(gradients, axis=1, keepdims=True) / np.sqrt(BOUND**2 - COUNT_WEIGHT**2))
     vector = [*gradients.sum(axis=0).tolist(), COUNT_WEIGHT * len(x)]
     call("PUT", f"/v1/vector?after={after}&example_bound={BOUND}", vector)
     print(f"step {step}: submitted", flush=True)
     while not (result := call("GET", f"/v1/vector/result?after={after}&values=sum&wait_ms=25000")):
         pass
     after, (*total, count) = result["round"], result["sum"]
-    if result["skipped_rounds"]:
-        print(f"step {step}: results before round {after} are missing, so this model may differ from the others")
     if not result["included"]:
         print(f"step {step}: round {after} does not include this party's vector; allow more time with --every-s")
     # Decide from the published count, not from `included`, so that all parties retain the same model.
@@ -62,5 +56,4 @@ for step in range(1, ROUNDS + 1):
         print(f"step {step}: skipped, because round {after} contains too few examples to stand out from the noise")
         continue
     weights -= LEARNING_RATE * np.reshape(total, weights.shape) / max(count / COUNT_WEIGHT, MIN_DIVISOR)
-
 print(f"accuracy: {np.mean((test_x @ weights).argmax(axis=1) == test_y):.3f}")

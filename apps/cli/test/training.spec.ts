@@ -122,7 +122,7 @@ const ids = Array.from({ length: 10 }, (_, i) => `router-${i}`);
     console.log('accuracy on the test set:', ...accuracies);
     for (const output of outputs) expect(output).toMatch(/step 1: round \d+ does not include .*\nstep 1: skipped/);
     expect(accuracies.size).toBe(1);
-    // The noise is fresh in each run. The accuracy has a mean of 0.944 and a standard deviation of 0.008.
+    // The noise is fresh in each run. The accuracy has a mean of 0.949 and a standard deviation of 0.007.
     expect([...accuracies][0]).toBeGreaterThan(0.905);
     expect((await node.status()).privacy?.spent_epsilon).toBeLessThanOrEqual(8);
   });

@@ -61,7 +61,7 @@ export const fleetCommand = () =>
           )
           .option(
             '--decay <fraction>',
-            'spend this fraction of the remaining budget per round, such as 2%, so that noise grows as the budget shrinks',
+            'spend this fraction of the remaining budget per round, such as 2%, so that the noise adapts',
             parseDecay,
           )
           .addOption(fleetDir()),

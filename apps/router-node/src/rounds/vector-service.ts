@@ -182,8 +182,8 @@ export class VectorService {
   }
 
   /**
-   * If a vector does not fit the known plan, waits for the next regular poll, because the operator may have just changed
-   * the plan. Polling immediately would reveal the submission to the coordinator.
+   * If a vector does not fit the known plan, waits for the next regular poll, because the operator may have just
+   * changed the plan. Polling immediately would reveal the submission to the coordinator.
    */
   private async waitForMatchingShape(
     length: number,
