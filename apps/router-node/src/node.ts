@@ -13,7 +13,7 @@ import { FleetTracker } from './connection/fleet-tracker';
 import { NetworkWarnings } from './connection/network-warnings';
 import { OwnIdentity, type StartFiles } from './key-files';
 import { type Aliases, createAliases } from './aliases';
-import { checkSamplingConsent } from './rounds/sampling-consent';
+import { checkSamplingConsent } from './sampling-consent';
 import { Warnings } from './warnings';
 
 export interface Node {
