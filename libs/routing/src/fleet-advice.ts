@@ -32,8 +32,19 @@ export function getAdvisedEstimates(prior: Prior | undefined, use: AdviceUse): E
 function combine(calls: Estimates, scores: Estimates): Estimates {
   if (calls === scores) return calls;
   const { state, success, draw, latency_s, cost_usd_per_token, output_tokens, mass } = calls;
-  const { quality, model_unscored } = scores;
-  return { state, success, draw, latency_s, cost_usd_per_token, output_tokens, mass, quality, model_unscored };
+  const { quality, scores: count, model_unscored } = scores;
+  return {
+    state,
+    success,
+    draw,
+    latency_s,
+    cost_usd_per_token,
+    output_tokens,
+    mass,
+    quality,
+    scores: count,
+    model_unscored,
+  };
 }
 
 type Moments = ReturnType<typeof summariseBeta>;

@@ -12,6 +12,10 @@ const SUCCESS_ONLY = rankRequestSchema.shape.weights.parse(undefined);
 const UTILITY_DEVIATIONS = 0.35;
 /** A spending ceiling puts clearly better models out of reach, so an apparent gain is more often noise. */
 const CEILING_UTILITY_DEVIATIONS = 1.5;
+/** A large saving exceeds those margins whatever the scores are, so a cheaper model needs this many for the task. */
+const MIN_CHEAPER_SCORES = 20;
+/** A belief that is as precise as this many scores also suffices, because `scores` omits those of other cohorts. */
+const MIN_CHEAPER_MASS = 100;
 /** Without scores, its success rate must be higher by this margin plus this many standard deviations. */
 const SUCCESS_MARGIN = 0.02;
 const SUCCESS_DEVIATIONS = 2;
@@ -50,6 +54,8 @@ interface Assessment {
   readonly quality: QualityBelief;
   /** True if the model has scores for any task. */
   readonly isScored: boolean;
+  /** True if the model has enough scores for this task to replace a more expensive default model. */
+  readonly isProven: boolean;
   /** Returns the expected gain of the request, in correct answers. */
   getUtility(quality: number): number;
   readonly reliability: number;
@@ -145,8 +151,9 @@ function orderCandidates(
   const beatsDefault = (candidate: Assessment, current: Assessment): boolean => {
     if (!isAutomatic) return !isUnknown && candidate.entry.score > current.entry.score;
     if (!usesUtility) return isClearlyMoreReliable(candidate, current);
-    // The quality of an unscored model is only assumed, so a lower price is not a reason to move to it.
-    const hasEvidence = candidate.isScored || isClearlyMoreReliable(candidate, current);
+    const hasEnoughScores =
+      candidate.isScored && (candidate.isProven || candidate.cost.relative >= current.cost.relative);
+    const hasEvidence = hasEnoughScores || isClearlyMoreReliable(candidate, current);
     return hasEvidence && hasClearlyHigherUtility(candidate, current, margin);
   };
   const better = preferred ? assessments.filter((candidate) => beatsDefault(candidate, preferred)) : [];
@@ -215,7 +222,16 @@ function assess(
     entry.expected_quality_sd = hasScores ? qualities[i].sd : null;
     const getUtility = (quality: number): number => reliability * quality - costWeight * costs[i].relative;
     const isScored = isModelScored(priors[i]);
-    assessments[i] = { entry, success, quality: qualities[i], isScored, getUtility, reliability, cost: costs[i] };
+    assessments[i] = {
+      entry,
+      success,
+      quality: qualities[i],
+      isScored,
+      isProven: isPairProven(priors[i]),
+      getUtility,
+      reliability,
+      cost: costs[i],
+    };
   }
   return assessments;
 }
@@ -228,6 +244,12 @@ function compareUtilities(a: Assessment, b: Assessment): number {
 }
 
 const isModelScored = (prior: Estimates | undefined): boolean => Boolean(prior?.quality) && !prior?.model_unscored;
+
+function isPairProven(prior: Estimates | undefined): boolean {
+  const mass = prior?.quality ? prior.quality.alpha + prior.quality.beta : 0;
+  // Priors from earlier releases do not count their scores.
+  return Math.round(prior?.scores ?? mass) >= MIN_CHEAPER_SCORES || mass >= MIN_CHEAPER_MASS;
+}
 
 const hasClearlyHigherUtility = (a: Assessment, b: Assessment, deviations: number): boolean =>
   a.entry.score - b.entry.score > deviations * Math.hypot(a.quality.sd, b.quality.sd);

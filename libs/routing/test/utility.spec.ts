@@ -16,15 +16,16 @@ const prices = {
 };
 const request = { candidates: ['large', 'mini'], prices, default_model: 'large', input_tokens: 10 };
 
-type Outcome = Partial<Parameters<typeof statisticsOf>[0]>;
+type Outcome = Partial<Parameters<typeof statisticsOf>[0]> & { calls?: number };
 
-/** Returns a gateway that has seen 100 calls with the given outcome for each pair. The default task is `code`. */
+/** Returns a gateway that has seen calls (100 by default) with the given outcome for each pair. The default task is `code`. */
 function createGateway(models: Record<string, Outcome>, scoredShare?: number) {
   const gateway = new Gateway(1, { scoredShare });
   const [options, { nowMs }] = [priorOptionsSchema.parse({}), gateway];
   const own = (key: string) => {
-    const one = statisticsOf({ success: true, latency_s: 1, ...models[key.replace(/:code$/, '')] });
-    return [{ timeMs: nowMs, statistics: addStatistics(noOwnStatistics, one, 100) }];
+    const { calls = 100, ...outcome } = models[key.replace(/:code$/, '')];
+    const one = statisticsOf({ success: true, latency_s: 1, ...outcome });
+    return [{ timeMs: nowMs, statistics: addStatistics(noOwnStatistics, one, calls) }];
   };
   const keys = Object.keys(models).map((name) => (name.includes(':') ? name : `${name}:code`));
   const catalogue = catalogueOf(keys, { rounds: [], own, nowMs }, options);
@@ -88,14 +89,18 @@ describe('when only some models have scores', () => {
   it.each([
     ['a model that is not a candidate', { large: {}, mini: {}, other: { quality: 0.9 } }],
     ['the default model', { large: { quality: 0.9 }, mini: {} }],
+    ['another task of the cheaper model', { large: {}, mini: {}, 'mini:writing': { quality: 0.9 } }],
     ['the default model, and the alternative is unknown', { large: { quality: 0.9 } }],
   ])('keeps the default if the scores are for %s', (_, models) => {
     expect(createGateway(models).route(expensive)).toMatchObject({ best: 'large', reason: 'default' });
   });
 
-  it('uses the scores that a candidate has for another task', () => {
-    const gateway = createGateway({ large: {}, mini: {}, 'mini:writing': { quality: 0.9 } });
-    expect(gateway.route(expensive).best).toBe('mini');
+  it.each([
+    [7, 'large'],
+    [19, 'large'],
+    [20, 'mini'],
+  ])('after %d perfect scores of a cheaper model, chooses %s', (calls, model) => {
+    expect(createGateway({ large: { quality: 0.7 }, mini: { quality: 1, calls } }).route(expensive).best).toBe(model);
   });
 
   it('leaves a failing default model for a reliable unscored one', () => {
