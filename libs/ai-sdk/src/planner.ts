@@ -1,4 +1,5 @@
 /** Decides in which order a call tries the models. */
+import { findBillingClass } from './billing';
 import { filterCapable, measureNeeds } from './capabilities';
 import { type Conversation, excerptUserMessages, findPreviousResponseId, identifyConversation } from './conversation';
 import { type Candidate, readCallOptions, type RoutedModelOptions, type RoutingCallOptions } from './options';
@@ -50,6 +51,7 @@ export class Planner {
       // The spending ceiling needs the default model's price, even if that model cannot serve this call.
       prices: listPrices([this.candidates[0], ...eligible]),
       input_tokens: Math.min(needs.inputTokens, MAX_TOKENS),
+      billing_class: findBillingClass(call, needs),
       max_output_tokens: call.maxOutputTokens && Math.min(call.maxOutputTokens, MAX_TOKENS),
     });
     const names = ranking ? [ranking.best, ...ranking.ranking.map(({ model }) => model)] : [];

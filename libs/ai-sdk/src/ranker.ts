@@ -23,9 +23,10 @@ const PAUSE_MS = 1000;
 /** The first request may take longer, because neither the connection nor the node is warm. */
 const FIRST_TIMEOUT_MS = 1000;
 /** Fields that nodes of earlier releases reject, and how long to omit them after such a rejection. */
-const NEWER_FIELDS = 'caller conversation default_model prefer prices input_tokens max_output_tokens can_score'.split(
-  ' ',
-);
+const NEWER_FIELDS = [
+  ...['caller', 'conversation', 'default_model', 'prefer', 'prices'],
+  ...['input_tokens', 'max_output_tokens', 'can_score', 'billing_class'],
+];
 const PRICE_DETAILS = ['cache_read_usd_per_token', 'cache_write_usd_per_token', 'tiers'];
 const OLD_NODE_RETRY_MS = 60_000;
 

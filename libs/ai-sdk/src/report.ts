@@ -3,6 +3,7 @@
  * the cause of a failure and the conversation, and so that the node counts the calls of all gateways by the same rules.
  */
 import { type Attempt, type Outcome } from './attempt';
+import { readStatedCost } from './billing';
 import { excerptUserMessages, isPortable, listReplyIds } from './conversation';
 import { describeFailure } from './failures';
 import { type Candidate } from './options';
@@ -71,9 +72,11 @@ export async function buildReport(attempt: Attempt, outcome: Outcome, endedAtMs:
   };
 }
 
-function describeUsage({ usage }: GenerateResult, { usdPerMillionTokens: price }: Candidate, metadata: object): object {
+function describeUsage(result: GenerateResult, { usdPerMillionTokens: price }: Candidate, metadata: object): object {
+  const { usage } = result;
+  const statedUsd = readStatedCost(result);
   const [input, output] = [usage?.inputTokens.total, usage?.outputTokens.total];
-  if (input === undefined || output === undefined) return {};
+  if (input === undefined || output === undefined) return { response_cost: statedUsd };
   const [cacheRead, cacheWrite] = [usage?.inputTokens.cacheRead ?? 0, usage?.inputTokens.cacheWrite ?? 0];
   const details = {
     cache_read_input_tokens: cacheRead,
@@ -81,7 +84,7 @@ function describeUsage({ usage }: GenerateResult, { usdPerMillionTokens: price }
     completion_tokens_details: { reasoning_tokens: usage?.outputTokens.reasoning },
   };
   const tokens = { prompt_tokens: input, completion_tokens: output, metadata: { ...metadata, usage_object: details } };
-  if (!price) return tokens;
+  if (statedUsd !== undefined || !price) return { ...tokens, response_cost: statedUsd };
   // The node accepts a cost of 0 only together with an explicit price.
   const entry = { mode: 'chat', input_cost_per_token: price.input / 1e6, output_cost_per_token: price.output / 1e6 };
   const cost = computeCost(price, { input, output, cacheRead, cacheWrite });

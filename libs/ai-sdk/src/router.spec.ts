@@ -273,3 +273,35 @@ it('names the ranking that a fallback belongs to', async () => {
   await rig.generate();
   expect((await rig.listReports())[1].secagg).toMatchObject({ ranking_id: 'private', fallback_of: 'id-1' });
 });
+
+describe('the reported cost', () => {
+  const tokens = { inputTokens: { total: 1e6 }, outputTokens: { total: 1e6 } };
+  const withRaw = (raw: object) => ({ usage: { ...tokens, raw } });
+  const details = { cost: 1, cost_details: { upstream_inference_cost: 6 } };
+
+  it.each<[string, Partial<GenerateResult>, number | undefined]>([
+    ['the raw usage', withRaw(details), 1],
+    ['an itemised cost', withRaw({ cost: { total_cost: 5 } }), 5],
+    ["a gateway's fee and the provider's bill", withRaw({ ...details, is_byok: true }), 7],
+    ["OpenRouter's metadata", { usage: tokens, providerMetadata: { openrouter: { usage: { cost: 5 } } } }, 5],
+    ["a gateway's metadata without tokens", { providerMetadata: { gateway: { cost: '0.5' } } }, 0.5],
+    ['the list price if the stated cost is 0', withRaw({ cost: 0 }), 2],
+    ['nowhere if there is no usage', {}, undefined],
+  ])('comes from %s', async (_, ending, usd) => {
+    const model = { ...returning(ending), ...streaming(DELTA, { ...finish('stop'), ...ending }) };
+    const rig = setUp(model, { usdPerMillionTokens: { input: 1, output: 1 } });
+    await rig.generate();
+    await rig.stream();
+    expect((await rig.listReports()).map((row) => row.response_cost)).toEqual([usd, usd]);
+  });
+});
+
+it('sends a billing class unless the call is plain text', async () => {
+  const rig = setUp({});
+  await rig.generate();
+  await rig.generate({
+    prompt: [{ role: 'user', content: [{ type: 'file', mediaType: 'image/png' }] }],
+    providerOptions: { openai: { serviceTier: 'flex' } },
+  });
+  expect(rig.rankRequests.map((request) => request.billing_class)).toEqual([undefined, 'images,tier=flex']);
+});

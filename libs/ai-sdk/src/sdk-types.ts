@@ -27,7 +27,7 @@ export interface CallOptions {
   readonly prompt: readonly Message[];
   readonly maxOutputTokens?: number;
   readonly responseFormat?: { readonly type: string; readonly schema?: unknown };
-  readonly tools?: readonly { readonly name: string }[];
+  readonly tools?: readonly { readonly name: string; readonly type?: string }[];
   /** The reasoning effort. Only in v4. */
   readonly reasoning?: string;
   readonly abortSignal?: AbortSignal;
@@ -39,6 +39,8 @@ export interface Ending {
   readonly usage?: {
     readonly inputTokens: Readonly<{ total?: number; cacheRead?: number; cacheWrite?: number }>;
     readonly outputTokens: Readonly<{ total?: number; reasoning?: number }>;
+    /** The usage object in the provider's own format. */
+    readonly raw?: unknown;
   };
   readonly providerMetadata?: ByProvider;
 }
