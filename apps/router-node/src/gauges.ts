@@ -69,7 +69,7 @@ export class Gauges {
         return { model: listed.has(model) ? model : undefined, count };
       }),
       ...scores,
-      cost,
+      cost: cost?.requests ? cost : null,
       quality,
     });
   }

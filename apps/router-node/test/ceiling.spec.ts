@@ -52,6 +52,33 @@ it('continues to repay a large bill after a restart', async () => {
   expect(await rankMany(40)).not.toContain('large');
 });
 
+it.each([
+  [
+    '/v1/observations',
+    (ranking_id: unknown) => ({ model: 'large', task: 'writing', success: true, latency_s: 1, ranking_id }),
+  ],
+  [
+    '/v1/ingest/litellm',
+    (ranking_id: unknown) => ({
+      model_group: 'large',
+      status: 'success',
+      startTime: Date.now(),
+      endTime: Date.now(),
+      total_tokens: 0,
+      response_cost: 0,
+      secagg: { ranking_id },
+    }),
+  ],
+])('warns about and avoids a model without bills in %s', async (path, createReport) => {
+  await startWithScores();
+  for (let i = 0; i < 5; i++) {
+    expect(await listWarnings()).not.toContain('bills_unknown');
+    await post(path, [createReport((await post('/v1/rank', { ...request, candidates: ['large'] }))?.ranking_id)]);
+  }
+  expect(await listWarnings()).toMatch(/bills_unknown.*: large/);
+  expect(await rankMany(80)).not.toContain('large');
+});
+
 it('names the reason why the ceiling cannot work as usual', async () => {
   await node.start(CEILING);
   await post('/v1/rank', request);

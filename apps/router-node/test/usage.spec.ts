@@ -34,10 +34,28 @@ describe('after scores show that a cheap model is better', () => {
     for (let i = 0; i < 4; i++) await post('/v1/rank', request);
   });
 
-  it('reports the saving without counting shadow requests', async () => {
+  /** Reports five bills of the default model, and then one of the cheap model. */
+  async function reportBills(): Promise<void> {
+    for (const model of [...Array<string>(5).fill('costly-model'), 'cheap-model']) {
+      const { ranking_id } = (await post('/v1/rank', { ...request, candidates: [model] })).json ?? {};
+      await post('/v1/observations', { ...observation, model, tokens: 1010, output_tokens: 10, ranking_id });
+    }
+  }
+
+  it('reports the saving once the default model has been measured', async () => {
+    await reportBills();
+    expect((await get('/v1/rank/usage')).cost).toMatchObject({
+      requests: 6,
+      chosen_usd: expect.closeTo(0.051, 9),
+      default_usd: expect.closeTo(0.06, 9),
+    });
+  });
+
+  it('counts neither shadow requests nor a saving from list prices', async () => {
     expect(await get('/v1/rank/usage')).toMatchObject({
       requests: 4,
-      cost: { requests: 4, chosen_usd: expect.closeTo(0.004, 9), default_usd: expect.closeTo(0.04, 9) },
+      default_models: ['costly-model'],
+      cost: { requests: 0, unmeasured_requests: 4, chosen_usd: 0, default_usd: 0 },
       quality: { measured: false, default: expect.closeTo(0.6, 1) },
       models: [{ model: 'cheap-model', requests: 4 }],
       scores: { received: 600 },
@@ -45,10 +63,11 @@ describe('after scores show that a cheap model is better', () => {
   });
 
   it('exports the same numbers as metrics', async () => {
+    await reportBills();
     const { cost } = (await get('/v1/rank/usage')) as { cost: { default_usd: number } };
     const { text } = await node.call('GET', '/metrics');
     expect(text).toContain(`router_routing_cost_usd{choice="default"} ${cost.default_usd}\n`);
-    expect(text).toContain('router_routed_requests_total{model="unlisted"} 4\n');
+    expect(text).toContain('router_routed_requests_total{model="unlisted"} 10\n');
     expect(text).toContain('router_scores_total{event="received"} 600\n');
   });
 

@@ -4,69 +4,28 @@
  */
 import { type Prior } from '@secagg/priors';
 import { type KeyedHash } from './affinity';
+import { type Bill, type BilledCall, type Quote } from './bills';
 import { BoundedMap } from './bounded-map';
-import {
-  ASSUMED_TOKENS,
-  type CandidateCost,
-  estimateCosts,
-  findListPrice,
-  type Forecast,
-  forecastFromPrior,
-} from './cost';
+import { ASSUMED_TOKENS, estimateCosts, findListPrice, type Forecast, forecastFromPrior } from './cost';
+import { FULL_CALLS } from './cost-cells';
+import { type Traffic } from './cost-pooling';
 import { CostProfiles, identifyTraffic } from './cost-profiles';
+import { estimateDefaultCost } from './default-cost';
 import { CACHE_TTL_MS } from './detour';
 import { FairMap } from './fair-map';
 import { getOwnEstimates } from './fleet-advice';
-import { applyPrice, type TokenUsage } from './prices';
+import { MissingBills } from './missing-bills';
+import { applyPrice, isFreePrice } from './prices';
 import {
   type ConversationCosts,
-  estimateDefaultCost,
-  learnFromCall,
+  isPlausible,
+  learnFromCost,
+  learnFromTokens,
   type Offer,
   type RankedRequest,
   selectRead,
 } from './ranked-request';
 import { type ParsedRequest, type Price } from './schemas';
-
-/** A call that was made because of a ranking. */
-export interface BilledCall {
-  readonly rankingId: string;
-  /** The name under which the model's outcomes are counted. */
-  readonly model: string;
-  readonly kind: 'answer' | 'judge';
-  readonly costUsd?: number | undefined;
-  readonly usage?: TokenUsage | undefined;
-  /** True if the call failed without a cost, or the gateway answered from its own cache. */
-  readonly isFree?: boolean | undefined;
-  /** The id by which a later request can continue from the provider's stored response. */
-  readonly responseId?: string | undefined;
-  /** True if the call was reported before, possibly without its ranking id. */
-  readonly isRepeated?: boolean | undefined;
-}
-
-export interface Bill extends Pick<BilledCall, 'rankingId' | 'model' | 'kind'> {
-  /** The reported cost, or else the price of the reported tokens. Undefined if the model has no price. */
-  readonly billedUsd: number | undefined;
-  /**
-   * What the default model would have billed instead. It is 0 for the judge, and for a fallback after a billed call.
-   * Undefined if the ranking is unknown or has no default model with a price.
-   */
-  readonly defaultUsd: number | undefined;
-  /** For the first bill of a ranking: `expectedUsd` of the chosen model, and `warmUsd` of the default model. */
-  readonly replaces?: { readonly usd: number | null; readonly defaultUsd: number | null } | undefined;
-  /** Undefined if the ranking is unknown. */
-  readonly rankedAtMs?: number | undefined;
-}
-
-/** The expected costs of one request. */
-export interface Quote {
-  /** Both lists begin with the candidates, in order. A default model that is not a candidate follows them. */
-  readonly forecasts: readonly Forecast[];
-  readonly costs: readonly CandidateCost[];
-  readonly defaultCost: CandidateCost | undefined;
-  /** Records the choice, so that `settle` recognises its calls. */
-  accept(rankingId: string, chosen: string): void;
-}
 
 export interface BillLedgerOptions {
   /** Hashes conversation ids. */
@@ -83,8 +42,17 @@ const MAX_MODEL_ENTRIES = 10_000;
 /** First prompts below, between and above these sizes are different kinds of traffic. Providers cache from 1,024. */
 const SIZE_LIMITS = [1024, 16_384, 131_072];
 
+type Amounts = Pick<Bill, 'billedUsd' | 'defaultUsd' | 'replaces'>;
+
+function settleJudge({ costUsd }: BilledCall, ranked: RankedRequest | undefined): Amounts | undefined {
+  if (ranked?.isJudged) return undefined;
+  if (ranked) ranked.isJudged = true;
+  return { billedUsd: costUsd, defaultUsd: 0 };
+}
+
 export class BillLedger {
   readonly profiles = new CostProfiles();
+  readonly missing = new MissingBills();
   private readonly rankings = new BoundedMap<RankedRequest>(MAX_RANKINGS);
   private readonly conversations = new FairMap<ConversationCosts>(MAX_CONVERSATIONS);
   private readonly responses = new BoundedMap<ConversationCosts>(MAX_CONVERSATIONS);
@@ -100,7 +68,9 @@ export class BillLedger {
     const owner = caller === undefined ? undefined : this.options.hashCaller(caller);
     const { key, previous, isFirstTurn, ongoing } = this.findConversation(request);
     const sizeClass = SIZE_LIMITS.filter((limit) => estimate >= limit).length;
-    const traffic = ongoing?.traffic ?? identifyTraffic(owner, `${sizeClass}:${task}`);
+    // A conversation retains the size class and the task of its first turn, but any turn can add an image.
+    const kind = ongoing?.traffic.kind.split('\n', 1)[0] ?? `${sizeClass}:${task}`;
+    const traffic = identifyTraffic(owner, request.billing_class ? `${kind}\n${request.billing_class}` : kind);
     const isRecent = (name: string): boolean => nowMs - (this.usedAtMs.get(name) ?? -Infinity) < CACHE_TTL_MS;
     const isWarm = (model: string): boolean =>
       isFirstTurn ? isRecent(`${model}:${task}`) : (ongoing?.latestModel ?? model) === model;
@@ -114,7 +84,8 @@ export class BillLedger {
       if (price) this.prices.set(model, price);
       const profile = this.profiles.find(traffic, model) ?? forecastFromPrior(price, priors[i]).profile;
       const [read, warmRead] = [isWarm(model), isActive].map((warm) => profile[selectRead(isFirstTurn, warm)]);
-      return { profile, isFirstTurn, read, warmRead };
+      const output = request.billing_class ? this.profiles.findMean(traffic, model, 'output', FULL_CALLS) : undefined;
+      return { profile, isFirstTurn, read, warmRead, output };
     });
     const costs = estimateCosts({ ...request, candidates: names }, priors.map(getOwnEstimates), forecasts);
     const describe = (name: string, amount: 'expectedUsd' | 'warmUsd'): Offer => {
@@ -123,8 +94,21 @@ export class BillLedger {
       return { model: models[i], price, isListed: findListPrice(request, name) !== undefined, outputTokens, usd };
     };
 
-    const accept = (rankingId: string, name: string): void => {
+    const baseline = defaultModel === undefined ? undefined : describe(defaultModel, 'warmUsd');
+    const isPriced = baseline?.price !== undefined;
+    const isMeasured = isPriced && this.isMeasured(traffic, baseline);
+    const measuresDefault = isPriced && !isMeasured && this.missing.mayMeasure(traffic.kind, baseline.model, nowMs);
+    const unbilled = names.filter(
+      (name, i) =>
+        isPriced && name !== defaultModel && this.missing.isUnbilled(models[i], nowMs) && !isFreePrice(costs[i].price),
+    );
+
+    const accept: Quote['accept'] = (rankingId, name) => {
       const chosen = describe(name, 'expectedUsd');
+      const isDefault = chosen.model === baseline?.model;
+      const isCompared = isDefault || (isMeasured && this.isMeasured(traffic, chosen) && !unbilled.includes(name));
+      const isMeasurement = isDefault && measuresDefault;
+      if (isMeasurement) this.missing.addAwaited(traffic.kind, chosen.model, 1, nowMs);
       const conversation = isFirstTurn ? { owner, traffic, estimate, latestModel: chosen.model, turns: 0 } : ongoing;
       this.rankings.set(rankingId, {
         rankedAtMs: nowMs,
@@ -137,47 +121,108 @@ export class BillLedger {
         chosen,
         billed: [],
         isWarm: isWarm(chosen.model),
-        baseline: defaultModel === undefined ? undefined : describe(defaultModel, 'warmUsd'),
+        baseline,
+        isCompared,
+        isMeasurement,
       });
       this.usedAtMs.set(task, nowMs);
       this.usedAtMs.set(`${chosen.model}:${task}`, nowMs);
-      if (!conversation || key === undefined) return;
-      conversation.latestModel = chosen.model;
-      this.conversations.set(key, conversation);
+      if (conversation && key !== undefined) {
+        conversation.latestModel = chosen.model;
+        this.conversations.set(key, conversation);
+      }
+      return { isCompared };
     };
-    return { forecasts, costs, defaultCost: costs[names.indexOf(defaultModel as string)], accept };
+    return {
+      forecasts,
+      costs,
+      defaultCost: costs[names.indexOf(defaultModel as string)],
+      measuresDefault,
+      unbilled,
+      accept,
+    };
   }
 
-  /** Learns from a call, and returns its bill. Returns undefined if the call has been counted already. */
+  /** Learns from a call, and returns its bill. Returns undefined if the call has no bill, or has been counted already. */
   settle(call: BilledCall, nowMs: number): Bill | undefined {
-    const { rankingId, model, kind, costUsd, usage, isRepeated } = call;
+    const { rankingId, model, kind } = call;
     const ranked = this.rankings.get(rankingId);
-    const common = { rankingId, model, kind, rankedAtMs: ranked?.rankedAtMs };
+    const amounts = kind === 'judge' ? settleJudge(call, ranked) : this.settleAnswer(call, ranked, nowMs);
+    if (!amounts) return undefined;
     // Without a price, only the calls to the default model itself could be compared, and they never show a difference.
-    const isCompared = typeof ranked?.baseline?.usd === 'number';
-    if (kind === 'judge') {
-      if (ranked?.isJudged) return undefined;
-      if (ranked) ranked.isJudged = true;
-      return { ...common, billedUsd: costUsd, defaultUsd: ranked && !isCompared ? undefined : 0 };
-    }
-    if (isRepeated && (!ranked || ranked.billed.includes(model))) return undefined;
+    const defaultUsd = ranked && !ranked.baseline?.price ? undefined : amounts.defaultUsd;
+    const isCompared = ranked?.isCompared ?? true;
+    return { rankingId, model, kind, rankedAtMs: ranked?.rankedAtMs, ...amounts, defaultUsd, isCompared };
+  }
 
+  private settleAnswer(call: BilledCall, ranked: RankedRequest | undefined, nowMs: number): Amounts | undefined {
+    const { model, costUsd, usage, isFree, isRepeated } = call;
     const offer = model === ranked?.chosen.model ? ranked.chosen : undefined;
     const listPrice = offer && !offer.isListed ? undefined : (offer?.price ?? this.prices.get(model));
+    if (isRepeated && (!ranked || ranked.billed.includes(model)))
+      return ranked && this.replaceComputed(call, ranked, listPrice, nowMs);
+
     const price = listPrice ?? offer?.price;
     const correction = (ranked && this.profiles.find(ranked.traffic, model)?.correction) ?? 1;
-    const billedUsd = call.isFree ? 0 : (costUsd ?? (price && usage && correction * applyPrice(price, usage)));
-    if (!ranked) return { ...common, billedUsd, defaultUsd: undefined };
+    const computedUsd = isFreePrice(price) ? 0 : price && usage && correction * applyPrice(price, usage);
+    const billedUsd = isFree ? 0 : (costUsd ?? computedUsd);
+    if (!ranked) return billedUsd === undefined ? undefined : { billedUsd, defaultUsd: undefined };
 
-    const { chosen, baseline, billed } = ranked;
-    const replaces = ranked.isReported ? undefined : { usd: chosen.usd, defaultUsd: baseline?.usd ?? null };
-    ranked.isReported = true;
-    if (!call.isFree && !billed.includes(model)) billed.push(model);
+    const { traffic, chosen, baseline, billed } = ranked;
     this.linkResponses(ranked, call.responseId);
-    let defaultUsd = model === baseline?.model ? billedUsd : estimateDefaultCost(this.profiles, ranked, call);
-    if (call.isFree || model !== billed[0]) defaultUsd = 0;
-    if (!call.isFree) learnFromCall(this.profiles, ranked, call, listPrice, nowMs);
-    return { ...common, billedUsd, defaultUsd: isCompared ? defaultUsd : undefined, replaces };
+    if (!isFree) this.learn(call, ranked, listPrice, billedUsd !== undefined, nowMs);
+    if (billedUsd === undefined) return undefined;
+    if (!isFree && !billed.includes(model)) billed.push(model);
+    if (!isFree && costUsd === undefined) ranked.computed = { model, usd: billedUsd };
+
+    const isDefault = model === baseline?.model;
+    const isMeasured = baseline !== undefined && this.isMeasured(traffic, baseline);
+    let replaces: Bill['replaces'];
+    if (!ranked.isReported) {
+      replaces = { usd: chosen.usd, defaultUsd: baseline?.usd ?? null, isCompared: ranked.isCompared };
+      // After a free call, any model may answer as a fallback.
+      [ranked.isReported, ranked.isCompared] = [true, isMeasured || (isDefault && !isFree)];
+    }
+    if (isFree || model !== billed[0]) return { billedUsd, defaultUsd: 0, replaces };
+    if (isDefault) return { billedUsd, defaultUsd: billedUsd, replaces };
+    const defaultUsd = isMeasured ? estimateDefaultCost(this.profiles, ranked, call) : (baseline?.usd ?? undefined);
+    return { billedUsd, defaultUsd, replaces };
+  }
+
+  private learn(
+    call: BilledCall,
+    ranked: RankedRequest,
+    listPrice: Price | undefined,
+    hasBill: boolean,
+    nowMs: number,
+  ): void {
+    const { model, usage } = call;
+    if (call.isRepeated && !hasBill) return;
+    learnFromCost(this.profiles, ranked, call, listPrice, nowMs);
+    learnFromTokens(this.profiles, ranked, call, listPrice, nowMs);
+    if (ranked.baseline?.price) this.missing.addAnswer(model, hasBill, nowMs);
+    if (!ranked.isMeasurement || model !== ranked.chosen.model || !hasBill || (usage && !isPlausible(usage))) return;
+    ranked.isMeasurement = false;
+    this.missing.addAwaited(ranked.traffic.kind, model, -1, nowMs);
+  }
+
+  /** Returns the difference between a stated cost and the cost that was computed from an earlier report of the call. */
+  private replaceComputed(
+    call: BilledCall,
+    ranked: RankedRequest,
+    listPrice: Price | undefined,
+    nowMs: number,
+  ): Amounts | undefined {
+    const { model, costUsd } = call;
+    if (costUsd === undefined || ranked.computed?.model !== model) return undefined;
+    const billedUsd = costUsd - ranked.computed.usd;
+    ranked.computed = undefined;
+    learnFromCost(this.profiles, ranked, call, listPrice, nowMs);
+    return { billedUsd, defaultUsd: model === ranked.baseline?.model && model === ranked.billed[0] ? billedUsd : 0 };
+  }
+
+  private isMeasured(traffic: Traffic, { model, price }: Offer): boolean {
+    return isFreePrice(price) || this.profiles.isMeasured(traffic, model);
   }
 
   /** The previous answer may have been reported only after this turn was ranked. */

@@ -5,7 +5,7 @@
  * capped, so no period can exceed the ceiling by more than the cap, however much was saved before it. A shadow price,
  * `costWeight`, rises until routing wants no more than it earns, which directs the money to the best upgrades.
  */
-import { type Bill } from './bill-ledger';
+import { type Bill } from './bills';
 
 /** The ceiling that `secagg join` writes into a new configuration. */
 export const INITIAL_MAX_COST_RATIO = 2;

@@ -9,7 +9,7 @@
 export interface Traffic {
   /** The keyed hash of the caller, or undefined if the requests name none. */
   readonly owner: string | undefined;
-  /** The task, and the size class of the first prompt. */
+  /** The size class of the first prompt and the task. A billing class follows on a second line. */
   readonly kind: string;
   /** Identifies the owner and the kind. */
   readonly key: string;

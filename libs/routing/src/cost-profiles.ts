@@ -1,11 +1,20 @@
 /** Learns how each caller's traffic uses each model: prompt sizes, the cache, conversations and deviations in price. */
 import { z } from 'zod';
+import {
+  add,
+  addToWindow,
+  age,
+  type Cell,
+  cellSchema,
+  countBills,
+  findMeasuredKinds,
+  findSoleCaller,
+  FULL_CALLS,
+  FULL_CONVERSATIONS,
+  reaches,
+} from './cost-cells';
 import { blend, type Measurement, pool, type Pooled, type PoolingRule, type Traffic } from './cost-pooling';
 import { FairMap } from './fair-map';
-
-const FULL_CALLS = 5;
-/** Conversations differ much more from each other than calls do. */
-const FULL_CONVERSATIONS = 20;
 
 const RULES = {
   /** The billed size of a first or later prompt, relative to the gateway's estimate. */
@@ -38,35 +47,26 @@ export const DEFAULT_PROFILE = Object.fromEntries(QUANTITIES.map((name) => [name
 
 /** At least half of this many combinations of traffic and model are retained. */
 const MAX_CELLS = 2000;
-const HALF_LIFE_MS = 7 * 86_400_000;
-/** A mean over calls follows about this many of the latest, so that it adapts quickly to a new price or prompt. */
-const CALL_WINDOW = 100;
 /** One call counts as at most this multiple of the current estimate. */
 const MAX_SURPRISE = 4;
-/** The busiest caller is not bounded until the others have this many calls, so that test calls are harmless. */
-const MIN_OTHER_CALLS = 10;
+/** The first calls may count as this multiple of the assumed value, because images and fees can multiply a bill. */
+const MAX_FIRST_SURPRISE = 50;
 /** Pooling takes time in proportion to the number of cells. For each cell, it waits this long or for this many calls. */
 const POOL_AFTER = { ms: 50, calls: 20 };
 /** One request pools about this many values, or one quantity, so that no ranking waits for long. */
 const CELLS_PER_REFRESH = 1000;
-
-const amount = z.number().min(0);
-const cellSchema = z.object({
-  owner: z.string().optional(),
-  kind: z.string(),
-  model: z.string(),
-  /** The time at which the weights were last reduced for age. */
-  atMs: z.number(),
-  /** For each quantity: the weighted sum, the total weight and the number of measurements. */
-  totals: z.record(z.string(), z.tuple([amount, amount, amount])),
-});
-type Cell = z.infer<typeof cellSchema> & { readonly owner: string | undefined };
 
 export const identifyTraffic = (owner: string | undefined, kind: string): Traffic => ({
   owner,
   kind,
   key: `${owner ?? ''}\n${kind}`,
 });
+
+/** A model's effect is separate for each billing class, so that its bills for images do not predict those for text. */
+function identifyEffect(kind: string, model: string): string {
+  const start = kind.indexOf('\n');
+  return start < 0 ? model : model + kind.slice(start);
+}
 
 export class CostProfiles {
   private readonly cells = new FairMap<Cell>(MAX_CELLS);
@@ -75,6 +75,8 @@ export class CostProfiles {
   private pooledAtMs = -Infinity;
   private unpooledCalls = 0;
   private knownModels = new Set<string>();
+  /** The combinations of kind and model whose measurements apply to every caller. */
+  private measuredKinds = new Set<string>();
 
   /** Returns the profile, or undefined if there are no measurements of the model or of this kind of traffic. */
   find(traffic: Traffic, model: string): Profile | undefined {
@@ -83,6 +85,24 @@ export class CostProfiles {
     const profile = { ...DEFAULT_PROFILE };
     for (const name of QUANTITIES) profile[name] = this.estimate(name, traffic, model, cell);
     return profile;
+  }
+
+  /** Returns true if the model's profile rests on its own bills for this kind of traffic. */
+  isMeasured(traffic: Traffic, model: string): boolean {
+    const cell = this.cells.get(`${traffic.key}\n${model}`);
+    if (cell && reaches(countBills(cell), FULL_CALLS)) return true;
+    return this.measuredKinds.has(`${traffic.kind}\n${model}`);
+  }
+
+  /** Returns the mean of the traffic's own measurements of the model, or undefined if there are too few. */
+  findMean(traffic: Traffic, model: string, name: Quantity | 'output', minCount = 1): number | undefined {
+    const totals = this.cells.get(`${traffic.key}\n${model}`)?.totals[name];
+    return totals && reaches(totals[2], minCount) ? totals[0] / totals[1] : undefined;
+  }
+
+  /** Adds the length of an answer. Lengths are not pooled, because the priors predict them. */
+  addOutput(traffic: Traffic, model: string, tokens: number, nowMs: number): void {
+    addToWindow(this.useCell(traffic, model, nowMs), 'output', tokens, 1);
   }
 
   /** @param weight the relative importance of the call, such as the size of its prompt */
@@ -97,8 +117,8 @@ export class CostProfiles {
     for (const [name, value] of Object.entries(values) as [CallQuantity, number][]) {
       if (!Number.isFinite(value)) continue;
       const limit = MAX_SURPRISE * Math.max(1, this.estimate(name, traffic, model, cell));
-      const totals = add(cell, name, weight * Math.min(value, limit), weight, 1);
-      if (totals[2] > CALL_WINDOW) scale(totals, CALL_WINDOW / totals[2]);
+      const firstLimit = reaches(cell.totals[name]?.[2] ?? 0, FULL_CALLS) ? 0 : MAX_FIRST_SURPRISE;
+      addToWindow(cell, name, Math.min(value, Math.max(limit, firstLimit)), weight);
     }
     this.unpooledCalls += 1;
   }
@@ -145,15 +165,19 @@ export class CostProfiles {
     for (const cell of cells) age(cell, nowMs);
     this.knownModels = new Set(cells.map(({ model }) => model));
     const exempt = findSoleCaller(cells);
+    const isBounded = (owner: string | undefined): boolean => owner !== undefined && owner !== exempt;
+    const measuredKinds = findMeasuredKinds(cells, isBounded);
+    const effects = cells.map(({ kind, model }) => identifyEffect(kind, model));
     for (const name of QUANTITIES) {
       yield;
       const measurements: Measurement[] = [];
-      cells.forEach(({ model, totals: { [name]: totals } }, i) => {
+      cells.forEach(({ totals: { [name]: totals } }, i) => {
         if (totals?.[1] > 0)
-          measurements.push({ traffic: traffics[i], model, mean: totals[0] / totals[1], count: totals[2] });
+          measurements.push({ traffic: traffics[i], model: effects[i], mean: totals[0] / totals[1], count: totals[2] });
       });
-      this.pooled[name] = pool(measurements, RULES[name], (owner) => owner !== undefined && owner !== exempt);
+      this.pooled[name] = pool(measurements, RULES[name], isBounded);
     }
+    this.measuredKinds = measuredKinds;
   }
 
   private estimate(name: Quantity, traffic: Traffic, model: string, cell: Cell | undefined): number {
@@ -162,7 +186,7 @@ export class CostProfiles {
     if (totals && totals[2] >= fullCount) return totals[0] / totals[1];
     const pooled = this.pooled[name];
     const level = pooled?.byTraffic.get(traffic.key) ?? pooled?.byKind.get(traffic.kind) ?? assumed;
-    const predicted = level * (pooled?.effects.get(model) ?? 1);
+    const predicted = level * (pooled?.effects.get(identifyEffect(traffic.kind, model)) ?? 1);
     return totals && totals[1] > 0 ? blend(predicted, totals[0] / totals[1], totals[2], fullCount) : predicted;
   }
 
@@ -172,37 +196,4 @@ export class CostProfiles {
     age(cell, nowMs);
     return cell;
   }
-}
-
-function add(cell: Cell, name: string, sum: number, weight: number, count: number): Cell['totals'][string] {
-  const totals = (cell.totals[name] ??= [0, 0, 0]);
-  totals[0] += sum;
-  totals[1] += weight;
-  totals[2] += count;
-  return totals;
-}
-
-function scale(totals: number[], factor: number): void {
-  for (let i = 0; i < totals.length; i++) totals[i] *= factor;
-}
-
-/** Reduces the weights at most once an hour. */
-function age(cell: Cell, nowMs: number): void {
-  const elapsedMs = nowMs - cell.atMs;
-  if (Math.abs(elapsedMs) < 3_600_000) return;
-  for (const totals of Object.values(cell.totals)) scale(totals, 2 ** -(Math.max(0, elapsedMs) / HALF_LIFE_MS));
-  cell.atMs = nowMs;
-}
-
-/** Returns the caller that has made nearly all calls, if there is one. */
-function findSoleCaller(cells: readonly Cell[]): string | undefined {
-  const calls = new Map<string | undefined, number>();
-  let total = 0;
-  for (const { owner, totals } of cells) {
-    const count = (totals.firstInput?.[2] ?? 0) + (totals.laterInput?.[2] ?? 0);
-    calls.set(owner, (calls.get(owner) ?? 0) + count);
-    total += count;
-  }
-  const [busiest] = [...calls].sort((a, b) => b[1] - a[1]);
-  return busiest && total - busiest[1] < MIN_OTHER_CALLS ? busiest[0] : undefined;
 }

@@ -36,6 +36,8 @@ export interface Forecast {
   readonly read: number;
   /** The share that it would read if it had also answered the preceding requests. */
   readonly warmRead: number;
+  /** The measured length of answers in the request's billing class, which the priors do not distinguish. */
+  readonly output?: number | undefined;
 }
 
 const LIST_FORECAST: Forecast = { profile: DEFAULT_PROFILE, isFirstTurn: true, read: 0, warmRead: 0 };
@@ -81,7 +83,7 @@ export function estimateCosts(
 
   let [highestUsd, highestConversationUsd] = [size * ASSUMED_USD_PER_TOKEN, totalSize * ASSUMED_USD_PER_TOKEN];
   const costs = candidates.map((model, i) => {
-    const outputTokens = Math.min(maxOutput, priors[i]?.output_tokens ?? typicalOutput);
+    const outputTokens = Math.min(maxOutput, forecasts[i]?.output ?? priors[i]?.output_tokens ?? typicalOutput);
     const price = findListPrice(request, model) ?? toFlatPrice(priors[i]);
     if (!price) return { outputTokens };
     const { profile, isFirstTurn, read, warmRead } = forecasts[i] ?? LIST_FORECAST;

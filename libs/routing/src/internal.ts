@@ -8,5 +8,6 @@ export { limitScoredShare, limitTrialModels } from './trial-limits';
 export { findStoredDebt } from './usage-ledger';
 export { type Draw } from './exploration';
 export { type ComparedScore, type Comparison } from './gain-totals';
-export { type Bill, type BilledCall, BillLedger, type Quote } from './bill-ledger';
+export { BillLedger } from './bill-ledger';
+export { type Bill, type BilledCall, type Quote } from './bills';
 export { type TokenUsage } from './prices';

@@ -10,6 +10,9 @@ export interface TokenUsage {
   readonly cacheWrite: number;
 }
 
+export const isFreePrice = (price: Price | undefined): boolean =>
+  price?.input_usd_per_token === 0 && price.output_usd_per_token === 0 && !price.tiers?.length;
+
 export function applyRates(rates: Rates, { input, output, cacheRead, cacheWrite }: TokenUsage): number {
   const { input_usd_per_token: inputRate } = rates;
   return (

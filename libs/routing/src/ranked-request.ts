@@ -1,7 +1,7 @@
-/** Compares the calls of a ranked request with their predictions. */
-import { predictCall, predictLaterTurns } from './cost';
+/** Learns from the calls of a ranked request. */
+import { predictCall } from './cost';
 import { type Traffic } from './cost-pooling';
-import { type CallQuantity, type CostProfiles, DEFAULT_PROFILE } from './cost-profiles';
+import { type CallQuantity, type CostProfiles, DEFAULT_PROFILE, type Profile } from './cost-profiles';
 import { applyPrice, applyRates, type TokenUsage } from './prices';
 import { type Price } from './schemas';
 
@@ -48,9 +48,15 @@ export interface RankedRequest {
   /** True once a report has replaced the prediction. */
   isReported?: boolean;
   isJudged?: boolean;
+  /** True if the savings report compares the request. Its first bill can change this. */
+  isCompared: boolean;
+  /** True while the node awaits this request's bill in order to measure the default model. */
+  isMeasurement: boolean;
+  /** The latest bill that was computed from tokens. A second report of that call can replace it with a stated cost. */
+  computed?: { readonly model: string; readonly usd: number } | undefined;
 }
 
-interface Call {
+export interface Call {
   readonly model: string;
   readonly costUsd?: number | undefined;
   readonly usage?: TokenUsage | undefined;
@@ -61,40 +67,70 @@ const MAX_TURNS = 2000;
 const MAX_OUTPUT_TOKENS = 128_000;
 const MAX_INPUT_TOKENS = 2_000_000;
 
-const isPlausible = (usage: TokenUsage | undefined): usage is TokenUsage =>
+export const isPlausible = (usage: TokenUsage | undefined): usage is TokenUsage =>
   usage !== undefined && usage.input <= MAX_INPUT_TOKENS && usage.output <= MAX_OUTPUT_TOKENS;
 
 export const selectRead = (isFirstTurn: boolean, isWarm: boolean): CallQuantity =>
   isWarm ? (isFirstTurn ? 'firstRead' : 'laterRead') : 'coldRead';
 
-export function learnFromCall(
+/** Predicts a call from what was known about the request when it was ranked. */
+export function predictOffer(
+  price: Price,
+  profile: Profile,
+  { estimate, isFirstTurn }: RankedRequest,
+  { outputTokens: output }: Offer,
+  isWarm: boolean,
+): number {
+  const input = estimate * (isFirstTurn ? profile.firstInput : profile.laterInput);
+  return predictCall(price, profile, { input, output }, profile[selectRead(isFirstTurn, isWarm)]);
+}
+
+/** Learns how a stated cost differs from the price of the reported tokens, or else of the predicted tokens. */
+export function learnFromCost(
+  profiles: CostProfiles,
+  ranked: RankedRequest,
+  { model, costUsd, usage }: Call,
+  listPrice: Price | undefined,
+  nowMs: number,
+): void {
+  const { traffic, estimate, chosen, isWarm } = ranked;
+  if (costUsd === undefined) return;
+  let listUsd = listPrice && isPlausible(usage) ? applyPrice(listPrice, usage) : undefined;
+  if (!usage && model === chosen.model && chosen.price) {
+    const profile = { ...(profiles.find(traffic, model) ?? DEFAULT_PROFILE), correction: 1 };
+    listUsd = predictOffer(chosen.price, profile, ranked, chosen, isWarm);
+  }
+  if (listUsd) profiles.addCall(traffic, model, { correction: costUsd / listUsd }, Math.max(1, estimate), nowMs);
+}
+
+export function learnFromTokens(
   profiles: CostProfiles,
   { traffic, estimate, isFirstTurn, isWarm, conversation, chosen }: RankedRequest,
-  { model, costUsd, usage }: Call,
+  { model, usage }: Call,
   listPrice: Price | undefined,
   nowMs: number,
 ): void {
   if (!isPlausible(usage)) return;
   const { input, output, cacheRead, cacheWrite } = usage;
   const values: Partial<Record<CallQuantity, number>> = {};
-  values[isFirstTurn ? 'firstInput' : 'laterInput'] = input / estimate;
+  values[isFirstTurn ? 'firstInput' : 'laterInput'] = input / Math.max(1, estimate);
   if (listPrice) {
-    const listUsd = applyPrice(listPrice, usage);
-    if (costUsd !== undefined) values.correction = costUsd / listUsd;
-    if (!isFirstTurn && listPrice.tiers) values.tierMarkup = listUsd / applyRates(listPrice, usage);
+    if (!isFirstTurn && listPrice.tiers)
+      values.tierMarkup = applyPrice(listPrice, usage) / applyRates(listPrice, usage);
     // A model without a cache reveals nothing about how much of the traffic other models could cache.
     if (listPrice.cache_read_usd_per_token !== undefined)
       values[selectRead(isFirstTurn, isWarm && model === chosen.model)] = cacheRead / input;
     if (listPrice.cache_write_usd_per_token !== undefined) values.write = cacheWrite / (input - cacheRead);
   }
   profiles.addCall(traffic, model, values, Math.max(1, estimate), nowMs);
+  profiles.addOutput(traffic, model, output, nowMs);
 
   if (!conversation) return;
   if (model !== chosen.model) conversation.latestModel = model;
   const { first } = conversation;
   if (!first) {
     conversation.first = { model, input };
-    profiles.addTurn(traffic, model, { turns: 0, growth: 0, laterOutput: 0 }, 1, nowMs);
+    profiles.addTurn(conversation.traffic, model, { turns: 0, growth: 0, laterOutput: 0 }, 1, nowMs);
   } else if (!isFirstTurn && model === first.model && conversation.turns++ < MAX_TURNS)
     profiles.addTurn(
       conversation.traffic,
@@ -104,28 +140,3 @@ export function learnFromCall(
       nowMs,
     );
 }
-
-/**
- * Estimates what the default model would have billed in place of another model's call. It would have had its own cache
- * of the preceding requests, and its own tokeniser, length of answers and number of turns.
- */
-export function estimateDefaultCost(
-  profiles: CostProfiles,
-  { traffic, isFirstTurn, isActive, conversation, chosen, baseline }: RankedRequest,
-  { model, usage }: Call,
-): number | undefined {
-  if (!baseline?.price || !isPlausible(usage)) return baseline?.usd ?? undefined;
-  const [own, used] = [baseline.model, model].map((name) => profiles.find(traffic, name) ?? DEFAULT_PROFILE);
-  const { price } = baseline;
-  const read = own[selectRead(isFirstTurn, isActive)];
-  if (!isFirstTurn && conversation) {
-    const [ownUsd, usedUsd] = [own, used].map((shape) => predictLaterTurns(price, own, conversation.estimate, shape));
-    return predictCall(price, own, usage, read) * divide(ownUsd, usedUsd);
-  }
-  const size = isFirstTurn ? 'firstInput' : 'laterInput';
-  const verbosity = model === chosen.model ? divide(baseline.outputTokens, chosen.outputTokens) : 1;
-  const lengths = { input: usage.input * divide(own[size], used[size]), output: usage.output * verbosity };
-  return predictCall(price, own, lengths, read);
-}
-
-const divide = (a: number, b: number): number => (a > 0 && b > 0 ? a / b : 1);

@@ -16,12 +16,16 @@ export class RequestBudget {
   private readonly defaultUsd: number;
   private readonly defaultConversationUsd: number;
 
-  /** @param costs the costs of the candidates, by name */
+  /**
+   * @param costs the costs of the candidates, by name
+   * @param unbilled the candidates whose bills the node cannot see, and therefore cannot limit
+   */
   constructor(
     private readonly ceiling: SpendingCeiling,
     private readonly costs: ReadonlyMap<string, CandidateCost>,
     private readonly baseline: { readonly model: string; readonly cost: CandidateCost },
     private readonly nowMs: number,
+    private readonly unbilled: readonly string[] = [],
   ) {
     this.defaultUsd = baseline.cost.warmUsd ?? 0;
     this.defaultConversationUsd = baseline.cost.conversationUsd ?? 0;
@@ -35,6 +39,7 @@ export class RequestBudget {
   }
 
   allows(model: string, purpose: Purpose): boolean {
+    if (this.unbilled.includes(model)) return false;
     const isCovered = this.computePremium(model) <= Math.max(0, this.limits[purpose]);
     return isCovered && (purpose === 'continue' || this.isWithinReach(model));
   }
@@ -46,7 +51,12 @@ export class RequestBudget {
       candidate.isAffordable = this.allows(candidate.entry.model, 'route');
       (candidate.isAffordable ? affordable : others).push(candidate);
     }
-    others.sort((a, b) => this.predict(a.entry.model).conversationUsd - this.predict(b.entry.model).conversationUsd);
+    const rankUnbilled = ({ entry }: Candidate): number => Number(this.unbilled.includes(entry.model));
+    others.sort(
+      (a, b) =>
+        rankUnbilled(a) - rankUnbilled(b) ||
+        this.predict(a.entry.model).conversationUsd - this.predict(b.entry.model).conversationUsd,
+    );
     return affordable.concat(others);
   }
 
@@ -70,6 +80,7 @@ export class RequestBudget {
 
   /** Returns true if routing could choose the model with the maximum credit. */
   private isWithinReach(model: string): boolean {
+    if (this.unbilled.includes(model)) return false;
     const { maxCredit, target } = this.ceiling;
     const premium = this.computePremium(model);
     const callPremium = Math.min(premium, this.predict(model).usd - target * this.defaultUsd);

@@ -2,8 +2,9 @@
 import { joinKey } from '@secagg/schema';
 import { type Random } from '@secagg/priors';
 import { type AffinityLookup, type AffinityTable } from './affinity';
+import { type Quote } from './bills';
 import { type SpendingCeiling } from './ceiling';
-import { type CandidateCost, estimateListCosts, type Forecast } from './cost';
+import { estimateListCosts } from './cost';
 import { listCompared } from './decision-log';
 import { chooseHome } from './detour';
 import { type Draw, drawModel, moveToFront } from './exploration';
@@ -22,10 +23,8 @@ export interface RoutingContext {
   readonly nowMs: number;
   /** Selects the requests to score, and the models to explore. Callers must not be able to predict it. */
   readonly random: Random;
-  /** @internal What the node has learned from bills, in the order of the candidates. */
-  readonly forecasts?: readonly Forecast[] | undefined;
-  /** @internal What earlier bills predict for the default model, even if it is not a candidate. */
-  readonly defaultCost?: CandidateCost | undefined;
+  /** @internal What the node has learned from bills. */
+  readonly quote?: Quote | undefined;
 }
 
 /** The state and the settings that all requests share. */
@@ -61,6 +60,8 @@ export class RequestRouter {
   private readonly baseline: Candidate | undefined;
   /** The default model, if a preview holds the request on it. */
   private readonly held: Candidate | undefined;
+  /** The default model, if the ceiling needs its bill for this kind of request. */
+  private readonly measured: Candidate | undefined;
   private readonly lookup: AffinityLookup | undefined;
   /** The model that the conversation uses, and whether the ceiling requires the conversation to leave it. */
   private readonly current: Candidate | undefined;
@@ -83,12 +84,15 @@ export class RequestRouter {
 
     this.budget = this.openBudget();
     const arranged = this.budget?.arrange(this.preferred) ?? this.preferred;
-    this.usual = arranged.find(({ breaker }) => !breaker) ?? arranged[0];
-    this.baseline = arranged.find(({ entry }) => entry.model === request.default_model);
-    const held = (this.held = state.isPreview && !this.isShadow ? this.baseline : undefined);
-    this.candidates = held ? [held, ...arranged.filter((candidate) => candidate !== held)] : arranged;
-
+    const baseline = (this.baseline = arranged.find(({ entry }) => entry.model === request.default_model));
     this.lookup = conversation && state.affinity.lookUp(request.caller, conversation, context.nowMs, task);
+    const mayMeasure = this.budget && !this.isShadow && !baseline?.breaker && this.lookup?.model === undefined;
+    this.measured = mayMeasure && context.quote?.measuresDefault ? baseline : undefined;
+    this.usual = this.measured ?? arranged.find(({ breaker }) => !breaker) ?? arranged[0];
+    const held = (this.held = state.isPreview && !this.isShadow ? baseline : undefined);
+    const first = held ?? this.measured;
+    this.candidates = first ? [first, ...arranged.filter((candidate) => candidate !== first)] : arranged;
+
     const current = (this.current = this.findCandidate(this.lookup?.model));
     const isOverdrawn = current && current !== held && this.budget?.allows(current.entry.model, 'continue') === false;
     this.isTooCostly = Boolean(isOverdrawn && this.lookup?.isMovable());
@@ -133,7 +137,9 @@ export class RequestRouter {
       claimRetry: () => (mayProbe && mayLeave ? this.claimRetry() : undefined),
       claimProbe: (breaker) =>
         mayProbe && (mayLeave || breaker === held.breaker) && breaker.claimProbe(this.caller, this.context.nowMs),
-      isDefault: held !== undefined || (this.scored.isDefault && candidates[0] === this.preferred[0]),
+      isDefault:
+        held !== undefined ||
+        (candidates[0] === this.preferred[0] ? this.scored.isDefault : this.measured !== undefined),
     });
   }
 
@@ -173,7 +179,7 @@ export class RequestRouter {
     // A preview charges the ceiling as if it were routing, so that it shows what routing would do under that ceiling.
     const booked = chosen === this.held && !isDrawn ? this.usual : chosen;
     // A custom score ignores the shadow price, so its unmet demand would raise that price without limit.
-    const followsPrice = isByRank(reason) && !hasCustomScore(this.request);
+    const followsPrice = isByRank(reason) && !hasCustomScore(this.request) && !this.measured;
     this.budget?.book(booked.entry.model, followsPrice ? this.preferred : [], isLaterTurn);
     this.retries.noteChosen(model, this.caller);
     if (!chosen.breaker) this.state.health.useCircuit(this.state.resolveModel(model)).noteChosen(this.context.nowMs);
@@ -192,8 +198,8 @@ export class RequestRouter {
   }
 
   private score(request: ParsedRequest, findPrior: FindPrior, costWeight: number | undefined): ScoredCandidates {
-    const { random, forecasts } = this.context;
-    return scoreCandidates(request, findPrior, random, this.state.fleetAdvice, forecasts, costWeight);
+    const { random, quote } = this.context;
+    return scoreCandidates(request, findPrior, random, this.state.fleetAdvice, quote?.forecasts, costWeight);
   }
 
   /** Returns undefined if there is no ceiling, or no default model to compare with. */
@@ -202,8 +208,9 @@ export class RequestRouter {
     const model = request.default_model;
     if (!state.ceiling || model === undefined) return undefined;
     const costs = new Map(request.candidates.map((name, i) => [name, this.scored.costs[i]]));
-    const cost = context.defaultCost ?? costs.get(model) ?? estimateListCosts({ ...request, candidates: [model] })[0];
-    return new RequestBudget(state.ceiling, costs, { model, cost }, context.nowMs);
+    const cost =
+      context.quote?.defaultCost ?? costs.get(model) ?? estimateListCosts({ ...request, candidates: [model] })[0];
+    return new RequestBudget(state.ceiling, costs, { model, cost }, context.nowMs, context.quote?.unbilled);
   }
 
   private checkHealth(entry: RouteEntry): Candidate {

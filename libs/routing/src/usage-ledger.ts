@@ -1,5 +1,5 @@
 /** Records by hour where requests were routed, and compares the result with always using the default model. */
-import { type Bill } from './bill-ledger';
+import { type Bill } from './bills';
 import { type Draw } from './exploration';
 import { describeGain } from './gain-estimate';
 import { addDraw, addScore, type ComparedScore, type Comparison } from './gain-totals';
@@ -59,17 +59,25 @@ export class UsageLedger {
   /** @param maxCostRatio the spending ceiling, above which the report shows an excess */
   constructor(private readonly maxCostRatio?: number) {}
 
-  /** @param defaultUsd what the default model would cost, if that differs from its entry or it has none */
+  /**
+   * @param defaultUsd what the default model would cost, if that differs from its entry or it has none
+   * @param isCompared false if the costs are not based on measurements, so that the report must not compare them
+   */
   addDecision(
     { ranking, score_requested }: RoutedAnswer,
     defaultModel: string | undefined,
     nowMs: number,
     defaultUsd?: number | null,
+    isCompared = true,
   ): void {
     const totals = this.change(nowMs);
     const baseline = ranking.find(({ model }) => model === defaultModel);
     addDecision(totals, ranking[0], baseline);
-    const prediction = { usd: ranking[0].expected_cost_usd, defaultUsd: defaultUsd ?? baseline?.expected_cost_usd };
+    const prediction = {
+      usd: ranking[0].expected_cost_usd,
+      defaultUsd: defaultUsd ?? baseline?.expected_cost_usd,
+      isCompared,
+    };
     addPrediction(totals, prediction, this.maxCostRatio);
     if (score_requested === true) totals.scoresRequested += 1;
   }
@@ -137,6 +145,9 @@ export class UsageLedger {
       period,
       requests: sum(models.map(({ requests }) => requests)),
       with_default: all.withDefault,
+      default_models: [...all.defaults]
+        .sort((a, b) => b[1].requests - a[1].requests)
+        .flatMap(([model]) => (model === OTHER_MODELS ? [] : model)),
       cost,
       max_cost_ratio: this.maxCostRatio ?? null,
       ...describeGain(all, cost, isPreview),

@@ -29,7 +29,9 @@ export const usageReportSchema = z.looseObject({
   requests: count,
   /** The number of requests whose `default_model` was a candidate. Only these can be compared. */
   with_default: count,
-  /** The cost of the requests for which both models had a price, or null if there were none. */
+  /** The default models that the requests named, most frequent first. */
+  default_models: z.array(z.string()).optional(),
+  /** The cost of the compared requests, or null if no request had a price for both models. */
   cost: z
     .looseObject({
       requests: count,
@@ -43,6 +45,8 @@ export const usageReportSchema = z.looseObject({
       unbilled_usd: z.number().optional(),
       /** The reported cost of the other routed calls. It is not part of `chosen_usd`. */
       uncompared_usd: z.number().optional(),
+      /** The number of requests that are not compared, because bills of the default or the chosen model are lacking. */
+      unmeasured_requests: count.optional(),
       /** The amount spent above the ceiling, summed over the days of the period. */
       excess_usd: z.number().optional(),
     })

@@ -26,6 +26,7 @@ const COUNTERS = [
 
 export type UsageTotals = Record<(typeof COUNTERS)[number], number> & {
   readonly models: Map<string, ModelTotals>;
+  readonly defaults: Map<string, ModelTotals>;
   readonly gain: GainTotals;
 };
 
@@ -38,10 +39,11 @@ export const createTotals = (): UsageTotals =>
   ({
     ...Object.fromEntries(COUNTERS.map((name) => [name, 0])),
     models: new Map(),
+    defaults: new Map(),
     gain: createGainTotals(),
   }) as UsageTotals;
 
-function useModel({ models }: UsageTotals, model: string, maxModels: number): ModelTotals {
+function useModel(models: UsageTotals['models'], model: string, maxModels: number): ModelTotals {
   const name = models.has(model) || models.size < maxModels ? model : OTHER_MODELS;
   let totals = models.get(name);
   if (!totals) models.set(name, (totals = { requests: 0 }));
@@ -52,9 +54,10 @@ const isNumber = (value: number | null | undefined): value is number => Number.i
 
 /** @param baseline The default model, if it was a candidate. */
 export function addDecision(totals: UsageTotals, chosen: CandidateEstimate, baseline?: CandidateEstimate): void {
-  useModel(totals, chosen.model, MAX_MODELS).requests += 1;
+  useModel(totals.models, chosen.model, MAX_MODELS).requests += 1;
   if (!baseline) return;
   totals.withDefault += 1;
+  useModel(totals.defaults, baseline.model, MAX_MODELS).requests += 1;
   if (!isNumber(baseline.expected_quality)) return;
   totals.qualityRequests += 1;
   totals.defaultQuality += baseline.expected_quality;
@@ -62,15 +65,17 @@ export function addDecision(totals: UsageTotals, chosen: CandidateEstimate, base
 
 export function mergeTotals(into: UsageTotals, from: UsageTotals): void {
   for (const name of COUNTERS) into[name] += from[name];
-  for (const [name, { requests }] of from.models) useModel(into, name, Infinity).requests += requests;
+  for (const [name, { requests }] of from.models) useModel(into.models, name, Infinity).requests += requests;
+  for (const [name, { requests }] of from.defaults) useModel(into.defaults, name, Infinity).requests += requests;
   addNumbers(into.gain, from.gain);
 }
 
 export const serializeTotals = (totals: UsageTotals): string =>
-  JSON.stringify({ ...totals, models: [...totals.models] });
+  JSON.stringify({ ...totals, models: [...totals.models], defaults: [...totals.defaults] });
 
 export function parseTotals(text: string): UsageTotals {
-  const stored = JSON.parse(text) as Omit<UsageTotals, 'models'> & { models: [string, ModelTotals][] };
+  const stored = JSON.parse(text) as Omit<UsageTotals, 'models' | 'defaults'> &
+    Partial<Record<'models' | 'defaults', [string, ModelTotals][]>>;
   // Earlier releases stored fewer totals.
-  return { ...createTotals(), ...stored, models: new Map(stored.models) };
+  return { ...createTotals(), ...stored, models: new Map(stored.models), defaults: new Map(stored.defaults) };
 }

@@ -1,6 +1,6 @@
 import { indexPriors, noOwnStatistics, priorOf, priorOptionsSchema } from '@secagg/priors';
 import { type RouteRequest, routeRequestSchema, RoutingPipeline } from '../src';
-import { type Bill, type BilledCall, BillLedger } from '../src/bill-ledger';
+import { type Bill, type BilledCall, BillLedger } from '../src/internal';
 
 const PRICE = { input_usd_per_token: 1e-6, output_usd_per_token: 0, cache_read_usd_per_token: 1e-7 };
 const MODELS = ['a', 'b', 'c'];

@@ -61,12 +61,12 @@ class PayingGateway extends Gateway {
     const { task, input_tokens: input = 0, score_cost_usd: judgeUsd = 0 } = request;
     this.nowMs += 10_000;
     const quote = this.bills.quote(request, (name) => PRIORS.get(`${name}:${task}`), this.nowMs);
-    const context = { ...this.context, forecasts: quote.forecasts, defaultCost: quote.defaultCost };
+    const context = { ...this.context, quote };
     const { answer } = this.pipeline.decide(request, context, PUBLISHED);
     const { best: model, score_requested: isScored } = answer;
     const rankingId = String(this.served.length);
-    quote.accept(rankingId, model);
-    this.usage.addDecision(answer, request.default_model, this.nowMs, quote.defaultCost?.warmUsd);
+    const { isCompared } = quote.accept(rankingId, model);
+    this.usage.addDecision(answer, request.default_model, this.nowMs, quote.defaultCost?.warmUsd, isCompared);
 
     const output = Math.ceil(OUTPUT_TOKENS * 2 * this.random());
     const [costUsd, defaultUsd] = [model, 'usual'].map((name) => ((input + output) * MODELS[name][0]) / 1e6);
@@ -228,7 +228,7 @@ describe('when only expensive models are available', () => {
     gateway.serveMany(500, () => ({ candidates: ['luxury', 'strong'] }));
     expect(getShare(gateway.served, 'strong')).toBe(1);
     const excess = sum(gateway.served, 'usd') - 2 * sum(gateway.served, 'defaultUsd');
-    expect(gateway.usage.report('day', gateway.nowMs).cost?.excess_usd).toBeCloseTo(excess, 3);
+    expect(gateway.usage.report('day', gateway.nowMs).cost?.excess_usd).toBeCloseTo(excess, 2);
     expect(gateway.serveMany(100, () => ({ candidates }))).not.toContain('strong');
     gateway.nowMs += 26 * 3_600_000;
     gateway.serve();

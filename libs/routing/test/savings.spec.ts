@@ -1,6 +1,6 @@
 /** Tests the savings report in the cases where it could most easily mislead. */
 import { type RouteRequest, routeRequestSchema, UsageLedger, usageReportSchema } from '../src';
-import { type BilledCall, BillLedger } from '../src/bill-ledger';
+import { type BilledCall, BillLedger } from '../src/internal';
 import { type Draw } from '../src/exploration';
 
 const NOW = Date.parse('2031-03-10T23:59:59Z');
@@ -14,7 +14,15 @@ beforeEach(() => (ledger = new UsageLedger(2)));
 
 describe('the cost', () => {
   let bills: BillLedger;
-  beforeEach(() => (bills = new BillLedger({ hash: identity, hashCaller: identity, resolveModel: identity })));
+  beforeEach(() => {
+    bills = new BillLedger({ hash: identity, hashCaller: identity, resolveModel: identity });
+    for (let i = 0; i < 10; i++)
+      for (const model of ['small', 'large']) {
+        rank('measurement', model);
+        settle('measurement', model, { usage: usage(1000) });
+      }
+    ledger = new UsageLedger(2);
+  });
 
   /** By default, the request is predicted to cost USD 1 with `small`, and USD 10 with `large`. */
   function rank(id: string, model: string, fields: Partial<RouteRequest> = {}, nowMs = NOW): void {
@@ -28,8 +36,8 @@ describe('the cost', () => {
     });
     const quote = bills.quote(request, () => undefined, nowMs);
     const ranking = [{ model, expected_cost_usd: quote.costs[request.candidates.indexOf(model)].expectedUsd }];
-    ledger.addDecision({ ranking }, request.default_model, nowMs, quote.defaultCost?.warmUsd);
-    quote.accept(id, model);
+    const { isCompared } = quote.accept(id, model);
+    ledger.addDecision({ ranking }, request.default_model, nowMs, quote.defaultCost?.warmUsd, isCompared);
   }
 
   function settle(rankingId: string, model: string, call: Partial<BilledCall>, nowMs = NOW): void {

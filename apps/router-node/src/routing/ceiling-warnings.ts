@@ -64,10 +64,32 @@ export class ScoreLimitWatch {
   }
 }
 
+/** @param models the models whose latest answers were reported without a bill */
+export function checkBills(models: readonly string[], maxCostRatio: number | undefined): Warning[] {
+  if (models.length === 0) return [];
+  const effect =
+    maxCostRatio === undefined ? 'their costs are guesses' : 'the spending ceiling gives them no optional traffic';
+  return [
+    {
+      code: 'bills_unknown',
+      detail: `the node cannot see what these models bill, so ${effect}: ${models.join(', ')}`,
+      action:
+        "report each call's cost, or set a price and report input and output tokens (streams in the AI SDK may need " +
+        "the provider's option includeUsage); then restart the node, or wait a day",
+    },
+  ];
+}
+
 /** @param day the report of the last 24 hours */
 export function checkExcess({ cost, max_cost_ratio: ratio }: UsageReport): Warning[] {
   const excessUsd = cost?.excess_usd ?? 0;
-  if (!cost || !ratio || cost.requests < MIN_REQUESTS || excessUsd <= TOLERANCE * ratio * cost.default_usd) return [];
+  if (!cost || !ratio || cost.requests + (cost.unmeasured_requests ?? 0) < MIN_REQUESTS) return [];
+  // The report has no default cost for uncompared requests, so their allowance is inferred from their bills.
+  const allowedUsd = Math.max(
+    ratio * cost.default_usd,
+    cost.unmeasured_requests ? cost.chosen_usd + (cost.uncompared_usd ?? 0) - excessUsd : 0,
+  );
+  if (excessUsd <= TOLERANCE * allowedUsd) return [];
   return [
     {
       code: 'ceiling_exceeded',

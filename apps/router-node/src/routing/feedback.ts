@@ -9,7 +9,7 @@ import { type IncomingRow, type ObservationRow, type RowOutcome, type SkippedRow
 export interface RoutingFeedback {
   readonly outcomes: readonly CallOutcome[];
   readonly answers: readonly AnsweredTurn[];
-  /** The routed calls that have a cost or tokens or are known to be free, and the calls to the judge. */
+  /** The routed calls, and the calls to the judge. */
   readonly calls: readonly BilledCall[];
   /** The number of quality scores, whether they came with an observation or separately. */
   readonly scores: number;
@@ -73,9 +73,11 @@ export class FeedbackCollector {
 }
 
 function toBilledCall({ observation, call }: ObservationRow, isRepeated: boolean): BilledCall | undefined {
-  const { model, success, cost_usd: costUsd, fallback_of: rankingId = observation.ranking_id } = observation;
+  const { model, success, cost_usd: statedUsd, fallback_of: rankingId = observation.ranking_id } = observation;
   const usage = call?.usage?.input ? call.usage : undefined;
-  if (rankingId === undefined || (success && costUsd === undefined && !usage)) return undefined;
+  if (rankingId === undefined) return undefined;
+  // A gateway that receives no token counts computes a cost of 0 from them.
+  const costUsd = statedUsd === 0 && call?.usage?.input === 0 ? undefined : statedUsd;
   // Providers charge for a failed call only if it produced something.
   const isFree = !success && !costUsd && !usage?.output;
   const responseId = call?.answer?.responseIds?.at(-1);

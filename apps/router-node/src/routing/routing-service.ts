@@ -16,7 +16,7 @@ import { type Node } from '../node';
 import { aliasedKey } from '../aliases';
 import { type ObservationStore } from '../observations/observation-service';
 import { type RequesterHash, requesterHash } from '../store/row-seal';
-import { checkCeiling, checkExcess, checkMissingCeiling, ScoreLimitWatch } from './ceiling-warnings';
+import { checkBills, checkCeiling, checkExcess, checkMissingCeiling, ScoreLimitWatch } from './ceiling-warnings';
 import { type RoutingFeedback } from './feedback';
 import { RankingCoverage } from './ranking-coverage';
 import { RankingIds } from '../store/ranking-ids';
@@ -76,6 +76,7 @@ export class RoutingService {
       onOutageFailures: (failures) => this.scheduleRemoval(failures),
     });
     this.usage = new UsageService(store, node.now, node.log, this.pipeline.ceiling);
+    node.warnings.watch(() => checkBills(this.bills.missing.listUnbilled(node.now()), node.config.maxCostRatio));
     if (this.pipeline.ceiling && !node.config.preview) node.warnings.watch(() => checkExcess(this.usage.report('day')));
   }
 
@@ -89,14 +90,13 @@ export class RoutingService {
       ));
     const nowMs = now();
     const quote = this.bills.quote(request, (model) => priors.get(joinKey(aliases.model(model), request.task)), nowMs);
-    const context = { priors, nowMs, random: drawUniform, forecasts: quote.forecasts, defaultCost: quote.defaultCost };
+    const context = { priors, nowMs, random: drawUniform, quote };
     const { answer, isEligible, trialCoin, isComparable, draw } = this.pipeline.decide(
       request,
       context,
       this.priors.forTrial,
     );
     if (request.taken !== undefined) return answer;
-    this.usage.addDecision(answer, request.default_model, quote.defaultCost?.warmUsd);
     this.warnAboutCeiling(request);
     const comparison = isComparable ? this.usage.addComparable(draw) : undefined;
     this.coverage.addRanking();
@@ -104,7 +104,8 @@ export class RoutingService {
     if (isEligible) this.store.addEligible().catch(() => undefined);
     // The store's thread compares this time with the system clock.
     const rankingId = this.rankingIds.create(aliases.model(answer.best), trialCoin, Date.now(), comparison);
-    quote.accept(rankingId, answer.best);
+    const { isCompared } = quote.accept(rankingId, answer.best);
+    this.usage.addDecision(answer, request.default_model, quote.defaultCost?.warmUsd, isCompared);
     return Object.assign(answer, { ranking_id: rankingId });
   }
 

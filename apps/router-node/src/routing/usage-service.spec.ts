@@ -23,7 +23,7 @@ describe("the spending ceiling's debt", () => {
     return ceiling.credit;
   }
   const pay = (billedUsd: number) => (usage: UsageService) =>
-    usage.addBill({ rankingId: 'r', model: 'm', kind: 'answer', billedUsd, defaultUsd: 0 });
+    usage.addBill({ rankingId: 'r', model: 'm', kind: 'answer', isCompared: true, billedUsd, defaultUsd: 0 });
 
   beforeEach(async () => {
     [hours, nowMs] = [new Map(), Date.UTC(2026, 0, 1)];

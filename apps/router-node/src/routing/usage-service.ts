@@ -43,8 +43,13 @@ export class UsageService {
     this.ledger = new UsageLedger(ceiling?.ratio);
   }
 
-  addDecision(answer: RouteAnswer, defaultModel: string | undefined, defaultUsd?: number | null): void {
-    this.ledger.addDecision(answer, defaultModel, this.now(), defaultUsd);
+  addDecision(
+    answer: RouteAnswer,
+    defaultModel: string | undefined,
+    defaultUsd?: number | null,
+    isCompared?: boolean,
+  ): void {
+    this.ledger.addDecision(answer, defaultModel, this.now(), defaultUsd, isCompared);
     this.recordDebt();
     const { requests } = this.counters;
     const model = requests.has(answer.best) || requests.size < MAX_COUNTED_MODELS ? answer.best : '';

@@ -43,7 +43,7 @@ export class BilledRouter {
     const { task, inputTokens: input } = prompt;
     const request = Object.assign(shared, { task, input_tokens: input, can_score: true });
     const quote = this.bills.quote(request, (name) => priors.get(joinKey(name, task)), nowMs);
-    const context = { priors, nowMs, random: this.random, forecasts: quote.forecasts, defaultCost: quote.defaultCost };
+    const context = { priors, nowMs, random: this.random, quote };
     const { answer, trialCoin } = this.pipeline.decide(request, context, published);
     const { best: model, score_requested: isScored } = answer;
     const at = this.findModel(model);
