@@ -226,7 +226,7 @@ withBrowser('the dashboard', () => {
       fleet.advanceClock(HOUR_MS);
     }
     const { page } = router;
-    const panel = page.getByRole('region', { name: 'Compared with your default model' });
+    const panel = page.getByRole('region', { name: 'Compared with your default model, atlas-pro' });
     for (const text of [/^Routing has saved/, /±\s[\d.]+ points/, 'With a ceiling of', 'It covers 450 of 450 requests'])
       await panel.getByText(text).first().waitFor();
     await expectText(page, "The fleet's rounds contain no scores above their noise.");

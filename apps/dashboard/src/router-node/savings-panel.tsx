@@ -10,6 +10,9 @@ import {
   describeRatio,
   formatGain,
   formatPoints,
+  formatTitle,
+  isActionable,
+  selectForecasts,
   selectOutcome,
   summarise,
   toPoints,
@@ -26,7 +29,7 @@ interface Props {
 export const SavingsPanel = ({ usage, period, onPeriod }: Props) => (
   <Panel
     id="savings"
-    title="Compared with your default model"
+    title={formatTitle(usage.data?.default_models)}
     aside={<Select name="Period" value={period} options={PERIODS} onChange={onPeriod} />}
   >
     <Loaded from={usage}>{(report) => <Comparison report={report} />}</Loaded>
@@ -48,14 +51,17 @@ function Comparison({ report }: { report: UsageReport }) {
       </Empty>
     );
   const { cost, quality } = selectOutcome(report);
+  const isKnown = quality?.measured && isActionable(quality.chosen - quality.default, quality.difference_sd);
   return (
     <>
       <p class="answer">{summarise(report)}</p>
       {report.preview ? (
         <p class="fact">
           <strong>This is a preview.</strong> Only scored requests leave the default model
-          {report.cost ? `, and your actual bill is ${formatUsd(report.cost.chosen_usd)}` : ''}. Remove the setting{' '}
-          <code>preview</code> to start routing.
+          {report.cost
+            ? `, and your actual bill is ${formatUsd(report.cost.chosen_usd + (report.cost.uncompared_usd ?? 0))}`
+            : ''}
+          . Remove the setting <code>preview</code> to start routing.
         </p>
       ) : null}
       <div class="figures">
@@ -64,16 +70,16 @@ function Comparison({ report }: { report: UsageReport }) {
             <strong>{cost ? describeCostChange(cost) : 'Not known'}</strong>
             {cost
               ? `${formatUsd(cost.chosen_usd)}, against an estimated ${formatUsd(cost.default_usd)} with the default model.`
-              : 'The price of the chosen or the default model is missing.'}
+              : report.cost
+                ? 'Too few bills have been reported for a comparison.'
+                : 'The price of the chosen or the default model is missing.'}
             {listCostNotes(report).map((note) => ` ${note}`)}
           </Fact>
           <Fact name="Quality">
             <strong>
-              {quality?.measured
-                ? formatGain(quality.chosen - quality.default, quality.difference_sd)
-                : 'Not known yet'}
+              {isKnown ? formatGain(quality.chosen - quality.default, quality.difference_sd) : 'Not known yet'}
             </strong>
-            {quality?.measured ? `${toPoints(quality.chosen)} against ${toPoints(quality.default)} out of 100. ` : ''}
+            {isKnown ? `${toPoints(quality.chosen)} against ${toPoints(quality.default)} out of 100. ` : ''}
             {describeScores(report)}
           </Fact>
         </dl>
@@ -94,14 +100,16 @@ function listCostNotes({ cost, requests }: UsageReport): string[] {
     [cost.judge_usd, (usd) => `The judge accounts for ${usd}.`],
     [cost.unbilled_usd, (usd) => `${usd} is predicted, because no cost has been reported for it.`],
     [cost.excess_usd, (usd) => `Spending exceeded the ceiling by ${usd}.`],
-    [cost.uncompared_usd, (usd) => `Reported costs of ${usd} lack a priced default model or a known ranking.`],
+    [cost.uncompared_usd, (usd) => `Reported costs of ${usd} are not compared.`],
   ];
   // Amounts below 1% of the bill are mostly calls in progress.
   const shown = notes.flatMap(([usd, describe]) =>
     typeof usd === 'number' && usd > 0.01 * cost.chosen_usd ? describe(formatUsd(usd)) : [],
   );
   const coverage = `The comparison covers ${formatPercent(cost.requests / requests)} of the requests.`;
-  return cost.requests < 0.99 * requests ? [...shown, coverage] : shown;
+  const reason = 'A request is compared once the default model has billed five of its kind.';
+  if (cost.requests >= 0.99 * requests) return shown;
+  return [...shown, ...(cost.requests > 0 ? [coverage] : []), ...(cost.unmeasured_requests ? [reason] : [])];
 }
 
 function describeScores({ quality, scores: { requested, received } }: UsageReport): string {
@@ -110,14 +118,9 @@ function describeScores({ quality, scores: { requested, received } }: UsageRepor
   return `${formatCount(usable)} usable scores, of ${formatCount(requested)} requested.${hint}`;
 }
 
-/** Shows the two nearest ceilings on each side of the present cost, and no ceiling. */
 function Forecasts({ report }: { report: UsageReport }) {
-  const { forecasts = [], max_cost_ratio: ceiling } = report;
-  const { cost } = selectOutcome(report);
-  if (forecasts.length === 0 || !cost) return null;
-  const others = forecasts.filter(({ max_cost_ratio: other }) => other !== null && other !== ceiling);
-  const cheaper = others.filter(({ cost_ratio: ratio }) => ratio < cost.chosen_usd / cost.default_usd);
-  const rows = [...cheaper.slice(-2), ...others.slice(cheaper.length).slice(0, 2), ...forecasts.slice(-1)];
+  const [rows, ceiling] = [selectForecasts(report), report.max_cost_ratio];
+  if (rows.length === 0) return null;
   return (
     <div>
       <Table

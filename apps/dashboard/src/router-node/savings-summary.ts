@@ -7,13 +7,43 @@ type Cost = Pick<NonNullable<UsageReport['cost']>, 'chosen_usd' | 'default_usd'>
 
 /** If the cost covers a smaller share of the requests, the summary must not present it as the whole bill. */
 const MIN_COVERAGE = 0.9;
+/** Models typically differ by a few points, so an estimate with a wider margin cannot support a decision. */
+const MAX_MARGIN = 0.05;
+
+/** Returns true if the 95% interval of a gain in quality is narrow, or excludes zero. */
+export const isActionable = (gain: number, sd: number): boolean => 2 * sd <= MAX_MARGIN || Math.abs(gain) > 2 * sd;
+
+/** Returns true if the comparison covers nearly all requests, and mostly rests on reported bills. */
+const canForecast = ({ cost, requests }: UsageReport): boolean =>
+  cost !== null && cost.requests >= MIN_COVERAGE * requests && (cost.unbilled_usd ?? 0) <= cost.chosen_usd / 2;
+
+/** Returns the reliable forecasts for the two nearest ceilings on each side of the present cost, and for no ceiling. */
+export function selectForecasts(report: UsageReport): NonNullable<UsageReport['forecasts']> {
+  const { cost } = selectOutcome(report);
+  if (!cost || !canForecast(report)) return [];
+  const forecasts = (report.forecasts ?? []).filter(({ gain, gain_sd: sd }) => isActionable(gain, sd));
+  const others = forecasts.filter(({ max_cost_ratio: ratio }) => ratio !== null && ratio !== report.max_cost_ratio);
+  const cheaper = others.filter(({ cost_ratio: ratio }) => ratio < cost.chosen_usd / cost.default_usd);
+  const unlimited = forecasts.filter(({ max_cost_ratio: ratio }) => ratio === null);
+  return [...cheaper.slice(-2), ...others.slice(cheaper.length).slice(0, 2), ...unlimited];
+}
+
+export function formatTitle(models: readonly string[] = []): string {
+  if (models.length < 2) return ['Compared with your default model', ...models].join(', ');
+  const rest = models.length === 2 ? models[1] : `${models.length - 1} others`;
+  return `Compared with your default models, ${models[0]} and ${rest}`;
+}
 
 /** Returns what routing did or, in a preview, what it would have done. */
-export function selectOutcome({ cost, quality, preview }: UsageReport): { cost: Cost | null; quality: Quality | null } {
-  if (!preview) return { cost, quality };
+export function selectOutcome(report: UsageReport): { cost: Cost | null; quality: Quality | null } {
+  const { cost, quality, preview } = report;
+  if (!preview) return { cost: cost?.requests ? cost : null, quality };
   const { cost_ratio: ratio } = preview;
   return {
-    cost: cost && ratio !== null ? { chosen_usd: ratio * cost.default_usd, default_usd: cost.default_usd } : null,
+    cost:
+      cost && ratio !== null && canForecast(report)
+        ? { chosen_usd: ratio * cost.default_usd, default_usd: cost.default_usd }
+        : null,
     quality: preview.quality,
   };
 }

@@ -235,7 +235,8 @@ export class DashboardFleet extends TrialFleetDirectory {
 
 function scoreAnswer({ model, task }: Pick<RewardObservation, 'model' | 'task'>, i: number): number {
   const rate = model === 'atlas-pro' ? 0.86 : model === 'open-70b' && task === 'general' ? 0.93 : 0.6;
-  return Number((i * GOLDEN_RATIO) % 1 < rate);
+  // The scores vary little, so that a few hundred give a margin that is narrow enough for the page to show.
+  return rate + 0.1 * (((i * GOLDEN_RATIO) % 1) - 0.5);
 }
 
 /** Generates one day of requests for every model and task. `open-70b` improves each day. */
