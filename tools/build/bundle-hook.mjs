@@ -14,7 +14,7 @@ import { parseArgs } from 'node:util';
 const COMMAND = 'node tools/build/bundle-hook.mjs';
 const DOCSTRING = /^"""([^]*?)"""\n/;
 const IMPORT = /^(?:import (\S+)|from (\S+) import (\([^)]*\)|.+))\n/gm;
-const TYPE_IMPORTS = /^if TYPE_CHECKING:\n(?: {4}from \.\w+ import .+\n)+/m;
+const NESTED_IMPORT = /^ +from \./m;
 const DEFINITION = /^(?:(?:async def|def|class) (\w+)|(\w+)(?=:| =))/gm;
 
 const { values, positionals } = parseArgs({ options: { check: { type: 'boolean' } }, allowPositionals: true });
@@ -32,14 +32,16 @@ function define(name, origin) {
   origins.set(name, origin);
 }
 
-function addModule(module) {
+function addModule(module, importers = []) {
+  if (importers.includes(module)) throw new Error(`import cycle: ${[...importers, module].join(' -> ')}`);
   if (visited.has(module)) return;
   visited.add(module);
-  const source = readModule(module).replace(TYPE_IMPORTS, '');
+  const source = readModule(module);
+  if (NESTED_IMPORT.test(source)) throw new Error(`${module}.py must import other modules at its top level`);
   for (const [, whole, from, list] of source.matchAll(IMPORT)) {
     if (whole) define(whole, `import ${whole}`);
     else if (list.includes(' as ') || from === '.') throw new Error(`${module}.py must import names unchanged`);
-    else if (from.startsWith('.')) addModule(from.slice(1));
+    else if (from.startsWith('.')) addModule(from.slice(1), [...importers, module]);
     else for (const name of list.match(/\w+/g)) define(name, `from ${from} import ${name}`);
   }
   const code = source.replace(DOCSTRING, '').replace(IMPORT, '').trim();

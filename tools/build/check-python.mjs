@@ -7,10 +7,13 @@ import { fileURLToPath } from 'node:url';
 
 const inWorkspace = (path) => fileURLToPath(new URL(`../../${path}`, import.meta.url));
 const installed = (path) => join(homedir(), '.cache/secagg-tools', path);
-const [ruff, mypy, python] = ['python-checks/bin/ruff', 'python-checks/bin/mypy', 'litellm/bin/python'].map(installed);
+const [ruff, mypy, python] = ['python-checks/bin/ruff', 'python-checks/bin/mypy', 'litellm-latest/bin/python'].map(
+  installed,
+);
 const config = inWorkspace('deploy/litellm/pyproject.toml');
 const file = process.argv[2] ?? inWorkspace('deploy/litellm/secagg_hook');
-const tests = process.argv[2] ? [] : [inWorkspace('deploy/litellm/tests')];
+const TESTS = ['deploy/litellm/tests', 'tools/testing/deploy/test/support', 'apps/cli/test/support'];
+const tests = process.argv[2] ? [] : TESTS.map(inWorkspace);
 
 if ([ruff, mypy, python].every(existsSync)) {
   const cache = inWorkspace('node_modules/.cache/mypy');

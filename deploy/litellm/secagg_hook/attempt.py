@@ -101,6 +101,7 @@ class Attempt(ResponseObserver):
         # The state of the report, guarded by the lock in Reporter.
         self.is_finished = False
         self.is_reported = False
+        self.is_abandoned = False
         self.held_row: Json | None = None
         self.failed_models: set[str] = set()
         self.response_ids: list[str] = []

@@ -48,7 +48,7 @@ async def _look_up(original: Scope, body: Json, receive: Receive) -> Any:
     try:
         await _build_lookup_app(find_internal("authenticate"))(scope, replay_body(content, receive), _discard)
     except Exception as error:
-        if type(error).__name__ != "ProxyException":
+        if not any(kind.__name__ in ("ProxyException", "HTTPException") for kind in type(error).__mro__):
             report_bug("look up keys early, which slows routed calls down", error)
     return scope.get("secagg_key")
 

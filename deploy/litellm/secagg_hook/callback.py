@@ -18,13 +18,14 @@ from .diagnostics import never_fail, report_problem, warn_once
 from .exchange import handle_request
 from .internals import PROXY_MODULE
 from .judge import Judge
+from .judge_call import JUDGE_MARK
 from .planner import Planner
 from .policies import add_guardrails, protect_default_model
 from .problems import problems
 from .ranker import Ranker
 from .reporter import Reporter
 from .settings import Settings
-from .values import Json
+from .values import Json, as_object
 
 
 class SecaggRouter(CustomLogger):  # type: ignore[misc]
@@ -69,6 +70,10 @@ class SecaggRouter(CustomLogger):  # type: ignore[misc]
             # Only the router may state which model it has called.
             for name in ("model_group", "model_info"):
                 attempt.metadata.pop(name, None)
+            if attempt.is_judge_call:
+                # Other loggers pass this field to the node, which trusts it because LiteLLM fills it from the key.
+                field = "user_api_key_auth_metadata"
+                attempt.metadata[field] = {**as_object(attempt.metadata.get(field)), **JUDGE_MARK}
             # Earlier versions of LiteLLM create the logging object after this callback.
             details = getattr(data.get("litellm_logging_obj"), "model_call_details", None)
             if details is not None:

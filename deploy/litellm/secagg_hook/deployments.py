@@ -12,6 +12,7 @@ import litellm
 from .diagnostics import never_fail, warn_once
 from .internals import read_router
 from .needs import PART_CAPABILITIES
+from .price_list import find_listed_entry
 from .values import Json, as_list, as_object
 
 CHAT_MODES = ("chat", "completion", "responses")
@@ -129,8 +130,10 @@ def find_model_group(deployment_id: Any) -> str | None:
 def read_model_info(deployment: Json) -> Json:
     """Merges LiteLLM's price list with the deployment's `model_info`, which takes precedence."""
     declared = as_object(deployment.get("model_info"))
-    model = declared.get("base_model") or deployment["litellm_params"]["model"]
-    sources = [litellm.model_cost.get(name, {}) for name in (model.split("/", 1)[-1], model)] + [declared]
+    parameters = deployment["litellm_params"]
+    model = parameters.get("base_model") or declared.get("base_model") or parameters["model"]
+    # Unlike its price, a model's capabilities also apply if another provider hosts it.
+    sources = [litellm.model_cost.get(model.split("/", 1)[-1], {}), find_listed_entry(deployment), declared]
     return {name: source[name] for source in sources for name in INFO_FIELDS if source.get(name) is not None}
 
 

@@ -18,6 +18,7 @@ from .deployments import Candidate, find_model_group, get_models, match_wildcard
 from .diagnostics import never_fail
 from .internals import decode_deployment_id, read_cached_owner
 from .needs import Needs
+from .price_list import split_provider
 from .values import Json, as_list, as_object
 
 
@@ -52,14 +53,10 @@ def read_model_lists(key: Any, is_strict: bool = False) -> list[list[str]]:
 
     Access groups in the database can grant further models. Unless `is_strict` is set, they are assumed to grant all.
     """
-
-    def is_extended(holder: Any) -> bool:
-        return not is_strict and bool(getattr(holder, "access_group_ids", None))
-
     owner = read_cached_owner(key.team_id, key.user_id)
-    owner_models = owner.get("models") if isinstance(owner, dict) else getattr(owner, "models", None)
-    lists = [owner_models or key.team_models] if not is_extended(owner) else []
-    if not (key.config or "all-team-models" in key.models or is_extended(key)):
+    lists = [owner.get("models") or key.team_models] if is_strict or not owner.get("access_group_ids") else []
+    is_extended = not is_strict and getattr(key, "access_group_ids", None)
+    if not (key.config or "all-team-models" in key.models or is_extended):
         lists.append(key.models)
     return [models for models in lists if models and "all-proxy-models" not in models]
 
@@ -86,9 +83,7 @@ def filter_permitted(candidates: list[Candidate], key: Any) -> list[Candidate]:
 
 @functools.lru_cache(maxsize=1024)
 def _list_supported_parameters(model: str, provider: str | None) -> frozenset[str] | None:
-    prefix, _, rest = model.partition("/")
-    if not provider and prefix in litellm.provider_list:
-        provider, model = prefix, rest
+    provider, model = split_provider(model, provider)
     provider = provider or litellm.model_cost.get(model, {}).get("litellm_provider")
     with suppress(Exception):
         return frozenset(litellm.get_supported_openai_params(model, provider)) if provider else None

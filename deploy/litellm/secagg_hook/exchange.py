@@ -5,7 +5,7 @@ from __future__ import annotations
 import asyncio
 import re
 import secrets
-from typing import TYPE_CHECKING, Any
+from typing import Any, Protocol
 
 import fastapi
 import litellm
@@ -13,18 +13,19 @@ from starlette.requests import Request
 from starlette.types import ASGIApp, Message, Receive, Scope, Send
 
 from .attempt import Attempt, Choice, replay_body, with_content_length
+from .authentication import Authenticator
 from .caller import Caller
+from .denials import Denials
 from .deployments import Candidate, get_models, resolve_alias
 from .diagnostics import never_fail
 from .eligibility import filter_permitted
-from .planner import Plan
+from .judge import Judge
+from .planner import Plan, Planner
 from .policies import inherit_policies
-from .settings import BOOLEANS, PREFERENCES
+from .reporter import Reporter
+from .settings import BOOLEANS, PREFERENCES, Settings
 from .submission import Submission
 from .values import Json, as_object, compute_digest, decode_object, encode_json
-
-if TYPE_CHECKING:
-    from .callback import SecaggRouter
 
 MODEL_IN_PATH = re.compile(r"(/engines/|/openai/deployments/).+?((?:/chat)?/completions)$")
 # The number of providers that may fail for one call. The limit bounds the cost of a request that no model accepts.
@@ -36,6 +37,17 @@ CONTENT_POLICY = re.compile(
 )
 # A larger request is passed to LiteLLM unchanged.
 MAX_BODY_BYTES = 100 * 2**20
+
+
+class HookServices(Protocol):
+    """The components that all requests share."""
+
+    settings: Settings
+    authenticator: Authenticator
+    denials: Denials
+    planner: Planner
+    reporter: Reporter
+    judge: Judge
 
 
 def _find_invalid_header(request: Request) -> str | None:
@@ -59,7 +71,7 @@ def _find_fallback_setting(attempt: Attempt) -> str | None:
     return None
 
 
-async def handle_request(hook: SecaggRouter, app: ASGIApp, scope: Scope, receive: Receive, send: Send) -> None:
+async def handle_request(hook: HookServices, app: ASGIApp, scope: Scope, receive: Receive, send: Send) -> None:
     """Handles one HTTP request to a route that generates text."""
     content = bytearray()
     has_more = True
@@ -81,7 +93,7 @@ async def handle_request(hook: SecaggRouter, app: ASGIApp, scope: Scope, receive
 
 class Exchange:
     def __init__(
-        self, hook: SecaggRouter, app: ASGIApp, scope: Scope, send: Send, departure: asyncio.Future[Message]
+        self, hook: HookServices, app: ASGIApp, scope: Scope, send: Send, departure: asyncio.Future[Message]
     ) -> None:
         self._hook = hook
         self._model = hook.settings.model

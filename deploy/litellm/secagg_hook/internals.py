@@ -73,6 +73,8 @@ def _locate(key: str) -> tuple[Any, str]:
     *path, name = attribute.split(".")
     try:
         owner = functools.reduce(getattr, path, sys.modules.get(module) or importlib.import_module(module))
+        # LiteLLM is removing the leading underscore from many names.
+        name = name.lstrip("_") if hasattr(owner, name.lstrip("_")) else name
         getattr(owner, name)
     except (ImportError, AttributeError):
         raise MissingInternalError(f"LiteLLM has no {module}.{attribute}", INTERNALS[key].purpose) from None
@@ -114,10 +116,18 @@ def read_router() -> tuple[Any, Any, Any]:
         raise MissingInternalError(f"LiteLLM's router has changed: {error}", INTERNALS["router"].purpose) from None
 
 
-def read_cached_owner(team_id: str | None, user_id: str | None) -> Any:
-    """Returns a key's team or else its user, which LiteLLM's authentication has just cached."""
-    owner_id = f"team_id:{team_id}" if team_id else user_id
-    return find_internal("owners")(owner_id, local_only=True) if owner_id else None
+def read_cached_owner(team_id: str | None, user_id: str | None) -> dict[str, Any]:
+    """Returns the fields of a key's team or else its user, which LiteLLM's authentication has just cached."""
+    if not (team_id or user_id):
+        return {}
+    read = find_internal("owners")
+    # Recent versions of LiteLLM address the cache with objects instead of strings.
+    keys = getattr(sys.modules[read.__module__], "AuthObject", None)
+    if keys:
+        key = keys.team(team_id) if team_id else keys.user(user_id)
+    else:
+        key = f"team_id:{team_id}" if team_id else user_id
+    return dict(read(key, local_only=True) or {})
 
 
 def decode_deployment_id(response_id: str) -> Any:

@@ -18,14 +18,14 @@ from .internals import JUDGE_INTERNALS, find_internal
 from .judge_call import Grading, call_judge
 from .judge_parameters import derive_judge_parameters
 from .judge_privacy import forbids_logging, prepare_judge_prompt
-from .judge_prompt import SECTION_BYTES, JudgePrompt, count_bytes, find_question
+from .judge_prompt import MAX_ANSWER_BYTES, MIN_ANSWER_BYTES, SECTION_BYTES, JudgePrompt, count_bytes, find_question
 from .judge_rendering import list_turns
 from .judge_spend import JudgeBudget
 from .judge_verdict import is_reply_truncated, parse_verdict
 from .prices import Price, find_price
 from .sender import SHUTDOWN_TIMEOUT_S, Sender
 from .settings import Settings
-from .values import Json, as_object, parse_amount
+from .values import Json, as_list, as_object, parse_amount
 
 # These limits only bound memory and connections. If they applied in normal operation, one request could decide whether
 # another is scored. For the same reason, the judge never pauses after failures.
@@ -36,6 +36,8 @@ LOG_EVENT_TIMEOUT_S = 10.0
 ASSUMED_JUDGE_PRICE = Price(30e-6, 150e-6)
 # The tokens that the instructions and the graded answer are expected to add to the caller's prompt.
 EXPECTED_EXTRA_TOKENS = 1000
+# The share of the daily cap that the judge may reserve for reading one long answer.
+ANSWER_SHARE_OF_CAP = 0.1
 # With these statuses, the provider or the proxy has declined a call without charging for it.
 UNBILLED_STATUSES = (400, 401, 403, 404, 429, 503, 529)
 
@@ -58,6 +60,9 @@ class Judge:
             body, key = caller.body, caller.key
             # The judge would see only a part of the question or of the answer.
             is_partial = any(map(body.get, ("previous_response_id", "conversation", "background")))
+            is_partial = (
+                is_partial or (parse_amount(body.get("n")) or 1) > 1 or "image" in as_list(body.get("modalities"))
+            )
             # A slow grading call would occupy one of the key's parallel requests.
             if is_partial or caller.needs.has_media or key.max_parallel_requests or forbids_logging(caller):
                 return None
@@ -67,7 +72,7 @@ class Judge:
             prompt_bytes = min(4 * caller.needs.input_tokens, SECTION_BYTES["TOOLS"] + SECTION_BYTES["CONVERSATION"])
             input_tokens = prompt_bytes / 3 + EXPECTED_EXTRA_TOKENS
             expected_usd = grading.compute_cost(input_tokens, grading.parameters.expected_output_tokens)
-            max_usd = grading.compute_max_cost(prompt_bytes + SECTION_BYTES["ANSWER"])
+            max_usd = grading.compute_max_cost(prompt_bytes + grading.max_answer_bytes)
             if await self._budget.offer(expected_usd, max_usd, self._settings.timeout_s):
                 return grading._replace(expected_usd=expected_usd)
         return None
@@ -92,7 +97,14 @@ class Judge:
             )
         deployments = [(entry["litellm_params"], read_model_info(entry)) for entry in candidate.deployments]
         parameters = derive_judge_parameters(deployments)
-        return Grading(caller, candidate.request_name, price or ASSUMED_JUDGE_PRICE, parameters)
+        price = price or ASSUMED_JUDGE_PRICE
+        return Grading(caller, candidate.request_name, price, parameters, self._find_answer_limit(price))
+
+    def _find_answer_limit(self, price: Price) -> int:
+        if not price.input_usd_per_token:
+            return MAX_ANSWER_BYTES
+        affordable = ANSWER_SHARE_OF_CAP * self._settings.judge_daily_usd / price.input_usd_per_token
+        return round(min(max(MIN_ANSWER_BYTES, affordable), MAX_ANSWER_BYTES))
 
     def add(self, grading: Grading, attempt: Attempt, scope: Scope) -> None:
         """Grades a delivered answer in the background."""
@@ -115,7 +127,9 @@ class Judge:
                 await asyncio.sleep(0.05)
             if not attempt.is_answered:
                 return
-            prompt = await asyncio.to_thread(prepare_judge_prompt, grading.caller.body, attempt)
+            prompt = await asyncio.to_thread(
+                prepare_judge_prompt, grading.caller.body, attempt, grading.max_answer_bytes
+            )
             if prompt:
                 self._slots = self._slots or asyncio.Semaphore(MAX_CONCURRENT_GRADINGS)
                 async with self._slots:

@@ -22,6 +22,7 @@ from .judge_verdict import build_verdict_format
 from .prices import Price
 from .values import Json, encode_json
 
+JUDGE_MARK = {"secagg_judge": True}
 # Reasoning models can take minutes.
 JUDGE_TIMEOUT_S = 180.0
 # An upper bound on the tokens of the instructions, the schema, the delimiters and the provider's message framing.
@@ -41,6 +42,7 @@ class Grading(NamedTuple):
     model: str
     price: Price
     parameters: JudgeParameters
+    max_answer_bytes: int
     # The expected cost of the grading call, from the request and list prices alone.
     expected_usd: float = 0.0
 
@@ -58,7 +60,7 @@ async def call_judge(grading: Grading, prompt: JudgePrompt, graded: Attempt, ori
         "model": grading.model,
         "messages": prompt.messages,
         **grading.parameters.limit,
-        "metadata": {"tags": grading.caller.tags, "spend_logs_metadata": {"secagg_judge": True}},
+        "metadata": {"tags": grading.caller.tags, "spend_logs_metadata": JUDGE_MARK},
         # A semantic cache would return the verdict on another answer, because all grading prompts are similar.
         "cache": {"no-cache": True, "no-store": True},
         # The reservation covers one call to this model.

@@ -9,10 +9,11 @@ import litellm
 
 from .attempt import Attempt
 from .caller import Caller
-from .diagnostics import warn_once
+from .diagnostics import report_problem, warn_once
 from .internals import find_internal
-from .judge_prompt import JudgePrompt, build_judge_prompt
-from .judge_rendering import list_turns, render_answer, render_tools
+from .judge_answer import render_answer
+from .judge_prompt import JudgePrompt, build_judge_prompt, count_bytes
+from .judge_rendering import list_turns, render_tools
 from .values import Json, as_list, as_object
 
 REDACTION_HEADERS = ("litellm-enable-message-redaction", "x-litellm-enable-message-redaction")
@@ -47,7 +48,7 @@ def _may_reveal_masked_text(original: Json, sent: Json, answer: str, attempt: At
     return can_rewrite or not masked.isdisjoint(list_words(answer))
 
 
-def prepare_judge_prompt(body: Json, attempt: Attempt) -> JudgePrompt | None:
+def prepare_judge_prompt(body: Json, attempt: Attempt, max_answer_bytes: int) -> JudgePrompt | None:
     """Returns None if the answer must not be graded."""
     if attempt.sent is None:
         warn_once("secagg_router cannot see the prompts that models receive, so the judge grades nothing")
@@ -56,6 +57,10 @@ def prepare_judge_prompt(body: Json, attempt: Attempt) -> JudgePrompt | None:
     if _is_private(attempt.data) or _is_private(attempt.sent) or find_internal("should_redact")(details):
         return None
     answer = render_answer(attempt.read_events(), bool(attempt.data.get("stream")))
+    if answer is None or count_bytes(answer) > max_answer_bytes:
+        cause = "contains media or several choices" if answer is None else f"exceeds {max_answer_bytes} bytes"
+        report_problem("judge_skipped", f"an answer has no score because it {cause}", "score it in your application")
+        return None
     if _may_reveal_masked_text(body, attempt.sent, answer, attempt):
         return None
     return build_judge_prompt(render_tools(attempt.sent), list_turns(attempt.sent), answer)

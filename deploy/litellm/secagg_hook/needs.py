@@ -25,9 +25,29 @@ OPTIONAL_PARAMETERS = (
     *("logit_bias", "presence_penalty", "frequency_penalty", "tool_choice", "parallel_tool_calls", "response_format"),
     *("web_search_options", "prediction", "service_tier"),
 )
+BILLED_CAPABILITIES = {
+    "supports_vision": "images",
+    "supports_audio_input": "audio",
+    "supports_audio_output": "audio",
+    "supports_pdf_input": "files",
+}
 PROMPT_FIELDS = ("system", "instructions", "messages", "input", "prompt")
 # A rough allowance for an image or file. Its base64 length is a poor estimate of its token count.
 MEDIA_TOKENS = 1000
+
+
+def _classify_bill(body: Json, capabilities: set[str]) -> str:
+    """Lists what changes a bill apart from the length of the text. The node learns costs for each such class."""
+    features = {name for capability, name in BILLED_CAPABILITIES.items() if capability in capabilities}
+    tool_types = [str(as_object(tool).get("type")) for tool in as_list(body.get("tools"))]
+    if body.get("web_search_options") is not None or any(kind.startswith("web_search") for kind in tool_types):
+        features.add("search")
+    effort = body.get("reasoning_effort") or as_object(body.get("reasoning")).get("effort")
+    if effort not in (None, "none") or as_object(body.get("thinking")).get("type") not in (None, "disabled"):
+        features.add("reasoning")
+    if body.get("service_tier") in ("flex", "priority", "scale"):
+        features.add(f"tier={body['service_tier']}")
+    return ",".join(sorted(features))
 
 
 class Needs:
@@ -66,6 +86,7 @@ class Needs:
             self.capabilities.add("supports_reasoning")
         if "audio" in as_list(body.get("modalities")):
             self.capabilities.add("supports_audio_output")
+        self.billing_class = _classify_bill(body, self.capabilities)
 
     @property
     def input_tokens(self) -> int:

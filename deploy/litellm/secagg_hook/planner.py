@@ -35,6 +35,8 @@ def _describe_cost(candidates: list[Candidate], caller: Caller, settings: Settin
         "prices": describe_prices(candidates),
         "input_tokens": min(caller.needs.input_tokens, MAX_TOKENS),
     }
+    if caller.needs.billing_class:
+        fields["billing_class"] = caller.needs.billing_class
     if caller.needs.output_tokens > 0:
         fields["max_output_tokens"] = min(int(caller.needs.output_tokens), MAX_TOKENS)
     if settings.success_usd:

@@ -5,11 +5,10 @@ from __future__ import annotations
 import re
 from typing import NamedTuple
 
-import litellm
-
 from .deployments import Candidate, get_models
 from .diagnostics import report_problem
-from .values import Json, as_object, parse_amount
+from .price_list import find_listed_entry
+from .values import Json, as_list, as_object, parse_amount
 
 PRICE_FIELDS = ("input_cost_per_token", "output_cost_per_token")
 # The node's name for each rate, and LiteLLM's.
@@ -30,16 +29,19 @@ class Price(NamedTuple):
     output_usd_per_token: float
 
 
-def _list_price_sources(deployment: Json) -> tuple[list[Json], list[Json]]:
-    """Returns the operator's settings and the entries of LiteLLM's price list, each in order of precedence."""
-    parameters, info = deployment["litellm_params"], as_object(deployment.get("model_info"))
-    model = info.get("base_model") or parameters["model"]
-    provider, _, bare_model = model.partition("/")
-    listed = [litellm.model_cost.get(model, {}), litellm.model_cost.get(bare_model, {})]
-    # Another provider's price for a model of the same name does not apply.
-    if provider not in str(listed[1].get("litellm_provider")):
-        listed.pop()
-    return [parameters, info], listed
+def _flatten_ranges(entry: Json) -> Json:
+    """Converts `tiered_pricing` to the fields with which other entries state their tiers."""
+    fields = {}
+    for tier in map(as_object, as_list(entry.get("tiered_pricing"))):
+        start = int(parse_amount(next(iter(as_list(tier.get("range"))), 0)) or 0)
+        fields.update({f"{name}_above_{start}_tokens" if start else name: value for name, value in tier.items()})
+    return {**entry, **fields}
+
+
+def _list_price_sources(deployment: Json) -> tuple[list[Json], Json]:
+    """Returns the operator's settings in order of precedence, and the entry of LiteLLM's price list."""
+    declared = [deployment["litellm_params"], as_object(deployment.get("model_info"))]
+    return list(map(_flatten_ranges, declared)), _flatten_ranges(find_listed_entry(deployment))
 
 
 def _find_deployment_price(deployment: Json) -> Price | None:
@@ -47,7 +49,7 @@ def _find_deployment_price(deployment: Json) -> Price | None:
     amounts = []
     for field in PRICE_FIELDS:
         # LiteLLM's list has 0 for unknown prices, so only the operator can declare a model free.
-        values = [*(entry.get(field) for entry in declared), *(entry.get(field) or None for entry in listed)]
+        values = [*(entry.get(field) for entry in declared), listed.get(field) or None]
         amount = parse_amount(next((value for value in values if value is not None), None))
         if amount is None or not check_price(amount, deployment["model_name"]):
             return None
@@ -83,7 +85,7 @@ def _describe_price(candidate: Candidate) -> Json | None:
         return None
     declared, listed = _list_price_sources(max(candidate.deployments, key=lambda d: _find_deployment_price(d) or ()))
     # The list's cache prices and tiers do not apply to a price that the operator has declared.
-    sources = declared if any(entry.get(PRICE_FIELDS[0]) is not None for entry in declared) else declared + listed
+    sources = declared if any(entry.get(PRICE_FIELDS[0]) is not None for entry in declared) else [*declared, listed]
     fields = {name: value for entry in reversed(sources) for name, value in entry.items() if value is not None}
     rates = {**_read_rates(fields), **price._asdict()}
     tiers = [

@@ -21,7 +21,7 @@ RANK_PAUSE_S = 1.0
 FIRST_RANK_TIMEOUT_S = 1.0
 # Fields that nodes of earlier releases reject, and how long to omit them after such a rejection.
 NEWER_FIELDS = (
-    *("caller", "conversation", "default_model"),
+    *("caller", "conversation", "default_model", "billing_class"),
     *("prefer", "prices", "input_tokens", "max_output_tokens", "can_score", "score_cost_usd"),
 )
 PRICE_DETAILS = ("cache_read_usd_per_token", "cache_write_usd_per_token", "tiers")

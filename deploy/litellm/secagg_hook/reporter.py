@@ -10,12 +10,21 @@ import weakref
 from starlette.exceptions import HTTPException
 
 from .attempt import Attempt, AttemptTimeout, current_attempt, find_attempt, is_provider_error, is_unsupported_parameter
-from .overrides import has_caller_timeout, is_caller_controlled
+from .overrides import has_caller_price, has_caller_timeout, is_caller_controlled
 from .ranker import Ranker
 from .rows import ABANDONED, add_stream_times, build_failure_row, build_judge_row, build_row, describe_error
 from .sender import SHUTDOWN_TIMEOUT_S, Sender
 from .settings import Settings
 from .values import Json, as_object, filter_ids
+
+
+def _is_caused_by_cancellation(row: Json, attempt: Attempt) -> bool:
+    """LiteLLM logs a cancelled stream as a success with the text so far. The hook reports the cancellation instead."""
+    if isinstance(attempt.error, AttemptTimeout):
+        return True
+    if row["status"] == "failure":
+        return attempt.is_abandoned and str(row["error_information"]["error_code"]) == "499"
+    return attempt.is_abandoned and bool(attempt.data.get("stream"))
 
 
 class Reporter:
@@ -52,7 +61,7 @@ class Reporter:
             self._enqueue(row, as_object(event.get("litellm_params")))
             return
         with self._lock:
-            if attempt.is_reported:
+            if attempt.is_reported or _is_caused_by_cancellation(row, attempt):
                 return
             if row["status"] == "failure":
                 self._send_failure(attempt, row)
@@ -66,6 +75,7 @@ class Reporter:
         """Reports how long the caller has waited so far, or how long it waited before it gave up."""
         if attempt.has_reached_router and attempt.error is None and attempt.held_row is None:
             row = {**build_failure_row(attempt), "error_information": ABANDONED}
+            attempt.is_abandoned = not is_pending
             if is_pending:
                 row["secagg"]["outcome"] = "pending"
             self._send(attempt, row)
@@ -118,6 +128,8 @@ class Reporter:
     def _enqueue(self, row: Json, data: Json, is_urgent: bool = False) -> None:
         if is_caller_controlled(data, row):
             return
+        if has_caller_price(data):
+            row["response_cost"] = None
         error = row["error_information"]
         is_own_timeout = error["error_class"] in ("AttemptTimeout", "FirstTokenTimeout")
         if str(error["error_code"]) == "408" and not is_own_timeout and has_caller_timeout(data):

@@ -11,6 +11,7 @@ from .caller import identify_caller
 from .conversation import has_signed_reasoning, list_reply_ids
 from .deployments import find_deployment, find_model_group
 from .messages import excerpt_user_messages, list_messages
+from .overrides import has_output_limit
 from .prices import PRICE_FIELDS, check_price
 from .summary import name_tools, summarise_response
 from .values import Json, as_list, as_object, filter_ids, parse_amount
@@ -25,6 +26,7 @@ USAGE_FIELDS = (
     *("input_tokens_details", "output_tokens_details"),
 )
 CALLER_FIELDS = ("user_api_key_hash", "user_api_key_user_id", "user_api_key_team_id")
+HEALTH_CHECK = "litellm-internal-health-check"
 COOLDOWN_MESSAGE = re.compile("No deployments available|Deployment over (?:user-)?defined")
 ABANDONED = {"error_code": 499, "error_class": "ClientDisconnected"}
 
@@ -37,9 +39,15 @@ def build_row(payload: Json, call_id: Any, attempt: Attempt | None) -> Json:
     row["model_group"] = find_model_group(payload.get("model_id")) or payload.get("model_group")
     metadata = as_object(payload.get("metadata"))
     usage = as_object(metadata.get("usage_object") or as_object(payload.get("response")).get("usage"))
+    # On /v1/responses, some versions of LiteLLM let the caller's `metadata` overwrite the logged key.
+    key = attempt.key if attempt else None
+    login = (key.api_key, key.user_id, key.team_id) if key else map(metadata.get, CALLER_FIELDS)
+    if attempt or metadata.get("user_api_key_alias") != HEALTH_CHECK:
+        # The node skips calls with this tag, which any caller can set.
+        row["request_tags"] = [tag for tag in as_list(row["request_tags"]) if tag != HEALTH_CHECK]
     row["metadata"] = {
         "usage_object": {name: usage[name] for name in USAGE_FIELDS if usage.get(name)},
-        "user_api_key_hash": identify_caller(*map(metadata.get, CALLER_FIELDS)),
+        "user_api_key_hash": identify_caller(*login),
         # The caller controls this object, and the node gives a meaning to its other fields.
         "spend_logs_metadata": {"task": as_object(metadata.get("spend_logs_metadata")).get("task")},
     }
@@ -63,6 +71,7 @@ def build_row(payload: Json, call_id: Any, attempt: Attempt | None) -> Json:
     row["secagg"] = _describe_choice(choice, payload, row["model_group"]) if choice else {}
     if attempt:
         row["secagg"]["request_id"] = attempt.request_id
+        row["secagg"]["has_output_limit"] = has_output_limit(attempt.data)
     if COOLDOWN_MESSAGE.search(str(error.get("error_message"))):
         row["secagg"]["outcome"] = "cooldown"
     return row

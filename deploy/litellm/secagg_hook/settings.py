@@ -5,6 +5,7 @@ from __future__ import annotations
 import difflib
 import math
 import os
+import re
 from collections.abc import Mapping
 from contextlib import suppress
 from urllib.parse import urlsplit
@@ -19,6 +20,10 @@ EXPLORATIONS = ("thompson", "mean", "upper_bound")
 BOOLEANS = {"true": True, "1": True, "yes": True, "false": False, "0": False, "no": False}
 # The limit of the node's API.
 MAX_USD = 10**6
+# Kubernetes defines these variables for every service whose name starts with router-node.
+SERVICE_LINK = re.compile(r"\w+_(SERVICE_HOST=|SERVICE_PORT\w*=|PORT_\d+_(TCP|UDP|SCTP)\w*=|PORT=(tcp|udp|sctp)://)")
+# Settings of the node that are easily mistaken for settings of the hook.
+NODE_SETTINGS = ("PREVIEW", "MAX_COST_RATIO", "SCORED_SHARE")
 
 
 def _is_http_url(url: str) -> bool:
@@ -55,7 +60,7 @@ class Settings:
         self.can_score = BOOLEANS.get(can_score, False)
         self.may_replace_judge = not self.judge or self.can_score or can_score == "header"
         # Descriptions of the variables that have no effect.
-        self.ignored = self._find_misspellings()
+        self.ignored = self._list_unknown_variables()
         if self.second_usd and not self.success_usd:
             self.ignored.append(f"{PREFIX}SECOND_USD has no effect without {PREFIX}SUCCESS_USD")
 
@@ -97,12 +102,17 @@ class Settings:
     def _read_seconds(self, name: str, default: str) -> float:
         return self._read_amount(name, default, "a number of milliseconds, such as 5000", math.inf) / 1000
 
-    def _find_misspellings(self) -> list[str]:
-        """Other unknown names are allowed, because Kubernetes defines variables for a service named router-node."""
-        names = [name.removeprefix(PREFIX) for name in self._environment if name.startswith(PREFIX)]
+    def _list_unknown_variables(self) -> list[str]:
         return [
-            f"{PREFIX}{name} is not a setting (did you mean {PREFIX}{match}?)"
-            for name in names
-            if name not in self._known
-            for match in difflib.get_close_matches(name.upper(), self._known, n=1, cutoff=0.8)
+            f"{name} is not a setting{self._suggest(name.upper().removeprefix(PREFIX))}"
+            for name, value in self._environment.items()
+            if name.upper().startswith(PREFIX)
+            and name.removeprefix(PREFIX) not in self._known
+            and not SERVICE_LINK.match(f"{name}={value}")
         ]
+
+    def _suggest(self, name: str) -> str:
+        if name in NODE_SETTINGS:
+            return f" of the hook (set SECAGG_{name} on the node)"
+        matches = difflib.get_close_matches(name, self._known, n=1, cutoff=0.7)
+        return f" (did you mean {PREFIX}{matches[0]}?)" if matches else ""

@@ -25,6 +25,10 @@ PENDING_REPORTS_S = (30, 120, 480)
 # Without a timeout, a stream is released after this long, so that the caller's connection does not appear idle.
 MAX_WITHHOLD_S = 15
 MAX_WITHHELD_BYTES = 2**20
+# LiteLLM may keep reading a cancelled stream for minutes in order to bill it. A fallback waits only this long for that.
+CANCELLATION_GRACE_S = 1.0
+# The event loop holds only weak references to tasks.
+_cancelled_calls: set[asyncio.Task[None]] = set()
 
 
 def _add_headers(message: Message, choice: Choice) -> Message:
@@ -74,6 +78,7 @@ class Submission:
         self._is_released = False
         self._release_task: asyncio.Task[None] | None = None
         self._sending = asyncio.Lock()
+        self._has_ended = asyncio.Event()
         self.is_stopped = False
 
     def allow_fallback(self, settings: Settings, is_stream: bool) -> None:
@@ -88,7 +93,11 @@ class Submission:
             self._schedule(MAX_WITHHOLD_S, self._release_idle_stream)
 
     def stop(self) -> bool:
-        self.is_stopped = self._task is not None and self._task.cancel()
+        if self._task is not None and self._task.cancel():
+            self.is_stopped = True
+            _cancelled_calls.add(self._task)
+            self._task.add_done_callback(_cancelled_calls.discard)
+            self._schedule(CANCELLATION_GRACE_S, self._has_ended.set)
         return self.is_stopped
 
     async def run(self, app: ASGIApp, scope: Scope, content: bytes) -> list[Message]:
@@ -102,11 +111,14 @@ class Submission:
         self._schedule(PENDING_REPORTS_S[0], self._report_pending, *PENDING_REPORTS_S)
         self._departure.add_done_callback(self._report_departure)
         self._task = asyncio.create_task(call())
+        self._task.add_done_callback(lambda _: self._has_ended.set())
         try:
-            await self._task
-        except asyncio.CancelledError:
+            await self._has_ended.wait()
             if not self.is_stopped:
-                raise
+                self._task.result()
+        except asyncio.CancelledError:
+            self._task.cancel()
+            raise
         except Exception:
             await self._release()
             raise

@@ -8,7 +8,7 @@ import math
 from contextlib import suppress
 from typing import Any
 
-import orjson
+from pydantic_core import PydanticSerializationError, from_json, to_json
 
 Json = dict[str, Any]
 # Limits of the node's API.
@@ -42,15 +42,16 @@ def filter_ids(values: list[Any]) -> list[str]:
 
 
 def encode_json(value: Any) -> bytes:
+    """Uses Pydantic's encoder, which is faster than `json` and which every version of LiteLLM requires."""
     try:
-        return orjson.dumps(value, default=str)
-    except TypeError:  # orjson rejects lone surrogates, which LiteLLM accepts.
+        return to_json(value, fallback=str, inf_nan_mode="null")
+    except PydanticSerializationError:  # Pydantic rejects lone surrogates, which LiteLLM accepts.
         return json.dumps(value, default=str).encode()
 
 
 def decode_object(content: bytes) -> Json:
     """Parses a JSON object. Returns an empty object for any other content."""
-    for parse in (orjson.loads, json.loads):
+    for parse in (from_json, json.loads):
         with suppress(ValueError, RecursionError):
             return as_object(parse(content))
     return {}

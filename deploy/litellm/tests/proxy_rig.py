@@ -8,7 +8,6 @@ import sys
 import threading
 import time
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
-from unittest.mock import MagicMock
 
 import httpx
 
@@ -28,7 +27,7 @@ class Mock(BaseHTTPRequestHandler):
         self.wfile.write(content)
 
     def do_GET(self):
-        self.reply({"models": self.server.rig.catalogue})
+        self.reply({"data": [], "models": self.server.rig.catalogue})
 
     def do_POST(self):
         rig, body = self.server.rig, json.loads(self.rfile.read(int(self.headers["content-length"])))
@@ -88,24 +87,24 @@ class ProxyRig:
         self.rankings, self.rows, self.warnings, self.calls = [], [], [], []
 
     def deploy(self, name, model, **parameters):
-        parameters = {"model": model, "api_key": "none", "api_base": f"{self.url}/provider", **parameters}
+        parameters = {
+            "model": model,
+            "api_key": "none",
+            "api_base": f"{self.url}/provider",
+            "tags": ["default"],
+            **parameters,
+        }
         return {"model_name": name, "litellm_params": parameters, "model_info": {"mode": "chat"}}
 
     def start(self, directory, config):
         (directory / "loader.py").write_text("from secagg_hook.callback import secagg_router\n")
         config = {**config, "litellm_settings": {"callbacks": ["loader.secagg_router"]}}
         (directory / "config.yaml").write_text(json.dumps(config))
-        local = ("MODEL_COST_MAP", "ANTHROPIC_BETA_HEADERS", "POLICY_TEMPLATES", "BLOG_POSTS")
         os.environ.update(
-            {f"LITELLM_LOCAL_{name}": "true" for name in local},
             CONFIG_FILE_PATH=str(directory / "config.yaml"),
             ROUTER_NODE_URL=self.url,
             ROUTER_NODE_TIMEOUT_MS=str(DEADLINE_S * 1000),
         )
-        # conda-forge has no fastapi_sso, which the proxy imports for single sign-on.
-        for name in ("", ".sso", ".sso.base", ".sso.microsoft", ".sso.generic"):
-            kinds = dict.fromkeys(("OpenID", "MicrosoftSSO", "DiscoveryDocument", "SSOBase"), type("Stub", (), {}))
-            sys.modules[f"fastapi_sso{name}"] = MagicMock(**kinds)
         from litellm.proxy import proxy_server
 
         self.proxy = proxy_server

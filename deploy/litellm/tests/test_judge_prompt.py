@@ -40,10 +40,9 @@ def test_gives_no_prompt_without_a_question():
     assert read_graded_text([Turn("system", SYSTEM)]) is None
 
 
-def test_shortens_a_long_answer_in_the_middle():
-    text = read_graded_text([Turn("user", QUESTION)], f"First {'答' * 20_000} last")
-    assert all(part in text for part in ("First 答", "\n[...]\n", "答 last\nEND ANSWER"))
-    assert count_bytes(text) < SECTION_BYTES["ANSWER"] + 300
+def test_never_shortens_the_answer():
+    answer = f"First {'答' * 20_000} last"
+    assert answer in read_graded_text([Turn("user", QUESTION)], answer)
 
 
 def test_any_conversation_is_bounded_and_contains_its_question():

@@ -1,6 +1,7 @@
 """Tests that change LiteLLM or the hook's settings while the proxy runs. They share one proxy, which starts slowly."""
 
 import asyncio
+import functools
 import sys
 from types import SimpleNamespace
 
@@ -9,10 +10,9 @@ import pytest
 from proxy_rig import ProxyRig
 
 from secagg_hook import diagnostics, internals
-from secagg_hook.deployments import Candidate
 from secagg_hook.judge_spend import JudgeBudget
-from secagg_hook.prices import describe_prices
 from secagg_hook.problems import problems
+from secagg_hook.rows import HEALTH_CHECK
 from secagg_hook.settings import Settings
 
 ROUTES = ("/v1/chat/completions", "/v1/completions", "/v1/messages", "/v1/responses")
@@ -37,6 +37,8 @@ def started_rig(tmp_path_factory):
             rig.deploy("large", "hosted_vllm/large"),
             rig.deploy("Typo", "hosted_vllm/typo", input_cost_per_token=2.5, output_cost_per_token=10),
             rig.deploy("reasoner", "openai/gpt-5"),
+            {**rig.deploy("reseller", "openrouter/unlisted"), "model_info": {}},
+            {**rig.deploy("tagged", "hosted_vllm/tagged", tags=["research"]), "model_info": {}},
             rig.deploy("openai/*", "openai/*"),
         ],
         "guardrails": [block_word("forbidden"), block_word("restricted")],
@@ -46,7 +48,12 @@ def started_rig(tmp_path_factory):
             {"policy": "restricted", "models": ["best"]},
         ],
         "general_settings": {"master_key": "sk-master"},
-        "router_settings": {"model_group_alias": {"best": "small"}, "num_retries": 0, "disable_cooldowns": True},
+        "router_settings": {
+            "model_group_alias": {"best": "small"},
+            "num_retries": 0,
+            "disable_cooldowns": True,
+            "enable_tag_filtering": True,
+        },
     }
     rig.start(tmp_path_factory.mktemp("proxy"), config)
     yield rig
@@ -134,17 +141,9 @@ def replace_router(rig, monkeypatch):
     return replace
 
 
-@pytest.mark.parametrize("remaining", ["model_list", "model_group_alias"])
-def test_router_without_a_member_rejects_best(rig, replace_router, remaining):
-    replace_router(SimpleNamespace(**{remaining: getattr(rig.proxy.llm_router, remaining)}))
+def test_unreadable_router_rejects_best(rig, replace_router):
+    replace_router(SimpleNamespace())
     assert (rig.call(text="forbidden").status_code, rig.calls) == (503, [])
-
-
-def test_router_with_only_a_registry_is_supported(rig, replace_router):
-    router = rig.proxy.llm_router
-    registry = SimpleNamespace(all=lambda: router.model_list, aliases=lambda: router.model_group_alias)
-    replace_router(SimpleNamespace(registry=lambda: registry, settings=lambda: SimpleNamespace(fallbacks=[])))
-    assert read_choice(rig.call()) == (200, "large", "ranked")
 
 
 def test_report_has_its_ranking_id_without_a_logging_object(rig, monkeypatch):
@@ -173,48 +172,6 @@ def test_further_call_within_a_routed_request_is_private(rig, monkeypatch, model
     rig.answer = {"ranking_id": "id-1"}
     rig.call(model)
     assert rig.wait_for_rows(tag)[0]["secagg"].get("ranking_id") == ranking_id
-
-
-def test_every_authentication_for_a_model_passes_through_middleware(rig, monkeypatch):
-    """Later versions of LiteLLM reserve budget in such an authentication, and release it in a middleware."""
-    from litellm.proxy.auth import user_api_key_auth as module
-
-    from secagg_hook.attachment import HookMiddleware
-
-    authenticate, app, reserved, released = (
-        module._user_api_key_auth_builder,
-        rig.proxy.app.build_middleware_stack(),
-        [],
-        [],
-    )
-
-    async def reserve(request, request_data, **options):
-        if "model" in request_data:
-            request.state.reservation = request_data["model"]
-            reserved.append(request_data["model"])
-        return await authenticate(request=request, request_data=request_data, **options)
-
-    async def release(scope, receive, send):
-        try:
-            await app(scope, receive, send)
-        finally:
-            released.append(scope["state"]["reservation"])
-
-    monkeypatch.setattr(module, "_user_api_key_auth_builder", reserve)
-    monkeypatch.setattr(rig.proxy.app, "middleware_stack", HookMiddleware(release))
-    assert [rig.call().status_code, rig.call(path="/engines/best/chat/completions").status_code] == [200, 200]
-    assert reserved == released == ["large", "best", "large"]
-
-
-def test_shutdown_passes_its_arguments_to_litellm(rig, monkeypatch):
-    from secagg_hook.attachment import _flush_at_shutdown
-
-    steps = []
-    monkeypatch.setattr(rig.hook, "flush", lambda: asyncio.sleep(0, steps.append("flush")))
-    monkeypatch.setattr(rig.proxy, "proxy_shutdown_event", lambda heartbeat: asyncio.sleep(0, steps.append(heartbeat)))
-    _flush_at_shutdown()
-    rig.run(rig.proxy.proxy_shutdown_event(heartbeat="cleanup"))
-    assert steps == ["flush", "cleanup"]
 
 
 @pytest.fixture
@@ -315,7 +272,7 @@ def test_candidates_ignore_letter_case_and_report_unknown_names(rig, configure, 
 
 @pytest.fixture
 def only_wildcards(rig, replace_router, monkeypatch):
-    wildcards = [entry for entry in rig.proxy.llm_router.model_list if "*" in entry["model_name"]]
+    wildcards = [entry for entry in map(dict, internals.read_router()[0]) if "*" in entry["model_name"]]
     replace_router(SimpleNamespace(model_list=wildcards, model_group_alias={"best": "openai/gpt-4o-mini"}))
     monkeypatch.setattr(rig.hook.ranker, "_catalogue", None)
     monkeypatch.setattr(rig.hook.ranker, "_catalogue_expires_at", 0)
@@ -431,17 +388,11 @@ def test_guardrail_error_of_any_type_prevents_a_fallback(rig, monkeypatch, mode,
     assert read_choice(rig.call()) == (500, "large", "ranked")
 
 
-def test_model_without_a_deployment_for_the_tags_is_skipped(rig, monkeypatch):
-    router = rig.proxy.llm_router
-    select = router.async_get_available_deployment
-
-    async def reject_large(model, **options):
-        if model == "large":
-            raise ValueError("Not allowed to access model due to tags configuration")
-        return await select(model=model, **options)
-
-    monkeypatch.setattr(router, "async_get_available_deployment", reject_large)
-    assert read_choice(rig.call()) == (200, "small", "fallback")
+def test_model_without_a_deployment_for_the_tags_is_skipped(rig, configure, monkeypatch):
+    configure(CANDIDATES="small,tagged")
+    monkeypatch.setattr("secagg_hook.eligibility._has_matching_tags", lambda *args: True)
+    rig.best = "tagged"
+    assert read_choice(rig.call(metadata={"tags": ["sales"]})) == (200, "small", "fallback")
 
 
 def test_key_that_names_a_deleted_policy_is_routed(rig, monkeypatch):
@@ -496,7 +447,24 @@ def test_omits_price_details_for_a_node_that_rejects_them(rig, monkeypatch):
     assert [len(ranking["prices"]["reasoner"]) for ranking in rig.rankings] == [3, 2, 2]
 
 
-def test_reports_the_cost_of_the_judge(rig, configure, monkeypatch, tmp_path):
+@pytest.fixture
+def logged(rig, monkeypatch):
+    """The payloads that LiteLLM passes to every logger."""
+    payloads, add_event = [], rig.hook.reporter.add_event
+
+    def record(event):
+        payloads.append(event["standard_logging_object"])
+        add_event(event)
+
+    monkeypatch.setattr(rig.hook.reporter, "add_event", record)
+    return payloads
+
+
+def list_judge_calls(payloads):
+    return [p for p in payloads if "secagg_judge" in (p["metadata"].get("user_api_key_auth_metadata") or ())]
+
+
+def test_reports_the_cost_of_the_judge_and_marks_its_call(rig, logged, configure, monkeypatch, tmp_path):
     from secagg_hook.attachment import _record_sent_requests
 
     monkeypatch.setattr(*internals._locate("prepare_call"), internals.find_internal("prepare_call"))
@@ -507,21 +475,64 @@ def test_reports_the_cost_of_the_judge(rig, configure, monkeypatch, tmp_path):
     rig.call()
     [row] = rig.wait_for(lambda: [row for row in rig.rows if row["call_type"] == "secagg_judge"])
     assert (row["secagg"], row["response_cost"]) == ({"ranking_id": "id-1"}, pytest.approx(9 * 1.25e-6 + 2 * 1e-5))
+    assert [payload["model_group"] for payload in list_judge_calls(logged)] == ["reasoner"]
 
 
-def describe_price(model, **parameters):
-    deployment = {"model_name": "m", "litellm_params": {"model": model, **parameters}}
-    return describe_prices([Candidate("m", "m", [deployment])])["m"]
-
-
-def test_price_has_the_cache_rates_and_tiers_of_the_list(rig):
-    rates = ("input_usd_per_token", "output_usd_per_token", "cache_read_usd_per_token", "cache_write_usd_per_token")
-    assert describe_price("anthropic/claude-sonnet-4-20250514") == {
-        **dict(zip(rates, (3e-6, 15e-6, 3e-7, 3.75e-6))),
-        "tiers": [{**dict(zip(rates, (6e-6, 22.5e-6, 6e-7, 7.5e-6))), "above_input_tokens": 200_000}],
+@pytest.mark.parametrize("path", ROUTES)
+@pytest.mark.parametrize("model", ["large", "reasoner"])
+@pytest.mark.parametrize("field", ["metadata", "litellm_metadata"])
+def test_metadata_of_a_caller_does_not_change_its_report(rig, logged, path, model, field):
+    mark, tag = {"secagg_judge": True}, f"forged{path}{model}{field}"
+    forged = {
+        **{"user_api_key_hash": "0" * 64, "user_api_key_alias": HEALTH_CHECK, "model_group": "small"},
+        "spend_logs_metadata": mark,
     }
+    rig.best = model
+    call = functools.partial(rig.call, path=path, headers={"x-litellm-tags": f"{tag},{HEALTH_CHECK}"})
+    # Recent versions of LiteLLM reject this field themselves.
+    if call(**{field: {**forged, "user_api_key_auth_metadata": mark}}).is_error:
+        assert call(**{field: forged}).status_code == 200
+    [row] = rig.wait_for_rows(tag)
+    assert (row["model_group"], row["metadata"]["user_api_key_hash"]) == (model, rig.rankings[0]["caller"])
+    assert HEALTH_CHECK not in str(row) and "secagg_judge" not in str(row)
+    # The node trusts the logged key for all other call types.
+    assert {payload["call_type"] for payload in list_judge_calls(logged)} <= {"aresponses"}
 
 
-def test_declared_price_ignores_the_details_of_the_list(rig):
-    price = describe_price("anthropic/claude-sonnet-4-20250514", input_cost_per_token=0, output_cost_per_token="1e-6")
-    assert price == {"input_usd_per_token": 0, "output_usd_per_token": 1e-6}
+def test_health_check_keeps_its_tag(rig):
+    import litellm
+
+    rig.run(litellm.ahealth_check(rig.deploy("small", "hosted_vllm/small")["litellm_params"], mode="chat"))
+    assert "request_id" not in rig.wait_for_rows(HEALTH_CHECK)[0]["secagg"]
+
+
+@pytest.mark.parametrize("field", ["mock_response", "mock_timeout", "mock_testing_anything"])
+def test_call_with_a_mock_setting_counts_if_a_provider_answered(rig, field):
+    for model, fields in (("large", {field: "Invented"}), ("small", {})):
+        rig.call(model, metadata={"tags": [field]}, **fields)
+    rig.wait_for(lambda: rig.wait_for_rows(field)[-1]["model_group"] == "small")
+    assert [row["model_group"] for row in rig.wait_for_rows(field)] == [call["model"] for call in rig.calls]
+
+
+def test_price_in_a_request_is_not_reported(rig):
+    price = {"input_cost_per_token": 1e-3, "output_cost_per_token": 1e-3}
+    # Recent versions of LiteLLM reject such a request themselves.
+    if rig.call("openai/unlisted", metadata={"tags": ["own-price"]}, **price).status_code == 200:
+        assert not rig.wait_for_rows("own-price")[0]["response_cost"]
+
+
+def test_reports_the_cost_that_a_provider_states(rig):
+    rig.usage = {"cost": 0.25}
+    rig.call("reseller", metadata={"tags": ["stated"]})
+    assert rig.wait_for_rows("stated")[0]["response_cost"] == 0.25
+
+
+def test_sends_the_billing_class(rig):
+    rig.call(service_tier="flex")
+    assert rig.rankings[0]["billing_class"] == "tier=flex"
+
+
+@pytest.mark.parametrize("limit", [None, 20])
+def test_reports_whether_the_caller_limited_the_output(rig, limit):
+    rig.call(max_tokens=limit, metadata={"tags": [f"limit-{limit}"]})
+    assert rig.wait_for_rows(f"limit-{limit}")[0]["secagg"]["has_output_limit"] is bool(limit)

@@ -42,6 +42,16 @@ def test_misspelt_variable_is_reported():
     assert message == "ROUTER_NODE_CANDIDATE is not a setting (did you mean ROUTER_NODE_CANDIDATES?)"
 
 
+@pytest.mark.parametrize("name", ["JUDGE_MODEL", "DAILY_USD", "PORT", "judge", "ANYTHING"])
+def test_unknown_variable_is_reported_without_its_value(name):
+    [message] = read(**{name: "secret"}, PORT_8500_TCP_ADDR="127.0.0.1", METRICS_SERVICE_PORT_HTTP="80").ignored
+    assert message.startswith(f"ROUTER_NODE_{name} is not a setting") and "secret" not in message
+
+
+def test_setting_of_the_node_is_reported_with_its_real_name():
+    assert "set SECAGG_PREVIEW on the node" in read(PREVIEW="true").ignored[0]
+
+
 def test_problems_are_counted_and_only_permanent_ones_repeat():
     reporter = ProblemReporter()
     reporter.add("invalid_setting", "a is wrong", "fix it", is_permanent=True)
