@@ -64,6 +64,7 @@ describe('with the AI SDK', () => {
           model,
           prompt: id,
           maxRetries: 0,
+          maxOutputTokens: row.outputLimit,
           abortSignal: signal,
           providerOptions: { secagg: { task: id } },
         };
@@ -131,13 +132,17 @@ describe('with the AI SDK', () => {
       ...Object.entries(TRANSLATED).map(([route, family]) => ({ route, family, stream: true })),
     ],
     ({ route, stream }) =>
-      async ({ id, signal }) => {
+      async ({ id, row, signal }) => {
         const field = PROMPT_FIELDS[route];
-        const prompt = field ? { [field]: id } : { messages: [{ role: 'user', content: id }], max_tokens: 50 };
+        const prompt = field ? { [field]: id } : { messages: [{ role: 'user', content: id }] };
+        const limit = {
+          [route === '/v1/responses' ? 'max_output_tokens' : 'max_tokens']:
+            route === '/v1/messages' ? 50 : row.outputLimit,
+        };
         const response = await fetch(`${proxy.url}${route}`, {
           method: 'POST',
           headers: { authorization: `Bearer ${KEY}`, 'x-litellm-tags': `task:${id}` },
-          body: JSON.stringify({ model: 'best', stream, ...prompt }),
+          body: JSON.stringify({ model: 'best', stream, ...prompt, ...limit }),
           signal,
         });
         const text = await response.text();

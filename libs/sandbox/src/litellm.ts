@@ -9,7 +9,7 @@ import { eventually } from './wait';
 /** The `litellm` command on the PATH or from `.ci/install-programs`, or undefined if it is not installed. */
 export const litellmProgram = [
   ...(process.env.PATH ?? '').split(':'),
-  join(homedir(), '.cache/secagg-tools/litellm/bin'),
+  join(homedir(), '.cache/secagg-tools/litellm-latest/bin'),
 ]
   .map((folder) => join(folder, 'litellm'))
   .find((path) => existsSync(path));
@@ -64,11 +64,7 @@ export interface Litellm {
 export async function startLitellm(options: LitellmOptions): Promise<Litellm> {
   const { folder, config, modules, environment, workers = 1 } = options;
   if (litellmProgram === undefined) throw new Error('LiteLLM is not installed: run .ci/install-programs');
-  // conda-forge has no fastapi_sso, which the proxy imports for single sign-on.
-  const sso = join(folder, 'modules/fastapi_sso/sso');
-  mkdirSync(sso, { recursive: true });
-  for (const name of ['base', 'generic', 'microsoft'])
-    writeFileSync(join(sso, `${name}.py`), 'def __getattr__(name):\n    return type(name, (), {})\n');
+  mkdirSync(join(folder, 'modules'), { recursive: true });
   writeFileSync(join(folder, 'modules/sitecustomize.py'), SITE_CUSTOMIZE);
   for (const module of modules) copyFileSync(module, join(folder, basename(module)));
   const configFile = join(folder, 'config.yaml');
@@ -87,11 +83,15 @@ export async function startLitellm(options: LitellmOptions): Promise<Litellm> {
       HOME: folder,
       PYTHONPATH: join(folder, 'modules'),
       // Prevent all requests to other machines.
+      LITELLM_OFFLINE_MODE: 'true',
       LITELLM_LOCAL_MODEL_COST_MAP: 'True',
       LITELLM_LOCAL_ANTHROPIC_BETA_HEADERS: 'True',
       LITELLM_LOCAL_POLICY_TEMPLATES: 'true',
       LITELLM_LOCAL_BLOG_POSTS: 'True',
+      LITELLM_LOCAL_AUTOROUTER_PRESETS: 'True',
       LITELLM_TELEMETRY: 'False',
+      // The proxy listens only on the loopback interface, in front of a mock provider.
+      LITELLM_DANGEROUSLY_PERMIT_WEAK_OR_UNSET_MASTER_KEY: 'true',
       ...environment,
     },
   });

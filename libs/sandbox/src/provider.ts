@@ -63,6 +63,8 @@ const OVERFLOW = {
 export async function startProvider(behave: (call: ProviderCall) => Behaviour): Promise<Provider> {
   const calls: ProviderCall[] = [];
   const server = createServer((request, response) => {
+    // LiteLLM requests the model list of a self-hosted provider at startup.
+    if (request.method !== 'POST') return sendJson(response, 404, { error: { message: 'not found' } });
     void json(request).then(async (body) => {
       const call = body as ProviderCall;
       calls.push(call);

@@ -14,6 +14,7 @@ export interface BehaviourRow extends Outcome {
   readonly behaviour: Behaviour;
   /** If true, the behaviour exists only in a stream. */
   readonly needsStream?: boolean;
+  readonly outputLimit?: number;
   /** Who stops waiting for a provider that does not finish: the client's timeout, or the caller. */
   readonly endedBy?: 'timeout' | 'caller';
   /** Overrides `counts` for a route and a provider's API. */
@@ -31,7 +32,17 @@ const withAnyCall: BehaviourRow[] = [
   { name: 'answers', behaviour: 'I am first', result: 'first', fallsBack: false, counts: 'success' },
   { name: 'answers with nothing', behaviour: '', result: 'empty', fallsBack: false, counts: 'failure' },
   {
-    name: 'reaches the output limit',
+    name: 'reaches its own output limit',
+    behaviour: { fault: 'truncated' },
+    result: 'empty',
+    fallsBack: false,
+    counts: 'failure',
+    // This route requires a limit.
+    exceptions: { '/v1/messages claude': 'success', '/v1/messages vllm': 'success' },
+  },
+  {
+    name: "reaches the caller's output limit",
+    outputLimit: 50,
     behaviour: { fault: 'truncated' },
     result: 'empty',
     fallsBack: false,
@@ -61,8 +72,6 @@ const withStreams: BehaviourRow[] = [
   {
     name: 'reports an overflow in the stream',
     behaviour: { fault: 'overflow_event', beforeContent: true },
-    // LiteLLM drops the event when it translates the stream, so the hook sees only a stream that was cut.
-    exceptions: { '/v1/messages vllm': 'failure' },
     ...REJECTED,
   },
   { name: 'sends an error after content', behaviour: { fault: 'error_event' }, ...BROKEN },

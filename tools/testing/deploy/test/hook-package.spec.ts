@@ -6,11 +6,13 @@ import { deployPath, run, workspace } from '../src/files';
 import { describeWithLitellm, runPytest } from './support/litellm-rig';
 
 describeWithLitellm('pytest', () => {
-  // hook-proxy.spec.ts runs the file that starts a proxy.
-  const files = readdirSync(deployPath('litellm', 'tests')).filter((name) => /^test_(?!proxy\.).*\.py$/.test(name));
+  // hook-proxy.spec.ts runs the files that depend on LiteLLM's version.
+  const files = readdirSync(deployPath('litellm', 'tests')).filter((name) =>
+    /^test_(?!proxy\.|prices\.).*\.py$/.test(name),
+  );
 
   it('passes the other files', () => {
-    expect(runPytest(...files)).toBe('passed');
+    expect(runPytest(files)).toBe('passed');
   });
 });
 
@@ -31,6 +33,14 @@ describe('the generator of secagg_router.py', () => {
   it('detects a stale file', () => {
     appendFileSync(join(copy, 'secagg_hook/values.py'), 'ANSWER = 42\n');
     expect(bundle('--check', copy)).toEqual({ status: 1, output: expect.stringContaining('out of date') });
+  });
+
+  it.each([
+    ['from .callback import SecaggRouter', 'import cycle'],
+    ['if TYPE_CHECKING:\n    from .callback import SecaggRouter', 'top level'],
+  ])('rejects a cycle through %j', (statement, message) => {
+    appendFileSync(join(copy, 'secagg_hook/values.py'), `${statement}\n`);
+    expect(bundle(copy)).toEqual({ status: 1, output: expect.stringContaining(message) });
   });
 
   it('rejects a name that two modules define', () => {

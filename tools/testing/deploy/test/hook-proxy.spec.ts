@@ -1,8 +1,21 @@
-/** Runs the hook's pytest tests that need a LiteLLM proxy in their own process. */
-import { describeWithLitellm, runPytest } from './support/litellm-rig';
+/** Runs the hook's pytest tests that depend on LiteLLM's version, with a proxy of each pinned version. */
+import { existsSync, readFileSync } from 'node:fs';
+import { homedir } from 'node:os';
+import { join } from 'node:path';
+import { workspace } from '../src/files';
+import { runPytest } from './support/litellm-rig';
 
-describeWithLitellm('pytest', () => {
-  it('passes test_proxy.py', () => {
-    expect(runPytest('test_proxy.py')).toBe('passed');
+const read = (path: string) => readFileSync(join(workspace, path), 'utf8');
+
+describe.each(['latest', 'lts', 'oldest'])('the %s version of LiteLLM', (name) => {
+  const program = join(homedir(), `.cache/secagg-tools/litellm-${name}/bin/litellm`);
+
+  (existsSync(program) ? it : it.skip)('passes the proxy and price tests', () => {
+    expect(runPytest(['test_proxy.py', 'test_prices.py'], program)).toBe('passed');
+  });
+
+  it('is listed in the guide', () => {
+    const version = /^litellm==(.+)$/m.exec(read(`.ci/litellm/${name}.txt`))?.[1];
+    expect(read('docs/litellm.md')).toContain(`\n| ${version}`);
   });
 });

@@ -1,7 +1,8 @@
 /** A differential test: a call for `best` must have the same outcome as a call that names the selected model. */
 import { randomUUID } from 'node:crypto';
 import { deployment, HOOK_CALLBACK } from '@secagg/sandbox/litellm';
-import { describeWithLitellm, LitellmRig, MASTER_KEY, promptFor, type Route, ROUTES } from './support/litellm-rig';
+import { describeWithAccounts, loadAccounts } from './support/litellm-accounts';
+import { LitellmRig, MASTER_KEY, promptFor, type Route, ROUTES } from './support/litellm-rig';
 
 const PRICED = { input_cost_per_token: 1e-9, output_cost_per_token: 1e-9 };
 const FREE = { input_cost_per_token: 0, output_cost_per_token: 0 };
@@ -68,32 +69,40 @@ const MATRIX: Record<string, readonly [fields: object, allowed: readonly string[
   wildcard: [{ models: ['best', 'l*'] }, ['large']],
   'team-models': [{ team_id: 'limited', models: ['all-team-models'] }, ['small', 'medium']],
   'user-models': [{ user_id: 'intern' }, ['small']],
-  'team-policy': [{ team_id: 'finance', team_alias: 'finance' }, MODELS],
+  'team-policy': [{ team_id: 'finance' }, MODELS],
   'key-budget': [{ max_budget: 1, spend: 5 }, ['small']],
   'team-budget': [{ team_id: 'spent' }, ['small']],
   'user-budget': [{ user_id: 'spender' }, ['small']],
   'model-budget': [{ model_max_budget: { large: { budget_limit: 1, time_period: '1d' } } }, ['small', 'medium']],
   'model-rate-limit': [{ metadata: { model_rpm_limit: { large: 0 } } }, ['small', 'medium']],
-  'organization-rate-limit': [
-    { org_id: 'org', organization_metadata: { model_rpm_limit: { large: 0 } } },
-    ['small', 'medium'],
-  ],
+  'organization-rate-limit': [{ organization_id: 'org' }, ['small', 'medium']],
   'only-best': [{ models: ['best'] }, []],
   blocked: [{ blocked: true }, []],
 };
+const AUTHOR = { created_by: 'test', updated_by: 'test' };
 const ACCOUNTS = {
-  teams: { limited: { models: ['basic'] }, finance: {}, owners: {}, spent: { max_budget: 1, spend: 5 } },
+  budgets: { unlimited: AUTHOR },
+  organizations: {
+    org: { ...AUTHOR, organization_alias: 'org', budget_id: 'unlimited', metadata: { model_rpm_limit: { large: 0 } } },
+  },
+  teams: {
+    limited: { models: ['basic'] },
+    finance: { team_alias: 'finance' },
+    owners: {},
+    spent: { max_budget: 1, spend: 5 },
+  },
   users: { intern: { models: ['small'] }, spender: { max_budget: 1, spend: 5 } },
   keys: {
     ...Object.fromEntries(Object.entries(MATRIX).map(([name, [fields]]) => [name, fields])),
     owner: { team_id: 'owners' },
-    aliased: { aliases: { smart: 'best' }, models: ['smart', 'small', 'medium'] },
+    aliased: { aliases: { smart: 'best' }, models: ['smart', 'best', 'small', 'medium'] },
     'two-calls': { metadata: { model_rpm_limit: { large: 2 } } },
     clever: { aliases: { clever: 'best' } },
     'one-small-call': { metadata: { model_rpm_limit: { small: 1 } } },
     'no-small-budget': { model_max_budget: { small: { budget_limit: 1, time_period: '1d' } } },
     traveller: { metadata: { tags: ['travel'] } },
     audited: { metadata: { tags: ['audited'] } },
+    mocker: { metadata: { allow_client_mock_response: true } },
     retagged: {},
     revoked: {},
     serial: { max_parallel_requests: 1 },
@@ -101,13 +110,11 @@ const ACCOUNTS = {
   },
 };
 
-describeWithLitellm('access control for best', () => {
+describeWithAccounts('access control for best', () => {
   const rig = new LitellmRig(configure, {
-    TEST_ACCOUNTS: JSON.stringify(ACCOUNTS),
     LITELLM_RATE_LIMIT_WINDOW_SIZE: '3600',
-    DEFAULT_MANAGEMENT_OBJECT_IN_MEMORY_CACHE_TTL: '3600',
   });
-  beforeAll(() => rig.chat({ model: 'small', user: 'load-keys' }));
+  loadAccounts(rig, ACCOUNTS);
 
   const as = (key: string) => ({ authorization: `Bearer sk-${key}` });
   /** Returns the status, and the model and the sensitive words that reached the provider. */
@@ -173,6 +180,7 @@ describeWithLitellm('access control for best', () => {
     it('rejects an unknown key without contacting the node', async () => {
       expect(await observe('unknown', 'best', route)).toEqual({ status: 401, received: [] });
       expect(rig.rankRequests).toEqual([]);
+      expect(rig.litellm.lines.filter((line) => line.startsWith('secagg_router cannot'))).toEqual([]);
     });
   });
 
@@ -317,6 +325,7 @@ describeWithLitellm('access control for best', () => {
         { model: 'medium', litellm_metadata: { ...metadata, model_info: {} } },
         'unrestricted',
       ],
+      ['a mock response', { model: 'large', mock_response }, 'mocker'],
       ['an unknown model', { model: 'missing', metadata }, 'unrestricted'],
       [
         'a mock response in a fallback',
@@ -336,7 +345,7 @@ describeWithLitellm('access control for best', () => {
 
     it('reports nothing for a mock response without the route wrapper', async () => {
       await execute('detach-hook');
-      expect(await listReports(() => rig.chat({ model: 'large', mock_response }))).toEqual([]);
+      expect(await listReports(() => rig.chat({ model: 'large', mock_response }, as('mocker')))).toEqual([]);
     });
 
     it.each(ROUTES)('still reports a real failure on %s', async (route) => {

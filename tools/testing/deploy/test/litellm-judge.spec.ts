@@ -2,7 +2,8 @@
 import { randomUUID } from 'node:crypto';
 import { deployment, HOOK_CALLBACK } from '@secagg/sandbox/litellm';
 import { eventually } from '@secagg/sandbox/wait';
-import { describeWithLitellm, LitellmRig, MASTER_KEY, promptFor, type Route, ROUTES } from './support/litellm-rig';
+import { describeWithAccounts, loadAccounts } from './support/litellm-accounts';
+import { LitellmRig, MASTER_KEY, promptFor, type Route, ROUTES } from './support/litellm-rig';
 
 const [CHAT, , MESSAGES, RESPONSES] = ROUTES;
 const DAILY_USD = 4;
@@ -51,15 +52,14 @@ const keys = {
   'one-call': { rpm_limit: 1 },
 };
 
-describeWithLitellm('the judge', () => {
+describeWithAccounts('the judge', () => {
   const rig = new LitellmRig(configure, {
     ROUTER_NODE_JUDGE: 'judge',
     ROUTER_NODE_JUDGE_DAILY_USD: String(DAILY_USD),
     ROUTER_NODE_PREFER: 'quality',
-    TEST_ACCOUNTS: JSON.stringify({ teams: {}, users: {}, keys }),
     LITELLM_RATE_LIMIT_WINDOW_SIZE: '3600',
   });
-  beforeAll(() => rig.chat({ model: 'small', user: 'load-keys' }));
+  loadAccounts(rig, { keys });
   beforeEach(() => {
     rig.behaviours.judge = '{"reason": "It is correct.", "score": 0.75}';
     rig.scores.length = 0;
@@ -156,6 +156,13 @@ describeWithLitellm('the judge', () => {
     expect(listJudgeCalls()).toMatchObject([{ max_tokens: OUTPUT_LIMIT, response_format: { type: 'json_schema' } }]);
   });
 
+  it('gives no score to an answer that the judge cannot read in full', async () => {
+    rig.behaviours.large = 'word '.repeat(3000);
+    await rig.chat();
+    await eventually('a warning', () => rig.warnings.some(({ code }) => code === 'judge_skipped'));
+    expect(await listEarlierJudgeCalls()).toEqual([]);
+  });
+
   it('does not grade a broken stream', async () => {
     rig.behaviours.large = { fault: 'disconnect' };
     await rig.chat({ stream: true });
@@ -173,6 +180,7 @@ describeWithLitellm('the judge', () => {
       ['no-log', { 'no-log': true }],
       ['turn_off_message_logging', { turn_off_message_logging: true }],
       ['the redaction header', {}, { 'x-litellm-enable-message-redaction': 'true' }],
+      ['several choices', { n: 2 }],
       ['an image', promptFor(CHAT, [image])],
       ['a question that is too long for the judge', promptFor(CHAT, 'word '.repeat(3000))],
     ])('offers no score with %s', async (...[, body, headers]) => {

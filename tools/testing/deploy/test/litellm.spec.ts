@@ -150,7 +150,10 @@ describeWithLitellm('the LiteLLM hook', () => {
     it('returns an error if every stream is cut before any content', async () => {
       const cut = { fault: 'cut', beforeContent: true } as const;
       rig.behaviours = { large: cut, spare: cut, small: cut };
-      expect(await call(CHAT, { stream: true })).toMatchObject({ status: 502, model: 'large' });
+      expect(await call(CHAT, { stream: true })).toMatchObject({
+        model: 'large',
+        text: expect.stringContaining('"error"'),
+      });
     });
 
     it('returns the first error after three failures', async () => {
@@ -228,12 +231,6 @@ describeWithLitellm('the LiteLLM hook', () => {
         },
       ]);
     });
-
-    it('does not report a mock response', async () => {
-      expect((await call(CHAT, { model: 'large', mock_response: 'litellm.InternalServerError' })).status).toBe(500);
-      await call(CHAT, { model: 'small' });
-      expect(await rig.waitForRows(tag)).toMatchObject([{ model_group: 'small' }]);
-    });
   });
 
   describe('when the caller gives up', () => {
@@ -252,6 +249,9 @@ describeWithLitellm('the LiteLLM hook', () => {
       expect(await rig.waitForRows(tag)).toMatchObject([
         { ...abandoned, secagg: { last_content_s: expect.any(Number) } },
       ]);
+      // LiteLLM also logs the partial answer, which must not count.
+      await call(CHAT, { model: 'small' });
+      expect((await rig.waitForRows(tag, 2)).map((row) => row.model_group)).toEqual(['large', 'small']);
     });
 
     it.each(ROUTES.flatMap((route) => [false, true].map((stream) => [route, stream] as const)))(

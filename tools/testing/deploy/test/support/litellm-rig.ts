@@ -15,8 +15,8 @@ if (litellmProgram === undefined) process.stderr.write('SKIPPED: LiteLLM is not 
 export const describeWithLitellm = litellmProgram === undefined ? describe.skip : describe;
 
 /** Runs files in deploy/litellm/tests. Returns `passed`, or else pytest's report. */
-export function runPytest(...names: string[]): string {
-  const python = join(dirname(litellmProgram ?? ''), 'python');
+export function runPytest(names: readonly string[], program = litellmProgram ?? ''): string {
+  const python = join(dirname(program), 'python');
   const { status, output } = run(python, [
     '-m',
     'pytest',

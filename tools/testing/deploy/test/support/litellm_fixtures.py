@@ -1,24 +1,36 @@
 """Guardrails and virtual keys for the tests of deploy/litellm.
 
-LiteLLM's database client needs binaries that no package registry serves. The keys, teams and users are therefore
-placed in the proxy's cache, from which LiteLLM's own authentication reads them, and the database finds nothing.
+LiteLLM's authentication reads keys, teams and users from PostgreSQL through its own native client. Its management API
+and its spend records use Prisma, whose engines no package registry serves. Prisma is therefore a mock, and this module
+applies LiteLLM's migrations and inserts the rows with SQL.
 """
 
 import json
-import os
+from pathlib import Path
 from typing import Any
 from unittest.mock import AsyncMock, patch
 
 import litellm
+import litellm_proxy_extras
+import psycopg
 from fastapi import HTTPException
 from litellm.integrations.custom_guardrail import CustomGuardrail
 from litellm.integrations.custom_logger import CustomLogger
 from litellm.proxy import litellm_pre_call_utils
 from litellm.proxy import proxy_server as proxy
-from litellm.proxy._types import LiteLLM_TeamTableCachedObj, UserAPIKeyAuth, hash_token
+from litellm.proxy._types import hash_token
 from litellm.proxy.policy_engine.policy_registry import get_policy_registry
+from litellm.repositories.database import Database
+from psycopg.types.json import Jsonb
 
 DAY_S = 86_400
+TABLES = {
+    "budgets": ("LiteLLM_BudgetTable", "budget_id"),
+    "organizations": ("LiteLLM_OrganizationTable", "organization_id"),
+    "teams": ("LiteLLM_TeamTable", "team_id"),
+    "users": ("LiteLLM_UserTable", "user_id"),
+    "keys": ("LiteLLM_VerificationToken", "token"),
+}
 
 
 class Redact(CustomGuardrail):
@@ -59,13 +71,11 @@ class Fixtures(CustomLogger):
 
     async def async_pre_call_hook(self, user_api_key_dict: Any, cache: Any, data: Any, call_type: str) -> None:
         if data.get("user") == "load-keys":
-            await load_keys(json.loads(os.environ["TEST_ACCOUNTS"]))
+            self.connection = await load_accounts(**json.loads(data["messages"][0]["content"]))
         elif data.get("user") == "revoke-key":
-            proxy.user_api_key_cache.set_cache(hash_token("sk-revoked"), UserAPIKeyAuth(blocked=True), ttl=DAY_S)
+            update_key(self.connection, "revoked", "blocked", True)
         elif data.get("user") == "tag-key":
-            token = hash_token("sk-retagged")
-            key = UserAPIKeyAuth(token=token, api_key=token, metadata={"tags": ["payroll"]})
-            proxy.user_api_key_cache.set_cache(token, key, ttl=DAY_S)
+            update_key(self.connection, "retagged", "metadata", Jsonb({"tags": ["payroll"]}))
         elif data.get("user") == "detach-hook":
             patch.object(proxy.app, "middleware_stack", proxy.app.build_middleware_stack()).start()
         elif data.get("user") == "change-policy-api":
@@ -87,25 +97,39 @@ async def move_guardrails_by_keyword(**arguments: Any) -> None:
     await move_guardrails(**arguments)
 
 
-async def load_keys(accounts: Any) -> None:
-    database = AsyncMock()
-    database.get_data.return_value = None
-    for table in ("endusertable", "usertable", "teamtable", "organizationtable"):
-        getattr(database.db, f"litellm_{table}").find_unique.return_value = None
-    database.db.litellm_teammembership.find_unique.return_value = None
-    database.db.litellm_tagtable.find_many.return_value = []
-    proxy.prisma_client = database
-    cache = proxy.user_api_key_cache
-    cache.in_memory_cache.default_ttl = cache.default_in_memory_ttl = DAY_S
-    for team_id, fields in accounts["teams"].items():
-        cache.set_cache(f"team_id:{team_id}", LiteLLM_TeamTableCachedObj(team_id=team_id, **fields), ttl=DAY_S)
-    for user_id, fields in accounts["users"].items():
-        cache.set_cache(user_id, {"user_id": user_id, **fields}, ttl=DAY_S)
-    for name, fields in accounts["keys"].items():
-        token = hash_token(f"sk-{name}")
-        cache.set_cache(token, UserAPIKeyAuth(token=token, api_key=token, **fields), ttl=DAY_S)
-        for model in fields.get("model_max_budget", {}):
-            proxy.model_max_budget_limiter.dual_cache.set_cache(f"virtual_key_spend:{token}:{model}:1d", 5.0, ttl=DAY_S)
+class EmptyPrisma(AsyncMock):
+    """Finds no rows in any table."""
+
+    def _get_child_mock(self, /, **options: Any) -> Any:
+        results = {"find_unique": None, "find_first": None, "get_data": None, "find_many": [], "query_raw": []}
+        name = options.get("name")
+        return AsyncMock(return_value=results[name]) if name in results else EmptyPrisma(**options)
+
+
+async def load_accounts(url: str, accounts: Any) -> Any:
+    connection = psycopg.connect(url, autocommit=True)
+    for migration in sorted(Path(litellm_proxy_extras.__file__).parent.glob("migrations/*/migration.sql")):
+        # A script runs as one transaction, in which an index cannot be built concurrently.
+        connection.execute(migration.read_text().replace("CONCURRENTLY", ""))
+    for kind, (table, id_column) in TABLES.items():
+        for name, fields in accounts.get(kind, {}).items():
+            row = {id_column: hash_token(f"sk-{name}") if kind == "keys" else name, **fields}
+            values = [Jsonb(value) if isinstance(value, dict) else value for value in row.values()]
+            connection.execute(
+                f'INSERT INTO "{table}" ({",".join(row)}) VALUES ({",".join(["%s"] * len(row))})', values
+            )
+            for model in fields.get("model_max_budget", {}):
+                counter = f"virtual_key_spend:{row[id_column]}:{model}:1d"
+                proxy.model_max_budget_limiter.dual_cache.set_cache(counter, 5.0, ttl=DAY_S)
+    proxy.prisma_client = EmptyPrisma()
+    await Database.open(proxy.prisma_client, url, None, writer_connections=4, reader_connections=0)
+    return connection
+
+
+def update_key(connection: Any, name: str, column: str, value: Any) -> None:
+    token = hash_token(f"sk-{name}")
+    connection.execute(f'UPDATE "LiteLLM_VerificationToken" SET {column} = %s WHERE token = %s', [value, token])
+    proxy.user_api_key_cache.flush_cache()
 
 
 fixtures = Fixtures()
