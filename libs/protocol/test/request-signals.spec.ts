@@ -52,6 +52,13 @@ describe('when signals have no declarations', () => {
   });
 });
 
+it('withholds a declared latency that is mostly noise', () => {
+  const reward_signals = { [KEY]: { success_rate: 0.9, avg_latency: 0.01, total_samples: 1000 } };
+  expect(start(3).run({ reward_signals, request_bounds: { latency_s: 60 } })).toMatchObject({
+    withheld: expect.arrayContaining([{ key: KEY, measure: 'avg_latency', reason: 'noise' }]),
+  });
+});
+
 describe('when only one of two routers declares a latency bound', () => {
   function runMixed(options = {}) {
     const { coordinator, nodes } = start(3, options);

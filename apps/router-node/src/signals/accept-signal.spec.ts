@@ -249,6 +249,29 @@ describe('with the unit router', () => {
     put(createPlainSignal(2, { total_samples: 30 }));
     release(store, 'c/1', 'unused');
     expect(contribute('c/2')).toBe(30);
+    expect(explain('signal_replaced')).toContain('replaced 10');
+  });
+
+  it.each([
+    ['published', true],
+    ['unused', false],
+  ] as const)('reports whether a retry counts twice if its round was %s', (outcome, isReported) => {
+    const signal = createPlainSignal(1);
+    put(signal);
+    contribute('c/1');
+    release(store, 'c/1', outcome);
+    put(signal);
+    expect(explain('signal_overlaps') !== undefined).toBe(isReported);
+  });
+
+  it('reports a period only if it overlaps a contributed one', () => {
+    const first = takeSignal(1);
+    put(first);
+    contribute('c/1');
+    put(takeSignal(1));
+    expect(explain('signal_overlaps')).toBeUndefined();
+    put({ ...takeSignal(3), period_start: first.period_start });
+    expect(explain('signal_overlaps')).toBeDefined();
   });
 
   it('reports a clamped latency and a clipped vector', () => {

@@ -59,19 +59,20 @@ export function acceptSignal(tables: Tables, body: Uint8Array, rules: SignalRule
       detail: 'aggregation_round decreased, so the node assumes that the router has restarted',
       action: 'check that the router does not send old signals with new timestamps',
     });
+  const claimedUntilMs = localSignal.records.get('claimedUntilMs') ?? -Infinity;
+  if (!isDisjoint && (endMs <= claimedUntilMs || (startMs ?? Infinity) < claimedUntilMs))
+    notes.push({
+      code: 'signal_overlaps',
+      detail: 'the latest signal overlaps one that a round has already used, so their common requests count twice',
+      action: 'send only later requests, and set signalPeriodsDisjoint to make the node reject such signals',
+    });
 
   return tables.durably('signal-put', () => {
-    const replaced = localSignal.add({ ...totals, startMs: isDisjoint ? endMs : startMs, endMs });
-    if (replaced > 0)
-      notes.push({
-        code: 'signal_replaced',
-        detail: `the latest signal replaced ${replaced} waiting requests, because it may include them`,
-        action: 'if no request is in two of your signals, set signalPeriodsDisjoint',
-      });
+    localSignal.add({ ...totals, startMs: isDisjoint ? endMs : startMs, endMs }, nowMs);
     localSignal.previous = isDisjoint ? { endMs, sequence: signal.aggregation_round } : undefined;
     localSignal.records.put('latest', { startMs: startMs ?? previous?.endMs ?? 0, notes }, nowMs);
     const accepted = sumPairs(totals, 'requests');
-    localSignal.countDiscarded(sumPairs(reported, 'requests') - accepted, nowMs);
+    localSignal.records.count('discarded', sumPairs(reported, 'requests') - accepted, nowMs);
     return accepted;
   });
 }

@@ -2,7 +2,7 @@
 import { type SignalStatus } from '@secagg/client/internal';
 import { defaultFields, QUALITY_FIELD_OPTIONS } from '@secagg/schema';
 import { formatNames, reportTotals, ROUTED_REQUESTS_NOTE, type SignalLayout } from '@secagg/schema/internal';
-import { RECENT_MS } from '../store/local-signal';
+import { RECENT_MS } from '../store/signal-records';
 import { type ObservationTables } from '../store/observation-tables';
 import { type Warning } from '../warnings';
 
@@ -37,6 +37,8 @@ export function describeSignals(
     for (const entry of lastRound?.[kind] ?? [])
       if (!covered.has(entry.code)) report[kind].push({ ...entry, detail: `in the last round, ${entry.detail}` });
   if (discarded) warnings.push(describeDiscarded(discarded));
+  const replaced = records.get('replaced', sinceMs);
+  if (replaced) notes.push(describeReplaced(replaced));
   if (latest) {
     warnings.push(...checkObservations(tables, latest.startMs));
     notes.push(...latest.notes);
@@ -51,6 +53,12 @@ const describeDiscarded = (requests: number): Warning => ({
     `${requests} requests in signals were deleted before a round used them: their pairs were unlisted for too long ` +
     'or exceeded maxUnlistedObservations, or the node was restored or changed its cluster or privacy unit',
   action: 'run secagg names to find the pairs that are still unlisted',
+});
+
+const describeReplaced = (requests: number): Warning => ({
+  code: 'signal_replaced',
+  detail: `later signals replaced ${requests} waiting requests, because they may include them`,
+  action: 'if no request is in two of your signals, set signalPeriodsDisjoint',
 });
 
 /** Only warns, because rejecting either source would let one request decide whether the others count. */

@@ -7,7 +7,7 @@ import { SecaggError } from '@secagg/schema';
 import { type Node } from '../node';
 import { type ObservationStore } from '../observations/observation-service';
 import { type ValueLog } from '../observations/values';
-import { RECENT_MS } from '../store/local-signal';
+import { RECENT_MS } from '../store/signal-records';
 import { type Warning } from '../warnings';
 
 export class SignalService {

@@ -43,8 +43,6 @@ export interface SignalScope {
 
 type Catalogue = Pick<SignalLayout, 'keys'>;
 
-/** The status reports an event for this long. */
-export const RECENT_MS = 86_400_000;
 /** Unlisted pairs expire in this many steps, which limits the number of rows. */
 const RETENTION_STEPS = 7;
 
@@ -91,14 +89,13 @@ export class LocalSignalTable {
     this.database.run(sql, signal?.endMs ?? null, signal?.sequence ?? null);
   }
 
-  /** @returns the number of waiting requests that the batch replaced */
-  add(batch: SignalBatch): number {
+  add(batch: SignalBatch, nowMs: number): void {
     const replaced = this.read().filter((row) => this.supersedes(batch, row));
     this.delete(replaced);
     const pending = this.read().filter((row) => row.unlistedIn === null);
     this.delete(pending);
     this.insert(merge([...pending, batch]));
-    return countRequests(replaced);
+    this.records.count('replaced', countRequests(replaced), nowMs);
   }
 
   /** Returns everything that waits for a round with this catalogue, including the pairs that it does not list. */
@@ -131,6 +128,7 @@ export class LocalSignalTable {
     const offered = merge(rows.filter((row) => row.unlistedIn !== hash));
     this.insert({ ...offered, ...selectPairs(offered, catalogue, true) }, { taken_by: roundKey });
     this.records.putRound(roundKey, report, nowMs);
+    this.records.put('claimedUntilMs', offered.endMs, nowMs);
 
     const stepMs = Math.ceil(this.scope.retentionMs / RETENTION_STEPS);
     const getSinceMs = (row: Row): number => row.sinceMs ?? nowMs - (nowMs % stepMs);
@@ -152,9 +150,12 @@ export class LocalSignalTable {
     const [returned] = this.readAll(roundKey);
     if (!returned) return;
     this.records.remove(roundKey);
-    const pending = this.read().filter((row) => row.unlistedIn === null);
-    if (pending.some((row) => this.supersedes(row, returned))) this.remove(roundKey);
-    else this.database.run('UPDATE local_signal SET taken_by = NULL WHERE taken_by = ?', roundKey);
+    this.records.remove('claimedUntilMs');
+    const later = this.read().find((row) => row.unlistedIn === null && this.supersedes(row, returned));
+    if (later) {
+      this.remove(roundKey);
+      this.records.count('replaced', countRequests([returned]), later.endMs);
+    } else this.database.run('UPDATE local_signal SET taken_by = NULL WHERE taken_by = ?', roundKey);
   }
 
   /** Renames the waiting pairs, and offers the unlisted ones to the next round again. */
@@ -172,17 +173,12 @@ export class LocalSignalTable {
       (row) => !this.isInScope(row) || (row.sinceMs ?? Infinity) < nowMs - this.scope.retentionMs,
     );
     this.delete(expired);
-    this.countDiscarded(countRequests(expired), nowMs);
-  }
-
-  countDiscarded(requests: number, nowMs: number): void {
-    if (requests === 0) return;
-    this.records.put('discarded', requests + (this.records.get('discarded', nowMs - RECENT_MS) ?? 0), nowMs);
+    this.records.count('discarded', countRequests(expired), nowMs);
   }
 
   /** Deletes all signals after a restore. Any request before `nowMs` may have been published since the backup. */
   clear(nowMs: number): void {
-    this.countDiscarded(countRequests(this.read()), nowMs);
+    this.records.count('discarded', countRequests(this.read()), nowMs);
     this.database.run('DELETE FROM local_signal');
     this.previous = { endMs: nowMs };
   }

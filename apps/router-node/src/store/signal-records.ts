@@ -8,8 +8,14 @@ interface Records {
   latest: { readonly startMs: number; readonly notes: readonly SignalWarning[] };
   /** The number of requests that were deleted before any round used them. */
   discarded: number;
+  /** The number of requests that later signals replaced. */
+  replaced: number;
+  /** The end of the latest signal that a round has claimed and not returned. */
+  claimedUntilMs: number;
 }
 
+/** The status reports an event for this long. */
+export const RECENT_MS = 86_400_000;
 const ROUNDS_RETAINED = 20;
 const ROUNDS = "FROM signal_record WHERE name LIKE '%/%' ORDER BY id DESC";
 
@@ -27,6 +33,11 @@ export class SignalRecords {
 
   put<Name extends keyof Records>(name: Name, value: Records[Name], nowMs: number): void {
     this.write(name, value, nowMs);
+  }
+
+  /** Adds requests to a count, which restarts if it has not changed recently. */
+  count(name: 'discarded' | 'replaced', requests: number, nowMs: number): void {
+    if (requests > 0) this.put(name, requests + (this.get(name, nowMs - RECENT_MS) ?? 0), nowMs);
   }
 
   getRound(roundKey: string): SignalReport | undefined {
