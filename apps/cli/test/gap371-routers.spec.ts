@@ -113,6 +113,11 @@ it('states in join and the status that routed requests are not covered', async (
   for (const text of [joined[0].signals, due]) expect(JSON.stringify(text)).toContain('routes by its own results');
 });
 
+it('needs attention only for the unlisted pair', async () => {
+  const { due = [] } = await get<RouterNodeStatus>(urls[2], '/v1/status');
+  expect(due.filter(({ severity }) => severity !== 'note')).toMatchObject([{ reason: 'signal_not_in_catalogue' }]);
+});
+
 it('derives no latency for routing from the withheld values', async () => {
   const { priors } = await get<{ priors: { latency_s: unknown }[] }>(urls[0], '/v1/priors');
   expect(priors.map(({ latency_s }) => latency_s)).toEqual([null, null]);

@@ -128,7 +128,9 @@ const convertWarnings = ({ warnings = [] }: Status): Problem[] =>
     const occurrences = lastSeen
       ? ` (${count > 1 ? `${count} times, last ` : ''}at ${lastSeen.slice(11, 19)} UTC)`
       : '';
-    return { reason: code, detail: origin + detail + occurrences, action };
+    // An unmodified GAP-371 router always has withheld fields, and its node works as intended.
+    const severity = code === 'signal_fields_withheld' ? 'note' : 'due';
+    return { reason: code, detail: origin + detail + occurrences, action, severity };
   });
 
 function checkScores({ scores, fleet_advice: advice }: Status): Problem[] {

@@ -94,7 +94,9 @@ it('upgrades an earlier plan to the fields of a new fleet', async () => {
   };
   writeFileSync(path(), JSON.stringify(earlier), { mode: 0o600 });
   expect((await secagg('cluster', 'add-quality', '--dir', fleet())).status).toBe(0);
-  expect(read().clusters[0].fields).toEqual({ ...clusters[0].fields, latencyBoundSeconds: 30 });
+  // The command must not add the count of latencies, because the fleet may have nodes that cannot read it.
+  const expected = { ...clusters[0].fields, latencyBoundSeconds: 30, latencySamples: undefined };
+  expect(read().clusters[0].fields).toEqual(expected);
   expect([clusters[0], read().clusters[0]]).toMatchObject([{ adaptiveMinimum: true }, { adaptiveMinimum: true }]);
 });
 
