@@ -4,6 +4,7 @@ import { runTool } from '@secagg/sandbox/command-line';
 import { writeJson } from '@secagg/sandbox/report';
 import { runAccuracy } from './accuracy/command';
 import { parseAccuracyOptions } from './accuracy/options';
+import { parseCompareOptions, runCompare } from './compare/command';
 import { machine } from '@secagg/testbed/measure';
 import { type CommandLine, parseCommandLine } from './options';
 import { runQuality } from './quality/command';
@@ -33,6 +34,7 @@ async function main(args: readonly string[]): Promise<number | void> {
   const options = { scenario: { type: 'string' }, input: { type: 'string' }, coarse: { type: 'string' } } as const;
   const { scenario, input, coarse } = parseArgs({ args: [...args], options, strict: false }).values;
   if (scenario === 'accuracy') return runTool(() => parseAccuracyOptions(args), runAccuracy);
+  if (scenario === 'compare') return runTool(() => parseCompareOptions(args), runCompare);
   if (scenario === 'quality') return runTool(() => parseQualityOptions(args), runQuality);
   if (scenario === 'routing' && (input ?? coarse)) return runTool(() => parseReplayCommand(args), runReplay);
   return runTool(() => parseCommandLine(args), run);

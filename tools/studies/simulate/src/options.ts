@@ -90,8 +90,9 @@ const command = () =>
     .option(
       '--scenario <name>',
       '"routing" compares the regret of routing with local, federated and pooled data, on real outcomes if you ' +
-        'pass --input. "accuracy" measures accuracy as a function of epsilon. "quality" measures the quality and cost of routing among many models. For their options, run ' +
-        '--scenario routing --input FILE --help, --scenario quality --help or --scenario accuracy --help',
+        'pass --input. "accuracy" measures accuracy as a function of epsilon. "quality" measures the quality and cost of routing among many models. ' +
+        '"compare" measures the recommendations of background comparisons. For their options, run ' +
+        '--scenario routing --input FILE --help or --scenario NAME --help',
       oneOf('protocol', 'routing'),
       'protocol',
     );

@@ -1,0 +1,93 @@
+/** What a node remembers about its comparisons. The state contains no prompts or answers. */
+import { createLedger, DAY_MS, type Ledger } from './budget';
+import { type Contest, createContest } from './contest';
+import { type Counts, scaleCounts } from './counts';
+import { scaleFields } from './tally';
+
+export const HALF_LIFE_DAYS = 14;
+/** The half-life of the counts that describe the current traffic. */
+const RECENT_HALF_LIFE_DAYS = 1;
+const AGEING_INTERVAL_MS = 3_600_000;
+
+/** A contest on live traffic. */
+export interface LiveContest extends Contest {
+  /**
+   * The models that have been recommended, to which traffic may have moved. The value is the model's share of its own
+   * and the baseline's requests before the recommendation.
+   */
+  readonly successors: Map<string, number>;
+  /** The contest's recent requests, by the model that served them. */
+  readonly servedBy: Counts;
+  /** The recent samples, by caller. */
+  readonly callers: Counts;
+  /** Each challenger's comparisons, by caller. */
+  readonly evidence: Map<string, Counts>;
+  /** What the watch has earned from the bill and not yet spent. It is negative after a test. */
+  watchUsd: number;
+}
+
+export interface AdvisorState {
+  /** The judge whose verdicts the contests contain. */
+  judge: string;
+  agedAtMs: number;
+  readonly ledger: Ledger;
+  readonly contests: Map<string, LiveContest>;
+  readonly recentRequests: Counts;
+}
+
+export const createState = (judge: string, nowMs: number): AdvisorState => ({
+  judge,
+  agedAtMs: nowMs,
+  ledger: createLedger(),
+  contests: new Map(),
+  recentRequests: new Map(),
+});
+
+export const createLiveContest = (baseline: string): LiveContest => ({
+  ...createContest(baseline),
+  successors: new Map(),
+  servedBy: new Map(),
+  callers: new Map(),
+  evidence: new Map(),
+  watchUsd: 0,
+});
+
+/** Decays the counts, at most once an hour. */
+export function ageState(state: AdvisorState, nowMs: number): void {
+  if (Math.abs(nowMs - state.agedAtMs) < AGEING_INTERVAL_MS) return;
+  const days = Math.max(0, nowMs - state.agedAtMs) / DAY_MS;
+  const [factor, recentFactor] = [0.5 ** (days / HALF_LIFE_DAYS), 0.5 ** (days / RECENT_HALF_LIFE_DAYS)];
+  state.agedAtMs = nowMs;
+  scaleCounts(state.recentRequests, recentFactor);
+  for (const contest of state.contests.values()) {
+    scaleFields(contest.traffic, factor);
+    contest.malformed *= factor;
+    for (const tally of contest.tallies.values()) scaleFields(tally, factor);
+    for (const counts of contest.evidence.values()) scaleCounts(counts, factor);
+    scaleCounts(contest.servedBy, recentFactor);
+    scaleCounts(contest.callers, recentFactor);
+    // The watch spends evenly, so it must not save up while it cannot run.
+    if (contest.watchUsd > 0) contest.watchUsd *= recentFactor;
+    for (const model of contest.successors.keys())
+      if (model !== contest.recommended && !contest.servedBy.has(model)) contest.successors.delete(model);
+  }
+}
+
+export const serializeState = (state: AdvisorState): string =>
+  JSON.stringify(state, (_, value: unknown) => (value instanceof Map ? { $map: [...value] } : value));
+
+/** Restores a saved state. The verdicts of another judge are discarded, but spending is never forgotten. */
+export function restoreState(saved: string, judge: string): AdvisorState {
+  const state = JSON.parse(saved, (_, value: { $map?: [string, unknown][] } | null) =>
+    value?.$map ? new Map(value.$map) : value,
+  ) as AdvisorState;
+  // The calls that were in progress may have been billed in full.
+  state.ledger.spentUsd += state.ledger.reservedUsd;
+  state.ledger.reservedUsd = 0;
+  for (const contest of state.judge === judge ? [] : state.contests.values()) {
+    contest.tallies.clear();
+    contest.evidence.clear();
+    contest.malformed = 0;
+  }
+  return { ...state, judge };
+}

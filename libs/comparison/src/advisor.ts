@@ -1,0 +1,191 @@
+/** Runs a contest for each model in a gateway's traffic, and plans the tests. The node and the study both use it. */
+import {
+  type AdvisorState,
+  ageState,
+  createLiveContest,
+  createState,
+  HALF_LIFE_DAYS,
+  type LiveContest,
+  restoreState,
+  serializeState,
+} from './advisor-state';
+import { Budget, type BudgetLimits, type Purpose, WATCH_PART } from './budget';
+import { isWithinShare } from './caller-share';
+import {
+  addComparison,
+  checkJudge,
+  type Comparison,
+  getBilledRatio,
+  isJudgeRejected,
+  type Rules,
+  type Traffic,
+  updateRecommendation,
+} from './contest';
+import { addCount, findBest, sumBy } from './counts';
+import { type Prices } from './prices';
+import { listProspects } from './search';
+
+/** The highest share of requests that are tested. */
+export const TESTED_SHARE = 0.25;
+/** A search must be able to repay its cost within this time. */
+export const PAYBACK_DAYS = 7;
+/** A model needs this share of the bill to get a recommendation. */
+const MIN_BILL_SHARE = 0.05;
+/** A smaller rise in a recommended model's traffic is treated as a fluctuation, and not as a switch. */
+const MIN_MOVED_SHARE = 0.2;
+const MAX_CONTESTS = 64;
+
+export interface Test {
+  readonly contest: LiveContest;
+  readonly challenger: string;
+  readonly purpose: Purpose;
+}
+
+export class Advisor {
+  readonly budget: Budget;
+  prices: Prices = new Map();
+  private readonly state: AdvisorState;
+
+  /** @param saved the result of {@link serialize} */
+  constructor(
+    readonly rules: Rules & BudgetLimits,
+    private readonly now: () => number,
+    saved?: string,
+  ) {
+    this.state = saved === undefined ? createState(rules.judge, now()) : restoreState(saved, rules.judge);
+    this.budget = new Budget(this.state.ledger, rules, now);
+    for (const contest of this.state.contests.values()) this.recommend(contest);
+  }
+
+  serialize(): string {
+    return serializeState(this.state);
+  }
+
+  /**
+   * Counts logged requests, and returns the contest to which they belong.
+   * @param uniform a random number in [0, 1)
+   */
+  addTraffic(model: string, logged: Readonly<Traffic>, calledAtMs: number, uniform: number): LiveContest {
+    ageState(this.state, this.now());
+    addCount(this.state.recentRequests, model, logged.requests);
+    const contest = this.findFormerContest(model, uniform) ?? this.openContest(model);
+    const { traffic } = contest;
+    const ratio = getBilledRatio(contest.tallies.get(model)) ?? 1;
+    const baselineUsd = ratio > 0 ? logged.usd / ratio : (logged.requests * traffic.usd) / traffic.requests;
+    traffic.requests += logged.requests;
+    traffic.usd += baselineUsd;
+    traffic.inputTokens += logged.inputTokens;
+    traffic.outputTokens += logged.outputTokens;
+    addCount(contest.servedBy, model, logged.requests);
+    if (contest.recommended !== undefined || model !== contest.baseline)
+      contest.watchUsd += WATCH_PART * this.rules.budgetShare * baselineUsd;
+    this.budget.addBill(logged.usd, baselineUsd, calledAtMs);
+    return contest;
+  }
+
+  /** Returns the contests of the models with a significant share of the bill, with the largest first. */
+  listContests(): LiveContest[] {
+    ageState(this.state, this.now());
+    const contests = [...this.state.contests.values()];
+    const minUsd = MIN_BILL_SHARE * sumBy(contests, ({ traffic }) => traffic.usd);
+    return contests
+      .filter(({ traffic }) => traffic.usd > 0 && traffic.usd >= minUsd)
+      .sort((a, b) => b.traffic.usd - a.traffic.usd);
+  }
+
+  getDailyRequests({ traffic }: LiveContest): number {
+    const decayedDays = ((1 - 0.5 ** (this.budget.days / HALF_LIFE_DAYS)) * HALF_LIFE_DAYS) / Math.LN2;
+    return traffic.requests / Math.max(1, decayedDays);
+  }
+
+  /** Lists the worthwhile tests for a request that `served` has answered, with the most urgent first. */
+  planTests(contest: LiveContest, served: string): Test[] {
+    const { rules, prices } = this;
+    if (!prices.has(rules.judge) || isJudgeRejected(checkJudge(contest, rules))) return [];
+    const requests = PAYBACK_DAYS * this.getDailyRequests(contest);
+    const tests = listProspects(contest, rules, prices, served)
+      .filter(({ paybackRequests }) => paybackRequests <= requests)
+      .map(({ model }): Test => ({ contest, challenger: model, purpose: 'search' }));
+    const watched = contest.recommended ?? served;
+    if (watched !== contest.baseline && contest.watchUsd > 0)
+      tests.unshift({ contest, challenger: watched, purpose: 'watch' });
+    return tests;
+  }
+
+  /** Notes that one of a caller's requests is available for tests. */
+  addSample(contest: LiveContest, caller: string): void {
+    addCount(contest.callers, caller);
+  }
+
+  acceptsCaller({ contest, challenger }: Test, caller: string): boolean {
+    return isWithinShare(caller, contest.callers, contest.evidence.get(challenger));
+  }
+
+  /** Reserves the highest cost of a test's calls. Returns false if the budget does not cover that cost. */
+  reserve({ contest, purpose }: Test, usd: number): boolean {
+    const isReserved = this.budget.reserve(usd, purpose);
+    if (isReserved && purpose === 'watch') contest.watchUsd -= usd;
+    return isReserved;
+  }
+
+  settle({ contest, purpose }: Test, reservedUsd: number, billedUsd: number): void {
+    this.budget.settle(reservedUsd, billedUsd);
+    if (purpose === 'watch') contest.watchUsd += reservedUsd - billedUsd;
+  }
+
+  addResult({ contest, challenger }: Test, caller: string, comparison: Comparison): void {
+    addComparison(contest, challenger, comparison);
+    if (!contest.evidence.has(challenger)) contest.evidence.set(challenger, new Map());
+    addCount(contest.evidence.get(challenger)!, caller);
+    this.recommend(contest);
+  }
+
+  addMalformedVerdict({ contest }: Test): void {
+    contest.malformed += 1;
+    this.recommend(contest);
+  }
+
+  private recommend(contest: LiveContest): void {
+    updateRecommendation(contest, this.rules);
+    const { recommended, successors } = contest;
+    if (recommended !== undefined && !successors.has(recommended))
+      successors.set(recommended, this.getRequestShare(recommended, contest));
+  }
+
+  /** Returns a model's share of the recent requests that it served or that belong to a contest. */
+  private getRequestShare(model: string, { servedBy }: LiveContest): number {
+    const own = this.state.recentRequests.get(model) ?? 0;
+    return own && own / (own + sumBy(servedBy, ([name, count]) => (name === model ? 0 : count)));
+  }
+
+  /**
+   * The log does not reveal which requests have moved from a baseline. If the model also has traffic of its own, its
+   * requests are divided at random, according to how much its share has grown since it was recommended.
+   */
+  private findFormerContest(model: string, uniform: number): LiveContest | undefined {
+    const origins: { contest: LiveContest; share: number }[] = [];
+    for (const contest of this.state.contests.values()) {
+      const before = contest.successors.get(model);
+      // A model that the gateway no longer offers cannot remain a baseline.
+      if (before === undefined || (this.prices.size > 0 && !this.prices.has(contest.baseline))) continue;
+      const share = 1 - before / this.getRequestShare(model, contest);
+      if (share >= MIN_MOVED_SHARE) origins.push({ contest, share });
+    }
+    let remaining =
+      uniform *
+      Math.max(
+        1,
+        sumBy(origins, ({ share }) => share),
+      );
+    return origins.find(({ share }) => (remaining -= share) < 0)?.contest;
+  }
+
+  private openContest(model: string): LiveContest {
+    const { contests } = this.state;
+    if (contests.has(model)) return contests.get(model)!;
+    if (contests.size >= MAX_CONTESTS) contests.delete(findBest(contests, ([, { traffic }]) => -traffic.usd)![0]);
+    const contest = createLiveContest(model);
+    contests.set(model, contest);
+    return contest;
+  }
+}

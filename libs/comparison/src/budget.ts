@@ -1,0 +1,90 @@
+/** Limits what a node's tests may cost: a share of the bill, with an advance, and a cap in dollars. */
+
+export const DAY_MS = 86_400_000;
+/** The budget of this many days is available from the first day. */
+export const ADVANCE_DAYS = 28;
+/** The part of the budget that watches recommended models. By default, it is 1.5% of the bill. */
+export const WATCH_PART = 0.3;
+
+export interface BudgetLimits {
+  readonly budgetShare: number;
+  /** The cap on all tests since the first one. */
+  readonly maxUsd: number;
+}
+
+export const DEFAULT_LIMITS: BudgetLimits = { budgetShare: 0.05, maxUsd: 100 };
+
+export type Purpose = 'search' | 'watch';
+
+export interface Ledger {
+  /** When the node received its first call, and the range of the times at which the calls were made. */
+  period?: { readonly startMs: number; earliestMs: number; latestMs: number };
+  loggedUsd: number;
+  /** What the logged calls would have cost if no traffic had moved to a recommended model. */
+  baselineUsd: number;
+  peakDailyUsd: number;
+  spentUsd: number;
+  /** The highest cost of the calls in progress. */
+  reservedUsd: number;
+}
+
+export const createLedger = (): Ledger => ({
+  loggedUsd: 0,
+  baselineUsd: 0,
+  peakDailyUsd: 0,
+  spentUsd: 0,
+  reservedUsd: 0,
+});
+
+export class Budget {
+  constructor(
+    readonly ledger: Ledger,
+    readonly limits: BudgetLimits,
+    private readonly now: () => number,
+  ) {}
+
+  /** The elapsed days, at least one. A week of logs counts as a week even if it is imported in a minute. */
+  get days(): number {
+    const { period } = this.ledger;
+    if (!period) return 1;
+    const coveredDays = Math.min(ADVANCE_DAYS, (period.latestMs - period.earliestMs) / DAY_MS);
+    return Math.max(1, coveredDays, (this.now() - period.startMs) / DAY_MS);
+  }
+
+  /** Following a recommendation preserves the daily bill, but never raises it above a bill that was really logged. */
+  get dailyBillUsd(): number {
+    const { loggedUsd, baselineUsd, peakDailyUsd } = this.ledger;
+    return Math.max(loggedUsd / this.days, Math.min(baselineUsd / this.days, peakDailyUsd));
+  }
+
+  addBill(loggedUsd: number, baselineUsd: number, calledAtMs: number): void {
+    const { ledger } = this;
+    ledger.period ??= { startMs: this.now(), earliestMs: calledAtMs, latestMs: calledAtMs };
+    ledger.period.earliestMs = Math.min(ledger.period.earliestMs, calledAtMs);
+    ledger.period.latestMs = Math.max(ledger.period.latestMs, calledAtMs);
+    ledger.loggedUsd += loggedUsd;
+    ledger.baselineUsd += baselineUsd;
+    ledger.peakDailyUsd = Math.max(ledger.peakDailyUsd, ledger.loggedUsd / this.days);
+  }
+
+  /** Returns what all tests may have cost by now. The search leaves the watch its part of the advance and the cap. */
+  getAllowance(purpose: Purpose): number {
+    const { days, limits } = this;
+    const dailyUsd = limits.budgetShare * this.dailyBillUsd;
+    const allowedUsd = Math.min(limits.maxUsd, dailyUsd * Math.max(ADVANCE_DAYS, days));
+    return purpose === 'watch' ? allowedUsd : allowedUsd * (1 - WATCH_PART * Math.max(0, 1 - days / ADVANCE_DAYS));
+  }
+
+  /** Returns false, and reserves nothing, if the amount would exceed the allowance. */
+  reserve(usd: number, purpose: Purpose): boolean {
+    const fits = this.ledger.spentUsd + this.ledger.reservedUsd + usd <= this.getAllowance(purpose);
+    if (fits) this.ledger.reservedUsd += usd;
+    return fits;
+  }
+
+  /** Replaces a reservation with the billed cost. */
+  settle(reservedUsd: number, billedUsd: number): void {
+    this.ledger.reservedUsd = Math.max(0, this.ledger.reservedUsd - reservedUsd);
+    this.ledger.spentUsd += billedUsd;
+  }
+}

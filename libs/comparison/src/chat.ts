@@ -1,0 +1,125 @@
+/** Reads OpenAI's chat format. Only listed fields are copied, so a logged request cannot instruct the gateway. */
+import { z } from 'zod';
+
+/** Limits the memory, the cost and the judge's prompt of one comparison. */
+export const MAX_REQUEST_BYTES = 256 * 1024;
+
+/** Logs write null for an absent field, which some providers reject. */
+const optional = <T extends z.ZodType>(schema: T) =>
+  schema
+    .nullable()
+    .transform((value) => value ?? undefined)
+    .optional();
+
+const contentSchema = z.union([z.string(), z.array(z.object({ type: z.literal('text'), text: z.string() }))]);
+const toolCallSchema = z.object({
+  id: optional(z.string()),
+  type: z.literal('function').default('function'),
+  function: z.object({ name: z.string(), arguments: z.string() }),
+});
+const messageSchema = z.object({
+  role: z.enum(['system', 'developer', 'user', 'assistant', 'tool']),
+  content: contentSchema.nullish(),
+  name: optional(z.string()),
+  tool_calls: optional(z.array(toolCallSchema)),
+  tool_call_id: optional(z.string()),
+});
+const messagesSchema = z.array(messageSchema).min(1);
+const definition = { name: z.string(), description: optional(z.string()), strict: optional(z.boolean()) };
+const jsonSchema = optional(z.record(z.string(), z.unknown()));
+const functionTool = <T extends z.ZodRawShape>(shape: T) =>
+  z.object({ type: z.literal('function'), function: z.object(shape) });
+
+const parametersSchema = z.object({
+  temperature: optional(z.number()),
+  top_p: optional(z.number()),
+  frequency_penalty: optional(z.number()),
+  presence_penalty: optional(z.number()),
+  seed: optional(z.number()),
+  stop: optional(z.union([z.string(), z.array(z.string())])),
+  max_tokens: optional(z.int().positive()),
+  max_completion_tokens: optional(z.int().positive()),
+  reasoning_effort: optional(z.string()),
+  verbosity: optional(z.string()),
+  response_format: optional(
+    z.object({ type: z.string(), json_schema: optional(z.object({ ...definition, schema: jsonSchema })) }),
+  ),
+  tools: optional(z.array(functionTool({ ...definition, parameters: jsonSchema }))),
+  tool_choice: optional(z.union([z.string(), functionTool({ name: z.string() })])),
+  parallel_tool_calls: optional(z.boolean()),
+});
+
+/** These parameters shape the answer, but cannot be repeated on another model. */
+const UNREPEATABLE_PARAMETERS = ['web_search_options', 'functions', 'audio', 'logit_bias', 'thinking'];
+const OMITTED_TEXT = /redacted-by-litellm|litellm_truncated|\[base64_data truncated|truncated by litellm/;
+
+export type Message = z.output<typeof messageSchema>;
+export type ChatRequest = z.output<typeof parametersSchema> & { readonly messages: readonly Message[] };
+export type RequestProblem = 'no_content' | 'not_text' | 'parameters' | 'redacted' | 'too_large';
+
+export interface Answer {
+  /** The text and the tool calls, as the judge sees them. It is empty if the model returned neither. */
+  readonly text: string;
+  /** Whether the answer reached the output limit. */
+  readonly isTruncated: boolean;
+  readonly outputTokens: number;
+  readonly usd: number;
+}
+
+/** Returns a request that is safe to repeat, or the reason why there is none. */
+export function readRequest(
+  messages: unknown,
+  parameters: Readonly<Record<string, unknown>>,
+): ChatRequest | RequestProblem {
+  if (!Array.isArray(messages) || messages.length === 0) return 'no_content';
+  const [turns, copied] = [messagesSchema.safeParse(messages).data, parametersSchema.safeParse(parameters).data];
+  if (!turns) return 'not_text';
+  if (!copied || Number(parameters.n) > 1 || UNREPEATABLE_PARAMETERS.some((name) => parameters[name]))
+    return 'parameters';
+  const texts = turns.map(formatMessage);
+  if (texts.reduce((length, text) => length + text.length, 0) > MAX_REQUEST_BYTES) return 'too_large';
+  return texts.some(hasOmittedText) ? 'redacted' : { ...copied, messages: turns };
+}
+
+export const hasOmittedText = (text: string): boolean => OMITTED_TEXT.test(text);
+
+const choiceSchema = z.object({
+  finish_reason: z.string().nullish(),
+  message: messageSchema.pick({ content: true, tool_calls: true }).extend({ refusal: z.string().nullish() }),
+});
+const completionSchema = z.object({ choices: z.array(choiceSchema).min(1) });
+
+/** Returns undefined if the value is not a chat completion. */
+export function readCompletion(response: unknown): Pick<Answer, 'text' | 'isTruncated'> | undefined {
+  const choice = completionSchema.safeParse(response).data?.choices[0];
+  if (!choice) return undefined;
+  const text = formatMessage(choice.message).trim() || (choice.message.refusal ?? '');
+  return { text, isTruncated: choice.finish_reason === 'length' };
+}
+
+function formatMessage({ content, tool_calls: calls }: Pick<Message, 'content' | 'tool_calls'>): string {
+  const text = typeof content === 'string' ? content : (content ?? []).map((part) => part.text).join('\n');
+  if (!calls) return text;
+  return [text, ...calls.map((call) => `Tool call: ${call.function.name}(${call.function.arguments})`)]
+    .join('\n')
+    .trim();
+}
+
+/** Formats everything that a reader needs to judge an answer. */
+export const formatRequest = ({ messages, tools, response_format: format }: ChatRequest): string =>
+  [
+    ...(tools ? [`Available tools: ${JSON.stringify(tools.map((tool) => tool.function))}`] : []),
+    ...(format ? [`Required format: ${JSON.stringify(format)}`] : []),
+    ...messages.map((message) => `${message.role}: ${formatMessage(message)}`),
+  ].join('\n\n');
+
+export const countBytes = (value: object): number => new TextEncoder().encode(JSON.stringify(value)).length;
+
+export const getOutputLimit = (request: ChatRequest): number | undefined =>
+  request.max_completion_tokens ?? request.max_tokens;
+
+/** Lowers a request's output limit to `tokens`, in the field that the caller used. */
+export function limitOutput(request: ChatRequest, tokens: number): ChatRequest {
+  const field = request.max_completion_tokens === undefined ? 'max_tokens' : 'max_completion_tokens';
+  return { ...request, max_tokens: undefined, [field]: Math.min(tokens, getOutputLimit(request) ?? tokens) };
+}

@@ -1,0 +1,113 @@
+/** A contest compares challengers with one baseline model. This module decides what to recommend (docs/adr/0106). */
+import { findBest, sumBy } from './counts';
+import {
+  countComparisons,
+  createTally,
+  estimateLead,
+  type Outcome,
+  PRIOR_COMPARISONS,
+  PROOF_ERRORS,
+  type Tally,
+} from './tally';
+
+export const GOALS = ['cost', 'quality'] as const;
+
+/** The operator's choices. */
+export interface Rules {
+  readonly candidates: readonly string[];
+  readonly judge: string;
+  readonly goal: (typeof GOALS)[number];
+  /** The acceptable excess of losses over wins, as a share of all comparisons. */
+  readonly tolerance: number;
+  /** The highest share of contradictions among the comparisons with two decisive verdicts. 1 disables the check. */
+  readonly maxContradictions: number;
+}
+
+export const DEFAULT_RULES = { goal: 'cost', tolerance: 0, maxContradictions: 0.3 } as const;
+export const MAX_TOLERANCE = 0.5;
+/** A judge is unusable if it has this many malformed verdicts, and they affect a third of its comparisons. */
+const MIN_MALFORMED = 10;
+
+export interface Traffic {
+  requests: number;
+  usd: number;
+  inputTokens: number;
+  outputTokens: number;
+}
+
+export interface Contest {
+  readonly baseline: string;
+  /** The baseline's requests. Those that have moved to a recommended model count at the baseline's cost. */
+  readonly traffic: Traffic;
+  readonly tallies: Map<string, Tally>;
+  /** The comparisons that had no result because the judge's response was not a verdict. */
+  malformed: number;
+  recommended?: string | undefined;
+}
+
+export interface Comparison {
+  readonly outcome: Outcome;
+  readonly challengerUsd: number;
+  readonly baselineUsd: number;
+  readonly judgeUsd: number;
+}
+
+export interface JudgeCheck {
+  readonly state: 'unchecked' | 'passed' | 'inconsistent' | 'malformed';
+  readonly decisive: number;
+  readonly contradictions: number;
+}
+
+export const createContest = (baseline: string): Contest => ({
+  baseline,
+  traffic: { requests: 0, usd: 0, inputTokens: 0, outputTokens: 0 },
+  tallies: new Map(),
+  malformed: 0,
+});
+
+export function addComparison({ tallies }: Contest, challenger: string, comparison: Comparison): void {
+  const tally = tallies.get(challenger) ?? createTally();
+  tallies.set(challenger, tally);
+  tally[comparison.outcome] += 1;
+  // Failed calls are usually free, which must not make a model look cheap.
+  if (comparison.outcome === 'failure') return;
+  tally.challengerUsd += comparison.challengerUsd;
+  tally.baselineUsd += comparison.baselineUsd;
+  tally.judgeUsd += comparison.judgeUsd;
+}
+
+export const countJudged = ({ tallies }: Contest): number =>
+  sumBy(tallies.values(), (tally) => countComparisons(tally) - tally.failure);
+
+export function checkJudge(contest: Contest, { maxContradictions }: Rules): JudgeCheck {
+  const { tallies, malformed } = contest;
+  const contradictions = sumBy(tallies.values(), (tally) => tally.contradiction);
+  const decisive = contradictions + sumBy(tallies.values(), (tally) => tally.win + tally.loss);
+  const conclude = (state: JudgeCheck['state']) => ({ state, decisive, contradictions });
+  if (malformed >= MIN_MALFORMED && 2 * malformed >= countJudged(contest)) return conclude('malformed');
+  if (maxContradictions >= 1) return conclude('passed');
+  if (decisive < PRIOR_COMPARISONS) return conclude('unchecked');
+  return conclude(contradictions <= maxContradictions * decisive ? 'passed' : 'inconsistent');
+}
+
+export const isJudgeRejected = ({ state }: Pick<JudgeCheck, 'state'>): boolean =>
+  state === 'inconsistent' || state === 'malformed';
+
+/** Returns the challenger's bill as a multiple of the baseline's bill for the same requests, if it is known. */
+export const getBilledRatio = (tally: Tally | undefined): number | undefined =>
+  tally && tally.baselineUsd > 0 ? tally.challengerUsd / tally.baselineUsd : undefined;
+
+export function updateRecommendation(contest: Contest, rules: Rules): void {
+  const judge = checkJudge(contest, rules);
+  const qualified: { model: string; score: number }[] = [];
+  for (const [model, tally] of isJudgeRejected(judge) ? [] : contest.tallies) {
+    const { lead, error, weight } = estimateLead(tally);
+    const cost = getBilledRatio(tally) ?? Infinity;
+    // Only real comparisons earn the tolerance. Otherwise, a large tolerance would qualify a model without evidence.
+    const margin = lead + (rules.tolerance * countComparisons(tally)) / weight;
+    const isProven = judge.state === 'passed' && margin >= PROOF_ERRORS * error;
+    if (cost <= 1 && (model === contest.recommended ? margin >= 0 : isProven) && rules.candidates.includes(model))
+      qualified.push({ model, score: rules.goal === 'cost' ? -cost : lead });
+  }
+  contest.recommended = findBest(qualified, ({ score }) => score)?.model;
+}

@@ -1,0 +1,53 @@
+export { Advisor, PAYBACK_DAYS, type Test, TESTED_SHARE } from './advisor';
+export type { LiveContest } from './advisor-state';
+export { ADVANCE_DAYS, DAY_MS, DEFAULT_LIMITS } from './budget';
+export {
+  type Answer,
+  type ChatRequest,
+  formatRequest,
+  limitOutput,
+  MAX_REQUEST_BYTES,
+  readCompletion,
+  readRequest,
+} from './chat';
+export {
+  addComparison,
+  checkJudge,
+  type Contest,
+  createContest,
+  DEFAULT_RULES,
+  GOALS,
+  isJudgeRejected,
+  MAX_TOLERANCE,
+  type Rules,
+  updateRecommendation,
+} from './contest';
+export { findBest, sumBy } from './counts';
+export { CAVEATS, describeJudge, formatCost, formatDollars, formatLead, formatShare } from './format';
+export { combineVerdicts, type Preference } from './judge';
+export {
+  ALL_TRAFFIC,
+  isAllowed,
+  type LoggedBill,
+  readBill,
+  readCaller,
+  readSample,
+  type Sample,
+  toFields,
+} from './logged-call';
+export { drawPlot, escapeHtml } from './plot';
+export { computeCost, computeMaxCost, type Price, type Prices } from './prices';
+export { reportContest } from './report';
+export { type Recommendation, type Recommendations, recommendationsSchema } from './report-schema';
+export {
+  type CallFailure,
+  type CallModel,
+  describeCallFailure,
+  type JudgedComparison,
+  listExpectedCalls,
+  type Pairing,
+  runComparison,
+} from './run-comparison';
+export { listProspects } from './search';
+export { describeSkips, type SkipReason } from './skip-reasons';
+export { type Outcome } from './tally';

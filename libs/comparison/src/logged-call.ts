@@ -1,0 +1,85 @@
+/** Decides whether a LiteLLM payload reproduces its request faithfully. The result depends only on that payload. */
+import { type Answer, type ChatRequest, hasOmittedText, MAX_REQUEST_BYTES, readCompletion, readRequest } from './chat';
+import { type Tokens } from './prices';
+import { type SkipReason } from './skip-reasons';
+
+type Fields = Readonly<Record<string, unknown>>;
+
+/** A request, and the answer that a model has already given to it, if any. */
+export interface Sample {
+  readonly request: ChatRequest;
+  readonly logged?: { readonly model: string; readonly answer: Answer } | undefined;
+}
+
+export interface LoggedBill extends Tokens {
+  readonly model: string;
+  /** LiteLLM logs 0 if it does not know the model's price. */
+  readonly usd: number;
+}
+
+/** The entry of `compareTraffic` that allows every caller. */
+export const ALL_TRAFFIC = 'all';
+const CALLER_FIELDS = {
+  key: ['user_api_key_alias', 'user_api_key_hash'],
+  team: ['user_api_key_team_alias', 'user_api_key_team_id'],
+};
+const MAX_NAME_LENGTH = 256;
+
+/** Returns an object's fields, and no fields for any other value. */
+export const toFields = (value: unknown): Fields =>
+  typeof value === 'object' && value !== null ? (value as Fields) : {};
+const toName = (value: unknown): string => (typeof value === 'string' ? value.slice(0, MAX_NAME_LENGTH) : '');
+const isFilled = (value: unknown): boolean => Object.keys(toFields(value)).length > 0;
+
+function toAmount(value: unknown): number {
+  const amount = typeof value === 'number' || typeof value === 'string' ? Number(value) : 0;
+  return amount > 0 && amount <= 1e9 ? amount : 0;
+}
+
+/** Identifies the caller by its key, because a request can name any end user. */
+export function readCaller({ metadata }: Fields): string {
+  const { user_api_key_hash: hash, user_api_key_alias: alias } = toFields(metadata);
+  return toName(hash) || toName(alias);
+}
+
+/** @param traffic `all`, or entries such as `key:ALIAS` and `team:ID` */
+export const isAllowed = ({ metadata }: Fields, traffic: readonly string[]): boolean =>
+  traffic.includes(ALL_TRAFFIC) ||
+  Object.entries(CALLER_FIELDS).some(([kind, fields]) =>
+    fields.some((field) => traffic.includes(`${kind}:${toName(toFields(metadata)[field])}`)),
+  );
+
+export const readBill = (payload: Fields): LoggedBill => ({
+  model: toName(payload.model_group) || toName(payload.model),
+  usd: toAmount(payload.response_cost),
+  inputTokens: toAmount(payload.prompt_tokens),
+  outputTokens: Math.ceil(toAmount(payload.completion_tokens)),
+});
+
+/** Returns the request and the logged answer, or the reason why the call cannot be compared. */
+export function readSample(payload: Fields): Required<Sample> | SkipReason {
+  const request = findCallProblem(payload) ?? readRequest(payload.messages, toFields(payload.model_parameters));
+  if (typeof request === 'string') return request;
+  const completion = readCompletion(payload.response);
+  if (!completion) return 'no_content';
+  if (completion.text.length > MAX_REQUEST_BYTES) return 'too_large';
+  if (hasOmittedText(completion.text)) return 'redacted';
+  const { model, usd, outputTokens } = readBill(payload);
+  return { request, logged: { model, answer: { ...completion, usd, outputTokens } } };
+}
+
+function findCallProblem(payload: Fields): SkipReason | undefined {
+  const metadata = toFields(payload.metadata);
+  if (payload.status === 'failure' || payload.error_str) return 'failed';
+  if (payload.cache_hit === true || toName(payload.cache_hit).toLowerCase() === 'true') return 'cache_hit';
+  // A mock call never reaches a provider, and its empty address is the only trace in LiteLLM's log.
+  if (payload.api_base === '' || payload.mock_response || toFields(payload.model_parameters).mock_response)
+    return 'mock_response';
+  // Other endpoints can log either the call type or the route of a chat completion, but not both.
+  const [type, route] = [toName(payload.call_type), toName(metadata.user_api_key_request_route)];
+  if (!/^(a?completion)?$/.test(type) || (route !== '' && !route.endsWith('/chat/completions'))) return 'not_chat';
+  const hasGuardrailRun = (toFields(payload.status_fields).guardrail_status ?? 'not_run') !== 'not_run';
+  if (hasGuardrailRun || isFilled(payload.guardrail_information) || isFilled(metadata.applied_guardrails))
+    return 'guardrail';
+  return undefined;
+}

@@ -1,0 +1,150 @@
+/** Turns a contest into one of three answers: switch, keep the model, or wait for more evidence. */
+import { checkJudge, type Contest, getBilledRatio, isJudgeRejected, type Rules } from './contest';
+import { describeJudge, formatCost, formatLead, formatShare } from './format';
+import { type Prices } from './prices';
+import { type Recommendation, type TestedModel } from './report-schema';
+import { CALL_PROBLEMS } from './run-comparison';
+import { listProspects, predictCostRatio } from './search';
+import { estimateLead, PRIOR_COMPARISONS, PROOF_ERRORS, type Tally } from './tally';
+
+export interface ReportContext {
+  readonly rules: Rules;
+  readonly prices: Prices;
+  readonly serving: string;
+  /** The number of requests within which a search must repay its cost. */
+  readonly paybackRequests: number;
+  /** A sentence that explains what prevents further tests, if anything does. */
+  readonly obstacle?: string | undefined;
+  /** The setting or option that overrides the limit on contradictions. */
+  readonly overrideName: string;
+}
+
+type Evidence = Pick<Recommendation, 'tested' | 'judge'>;
+type Conclusion = Pick<Recommendation, 'state' | 'recommendation' | 'summary'>;
+
+export function reportContest(contest: Contest, context: ReportContext): Recommendation {
+  const { state, decisive, contradictions } = checkJudge(contest, context.rules);
+  const judge = {
+    model: context.rules.judge,
+    state,
+    decisive: Math.floor(decisive),
+    contradictions: Math.floor(contradictions),
+    malformed: Math.round(contest.malformed),
+  };
+  const tested = Array.from(contest.tallies, ([model, tally]) => reportTally(model, tally)).sort(
+    (a, b) => b.lead - a.lead,
+  );
+  const ratio = tested.find(({ model }) => model === contest.recommended)?.cost_ratio ?? null;
+  return {
+    model: contest.baseline,
+    serving: context.serving,
+    ...conclude(contest, { tested, judge }, context),
+    saving: ratio === null ? null : 1 - ratio,
+    notes: listNotes(contest, context),
+    tested,
+    judge,
+  };
+}
+
+function reportTally(model: string, tally: Tally): TestedModel {
+  const { lead, error } = estimateLead(tally);
+  const counts = [tally.win, tally.loss + tally.failure, tally.tie + tally.unconfirmed + tally.contradiction];
+  const [wins, losses, ties] = counts.map(Math.round);
+  return {
+    model,
+    comparisons: wins + losses + ties,
+    wins,
+    losses,
+    ties,
+    failures: Math.round(tally.failure),
+    lead,
+    interval: [Math.max(-1, lead - PROOF_ERRORS * error), Math.min(1, lead + PROOF_ERRORS * error)],
+    cost_ratio: getBilledRatio(tally) ?? null,
+  };
+}
+
+const describeRecord = (tested: TestedModel): string =>
+  `won ${tested.wins}, lost ${tested.losses} and tied ${tested.ties} of ${tested.comparisons} comparisons on your ` +
+  `own requests. Its lead is ${formatLead(tested)}.`;
+
+const withhold = (summary: string): Conclusion => ({ state: 'insufficient_evidence', recommendation: null, summary });
+
+function conclude(contest: Contest, evidence: Evidence, context: ReportContext): Conclusion {
+  const { baseline, recommended } = contest;
+  const { serving, rules } = context;
+  if (isJudgeRejected(evidence.judge))
+    return withhold(`There is no recommendation for ${baseline}. ${explainRejection(evidence.judge, context)}`);
+
+  const winner = evidence.tested.find(({ model }) => model === recommended);
+  if (winner) {
+    const advice = serving === winner.model ? `Stay on ${serving}.` : `Switch from ${serving} to ${winner.model}.`;
+    const subject = serving === baseline ? 'It' : `Compared with ${baseline}, it`;
+    const summary = `${advice} ${subject} costs ${formatCost(winner)}, and ${describeRecord(winner)}`;
+    return { state: serving === winner.model ? 'keep' : 'switch', recommendation: winner.model, summary };
+  }
+
+  const current = evidence.tested.find(({ model }) => model === serving);
+  const isBehind = current && current.wins - current.losses + rules.tolerance * current.comparisons < 0;
+  if (current && (isBehind || (current.cost_ratio ?? 0) > 1)) {
+    const record = `${serving} now costs ${formatCost(current)}, and ${describeRecord(current)}`;
+    return {
+      state: 'switch',
+      recommendation: baseline,
+      summary: `Switch back from ${serving} to ${baseline}. ${record}`,
+    };
+  }
+
+  const missing = findMissingEvidence(contest, evidence, context);
+  if (missing) return withhold(`There is too little evidence for ${baseline} so far. ${missing}`);
+  const reason =
+    evidence.tested.length > 0 ? 'No tested model proved better' : 'No candidate with a known price costs less';
+  return {
+    state: 'keep',
+    recommendation: null,
+    summary: `Keep ${baseline}. ${reason}, and further tests would not pay.`,
+  };
+}
+
+function explainRejection(judge: Evidence['judge'], { rules, overrideName }: ReportContext): string {
+  if (judge.state === 'malformed')
+    return `The judge ${judge.model} ${CALL_PROBLEMS.malformed_verdict} in ${judge.malformed} comparisons. Choose a stronger judge.`;
+  return `${describeJudge(judge)} The limit is ${formatShare(rules.maxContradictions)}. Choose a stronger judge, or raise ${overrideName}.`;
+}
+
+/** Returns undefined if further tests would not pay. */
+function findMissingEvidence(
+  contest: Contest,
+  { tested, judge }: Evidence,
+  context: ReportContext,
+): string | undefined {
+  const { rules, prices, serving, paybackRequests, obstacle } = context;
+  if (!prices.has(rules.judge)) return obstacle ?? `The judge ${rules.judge} has no known price.`;
+  const challengers = rules.candidates.filter((model) => model !== contest.baseline);
+  if (challengers.length > 0 && !challengers.some((model) => prices.has(model)))
+    return 'No candidate has a known price.';
+  const prospect = listProspects(contest, rules, prices, serving).at(0);
+  const doubt = judge.contradictions > rules.maxContradictions * judge.decisive || judge.malformed > judge.decisive;
+  const judgeNote = doubt ? `${describeJudge(judge)} Consider a stronger judge.` : undefined;
+  if (prospect && prospect.paybackRequests <= paybackRequests) {
+    const unchecked = `Checking the judge needs ${PRIOR_COMPARISONS - judge.decisive} more that are not ties.`;
+    const needed = `${prospect.model} needs about ${Number(prospect.needed.toPrecision(2))} more comparisons.`;
+    return [needed, judge.state === 'unchecked' && unchecked, judgeNote, obstacle].filter(Boolean).join(' ');
+  }
+  if (prospect && tested.every(({ comparisons }) => comparisons < PRIOR_COMPARISONS))
+    return `Testing ${prospect.model} pays from about ${Math.ceil(prospect.paybackRequests)} requests a week, and the log shows a rate of ${Math.floor(paybackRequests)}.`;
+  return judgeNote ?? (serving === contest.baseline ? undefined : `${serving} is neither proven better nor behind.`);
+}
+
+function listNotes(contest: Contest, { rules, prices }: ReportContext): string[] {
+  const { baseline, tallies } = contest;
+  const untested = rules.candidates.filter((model) => model !== baseline && !tallies.has(model));
+  const unpriced = untested.filter((model) => !prices.has(model));
+  const costlier = untested.filter((model) => prices.has(model) && predictCostRatio(contest, model, prices) >= 1);
+  return [
+    unpriced.length > 0 && `Not tested, because the price is unknown: ${unpriced.join(', ')}.`,
+    costlier.length > 0 && `Not tested, because the list price is higher: ${costlier.join(', ')}.`,
+    rules.tolerance > 0 && `You accept a loss of up to ${Number((100 * rules.tolerance).toFixed(1))} points.`,
+    (rules.judge === baseline || tallies.has(rules.judge)) &&
+      `${rules.judge} judges its own answers, and may favour them.`,
+  ].filter((note) => note !== false);
+}

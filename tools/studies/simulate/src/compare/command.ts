@@ -1,0 +1,54 @@
+/** The `compare` scenario. */
+import { DEFAULT_RULES, GOALS, type Rules } from '@secagg/comparison';
+import { getErrorMessage } from '@secagg/host';
+import { oneOf, outputFile, toolCommand, wholeNumber } from '@secagg/sandbox/command-line';
+import { writeJson } from '@secagg/sandbox/report';
+import { readWorkload } from '../quality/read-workload';
+import { type RecordedModel, recordModels } from './simulated-gateway';
+import { JUDGES } from './simulated-judge';
+import { measureDegradation, measureNewcomer, measureSavings } from './study';
+
+export const parseCompareOptions = (args: readonly string[]) =>
+  toolCommand('simulate --scenario compare', 'Measures 28 days of following the recommendations of comparisons.')
+    .requiredOption('--data <dir>', 'directory with models.json and open.jsonl.gz')
+    .option('--test <file>', 'prompts to use instead of open.jsonl.gz, in the same format')
+    .option('--requests <n>', 'requests a day', wholeNumber(1, 1_000_000), 4000)
+    .option('--seeds <n>', 'runs for each default model', wholeNumber(1, 10_000), 50)
+    .option('--goal <goal>', 'cost or quality', oneOf(...GOALS), DEFAULT_RULES.goal as Rules['goal'])
+    .option('--json <file>', 'write the results to this file', outputFile)
+    .option('--scenario <name>', 'compare')
+    .parse([...args], { from: 'user' })
+    .opts();
+
+export function runCompare({
+  data,
+  test,
+  requests,
+  seeds,
+  goal,
+  json,
+}: ReturnType<typeof parseCompareOptions>): number {
+  let models: RecordedModel[];
+  try {
+    const workload = readWorkload({ data, test, fold: 0, without: [] });
+    models = recordModels(
+      workload.models,
+      test === undefined ? [...workload.traffic, ...workload.test] : workload.test,
+    );
+  } catch (error) {
+    console.error(`error: ${getErrorMessage(error)}`);
+    return 2;
+  }
+  const options = { dailyRequests: requests, seeds, goal, judge: JUDGES.useful };
+  const { defaults, ...groups } = measureSavings(models, options);
+  const totals = { ...groups, judge_at_chance: measureSavings(models, { ...options, judge: JUDGES.chance }).all };
+  const changes = { degraded: measureDegradation(models, options), newcomer: measureNewcomer(models, options) };
+  writeJson(json, { requests, seeds, goal, defaults, ...totals, ...changes });
+  for (const table of [{ ...defaults, ...totals }, changes]) console.table(roundNumbers(table));
+  return 0;
+}
+
+const roundNumbers = (table: object): unknown =>
+  JSON.parse(JSON.stringify(table), (_, value: unknown) =>
+    typeof value === 'number' ? Number(value.toFixed(3)) : value,
+  );

@@ -1,0 +1,36 @@
+/** An imperfect judge, which decides from whether each answer is correct. */
+import { combineVerdicts, type Outcome, type Preference } from '@secagg/comparison';
+import { type Uniform } from '@secagg/sandbox/random';
+
+export interface SimulatedJudge {
+  /** If exactly one answer is correct, the chances that the judge prefers that answer and the other one. */
+  readonly right: number;
+  readonly wrong: number;
+  /** The chance of a tie if both answers are correct or both are wrong. */
+  readonly ties: number;
+  /** The chance that the judge repeats its verdict after the swap. Otherwise, it decides independently. */
+  readonly repeats: number;
+}
+
+export const JUDGE_CALL_USD = 0.001;
+
+export const JUDGES = {
+  useful: { right: 0.8, wrong: 0.15, ties: 0.7, repeats: 0.3 },
+  chance: { right: 0.31, wrong: 0.31, ties: 0.38, repeats: 0.21 },
+} satisfies Record<string, SimulatedJudge>;
+
+export function simulateJudgement(
+  judge: SimulatedJudge,
+  isBaselineCorrect: boolean,
+  isChallengerCorrect: boolean,
+  random: Uniform,
+): Outcome {
+  const getChance = (isCorrect: boolean) =>
+    isBaselineCorrect === isChallengerCorrect ? (1 - judge.ties) / 2 : isCorrect ? judge.right : judge.wrong;
+  const decide = (): Preference => {
+    const draw = random() - getChance(isChallengerCorrect);
+    return draw < 0 ? 'challenger' : draw < getChance(isBaselineCorrect) ? 'baseline' : 'tie';
+  };
+  const first = decide();
+  return combineVerdicts(first, random() < judge.repeats ? first : decide());
+}

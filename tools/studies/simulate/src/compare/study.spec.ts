@@ -1,0 +1,31 @@
+import { generateWorkload } from '@secagg/sandbox/quality/generated-workload';
+import { uniform } from '@secagg/sandbox/random';
+import { recordModels } from './simulated-gateway';
+import { JUDGES } from './simulated-judge';
+import { measureDegradation, measureNewcomer, measureSavings } from './study';
+
+describe('the compare study', () => {
+  const workload = generateWorkload(uniform(1));
+  // For code, `coder` is better and cheaper than the three costlier models.
+  const models = recordModels(
+    workload.models,
+    workload.traffic.filter(({ task }) => task === 'code_generation'),
+  ).slice(1, 5);
+  const options = { dailyRequests: 4000, seeds: 3, goal: 'cost', judge: JUDGES.useful } as const;
+
+  it('saves money if a cheaper model is better', () => {
+    const { improvable, others, all } = measureSavings(models, options);
+    expect(improvable.bill).toBeLessThan(0.6);
+    expect(others.bill).toBeLessThan(1.025);
+    expect(all.worse).toBe(0);
+  });
+
+  it('moves no traffic with a judge at chance', () => {
+    expect(measureSavings(models, { ...options, judge: JUDGES.chance }).all.points).toBeCloseTo(0);
+  });
+
+  it('follows a degradation and a new model', () => {
+    expect(measureDegradation(models, options).within_28_days).toBeGreaterThan(0);
+    expect(measureNewcomer(models, options).within_28_days).toBeGreaterThan(0.5);
+  });
+});
