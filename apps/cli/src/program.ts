@@ -6,6 +6,7 @@ import { auditCommand } from './commands/audit';
 import { backupCommand, restoreCommand } from './commands/backup';
 import { budgetCommand } from './commands/budget';
 import { clusterCommand } from './commands/cluster';
+import { compareCommand } from './commands/compare';
 import { completionCommand } from './commands/completion';
 import { decisionCommand } from './commands/decision';
 import { doctorCommand } from './commands/doctor';
@@ -44,6 +45,7 @@ export async function runCli(args: readonly string[], terminal: Output): Promise
   ).version(version, '--version', 'print the version');
   const commands = [
     startCommand,
+    compareCommand,
     statusCommand,
     doctorCommand,
     fleetCommand,

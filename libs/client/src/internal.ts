@@ -1,2 +1,4 @@
 /** Exports for Secagg's own projects. They are not public, and may change in any release. */
 export { signalReceiptSchema, type SignalStatus } from './router-node/signals';
+export { parseRetryAfter } from './http/backoff';
+export { createDispatcher, readBody } from './http/transport';

@@ -308,7 +308,7 @@ function formatQuery(query: Request['query']): string {
   return params.size === 0 ? '' : `?${params.toString()}`;
 }
 
-async function readBody({ body, headers }: Dispatcher.ResponseData, maxBytes: number): Promise<Uint8Array> {
+export async function readBody({ body, headers }: Dispatcher.ResponseData, maxBytes: number): Promise<Uint8Array> {
   const rejectOversized = (): never => {
     // Reusing the connection would require draining an unbounded body, so it is cheaper to reconnect.
     body.on('error', () => undefined).destroy();

@@ -1,0 +1,169 @@
+/** The `compare` command, which looks for a cheaper model on a file of prompts. */
+import { join, resolve } from 'node:path';
+import {
+  CAVEATS,
+  DEFAULT_RULES,
+  describeCallFailure,
+  describeJudge,
+  describeSkips,
+  formatCost,
+  formatDollars,
+  formatLead,
+  GOALS,
+  MAX_TOLERANCE,
+  type Rules,
+} from '@secagg/comparison';
+import { GatewayClient, KEY_VARIABLE, parseGatewayKey, readPriceFile } from '@secagg/gateway-client';
+import { command } from '../command';
+import { renderReport } from '../compare/html-report';
+import { dollars, modelList, parseGatewayUrl, shareUpTo } from '../compare/options';
+import { PaidCalls } from '../compare/paid-calls';
+import { type PromptFile, readPromptFile } from '../compare/prompt-file';
+import { Replay } from '../compare/replay';
+import { makeDirectory, replaceSecret } from '../files';
+import { CommandError, CommandResult, ExitWithStatus, type Output, UsageError } from '../output';
+import { oneOf } from '../parse';
+
+const PROGRESS_INTERVAL_MS = 3000;
+const INTERRUPTED = 130;
+
+interface Job extends PromptFile {
+  readonly baseline: string;
+  readonly rules: Rules;
+  readonly maxUsd: number;
+  readonly directory: string;
+}
+
+export const compareCommand = () =>
+  command('compare', `find a cheaper model on a file of prompts; reads the gateway's key from ${KEY_VARIABLE}`)
+    .argument('<file>', "LiteLLM's payloads, OpenAI's batch or fine-tuning JSON lines, or CSV with a prompt column")
+    .requiredOption('--gateway <url>', 'URL of an OpenAI-compatible gateway', parseGatewayUrl)
+    .requiredOption('--default <model>', 'the model that you use today')
+    .requiredOption('--candidates <models>', 'the models to test, separated by commas', modelList)
+    .requiredOption('--judge <model>', 'the model that compares two answers')
+    .requiredOption('--max-usd <dollars>', 'spending limit, including earlier runs that this one resumes', dollars)
+    .option('--prices <file>', 'JSON file with the prices that the gateway does not report')
+    .option('--goal <goal>', 'cost or quality', oneOf(...GOALS), DEFAULT_RULES.goal as Rules['goal'])
+    .option('--tolerance <share>', 'acceptable excess of losses over wins, such as 5%', shareUpTo(MAX_TOLERANCE), 0)
+    .option(
+      '--max-contradictions <share>',
+      'how often the judge may contradict itself; 1 disables the check',
+      shareUpTo(1),
+      DEFAULT_RULES.maxContradictions as number,
+    )
+    .option('--column <name>', 'the column or field with the prompt, if it has an unusual name')
+    .option('--out <directory>', 'directory for the report and the stored answers (default: <file>.comparison)')
+    .action(async (file, options, output) => {
+      const { default: baseline, judge, goal, tolerance, maxContradictions, maxUsd } = options;
+      const candidates = options.candidates.filter((model) => model !== baseline);
+      if (candidates.length === 0) throw new UsageError('--candidates must name a model other than the default model');
+      const key = parseGatewayKey(process.env[KEY_VARIABLE], KEY_VARIABLE);
+      const { prompts, skipped } = readPromptFile(file, options.column);
+      if (prompts.length === 0)
+        throw new CommandError([`${file} has no usable prompts.`, ...describeSkips(skipped)].join(' '));
+      const prices =
+        options.prices === undefined ? undefined : readPriceFile(options.prices, [baseline, judge, ...candidates]);
+      const rules = { candidates, judge, goal, tolerance, maxContradictions };
+      const job = {
+        prompts,
+        skipped,
+        baseline,
+        rules,
+        maxUsd,
+        directory: resolve(options.out ?? `${file}.comparison`),
+      };
+      const gateway = new GatewayClient({ url: options.gateway, key, prices });
+      try {
+        await requirePrices(gateway, job);
+        return await runJob(job, gateway, output);
+      } finally {
+        await gateway.close();
+      }
+    });
+
+async function requirePrices(gateway: GatewayClient, { baseline, rules: { judge, candidates } }: Job): Promise<void> {
+  const problem = await gateway.refreshPrices();
+  const { prices } = gateway;
+  const needed = new Set([baseline, judge, ...(candidates.some((model) => prices.has(model)) ? [] : candidates)]);
+  const missing = [...needed].filter((model) => !prices.has(model));
+  const cause = problem ?? `the priced models include ${[...prices.keys()].slice(0, 12).join(', ') || 'none'}`;
+  if (missing.length > 0)
+    throw new CommandError(
+      `found no price for ${missing.join(', ')}: ${cause}; check the gateway and the names, or pass --prices`,
+    );
+  const { inputUsdPerToken, outputUsdPerToken } = prices.get(baseline)!;
+  if (inputUsdPerToken + outputUsdPerToken === 0)
+    throw new CommandError(`${baseline} is free, so no model can cost less; pass its real cost with --prices`);
+}
+
+async function runJob(job: Job, gateway: GatewayClient, output: Output): Promise<CommandResult> {
+  const { directory, maxUsd, prompts } = job;
+  const interruption = new AbortController();
+  const interrupt = () => {
+    output.err('Waiting for the calls in progress. Run the same command again to resume.');
+    interruption.abort(new ExitWithStatus(INTERRUPTED));
+  };
+  makeDirectory(directory, 0o700);
+  const calls = new PaidCalls(join(directory, 'calls.db'), {
+    gateway,
+    maxUsd,
+    signal: interruption.signal,
+    notify: output.err,
+  });
+  process.once('SIGINT', interrupt).once('SIGTERM', interrupt);
+  try {
+    const resumed = calls.spentUsd > 0 ? ` Resuming a run that has spent ${formatDollars(calls.spentUsd)}.` : '';
+    output.err(`Read ${prompts.length} prompts.${resumed}`);
+    const replay = new Replay({ ...job, prices: gateway.prices, call: (model, request) => calls.call(model, request) });
+    let shownAtMs = -Infinity;
+    for (let model = await replay.step(); model !== undefined; model = await replay.step()) {
+      if (performance.now() - shownAtMs < PROGRESS_INTERVAL_MS) continue;
+      shownAtMs = performance.now();
+      output.err(
+        `Testing ${model}: ${replay.examples.length} comparisons in all, ${formatDollars(calls.spentUsd)} of ${formatDollars(maxUsd)} spent.`,
+      );
+    }
+    return publish(job, replay, calls.spentUsd);
+  } finally {
+    process.off('SIGINT', interrupt).off('SIGTERM', interrupt);
+    calls.close();
+  }
+}
+
+function publish({ directory, maxUsd, prompts, skipped }: Job, replay: Replay, spentUsd: number): CommandResult {
+  const { examples, withoutResult, abandoned } = replay;
+  const report = replay.report();
+  const lost = Object.entries(withoutResult).map(([problem, count]) => `${count} (${problem})`);
+  const notes = [
+    `The tests cost ${formatDollars(spentUsd)}, of at most ${formatDollars(maxUsd)}.`,
+    describeJudge(report.judge),
+    ...report.notes,
+    ...describeSkips(skipped),
+    ...(lost.length > 0 ? [`Tests without a result: ${lost.join(', ')}.`] : []),
+    ...CAVEATS,
+  ];
+  const path = join(directory, 'report.html');
+  replaceSecret(path, Buffer.from(renderReport(report, notes, examples)));
+  const rows = report.tested.map(
+    (tested) =>
+      `  ${tested.model}: costs ${formatCost(tested)}, won ${tested.wins}, lost ${tested.losses}, tied ${tested.ties}, lead ${formatLead(tested)}`,
+  );
+  const blocks = [[report.summary], rows, notes, [`Check the judge's verdicts in ${path}`]];
+  const isFailed = abandoned.size > 0 && report.state === 'insufficient_evidence';
+  return new CommandResult(
+    {
+      ...report,
+      spent_usd: spentUsd,
+      prompts: prompts.length,
+      skipped,
+      without_result: withoutResult,
+      caveats: CAVEATS,
+      report: path,
+    },
+    blocks
+      .filter((lines) => lines.length > 0)
+      .map((lines) => lines.join('\n'))
+      .join('\n\n'),
+    isFailed ? new CommandError(Array.from(abandoned.values(), describeCallFailure).join('; ')) : undefined,
+  );
+}

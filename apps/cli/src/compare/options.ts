@@ -1,0 +1,22 @@
+/** Parsers for the options that `compare` and `start` share. */
+import { gatewayUrl } from '@secagg/gateway-client';
+import { UsageError } from '../output';
+import { list, parseText, positive, rejectValue } from '../parse';
+
+export const dollars = (text: string): number => positive(text.replace(/^\s*\$/, ''));
+
+export const modelList = (text: string): string[] => [...new Set(list(text))];
+
+/** Accepts a fraction or a percentage. */
+export const shareUpTo = (max: number) => (text: string) => {
+  const [, digits, percent] = /^\s*(\d*\.?\d+)\s*(%?)\s*$/.exec(text) ?? [];
+  const share = Number(digits) / (percent ? 100 : 1);
+  return share <= max ? share : rejectValue(`a share from 0 to ${max}, such as 0.05 or 5%`);
+};
+
+/** Avoids Commander's error type, which would print the URL and any password in it. */
+export function parseGatewayUrl(text: string): string {
+  const { data, error } = gatewayUrl.safeParse(text.trim());
+  if (error) throw new UsageError(`invalid gateway URL: ${error.issues[0].message}`);
+  return parseText(data);
+}

@@ -1,0 +1,129 @@
+/**
+ * Runs one contest on a list of prompts. Its choices depend only on the prompts and the answers, so an interrupted run
+ * resumes by repeating its steps with the stored answers.
+ */
+import {
+  addComparison,
+  type CallFailure,
+  type CallModel,
+  checkJudge,
+  type Contest,
+  createContest,
+  describeCallFailure,
+  formatRequest,
+  isJudgeRejected,
+  type JudgedComparison,
+  listProspects,
+  type Prices,
+  type Recommendation,
+  reportContest,
+  type Rules,
+  runComparison,
+  computeCost,
+  sumBy,
+  updateRecommendation,
+} from '@secagg/comparison';
+import { hashJson, type Prompt } from './prompt-file';
+
+const CONCURRENCY = 4;
+/** A model is abandoned if it prevents this many results in a row. */
+const MAX_FAILURES = 8;
+/** These assumptions decide only the order of the first tests. */
+const TYPICAL_OUTPUT_TOKENS = 300;
+const CHARACTERS_PER_TOKEN = 4;
+
+export interface ReplayOptions {
+  readonly baseline: string;
+  readonly rules: Rules;
+  readonly prices: Prices;
+  readonly prompts: readonly Prompt[];
+  readonly call: CallModel;
+}
+
+export interface Example extends JudgedComparison {
+  readonly prompt: Prompt;
+  readonly challenger: string;
+}
+
+export class Replay {
+  readonly examples: Example[] = [];
+  readonly withoutResult: Partial<Record<CallFailure['problem'], number>> = {};
+  /** The last failure of each model that is no longer called. */
+  readonly abandoned = new Map<string, CallFailure>();
+  private readonly contest: Contest;
+  private readonly usedPrompts = new Map<string, number>();
+  private readonly failures = new Map<string, number>();
+
+  constructor(private readonly options: ReplayOptions) {
+    const { baseline, prompts, prices } = options;
+    const tokens = {
+      inputTokens: sumBy(prompts, ({ request }) => formatRequest(request).length / CHARACTERS_PER_TOKEN),
+      outputTokens: sumBy(prompts, ({ logged }) => logged?.answer.outputTokens || TYPICAL_OUTPUT_TOKENS),
+    };
+    const traffic = { ...tokens, requests: prompts.length, usd: computeCost(prices.get(baseline)!, tokens) };
+    this.contest = { ...createContest(baseline), traffic };
+  }
+
+  /** Runs the next few comparisons. Returns their challenger, or undefined if the contest has finished. */
+  async step(): Promise<string | undefined> {
+    const challenger = this.chooseChallenger();
+    if (challenger === undefined) return undefined;
+    const used = this.usedPrompts.get(challenger) ?? 0;
+    const prompts = this.options.prompts.slice(used, used + CONCURRENCY);
+    this.usedPrompts.set(challenger, used + prompts.length);
+    const results = await Promise.allSettled(prompts.map((prompt) => this.compare(prompt, challenger)));
+    for (const [i, result] of results.entries()) {
+      if (result.status === 'rejected') throw result.reason;
+      if ('problem' in result.value) this.addFailure(result.value);
+      else this.addResult({ ...result.value, prompt: prompts[i], challenger });
+    }
+    updateRecommendation(this.contest, this.options.rules);
+    return challenger;
+  }
+
+  report(): Recommendation {
+    const { rules, prices, baseline, prompts } = this.options;
+    const stops = Array.from(
+      this.abandoned.values(),
+      (failure) => `Tests stopped because ${describeCallFailure(failure)}.`,
+    );
+    if (this.withoutResult.budget) stops.push('The next call could exceed --max-usd. Raise it to continue.');
+    const obstacle = stops.join(' ') || `The file has only ${prompts.length} usable prompts.`;
+    // The operator has chosen what to spend, so a test need not pay for itself within a week.
+    const context = { rules, prices, serving: baseline, paybackRequests: Infinity, obstacle };
+    const report = reportContest(this.contest, { ...context, overrideName: '--max-contradictions' });
+    return { ...report, notes: [...report.notes, ...stops.filter((stop) => !report.summary.includes(stop))] };
+  }
+
+  private chooseChallenger(): string | undefined {
+    const { rules, prices, baseline, prompts } = this.options;
+    const isBlocked = this.withoutResult.budget || this.abandoned.has(baseline) || this.abandoned.has(rules.judge);
+    if (isBlocked || isJudgeRejected(checkJudge(this.contest, rules))) return undefined;
+    return listProspects(this.contest, rules, prices, baseline)
+      .map(({ model }) => model)
+      .find((model) => !this.abandoned.has(model) && (this.usedPrompts.get(model) ?? 0) < prompts.length);
+  }
+
+  private compare({ id, request, logged }: Prompt, challenger: string): Promise<JudgedComparison | CallFailure> {
+    const { baseline, rules, call } = this.options;
+    const pairing = { baseline, challenger, judge: rules.judge, nonce: hashJson([id, challenger]).slice(0, 13) };
+    // A logged answer without a cost cannot show a saving, so the model is called again.
+    return runComparison({ request, logged: logged?.answer.usd ? logged : undefined }, pairing, call);
+  }
+
+  private addResult(example: Example): void {
+    addComparison(this.contest, example.challenger, example);
+    this.examples.push(example);
+    this.failures.clear();
+  }
+
+  private addFailure(failure: CallFailure): void {
+    const { problem, model } = failure;
+    this.withoutResult[problem] = (this.withoutResult[problem] ?? 0) + 1;
+    if (problem === 'malformed_verdict') this.contest.malformed += 1;
+    if (problem === 'malformed_verdict' || problem === 'budget') return;
+    const failures = (this.failures.get(model) ?? 0) + 1;
+    this.failures.set(model, failures);
+    if (failures >= MAX_FAILURES) this.abandoned.set(model, failure);
+  }
+}

@@ -1,0 +1,114 @@
+import { mkdtempSync, readFileSync, statSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { type Recommendation } from '@secagg/comparison';
+import {
+  createPayload,
+  createQuestion,
+  MOCK_KEY,
+  type MockGateway,
+  startMockGateway,
+} from '@secagg/testbed/mock-gateway';
+import { secagg } from './support/secagg';
+
+type Result = Recommendation & { spent_usd: number; report: string };
+
+describe('secagg compare', () => {
+  let mock: MockGateway;
+  let file: string;
+  const writeRows = (count: number, createRow: (index: number) => object) =>
+    writeFileSync(file, Array.from({ length: count }, (_, i) => JSON.stringify(createRow(i))).join('\n'));
+  const run = (...extra: string[]) =>
+    secagg(
+      'compare',
+      file,
+      '--gateway',
+      mock.url,
+      ...'--default usual --candidates worse,better,unknown --judge judge --max-usd $5'.split(' '),
+      ...extra,
+    );
+  const compare = async (...extra: string[]) => JSON.parse((await run('--json', ...extra)).out) as Result;
+  const replyAs = (model: string, reply: Awaited<ReturnType<NonNullable<MockGateway['override']>>>) => {
+    mock.override = ({ body }) => (body.model === model ? reply : undefined);
+  };
+
+  beforeEach(async () => {
+    process.env.SECAGG_GATEWAY_KEY = MOCK_KEY;
+    mock = await startMockGateway();
+    file = join(mkdtempSync(join(tmpdir(), 'compare-')), 'prompts.jsonl');
+    writeRows(120, (i) => ({ prompt: `${createQuestion(i)} <script>` }));
+  });
+  afterEach(() => mock.close());
+
+  it('recommends the cheapest model that is better', async () => {
+    const result = await compare();
+    expect(result.summary).toMatch(/^Switch from usual to better\. It costs 75% less, and won \d+, lost 0/);
+    expect(result.notes).toEqual(['Not tested, because the price is unknown: unknown.']);
+    expect(result.spent_usd).toBeCloseTo(mock.billedUsd, 8);
+  });
+
+  it('writes a private report with escaped prompts and both answers', async () => {
+    const { report } = await compare();
+    const html = readFileSync(report, 'utf8');
+    expect(html).toMatch(/<svg[^]*answer of usual: WRONG[^]*answer of better: RIGHT[^]*I checked both/);
+    expect(html).not.toMatch(/<script|https?:/);
+    expect(statSync(report).mode & 0o777).toBe(0o600);
+  });
+
+  it('reuses the logged answers of the default model', async () => {
+    writeRows(120, (i) => createPayload(i));
+    expect((await compare()).recommendation).toBe('better');
+    expect(mock.calls.filter(({ body }) => body.model === 'usual')).toEqual([]);
+  });
+
+  it('stops at the limit, and resumes without repeating a call', async () => {
+    for (let i = 0; i < 2; i++) expect((await compare('--max-usd', '0.06')).summary).toContain('--max-usd');
+    expect(mock.billedUsd).toBeGreaterThan(0.03);
+    expect(mock.billedUsd).toBeLessThanOrEqual(0.06);
+    expect(await compare()).toMatchObject({ recommendation: 'better', spent_usd: expect.closeTo(mock.billedUsd, 8) });
+    expect(new Set(mock.calls.map(({ body }) => JSON.stringify(body))).size).toBe(mock.calls.length);
+  });
+
+  it('waits for a rate limit without counting a loss', async () => {
+    writeRows(1, () => ({ prompt: createQuestion(5) }));
+    const times: number[] = [];
+    mock.override = ({ body }) =>
+      body.model === 'better' && times.push(performance.now()) === 1
+        ? { status: 429, headers: { 'retry-after': '1' } }
+        : undefined;
+    expect((await compare()).tested[0]).toMatchObject({ model: 'better', wins: 1, losses: 0 });
+    expect(times[1] - times[0]).toBeGreaterThanOrEqual(1000);
+  });
+
+  it('keeps the default model if the candidates lose or fail', async () => {
+    replyAs('better', { status: 500 });
+    expect(await compare()).toMatchObject({ state: 'keep', recommendation: null });
+  });
+
+  it.each([
+    ['{"winner":"A"}', 'contradicted itself in 52 of 52'],
+    ['I like both.', 'did not return JSON'],
+  ])('withholds the recommendation if the judge always returns %s', async (verdict, message) => {
+    replyAs('judge', verdict);
+    expect(await compare('--tolerance', '20%')).toMatchObject({
+      recommendation: null,
+      summary: expect.stringContaining(message),
+    });
+  });
+
+  it('fails early if the key may not call the judge', async () => {
+    replyAs('judge', { status: 403 });
+    expect(await run()).toMatchObject({
+      status: 1,
+      err: expect.stringContaining('judge is not available to the gateway key'),
+    });
+    expect(mock.calls).toHaveLength(24);
+  });
+
+  it('reports a rejected key without printing it', async () => {
+    process.env.SECAGG_GATEWAY_KEY = 'sk-mistyped';
+    const { err } = await run();
+    expect(err).toContain('rejected the key');
+    expect(err).not.toContain('sk-mistyped');
+  });
+});

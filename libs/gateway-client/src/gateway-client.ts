@@ -1,0 +1,177 @@
+/** Calls models through an OpenAI-compatible gateway. It never retries a paid call, and never follows a redirect. */
+import { parseServiceUrl, type ServiceUrl, serviceUrl } from '@secagg/client';
+import { createDispatcher, readBody } from '@secagg/client/internal';
+import {
+  type Answer,
+  type CallFailure,
+  type ChatRequest,
+  computeMaxCost,
+  limitOutput,
+  type Prices,
+  toFields,
+} from '@secagg/comparison';
+import { exitCodes, HostFault } from '@secagg/host';
+import { type Dispatcher } from 'undici';
+import { readModelGroups } from './price-list';
+import { type GatewayResponse, getErrorText, readResponse } from './read-response';
+
+export const KEY_VARIABLE = 'SECAGG_GATEWAY_KEY';
+
+const LIMITS = {
+  GET: { timeoutMs: 30_000, bytes: 16 * 1024 * 1024 },
+  POST: { timeoutMs: 300_000, bytes: 2 * 1024 * 1024 },
+};
+
+/** Without `no-store`, a user could receive a test's answer from LiteLLM's cache. */
+const LITELLM_FIELDS = {
+  cache: { 'no-cache': true, 'no-store': true },
+  disable_fallbacks: true,
+  num_retries: 0,
+  drop_params: true,
+};
+const LITELLM_FIELD_NAME = /\b(cache|disable_fallbacks|num_retries|drop_params|metadata)\b/;
+/** After these errors, the request has not been sent, and therefore costs nothing. */
+const CONNECT_ERROR =
+  /^(ECONNREFUSED|ENOTFOUND|ENOENT|EAI_AGAIN|E\w+UNREACH|UND_ERR_CONNECT_TIMEOUT)$|CERT|^UNABLE_TO_/;
+
+export const gatewayUrl = serviceUrl.refine((url) => !/^https?:\/\/[^/]*@/i.test(url), {
+  error: 'must not contain credentials, because the gateway key uses the same header',
+});
+
+/**
+ * Removes the white space, quotes and `Bearer` prefix that are often pasted with a key.
+ * @throws HostFault if the rest cannot be a key
+ */
+export function parseGatewayKey(text: string | undefined, source: string): string {
+  const key = (text ?? '')
+    .trim()
+    .replace(/^(["'])(.*)\1$/, '$2')
+    .replace(/^Bearer\s+/i, '');
+  if (/^[\x21-\x7e]+$/.test(key)) return key;
+  throw new HostFault(exitCodes.config, `${source} must contain a key for the gateway, without white space`);
+}
+
+export interface GatewayOptions {
+  /** The gateway's URL, with or without `/v1`. */
+  readonly url: string;
+  readonly key: string;
+  /** These prices take precedence over the gateway's. */
+  readonly prices?: Prices | undefined;
+  /** Returns a fresh value by which the node recognises a call in the gateway's reports. */
+  readonly createMark?: () => string;
+}
+
+export class GatewayClient {
+  prices: Prices;
+  /** The URL without `/v1`. */
+  readonly baseUrl: string;
+  private readonly service: ServiceUrl;
+  private readonly dispatcher: Dispatcher;
+  private readonly chatPath: string;
+  /** For each model, the factor by which its bills have exceeded the highest cost at its list price. */
+  private readonly surcharges = new Map<string, number>();
+  private sendsLitellmFields = true;
+
+  constructor(private readonly options: GatewayOptions) {
+    const [suffix] = /(\/v1)?(\/chat\/completions)?\/*$/.exec(options.url)!;
+    this.baseUrl = options.url.slice(0, options.url.length - suffix.length);
+    this.chatPath = suffix.startsWith('/chat') ? '/chat/completions' : '/v1/chat/completions';
+    this.service = parseServiceUrl(this.baseUrl);
+    this.dispatcher = createDispatcher(this.service, { connections: 8 });
+    this.prices = options.prices ?? new Map();
+  }
+
+  /** Updates the prices from LiteLLM. If that fails, it retains the known prices and returns the cause. */
+  async refreshPrices(): Promise<string | undefined> {
+    const response = await this.send('GET', '/model_group/info');
+    if (typeof response === 'string') return `the gateway is unreachable (${response})`;
+    if (response.status === 401) return 'the gateway rejected the key (status 401)';
+    if (response.status !== 200) return `the gateway responded to GET /model_group/info with status ${response.status}`;
+    this.prices = new Map([...readModelGroups(response.body), ...(this.options.prices ?? [])]);
+    return undefined;
+  }
+
+  /** Returns the amount to reserve before a call, which is Infinity if the model has no price. */
+  getMaxCost(model: string, request: ChatRequest): number {
+    const price = this.prices.get(model);
+    return price ? computeMaxCost(price, this.fitOutput(model, request)) * (this.surcharges.get(model) ?? 1) : Infinity;
+  }
+
+  async complete(model: string, request: ChatRequest): Promise<Answer | CallFailure> {
+    const price = this.prices.get(model);
+    if (!price) return { problem: 'unpriced', model, usd: 0 };
+    const maxUsd = this.getMaxCost(model, request);
+    const surcharge = this.surcharges.get(model) ?? 1;
+    const response = await this.post({ model, ...this.fitOutput(model, request) });
+    if (typeof response === 'string')
+      return { problem: 'unreachable', model, usd: CONNECT_ERROR.test(response) ? 0 : maxUsd, cause: response };
+    const result = readResponse(response, model, price, maxUsd);
+    if (result.usd > maxUsd && maxUsd > 0) this.surcharges.set(model, (2 * surcharge * result.usd) / maxUsd);
+    return result;
+  }
+
+  /** Closes all connections. Calls in progress fail at their highest cost. */
+  close(): Promise<void> {
+    return this.dispatcher.destroy();
+  }
+
+  private fitOutput(model: string, request: ChatRequest): ChatRequest {
+    const limit = this.prices.get(model)?.maxOutputTokens;
+    return limit === undefined ? request : limitOutput(request, limit);
+  }
+
+  private async post(body: object): Promise<GatewayResponse | string> {
+    const mark = this.options.createMark?.();
+    if (this.sendsLitellmFields) {
+      const metadata = mark && { spend_logs_metadata: { secagg_comparison: mark } };
+      const response = await this.send('POST', this.chatPath, { ...body, ...LITELLM_FIELDS, metadata }, mark);
+      if (typeof response === 'string' || !rejectsLitellmFields(response)) return response;
+    }
+    const response = await this.send('POST', this.chatPath, body, mark);
+    if (typeof response !== 'string' && response.status === 200) this.sendsLitellmFields = false;
+    return response;
+  }
+
+  /** Returns an error code if there is no complete response. */
+  private async send(
+    method: 'GET' | 'POST',
+    path: string,
+    body?: object,
+    mark?: string,
+  ): Promise<GatewayResponse | string> {
+    const signal = AbortSignal.timeout(LIMITS[method].timeoutMs);
+    try {
+      const response = await this.dispatcher.request({
+        origin: this.service.origin,
+        path: this.service.prefix + path,
+        method,
+        headers: {
+          authorization: `Bearer ${this.options.key}`,
+          'content-type': 'application/json',
+          'x-litellm-call-id': mark,
+        },
+        body: body && JSON.stringify(body),
+        signal,
+      });
+      const bytes = await readBody(response, LIMITS[method].bytes);
+      return { status: response.statusCode, headers: response.headers, body: parseJson(bytes) };
+    } catch (error) {
+      const { code } = toFields(error);
+      return signal.aborted ? 'timeout' : typeof code === 'string' ? code : 'network error';
+    }
+  }
+}
+
+/** Other gateways may reject fields that they do not know. */
+const rejectsLitellmFields = (response: GatewayResponse): boolean =>
+  (response.status === 400 || response.status === 422) &&
+  !/litellm/i.test(Object.keys(response.headers).join() + getErrorText(response)) &&
+  LITELLM_FIELD_NAME.test(getErrorText(response));
+
+function parseJson(bytes: Uint8Array): unknown {
+  try {
+    return JSON.parse(new TextDecoder().decode(bytes));
+  } catch {
+    return undefined;
+  }
+}

@@ -1,0 +1,2 @@
+export { GatewayClient, gatewayUrl, KEY_VARIABLE, parseGatewayKey } from './gateway-client';
+export { readPriceFile } from './price-list';
