@@ -3,12 +3,12 @@
  * same coins and the same published round, and their histories differ in the outcome of one request. Each node uses its
  * own task, so that a round without noise reveals both vectors.
  */
+import { type PublishedPriors } from '@secagg/priors/internal';
 import { auditTranscript } from '@secagg/protocol';
 import { RoutingPipeline } from '@secagg/routing';
-import { type PublishedPriors } from '@secagg/routing/internal';
-import { accumulate, defaultFields, type RewardObservation, type RoundConfig, transcriptMessage } from '@secagg/schema';
 import { uniform } from '@secagg/sandbox/random';
 import { eventually } from '@secagg/sandbox/wait';
+import { accumulate, defaultFields, type RewardObservation, type RoundConfig, transcriptMessage } from '@secagg/schema';
 import { CoordinatorDouble } from './support/coordinator-double';
 import { TestFleet } from './support/fleet';
 import { LocalNode } from './support/running-node';

@@ -3,10 +3,11 @@
  * model (docs/spending.md). Everything here is private state, which must not influence the trial.
  */
 import { type Prior } from '@secagg/priors';
+import { applyPrice, ASSUMED_TOKENS, findListPrice, isFreePrice } from '@secagg/priors/internal';
 import { type KeyedHash } from './affinity';
 import { type Bill, type BilledCall, type Quote } from './bills';
 import { BoundedMap } from './bounded-map';
-import { ASSUMED_TOKENS, estimateCosts, findListPrice, type Forecast, forecastFromPrior } from './cost';
+import { estimateCosts, type Forecast, forecastFromPrior } from './cost';
 import { FULL_CALLS } from './cost-cells';
 import { type Traffic } from './cost-pooling';
 import { CostProfiles, identifyTraffic } from './cost-profiles';
@@ -15,7 +16,6 @@ import { CACHE_TTL_MS } from './detour';
 import { FairMap } from './fair-map';
 import { getOwnEstimates } from './fleet-advice';
 import { MissingBills } from './missing-bills';
-import { applyPrice, isFreePrice } from './prices';
 import {
   type ConversationCosts,
   isPlausible,

@@ -1,6 +1,6 @@
 /** What the bill ledger receives and returns. */
+import { type TokenUsage } from '@secagg/priors/internal';
 import { type CandidateCost, type Forecast } from './cost';
-import { type TokenUsage } from './prices';
 
 /** A call that was made because of a ranking. */
 export interface BilledCall {

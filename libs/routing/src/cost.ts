@@ -1,32 +1,22 @@
 /** Predicts what each candidate will bill, and what a correct answer is worth (docs/spending.md). */
 import { type Prior } from '@secagg/priors';
-import { type Estimates } from '@secagg/priors/internal';
+import {
+  ANSWER_USD_PER_TOKEN,
+  applyPrice,
+  applyRates,
+  ASSUMED_TOKENS,
+  ASSUMED_USD_PER_TOKEN,
+  type CostRequest,
+  type Estimates,
+  findListPrice,
+  type TokenUsage,
+} from '@secagg/priors/internal';
 import { DEFAULT_PROFILE, type Profile } from './cost-profiles';
-import { applyPrice, applyRates, type TokenUsage } from './prices';
-import { type ParsedRequest, type Preference, type Price } from './schemas';
+import { type Price } from './schemas';
 
-/**
- * The value of a correct answer in US dollars, per token of prompt and typical answer. With `balanced`, a request of
- * 330 tokens is worth about USD 0.10, so one more point of quality may cost USD 3 more per million tokens.
- */
-const ANSWER_USD_PER_TOKEN: Readonly<Record<Preference, number>> = {
-  quality: 1.5e-3,
-  balanced: 3e-4,
-  cost: 6e-5,
-};
-
-/** The length of a prompt or an answer about which nothing is known. */
-export const ASSUMED_TOKENS = 300;
-/** A model without a price is assumed to cost at least this much, and at least as much as any other candidate. */
-const ASSUMED_USD_PER_TOKEN = 5e-6;
 /** A mean cost per token contradicts a list price if it has this many requests, and differs by this many deviations. */
 const MIN_BILLS = 5;
 const BILL_DEVIATIONS = 2;
-
-type CostRequest = Pick<
-  ParsedRequest,
-  'candidates' | 'prices' | 'prefer' | 'answer_usd' | 'input_tokens' | 'max_output_tokens'
->;
 
 /** The expected use of tokens by one request to one model. */
 export interface Forecast {
@@ -106,12 +96,6 @@ export function estimateCosts(
     outputTokens,
   }));
 }
-
-/** Uses only the request, and nothing that the node has learned. */
-export const estimateListCosts = (request: CostRequest): CandidateCost[] => estimateCosts(request, []);
-
-export const findListPrice = ({ prices }: CostRequest, model: string): Price | undefined =>
-  prices && Object.hasOwn(prices, model) ? prices[model] : undefined;
 
 function toFlatPrice(prior: Estimates | undefined): Price | undefined {
   const mean = prior?.cost_usd_per_token?.mean;

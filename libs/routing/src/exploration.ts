@@ -3,10 +3,10 @@
  * probabilities, so nothing may override a draw.
  */
 import { type Random } from '@secagg/priors';
+import { computeWinProbabilities, drawIndex, TRIAL_FRACTION } from '@secagg/priors/internal';
 import { type RouteEntry } from './schemas';
 import { type Prospect } from './scoring';
 import { type Candidate, type Selection } from './selection';
-import { computeWinProbabilities, drawIndex, TRIAL_FRACTION } from './trial';
 
 /** The routed model and the default model each get at least this share, because the savings report compares them. */
 const MIN_COMPARED_SHARE = 0.2;

@@ -16,7 +16,8 @@ export { type UsagePeriod, type UsageReport } from './usage-schemas';
 export { MAX_DECISIONS } from './decision-log';
 export { type Priors } from './health';
 export { condenseOutcomes, type OutageFailures } from './outcomes';
-export { DEFAULT_AFFINITY_ENTRIES, DEFAULT_AFFINITY_TTL_HOURS, SCORED_SHARE } from './pipeline';
+export { DEFAULT_AFFINITY_ENTRIES, DEFAULT_AFFINITY_TTL_HOURS } from './pipeline';
+export { SCORED_SHARE } from '@secagg/priors/internal';
 export {
   type Conversation,
   conversationSchema,

@@ -1,4 +1,5 @@
 /** The routing pipeline: score the candidates, apply affinity and health, and record the decision. */
+import { drawTrial, type PublishedPriors, SCORED_SHARE } from '@secagg/priors/internal';
 import { AffinityTable, type AnsweredTurn, type KeyedHash } from './affinity';
 import { matchCandidateNames } from './candidate-names';
 import { SpendingCeiling } from './ceiling';
@@ -6,7 +7,6 @@ import { DecisionLog, MAX_DECISIONS } from './decision-log';
 import { type Draw } from './exploration';
 import { HealthTracker, type Priors } from './health';
 import { type CallOutcome, type OutageFailures } from './outcomes';
-import { type PublishedPriors } from './published-priors';
 import { RequestRouter, type RoutingContext, type RoutingState } from './request-router';
 import { RetrySchedule } from './retries';
 import {
@@ -16,10 +16,7 @@ import {
   type RoutingDecision,
   type RoutingStatus,
 } from './schemas';
-import { drawTrial } from './trial';
 
-/** The default share of requests with `can_score` whose answer the gateway is asked to score. */
-export const SCORED_SHARE = 0.05;
 export const DEFAULT_AFFINITY_TTL_HOURS = 24;
 export const DEFAULT_AFFINITY_ENTRIES = 200_000;
 
@@ -111,12 +108,14 @@ export class RoutingPipeline {
     const { nowMs, random } = context;
     const { taken } = request;
     // The trial draws first, so that not even the order of the random numbers depends on private state.
-    const trial = drawTrial(request, random, {
-      published,
-      scoredShare: this.scoredShare,
-      maxCostRatio: this.ceiling?.ratio,
-      resolveModel: this.state.resolveModel,
-    });
+    const trial =
+      context.trial ??
+      drawTrial(request, random, {
+        published,
+        scoredShare: this.scoredShare,
+        maxCostRatio: this.ceiling?.ratio,
+        resolveModel: this.state.resolveModel,
+      });
     const caller = request.caller === undefined ? undefined : this.hash(request.caller);
     const router = new RequestRouter(this.state, request, context, caller, trial);
     const routed = router.route();

@@ -1,10 +1,11 @@
 /** Takes one request through the steps of routing: arrange the candidates, select one, explore, and commit. */
-import { joinKey } from '@secagg/schema';
 import { type Random } from '@secagg/priors';
+import { type TrialDraw } from '@secagg/priors/internal';
+import { joinKey } from '@secagg/schema';
 import { type AffinityLookup, type AffinityTable } from './affinity';
 import { type Quote } from './bills';
 import { type SpendingCeiling } from './ceiling';
-import { estimateListCosts } from './cost';
+import { estimateCosts } from './cost';
 import { listCompared } from './decision-log';
 import { chooseHome } from './detour';
 import { type Draw, drawModel, moveToFront } from './exploration';
@@ -14,7 +15,6 @@ import { type FindPrior, type RequestRetries, type RetrySchedule } from './retri
 import { type Conversation, type FleetAdvice, type ParsedRequest, type RouteEntry, type RouteReason } from './schemas';
 import { hasCustomScore, scoreCandidates, type ScoredCandidates } from './scoring';
 import { type Candidate, selectCandidate, type Selection } from './selection';
-import { type TrialDraw } from './trial';
 
 /** The priors, the time and the randomness that you supply with each call to the pipeline. */
 export interface RoutingContext {
@@ -25,6 +25,8 @@ export interface RoutingContext {
   readonly random: Random;
   /** @internal What the node has learned from bills. */
   readonly quote?: Quote | undefined;
+  /** @internal The draw that the node's core has made. Without it, the pipeline makes its own draw. */
+  readonly trial?: TrialDraw | undefined;
 }
 
 /** The state and the settings that all requests share. */
@@ -209,7 +211,7 @@ export class RequestRouter {
     if (!state.ceiling || model === undefined) return undefined;
     const costs = new Map(request.candidates.map((name, i) => [name, this.scored.costs[i]]));
     const cost =
-      context.quote?.defaultCost ?? costs.get(model) ?? estimateListCosts({ ...request, candidates: [model] })[0];
+      context.quote?.defaultCost ?? costs.get(model) ?? estimateCosts({ ...request, candidates: [model] }, [])[0];
     return new RequestBudget(state.ceiling, costs, { model, cost }, context.nowMs, context.quote?.unbilled);
   }
 

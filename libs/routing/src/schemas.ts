@@ -52,7 +52,6 @@ const ratesSchema = z.strictObject({
   cache_read_usd_per_token: usdPerToken.optional(),
   cache_write_usd_per_token: usdPerToken.optional(),
 });
-export type Rates = z.infer<typeof ratesSchema>;
 
 /** The gateway's price for a model. A price of 0 means that the model is free. Omit a price that is unknown. */
 export const priceSchema = ratesSchema.extend({

@@ -1,9 +1,8 @@
 /** Orders the candidates of a request by preference, regardless of affinity and health (docs/routing.md, "Utility"). */
 import { type Prior, type Random, rank, rankRequestSchema, sampleNormal, summariseBeta } from '@secagg/priors';
-import { type Estimates } from '@secagg/priors/internal';
-import { type CandidateCost, estimateCosts, findListPrice, type Forecast, forecastFromPrior } from './cost';
+import { estimateQualities, type Estimates, findListPrice, type QualityBelief } from '@secagg/priors/internal';
+import { type CandidateCost, estimateCosts, type Forecast, forecastFromPrior } from './cost';
 import { getAdvisedEstimates, getOwnEstimates, isVetoed, type OwnView } from './fleet-advice';
-import { estimateQualities, type QualityBelief } from './quality-beliefs';
 import { type FleetAdvice, type ParsedRequest, type RouteEntry } from './schemas';
 
 const SUCCESS_ONLY = rankRequestSchema.shape.weights.parse(undefined);

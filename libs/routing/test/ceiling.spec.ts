@@ -8,8 +8,9 @@ import {
   sampleNormal,
   statisticsOf,
 } from '@secagg/priors';
+import { computePublishedPriors } from '@secagg/priors/internal';
 import { type RouteRequest, routeRequestSchema, type RoutingOptions, RoutingPipeline, UsageLedger } from '../src';
-import { type BilledCall, BillLedger, computePublishedPriors } from '../src/internal';
+import { type BilledCall, BillLedger } from '../src/internal';
 import { Gateway } from './gateway';
 
 /** The price in USD per million tokens, and the quality for the tasks `easy` and `hard`. */

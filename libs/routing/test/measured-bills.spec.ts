@@ -1,7 +1,8 @@
 /** Compares the report and the ceiling with the true bills of providers whose list prices mislead. */
 import { addStatistics, indexPriors, noOwnStatistics, priorOf, priorOptionsSchema, statisticsOf } from '@secagg/priors';
+import { computePublishedPriors } from '@secagg/priors/internal';
 import { type RouteRequest, routeRequestSchema, UsageLedger } from '../src';
-import { type BilledCall, BillLedger, computePublishedPriors } from '../src/internal';
+import { type BilledCall, BillLedger } from '../src/internal';
 import { Gateway } from './gateway';
 
 const OPTIONS = priorOptionsSchema.parse({});

@@ -1,8 +1,8 @@
 import { indexPriors, type Prior, priorOptionsSchema, type RoundEvidence, sampleNormal } from '@secagg/priors';
-import { accumulate, defaultFields, QUALITY_FIELD_OPTIONS } from '@secagg/schema';
+import { computePublishedPriors, type PublishedPriors, tabulateTrial } from '@secagg/priors/internal';
 import { uniform } from '@secagg/sandbox/random';
+import { accumulate, defaultFields, QUALITY_FIELD_OPTIONS } from '@secagg/schema';
 import { type RouteRequest, routeRequestSchema } from '../src';
-import { computePublishedPriors, type PublishedPriors, tabulateTrial } from '../src/internal';
 import { createPriors, Gateway } from './gateway';
 
 const options = priorOptionsSchema.parse({});

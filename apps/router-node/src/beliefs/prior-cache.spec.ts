@@ -1,17 +1,17 @@
 /** Tests that priors survive empty rounds and ageing, and that problems are reported. */
 import { join } from 'node:path';
-import { type Prior, TOTALS } from '@secagg/priors';
-import { computePublishedPriors } from '@secagg/routing/internal';
-import { defaultFields } from '@secagg/schema';
 import { Database } from '@secagg/journal/sqlite';
+import { type Prior, TOTALS } from '@secagg/priors';
+import { computePublishedPriors } from '@secagg/priors/internal';
+import { defaultFields } from '@secagg/schema';
 import { pino } from 'pino';
 import { useTestFolder } from '../../test/support/test-directory';
-import { OwnRequests } from '../store/own-requests';
 import { observationMigrations } from '../store/observation-migrations';
+import { OwnRequests } from '../store/own-requests';
 import { type KnownRound, RoundHistory } from '../store/round-history';
 import { routerMigrations } from '../store/router-migrations';
-import { PriorMaker } from './prior-maker';
 import { PriorCache } from './prior-cache';
+import { PriorMaker } from './prior-maker';
 
 const directory = useTestFolder();
 const NOW_MS = 1_800_000_000_000;

@@ -18,9 +18,8 @@ import {
   type TaskChoice,
   TOTALS,
 } from '@secagg/priors';
-import { type FleetAgreement } from '@secagg/priors/internal';
+import { type FleetAgreement, type PublishedPriors } from '@secagg/priors/internal';
 import { ofRoundKey, roundKey } from '@secagg/protocol';
-import { type PublishedPriors } from '@secagg/routing/internal';
 import { joinKey, SecaggError } from '@secagg/schema';
 import { type Logger } from 'pino';
 import { type Config } from '../config';

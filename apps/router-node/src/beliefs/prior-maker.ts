@@ -15,9 +15,8 @@ import {
   type TaskChoice,
   TOTALS,
 } from '@secagg/priors';
-import { type FleetAgreement } from '@secagg/priors/internal';
+import { computePublishedPriorsInSteps, type FleetAgreement, type PublishedPriors } from '@secagg/priors/internal';
 import { roundKey } from '@secagg/protocol';
-import { computePublishedPriorsInSteps, type PublishedPriors } from '@secagg/routing/internal';
 import { DEFAULT_WITHHOLD_BELOW, signalKeySchema, splitSignalKey } from '@secagg/schema';
 import { type OwnRequests } from '../store/own-requests';
 import { type KnownRound } from '../store/round-history';

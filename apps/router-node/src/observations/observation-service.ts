@@ -7,10 +7,11 @@ import { type SignalStatus } from '@secagg/client/internal';
 import { wipe } from '@secagg/crypto';
 import { createStoreKey, systemRandom } from '@secagg/host';
 import { type Prior, type PriorOptions } from '@secagg/priors';
+import { type PublishedPriors } from '@secagg/priors/internal';
 import { deriveEpoch, prepareContribution, readAnnouncement, roundKey } from '@secagg/protocol';
 import { type OutageFailures, type StoredUsage } from '@secagg/routing';
-import { type PublishedPriors } from '@secagg/routing/internal';
 import { type SignalLayout, type SignalReport } from '@secagg/schema/internal';
+import { type Aliases, createAliases, isEmpty } from '../aliases';
 import {
   type HistoryRequest,
   PriorMaker,
@@ -20,32 +21,31 @@ import {
   type RoundsChange,
 } from '../beliefs/prior-maker';
 import { HOUR_MS } from '../retention-limits';
-import { chooseData } from './choose-data';
 import { removeOutageFailures } from '../routing/outage-removal';
-import { RankingIds } from '../store/ranking-ids';
-import { type Release } from '../store/claims';
-import { type ObservationTables, openObservationTables } from '../store/observation-tables';
-import { dropSomeExpired } from '../store/expiry';
-import { type LocalVector, type StoredVectorStatus } from '../store/local-vector';
-import { countRetainedRows } from '../store/reservoir';
-import { requesterHash } from '../store/row-seal';
-import { Intake } from './intake';
-import { Jobs, type Urgency } from './jobs';
 import { acceptSignal } from '../signals/accept-signal';
 import { describeSignals } from '../signals/describe-signals';
-import { type Aliases, createAliases, isEmpty } from '../aliases';
-import { createNames } from './names';
+import { type Release } from '../store/claims';
+import { dropSomeExpired } from '../store/expiry';
+import { type LocalVector, type StoredVectorStatus } from '../store/local-vector';
+import { type ObservationTables, openObservationTables } from '../store/observation-tables';
+import { RankingIds } from '../store/ranking-ids';
+import { countRetainedRows } from '../store/reservoir';
+import { requesterHash } from '../store/row-seal';
+import { chooseData } from './choose-data';
+import { Intake } from './intake';
+import { Jobs, type Urgency } from './jobs';
 import {
   type BatchOutcome,
+  getRequestLimit,
   type IngestProgress,
   type IngestStep,
   type ObservationStoreOptions,
   type Preparation,
   type Prepared,
   type RawBatch,
-  getRequestLimit,
   type StoreStatus,
 } from './messages';
+import { createNames } from './names';
 import { OpenBatches } from './open-batch';
 import { type IncomingRow, type RowOutcome } from './rows';
 import { formatVectorJson, parseVectorBody, type VectorBody, type VectorFields } from './vector-bodies';

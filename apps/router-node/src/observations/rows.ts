@@ -1,7 +1,8 @@
 /** Defines the common row types that every ingest format is mapped to. */
+import { type TokenUsage } from '@secagg/priors/internal';
 import { type AnsweredTurn, type CallOutcome } from '@secagg/routing';
-import { type BilledCall, type TokenUsage } from '@secagg/routing/internal';
-import { type RewardObservation, missingFieldMessage, SecaggError, withoutNulls } from '@secagg/schema';
+import { type BilledCall } from '@secagg/routing/internal';
+import { missingFieldMessage, type RewardObservation, SecaggError, withoutNulls } from '@secagg/schema';
 import { describeFirstIssue } from '@secagg/schema/internal';
 import { z } from 'zod';
 import { type Link, type RequestIds } from '../store/request-ids';

@@ -1,5 +1,5 @@
 /** Reconciles the token counts of a call, because reporters disagree on whether totals include their parts. */
-import { type TokenUsage } from '@secagg/routing/internal';
+import { type TokenUsage } from '@secagg/priors/internal';
 import { type RewardObservation } from '@secagg/schema';
 import { asNumber, asObject, type JsonObject } from './fields';
 

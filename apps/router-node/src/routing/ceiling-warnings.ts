@@ -1,6 +1,6 @@
 /** Explains why the spending ceiling does not work as the operator expects (docs/spending.md). */
+import { limitScoredShare } from '@secagg/priors/internal';
 import { type ParsedRequest, type UsageReport } from '@secagg/routing';
-import { limitScoredShare } from '@secagg/routing/internal';
 import { type Warning } from '../warnings';
 
 /** The ceiling's promise covers a day with this many requests, and has this tolerance. */

@@ -1,6 +1,7 @@
 /** A simulated node with a spending ceiling. Each decision depends on all earlier bills, so there are no shortcuts. */
+import { type PublishedPriors } from '@secagg/priors/internal';
 import { type ParsedRequest, type Priors, RoutingPipeline } from '@secagg/routing';
-import { BillLedger, type PublishedPriors } from '@secagg/routing/internal';
+import { BillLedger } from '@secagg/routing/internal';
 import { joinKey } from '@secagg/schema';
 import { type Uniform } from '../random';
 import { type FleetSettings } from './fleet-settings';

@@ -1,5 +1,5 @@
 /** Simulates gateways that route, score and learn for a number of rounds, and measures the policy that results. */
-import { type ParsedRequest } from '@secagg/routing';
+import { type RoundEvidence } from '@secagg/priors';
 import {
   computePublishedPriors,
   drawIndex,
@@ -7,8 +7,8 @@ import {
   type PublishedPriors,
   tabulateTrial,
   TRIAL_FRACTION,
-} from '@secagg/routing/internal';
-import { type RoundEvidence } from '@secagg/priors';
+} from '@secagg/priors/internal';
+import { type ParsedRequest } from '@secagg/routing';
 import { DEFAULT_ROUND_PLAN, DEFAULT_TASKS, joinKey } from '@secagg/schema';
 import { SAMPLED_ROUND_INTERVAL_MS } from '@secagg/schema/internal';
 import { type Uniform } from '../random';

@@ -11,8 +11,9 @@ import {
   type RoundEvidence,
   statisticsOf,
 } from '@secagg/priors';
+import { type PublishedPriors } from '@secagg/priors/internal';
 import { type ParsedRequest, type Priors, RoutingPipeline } from '@secagg/routing';
-import { type FleetAdvice, type PublishedPriors } from '@secagg/routing/internal';
+import { type FleetAdvice } from '@secagg/routing/internal';
 import { joinKey } from '@secagg/schema';
 import { type Uniform } from '../random';
 import { type RequestBatch } from './request-batch';

@@ -2,7 +2,7 @@
  * The attribute names of model calls in OpenTelemetry's current and earlier conventions, LiteLLM, OpenInference,
  * OpenLLMetry, the Vercel AI SDK and Langfuse.
  */
-import { type TokenUsage } from '@secagg/routing/internal';
+import { type TokenUsage } from '@secagg/priors/internal';
 import { asNumber, asObject, asText, type JsonObject } from '../fields';
 import { isCallType } from '../litellm';
 import { readCount, readUsageDetails, toTokenUsage } from '../token-usage';

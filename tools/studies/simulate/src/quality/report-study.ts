@@ -1,7 +1,7 @@
 /** Measures how well one node's savings report estimates the true gain of its routing (docs/spending.md). */
 import { randomUUID } from 'node:crypto';
+import { computePublishedPriors } from '@secagg/priors/internal';
 import { RoutingPipeline, UsageLedger, type UsageReport } from '@secagg/routing';
-import { computePublishedPriors } from '@secagg/routing/internal';
 import { BatchBuilder } from '@secagg/sandbox/quality/request-batch';
 import { PERIOD_MS, START_MS } from '@secagg/sandbox/quality/run-fleet';
 import { Knowledge, PRIOR_OPTIONS } from '@secagg/sandbox/quality/study-router';

@@ -2,8 +2,7 @@
  * Limits what the trial and the judge can cost under a spending ceiling. The trial must not depend on private state, so
  * these limits use only the request, its list prices and the configuration.
  */
-import { estimateListCosts } from './cost';
-import { type ParsedRequest } from './schemas';
+import { type CostRequest, estimateListCosts } from './list-costs';
 
 /** The largest shares of the headroom, which is the ceiling minus the cheapest candidate, for the trial and the judge. */
 const TRIAL_SHARE = 0.35;
@@ -21,8 +20,13 @@ const LARGE_PROMPT_TOKENS = 2000;
 /** A judge costs the most in proportion if answers are short, so its limit assumes an answer of this length. */
 const SHORT_ANSWER_TOKENS = 100;
 
+export interface LimitedRequest extends CostRequest {
+  readonly default_model?: string;
+  readonly score_cost_usd?: number;
+}
+
 /** Returns the probability that the request is scored, which is below `scoredShare` if the judge is too expensive. */
-export function limitScoredShare(request: ParsedRequest, maxCostRatio: number, scoredShare: number): number {
+export function limitScoredShare(request: LimitedRequest, maxCostRatio: number, scoredShare: number): number {
   const { score_cost_usd: scoreUsd, input_tokens, max_output_tokens: maxOutput = Infinity } = request;
   if (!scoreUsd || request.default_model === undefined) return scoredShare;
   const size = { input_tokens, max_output_tokens: Math.min(maxOutput, SHORT_ANSWER_TOKENS) };
@@ -32,7 +36,7 @@ export function limitScoredShare(request: ParsedRequest, maxCostRatio: number, s
 }
 
 /** Returns the candidates that the trial may draw. They always include the cheapest. */
-export function limitTrialModels(request: ParsedRequest, maxCostRatio: number, trialShare: number): string[] {
+export function limitTrialModels(request: LimitedRequest, maxCostRatio: number, trialShare: number): string[] {
   const { candidates, input_tokens = 0 } = request;
   if (request.default_model === undefined) return candidates;
   const reference = quote(request, maxCostRatio, {});
@@ -44,9 +48,9 @@ export function limitTrialModels(request: ParsedRequest, maxCostRatio: number, t
 
 /** If the default model has no list price, it counts as free, and so do the other models without a list price. */
 function quote(
-  { candidates, prices, default_model: defaultModel = '' }: ParsedRequest,
+  { candidates, prices, default_model: defaultModel = '' }: LimitedRequest,
   maxCostRatio: number,
-  size: Pick<ParsedRequest, 'input_tokens' | 'max_output_tokens'>,
+  size: Pick<LimitedRequest, 'input_tokens' | 'max_output_tokens'>,
 ) {
   const [baseline, ...costs] = estimateListCosts({ candidates: [defaultModel, ...candidates], prices, ...size });
   const usd = costs.map(

@@ -1,5 +1,15 @@
 /** Applies a list price to the tokens of a call. */
-import { type Price, type Rates } from './schemas';
+
+interface Rates {
+  readonly input_usd_per_token: number;
+  readonly output_usd_per_token: number;
+  readonly cache_read_usd_per_token?: number;
+  readonly cache_write_usd_per_token?: number;
+}
+
+export interface ListPrice extends Rates {
+  readonly tiers?: (Rates & { readonly above_input_tokens: number })[];
+}
 
 export interface TokenUsage {
   /** The whole prompt, including the tokens that were read from or written to the provider's cache. */
@@ -10,7 +20,7 @@ export interface TokenUsage {
   readonly cacheWrite: number;
 }
 
-export const isFreePrice = (price: Price | undefined): boolean =>
+export const isFreePrice = (price: ListPrice | undefined): boolean =>
   price?.input_usd_per_token === 0 && price.output_usd_per_token === 0 && !price.tiers?.length;
 
 export function applyRates(rates: Rates, { input, output, cacheRead, cacheWrite }: TokenUsage): number {
@@ -24,7 +34,7 @@ export function applyRates(rates: Rates, { input, output, cacheRead, cacheWrite 
 }
 
 /** The highest tier that the prompt exceeds applies to all tokens of the call. */
-export function applyPrice(price: Price, usage: TokenUsage): number {
+export function applyPrice(price: ListPrice, usage: TokenUsage): number {
   let [rates, threshold]: [Rates, number] = [price, -1];
   for (const tier of price.tiers ?? [])
     if (usage.input > tier.above_input_tokens && tier.above_input_tokens > threshold)

@@ -1,5 +1,8 @@
 /** Computes the priors that steer the trial. They are a function of the published rounds alone. */
-import { catalogueOf, type Prior, priorOf, type PriorOptions, type RoundEvidence } from '@secagg/priors';
+import { catalogueOf } from '../catalogue';
+import { priorOf } from '../combine';
+import { type RoundEvidence } from '../evidence';
+import { type Prior, type PriorOptions } from '../prior';
 
 declare const IS_PUBLISHED: unique symbol;
 

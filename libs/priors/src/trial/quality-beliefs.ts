@@ -1,6 +1,6 @@
 /** Completes the quality priors of a request's candidates with what their prices suggest. */
-import { ASSUMED_QUALITY } from '@secagg/priors';
-import { type Estimates } from '@secagg/priors/internal';
+import { type Estimates } from '../prior';
+import { ASSUMED_QUALITY } from '../quality';
 
 /** The standard deviation of the quality of a model about which only the price is known. */
 const UNSCORED_SD = 0.15;

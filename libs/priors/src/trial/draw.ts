@@ -1,15 +1,16 @@
 /**
  * The randomised trial (docs/routing.md, "The trial"). Trial requests are the only routed requests that enter a round,
- * so nothing in this file may depend on the node's own statistics, breakers or conversations.
+ * so nothing in this directory may depend on the node's own statistics, breakers or conversations.
  */
-import { type Random } from '@secagg/priors';
 import { joinKey } from '@secagg/schema';
-import { estimateListCosts } from './cost';
+import { type Random } from '../prior';
+import { type LimitedRequest, limitScoredShare, limitTrialModels } from './limits';
+import { estimateListCosts } from './list-costs';
 import { type PublishedPriors } from './published-priors';
 import { estimateQualities } from './quality-beliefs';
-import { type ParsedRequest } from './schemas';
-import { limitScoredShare, limitTrialModels } from './trial-limits';
 
+/** The default share of requests with `can_score` whose answer the gateway is asked to score. */
+export const SCORED_SHARE = 0.05;
 /** The fraction of the scored requests that are in the trial. */
 export const TRIAL_FRACTION = 0.5;
 /** Limits how far false sums can steer the trial. The excess is spread evenly over all candidates. */
@@ -21,6 +22,17 @@ const SPREAD = 1.5;
 const GRID_CELLS = 64;
 /** With this slope, the logistic function is within 0.01 of the normal distribution function. */
 const LOGISTIC_SLOPE = 1.702;
+
+/** The fields of a ranking request on which a draw depends. */
+export interface TrialRequest extends LimitedRequest {
+  readonly task: string;
+  readonly can_score?: boolean;
+  readonly taken?: string;
+  readonly conversation?: { continues?: string[]; session?: string; opening?: string; first_turn?: boolean };
+  readonly weights?: unknown;
+  readonly worth?: unknown;
+  readonly exploration: string;
+}
 
 export interface TrialSettings {
   /** Steers the trial. If it is undefined, there is no trial. */
@@ -43,7 +55,7 @@ export interface TrialDraw {
 }
 
 /** Decides whether a request is scored, whether it is in the trial, and which model the trial gives it. */
-export function drawTrial(request: ParsedRequest, random: Random, settings: TrialSettings): TrialDraw {
+export function drawTrial(request: TrialRequest, random: Random, settings: TrialSettings): TrialDraw {
   const { published, maxCostRatio: ratio } = settings;
   const coin = request.can_score === true && request.taken === undefined ? random() : 1;
   const isLimited = ratio !== undefined && coin < settings.scoredShare;
@@ -59,7 +71,7 @@ export function drawTrial(request: ParsedRequest, random: Random, settings: Tria
 }
 
 /** Returns true if the request may enter the trial. The request alone decides, and not the affinity table. */
-function isEligibleForTrial(request: ParsedRequest): boolean {
+function isEligibleForTrial(request: TrialRequest): boolean {
   const { continues = [], session, opening, first_turn: isFirstTurn } = request.conversation ?? {};
   const isNew = continues.length === 0 && (isFirstTurn ?? (session === undefined && opening === undefined));
   const isAutomatic = request.weights === undefined && request.worth === undefined && request.exploration === 'mean';
@@ -73,7 +85,7 @@ function isEligibleForTrial(request: ParsedRequest): boolean {
  * @param candidates the candidates that the trial may draw. The others get a probability of 0.
  */
 export function tabulateTrial(
-  request: ParsedRequest,
+  request: TrialRequest,
   published: PublishedPriors,
   resolveModel: (candidate: string) => string = (model) => model,
   candidates = request.candidates,
