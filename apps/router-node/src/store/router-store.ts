@@ -60,7 +60,7 @@ const createStore = (database: Database, journal: RouterJournal) => ({
  * The mark that `secagg backup` puts in a backup. A restored node must compensate for the state that it has lost before
  * it does anything else (docs/protocol.md, "Epochs" and "Privacy cost and ledger").
  */
-interface BackupMark {
+export interface BackupMark {
   readonly madeAtMs: number;
   /** The operator's upper bound on spending since the backup. If undefined, the whole budget is assumed to be spent. */
   readonly assumedUnits?: number;
@@ -94,7 +94,7 @@ function compensateForRestore(
 }
 
 /** The router's journal. It also records the budget history, and applies deferred restore charges in its first step. */
-class RouterJournal extends StoredJournal<RouterState, RouterEvent> {
+export class RouterJournal extends StoredJournal<RouterState, RouterEvent> {
   readonly history = new BudgetHistory(this.database);
 
   override append(events: readonly RouterEvent[], also?: () => void): void {

@@ -14,7 +14,7 @@ export class Party {
   /** Write-ahead logs that are not synced on every commit. A power failure truncates them. */
   readonly unsyncedLogs = new Set<string>();
   /** Open databases by file path. */
-  readonly databases = new Map<string, Libsql.Database>();
+  readonly databases: Map<string, Libsql.Database> = new Map();
   /** Total size of the values read from the databases. */
   bytesRead = 0;
   readonly random: RandomBytes;
