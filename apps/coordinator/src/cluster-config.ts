@@ -10,6 +10,7 @@ import {
   combination,
   DEFAULT_TASKS,
   defaultFields,
+  type FieldOptions,
   type FieldSpec,
   isStrictlyIncreasing,
   joinKey,
@@ -62,7 +63,7 @@ const fieldOptions = z.strictObject({
   quality: z.boolean().optional(),
   cost: z.boolean().optional(),
   latencySamples: z.boolean().optional(),
-});
+} satisfies Record<keyof FieldOptions, z.ZodType>);
 
 const cost = { epsilon: z.number().positive().max(1000).optional(), rho: z.number().positive().max(1000).optional() };
 

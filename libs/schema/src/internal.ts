@@ -9,6 +9,7 @@ export {
   signalDeclarationFields,
   type SignalDeclarations,
 } from './signal/declarations';
+export { BOUNDED_MEASURES, CONTINUOUS_MEASURES, MEASURES, type MeasureSpec, toRecord } from './signal/measures';
 export { createRequestSignalSchema, listUnknownFields, parseRequestSignal } from './signal/request-signal';
 export { addTotals, type SignalTotals, sumPairs, sumRequestSignal, sumRouterSignal } from './signal/totals';
 export { findMaxRoundedEffect } from './layout/encode-totals';

@@ -1,14 +1,9 @@
 /** Compares each number in the aggregate with its true value. */
 import { type PublishedResult } from '@secagg/protocol';
 import { type FederatedRewardSignal, type Measure } from '@secagg/schema';
+import { MEASURES } from '@secagg/schema/internal';
 
-export const MEASURES: readonly Measure[] = [
-  'total_samples',
-  'success_rate',
-  'avg_latency',
-  'quality_score',
-  'cost_efficiency',
-];
+const COMPARED: readonly Measure[] = ['total_samples', ...MEASURES.map(({ mean }) => mean)];
 
 /**
  * An upper bound on the relative change in a mean that a different summation order can cause, at the demo's input
@@ -28,7 +23,7 @@ export function compareSignals(
   let largestCountError = 0;
   const keys = new Set([...Object.keys(truth.reward_signals), ...Object.keys(result.signal.reward_signals)]);
   for (const key of [...keys].sort())
-    for (const measure of MEASURES) {
+    for (const measure of COMPARED) {
       const value = result.signal.reward_signals[key]?.[measure];
       const exact = truth.reward_signals[key]?.[measure];
       if (value === undefined && exact === undefined) continue;

@@ -8,6 +8,7 @@ import {
   signalKey,
   wordBitsFor,
 } from '@secagg/schema';
+import { MEASURES } from '@secagg/schema/internal';
 import { type DemoOptions } from './options';
 
 export type DemoPlan = ReturnType<typeof makePlan>;
@@ -82,14 +83,9 @@ export function makePlan(rows: readonly RewardObservation[], options: DemoOption
     ).length,
     /** The largest rounding error of each mean without noise: half of its field's integer unit. */
     resolution: Object.fromEntries(
-      fields.flatMap(({ name, scale }) => (measures[name] ? [[measures[name], 0.5 / scale]] : [])),
+      fields.flatMap(({ name, scale }) =>
+        MEASURES.flatMap((measure) => (measure.name === name ? [[measure.mean, 0.5 / scale]] : [])),
+      ),
     ),
   };
 }
-
-const measures: Readonly<Record<string, string>> = {
-  successes: 'success_rate',
-  latency: 'avg_latency',
-  quality: 'quality_score',
-  cost: 'cost_efficiency',
-};

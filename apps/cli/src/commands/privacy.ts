@@ -18,14 +18,8 @@ import {
 } from '@secagg/dp-noise';
 import { type OptionsOf } from '@secagg/host';
 import { protectionStatement, scheduleAdvice } from '@secagg/protocol';
-import {
-  DEFAULT_ROUND_PLAN,
-  DEFAULT_WITHHOLD_BELOW,
-  defaultFields,
-  type DENOMINATOR,
-  requestNorm,
-} from '@secagg/schema';
-import { getChangedRequestFactor, getDenominator } from '@secagg/schema/internal';
+import { DEFAULT_ROUND_PLAN, DEFAULT_WITHHOLD_BELOW, defaultFields, requestNorm } from '@secagg/schema';
+import { getChangedRequestFactor, getDenominator, MEASURES, type MeasureSpec, toRecord } from '@secagg/schema/internal';
 import { command, group } from '../command';
 import { CommandResult, UsageError } from '../output';
 import { count, delta, number, oneOf, positive, positiveCount } from '../parse';
@@ -211,7 +205,7 @@ function plan(options: PlanOptions) {
  */
 function errorsPerKey(fields: ReturnType<typeof defaultFields>, noise: number, requests: number, scores: number) {
   const findField = (name: string) => fields.find((entry) => entry.name === name);
-  const meanError = (name: keyof typeof DENOMINATOR) => {
+  const meanError = ({ name }: MeasureSpec) => {
     const [field, denominator] = [findField(name), findField(getDenominator(name, fields))];
     if (!field || !denominator) return undefined;
     const slope = Math.max(field.centre_units, field.bound_units - field.centre_units) / denominator.scale;
@@ -223,10 +217,7 @@ function errorsPerKey(fields: ReturnType<typeof defaultFields>, noise: number, r
     requests_per_key: requests,
     standard_errors: {
       total_samples: samples,
-      success_rate: meanError('successes'),
-      avg_latency: meanError('latency'),
-      quality_score: meanError('quality'),
-      cost_efficiency: meanError('cost'),
+      ...toRecord(MEASURES, (measure) => [measure.mean, meanError(measure)]),
     },
     withheld_below_requests: DEFAULT_WITHHOLD_BELOW * samples,
   };

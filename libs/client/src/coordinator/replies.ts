@@ -1,7 +1,10 @@
 /** Schemas of the coordinator's JSON responses. */
-import { clusterHash } from '@secagg/schema';
+import { clusterHash, type Mean } from '@secagg/schema';
+import type { MEASURES } from '@secagg/schema/internal';
 import { z } from 'zod';
 import { documentsStatusSchema, dueSchema, samplingSchema } from '../router-node/status';
+
+type AllMeans = readonly Mean[] & Pick<typeof MEASURES, 'length'>;
 
 const time = z.iso.datetime();
 
@@ -230,7 +233,12 @@ export const clusterRoutersSchema = z.looseObject({
 export type ClusterRouters = z.infer<typeof clusterRoutersSchema>;
 
 /** The metrics that can be tracked across a cluster's recent published rounds. */
-export const trendMeasures = ['success_rate', 'avg_latency', 'quality_score', 'cost_efficiency'] as const;
+export const trendMeasures = [
+  'success_rate',
+  'avg_latency',
+  'quality_score',
+  'cost_efficiency',
+] as const satisfies AllMeans;
 
 export type TrendMeasure = (typeof trendMeasures)[number];
 

@@ -6,6 +6,7 @@
  * (Hsu, Kakade and Zhang, "A Tail Inequality for Quadratic Forms of Subgaussian Random Vectors", 2012).
  */
 import { fieldMagnitude, type FieldSpec, type RoundLayout } from '@secagg/schema';
+import { CONTINUOUS_MEASURES } from '@secagg/schema/internal';
 import { MODULUS } from './field';
 
 /** The parts of an announcement that determine the statement. */
@@ -51,7 +52,7 @@ export function noiseBounds(terms: InputTerms): VectorBounds {
 export function offsetBounds(terms: InputTerms): VectorBounds {
   const { keys, fields } = terms.layout;
   const remainders = fields
-    .filter(({ name }) => name === 'latency' || name === 'quality' || name === 'cost')
+    .filter((field) => CONTINUOUS_MEASURES.some(({ name }) => name === field.name))
     .map(({ bound_units }) => Math.floor(bound_units / 2));
   const squares = remainders.reduce((sum, remainder) => sum + BigInt(remainder) ** 2n, 0n);
   const noise = noiseBounds(terms);

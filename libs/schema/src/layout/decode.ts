@@ -1,4 +1,5 @@
 import { SecaggError } from '../problems';
+import { MEASURES } from '../signal/measures';
 import { type FederatedRewardSignal, type RewardSignal } from '../signal/signal';
 import { type FieldName, type FieldSpec, getDenominator } from './fields';
 import { layoutDimension, type RoundLayout } from './layout';
@@ -8,15 +9,13 @@ export const DEFAULT_WITHHOLD_BELOW = 5;
 
 export type Measure = keyof RewardSignal;
 export type Mean = Exclude<Measure, 'total_samples'>;
-type MeasureValues = Pick<Required<RewardSignal>, 'total_samples' | 'success_rate' | 'avg_latency'> &
-  Partial<Pick<Required<RewardSignal>, 'quality_score' | 'cost_efficiency'>>;
 
 /** The statistics behind one entry of a signal, in the entry's own units (samples, seconds, USD per token). */
 export interface KeyDetails {
   /** The standard deviation of each value's error due to noise. */
-  readonly standard_errors: MeasureValues;
+  readonly standard_errors: RewardSignal;
   /** The estimates before counts are rounded and means are clamped. They are unbiased (for means, to first order). */
-  readonly unclamped: MeasureValues;
+  readonly unclamped: RewardSignal;
   /** The means that were clamped. */
   readonly clamped: readonly Mean[];
   /** Present if `avg_latency` was not measured. Its value and standard error are then the latency bound. */
@@ -37,7 +36,7 @@ export interface Withheld {
    * The mean that is withheld, or absent if the whole key is. The format of a signal requires `avg_latency`, so a
    * withheld latency remains in its entry as a placeholder.
    */
-  readonly measure?: 'quality_score' | 'cost_efficiency' | 'avg_latency';
+  readonly measure?: Exclude<Mean, 'success_rate'>;
   readonly reason: 'no_samples' | 'noise' | 'few_groups' | 'spoiled_groups' | 'implausible';
 }
 
@@ -59,13 +58,6 @@ export interface DecodedSums {
   readonly details: Readonly<Record<string, KeyDetails>>;
   readonly withheld: readonly Withheld[];
 }
-
-const MEASURE = {
-  successes: 'success_rate',
-  latency: 'avg_latency',
-  quality: 'quality_score',
-  cost: 'cost_efficiency',
-} as const;
 
 interface Count {
   readonly units: number;
@@ -163,8 +155,7 @@ function decodeKey(
   if (samples === undefined || reason !== undefined) return { withheld: [{ key, reason: reason ?? 'no_samples' }] };
   const published = new EntryBuilder(samples.requests, samples.standardError);
   const withheld: Withheld[] = [];
-  for (const name of Object.keys(MEASURE) as (keyof typeof MEASURE)[]) {
-    const measure = MEASURE[name];
+  for (const { name, mean: measure } of MEASURES) {
     const found = getSum(name);
     const count = getCount(getDenominator(name, fields));
     if (found === undefined || count === undefined) continue;

@@ -1,4 +1,5 @@
 import { SecaggError } from '../problems';
+import { BOUNDED_MEASURES, findMeasure, OPTIONAL_MEASURES } from '../signal/measures';
 import { LAYOUT_FIELD_NAMES, type FieldName, type FieldSpec, MAX_UNITS } from './fields';
 
 export interface FieldOptions {
@@ -59,19 +60,18 @@ function within(value: number, least: number, most: number, path: string): numbe
  */
 export function defaultFields(options: FieldOptions = {}): FieldSpec[] {
   const units = within(options.unitsPerRequest ?? 65536, 16, 2 ** 30, 'unitsPerRequest');
-  const bounds: Partial<Record<FieldName, number>> = {
-    latency: within(options.latencyBoundSeconds ?? 60, 1e-3, 1e6, 'latencyBoundSeconds'),
-    cost: within(options.costBoundUsdPerToken ?? 1e-4, 1e-9, 1e6, 'costBoundUsdPerToken'),
-  };
+  const bounds: Partial<Record<FieldName, number>> = {};
+  for (const { name, bound } of BOUNDED_MEASURES)
+    bounds[name] = within(options[bound.option] ?? bound.default, bound.min, 1e6, bound.option);
   const weights = { latency_samples: options.weights?.latency, ...options.weights };
   const wanted = LAYOUT_FIELD_NAMES.filter((name) => {
     if (name === 'latency_samples') return options.latencySamples;
-    return name.startsWith('quality') ? options.quality : name.startsWith('cost') ? options.cost : true;
+    const optional = OPTIONAL_MEASURES.find((measure) => measure.name === name || measure.count === name);
+    return !optional || options[optional.name];
   });
   return wanted.map((name) => {
     const range = Math.max(1, Math.round(units * within(weights[name] ?? 1, 1 / 64, 64, `weights.${name}`)));
-    if (name === 'samples' || name.endsWith('_samples'))
-      return { name, scale: range, bound_units: range, centre_units: 0 };
+    if (!findMeasure(name)) return { name, scale: range, bound_units: range, centre_units: 0 };
     const bound = bounds[name];
     const scale =
       bound === undefined

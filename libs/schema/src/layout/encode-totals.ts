@@ -1,20 +1,24 @@
 /** Encodes the totals of signals for a round (docs/privacy-analysis.md, "Precomputed signals"). */
 import { type RandomBytes } from '../ids';
+import { CONTINUOUS_MEASURES, type ContinuousMeasure } from '../signal/measures';
 import { type RewardSignal } from '../signal/signal';
 import { type PairTotals, type SignalTotals, sumPairs } from '../signal/totals';
 import { encodeSignal, requestNorm } from './encode';
-import { countsLatencies, fieldMagnitude, type FieldName, type FieldSpec } from './fields';
+import { countsLatencies, fieldMagnitude, type FieldName, type FieldSpec, getDenominator } from './fields';
 import { keyIndex, layoutDimension, type RoundLayout } from './layout';
 
-/** The number of requests that have a field, and the sum of their values. */
-type Total = readonly [count: number, sum: number];
-const NONE: Total = [0, 0];
+/** The number of requests that have a field, the sum of their values, and the declared bound of one value. */
+type Total = readonly [count: number, sum: number, bound?: number];
 
 /** Exceeds the norm of rounding three coordinates by one unit each. */
 const ROUNDING_UNITS = 2;
 
 /** Returns true if the layout has the field, and the field's bound is not below the declared bound. */
-export function fitsBound(fields: readonly FieldSpec[], name: 'latency' | 'cost', { bounds }: SignalTotals): boolean {
+export function fitsBound(
+  fields: readonly FieldSpec[],
+  name: ContinuousMeasure['name'],
+  { bounds }: SignalTotals,
+): boolean {
   const field = fields.find((candidate) => candidate.name === name);
   return field !== undefined && Math.round((bounds[name] ?? 0) * field.scale) <= field.bound_units;
 }
@@ -53,20 +57,16 @@ function getTotals(
   roundedScale: number,
 ): Record<FieldName, Total> {
   const samples = (pair.samples ?? 0) + roundedScale * (pair.rounded_samples ?? 0);
-  const [latency, quality, cost] = (['latency', 'quality', 'cost'] as const).map((name): Total =>
-    name === 'quality' || fitsBound(fields, name, totals) ? [pair[`${name}_samples`] ?? 0, pair[name] ?? 0] : NONE,
-  );
-  return {
-    samples: [samples, samples],
-    successes: [samples, (pair.successes ?? 0) + roundedScale * (pair.rounded_successes ?? 0)],
-    // Without a count of its own, a withheld latency has to count as a constant.
-    latency: countsLatencies(fields) ? latency : [samples, latency[1]],
-    latency_samples: [latency[0], latency[0]],
-    quality,
-    quality_samples: [quality[0], quality[0]],
-    cost,
-    cost_samples: [cost[0], cost[0]],
-  };
+  const byField = {} as Record<FieldName, Total>;
+  byField.samples = [samples, samples];
+  byField.successes = [samples, (pair.successes ?? 0) + roundedScale * (pair.rounded_successes ?? 0)];
+  for (const { name } of CONTINUOUS_MEASURES) {
+    const [count = 0, sum = 0] = fitsBound(fields, name, totals) ? [pair[`${name}_samples`], pair[name]] : [];
+    // Without a count of its own, a withheld value has to count as a constant.
+    byField[name] = [getDenominator(name, fields) === 'samples' ? samples : count, sum, totals.bounds[name]];
+    byField[`${name}_samples`] = [count, count];
+  }
+  return byField;
 }
 
 /**
@@ -93,8 +93,7 @@ export function encodeRequestTotals(
     // One request changes the scale of every key. Rounding to the nearest integer could then change them all together.
     const offsets = random && limit < 1 ? drawOffsets(fields.length, random) : undefined;
     fields.forEach((field, f) => {
-      const bound = field.name === 'latency' || field.name === 'cost' ? listed.bounds[field.name] : undefined;
-      const units = toUnits(field, totals[field.name], bound) * scale;
+      const units = toUnits(field, totals[field.name]) * scale;
       // Adding 0 turns -0 into 0.
       vector[start + f] = (offsets ? Math.floor(units + offsets[f]) : Math.round(units)) + 0;
     });
@@ -105,14 +104,17 @@ export function encodeRequestTotals(
 /** Encodes totals for the privacy unit `router`. The caller must clip the vector. */
 export function encodeRouterTotals(layout: RoundLayout, listed: SignalTotals): Float64Array {
   const toEntry = (pair: PairTotals): RewardSignal => {
-    const divide = (sum = 0, count = 0): number | undefined => (count > 0 ? sum / count : undefined);
-    return {
-      total_samples: pair.samples ?? 0,
-      success_rate: divide(pair.successes, pair.samples) ?? 0,
-      avg_latency: divide(pair.latency, pair.latency_samples) ?? 0,
-      quality_score: divide(pair.quality, pair.quality_samples),
-      cost_efficiency: divide(pair.cost, pair.cost_samples),
+    const { samples = 0, successes = 0 } = pair;
+    const entry: RewardSignal = {
+      total_samples: samples,
+      success_rate: samples && successes / samples,
+      avg_latency: 0,
     };
+    for (const { name, mean } of CONTINUOUS_MEASURES) {
+      const count = pair[`${name}_samples`];
+      if (count) entry[mean] = (pair[name] ?? 0) / count;
+    }
+    return entry;
   };
   const entries = Object.entries(listed.pairs).map(([key, pair]) => [key, toEntry(pair)] as const);
   return encodeSignal(layout, { reward_signals: Object.fromEntries(entries) }).vector;
@@ -122,7 +124,7 @@ export function encodeRouterTotals(layout: RoundLayout, listed: SignalTotals): F
 const drawOffsets = (count: number, random: RandomBytes): number[] =>
   Array.from(new Uint32Array(Uint8Array.from(random(4 * count)).buffer), (word) => word / 2 ** 32);
 
-function toUnits(field: FieldSpec, [count, sum]: Total, bound: number | undefined): number {
+function toUnits(field: FieldSpec, [count, sum, bound]: Total): number {
   // The field's bound was rounded to whole units, and a request at the declared bound must not exceed it.
   const scale = bound ? Math.min(field.scale, field.bound_units / bound) : field.scale;
   const isExact = field.name === 'successes' || field.name.endsWith('samples');

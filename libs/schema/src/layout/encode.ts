@@ -1,11 +1,21 @@
 import { SecaggError } from '../problems';
 import { joinKey } from '../signal/key';
-import { meansOfEntry, meansOfRequest } from '../signal/aggregate';
-import { type Means } from '../signal/key-statistics';
+import { findMeasure, type MeasureSpec, readMeasure } from '../signal/measures';
 import { type RewardObservation } from '../signal/observation';
 import { type FederatedRewardSignal, type RewardSignal } from '../signal/signal';
-import { fieldMagnitude, type FieldName, type FieldSpec } from './fields';
+import { fieldMagnitude, type FieldSpec } from './fields';
 import { keyIndex, layoutDimension, type RoundLayout } from './layout';
+
+/** The measure that a field sums or counts. A count is 1 for each request that has a value for its measure. */
+function findSource({ name: field }: FieldSpec) {
+  const { name, mean } = findMeasure(field === 'samples' ? 'successes' : field.replace(/_samples$/, '')) as MeasureSpec;
+  return { field, name, mean, isCount: name !== field };
+}
+
+/** The latest source at each position. Consecutive calls nearly always have the same layout. */
+const sources: ReturnType<typeof findSource>[] = [];
+const getSource = (field: FieldSpec, f: number) =>
+  sources[f]?.field === field.name ? sources[f] : (sources[f] = findSource(field));
 
 /** Converts a non-negative value to units: rounds it (halves up), clamps it to the bound, and subtracts the centre. */
 export const encodeValue = (field: FieldSpec, value: number): number =>
@@ -20,11 +30,11 @@ export const encodeValue = (field: FieldSpec, value: number): number =>
 export function encodeObservation(layout: RoundLayout, observation: RewardObservation, out: Float64Array): number {
   const index = keyIndex(layout, joinKey(observation.model, observation.task));
   if (index < 0) return -1;
-  const means = meansOfRequest(observation);
   for (let f = 0; f < layout.fields.length; f++) {
     const field = layout.fields[f];
-    const value = naturalValue(field.name, means);
-    out[f] = value === undefined ? 0 : encodeValue(field, value);
+    const { name, isCount } = getSource(field, f);
+    const value = readMeasure(name, observation);
+    out[f] = value === undefined ? 0 : encodeValue(field, isCount ? 1 : value);
   }
   return index;
 }
@@ -71,10 +81,11 @@ export function encodeSignal(
   }
   const scaledBy = total > layout.max_requests_per_router ? layout.max_requests_per_router / total : 1;
   for (const { start, entry } of known) {
-    const means = meansOfEntry(entry);
     layout.fields.forEach((field, f) => {
-      const value = naturalValue(field.name, means);
-      if (value !== undefined) vector[start + f] = encodeSum(field, value, entry.total_samples * scaledBy);
+      const { mean, isCount } = getSource(field, f);
+      const value = entry[mean];
+      if (value !== undefined)
+        vector[start + f] = encodeSum(field, isCount ? 1 : value, entry.total_samples * scaledBy);
     });
   }
   return { vector, missing, scaledBy };
@@ -118,23 +129,6 @@ export function accumulate(layout: RoundLayout, observations: Iterable<RewardObs
   return { vector, taken, missing };
 }
 
-/** Returns a field's unscaled value per request: 1 for a count, or undefined if the request lacks the field. */
-function naturalValue(name: FieldName, means: Means): number | undefined {
-  switch (name) {
-    case 'samples':
-    case 'latency_samples':
-      return 1;
-    case 'successes':
-      return means.success;
-    case 'quality_samples':
-      return means.quality === undefined ? undefined : 1;
-    case 'cost_samples':
-      return means.cost === undefined ? undefined : 1;
-    default:
-      return means[name];
-  }
-}
-
 /** Returns the smallest integer whose square is at least n, for n >= 0. */
 function ceilSqrt(n: bigint): bigint {
   let root = BigInt(Math.floor(Math.sqrt(Number(n))));
@@ -145,7 +139,7 @@ function ceilSqrt(n: bigint): bigint {
 
 /**
  * Returns the maximum L2 norm of one request's vector, in units and rounded up. This is the sensitivity Delta_2 for the
- * privacy unit `request`. It is computed exactly, because the squares exceed 2^53, and is at most sqrt(8) * 2^44.
+ * privacy unit `request`. It is computed exactly, because the squares exceed 2^53.
  */
 export function requestNorm(layout: { readonly fields: readonly FieldSpec[] }): number {
   return Number(ceilSqrt(layout.fields.reduce((sum, field) => sum + BigInt(fieldMagnitude(field)) ** 2n, 0n)));

@@ -1,6 +1,7 @@
 import { z } from 'zod';
+import { findMeasure, MEASURES, type MeasureSpec, OPTIONAL_MEASURES, toRecord } from '../signal/measures';
 
-/** The fields that are summed for each key, in coordinate order. */
+/** The fields of the first layouts, in coordinate order. This released export does not grow with new measures. */
 export const FIELD_NAMES = [
   'samples',
   'successes',
@@ -10,21 +11,16 @@ export const FIELD_NAMES = [
   'cost',
   'cost_samples',
 ] as const;
-/** Adds the optional count of latencies. `FIELD_NAMES` is a released export, so its value must not change. */
-export const LAYOUT_FIELD_NAMES = [...FIELD_NAMES, 'latency_samples'] as const;
-export type FieldName = (typeof LAYOUT_FIELD_NAMES)[number];
+export type FieldName = MeasureSpec['name' | 'count'] | 'latency_samples';
+/** All fields that a layout can have, in coordinate order. */
+export const LAYOUT_FIELD_NAMES: readonly FieldName[] = [
+  ...new Set<FieldName>([...FIELD_NAMES, 'latency_samples', ...MEASURES.flatMap(({ name, count }) => [name, count])]),
+];
 
-/** The fields that count requests. Each request adds 0 or 1. */
-const COUNTS: ReadonlySet<FieldName> = new Set(LAYOUT_FIELD_NAMES.filter((name) => name.endsWith('samples')));
-/** The fields whose unscaled value lies in [0, 1]. */
-const UNIT_RANGE: ReadonlySet<FieldName> = new Set<FieldName>([...COUNTS, 'successes', 'quality']);
 /** Maps each field to the count that is the denominator of its mean, in a layout without `latency_samples`. */
-export const DENOMINATOR = {
-  successes: 'samples',
-  latency: 'samples',
-  quality: 'quality_samples',
-  cost: 'cost_samples',
-} as const;
+export const DENOMINATOR = toRecord(MEASURES, ({ name, count }) => [name, count]) as {
+  readonly [Spec in MeasureSpec as Spec['name']]: Spec['count'];
+};
 
 /** Returns true if a layout counts latencies separately, so that a request can omit its latency. */
 export const countsLatencies = (fields: readonly FieldSpec[]): boolean =>
@@ -62,11 +58,11 @@ export const fieldSpecSchema = z
     error: 'must not exceed bound_units',
     path: ['centre_units'],
   })
-  .refine((field) => !COUNTS.has(field.name) || field.centre_units === 0, {
+  .refine((field) => findMeasure(field.name) !== undefined || field.centre_units === 0, {
     error: 'must be 0 for a count field',
     path: ['centre_units'],
   })
-  .refine((field) => !UNIT_RANGE.has(field.name) || field.bound_units === field.scale, {
+  .refine((field) => findMeasure(field.name)?.bound !== undefined || field.bound_units === field.scale, {
     error: 'must equal scale for this field',
     path: ['bound_units'],
   });
@@ -85,7 +81,6 @@ export function fieldListProblem(names: readonly FieldName[]): string | undefine
   }
   if (!has.has('samples') || !has.has('successes') || !has.has('latency'))
     return 'samples, successes and latency are required';
-  if (has.has('quality') !== has.has('quality_samples')) return 'quality and quality_samples must be used together';
-  if (has.has('cost') !== has.has('cost_samples')) return 'cost and cost_samples must be used together';
-  return undefined;
+  const incomplete = OPTIONAL_MEASURES.find(({ name, count }) => has.has(name) !== has.has(count));
+  return incomplete && `${incomplete.name} and ${incomplete.count} must be used together`;
 }

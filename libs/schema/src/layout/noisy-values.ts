@@ -2,18 +2,15 @@
  * Removes values that are mostly noise from a result before it is handed to a consumer of the plain signal, which has
  * no field for a standard error. Transcripts and `signal.json` contain the result before this step.
  */
+import { MEASURES, type MeasureSpec, OPTIONAL_MEASURES } from '../signal/measures';
 import { type RewardSignal } from '../signal/signal';
-import { type DecodedSums, type KeyDetails, type Mean, type Withheld } from './decode';
+import { type DecodedSums, type KeyDetails, type Withheld } from './decode';
 
 /**
  * A latency or cost must be at least this many standard errors. A lower threshold would publish only the rounds in
  * which the noise happened to inflate the value.
  */
 const MIN_STANDARD_ERRORS = 4;
-/** A latency with a standard error of at most this many seconds is informative even if it is close to zero. */
-const NEGLIGIBLE_LATENCY_ERROR = 0.05;
-/** The same for a cost, in USD per token. */
-const NEGLIGIBLE_COST_ERROR = 1e-7;
 /** The largest standard error of a success rate or quality score, which range from 0 to 1. */
 const MAX_RATE_ERROR = 0.2;
 
@@ -23,12 +20,14 @@ export type ScreenedResult<Result> = Result & {
   readonly noisy?: Readonly<Record<string, KeyDetails>>;
 };
 
-function isMostlyNoise(measure: Mean, entry: RewardSignal, { standard_errors: errors }: KeyDetails): boolean {
-  const [value, error] = [entry[measure], errors[measure]];
+function isMostlyNoise(
+  { mean, bound }: MeasureSpec,
+  entry: RewardSignal,
+  { standard_errors: errors }: KeyDetails,
+): boolean {
+  const [value, error] = [entry[mean], errors[mean]];
   if (value === undefined || error === undefined) return false;
-  if (measure === 'success_rate' || measure === 'quality_score') return error > MAX_RATE_ERROR;
-  const negligible = measure === 'avg_latency' ? NEGLIGIBLE_LATENCY_ERROR : NEGLIGIBLE_COST_ERROR;
-  return error > negligible && value < MIN_STANDARD_ERRORS * error;
+  return bound ? error > bound.negligibleError && value < MIN_STANDARD_ERRORS * error : error > MAX_RATE_ERROR;
 }
 
 /**
@@ -47,15 +46,15 @@ export function withholdNoisyValues<Result extends DecodedSums & { readonly priv
   const added: Withheld[] = [];
   for (const [key, entry] of Object.entries(entries)) {
     const keyDetails = result.details[key];
-    const isNoisy = (measure: Mean): boolean => isMostlyNoise(measure, entry, keyDetails);
-    if (isNoisy('success_rate') || isNoisy('avg_latency')) {
+    const isNoisy = (measure: MeasureSpec): boolean => isMostlyNoise(measure, entry, keyDetails);
+    if (MEASURES.some((measure) => measure.count === 'samples' && isNoisy(measure))) {
       delete entries[key];
       delete details[key];
       added.push({ key, reason: 'noise' });
       noisy[key] = keyDetails;
       continue;
     }
-    for (const measure of (['quality_score', 'cost_efficiency'] as const).filter(isNoisy)) {
+    for (const { mean: measure } of OPTIONAL_MEASURES.filter(isNoisy)) {
       entries[key] = { ...entries[key] };
       delete entries[key][measure];
       added.push({ key, measure, reason: 'noise' });

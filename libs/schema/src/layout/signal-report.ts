@@ -1,7 +1,8 @@
 /** Explains to a router's owner what a round does with the router's signals. Reports never leave the router's node. */
 import { type RandomBytes } from '../ids';
+import { CONTINUOUS_MEASURES, type ContinuousMeasure } from '../signal/measures';
 import { type RequestSignal } from '../signal/request-signal';
-import { addTotals, type OptionalMeasure, type SignalTotals, sumPairs } from '../signal/totals';
+import { addTotals, type SignalTotals, sumPairs } from '../signal/totals';
 import { encodeRequestTotals, encodeRouterTotals, findScales, fitsBound } from './encode-totals';
 import { countsLatencies, type FieldSpec } from './fields';
 import { keyIndex, type RoundLayout } from './layout';
@@ -9,7 +10,7 @@ import { computeUnitNorm } from './vector';
 
 /** A value of a signal that is not sent, with what it needs. */
 export interface WithheldField {
-  readonly field: 'avg_latency' | 'quality_score' | 'cost_efficiency';
+  readonly field: ContinuousMeasure['mean'];
   readonly needs: string;
 }
 
@@ -36,7 +37,6 @@ export type SignalLayout = Pick<RoundLayout, 'keys' | 'fields' | 'max_requests_p
 
 const NAMES_SHOWN = 3;
 const MAX_NAME_LENGTH = 80;
-const MEANS = { latency: 'avg_latency', quality: 'quality_score', cost: 'cost_efficiency' } as const;
 
 /** Lists the first few names. They are quoted, because they come from the signal. */
 export function formatNames(names: readonly string[]): string {
@@ -52,30 +52,28 @@ export const selectPairs = (totals: SignalTotals, layout: Pick<RoundLayout, 'key
 
 const getBound = ({ bound_units: units, scale }: FieldSpec): number => Number((units / scale).toPrecision(3));
 
-function describeDeclaration(name: OptionalMeasure, field: FieldSpec): string {
-  if (name === 'quality') return 'quality_samples';
-  const atMost = `of at most ${getBound(field)}`;
-  return name === 'latency'
-    ? `request_bounds.latency_s ${atMost}`
-    : `cost_samples and request_bounds.cost_usd_per_token ${atMost}`;
+function describeDeclaration({ count, bound }: ContinuousMeasure, field: FieldSpec): string {
+  const limit = bound && `request_bounds.${bound.declared} of at most ${getBound(field)}`;
+  return [count !== 'samples' && count, limit].filter(Boolean).join(' and ');
 }
 
 function reportFields(report: SignalReport, fields: readonly FieldSpec[], listed: SignalTotals): void {
   const { withheld, warnings, notes } = report;
-  for (const name of ['latency', 'quality', 'cost'] as const) {
+  for (const measure of CONTINUOUS_MEASURES) {
+    const { name, mean } = measure;
     const [sent, discarded] = [sumPairs(listed, `${name}_samples`), sumPairs(listed, `${name}_withheld`)];
     if (sent + discarded === 0) continue;
     const field = fields.find((candidate) => candidate.name === name);
     if (!field)
       notes.push({
         code: 'signal_field_not_collected',
-        detail: `the fleet does not collect ${MEANS[name]}`,
+        detail: `the fleet does not collect ${mean}`,
         action: `if you need it, ask the fleet's operator to set fields.${name} to true`,
       });
-    else if (discarded > 0 || (name !== 'quality' && !fitsBound(fields, name, listed))) {
+    else if (discarded > 0 || !fitsBound(fields, name, listed)) {
       const exact = listed.bounds.rounded === undefined ? '' : 'unrounded values with ';
-      withheld.push({ field: MEANS[name], needs: exact + describeDeclaration(name, field) });
-    } else warnings.push(...checkMeans(name, field, listed));
+      withheld.push({ field: mean, needs: exact + describeDeclaration(measure, field) });
+    } else warnings.push(...checkMeans(measure, field, listed));
   }
   if (withheld.length === 0) return;
   warnings.push({
@@ -94,13 +92,13 @@ function reportFields(report: SignalReport, fields: readonly FieldSpec[], listed
 }
 
 /** With the privacy unit `router`, a mean may exceed its bound. */
-function checkMeans(name: OptionalMeasure, field: FieldSpec, { pairs }: SignalTotals): SignalWarning[] {
+function checkMeans({ name, mean }: ContinuousMeasure, field: FieldSpec, { pairs }: SignalTotals): SignalWarning[] {
   const clamped = Object.entries(pairs)
     .filter(([, pair]) => (pair[name] ?? 0) * field.scale > (pair[`${name}_samples`] ?? 0) * (field.bound_units + 1))
     .map(([key]) => key);
   const warning = {
     code: 'signal_values_clamped',
-    detail: `the ${MEANS[name]} of ${formatNames(clamped)} counts as the fleet's bound of ${getBound(field)}`,
+    detail: `the ${mean} of ${formatNames(clamped)} counts as the fleet's bound of ${getBound(field)}`,
     action: 'check that latencies are in seconds and costs are in USD per token',
   };
   return clamped.length > 0 ? [warning] : [];

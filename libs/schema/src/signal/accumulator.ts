@@ -1,8 +1,8 @@
 /** Builds signals whose declarations are true by construction. */
 import { SecaggError } from '../problems';
-import { meansOfRequest } from './aggregate';
 import { signalKey } from './key';
 import { StatisticsByKey } from './key-statistics';
+import { BOUNDED_MEASURES, readMeasure, toRecord } from './measures';
 import { parseObservation, type RewardObservation } from './observation';
 import { type RequestSignal } from './request-signal';
 
@@ -33,7 +33,7 @@ const systemClock = (): number => Date.now();
  * ```
  */
 export class SignalAccumulator {
-  private readonly bounds: { readonly latency_s: number; readonly cost_usd_per_token: number };
+  private readonly bounds: Required<NonNullable<RequestSignal['request_bounds']>>;
   private readonly clock: () => number;
   private statistics = new StatisticsByKey();
   private startMs: number;
@@ -41,11 +41,12 @@ export class SignalAccumulator {
 
   /** @throws SecaggError `invalid` if a bound is not a positive number */
   constructor(options: SignalAccumulatorOptions = {}) {
-    const { latencyBoundSeconds = 60, costBoundUsdPerToken = 1e-4, clock = systemClock } = options;
-    for (const [path, bound] of Object.entries({ latencyBoundSeconds, costBoundUsdPerToken }))
-      if (!(Number.isFinite(bound) && bound > 0))
-        throw new SecaggError('invalid', `${path} must be a positive number, got ${typeof bound} ${bound}`, { path });
-    this.bounds = { latency_s: latencyBoundSeconds, cost_usd_per_token: costBoundUsdPerToken };
+    const { clock = systemClock } = options;
+    this.bounds = toRecord(BOUNDED_MEASURES, ({ bound: { option: path, declared, default: fallback } }) => {
+      const bound = options[path] === undefined ? fallback : options[path];
+      if (Number.isFinite(bound) && bound > 0) return [declared, bound];
+      throw new SecaggError('invalid', `${path} must be a positive number, got ${typeof bound} ${bound}`, { path });
+    });
     this.clock = clock;
     this.startMs = Math.floor(clock());
   }
@@ -64,10 +65,10 @@ export class SignalAccumulator {
       this.routed++;
       return;
     }
-    const means = meansOfRequest(valid);
-    const latency = Math.min(means.latency, this.bounds.latency_s);
-    const cost = means.cost === undefined ? undefined : Math.min(means.cost, this.bounds.cost_usd_per_token);
-    this.statistics.of(signalKey(valid.model, valid.task)).add({ ...means, latency, cost }, 1);
+    this.statistics.of(signalKey(valid.model, valid.task)).add(({ name, bound }) => {
+      const value = readMeasure(name, valid);
+      return value !== undefined && bound ? Math.min(value, this.bounds[bound.declared]) : value;
+    }, 1);
   }
 
   /** Returns the signal of the requests since the previous call, without a cluster hash, and starts a new period. */

@@ -1,8 +1,9 @@
 import { SecaggError } from '../problems';
 import { signalKey } from './key';
-import { type Means, StatisticsByKey } from './key-statistics';
-import { costPerToken, type RewardObservation } from './observation';
-import { type FederatedRewardSignal, type RewardSignal } from './signal';
+import { StatisticsByKey } from './key-statistics';
+import { readMeasure } from './measures';
+import { type RewardObservation } from './observation';
+import { type FederatedRewardSignal } from './signal';
 
 /**
  * The fields of a signal that cannot be derived from observations. `participant_count` defaults to 1; set it if the
@@ -35,7 +36,7 @@ export function signalFromObservations(
 ): FederatedRewardSignal {
   const statistics = new StatisticsByKey();
   for (const observation of observations) {
-    statistics.of(signalKey(observation.model, observation.task)).add(meansOfRequest(observation), 1);
+    statistics.of(signalKey(observation.model, observation.task)).add(({ name }) => readMeasure(name, observation), 1);
   }
   return {
     schema_version: 1,
@@ -73,7 +74,7 @@ export function aggregateRewardSignals(signals: readonly FederatedRewardSignal[]
     round = Math.max(round, signal.aggregation_round);
     if (Date.parse(signal.timestamp) > Date.parse(timestamp)) timestamp = signal.timestamp;
     for (const [key, entry] of Object.entries(signal.reward_signals)) {
-      statistics.of(key).add(meansOfEntry(entry), entry.total_samples);
+      statistics.of(key).add(({ mean }) => entry[mean], entry.total_samples);
     }
   });
   if (!Number.isSafeInteger(participants))
@@ -93,17 +94,3 @@ export function aggregateRewardSignals(signals: readonly FederatedRewardSignal[]
 }
 
 const sum = (values: readonly number[]): number => values.reduce((total, value) => total + value, 0);
-
-export const meansOfRequest = (observation: RewardObservation): Means => ({
-  success: Number(observation.success),
-  latency: observation.latency_s,
-  quality: observation.quality,
-  cost: costPerToken(observation),
-});
-
-export const meansOfEntry = (entry: RewardSignal): Means => ({
-  success: entry.success_rate,
-  latency: entry.avg_latency,
-  quality: entry.quality_score,
-  cost: entry.cost_efficiency,
-});

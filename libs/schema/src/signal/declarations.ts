@@ -1,6 +1,7 @@
 /** Checks a signal against its own declarations, and against those that the router's owner makes once. */
 import { z } from 'zod';
 import { SecaggError } from '../problems';
+import { BOUNDED_MEASURES, OPTIONAL_MEASURES } from './measures';
 import { parseOrRefuse } from './parse';
 import { type RequestSignal, type SignalEntry } from './request-signal';
 import { signalClusterHash } from './signal';
@@ -136,12 +137,9 @@ function checkEntry(path: string, entry: SignalEntry, bounds: RequestSignal['req
       'must be the successes divided by total_samples; if your router rounds its rates, declare the decimal places ' +
         'as signalRateDecimals (secagg join --signal-rate-decimals)',
     );
-  for (const count of ['quality_samples', 'cost_samples'] as const)
+  for (const { count } of OPTIONAL_MEASURES)
     if ((entry[count] ?? 0) > entry.total_samples) throw invalid(`${path}.${count}`, 'must not exceed total_samples');
-  for (const [mean, bound] of [
-    ['avg_latency', 'latency_s'],
-    ['cost_efficiency', 'cost_usd_per_token'],
-  ] as const)
-    if ((entry[mean] ?? 0) > (bounds[bound] ?? Infinity) * BOUND_TOLERANCE)
-      throw invalid(`${path}.${mean}`, `exceeds request_bounds.${bound}; clamp each request before averaging`);
+  for (const { mean, bound } of BOUNDED_MEASURES)
+    if ((entry[mean] ?? 0) > (bounds[bound.declared] ?? Infinity) * BOUND_TOLERANCE)
+      throw invalid(`${path}.${mean}`, `exceeds request_bounds.${bound.declared}; clamp each request before averaging`);
 }

@@ -1,55 +1,34 @@
 import { SecaggError } from '../problems';
 import { compareKeys } from './key';
-
+import { MEASURES, type MeasureSpec } from './measures';
 import { type RewardSignal } from './signal';
-
-/** The mean values for a set of requests. Quality and cost are present only if they were reported. */
-export interface Means {
-  readonly success: number;
-  /** The latency in seconds. */
-  readonly latency: number;
-  readonly quality: number | undefined;
-  /** The cost in USD per token. */
-  readonly cost: number | undefined;
-}
 
 /** Accumulates the statistics of one key. Each optional mean has its own weight. */
 class KeyStatistics {
-  private readonly success = new WeightedMean();
-  private readonly latency = new WeightedMean();
-  private readonly quality = new WeightedMean();
-  private readonly cost = new WeightedMean();
+  private readonly means = MEASURES.map((measure) => ({ measure, values: new WeightedMean() }));
 
-  /** Adds `samples` requests with these means. Undefined means are skipped. */
-  add(means: Means, samples: number): void {
-    this.success.add(means.success, samples);
-    this.latency.add(means.latency, samples);
-    if (means.quality !== undefined) this.quality.add(means.quality, samples);
-    if (means.cost !== undefined) this.cost.add(means.cost, samples);
+  /** Adds `samples` requests with the means that `read` returns. Undefined means are skipped. */
+  add(read: (measure: MeasureSpec) => number | undefined, samples: number): void {
+    for (const { measure, values } of this.means) {
+      const value = read(measure);
+      if (value !== undefined) values.add(value, samples);
+    }
   }
 
   /** Returns the number of requests behind each optional mean that is present. */
-  getOptionalCounts(): { quality_samples?: number; cost_samples?: number } {
-    return {
-      ...(this.quality.weight > 0 && { quality_samples: this.quality.weight }),
-      ...(this.cost.weight > 0 && { cost_samples: this.cost.weight }),
-    };
+  getOptionalCounts(): Record<string, number> {
+    const present = this.means.filter(({ measure, values }) => measure.count !== 'samples' && values.weight > 0);
+    return Object.fromEntries(present.map(({ measure, values }) => [measure.count, values.weight]));
   }
 
   /** Returns the signal entry. Requires at least one `add`. Throws `invalid` if the samples exceed 2^53 - 1. */
   signal(): RewardSignal {
-    const samples = this.success.weight;
+    const samples = this.means[0].values.weight;
     if (!Number.isSafeInteger(samples))
       throw new SecaggError('invalid', 'the sample count exceeds 2^53 - 1', { path: 'total_samples' });
-    const quality = this.quality.mean;
-    const cost = this.cost.mean;
-    return {
-      success_rate: this.success.mean ?? 0,
-      avg_latency: this.latency.mean ?? 0,
-      total_samples: samples,
-      ...(quality === undefined ? {} : { quality_score: quality }),
-      ...(cost === undefined ? {} : { cost_efficiency: cost }),
-    };
+    const entry: RewardSignal = { success_rate: 0, avg_latency: 0, total_samples: samples };
+    for (const { measure, values } of this.means) if (values.mean !== undefined) entry[measure.mean] = values.mean;
+    return entry;
   }
 }
 

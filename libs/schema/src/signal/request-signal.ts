@@ -4,6 +4,7 @@
  */
 import { z } from 'zod';
 import { withoutNulls } from '../input';
+import { BOUNDED_MEASURES, OPTIONAL_MEASURES, toRecord } from './measures';
 import { isoTimestamp, quantity, wholeNumber } from './numbers';
 import { parseOrRefuse } from './parse';
 import { createEntryMap, createSignalSchema, MAX_SIGNAL_KEYS, RewardSignal } from './signal';
@@ -11,18 +12,14 @@ import { createEntryMap, createSignalSchema, MAX_SIGNAL_KEYS, RewardSignal } fro
 /** Returns the schema of a {@link RequestSignal} with at most `maxKeys` keys. */
 export const createRequestSignalSchema = (maxKeys: number) =>
   createSignalSchema(maxKeys).extend({
+    /** An entry can state the number of requests behind each optional mean, as in `quality_samples`. */
     reward_signals: createEntryMap(
       maxKeys,
-      RewardSignal.extend({
-        /** The number of requests that `quality_score` is the mean of. */
-        quality_samples: wholeNumber(1).optional(),
-        /** The number of requests that `cost_efficiency` is the mean of. */
-        cost_samples: wholeNumber(1).optional(),
-      }),
+      RewardSignal.extend(toRecord(OPTIONAL_MEASURES, ({ count }) => [count, wholeNumber(1).optional()])),
     ),
     /** The bounds to which the producer clamped each request's values before it computed the means. */
     request_bounds: z
-      .strictObject({ latency_s: quantity().optional(), cost_usd_per_token: quantity().optional() })
+      .strictObject(toRecord(BOUNDED_MEASURES, ({ bound }) => [bound.declared, quantity().optional()]))
       .optional(),
     /** The signal covers the requests after this time, up to and including `timestamp`. */
     period_start: isoTimestamp.optional(),

@@ -1,4 +1,5 @@
 /** Converts the means of a signal to sums, which can be added up over periods without a loss. */
+import { BOUNDED_MEASURES, CONTINUOUS_MEASURES, type ContinuousMeasure, toRecord } from './measures';
 import { type RequestSignal, type SignalEntry } from './request-signal';
 
 type Sum =
@@ -10,12 +11,12 @@ type Sum =
   /** The reduced weight of the requests that have a rounded success rate, and the successes at that weight. */
   | 'rounded_samples'
   | 'rounded_successes'
-  | OptionalMeasure
-  | `${OptionalMeasure}_samples`
+  | Name
+  | `${Name}_samples`
   /** The requests of the entries whose mean was discarded, because one request has an unbounded effect on it. */
-  | `${OptionalMeasure}_withheld`;
+  | `${Name}_withheld`;
 
-export type OptionalMeasure = 'latency' | 'quality' | 'cost';
+type Name = ContinuousMeasure['name'];
 /** The sums of one model–task pair. An absent sum is 0. */
 export type PairTotals = Partial<Record<Sum, number>>;
 
@@ -23,7 +24,7 @@ export type PairTotals = Partial<Record<Sum, number>>;
 export interface SignalTotals {
   readonly pairs: Readonly<Record<string, PairTotals>>;
   /** The largest effect of one request on each sum. `rounded` applies to `rounded_successes - rounded_samples / 2`. */
-  readonly bounds: { readonly latency?: number; readonly cost?: number; readonly rounded?: number };
+  readonly bounds: Readonly<Partial<Record<Name | 'rounded', number>>>;
 }
 
 export interface Rounding {
@@ -39,32 +40,27 @@ export interface Rounding {
 const weighRounded = (requests: number, { decimals, maxEffect }: Rounding): number =>
   requests * Math.min(1, maxEffect / (1 + requests * 10 ** -decimals));
 
-/** @param count the number of requests behind the mean, or undefined to withhold the mean */
-function sumMean(
-  name: OptionalMeasure,
-  mean: number | undefined,
-  count: number | undefined,
-  requests: number,
-): PairTotals {
-  if (mean === undefined) return {};
-  if (count === undefined) return { [`${name}_withheld`]: requests };
-  return { [name]: Math.min(mean * count, Number.MAX_SAFE_INTEGER), [`${name}_samples`]: count };
-}
+const getDeclaredCount = (entry: SignalEntry, { count }: ContinuousMeasure): number | undefined =>
+  entry[count === 'samples' ? 'total_samples' : count];
 
+/** @param getCount returns the number of requests behind a mean. Without that number, the mean is withheld. */
 function sumEntries(
   { reward_signals: entries }: Pick<RequestSignal, 'reward_signals'>,
-  count: (entry: SignalEntry) => PairTotals,
+  sumSuccesses: (entry: SignalEntry) => PairTotals,
+  getCount?: typeof getDeclaredCount,
 ): SignalTotals['pairs'] {
   const sumEntry = (entry: SignalEntry): PairTotals => {
-    const { total_samples: requests } = entry;
-    const { latency_samples, quality_samples, cost_samples, ...successes } = count(entry);
-    return {
-      requests,
-      ...successes,
-      ...sumMean('latency', entry.avg_latency, latency_samples, requests),
-      ...sumMean('quality', entry.quality_score, quality_samples, requests),
-      ...sumMean('cost', entry.cost_efficiency, cost_samples, requests),
-    };
+    const sums: PairTotals = { requests: entry.total_samples, ...sumSuccesses(entry) };
+    for (const measure of CONTINUOUS_MEASURES) {
+      const [mean, count] = [entry[measure.mean], getCount?.(entry, measure)];
+      if (mean === undefined) continue;
+      if (count === undefined) sums[`${measure.name}_withheld`] = entry.total_samples;
+      else {
+        sums[measure.name] = Math.min(mean * count, Number.MAX_SAFE_INTEGER);
+        sums[`${measure.name}_samples`] = count;
+      }
+    }
+    return sums;
   };
   return Object.fromEntries(Object.entries(entries).map(([key, entry]) => [key, sumEntry(entry)]));
 }
@@ -72,13 +68,11 @@ function sumEntries(
 /** Sums a signal for the privacy unit `router`, which needs no declarations. */
 export const sumRouterSignal = (signal: Pick<RequestSignal, 'reward_signals'>): SignalTotals => ({
   bounds: {},
-  pairs: sumEntries(signal, ({ total_samples: samples, success_rate, quality_samples, cost_samples }) => ({
-    samples,
-    successes: samples * success_rate,
-    latency_samples: samples,
-    quality_samples: quality_samples ?? samples,
-    cost_samples: cost_samples ?? samples,
-  })),
+  pairs: sumEntries(
+    signal,
+    ({ total_samples: samples, success_rate }) => ({ samples, successes: samples * success_rate }),
+    (entry, measure) => getDeclaredCount(entry, measure) ?? entry.total_samples,
+  ),
 });
 
 /** Sums a signal that has passed `checkEntries`, and retains only the sums on which a request has a bounded effect. */
@@ -93,15 +87,14 @@ export function sumRequestSignal(
     });
     return { pairs, bounds: { rounded: rounding.maxEffect } };
   }
-  const { latency_s: latency, cost_usd_per_token: cost } = signal.request_bounds ?? {};
-  const pairs = sumEntries(signal, ({ total_samples: samples, success_rate, quality_samples, cost_samples }) => ({
-    samples,
-    successes: Math.round(samples * success_rate),
-    latency_samples: latency === undefined ? undefined : samples,
-    quality_samples,
-    cost_samples: cost === undefined ? undefined : cost_samples,
-  }));
-  return { pairs, bounds: { latency, cost } };
+  const bounds = toRecord(BOUNDED_MEASURES, ({ name, bound }) => [name, signal.request_bounds?.[bound.declared]]);
+  const pairs = sumEntries(
+    signal,
+    ({ total_samples: samples, success_rate }) => ({ samples, successes: Math.round(samples * success_rate) }),
+    (entry, measure) =>
+      measure.bound && bounds[measure.name] === undefined ? undefined : getDeclaredCount(entry, measure),
+  );
+  return { pairs, bounds };
 }
 
 /**

@@ -1,6 +1,5 @@
 /** Formats a round's result for the demo's output. */
 import { type KeyDetails, type Measure, type RewardSignal } from '@secagg/schema';
-import { MEASURES } from '../compare';
 import { type DemoPlan } from '../plan';
 import { type RoundReport } from '../run-round';
 
@@ -73,8 +72,8 @@ export function table({ result, truth }: Finished): string[] {
 export function accuracy({ comparison, truth }: Finished, plan: DemoPlan, noise: boolean): string[] {
   const keys = Object.keys(truth.reward_signals).length;
   if (!noise) {
-    const resolution = MEASURES.flatMap((measure) =>
-      plan.resolution[measure] === undefined ? [] : [`${measure} ${plan.resolution[measure].toExponential(1)}`],
+    const resolution = Object.entries<number>(plan.resolution).map(
+      ([mean, step]) => `${mean} ${step.toExponential(1)}`,
     );
     const verdict =
       comparison.mismatches.length === 0

@@ -5,16 +5,13 @@
 import {
   type Combination,
   EntryBuilder,
-  type FieldName,
-  type FieldSpec,
   type KeyDetails,
-  type Mean,
   type Measure,
   type RewardSignal,
   type RoundConfig,
   type Withheld,
 } from '@secagg/schema';
-import { countsLatencies } from '@secagg/schema/internal';
+import { getDenominator, MEASURES } from '@secagg/schema/internal';
 import { type ExaminedGroups } from './examine';
 import { type Fit, fitAll, normalDensity, normalQuantile } from './fit';
 import { type GroupStatistic } from './group-statistics';
@@ -83,14 +80,6 @@ function estimate(
   return { value: trimmedMean(values, trim), standardError: Math.hypot(chance, cost.shift * deviation) };
 }
 
-const MEAN_FIELD = {
-  success_rate: 'successes',
-  avg_latency: 'latency',
-  quality_score: 'quality',
-  cost_efficiency: 'cost',
-} as const;
-const OPTIONAL = ['quality_score', 'cost_efficiency'] as const;
-
 /**
  * Rounds to 12 significant digits. Functions such as `Math.log` can differ in the last bit between JavaScript engines,
  * but published values must be reproducible.
@@ -116,7 +105,11 @@ export function combineGroups(
   const participants = examined.plausible.reduce((sum, { size }) => sum + size, 0);
   const byKey = new Map<string, Map<Measure, number>>(config.layout.keys.map((key) => [key, new Map()]));
   examined.statistics.forEach(({ key, measure }, i) => byKey.get(key)?.set(measure, i));
-  const fields = new Map<FieldName, FieldSpec>(config.layout.fields.map((field) => [field.name, field]));
+  const { fields } = config.layout;
+  const collected = MEASURES.flatMap(({ name, mean }) => {
+    const field = fields.find((candidate) => candidate.name === name);
+    return field ? [{ mean, field, isRequired: getDenominator(name, fields) === 'samples' }] : [];
+  });
   const keys = new Map<string, CombinedKey>();
   const withheld: Withheld[] = [];
 
@@ -125,15 +118,12 @@ export function combineGroups(
       const i = statistics.get(measure);
       return i === undefined ? 'few_groups' : estimate(examined.statistics[i], fits[i], examined, combination);
     };
-    const [perParticipant, success, latency] = [
-      estimateMeasure('total_samples'),
-      estimateMeasure('success_rate'),
-      estimateMeasure('avg_latency'),
-    ];
-    const lacksLatency = typeof latency === 'string' && !countsLatencies(config.layout.fields);
-    if (typeof perParticipant === 'string' || typeof success === 'string' || lacksLatency) {
-      const reason = [perParticipant, success, latency].find((part) => typeof part === 'string') as WithheldReason;
-      withheld.push({ key, reason });
+    const perParticipant = estimateMeasure('total_samples');
+    const means = collected.map((measure) => ({ ...measure, part: estimateMeasure(measure.mean) }));
+    const required = [perParticipant, ...means.filter(({ isRequired }) => isRequired).map(({ part }) => part)];
+    const reason = required.find((part) => typeof part === 'string');
+    if (typeof perParticipant === 'string' || reason) {
+      withheld.push({ key, reason: reason as WithheldReason });
       continue;
     }
     const samples = perParticipant.value * participants;
@@ -142,18 +132,12 @@ export function combineGroups(
       continue;
     }
     const combined = new EntryBuilder(samples, roundForPublishing(perParticipant.standardError * participants));
-    const add = (measure: Mean, { value, standardError }: Estimate): void =>
-      combined.add(measure, fields.get(MEAN_FIELD[measure]) as FieldSpec, value, roundForPublishing(standardError));
-    add('success_rate', success);
-    if (typeof latency === 'string') {
-      withheld.push({ key, measure: 'avg_latency', reason: latency });
-      combined.withholdLatency(fields.get('latency') as FieldSpec);
-    } else add('avg_latency', latency);
-    for (const measure of OPTIONAL) {
-      if (!fields.has(MEAN_FIELD[measure])) continue;
-      const part = estimateMeasure(measure);
-      if (typeof part === 'string') withheld.push({ key, measure, reason: part });
-      else add(measure, part);
+    for (const { mean, field, part } of means) {
+      if (typeof part !== 'string') combined.add(mean, field, part.value, roundForPublishing(part.standardError));
+      else if (mean !== 'success_rate') {
+        withheld.push({ key, measure: mean, reason: part });
+        if (mean === 'avg_latency') combined.withholdLatency(field);
+      }
     }
     keys.set(key, { entry: combined.entry, details: combined.details });
   }

@@ -1,5 +1,6 @@
 /** Estimates the centre and spread of each statistic over the trusted groups. */
 import { type Measure } from '@secagg/schema';
+import { BOUNDED_MEASURES } from '@secagg/schema/internal';
 import { type GroupEntry, type GroupStatistic } from './group-statistics';
 import { append } from '../../core/collections';
 
@@ -32,7 +33,7 @@ export const computeExcessDegrees = (degrees: number, r: number): number =>
  * while rates differ by an additive amount.
  */
 const isMultiplicative = (measure: Measure): boolean =>
-  measure === 'total_samples' || measure === 'avg_latency' || measure === 'cost_efficiency';
+  measure === 'total_samples' || BOUNDED_MEASURES.some(({ mean }) => mean === measure);
 
 /** The statistical efficiency of the median relative to the mean. */
 const MEDIAN_EFFICIENCY = 2 / Math.PI;

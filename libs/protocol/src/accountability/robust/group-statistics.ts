@@ -1,6 +1,6 @@
 /** Computes the statistics that are compared between groups: means, and counts per participant. */
 import { decodeSums, type Measure, type RoundConfig } from '@secagg/schema';
-import { isPlaceholder } from '@secagg/schema/internal';
+import { isPlaceholder, MEASURES } from '@secagg/schema/internal';
 import { noiseVariance } from '../../core/round/privacy';
 import { type GroupSums } from './plausibility';
 
@@ -23,8 +23,6 @@ export interface GroupStatistic {
   readonly measure: Measure;
   readonly entries: readonly GroupEntry[];
 }
-
-const MEANS = ['success_rate', 'avg_latency', 'quality_score', 'cost_efficiency'] as const;
 
 /**
  * Returns every statistic for which at least one group has a value, ordered by model–task pair.
@@ -53,7 +51,7 @@ export function groupStatistics(config: RoundConfig, groups: readonly GroupSums[
       const value = values[k * width + samples] / perParticipant;
       return { position, value, noise: Math.sqrt(noiseVariance(config, size)) / perParticipant, size };
     });
-    const means = MEANS.map((measure): GroupStatistic => {
+    const means = MEASURES.map(({ mean: measure }): GroupStatistic => {
       const entries = decoded.flatMap(({ details }, position) => {
         const value = details[key]?.unclamped[measure];
         if (value === undefined || isPlaceholder(details[key], measure)) return [];
