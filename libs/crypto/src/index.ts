@@ -39,6 +39,7 @@ export {
   type Seeds,
   seedsFromPlaintext,
 } from './replication/seeds';
+// Unreviewed: the lattice cipher, which the `rlwe` suites select (docs/rlwe.md).
 export {
   padSuite,
   rlweElement,
@@ -54,6 +55,7 @@ export type { CiphertextSum, KeystreamSum, VectorCipher } from './suites/vector-
 export { latticeKernel, type LatticeKernel } from './rlwe/lattice-kernel';
 export { dhkemX25519, type SealingSuiteId, sealingSuiteIds } from './sealing/suites';
 export { unsafeReplayRandom } from './sealing/unsafe-replay-random';
+// Unreviewed: the proofs of verified inputs (docs/verified-inputs.md).
 export {
   coarsenFields,
   findTermsProblem,

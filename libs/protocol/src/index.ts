@@ -1,4 +1,4 @@
-// This file is long because it lists every released export by name (docs/adr/0085).
+// The documented API comes first. Start with `createSecureAggregationKeys` and the two aggregator classes.
 export {
   createSecureAggregationKeys,
   type SecureAggregationKeys,

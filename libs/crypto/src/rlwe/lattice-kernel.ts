@@ -6,7 +6,11 @@ import { Ring } from './ring';
 
 export type LatticeKernel = ReturnType<typeof latticeKernel>;
 
-/** Prepares each kernel operation on one ring element modulo one prime, for benchmarks. */
+/**
+ * Prepares each kernel operation on one ring element modulo one prime, for benchmarks.
+ *
+ * **Unreviewed:** the lattice cipher is Secagg's own code, and no cryptographer has reviewed it (docs/rlwe.md).
+ */
 export function latticeKernel(suite: RlweSuiteName) {
   const ring = new Ring(rlweParameters[suite]);
   const { kernel, degree } = ring;

@@ -85,7 +85,9 @@ export interface VectorShape extends Omit<ElementContext, 'suite'> {
 }
 
 /**
- * Creates the cipher for a round.
+ * Creates the cipher for a round. The `rlwe` suites use the lattice cipher.
+ *
+ * **Unreviewed:** the lattice cipher is Secagg's own code, and no cryptographer has reviewed it (docs/rlwe.md).
  * @throws SecaggError `unsupported_suite` if the suite is unknown, or the word size or number of contributions exceeds
  * its capacity.
  */
@@ -136,6 +138,10 @@ export function suiteBytes(
   return { ciphertext: piece + ciphertextBytes, piece };
 }
 
-/** Returns a round's public ring element a_l modulo each prime, exactly as sampled. Used for test vectors. */
+/**
+ * Returns a round's public ring element a_l modulo each prime, exactly as sampled. Used for test vectors.
+ *
+ * **Unreviewed:** the lattice cipher is Secagg's own code, and no cryptographer has reviewed it (docs/rlwe.md).
+ */
 export const rlweElement = (context: ElementContext, element: number): Uint32Array[] =>
   rlweParameters[context.suite].primes.map((p) => expandElement(context, element, p));

@@ -52,7 +52,11 @@ export type Forgery = 'invalid-proof' | 'false-share';
 const isEqual = (a: Uint8Array, b: Uint8Array): boolean => Buffer.compare(a, b) === 0;
 const concatenate = (parts: readonly Uint8Array[]): Uint8Array => new Uint8Array(Buffer.concat(parts));
 
-/** The proof system of one round. */
+/**
+ * The proof system of one round.
+ *
+ * **Unreviewed:** the proofs are Secagg's own code, and no cryptographer has reviewed them (docs/verified-inputs.md).
+ */
 export class InputProofs {
   readonly cipher: VectorCipher<KeystreamSum>;
   private readonly shape: Shape;

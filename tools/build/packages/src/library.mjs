@@ -3,11 +3,13 @@
  * process never loads two copies of a class or cache, and entry points that re-export its public names. Portable
  * libraries also have a separate build for browsers, which Node.js never loads.
  */
-import { copyFileSync, mkdirSync, rmSync, writeFileSync } from 'node:fs';
+import { copyFileSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { build, transform } from 'esbuild';
 import { copyLicences } from '../../bundled-licences.cjs';
 import { root } from '../../declarations.mjs';
+import { listPublicExports } from '../../site/public-api.cjs';
+import { markInternal } from './mark-internal.cjs';
 import { buildBrowserModules } from './browser.mjs';
 import portableLibraries from './portable-libraries.cjs';
 import { rollUpTypes } from './types.mjs';
@@ -66,6 +68,16 @@ const bundle = (name, modules, options) =>
     ...options,
   });
 
+/** In the other libraries, applications need some of the undocumented types. */
+const MOSTLY_INTERNAL = ['protocol', 'crypto'];
+
+function writeTypes(name, entry, file) {
+  rollUpTypes(entry, file);
+  if (!MOSTLY_INTERNAL.includes(name)) return;
+  const documented = listPublicExports(join(root, 'libs', name, 'src/index.ts'));
+  writeFileSync(file, markInternal(readFileSync(file, 'utf8'), documented));
+}
+
 /** Writes the package directory, ready for `npm pack`. Without `declarations`, it has no types, which is much faster. */
 export async function buildLibrary(name, directory, declarations) {
   rmSync(directory, { recursive: true, force: true });
@@ -92,7 +104,7 @@ export async function buildLibrary(name, directory, declarations) {
     writeFileSync(join(directory, 'bundler.mjs'), `import './define-require.mjs';\nexport * from './index.mjs';\n`);
   }
 
-  if (declarations) rollUpTypes(declarations(name), join(directory, 'index.d.ts'));
+  if (declarations) writeTypes(name, declarations(name), join(directory, 'index.d.ts'));
   writeFileSync(join(directory, 'index.d.mts'), `export * from './index.js';\n`);
 
   const builds = isPortable ? [metafile, await buildBrowserModules(name, directory)] : [metafile];
