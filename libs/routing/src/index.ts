@@ -6,16 +6,16 @@ export {
   type RoutingDecision,
   type RoutingStatus,
 } from './schemas';
-export { type RoutingContext } from './request-router';
-export { type CallOutcome, type Silence } from './outcomes';
-export { type AnsweredTurn, type KeyedHash } from './affinity';
-export { UsageLedger } from './usage-ledger';
-export { type UsagePeriod, type UsageReport } from './usage-schemas';
+export { type RoutingContext } from './decide/snapshot';
+export { type CallOutcome, type Silence } from './health/outcomes';
+export { type AnsweredTurn, type KeyedHash } from './conversation/affinity';
+export { UsageLedger } from './report/usage-ledger';
+export { type UsagePeriod, type UsageReport } from './report/usage-schemas';
 
 // @internal Earlier releases exported the names below, so they stay importable. Add new ones to internal.ts instead.
-export { MAX_DECISIONS } from './decision-log';
-export { type Priors } from './health';
-export { condenseOutcomes, type OutageFailures } from './outcomes';
+export { MAX_DECISIONS } from './report/decision-log';
+export { type Priors } from './health/health';
+export { condenseOutcomes, type OutageFailures } from './health/outcomes';
 export { DEFAULT_AFFINITY_ENTRIES, DEFAULT_AFFINITY_TTL_HOURS } from './pipeline';
 export { SCORED_SHARE } from '@secagg/priors/internal';
 export {
@@ -42,6 +42,6 @@ export {
   routingDecisionSchema,
   routingStatusSchema,
 } from './schemas';
-export { scoreCandidates } from './scoring';
-export { type StoredUsage, USAGE_RETENTION_HOURS } from './usage-ledger';
-export { type ScoreStatus, scoreStatusSchema, usagePeriodSchema, usageReportSchema } from './usage-schemas';
+export { scoreCandidates } from './score/scoring';
+export { type StoredUsage, USAGE_RETENTION_HOURS } from './report/usage-ledger';
+export { type ScoreStatus, scoreStatusSchema, usagePeriodSchema, usageReportSchema } from './report/usage-schemas';

@@ -1,14 +1,14 @@
 /** The routing pipeline: score the candidates, apply affinity and health, and record the decision. */
 import { drawTrial, type PublishedPriors, SCORED_SHARE } from '@secagg/priors/internal';
-import { AffinityTable, type AnsweredTurn, type KeyedHash } from './affinity';
-import { matchCandidateNames } from './candidate-names';
-import { SpendingCeiling } from './ceiling';
-import { DecisionLog, MAX_DECISIONS } from './decision-log';
-import { type Draw } from './exploration';
-import { HealthTracker, type Priors } from './health';
-import { type CallOutcome, type OutageFailures } from './outcomes';
-import { RequestRouter, type RoutingContext, type RoutingState } from './request-router';
-import { RetrySchedule } from './retries';
+import { AffinityTable, type AnsweredTurn, type KeyedHash } from './conversation/affinity';
+import { matchCandidateNames } from './decide/candidate-names';
+import { SpendingCeiling } from './cost/ceiling';
+import { DecisionLog, MAX_DECISIONS } from './report/decision-log';
+import { type Draw } from './decide/exploration';
+import { HealthTracker, type Priors } from './health/health';
+import { type CallOutcome, type OutageFailures } from './health/outcomes';
+import { RequestRouter, type RoutingContext, type RoutingState } from './decide/snapshot';
+import { RetrySchedule } from './health/retries';
 import {
   type FleetAdvice,
   type ParsedRequest,

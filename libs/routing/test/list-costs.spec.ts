@@ -1,6 +1,6 @@
 import { estimateListCosts } from '@secagg/priors/internal';
 import * as fc from 'fast-check';
-import { estimateCosts } from '../src/cost';
+import { estimateCosts } from '../src/cost/cost';
 
 const rate = fc.nat(1000).map((units) => units * 1e-7);
 const rates = { input_usd_per_token: rate, output_usd_per_token: rate, cache_write_usd_per_token: rate };

@@ -1,4 +1,4 @@
-import { type ParsedRequest } from './schemas';
+import { type ParsedRequest } from '../schemas';
 
 /**
  * Corrects the letter case of the default model and of the keys of `prices`, so that they match the candidates. A name

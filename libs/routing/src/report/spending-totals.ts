@@ -1,6 +1,6 @@
 /** Sums the cost of routed requests. A prediction counts from the time of the ranking until the request's bill replaces it. */
-import { type Bill } from './bills';
-import { type Charge } from './ceiling';
+import { type Bill } from '../cost/bills';
+import { type Charge } from '../cost/ceiling';
 import { type UsageReport } from './usage-schemas';
 
 export const SPENDING_COUNTERS = [

@@ -5,7 +5,7 @@
 import { type Prior } from '@secagg/priors';
 import { type Estimates } from '@secagg/priors/internal';
 import { joinKey } from '@secagg/schema';
-import { BoundedMap } from './bounded-map';
+import { BoundedMap } from '../bounded-map';
 import { type Call } from './change-detection';
 
 const MAX_PAIRS = 4000;

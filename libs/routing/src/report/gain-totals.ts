@@ -3,7 +3,7 @@
  * so that the totals of several hours can be added.
  */
 import { ASSUMED_QUALITY } from '@secagg/priors';
-import { type Draw } from './exploration';
+import { type Draw } from '../decide/exploration';
 
 /** The factors on cost with which the forecast repeats routing. The factor 1 stands for routing without a ceiling. */
 export const FORECAST_COST_WEIGHTS: readonly number[] = [1, 3, 10, 30, 100, 1000];

@@ -14,7 +14,7 @@ import {
   reaches,
 } from './cost-cells';
 import { blend, type Measurement, pool, type Pooled, type PoolingRule, type Traffic } from './cost-pooling';
-import { FairMap } from './fair-map';
+import { FairMap } from '../fair-map';
 
 const RULES = {
   /** The billed size of a first or later prompt, relative to the gateway's estimate. */

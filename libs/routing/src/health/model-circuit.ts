@@ -5,12 +5,12 @@
  * breaker opens if the evidence is sufficient without any single caller.
  */
 import { AnswerTimes } from './answer-times';
-import { BoundedMap } from './bounded-map';
+import { BoundedMap } from '../bounded-map';
 import { Breaker } from './breaker';
 import { type Call, findSuspectCalls, showsIncident, showsSharedIncident } from './change-detection';
 import { OutageLedger } from './outage-ledger';
 import { type OutageFailures } from './outcomes';
-import { type FailureCause, type ModelHealth } from './schemas';
+import { type FailureCause, type ModelHealth } from '../schemas';
 
 const MAX_CALLERS = 512;
 /** A caller is the model's only user if no other caller has had a success for this long. */

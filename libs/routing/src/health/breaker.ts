@@ -1,6 +1,6 @@
 /** The state machine of one circuit breaker: closed, open, and half-open with probes. */
 import { type Call, showsIncident, SUCCESS_EVIDENCE, weighCall } from './change-detection';
-import { type FailureCause, type Health } from './schemas';
+import { type FailureCause, type Health } from '../schemas';
 
 const WINDOW_CALLS = 64;
 /** The interval between probes doubles from the first value to the second. */

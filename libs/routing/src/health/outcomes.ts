@@ -1,5 +1,5 @@
 /** The outcomes of model calls, as the pipeline receives them. */
-import { type FailureCause } from './schemas';
+import { type FailureCause } from '../schemas';
 
 /** The outcome of one attempt to call a model. */
 export interface CallOutcome {

@@ -12,7 +12,7 @@ import {
   type TokenUsage,
 } from '@secagg/priors/internal';
 import { DEFAULT_PROFILE, type Profile } from './cost-profiles';
-import { type Price } from './schemas';
+import { type Price } from '../schemas';
 
 /** A mean cost per token contradicts a list price if it has this many requests, and differs by this many deviations. */
 const MIN_BILLS = 5;

@@ -1,5 +1,5 @@
 /** Decides when a conversation that had to use a fallback returns to its own model. */
-import { type Candidate } from './selection';
+import { type Candidate } from '../decide/rules';
 
 /** Providers cache a prompt for about this long, and only if it is about this large. */
 export const CACHE_TTL_MS = 300_000;

@@ -1,7 +1,7 @@
 /** Decides which candidates of one request the spending ceiling can afford. */
 import { type SpendingCeiling } from './ceiling';
 import { type CandidateCost } from './cost';
-import { type Candidate } from './selection';
+import { type Candidate } from '../decide/rules';
 
 /** Routing leaves this share of the maximum credit to exploration, and running conversations may overdraw by as much. */
 const RESERVED_SHARE = 0.25;

@@ -2,7 +2,7 @@
  * Decides whether a rejected request is evidence against a model. It is not if a second model rejects the same request,
  * unless a third model then answers it.
  */
-import { BoundedMap } from './bounded-map';
+import { BoundedMap } from '../bounded-map';
 import { type Call } from './change-detection';
 import { type ModelCircuit } from './model-circuit';
 

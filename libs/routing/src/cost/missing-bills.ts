@@ -1,5 +1,5 @@
 /** Tracks the bills that the node lacks: those that reports omit, and those that it awaits from the default model. */
-import { BoundedMap } from './bounded-map';
+import { BoundedMap } from '../bounded-map';
 import { FULL_CALLS } from './cost-cells';
 
 /** A model's bills are unknown after this many consecutive answers without one. */

@@ -1,6 +1,6 @@
 /** Records by hour where requests were routed, and compares the result with always using the default model. */
-import { type Bill } from './bills';
-import { type Draw } from './exploration';
+import { type Bill } from '../cost/bills';
+import { type Draw } from '../decide/exploration';
 import { describeGain } from './gain-estimate';
 import { addDraw, addScore, type ComparedScore, type Comparison } from './gain-totals';
 import { addBill, addPrediction, describeSpending } from './spending-totals';

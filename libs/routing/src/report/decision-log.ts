@@ -1,4 +1,4 @@
-import { type RouteEntry, type RouteReason, type RoutingDecision } from './schemas';
+import { type RouteEntry, type RouteReason, type RoutingDecision } from '../schemas';
 
 /** The number of decisions that are retained. */
 export const MAX_DECISIONS = 200;

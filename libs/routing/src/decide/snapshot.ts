@@ -2,19 +2,19 @@
 import { type Random } from '@secagg/priors';
 import { type TrialDraw } from '@secagg/priors/internal';
 import { joinKey } from '@secagg/schema';
-import { type AffinityLookup, type AffinityTable } from './affinity';
-import { type Quote } from './bills';
-import { type SpendingCeiling } from './ceiling';
-import { estimateCosts } from './cost';
-import { listCompared } from './decision-log';
-import { chooseHome } from './detour';
+import { type AffinityLookup, type AffinityTable } from '../conversation/affinity';
+import { type Quote } from '../cost/bills';
+import { type SpendingCeiling } from '../cost/ceiling';
+import { estimateCosts } from '../cost/cost';
+import { listCompared } from '../report/decision-log';
+import { chooseHome } from '../conversation/detour';
 import { type Draw, drawModel, moveToFront } from './exploration';
-import { type HealthTracker, type Priors } from './health';
-import { RequestBudget } from './request-budget';
-import { type FindPrior, type RequestRetries, type RetrySchedule } from './retries';
-import { type Conversation, type FleetAdvice, type ParsedRequest, type RouteEntry, type RouteReason } from './schemas';
-import { hasCustomScore, scoreCandidates, type ScoredCandidates } from './scoring';
-import { type Candidate, selectCandidate, type Selection } from './selection';
+import { type HealthTracker, type Priors } from '../health/health';
+import { RequestBudget } from '../cost/request-budget';
+import { type FindPrior, type RequestRetries, type RetrySchedule } from '../health/retries';
+import { type Conversation, type FleetAdvice, type ParsedRequest, type RouteEntry, type RouteReason } from '../schemas';
+import { hasCustomScore, scoreCandidates, type ScoredCandidates } from '../score/scoring';
+import { type Candidate, selectCandidate, type Selection } from './rules';
 
 /** The priors, the time and the randomness that you supply with each call to the pipeline. */
 export interface RoutingContext {

@@ -1,5 +1,5 @@
 /** Remembers how long a model usually takes, to decide whether a call that got no answer is evidence against it. */
-import { BoundedMap } from './bounded-map';
+import { BoundedMap } from '../bounded-map';
 import { type Call, MIN_NORMAL_RATE } from './change-detection';
 import { type Silence } from './outcomes';
 

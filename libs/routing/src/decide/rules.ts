@@ -1,6 +1,6 @@
 /** Selects one of the ranked candidates by applying affinity and health. */
-import { type Breaker } from './breaker';
-import { type RouteEntry, type RouteReason } from './schemas';
+import { type Breaker } from '../health/breaker';
+import { type RouteEntry, type RouteReason } from '../schemas';
 
 /** A ranked candidate and its health for the caller of the request. */
 export interface Candidate {

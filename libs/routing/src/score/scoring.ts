@@ -1,9 +1,9 @@
 /** Orders the candidates of a request by preference, regardless of affinity and health (docs/routing.md, "Utility"). */
 import { type Prior, type Random, rank, rankRequestSchema, sampleNormal, summariseBeta } from '@secagg/priors';
 import { estimateQualities, type Estimates, findListPrice, type QualityBelief } from '@secagg/priors/internal';
-import { type CandidateCost, estimateCosts, type Forecast, forecastFromPrior } from './cost';
+import { type CandidateCost, estimateCosts, type Forecast, forecastFromPrior } from '../cost/cost';
 import { getAdvisedEstimates, getOwnEstimates, isVetoed, type OwnView } from './fleet-advice';
-import { type FleetAdvice, type ParsedRequest, type RouteEntry } from './schemas';
+import { type FleetAdvice, type ParsedRequest, type RouteEntry } from '../schemas';
 
 const SUCCESS_ONLY = rankRequestSchema.shape.weights.parse(undefined);
 

@@ -1,7 +1,7 @@
 /** Decides which of the fleet's estimates a ranking may use (docs/routing.md, "Fleet advice"). */
 import { type Prior, summariseBeta } from '@secagg/priors';
 import { type Estimates } from '@secagg/priors/internal';
-import { type FleetAdvice } from './schemas';
+import { type FleetAdvice } from '../schemas';
 
 /** A pair needs this many own scores to confirm the fleet's proposal, and this many own requests to replace its rates. */
 const MIN_OWN_EVIDENCE = 10;

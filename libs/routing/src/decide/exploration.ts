@@ -4,9 +4,9 @@
  */
 import { type Random } from '@secagg/priors';
 import { computeWinProbabilities, drawIndex, TRIAL_FRACTION } from '@secagg/priors/internal';
-import { type RouteEntry } from './schemas';
-import { type Prospect } from './scoring';
-import { type Candidate, type Selection } from './selection';
+import { type RouteEntry } from '../schemas';
+import { type Prospect } from '../score/scoring';
+import { type Candidate, type Selection } from './rules';
 
 /** The routed model and the default model each get at least this share, because the savings report compares them. */
 const MIN_COMPARED_SHARE = 0.2;
