@@ -1,14 +1,16 @@
-/** The routing pipeline: score the candidates, apply affinity and health, and record the decision. */
+/** The routing pipeline: take a snapshot of the state, apply the rules to it, and commit the decision. */
 import { drawTrial, type PublishedPriors, SCORED_SHARE } from '@secagg/priors/internal';
 import { AffinityTable, type AnsweredTurn, type KeyedHash } from './conversation/affinity';
-import { matchCandidateNames } from './decide/candidate-names';
 import { SpendingCeiling } from './cost/ceiling';
-import { DecisionLog, MAX_DECISIONS } from './report/decision-log';
+import { matchCandidateNames } from './decide/candidate-names';
+import { commit } from './decide/commit';
+import { decide } from './decide/decide';
 import { type Draw } from './decide/exploration';
+import { type RoutingContext, type RoutingState, takeSnapshot } from './decide/snapshot';
 import { HealthTracker, type Priors } from './health/health';
 import { type CallOutcome, type OutageFailures } from './health/outcomes';
-import { RequestRouter, type RoutingContext, type RoutingState } from './decide/snapshot';
 import { RetrySchedule } from './health/retries';
+import { DecisionLog, MAX_DECISIONS } from './report/decision-log';
 import {
   type FleetAdvice,
   type ParsedRequest,
@@ -74,14 +76,12 @@ export class RoutingPipeline {
   readonly ceiling: SpendingCeiling | undefined;
   private readonly state: RoutingState;
   private readonly decisions = new DecisionLog();
-  private readonly hash: KeyedHash;
   private readonly scoredShare: number;
 
   constructor(options: RoutingOptions) {
     const { hash, resolveModel = (model) => model, maxCostRatio } = options;
     const { affinityTtlHours = DEFAULT_AFFINITY_TTL_HOURS, affinityEntries = DEFAULT_AFFINITY_ENTRIES } = options;
     const retries = new RetrySchedule(resolveModel);
-    this.hash = hash;
     this.scoredShare = options.scoredShare ?? SCORED_SHARE;
     this.ceiling = maxCostRatio === undefined ? undefined : new SpendingCeiling(maxCostRatio);
     this.state = {
@@ -91,6 +91,7 @@ export class RoutingPipeline {
       ceiling: this.ceiling,
       isPreview: options.preview ?? false,
       fleetAdvice: options.fleetAdvice,
+      hash,
       resolveModel,
     };
   }
@@ -116,22 +117,23 @@ export class RoutingPipeline {
         maxCostRatio: this.ceiling?.ratio,
         resolveModel: this.state.resolveModel,
       });
-    const caller = request.caller === undefined ? undefined : this.hash(request.caller);
-    const router = new RequestRouter(this.state, request, context, caller, trial);
-    const routed = router.route();
-    const { reason, isComparable, draw } = routed;
+    const snapshot = takeSnapshot(this.state, request, context);
+    const choice = decide(snapshot, { trial, random });
+    if (!snapshot.isShadow) commit(this.state, snapshot, choice);
+    this.decisions.add(snapshot, choice);
 
-    // `scoreCandidates` created these entries for this request, so modifying them is safe. Copying them is much slower.
-    const ranking = routed.order.map(({ entry, breaker }) =>
-      Object.assign(entry, { health: breaker?.getHealth(nowMs) ?? 'healthy' }),
-    );
+    const { order, reason, explanation } = choice;
+    const { isComparable, draw } = choice.exploration;
+    // The scorer created these entries for this request, so modifying them is safe. Copying them is much slower.
+    for (const { entry, breaker } of order) if (breaker) entry.health = breaker.getHealth(nowMs);
+    const ranking = order.map(({ entry }) => entry);
     if (reason === 'probe') ranking[0].health = 'probing';
-    this.decisions.add(router.describe(routed, ranking), nowMs);
     const [best, ...fallbacks] = ranking.map(({ model }) => model);
     const answer = {
       ranking,
       best,
       reason,
+      explanation,
       score_requested: trial.isScored,
       fallbacks,
       ...(taken !== undefined && { agrees: taken === best }),

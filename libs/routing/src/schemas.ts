@@ -98,7 +98,7 @@ export type Health = z.infer<typeof healthSchema>;
 
 /**
  * Why a model was chosen:
- * - `ranked`: it has the highest score among the healthy candidates.
+ * - `ranked`: it ranks first among the healthy candidates. The `explanation` states why a higher score lost.
  * - `default`: it is the default model, and no evidence justifies leaving it.
  * - `explore`: the answer will be scored, and the request is used to learn about this model.
  * - `affinity`: the conversation is already using it.
@@ -107,6 +107,30 @@ export type Health = z.infer<typeof healthSchema>;
  */
 export const routeReasonSchema = z.enum(['ranked', 'default', 'explore', 'affinity', 'probe', 'least_bad']);
 export type RouteReason = z.infer<typeof routeReasonSchema>;
+
+/** The rules of the scorer, of the order and of the overrides, which docs/routing.md describes. */
+export type RuleName =
+  | 'score'
+  | 'default'
+  | 'own_scores'
+  | 'ceiling'
+  | 'measurement'
+  | 'preview'
+  | 'health'
+  | 'return'
+  | 'conversation'
+  | 'probe'
+  | 'retry'
+  | 'explore';
+
+/** Rules are plain strings here, because later releases may add some. Earlier releases send no explanation. */
+const explanationSchema = z.object({
+  /** The rule that put the chosen model first. */
+  rule: z.string(),
+  /** Every candidate with a higher score, highest first, and the rule by which it lost. */
+  passed_over: z.array(z.object({ model: modelSchema, rule: z.string() })),
+});
+export type Explanation = z.infer<typeof explanationSchema>;
 
 /** One candidate in a response. The `expected_` fields are posterior means, even if the request explores. */
 export const routeEntrySchema = rankAnswerSchema.shape.ranking.element.extend({
@@ -125,6 +149,7 @@ export const routeAnswerSchema = rankAnswerSchema.extend({
   /** All candidates in the order in which to try them. The first entry is `best`. */
   ranking: z.array(routeEntrySchema),
   reason: routeReasonSchema,
+  explanation: explanationSchema.optional(),
   /** True if the gateway should have this answer scored. It is only set if the request has `can_score`. */
   score_requested: z.boolean(),
   /** The other candidates in the order in which to try them, healthy models first. */
@@ -171,7 +196,8 @@ export const routingDecisionSchema = z.looseObject({
   task: taskSchema,
   model: modelSchema,
   reason: routeReasonSchema,
-  /** The candidate with the highest score, regardless of affinity and health. */
+  explanation: explanationSchema.optional(),
+  /** The scorer's first candidate, regardless of the ceiling's credit, affinity and health. */
   top_ranked: modelSchema,
   /** The number of candidates. */
   candidates: z.int().min(1),

@@ -4,6 +4,7 @@ import { type Polled } from '../api/request';
 import { formatTime, formatCount, formatDuration, formatUsd } from '../parts/format';
 import { Empty, Loaded, Panel, Status, type Tone } from '../parts/panel';
 import { Table } from '../parts/table';
+import { explainDecision } from './explain-decision';
 
 type ModelHealth = NonNullable<RouterNodeStatus['routing']>['models'][number];
 type Decision = RoutingDecisions['decisions'][number];
@@ -92,11 +93,8 @@ export const DecisionsPanel = ({ decisions }: { decisions: Polled<RoutingDecisio
                 cell: (decision) => (
                   <>
                     <strong>{decision.model}</strong>
-                    <small>
-                      {explainDecision(decision)}
-                      {decision.shadow ? ' (shadow request)' : ''}
-                    </small>
-                    {describeEstimates(decision).map((line) => (
+                    {decision.shadow ? <small>shadow request</small> : null}
+                    {[...explainDecision(decision), ...describeEstimates(decision)].map((line) => (
                       <small key={line}>{line}</small>
                     ))}
                   </>
@@ -119,13 +117,3 @@ const describeEstimates = ({ compared = [] }: Decision): string[] =>
     ];
     return parts.length > 0 ? [`${model}: ${parts.join(', ')}`] : [];
   });
-
-function explainDecision({ reason, top_ranked: topRanked, unhealthy, switched_from: previous }: Decision): string {
-  if (reason === 'affinity') return 'continues a conversation';
-  if (reason === 'default') return 'no evidence justifies leaving the default model';
-  if (reason === 'explore') return 'explores, because the answer will be scored';
-  if (reason === 'probe') return 'tests whether the model has recovered';
-  if (reason === 'least_bad') return 'no candidate is healthy';
-  if (previous !== null) return `the conversation had to leave ${previous}`;
-  return unhealthy.includes(topRanked) ? `${topRanked} is unhealthy` : 'highest score';
-}

@@ -1,7 +1,7 @@
 /** Remembers which model each conversation uses. The tables hold keyed hashes, never ids or text. */
-import { type Detour, extendDetour, findWayBack, type WayBack } from './detour';
 import { FairMap } from '../fair-map';
 import { type Conversation } from '../schemas';
+import { type Detour, extendDetour, findWayBack, type WayBack } from './detour';
 
 /** A hash function with a secret key, such as HMAC-SHA-256 truncated to 96 bits. */
 export type KeyedHash = (text: string) => string;

@@ -1,5 +1,5 @@
 /** Decides when a conversation that had to use a fallback returns to its own model. */
-import { type Candidate } from '../decide/rules';
+import { type Row } from '../decide/row';
 
 /** Providers cache a prompt for about this long, and only if it is about this large. */
 export const CACHE_TTL_MS = 300_000;
@@ -43,10 +43,10 @@ export function findWayBack(detour: Detour, usedAtMs: number, nowMs: number): Wa
 /** Returns `home` unless the fallback's prompt cache is worth staying for. */
 export function chooseHome(
   { losesCache }: WayBack,
-  home: Candidate | undefined,
-  fallback: Candidate | undefined,
+  home: Row | undefined,
+  fallback: Row | undefined,
   inputTokens = 0,
-): Candidate | undefined {
+): Row | undefined {
   if (!home || !fallback || fallback.breaker || !losesCache || inputTokens < MIN_CACHED_TOKENS) return home;
   // A lost cache costs one full prompt, which a cheaper model repays in later turns.
   const [homeUsd, fallbackUsd] = [home, fallback].map(({ entry }) => entry.expected_conversation_cost_usd);

@@ -4,17 +4,18 @@
  */
 import { type Prior } from '@secagg/priors';
 import { applyPrice, ASSUMED_TOKENS, findListPrice, isFreePrice } from '@secagg/priors/internal';
-import { type KeyedHash } from '../conversation/affinity';
-import { type Bill, type BilledCall, type Quote } from './bills';
 import { BoundedMap } from '../bounded-map';
+import { type KeyedHash } from '../conversation/affinity';
+import { CACHE_TTL_MS } from '../conversation/detour';
+import { FairMap } from '../fair-map';
+import { type ParsedRequest, type Price } from '../schemas';
+import { getOwnEstimates } from '../score/fleet-advice';
+import { type Bill, type BilledCall, type Quote } from './bills';
 import { estimateCosts, type Forecast, forecastFromPrior } from './cost';
 import { FULL_CALLS } from './cost-cells';
 import { type Traffic } from './cost-pooling';
 import { CostProfiles, identifyTraffic } from './cost-profiles';
 import { estimateDefaultCost } from './default-cost';
-import { CACHE_TTL_MS } from '../conversation/detour';
-import { FairMap } from '../fair-map';
-import { getOwnEstimates } from '../score/fleet-advice';
 import { MissingBills } from './missing-bills';
 import {
   type ConversationCosts,
@@ -25,7 +26,6 @@ import {
   type RankedRequest,
   selectRead,
 } from './ranked-request';
-import { type ParsedRequest, type Price } from '../schemas';
 
 export interface BillLedgerOptions {
   /** Hashes conversation ids. */

@@ -1,5 +1,6 @@
 /** Learns how each caller's traffic uses each model: prompt sizes, the cache, conversations and deviations in price. */
 import { z } from 'zod';
+import { FairMap } from '../fair-map';
 import {
   add,
   addToWindow,
@@ -14,7 +15,6 @@ import {
   reaches,
 } from './cost-cells';
 import { blend, type Measurement, pool, type Pooled, type PoolingRule, type Traffic } from './cost-pooling';
-import { FairMap } from '../fair-map';
 
 const RULES = {
   /** The billed size of a first or later prompt, relative to the gateway's estimate. */

@@ -11,8 +11,8 @@ import {
   findListPrice,
   type TokenUsage,
 } from '@secagg/priors/internal';
-import { DEFAULT_PROFILE, type Profile } from './cost-profiles';
 import { type Price } from '../schemas';
+import { DEFAULT_PROFILE, type Profile } from './cost-profiles';
 
 /** A mean cost per token contradicts a list price if it has this many requests, and differs by this many deviations. */
 const MIN_BILLS = 5;

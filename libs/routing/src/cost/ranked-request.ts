@@ -1,9 +1,9 @@
 /** Learns from the calls of a ranked request. */
 import { applyPrice, applyRates, type TokenUsage } from '@secagg/priors/internal';
+import { type Price } from '../schemas';
 import { predictCall } from './cost';
 import { type Traffic } from './cost-pooling';
 import { type CallQuantity, type CostProfiles, DEFAULT_PROFILE, type Profile } from './cost-profiles';
-import { type Price } from '../schemas';
 
 /** One model's price and expected cost at the time of a ranking. */
 export interface Offer {

@@ -1,7 +1,9 @@
 /** Decides which candidates of one request the spending ceiling can afford. */
+import { type Row } from '../decide/row';
+import { type ParsedRequest } from '../schemas';
+import { type Quote } from './bills';
 import { type SpendingCeiling } from './ceiling';
-import { type CandidateCost } from './cost';
-import { type Candidate } from '../decide/rules';
+import { type CandidateCost, estimateCosts } from './cost';
 
 /** Routing leaves this share of the maximum credit to exploration, and running conversations may overdraw by as much. */
 const RESERVED_SHARE = 0.25;
@@ -10,6 +12,21 @@ const MAX_CALL_SHARE = 0.25;
 
 /** `continue` is for a model that is costly to give up: that of a conversation, or the default model in a comparison. */
 type Purpose = 'route' | 'explore' | 'continue';
+
+/** Returns undefined if the request has no default model to compare with. */
+export function openBudget(
+  ceiling: SpendingCeiling,
+  request: ParsedRequest,
+  candidates: readonly { readonly cost: CandidateCost }[],
+  quote: Quote | undefined,
+  nowMs: number,
+): RequestBudget | undefined {
+  const model = request.default_model;
+  if (model === undefined) return undefined;
+  const costs = new Map(request.candidates.map((name, i) => [name, candidates[i].cost]));
+  const cost = quote?.defaultCost ?? costs.get(model) ?? estimateCosts({ ...request, candidates: [model] }, [])[0];
+  return new RequestBudget(ceiling, costs, { model, cost }, nowMs, quote?.unbilled);
+}
 
 export class RequestBudget {
   private readonly limits: Readonly<Record<Purpose, number>>;
@@ -44,28 +61,17 @@ export class RequestBudget {
     return isCovered && (purpose === 'continue' || this.isWithinReach(model));
   }
 
-  /** Moves the candidates that routing cannot afford to the end, cheapest first. They remain as a last resort. */
-  arrange(candidates: readonly Candidate[]): Candidate[] {
-    const [affordable, others]: Candidate[][] = [[], []];
-    for (const candidate of candidates) {
-      candidate.isAffordable = this.allows(candidate.entry.model, 'route');
-      (candidate.isAffordable ? affordable : others).push(candidate);
-    }
-    const rankUnbilled = ({ entry }: Candidate): number => Number(this.unbilled.includes(entry.model));
-    others.sort(
-      (a, b) =>
-        rankUnbilled(a) - rankUnbilled(b) ||
-        this.predict(a.entry.model).conversationUsd - this.predict(b.entry.model).conversationUsd,
-    );
-    return affordable.concat(others);
-  }
+  /** Orders the models that routing cannot afford: the cheapest first, and those without bills last. */
+  readonly compareCosts = ({ model: a }: Row, { model: b }: Row): number =>
+    Number(this.unbilled.includes(a)) - Number(this.unbilled.includes(b)) ||
+    this.predict(a).conversationUsd - this.predict(b).conversationUsd;
 
   /**
    * Books the predicted cost of the chosen model.
    * @param preferred the candidates in order of preference, or none if the shadow price cannot change the choice
    * @param isLaterTurn true if the conversation was already using the model
    */
-  book(model: string, preferred: readonly Candidate[], isLaterTurn: boolean): void {
+  book(model: string, preferred: readonly Row[], isLaterTurn: boolean): void {
     if (this.baseline.cost.expectedUsd === null) return;
     const { ceiling, defaultUsd, nowMs } = this;
     const { usd } = this.predict(model);

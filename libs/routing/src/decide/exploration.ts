@@ -3,10 +3,11 @@
  * probabilities, so nothing may override a draw.
  */
 import { type Random } from '@secagg/priors';
-import { computeWinProbabilities, drawIndex, TRIAL_FRACTION } from '@secagg/priors/internal';
+import { computeWinProbabilities, drawIndex, TRIAL_FRACTION, type TrialDraw } from '@secagg/priors/internal';
 import { type RouteEntry } from '../schemas';
-import { type Prospect } from '../score/scoring';
-import { type Candidate, type Selection } from './rules';
+import { type Prospect } from '../score/assessment';
+import { type Row } from './row';
+import { type Snapshot } from './snapshot';
 
 /** The routed model and the default model each get at least this share, because the savings report compares them. */
 const MIN_COMPARED_SHARE = 0.2;
@@ -30,32 +31,53 @@ export interface Draw {
   readonly findRouted: (costWeight: number) => number;
 }
 
-interface DrawRules {
-  readonly routed: string;
-  /** The default model, if the node's own exploration may draw it. */
-  readonly baseline: string | undefined;
-  /** Returns true if the model is healthy and affordable. */
-  readonly isOpen: (model: string) => boolean;
-  /** Defined if the request is eligible for the trial. */
-  readonly trialTable: readonly number[] | undefined;
-  /** Defined if the request is in the trial. */
-  readonly trialModel: string | undefined;
+export interface Coins {
+  readonly trial: TrialDraw;
+  /** Supplies at most one number, for the node's own exploration. */
+  readonly random: Random;
 }
 
-/** Draws a model unless the trial has drawn one. In both cases, the probabilities are those of the mixture. */
-export function drawModel(
-  prospects: readonly Prospect[],
-  { isOpen, trialTable, trialModel, ...rules }: DrawRules,
-  random: Random,
-): Pick<Draw, 'options' | 'probabilities' | 'drawn' | 'routed' | 'baseline'> {
-  const options = prospects.map(({ entry }) => entry);
-  const locate = (name: string | undefined): number => options.findIndex(({ model }) => model === name);
-  const [routed, baseline] = [locate(rules.routed), locate(rules.baseline)];
-  const open = options.map(({ model }) => isOpen(model));
-  const own = tabulateExploration(prospects, open, baseline < 0 ? [] : [routed, baseline]);
+export interface Exploration {
+  /** The model that the trial or the node's own exploration has drawn. */
+  readonly drawn: Row | undefined;
+  readonly isComparable: boolean;
+  readonly draw: Draw | undefined;
+}
+
+/**
+ * Draws a model unless the trial has drawn one. In both cases, the probabilities are those of the mixture.
+ * @param usual the routed model, or undefined if it is unhealthy or a rule has overridden the order
+ */
+export function explore(snapshot: Snapshot, { trial, random }: Coins, usual: Row | undefined): Exploration {
+  const { request, rows, defaultRow, budget, isPreview } = snapshot;
+  const { candidates, conversation } = request;
+  const { isScored, scoredShare, trialTable, trialModel } = trial;
+  const { listProspects } = snapshot.scores;
+  const findRow = (name: string | undefined): Row | undefined => rows.find(({ model }) => model === name);
+  const isOpen = (row: Row | undefined): boolean => {
+    if (!row || row.breaker) return false;
+    if (row === usual || (isPreview && row === defaultRow)) return true;
+    return budget?.allows(row.model, row === defaultRow ? 'continue' : 'explore') ?? true;
+  };
+  // A later turn never explores, even if the node has forgotten its conversation.
+  const isNew = !snapshot.ongoing && conversation?.first_turn !== false && !conversation?.continues?.length;
+  const mayExplore = isNew && usual !== undefined && listProspects !== undefined;
+  const isComparable = mayExplore && request.can_score === true && !snapshot.isShadow && isOpen(defaultRow);
+  if (!isScored || !mayExplore) return { drawn: findRow(trialModel), isComparable, draw: undefined };
+
+  const prospects = listProspects();
+  const [routed, baseline] = [usual, defaultRow].map((row) => candidates.indexOf(row?.model ?? ''));
+  const own = tabulateExploration(
+    prospects,
+    candidates.map(findRow).map(isOpen),
+    isComparable ? [routed, baseline] : [],
+  );
   const probabilities = trialTable?.map((share, i) => TRIAL_FRACTION * share + (1 - TRIAL_FRACTION) * own[i]) ?? own;
-  const drawn = trialModel === undefined ? drawIndex(own, random) : locate(trialModel);
-  return { options, probabilities, drawn, routed, baseline };
+  const drawn = trialModel === undefined ? drawIndex(own, random) : candidates.indexOf(trialModel);
+  const options = prospects.map(({ entry }) => entry);
+  const findRouted = (costWeight: number): number => candidates.indexOf(snapshot.findBest(costWeight));
+  const draw = { options, probabilities, drawn, routed, baseline, scoredShare, isPreview, findRouted };
+  return { drawn: findRow(candidates[drawn]), isComparable, draw: isComparable ? draw : undefined };
 }
 
 /**
@@ -81,13 +103,6 @@ function tabulateExploration(
   const surplus = table.map((share, i) => Math.max(0, share - reserved[i]));
   const scale = (1 - sum(reserved)) / sum(surplus);
   return surplus.map((share, i) => reserved[i] + scale * share);
-}
-
-/** Puts a model first, whatever its health. The reason is the same for the trial and for the node's own exploration. */
-export function moveToFront(selection: Selection, model: string): Selection {
-  const drawn = selection.order.find(({ entry }) => entry.model === model) as Candidate;
-  if (drawn === selection.order[0]) return selection;
-  return { order: [drawn, ...selection.order.filter((candidate) => candidate !== drawn)], reason: 'explore' };
 }
 
 const sum = (values: readonly number[]): number => values.reduce((total, value) => total + value, 0);

@@ -1,20 +1,18 @@
-/** Takes one request through the steps of routing: arrange the candidates, select one, explore, and commit. */
+/** The first step of a decision: reads everything that the rules need to know about one request. */
 import { type Random } from '@secagg/priors';
 import { type TrialDraw } from '@secagg/priors/internal';
 import { joinKey } from '@secagg/schema';
-import { type AffinityLookup, type AffinityTable } from '../conversation/affinity';
+import { type AffinityLookup, type AffinityTable, type KeyedHash } from '../conversation/affinity';
+import { chooseHome } from '../conversation/detour';
 import { type Quote } from '../cost/bills';
 import { type SpendingCeiling } from '../cost/ceiling';
-import { estimateCosts } from '../cost/cost';
-import { listCompared } from '../report/decision-log';
-import { chooseHome } from '../conversation/detour';
-import { type Draw, drawModel, moveToFront } from './exploration';
+import { openBudget, type RequestBudget } from '../cost/request-budget';
 import { type HealthTracker, type Priors } from '../health/health';
-import { RequestBudget } from '../cost/request-budget';
-import { type FindPrior, type RequestRetries, type RetrySchedule } from '../health/retries';
-import { type Conversation, type FleetAdvice, type ParsedRequest, type RouteEntry, type RouteReason } from '../schemas';
-import { hasCustomScore, scoreCandidates, type ScoredCandidates } from '../score/scoring';
-import { type Candidate, selectCandidate, type Selection } from './rules';
+import { type FindPrior, type RequestRetries, type RetryPlan, type RetrySchedule } from '../health/retries';
+import { type FleetAdvice, type ParsedRequest } from '../schemas';
+import { type Scores } from '../score/assessment';
+import { scoreWithAdvice } from '../score/scoring';
+import { type Row } from './row';
 
 /** The priors, the time and the randomness that you supply with each call to the pipeline. */
 export interface RoutingContext {
@@ -37,224 +35,119 @@ export interface RoutingState {
   readonly ceiling: SpendingCeiling | undefined;
   readonly isPreview: boolean;
   readonly fleetAdvice: FleetAdvice | undefined;
+  readonly hash: KeyedHash;
   readonly resolveModel: (candidate: string) => string;
 }
 
-interface Exploration {
-  /** The model that the trial or the node's own exploration has drawn. */
-  readonly model: string | undefined;
-  readonly isComparable: boolean;
-  readonly draw: Draw | undefined;
-}
-
-export class RequestRouter {
-  private readonly isShadow: boolean;
-  private readonly retries: RequestRetries;
-  private readonly scored: ScoredCandidates;
-  private readonly budget: RequestBudget | undefined;
-  /** The candidates in order of preference, regardless of the ceiling. */
-  private readonly preferred: readonly Candidate[];
-  /** The candidates in the order that the ceiling and a preview allow. */
-  private readonly candidates: readonly Candidate[];
-  /** The choice for a new request, apart from exploration and a preview. */
-  private readonly usual: Candidate;
+/** Facts that are costly and rarely needed are functions. None of them changes the state. */
+export interface Snapshot {
+  readonly request: ParsedRequest;
+  /** The keyed hash of the request's caller. */
+  readonly caller: string | undefined;
+  readonly nowMs: number;
+  readonly isShadow: boolean;
+  /** One row per candidate, in the scorer's order. */
+  readonly rows: readonly Row[];
+  readonly scores: Scores;
+  readonly budget: Pick<RequestBudget, 'allows' | 'compareCosts'> | undefined;
   /** The default model, if it is a candidate. */
-  private readonly baseline: Candidate | undefined;
-  /** The default model, if a preview holds the request on it. */
-  private readonly held: Candidate | undefined;
-  /** The default model, if the ceiling needs its bill for this kind of request. */
-  private readonly measured: Candidate | undefined;
-  private readonly lookup: AffinityLookup | undefined;
-  /** The model that the conversation uses, and whether the ceiling requires the conversation to leave it. */
-  private readonly current: Candidate | undefined;
-  private readonly isTooCostly: boolean;
-
-  /** @param caller the keyed hash of the request's caller */
-  constructor(
-    private readonly state: RoutingState,
-    private readonly request: ParsedRequest,
-    private readonly context: RoutingContext,
-    private readonly caller: string | undefined,
-    private readonly trial: TrialDraw,
-  ) {
-    const { task, conversation } = request;
-    this.isShadow = request.taken !== undefined;
-    const findPrior = (model: string) => context.priors.get(joinKey(state.resolveModel(model), task));
-    this.retries = state.retries.prepare(request.candidates, task, findPrior, context.nowMs);
-    this.scored = this.score(request, this.retries.findPrior, state.ceiling?.costWeight);
-    this.preferred = this.scored.ranking.map((entry) => this.checkHealth(entry));
-
-    this.budget = this.openBudget();
-    const arranged = this.budget?.arrange(this.preferred) ?? this.preferred;
-    const baseline = (this.baseline = arranged.find(({ entry }) => entry.model === request.default_model));
-    this.lookup = conversation && state.affinity.lookUp(request.caller, conversation, context.nowMs, task);
-    const mayMeasure = this.budget && !this.isShadow && !baseline?.breaker && this.lookup?.model === undefined;
-    this.measured = mayMeasure && context.quote?.measuresDefault ? baseline : undefined;
-    this.usual = this.measured ?? arranged.find(({ breaker }) => !breaker) ?? arranged[0];
-    const held = (this.held = state.isPreview && !this.isShadow ? baseline : undefined);
-    const first = held ?? this.measured;
-    this.candidates = first ? [first, ...arranged.filter((candidate) => candidate !== first)] : arranged;
-
-    const current = (this.current = this.findCandidate(this.lookup?.model));
-    const isOverdrawn = current && current !== held && this.budget?.allows(current.entry.model, 'continue') === false;
-    this.isTooCostly = Boolean(isOverdrawn && this.lookup?.isMovable());
-  }
-
-  /** Returns the final order of the candidates. Unless the request is a shadow request, it also updates the state. */
-  route(): Selection & Omit<Exploration, 'model'> {
-    const routed = this.select();
-    const { model, isComparable, draw } = this.explore(routed.reason);
-    const { order, reason } = model === undefined ? routed : moveToFront(routed, model);
-    if (!this.isShadow) this.commit(order[0], reason, model !== undefined);
-    return { order, reason, isComparable, draw };
-  }
-
-  /** Returns the entry for the decision log. */
-  describe({ order: [chosen], reason }: Selection, ranking: readonly RouteEntry[]) {
-    const { request, candidates, lookup } = this;
-    const hasStayed = chosen === this.current || this.isDetour(chosen) || chosen.entry.model === lookup?.wayBack?.home;
-    return {
-      task: request.task,
-      model: chosen.entry.model,
-      reason,
-      top_ranked: this.preferred[0].entry.model,
-      candidates: candidates.length,
-      unhealthy: candidates.filter(({ breaker }) => breaker).map(({ entry }) => entry.model),
-      switched_from: hasStayed ? null : (lookup?.model ?? null),
-      compared: listCompared(ranking, request.default_model),
-      shadow: this.isShadow,
-    };
-  }
-
-  /** Applies affinity and health. */
-  private select(): Selection {
-    const { candidates, current, held, trial } = this;
-    const mayProbe = !this.isShadow && trial.trialModel === undefined;
-    const mayLeave = !held || trial.isScored;
-    const way = this.lookup?.wayBack;
-    const home = way && chooseHome(way, this.findCandidate(way.home), current, this.request.input_tokens);
-    return selectCandidate(candidates, {
-      current: this.isTooCostly ? undefined : current,
-      home: home?.isAffordable || home === held ? home : undefined,
-      claimRetry: () => (mayProbe && mayLeave ? this.claimRetry() : undefined),
-      claimProbe: (breaker) =>
-        mayProbe && (mayLeave || breaker === held.breaker) && breaker.claimProbe(this.caller, this.context.nowMs),
-      isDefault:
-        held !== undefined ||
-        (candidates[0] === this.preferred[0] ? this.scored.isDefault : this.measured !== undefined),
-    });
-  }
-
-  private explore(reason: RouteReason): Exploration {
-    const { request, baseline } = this;
-    const { isScored, scoredShare, trialTable, trialModel } = this.trial;
-    const { listProspects } = this.scored;
-    const isNew = this.lookup?.model === undefined && !isContinuation(request.conversation);
-    const mayExplore = isNew && listProspects && isByRank(reason);
-    const isComparable = Boolean(
-      mayExplore && request.can_score && !this.isShadow && baseline && this.isOpen(baseline),
-    );
-    if (!isScored || !mayExplore) return { model: trialModel, isComparable, draw: undefined };
-
-    const compared = { routed: this.usual.entry.model, baseline: isComparable ? request.default_model : undefined };
-    const isOpen = (model: string): boolean => this.isOpen(this.findCandidate(model) as Candidate);
-    const table = drawModel(listProspects(), { ...compared, isOpen, trialTable, trialModel }, this.context.random);
-    const findRouted = (costWeight: number): number => {
-      // A weight of 1 stands for routing without a ceiling.
-      const { ranking } = this.score(request, this.retries.findPrior, costWeight === 1 ? undefined : costWeight);
-      return request.candidates.indexOf(
-        (ranking.find((entry) => !this.checkHealth(entry).breaker) ?? ranking[0]).model,
-      );
-    };
-    const draw = isComparable ? { ...table, scoredShare, isPreview: this.state.isPreview, findRouted } : undefined;
-    return { model: request.candidates[table.drawn], isComparable, draw };
-  }
-
-  private commit(chosen: Candidate, reason: RouteReason, isDrawn: boolean): void {
-    const { model } = chosen.entry;
-    const [first] = this.candidates;
-    const isLaterTurn = chosen === this.current;
-    if (!this.isDetour(chosen)) {
-      if (this.isTooCostly && !isLaterTurn) this.lookup?.relocate(model);
-      else this.lookup?.bind(model, { model: first.entry.model, isHealthy: !first.breaker });
-    }
-    // A preview charges the ceiling as if it were routing, so that it shows what routing would do under that ceiling.
-    const booked = chosen === this.held && !isDrawn ? this.usual : chosen;
-    // A custom score ignores the shadow price, so its unmet demand would raise that price without limit.
-    const followsPrice = isByRank(reason) && !hasCustomScore(this.request) && !this.measured;
-    this.budget?.book(booked.entry.model, followsPrice ? this.preferred : [], isLaterTurn);
-    this.retries.noteChosen(model, this.caller);
-    if (!chosen.breaker) this.state.health.useCircuit(this.state.resolveModel(model)).noteChosen(this.context.nowMs);
-  }
-
-  /** A trial request ignores the conversation's model, but must not move the conversation. */
-  private isDetour(chosen: Candidate): boolean {
-    return this.trial.trialModel !== undefined && this.lookup?.model !== undefined && chosen !== this.current;
-  }
-
-  /** Returns true if the node's own exploration may draw the candidate. */
-  private isOpen(candidate: Candidate): boolean {
-    if (candidate.breaker) return false;
-    if (candidate === this.usual || candidate === this.held) return true;
-    return this.budget?.allows(candidate.entry.model, candidate === this.baseline ? 'continue' : 'explore') !== false;
-  }
-
-  private score(request: ParsedRequest, findPrior: FindPrior, costWeight: number | undefined): ScoredCandidates {
-    const { random, quote } = this.context;
-    return scoreCandidates(request, findPrior, random, this.state.fleetAdvice, quote?.forecasts, costWeight);
-  }
-
-  /** Returns undefined if there is no ceiling, or no default model to compare with. */
-  private openBudget(): RequestBudget | undefined {
-    const { request, context, state } = this;
-    const model = request.default_model;
-    if (!state.ceiling || model === undefined) return undefined;
-    const costs = new Map(request.candidates.map((name, i) => [name, this.scored.costs[i]]));
-    const cost =
-      context.quote?.defaultCost ?? costs.get(model) ?? estimateCosts({ ...request, candidates: [model] }, [])[0];
-    return new RequestBudget(state.ceiling, costs, { model, cost }, context.nowMs, context.quote?.unbilled);
-  }
-
-  private checkHealth(entry: RouteEntry): Candidate {
-    const circuit = this.state.health.findCircuit(this.state.resolveModel(entry.model));
-    const breaker = circuit?.findOpenBreaker(this.caller, this.context.nowMs);
-    const wasInUse = breaker !== undefined && circuit?.wasInUse(breaker) === true;
-    return { entry, breaker, wasInUse, isAffordable: true };
-  }
-
-  private claimRetry(): Candidate | undefined {
-    const { request, caller } = this;
-    const { health, resolveModel, ceiling } = this.state;
-    const { nowMs } = this.context;
-    const findBest = (findPrior: FindPrior): string =>
-      this.score({ ...request, exploration: 'mean' }, findPrior, ceiling?.costWeight).ranking[0].model;
-    const isBlocked = (name: string): boolean => {
-      const circuit = health.findCircuit(resolveModel(name));
-      const breaker = circuit?.findOpenBreaker(caller, nowMs);
-      return breaker !== undefined && breaker !== circuit?.findOpenBreaker(undefined, nowMs);
-    };
-    const model = this.retries.claim({ caller, defaultModel: request.default_model, isBlocked, findBest });
-    if (model === undefined) return undefined;
-    // If the model's breaker is open, the breaker sends the probes. It does so only for a model that is in use.
-    health.useCircuit(resolveModel(model)).noteChosen(nowMs);
-    return this.candidates.find(
-      ({ entry, breaker, isAffordable }) => entry.model === model && !breaker && isAffordable,
-    );
-  }
-
-  /** A report may name a model differently from the request, so aliases are compared if no name matches. */
-  private findCandidate(model: string | undefined): Candidate | undefined {
-    if (model === undefined) return undefined;
-    const { resolveModel } = this.state;
-    return (
-      this.candidates.find(({ entry }) => entry.model === model) ??
-      this.candidates.find(({ entry }) => resolveModel(entry.model) === resolveModel(model))
-    );
-  }
+  readonly defaultRow: Row | undefined;
+  /** True if a preview holds the request on the default model. */
+  readonly isPreview: boolean;
+  /** True if the ceiling needs the default model's bill for this kind of request. */
+  readonly needsDefaultBill: boolean;
+  /** Defined if the request belongs to a known conversation. */
+  readonly ongoing: Ongoing | undefined;
+  readonly planRetry: () => RetryPlan;
+  /** Returns the best healthy model if costs counted this many times as much. A weight of 1 means no ceiling. */
+  readonly findBest: (costWeight: number) => string;
 }
 
-const isByRank = (reason: RouteReason): boolean => reason === 'ranked' || reason === 'default';
+interface Ongoing {
+  /** The conversation's model, if it is a candidate. */
+  readonly current: Row | undefined;
+  /** True if the ceiling requires the conversation to leave its model. */
+  readonly isTooCostly: boolean;
+  /** The model that the conversation had to leave, if it may return. */
+  readonly home: Row | undefined;
+}
 
-/** Returns true if the request continues a conversation, even one that the node has forgotten. */
-const isContinuation = ({ first_turn: isFirstTurn, continues = [] }: Conversation = {}): boolean =>
-  isFirstTurn === false || continues.length > 0;
+/** Only `commit` receives the parts that can write. */
+export interface WritableSnapshot extends Snapshot {
+  readonly budget: RequestBudget | undefined;
+  readonly lookup: AffinityLookup | undefined;
+  readonly retries: RequestRetries;
+}
+
+export function takeSnapshot(state: RoutingState, request: ParsedRequest, context: RoutingContext): WritableSnapshot {
+  const { health, ceiling, resolveModel } = state;
+  const { priors, nowMs, random, quote } = context;
+  const { task, conversation, default_model: defaultModel } = request;
+  const caller = request.caller === undefined ? undefined : state.hash(request.caller);
+  const findStored: FindPrior = (model) => priors.get(joinKey(resolveModel(model), task));
+  const retries = state.retries.prepare(request.candidates, task, findStored, nowMs);
+  const score = (scored: ParsedRequest, findPrior: FindPrior, costWeight: number | undefined): Scores =>
+    scoreWithAdvice(scored, findPrior, random, state.fleetAdvice, quote?.forecasts, costWeight);
+
+  const scores = score(request, retries.findPrior, ceiling?.costWeight);
+  const budget = ceiling && openBudget(ceiling, request, scores.assessments, quote, nowMs);
+  const rows = scores.ranking.map((entry): Row => {
+    const { model } = entry;
+    const circuit = health.findCircuit(resolveModel(model));
+    const breaker = circuit?.findOpenBreaker(caller, nowMs);
+    return {
+      model,
+      entry,
+      breaker,
+      wasInUse: breaker !== undefined && circuit?.wasInUse(breaker) === true,
+      failsForCallerOnly: breaker !== undefined && breaker !== circuit?.findOpenBreaker(undefined, nowMs),
+      isAffordable: budget?.allows(model, 'route') ?? true,
+    };
+  });
+  // A report may name a model differently from the request, so aliases are compared if no name matches.
+  const findRow = (name: string): Row | undefined =>
+    rows.find(({ model }) => model === name) ?? rows.find(({ model }) => resolveModel(model) === resolveModel(name));
+
+  const isShadow = request.taken !== undefined;
+  const defaultRow = rows.find(({ model }) => model === defaultModel);
+  const isPreview = state.isPreview && !isShadow && defaultRow !== undefined;
+  const lookup = conversation && state.affinity.lookUp(request.caller, conversation, nowMs, task);
+  let ongoing: Ongoing | undefined;
+  if (lookup?.model !== undefined) {
+    const exempt = isPreview ? defaultRow : undefined;
+    const current = findRow(lookup.model);
+    const isOverdrawn = current && current !== exempt && budget?.allows(current.model, 'continue') === false;
+    const way = lookup.wayBack;
+    const home = way && chooseHome(way, findRow(way.home), current, request.input_tokens);
+    const isTooCostly = isOverdrawn === true && lookup.isMovable();
+    ongoing = { current, isTooCostly, home: home?.isAffordable || home === exempt ? home : undefined };
+  }
+  const canMeasure = budget !== undefined && !isShadow && !ongoing && defaultRow !== undefined && !defaultRow.breaker;
+
+  return {
+    request,
+    caller,
+    nowMs,
+    isShadow,
+    rows,
+    scores,
+    budget,
+    defaultRow,
+    isPreview,
+    needsDefaultBill: canMeasure && quote?.measuresDefault === true,
+    ongoing,
+    lookup,
+    retries,
+    planRetry: () =>
+      retries.plan({
+        caller,
+        defaultModel,
+        isBlocked: (model) => findRow(model)?.failsForCallerOnly === true,
+        findBest: (find) => score({ ...request, exploration: 'mean' }, find, ceiling?.costWeight).ranking[0].model,
+      }),
+    findBest: (costWeight) => {
+      const { ranking } = score(request, retries.findPrior, costWeight === 1 ? undefined : costWeight);
+      return (ranking.find(({ model }) => !findRow(model)?.breaker) ?? ranking[0]).model;
+    },
+  };
+}

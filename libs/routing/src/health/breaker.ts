@@ -1,8 +1,10 @@
 /** The state machine of one circuit breaker: closed, open, and half-open with probes. */
-import { type Call, showsIncident, SUCCESS_EVIDENCE, weighCall } from './change-detection';
 import { type FailureCause, type Health } from '../schemas';
+import { type Call, showsIncident, SUCCESS_EVIDENCE, weighCall } from './change-detection';
 
 const WINDOW_CALLS = 64;
+/** The number of latest calls by which unhealthy models are compared. */
+const COMPARED_CALLS = 10;
 /** The interval between probes doubles from the first value to the second. */
 const FIRST_PROBE_MS = 5_000;
 const MAX_PROBE_INTERVAL_MS = 20_000;
@@ -145,29 +147,42 @@ export class Breaker {
     this.calls = [];
   }
 
-  /** Returns true if this request may be a probe, and starts the wait for the next probe. */
-  claimProbe(caller: string | undefined, nowMs: number): boolean {
+  /** Returns the failure rate since the first failure among the latest calls, so that older successes do not count. */
+  getFailureRate(): number {
+    const failed = this.calls.slice(-COMPARED_CALLS).map(({ failure }) => failure !== undefined);
+    return failed.filter(Boolean).length / (failed.length - failed.indexOf(true));
+  }
+
+  /** Returns true if this caller's request may be a probe. */
+  isProbeDue(caller: string | undefined, nowMs: number): boolean {
     const { incident } = this;
-    if (!incident) return false;
-    const { pendingProbe } = incident;
-    if (pendingProbe && pendingProbe.caller !== caller) pendingProbe.isContested = true;
-    const waitingCaller = pendingProbe?.isContested ? pendingProbe.caller : incident.failingCaller;
-    const mustWait = this.isShared && caller !== undefined && caller === waitingCaller;
-    incident.requestsSinceProbe += 1;
-    if (this.getProbeDelay(incident, nowMs) > (mustWait ? -OTHER_CALLER_WAIT_MS : 0)) return false;
-    if (incident.successes === 0 && incident.requestsSinceProbe <= MIN_REQUESTS_BETWEEN_PROBES) return false;
-    incident.requestsSinceProbe = 0;
-    incident.pendingProbe = caller === undefined ? undefined : { caller, isContested: false };
-    incident.lastProbeMs = nowMs;
-    incident.probeIntervalMs = Math.min(2 * incident.probeIntervalMs, MAX_PROBE_INTERVAL_MS);
-    return true;
+    if (!incident || (incident.successes === 0 && incident.requestsSinceProbe < MIN_REQUESTS_BETWEEN_PROBES))
+      return false;
+    const { pendingProbe: pending, failingCaller } = incident;
+    const isContested = pending && (pending.isContested || pending.caller !== caller);
+    const mustWait = this.isShared && caller !== undefined && caller === (isContested ? pending.caller : failingCaller);
+    return this.getProbeDelay(incident, nowMs) <= (mustWait ? -OTHER_CALLER_WAIT_MS : 0);
+  }
+
+  /** Counts a request that could probe the model. If a probe was due, it starts the wait for the next probe. */
+  countRequest(caller: string | undefined, nowMs: number): void {
+    const { incident } = this;
+    if (!incident) return;
+    if (this.isProbeDue(caller, nowMs)) {
+      incident.requestsSinceProbe = 0;
+      incident.pendingProbe = caller === undefined ? undefined : { caller, isContested: false };
+      incident.lastProbeMs = nowMs;
+      incident.probeIntervalMs = Math.min(2 * incident.probeIntervalMs, MAX_PROBE_INTERVAL_MS);
+    } else {
+      incident.requestsSinceProbe += 1;
+      if (incident.pendingProbe && incident.pendingProbe.caller !== caller) incident.pendingProbe.isContested = true;
+      // If the clock was set back, restart the wait instead of waiting for the clock to catch up.
+      incident.lastProbeMs = Math.min(incident.lastProbeMs, nowMs);
+    }
   }
 
   /** Returns the time until the next probe, which is negative if the probe is overdue. */
-  private getProbeDelay(incident: Incident, nowMs: number): number {
-    // If the clock was set back, restart the wait instead of waiting for the clock to catch up.
-    incident.lastProbeMs = Math.min(incident.lastProbeMs, nowMs);
-    const intervalMs = incident.successes > 0 ? RECOVERY_PROBE_INTERVAL_MS : incident.probeIntervalMs;
-    return incident.lastProbeMs + intervalMs - nowMs;
+  private getProbeDelay({ successes, probeIntervalMs, lastProbeMs }: Incident, nowMs: number): number {
+    return lastProbeMs + (successes > 0 ? RECOVERY_PROBE_INTERVAL_MS : probeIntervalMs) - nowMs;
   }
 }

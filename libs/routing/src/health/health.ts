@@ -1,15 +1,15 @@
 /** Tracks which models are failing right now. */
 import { type PriorIndex } from '@secagg/priors';
 import { joinKey } from '@secagg/schema';
-import { type KeyedHash } from '../conversation/affinity';
 import { BoundedMap } from '../bounded-map';
-import { type Call, MIN_NORMAL_RATE } from './change-detection';
+import { type KeyedHash } from '../conversation/affinity';
+import { type ModelHealth } from '../schemas';
 import { getOwnEstimates } from '../score/fleet-advice';
+import { type Call, MIN_NORMAL_RATE } from './change-detection';
 import { ModelCircuit } from './model-circuit';
 import { type CallOutcome, type OutageFailures } from './outcomes';
 import { RejectedRequests } from './rejections';
 import { type RetrySchedule } from './retries';
-import { type ModelHealth } from '../schemas';
 
 const MAX_MODELS = 1000;
 const MAX_REMEMBERED_IDS = 40_000;

@@ -4,13 +4,13 @@
  * Any failure could be caused by the request, so a caller's failures first open only that caller's breaker. The shared
  * breaker opens if the evidence is sufficient without any single caller.
  */
-import { AnswerTimes } from './answer-times';
 import { BoundedMap } from '../bounded-map';
+import { type FailureCause, type ModelHealth } from '../schemas';
+import { AnswerTimes } from './answer-times';
 import { Breaker } from './breaker';
 import { type Call, findSuspectCalls, showsIncident, showsSharedIncident } from './change-detection';
 import { OutageLedger } from './outage-ledger';
 import { type OutageFailures } from './outcomes';
-import { type FailureCause, type ModelHealth } from '../schemas';
 
 const MAX_CALLERS = 512;
 /** A caller is the model's only user if no other caller has had a success for this long. */

@@ -57,10 +57,16 @@ interface Retry {
 export interface RequestRetries {
   /** Returns priors in which a reinstated model is as reliable as the most reliable candidate. */
   readonly findPrior: FindPrior;
-  /** Returns a candidate that is due for a retry and would be chosen if it had not failed, and starts its next wait. */
-  claim(request: RetryRequest): string | undefined;
+  plan(request: RetryRequest): RetryPlan;
   /** Notes the chosen model, so that the caller's calls can reveal a relapse if the model is reinstated. */
   noteChosen(model: string, caller: string | undefined): void;
+}
+
+export interface RetryPlan {
+  /** A candidate that is due for a retry, and would be chosen if it had not failed. */
+  readonly model: string | undefined;
+  /** Counts the request, and starts the model's next wait. */
+  commit(): void;
 }
 
 interface RetryRequest {
@@ -104,24 +110,24 @@ export class RetrySchedule {
       };
     return {
       findPrior: forgiving(),
-      claim: ({ caller, defaultModel, isBlocked, findBest }) => {
-        const due = [...unreliable].flatMap(([model, retry]) =>
-          !isBlocked(model) && countRequest(retry, nowMs) ? model : [],
-        );
-        if (due.length === 0) return undefined;
-        const kind = JSON.stringify([caller, task, defaultModel]);
-        if (Math.abs(nowMs - (this.checkedAtMs.get(kind) ?? Infinity)) < SHORT_WAIT_MS) return undefined;
+      plan: ({ caller, defaultModel, isBlocked, findBest }) => {
+        const waiting = [...unreliable].filter(([model, { relapse }]) => relapse === undefined && !isBlocked(model));
+        const due = waiting.filter(([, retry]) => isDue(retry, nowMs)).map(([model]) => model);
+        const count = (): void => waiting.forEach(([, retry]) => countRequest(retry, nowMs));
+        const kind = due.length > 0 && JSON.stringify([caller, task, defaultModel]);
+        if (!kind || Math.abs(nowMs - (this.checkedAtMs.get(kind) ?? Infinity)) < SHORT_WAIT_MS)
+          return { model: undefined, commit: count };
         const chosen = findBest(forgiving());
         const demoted = due.filter((model) => model !== chosen);
         const model = demoted.length > 0 ? findBest(forgiving(demoted)) : chosen;
-        if (!demoted.includes(model)) {
-          this.checkedAtMs.set(kind, nowMs);
-          return undefined;
-        }
-        const retry = unreliable.get(model) as Retry;
-        startProbe(retry, nowMs);
-        this.addCaller(retry, caller);
-        return model;
+        const retry = demoted.includes(model) ? unreliable.get(model) : undefined;
+        const commit = (): void => {
+          count();
+          if (!retry) return this.checkedAtMs.set(kind, nowMs);
+          startProbe(retry, nowMs);
+          this.addCaller(retry, caller);
+        };
+        return { model: retry && model, commit };
       },
       noteChosen: (model, caller) => {
         const retry = unreliable.get(model);
@@ -173,13 +179,13 @@ const createRetry = (key: string): Retry => ({
   relapse: undefined,
 });
 
-/** Counts a request that could be a probe. Returns true if a probe is due. */
-function countRequest(retry: Retry, nowMs: number): boolean {
-  if (retry.relapse !== undefined) return false;
+const isDue = ({ requestsToSkip, lastProbeMs, waitMs }: Retry, nowMs: number): boolean =>
+  requestsToSkip <= 0 && Math.max(0, nowMs - lastProbeMs) >= waitMs;
+
+function countRequest(retry: Retry, nowMs: number): void {
   // If the clock was set back, restart the wait instead of waiting for the clock to catch up.
   retry.lastProbeMs = Math.min(retry.lastProbeMs, nowMs);
   retry.requestsToSkip -= 1;
-  return retry.requestsToSkip < 0 && nowMs >= retry.lastProbeMs + retry.waitMs;
 }
 
 function startProbe(retry: Retry, nowMs: number): void {

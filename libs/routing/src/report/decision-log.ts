@@ -1,21 +1,32 @@
-import { type RouteEntry, type RouteReason, type RoutingDecision } from '../schemas';
+import { type Choice } from '../decide/decide';
+import { type WritableSnapshot } from '../decide/snapshot';
+import { type RouteReason, type RoutingDecision } from '../schemas';
 
 /** The number of decisions that are retained. */
 export const MAX_DECISIONS = 200;
 
-type Details = Pick<
-  RoutingDecision,
-  'task' | 'model' | 'reason' | 'top_ranked' | 'candidates' | 'unhealthy' | 'switched_from' | 'compared' | 'shadow'
->;
+type Details = ReturnType<typeof describe>;
 
-/** Returns the estimates that explain a decision. The chosen model is first in `ranking`. */
-export function listCompared(ranking: readonly RouteEntry[], defaultModel: string | undefined): Details['compared'] {
-  const rival = ranking.find(({ model }, i) => i > 0 && model === defaultModel) ?? ranking.at(1);
-  return (rival ? [ranking[0], rival] : [ranking[0]]).map(({ model, expected_cost_usd, expected_quality }) => ({
-    model,
-    expected_cost_usd,
-    expected_quality,
-  }));
+function describe({ request, rows, defaultRow, ongoing, lookup, isShadow }: WritableSnapshot, choice: Choice) {
+  const [chosen, next] = choice.order;
+  const rival = defaultRow === chosen ? next : (defaultRow ?? next);
+  const hasStayed = chosen === ongoing?.current || choice.exploration.drawn || chosen.model === lookup?.wayBack?.home;
+  return {
+    task: request.task,
+    model: chosen.model,
+    reason: choice.reason,
+    explanation: choice.explanation,
+    top_ranked: rows[0].model,
+    candidates: rows.length,
+    unhealthy: choice.wanted.filter(({ breaker }) => breaker).map(({ model }) => model),
+    switched_from: hasStayed ? null : (lookup?.model ?? null),
+    compared: (rows.length > 1 ? [chosen, rival] : [chosen]).map(({ model, entry }) => ({
+      model,
+      expected_cost_usd: entry.expected_cost_usd,
+      expected_quality: entry.expected_quality,
+    })),
+    shadow: isShadow,
+  };
 }
 
 /** Counts routing decisions and retains the latest in a ring buffer. */
@@ -32,8 +43,9 @@ export class DecisionLog {
   private readonly ring: { readonly id: number; readonly timeMs: number; readonly details: Details }[] = [];
   private total = 0;
 
-  add(details: Details, timeMs: number): void {
-    this.ring[this.total % MAX_DECISIONS] = { id: this.total + 1, timeMs, details };
+  add(snapshot: WritableSnapshot, choice: Choice): void {
+    const details = describe(snapshot, choice);
+    this.ring[this.total % MAX_DECISIONS] = { id: this.total + 1, timeMs: snapshot.nowMs, details };
     this.total += 1;
     if (details.shadow) return;
     this.byReason[details.reason] += 1;

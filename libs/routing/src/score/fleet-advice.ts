@@ -2,6 +2,7 @@
 import { type Prior, summariseBeta } from '@secagg/priors';
 import { type Estimates } from '@secagg/priors/internal';
 import { type FleetAdvice } from '../schemas';
+import { type Assessment, computeUtility } from './assessment';
 
 /** A pair needs this many own scores to confirm the fleet's proposal, and this many own requests to replace its rates. */
 const MIN_OWN_EVIDENCE = 10;
@@ -59,14 +60,9 @@ const isContradicted = (prior: Estimates, own: Estimates): boolean =>
   differ(prior.cost_usd_per_token, own.cost_usd_per_token) ||
   differ(prior.latency_s, own.latency_s);
 
-/** A candidate as the node's own scores describe it. */
-export interface OwnView {
-  readonly utility: number;
-  readonly sd: number;
-  readonly scores: number;
-}
-
 /** Returns whether the node's own scores reject the fleet's proposal in favour of their own choice. */
-export const isVetoed = (proposal: OwnView, choice: OwnView): boolean =>
-  proposal.scores < MIN_OWN_EVIDENCE ||
-  choice.utility - proposal.utility > MAX_DEFICIT * Math.hypot(proposal.sd, choice.sd);
+export function isVetoed(proposal: Assessment, choice: Assessment, costWeight = 1): boolean {
+  if ((proposal.prior?.scores ?? 0) < MIN_OWN_EVIDENCE) return true;
+  const [proposed, chosen] = [proposal, choice].map((own) => computeUtility(own, own.quality.mean, costWeight));
+  return chosen - proposed > MAX_DEFICIT * Math.hypot(proposal.quality.sd, choice.quality.sd);
+}
