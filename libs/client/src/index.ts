@@ -71,13 +71,8 @@ export {
   routingDecisionsSchema,
   taskCounts,
 } from './router-node/replies';
-export {
-  type DocumentsStatus,
-  documentsStatusSchema,
-  routerNodeStatusSchema,
-  type RouterPrivacy,
-  routerPrivacySchema,
-} from './router-node/status';
+export { type DocumentsStatus, documentsStatusSchema, type RouterPrivacy, routerPrivacySchema } from './shared-status';
+export { routerNodeStatusSchema } from './router-node/status';
 export { createVectorResult, type VectorRound, vectorRoundSchema, vectorSubmissionSchema } from './router-node/vectors';
 export {
   type CataloguedRound,

@@ -2,7 +2,7 @@
 import { createSignalSchema, type KeyDetails, MAX_LAYOUT_KEYS, type Withheld } from '@secagg/schema';
 import { z } from 'zod';
 import { signalStatusSchema } from './router-node/signals';
-import { routerPrivacySchema, samplingSchema } from './router-node/status';
+import { routerPrivacySchema, samplingSchema } from './shared-status';
 
 /**
  * The schemas below describe the groups in a published result: how robust aggregation combined and scored them, and

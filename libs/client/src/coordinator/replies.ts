@@ -2,7 +2,7 @@
 import { clusterHash, type Mean } from '@secagg/schema';
 import type { MEASURES } from '@secagg/schema/internal';
 import { z } from 'zod';
-import { documentsStatusSchema, dueSchema, samplingSchema } from '../router-node/status';
+import { documentsStatusSchema, dueSchema, samplingSchema } from '../shared-status';
 
 type AllMeans = readonly Mean[] & Pick<typeof MEASURES, 'length'>;
 
