@@ -5,6 +5,10 @@ import nx from '@nx/eslint-plugin';
 import tseslint from 'typescript-eslint';
 import portableLibraries from './tools/build/packages/src/portable-libraries.cjs';
 
+const featureLibraries = ['client', 'gateway-formats', 'http', 'journal', 'metrics', 'priors', 'schema'].map(
+  (name) => `lib:${name}`,
+);
+
 /** The libraries that each project may import, listed from the lowest layer to the highest. */
 const boundaries = [
   { sourceTag: 'lib:schema', onlyDependOnLibsWithTags: [] },
@@ -21,6 +25,16 @@ const boundaries = [
   { sourceTag: 'lib:host', onlyDependOnLibsWithTags: ['lib:schema', 'lib:crypto'] },
   { sourceTag: 'lib:journal', onlyDependOnLibsWithTags: ['lib:schema', 'lib:host'] },
   { sourceTag: 'lib:http', onlyDependOnLibsWithTags: ['lib:schema', 'lib:host'] },
+  // Only the type of an ingest response comes from the client.
+  {
+    sourceTag: 'lib:gateway-formats',
+    onlyDependOnLibsWithTags: ['lib:schema', 'lib:tasks', 'lib:priors', 'lib:client'],
+  },
+  { sourceTag: 'lib:node-feature', onlyDependOnLibsWithTags: featureLibraries },
+  {
+    sourceTag: 'lib:node-routing',
+    onlyDependOnLibsWithTags: [...featureLibraries, 'lib:node-feature', 'lib:host', 'lib:protocol', 'lib:routing'],
+  },
   { sourceTag: 'type:app', onlyDependOnLibsWithTags: ['type:lib'] },
   { sourceTag: 'type:tool', onlyDependOnLibsWithTags: ['type:lib', 'type:sandbox', 'type:testbed'] },
   { sourceTag: 'type:testbed', onlyDependOnLibsWithTags: ['type:lib', 'type:sandbox', 'type:testbed'] },
@@ -86,15 +100,15 @@ const protocolZones = [
 
 /** The layers of apps/router-node/src, from the lowest to the highest. No module may import from a higher layer. */
 const nodeLayers = [
-  ['aliases', 'config', 'failpoint', 'handle', 'key-files'],
+  ['config', 'failpoint', 'handle', 'key-files'],
   ['connection', 'store'],
   ['node'],
-  ['beliefs', 'observations', 'routing'],
+  ['observations', 'signals'],
   ['fleet'],
   ['committee', 'rounds'],
-  ['gauges', 'open-stores', 'readiness'],
+  ['feature-host', 'gauges', 'open-stores', 'readiness'],
   ['direct-calls', 'routes'],
-  ['service'],
+  ['features/main', 'features/worker', 'service'],
   ['main', 'observations-worker'],
 ];
 const nodeZones = nodeLayers.slice(0, -1).flatMap((layer, index) => {
@@ -128,6 +142,7 @@ const pureLibraries = [
   'libs/priors',
   'libs/routing',
   'libs/tasks',
+  'libs/gateway-formats',
 ];
 const impureModules = [
   'http',
@@ -275,6 +290,24 @@ export default tseslint.config(
     rules: {
       'no-restricted-syntax': ['error', { selector: 'ExportAllDeclaration', message: 'List each export by name.' }],
       'max-lines': 'off',
+    },
+  },
+  {
+    // The node's core reaches its features only through the lists in `features` (docs/adr/0103).
+    files: ['apps/router-node/src/**/*.ts'],
+    ignores: ['**/*.spec.ts', 'apps/router-node/src/features/*.ts'],
+    rules: {
+      'no-restricted-imports': [
+        'error',
+        {
+          patterns: [
+            {
+              regex: '^@secagg/(routing|node-(?!feature/))',
+              message: 'the core must not import a feature; use @secagg/node-feature',
+            },
+          ],
+        },
+      ],
     },
   },
   ...protocolZones,

@@ -22,7 +22,7 @@ module.exports = {
   // Transform these packages, because they ship only ES modules and Jest runs CommonJS.
   transformIgnorePatterns: ['/node_modules/(?!(cborg|@noble)/)'],
   moduleNameMapper: {
-    '^@secagg/sandbox/([a-z/-]+)$': join(__dirname, 'libs/sandbox/src/$1.ts'),
+    '^@secagg/(sandbox|gateway-formats|node-[a-z]+)/([a-z/-]+)$': join(__dirname, 'libs/$1/src/$2.ts'),
     '^@secagg/testbed/([a-z/-]+)$': join(__dirname, 'tools/testing/testbed/src/$1.ts'),
     '^@secagg/([a-z-]+)$': join(__dirname, 'libs/$1/src/index.ts'),
     '^@secagg/([a-z-]+)/internal$': join(__dirname, 'libs/$1/src/internal.ts'),

@@ -12,13 +12,12 @@ import {
   settingName,
 } from '@secagg/host';
 import { limitsSchema } from '@secagg/http';
-import { EXPLORATION } from '@secagg/priors';
-import { DEFAULT_AFFINITY_ENTRIES, DEFAULT_AFFINITY_TTL_HOURS, SCORED_SHARE } from '@secagg/routing';
-import { fleetAdviceSchema } from '@secagg/routing/internal';
+import { SCORED_SHARE } from '@secagg/priors/internal';
 import { clusterHash, partyId, taskSchema } from '@secagg/schema';
 import { signalDeclarationFields } from '@secagg/schema/internal';
 import { SAFE_TASKS, TASKS } from '@secagg/tasks';
 import { z } from 'zod';
+import { featureSettings } from './features/settings';
 
 export { ConfigError };
 
@@ -219,30 +218,12 @@ const settings = z.strictObject({
         'scale are dropped.',
     )
     .optional(),
-  affinityTtlHours: count(1, 8760)
-    .default(DEFAULT_AFFINITY_TTL_HOURS)
-    .describe('Hours after which an idle conversation no longer stays on its model.'),
-  affinityEntries: count(1000, 10_000_000)
-    .default(DEFAULT_AFFINITY_ENTRIES)
-    .describe('Maximum number of conversations and response ids that the node remembers for affinity.'),
   scoredShare: z
     .number()
     .min(0)
     .max(1)
     .default(SCORED_SHARE)
     .describe('Share of ranking requests with `can_score` whose answer the gateway is asked to score.'),
-  preview: z
-    .boolean()
-    .default(false)
-    .describe(
-      'Leaves every request that is not scored on its default model, and reports what routing would gain and cost.',
-    ),
-  fleetAdvice: fleetAdviceSchema
-    .default('follow')
-    .describe(
-      "With `verify`, the node's own scores can veto the model that the fleet proposes. Use `follow` if you trust " +
-        'every member or have no scores. `secagg join` writes `verify`.',
-    ),
   maxCostRatio: z
     .number()
     .positive()
@@ -261,12 +242,7 @@ const settings = z.strictObject({
   priorMinRequests: count(0, 1_000_000)
     .default(10)
     .describe('Minimum effective number of requests for a prior to be usable.'),
-  priorExploration: z
-    .number()
-    .min(0)
-    .max(1)
-    .default(EXPLORATION)
-    .describe('How much `thompson` choices explore: the spread of the draws as a fraction of the uncertainty.'),
+  ...featureSettings,
   parentUrl: serviceUrl
     .meta({
       description: 'URL of the parent whose cohort totals count in priors, in the same format as coordinatorUrl.',

@@ -2,6 +2,7 @@
 import { randomFillSync } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { type AtRest, generateIdentityKey, sealIdentityKey, secretBytes } from '@secagg/crypto';
+import { type AliasRules, NO_ALIASES, parseAliases } from '@secagg/gateway-formats/aliases';
 import {
   ConfigError,
   Faults,
@@ -21,7 +22,6 @@ import {
 import { type FleetView, type Identity, ownKey } from '@secagg/protocol';
 import { type PartyId, SecaggError, withoutNulls } from '@secagg/schema';
 import { type Config, named } from './config';
-import { type AliasRules, NO_ALIASES, parseAliases } from './aliases';
 
 export interface StartFiles {
   readonly identity: IdentityFile;

@@ -1,6 +1,7 @@
 /** The dependencies that all components of the node share. */
 import { CoordinatorClient } from '@secagg/client';
 import { rhoToBudgetUnits } from '@secagg/dp-noise';
+import { type Aliases, createAliases } from '@secagg/gateway-formats/aliases';
 import { type Environment, type ServiceContext, systemRandom, type Traces } from '@secagg/host';
 import { createMetrics, type RouterNodeMetrics } from '@secagg/metrics';
 import { type Identity, type RouterContext } from '@secagg/protocol';
@@ -12,7 +13,6 @@ import { CoordinatorContact } from './connection/coordinator-contact';
 import { FleetTracker } from './connection/fleet-tracker';
 import { NetworkWarnings } from './connection/network-warnings';
 import { OwnIdentity, type StartFiles } from './key-files';
-import { type Aliases, createAliases } from './aliases';
 import { checkSamplingConsent } from './sampling-consent';
 import { Warnings } from './warnings';
 

@@ -2,8 +2,9 @@
 import { getPriority, setPriority } from 'node:os';
 import { type MessagePort, parentPort, workerData } from 'node:worker_threads';
 import { collectGarbage, collectRegularly, enableFailpoints } from '@secagg/host';
-import { ObservationService } from './observations/observation-service';
+import { openFeatures } from './features/worker';
 import { type ObservationStoreOptions } from './observations/messages';
+import { ObservationService } from './observations/observation-service';
 import { serve } from './observations/thread';
 
 /**
@@ -24,4 +25,6 @@ if (options.ownsProcess) {
   enableFailpoints(process.env);
   void collectRegularly(collectGarbage);
 }
-void serve(parentPort as MessagePort, () => ObservationService.open(options));
+void serve(parentPort as MessagePort, () =>
+  ObservationService.open(options, options.withoutFeatures ? undefined : openFeatures),
+);

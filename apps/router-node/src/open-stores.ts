@@ -23,6 +23,13 @@ import { DataReleases } from './store/data-releases';
 import { type CommitteeStore, openCommitteeStore, removeCommitteeStore } from './store/committee-store';
 import { openRouterStore, type RouterStore } from './store/router-store';
 
+export interface WorkerOptions {
+  /** The bundle of observations-worker.ts. By default, it is next to this module. */
+  readonly workerScript?: URL | string;
+  /** Starts only the core, to test that it is independent of the features. */
+  readonly withoutFeatures?: boolean;
+}
+
 export type Stores = Awaited<ReturnType<typeof openStores>>;
 
 /**
@@ -32,7 +39,7 @@ export type Stores = Awaited<ReturnType<typeof openStores>>;
 export async function openStores(
   node: Node,
   { authorityKey, storeKey, aliases }: StartFiles,
-  observationProgram: URL | string,
+  worker: WorkerOptions,
   host: ThreadHost,
 ) {
   const { config, log } = node;
@@ -52,7 +59,7 @@ export async function openStores(
     closers.unshift(() => store.close());
     // Detect an unwritable database now, rather than at the first event.
     store.check();
-    const observations = await openObservations(node, { storeKey, aliases }, observationProgram, host);
+    const observations = await openObservations(node, { storeKey, aliases }, worker, host);
     closers.unshift(() => observations.close());
     endStoreKeyChange(storeKey, config, (text) => log.warn(text));
     if (store.mark && seats && storeKey) {
@@ -73,19 +80,20 @@ export async function openStores(
 function openObservations(
   { config, context, log }: Node,
   { storeKey, aliases }: Pick<StartFiles, 'storeKey' | 'aliases'>,
-  program: URL | string,
+  { workerScript = new URL('./observations-worker.js', import.meta.url), withoutFeatures }: WorkerOptions,
   host: ThreadHost,
 ): Promise<ObservationStore> {
   if (!storeKey) log.warn(`observations are stored unencrypted because ${named('storeKeyFile')} is not set`);
   const { id, secretKey } = context.identity;
   return observationThread(
-    program,
+    workerScript,
     {
       config: observationSettings(config),
       identity: { id, secretKey },
       storeKey: storeKey?.bytes,
       previousStoreKey: storeKey?.previous?.bytes,
       aliases,
+      withoutFeatures,
       ownsProcess: host.ownsProcess,
     },
     host,

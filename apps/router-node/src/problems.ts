@@ -1,54 +1,29 @@
 /** Builds the one list of a node's problems that its page, `secagg status` and `secagg doctor` show. */
 import { type Due, type RouterNodeStatus as Status } from '@secagg/client';
-
-type Problem = Pick<Due, 'reason' | 'detail' | 'action'> & Partial<Pick<Due, 'severity' | 'command'>>;
-type Cause = NonNullable<NonNullable<Status['routing']>['models'][number]['cause']>;
+import { type Feature } from '@secagg/node-feature/main';
+import { type Problem } from '@secagg/node-feature/warning';
 
 const SEVERITIES: readonly Due['severity'][] = ['broken', 'due', 'note'];
-const MAX_MODELS = 12;
-/** A working judge scores one of this many requests with a probability of 99.4%, at the default share of 5%. */
-const REQUESTS_UNTIL_SCORE = 100;
 
 /**
  * Lists the problems, most urgent first.
  * @param restoredAtMs when the node was last restored from a backup
  */
-export function listProblems(status: Status, restoredAtMs?: number): Due[] {
-  const problems: Problem[] = [
+export function listProblems(status: Status, features: readonly Feature[], restoredAtMs?: number): Due[] {
+  let problems: readonly Problem[] = [
     ...(status.not_ready ?? []).map((problem) => ({ ...problem, severity: 'broken' as const })),
-    ...checkModels(status),
     ...checkBudget(status, restoredAtMs),
     ...checkLastRejection(status),
     ...checkMembership(status),
     ...checkNames(status),
     ...convertWarnings(status),
     ...(status.signals?.notes ?? []).map(({ code, ...note }) => ({ reason: code, ...note, severity: 'note' as const })),
-    ...checkScores(status),
   ];
+  for (const feature of features) problems = feature.addProblems?.(problems, status) ?? problems;
   return problems
     .map((problem): Due => ({ severity: 'due', command: null, cluster: null, ...problem }))
     .sort((a, b) => SEVERITIES.indexOf(a.severity) - SEVERITIES.indexOf(b.severity));
 }
-
-const CAUSES: Record<Cause, { readonly label: string; readonly action: string }> = {
-  error: { label: 'errors or timeouts', action: "check the provider's status page" },
-  rate_limit: { label: 'rate limits', action: "raise the provider's rate limit, or add a deployment" },
-  account: { label: 'account errors', action: "check the provider account's credit and API key" },
-  not_found: { label: '"not found" errors', action: 'check whether the provider has retired the model' },
-  request: { label: 'rejected requests', action: "check the caller's requests" },
-};
-
-/** The status lists unhealthy models first. */
-const checkModels = ({ routing }: Status): Problem[] =>
-  (routing?.models ?? []).slice(0, MAX_MODELS).flatMap(({ model, cause }) =>
-    cause === null
-      ? []
-      : {
-          reason: 'model_avoided',
-          detail: `routing is avoiding ${model} because of ${CAUSES[cause].label}`,
-          action: CAUSES[cause].action,
-        },
-  );
 
 function checkBudget({ privacy, warnings = [] }: Status, restoredAtMs: number | undefined): Problem[] {
   const reason = 'budget_exhausted';
@@ -132,16 +107,3 @@ const convertWarnings = ({ warnings = [] }: Status): Problem[] =>
     const severity = code === 'signal_fields_withheld' ? 'note' : 'due';
     return { reason: code, detail: origin + detail + occurrences, action, severity };
   });
-
-function checkScores({ scores, fleet_advice: advice }: Status): Problem[] {
-  if (!scores?.advice || scores.routed_requests === 0) return [];
-  const learnsFromFleet = advice?.mode === 'follow' && advice.fleet_scores > 0;
-  return [
-    {
-      reason: 'no_scores',
-      detail: 'no quality scores have arrived in the last 24 hours',
-      action: scores.advice,
-      severity: learnsFromFleet || scores.routed_requests < REQUESTS_UNTIL_SCORE ? 'note' : 'due',
-    },
-  ];
-}

@@ -10,9 +10,6 @@ export const CLEANUP_INTERVAL_MS = 600_000;
 /** The number of round results that are stored. */
 export const MAX_ROUNDS = 256;
 
-/** The number of rounds for which the node stores its own part. It exceeds the number of stored results. */
-export const MAX_PARTS = 512;
-
 /** The number of decided rounds that are stored. */
 export const MAX_DECIDED_ROUNDS = 1000;
 

@@ -1,8 +1,8 @@
 /** Warns if the fleet's sampled rounds have an epsilon that the node's owner has not accepted. */
+import { type Warning } from '@secagg/node-feature/warning';
 import { type FleetView } from '@secagg/protocol';
 import { getDrawnEpsilonLimit } from '@secagg/protocol/internal';
 import { type Config, named } from './config';
-import { type Warning } from './warnings';
 
 export function checkSamplingConsent(config: Config, view: FleetView | undefined): Warning[] {
   if (!view || !config.sampledRounds || config.privacyUnit !== 'request' || config.maxDrawnEpsilon !== undefined)

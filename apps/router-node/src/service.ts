@@ -1,5 +1,6 @@
 /** Assembles the node. Its parts start in order and stop in reverse order. */
 import { parseServiceUrl, pause } from '@secagg/client';
+import { createNames } from '@secagg/gateway-formats/names';
 import {
   hashToken,
   type HostOptions,
@@ -14,41 +15,41 @@ import {
   wipeStoreKey,
 } from '@secagg/host';
 import { httpServers, Logins } from '@secagg/http';
+import { type Warning } from '@secagg/node-feature/warning';
 import { authorityKeysOf, certificateProblem } from '@secagg/protocol';
 import { fleetDocumentsMessage, SecaggError } from '@secagg/schema';
-import { describeAdvice, listAdviceWarnings } from './beliefs/advice-status';
-import { PriorCache } from './beliefs/prior-cache';
-import { followTotals } from './beliefs/totals';
 import { Committee } from './committee/committee';
 import { type Member } from './committee/member';
 import { type Config, configSchema, named, type RouterNodeSettings } from './config';
 import { isTransient } from './connection/coordinator-contact';
 import { createDirectCalls, type DirectCalls } from './direct-calls';
+import { startFeatures } from './features/main';
 import { Enrolment } from './fleet/enrolment';
 import { DocumentsDirectory, FreshnessWatch } from './fleet/freshness-watch';
-import { Readiness } from './readiness';
 import { Standing } from './fleet/standing';
 import { Gauges } from './gauges';
 import { type RouterNode } from './handle';
 import { readStartFiles, type StartFiles } from './key-files';
 import { createNode, type Node } from './node';
-import { createNames } from './observations/names';
+import { type BatchOutcome } from './observations/messages';
 import { type ObservationStore } from './observations/observation-service';
 import { Reports } from './observations/reports';
-import { enforceRetention } from './rounds/retention';
 import { ValueLog } from './observations/values';
-import { openStores, type Stores } from './open-stores';
+import { openStores, type Stores, type WorkerOptions } from './open-stores';
+import { Readiness } from './readiness';
 import { Participant } from './rounds/participant';
+import { enforceRetention } from './rounds/retention';
+import { RoundFeed } from './rounds/round-feed';
 import { type Router } from './rounds/router';
+import { followTotals } from './rounds/totals';
+import { TrialService } from './rounds/trial-service';
 import { findExhaustedBudget } from './rounds/vector-budget';
 import { SHAPE_EVERY_MS, VectorService } from './rounds/vector-service';
 import { createOperations } from './routes';
 import { MAX_PAYLOADS_BYTES } from './routes/ingest';
-import { type BatchOutcome } from './observations/messages';
-import { RoutingService } from './routing/routing-service';
-import { checkExposure, checkValues, ModelsInUse } from './setup-warnings';
+import { checkExposure, checkValues } from './setup-warnings';
 import { SignalService } from './signals/signal-service';
-import { type Warning } from './warnings';
+import { type ByFeature } from './store/worker-features';
 
 /** How long a shutdown waits for requests in progress. */
 export const STOP_GRACE_MS = 5000;
@@ -59,10 +60,7 @@ const VECTOR_PLAN_EVERY_MS = 30_000;
 
 type Loop = (signal: AbortSignal) => Promise<void>;
 
-export interface RouterNodeOptions extends HostOptions {
-  /** The bundle of observations-worker.ts. By default, it is next to this module. */
-  readonly workerScript?: URL | string;
-}
+export type RouterNodeOptions = HostOptions & WorkerOptions;
 
 /**
  * Starts a node in this process. apps/library/src/index.ts has the public documentation.
@@ -72,15 +70,11 @@ export function startRouterNode(
   settings: Settings<RouterNodeSettings> | ServiceProcess<Config>,
   options: RouterNodeOptions = {},
 ): Promise<RouterNode> {
-  const { workerScript = new URL('./observations-worker.js', import.meta.url) } = options;
-  const open = (context: ServiceContext<Config>) => openNode(context, workerScript);
+  const open = (context: ServiceContext<Config>) => openNode(context, options);
   return startService({ name: 'router-node', schema: configSchema, open }, settings, options);
 }
 
-async function openNode(
-  context: ServiceContext<Config>,
-  workerScript: URL | string,
-): Promise<OpenedService<DirectCalls>> {
+async function openNode(context: ServiceContext<Config>, options: WorkerOptions): Promise<OpenedService<DirectCalls>> {
   const { config, logger, environment, start } = context;
   if (config.auditorsPerRound !== undefined)
     logger.warn(`${named('auditorsPerRound')} has no effect; run \`secagg audit\` on a schedule instead`);
@@ -90,12 +84,13 @@ async function openNode(
   await start({ name: 'traces', stop: () => traces.stop() });
   const node = createNode(context, files, traces);
   await start({ name: 'coordinator client', stop: () => node.client.close() });
-  const stores = await openStores(node, files, workerScript, context);
+  const stores = await openStores(node, files, options, context);
   await start(
     { name: 'stores', stop: () => stores.close() },
     { name: 'data releases', stop: () => stores.releases.stop() },
   );
-  const { metrics, direct, vectors, face, monitors, loops, checkReadiness } = wire(node, stores, files.token, context);
+  const parts = wire(node, stores, files.token, { ...context, withoutFeatures: options.withoutFeatures });
+  const { metrics, direct, vectors, face, monitors, loops, checkReadiness } = parts;
   await start(metrics, direct, { name: 'vector calls', stop: () => vectors.close() }, face, monitors, loops);
   const address = face.address();
   const coordinator = config.coordinatorUrl && parseServiceUrl(config.coordinatorUrl).shown;
@@ -104,50 +99,39 @@ async function openNode(
 }
 
 /** Creates and connects the node's components without starting them. */
-function wire(node: Node, stores: Stores, token: StartFiles['token'], { registry, onFailure }: ServiceContext<Config>) {
+function wire(node: Node, stores: Stores, token: StartFiles['token'], context: ServiceContext<Config> & WorkerOptions) {
+  const { registry, onFailure } = context;
   const { config, log, metrics } = node;
   const { store, observations, releases, seats } = stores;
   const standing = new Standing(store.misbehaviour, metrics, log, node.now);
   node.fleet.onRejected = (error, view) => standing.recordFromError(authorityKeysOf(view), error);
-  const fleetId = () => (store.journal.hasBegun ? store.journal.state.view.fleet : undefined);
-  const priors = new PriorCache(store.history, observations, fleetId, node.now, log, config);
   const values = new ValueLog(metrics, log);
-  const routing = new RoutingService(node, priors, observations);
-  const modelsInUse = new ModelsInUse(values, node.now);
+  const trial = new TrialService(node, observations);
   const exposure = checkExposure(config);
   for (const { code, detail, action } of exposure) log.warn({ code }, `${detail}; ${action}`);
-  node.warnings.watch(() => [...exposure, ...modelsInUse.check(), ...checkValues(values)]);
   let roundWarnings: readonly Warning[] = [];
-  node.warnings.watch(() => [...roundWarnings, ...routing.coverage.listWarnings()]);
+  node.warnings.watch(() => [...exposure, ...checkValues(values), ...roundWarnings]);
   const prepare: ObservationStore['prepare'] = async (preparation) => {
     const prepared = await observations.prepare(preparation);
     roundWarnings = prepared.warnings;
     return prepared;
   };
-  node.warnings.watch(() =>
-    listAdviceWarnings(
-      describeAdvice(config.fleetAdvice, priors.current?.agreement),
-      priors.current?.published.pack.rounds ?? [],
-      routing.usage.getScoreStatus().routed_requests > 0,
-    ),
-  );
   const router: Router = {
     ...node,
     store,
-    observations: withIngestListener({ ...observations, prepare }, ({ feedback, compared = [] }) => {
-      routing.usage.addComparedScores(compared);
-      if (feedback) routing.learn(feedback);
-      for (const { model, failure } of feedback?.outcomes ?? []) if (!failure) modelsInUse.add(model);
-      priors.changed();
+    observations: withIngestListener({ ...observations, prepare }, (summaries) => {
+      for (const name in byName) byName[name].onReports?.(summaries[name]);
     }),
     releases,
     standing,
     values,
-    modelsInUse,
     names: createNames(node.aliases, config, (key) => values.isListed(key)),
     reports: new Reports(metrics),
-    priors,
-    routing,
+    trial,
+    roundFeed: new RoundFeed(node, store.history, observations, () => {
+      trial.refresh();
+      for (const feature of features) feature.onRound?.();
+    }),
     signals: new SignalService(node, observations, values),
     vectors: new VectorService(
       config,
@@ -158,6 +142,8 @@ function wire(node: Node, stores: Stores, token: StartFiles['token'], { registry
     ),
   };
   node.warnings.watch(() => [router.vectors.findExhaustedBudget() ?? []].flat());
+  const byName = context.withoutFeatures ? {} : startFeatures(router);
+  const features = Object.values(byName);
   const member: Member | undefined = seats && { ...node, store: seats, standing };
   node.fleet.add(store.journal);
   const directory =
@@ -173,10 +159,11 @@ function wire(node: Node, stores: Stores, token: StartFiles['token'], { registry
   const owner =
     token === undefined ? undefined : ({ name: config.id, role: 'operator', tokenHash: hashToken(token) } as const);
   const logins = owner && new Logins(() => [owner], node.context.identity.secretKey, node.now);
-  const sources = { router, participant, readiness, member };
+  const sources = { router, participant, readiness, member, features };
   const refreshGauges = () => {
     freshness.check();
     readiness.show();
+    for (const feature of features) feature.refreshGauges?.();
     return gauges.refresh();
   };
   const page = new URL('./dashboard/', import.meta.url);
@@ -190,9 +177,8 @@ function wire(node: Node, stores: Stores, token: StartFiles['token'], { registry
   ];
   const ownLoops: Loop[] = [
     (signal) => readiness.run(signal),
-    (signal) => priors.run(signal),
-    (signal) => routing.usage.run(signal),
-    (signal) => routing.saveCosts(signal),
+    (signal) => router.roundFeed.load(signal),
+    ...features.flatMap((feature) => feature.loops ?? []),
     (signal) => followTotals(router, signal),
     (signal) => enforceRetention(router, signal),
   ];
@@ -217,13 +203,11 @@ function wire(node: Node, stores: Stores, token: StartFiles['token'], { registry
   };
 }
 
-type Ingested = Pick<BatchOutcome, 'feedback' | 'compared'>;
-
 /** Wraps the store so that a listener runs after each ingested batch, before the client gets its response. */
-function withIngestListener(store: ObservationStore, listener: (result: Ingested) => void): ObservationStore {
-  const notify = async <T extends Ingested>(pending: Promise<T>): Promise<T> => {
+function withIngestListener(store: ObservationStore, listener: (summaries: ByFeature) => void): ObservationStore {
+  const notify = async <T extends Pick<BatchOutcome, 'summaries'>>(pending: Promise<T>): Promise<T> => {
     const result = await pending;
-    listener(result);
+    if (result.summaries) listener(result.summaries);
     return result;
   };
   return { ...store, accept: (batch) => notify(store.accept(batch)), ingest: (step) => notify(store.ingest(step)) };

@@ -1,5 +1,7 @@
-import { checkExposure, ModelsInUse } from './setup-warnings';
-import { WARNING_TTL_MS, Warnings } from './warnings';
+import { WARNING_TTL_MS } from '@secagg/node-feature/warning';
+import { ModelsInUse } from '@secagg/node-routing/ranking/models-in-use';
+import { checkExposure } from './setup-warnings';
+import { Warnings } from './warnings';
 
 let nowMs = 0;
 const warning = { code: 'late', detail: 'cause', action: 'fix' };

@@ -1,15 +1,7 @@
 /** Collects lasting problems that the node's operator should fix (docs/operations/troubleshooting.md, "Warnings"). */
 import { type RouterNodeStatus } from '@secagg/client';
+import { type Warning, WARNING_TTL_MS } from '@secagg/node-feature/warning';
 import { type Logger } from 'pino';
-
-export interface Warning {
-  /** A stable, machine-readable name. */
-  readonly code: string;
-  /** The cause. */
-  readonly detail: string;
-  /** The fix. */
-  readonly action: string;
-}
 
 type ListedWarning = NonNullable<RouterNodeStatus['warnings']>[number];
 
@@ -20,8 +12,6 @@ interface RaisedWarning extends Warning {
   readonly lastMs: number;
 }
 
-/** A raised warning clears after this long without another occurrence. */
-export const WARNING_TTL_MS = 600_000;
 /** Limits the warnings that clients report. The node's own codes are a fixed set, and are never displaced. */
 const MAX_CLIENT_WARNINGS = 64;
 const MAX_TEXT_LENGTH = 400;

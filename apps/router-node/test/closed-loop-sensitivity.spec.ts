@@ -3,12 +3,12 @@
  * same coins and the same published round, and their histories differ in the outcome of one request. Each node uses its
  * own task, so that a round without noise reveals both vectors.
  */
-import { type PublishedPriors } from '@secagg/priors/internal';
+import { RoutingService } from '@secagg/node-routing/ranking/routing-service';
 import { auditTranscript } from '@secagg/protocol';
-import { RoutingPipeline } from '@secagg/routing';
 import { uniform } from '@secagg/sandbox/random';
 import { eventually } from '@secagg/sandbox/wait';
 import { accumulate, defaultFields, type RewardObservation, type RoundConfig, transcriptMessage } from '@secagg/schema';
+import { TrialService } from '../src/rounds/trial-service';
 import { CoordinatorDouble } from './support/coordinator-double';
 import { TestFleet } from './support/fleet';
 import { LocalNode } from './support/running-node';
@@ -147,15 +147,17 @@ async function sendLaterRequests(scenario: Scenario): Promise<void> {
 
 /** Steers the trial by each node's private priors. They are frozen, so that the result does not depend on timing. */
 async function runControl(): Promise<void> {
-  const original = Reflect.get(RoutingPipeline.prototype, 'decide');
-  const frozen = new Map<RoutingPipeline, unknown>();
-  const decide = jest.spyOn(RoutingPipeline.prototype, 'decide');
-  decide.mockImplementation(function (this: RoutingPipeline, request, context) {
-    if (!frozen.has(this)) frozen.set(this, context.priors);
-    return original.call(this, request, context, { byKey: frozen.get(this) } as PublishedPriors);
+  const frozen = new Map<unknown, unknown>();
+  const original = Reflect.get(RoutingService.prototype, 'route');
+  const route = jest.spyOn(RoutingService.prototype, 'route');
+  // The feature interface offers no way to do this, so the test writes to the core's private field.
+  route.mockImplementation(function (this: RoutingService, request) {
+    if (!frozen.has(this)) frozen.set(this, this['priors'].ready.index);
+    Object.assign(this['node'].trial, { published: { byKey: frozen.get(this) } });
+    return original.call(this, request);
   });
   await sendLaterRequests(CONTROL);
-  decide.mockRestore();
+  route.mockRestore();
 }
 
 /** Repeats a round that a busy machine has aborted. */
@@ -175,7 +177,7 @@ async function publishRound(): Promise<void> {
 
 beforeAll(async () => {
   const all = [...SCENARIOS, CONTROL];
-  const decide = jest.spyOn(RoutingPipeline.prototype, 'decide');
+  const draw = jest.spyOn(TrialService.prototype, 'draw');
   const settings = {
     SECAGG_PREPARE_MS: '3000',
     SECAGG_SCORED_SHARE: String(SCORED_SHARE),
@@ -198,9 +200,9 @@ beforeAll(async () => {
   for (const { client } of nodes)
     await eventually('the published priors', async () => {
       await client.rank({ task: 'other', candidates: ['other'], taken: 'other' });
-      return Boolean(decide.mock.lastCall?.[2]?.byKey.size);
+      return Boolean((draw.mock.contexts.at(-1) as TrialService)['published']?.byKey.size);
     });
-  decide.mockRestore();
+  draw.mockRestore();
 
   for (const [side, { client }] of nodes.entries()) {
     for (const scenario of all) await sendChangedRequest(scenario, side);

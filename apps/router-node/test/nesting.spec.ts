@@ -1,7 +1,7 @@
 /** Sends deeply nested bodies to every route that parses JSON or protobuf, on a node with a small heap. */
 import protobuf from 'protobufjs';
+import { messageType } from '@secagg/gateway-formats/otlp/definitions';
 import { request } from 'undici';
-import { messageType } from '../src/observations/otlp/definitions';
 import { TestFleet } from './support/fleet';
 import { NodeProcess } from './support/node-process';
 

@@ -54,45 +54,51 @@ const settledEverywhere = (states: readonly string[]) => async (): Promise<boole
   return all.every((status) => states.every((state, i) => status.participations[i]?.state === state));
 };
 
-it.each(['pad', 'rlwe-4096'] as const)(
-  "sums all nodes' observations and serves the verified signal with %s",
-  async (suite) => {
-    await setUpFleet({ suite });
-    const { port } = coordinator;
-    await coordinator.hangUp();
-    for (let i = 0; i < 4; i++) await start(i);
-    const rows = nodes.map((_, i) => buildRows(i));
-    for (const [i, node] of nodes.entries())
-      expect(await node.client.postObservations(rows[i])).toMatchObject({ accepted: 12 });
-    expect((await nodes[0].client.status()).coordinator.reachable).toBe(false);
+it.each([
+  ['pad', 'all'],
+  ['pad', 'no'],
+  ['rlwe-4096', 'all'],
+] as const)('serves the sum of all observations with %s and %s features', async (suite, features) => {
+  await setUpFleet({ suite });
+  const { port } = coordinator;
+  await coordinator.hangUp();
+  for (const { id } of fleet.routers) {
+    const environment = fleet.environment(id, coordinator.port, { SECAGG_PREPARE_MS: '3000' });
+    nodes.push(await LocalNode.start(environment, undefined, features === 'no'));
+  }
+  const ranking = nodes[0].client.rank({ task: 't', candidates: ['m'], taken: 'm' }).catch((error: unknown) => error);
+  expect(await ranking).toMatchObject(features === 'no' ? { code: 'not_found' } : { best: 'm' });
+  const rows = nodes.map((_, i) => buildRows(i));
+  for (const [i, node] of nodes.entries())
+    expect(await node.client.postObservations(rows[i])).toMatchObject({ accepted: 12 });
+  expect((await nodes[0].client.status()).coordinator.reachable).toBe(false);
 
-    await coordinator.listen(port);
-    coordinator.startEpoch();
-    await eventually('an epoch', () => coordinator.local.state.epoch !== undefined);
-    const key = coordinator.startRound({ durationMs: 60_000 });
-    await eventually('publication', () => coordinator.round(key)?.phase === 'published');
-    await eventually('all nodes to settle', settledEverywhere(['included']));
+  await coordinator.listen(port);
+  coordinator.startEpoch();
+  await eventually('an epoch', () => coordinator.local.state.epoch !== undefined);
+  const key = coordinator.startRound({ durationMs: 60_000 });
+  await eventually('publication', () => coordinator.round(key)?.phase === 'published');
+  await eventually('all nodes to settle', settledEverywhere(['included']));
 
-    const truth = signalFromObservations(rows.flat(), {
-      aggregation_round: 1,
-      cluster_hash: fleet.cluster,
-      timestamp: new Date().toISOString(),
-      participant_count: 4,
-    });
-    for (const node of nodes) {
-      const published = await node.client.signal();
-      expect(published?.signal.participant_count).toBe(4);
-      for (const name of catalogue) {
-        const [got, expected] = [published?.signal.reward_signals[name], truth.reward_signals[name]];
-        expect(got?.total_samples).toBe(expected.total_samples);
-        expect(Math.abs((got?.success_rate ?? NaN) - expected.success_rate)).toBeLessThan(1e-5);
-        expect(Math.abs((got?.avg_latency ?? NaN) - expected.avg_latency)).toBeLessThan(5e-4);
-        expect(Math.abs((got?.cost_efficiency ?? NaN) - (expected.cost_efficiency ?? NaN))).toBeLessThan(1e-9);
-      }
-      expect((await node.client.status()).observations).toEqual({ waiting: 0, taken: 0 });
+  const truth = signalFromObservations(rows.flat(), {
+    aggregation_round: 1,
+    cluster_hash: fleet.cluster,
+    timestamp: new Date().toISOString(),
+    participant_count: 4,
+  });
+  for (const node of nodes) {
+    const published = await node.client.signal();
+    expect(published?.signal.participant_count).toBe(4);
+    for (const name of catalogue) {
+      const [got, expected] = [published?.signal.reward_signals[name], truth.reward_signals[name]];
+      expect(got?.total_samples).toBe(expected.total_samples);
+      expect(Math.abs((got?.success_rate ?? NaN) - expected.success_rate)).toBeLessThan(1e-5);
+      expect(Math.abs((got?.avg_latency ?? NaN) - expected.avg_latency)).toBeLessThan(5e-4);
+      expect(Math.abs((got?.cost_efficiency ?? NaN) - (expected.cost_efficiency ?? NaN))).toBeLessThan(1e-9);
     }
-  },
-);
+    expect((await node.client.status()).observations).toEqual({ waiting: 0, taken: 0 });
+  }
+});
 
 it('relies on committee attestations, even after being offline', async () => {
   await setUpFleet();

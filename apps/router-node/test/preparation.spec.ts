@@ -124,11 +124,12 @@ it('bundles no code that reads observations into the main thread', async () => {
     'observations/observation-service.ts',
     'observations/intake.ts',
     'observations/open-batch.ts',
-    'observations/json-rows.ts',
-    'observations/litellm.ts',
-    'observations/otlp/decode-protobuf.ts',
-    'observations/otlp/gen-ai.ts',
+    'libs/gateway-formats/src/json/json-rows.ts',
+    'libs/gateway-formats/src/litellm.ts',
+    'libs/gateway-formats/src/otlp/decode-protobuf.ts',
+    'libs/gateway-formats/src/otlp/gen-ai.ts',
     'observations/waiting-names.ts',
+    'libs/node-routing/src/worker.ts',
   ];
   const [main, worker] = await Promise.all([listInputs('main.ts'), listInputs('observations-worker.ts')]);
   expect(worker).toEqual(expect.arrayContaining(ofObservations));

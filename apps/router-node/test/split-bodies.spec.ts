@@ -3,11 +3,11 @@ import { once } from 'node:events';
 import { connect } from 'node:net';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { brotliCompressSync, deflateSync, gzipSync } from 'node:zlib';
-import fc from 'fast-check';
-import { messageType } from '../src/observations/otlp/definitions';
+import { messageType } from '@secagg/gateway-formats/otlp/definitions';
 import { TestFleet } from './support/fleet';
 import { payload } from './support/litellm-payloads';
 import { NodeProcess } from './support/node-process';
+import fc from 'fast-check';
 
 const ROWS = 3;
 const JSON_TYPE = 'application/json';

@@ -3,12 +3,12 @@ import { execFile } from 'node:child_process';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { gzipSync } from 'node:zlib';
+import { messageType } from '@secagg/gateway-formats/otlp/definitions';
 import { request } from 'undici';
-import { messageType } from '../src/observations/otlp/definitions';
 import { TestFleet } from './support/fleet';
-import { LocalNode } from './support/running-node';
-import { ownSums } from './support/own-sums';
 import { answerType } from './support/otlp-responses';
+import { ownSums } from './support/own-sums';
+import { LocalNode } from './support/running-node';
 
 let fleet: TestFleet;
 let node: LocalNode;

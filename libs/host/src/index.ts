@@ -65,7 +65,7 @@ export {
 } from './public-files';
 export { count, hostNames, listenHost, path, processFields, settingName, toVariableName } from './settings/setting';
 export { commonVariables, ConfigError, type Environment, readSettings, settingRows } from './settings/read-settings';
-export { decodeTextFile, findSyntaxError, parseJsonFile, parseStrictJson, requireUtf8 } from './settings/text-file';
+export { decodeTextFile, parseJsonFile, parseStrictJson, requireUtf8 } from './settings/text-file';
 export {
   expandHome,
   formatSuggestion,
@@ -77,3 +77,4 @@ export {
 export { shellQuote } from './shell-quote';
 export { startTraces, type Traces } from './traces';
 export type { OptionsOf, TypedCommand, TypedOption } from './typed-command';
+export { decodeText, parseJson, parseJsonBody } from './json-text';

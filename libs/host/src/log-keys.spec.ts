@@ -13,7 +13,13 @@ const spreads = {
   address: ['host', 'port', 'socket'],
 };
 
-const sources = ['apps/coordinator/src', 'apps/parent/src', 'apps/router-node/src', 'libs/host/src'].flatMap((folder) =>
+const sources = [
+  'apps/coordinator/src',
+  'apps/parent/src',
+  'apps/router-node/src',
+  'libs/host/src',
+  'libs/node-routing/src',
+].flatMap((folder) =>
   readdirSync(join(workspace, folder), { recursive: true, encoding: 'utf8' })
     .filter((file) => file.endsWith('.ts') && !file.endsWith('.spec.ts'))
     .map((file) => join(workspace, folder, file)),

@@ -1,7 +1,7 @@
 /** Reports requests that do not reach the coordinator although others do, so that the node still appears ready. */
+import { type Warning, WARNING_TTL_MS } from '@secagg/node-feature/warning';
 import { type SecaggError } from '@secagg/schema';
 import { type Logger } from 'pino';
-import { type Warning, WARNING_TTL_MS } from '../warnings';
 
 interface ProxyError {
   readonly warning: Warning;

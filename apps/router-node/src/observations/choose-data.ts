@@ -1,13 +1,13 @@
 /** Selects the data that a node contributes to a round (docs/protocol.md, "Layout: from observations to integers"). */
 import { clipToL2Ball } from '@secagg/dp-noise';
 import { systemRandom } from '@secagg/host';
+import { type Warning } from '@secagg/node-feature/warning';
 import { type AnnouncedRound } from '@secagg/protocol';
 import { getSampling, PPM } from '@secagg/protocol/internal';
 import { encodeObservation, encodeVector, getVectorShape, type RoundConfig, type VectorLayout } from '@secagg/schema';
 import { encodeAndReport, TRIAL_SAMPLING_PPM } from '@secagg/schema/internal';
 import { type ObservationTables } from '../store/observation-tables';
 import { findMaxTrialDraw } from '../store/trial';
-import { type Warning } from '../warnings';
 import { ScoreLimit } from './score-limit';
 
 interface ChosenData {
@@ -41,7 +41,7 @@ const REQUESTER_LIMIT_WARNING: Warning = {
   action: 'remove requestsPerRequester, or state the larger epsilon to your users',
 };
 
-type Tables = Pick<ObservationTables, 'observations' | 'localSignal' | 'localVector' | 'claims' | 'own' | 'trial'>;
+type Tables = Pick<ObservationTables, 'observations' | 'localSignal' | 'localVector' | 'claims' | 'features' | 'trial'>;
 
 /**
  * Selects a uniform random sample of the waiting observations whose keys the round lists. The selection depends on the
@@ -79,7 +79,7 @@ export function chooseData(
     take: (roundKey) => {
       tables.claims.put({ roundKey, observations: ids.length }, { ...period, keys: layout.keys });
       tables.trial.claim(roundKey, rules.nowMs);
-      tables.own.putPart(roundKey, own, rules.nowMs);
+      tables.features.notify({ kind: 'contributed', roundKey, vector: own, nowMs: rules.nowMs });
     },
   };
 }

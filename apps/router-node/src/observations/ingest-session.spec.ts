@@ -1,8 +1,8 @@
+import { type ParsedRow } from '@secagg/gateway-formats/json/json-rows';
+import { type IncomingRow, type Row, type RowOutcome } from '@secagg/gateway-formats/rows';
+import { DEFAULT_BOUNDS } from '@secagg/gateway-formats/value-counts';
 import { SecaggError } from '@secagg/schema';
-import { type IncomingRow, type Row, type RowOutcome } from './rows';
-import { type ParsedRow } from './json-rows';
 import { IngestSession } from './open-batch';
-import { DEFAULT_BOUNDS } from './values';
 
 const observation = { model: 'm', task: 't', success: true, latency_s: 1 };
 const row = (change: object = {}): Row => ({

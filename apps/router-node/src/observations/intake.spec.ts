@@ -1,11 +1,11 @@
+import { idsOfLitellm, idsOfPlain, idsOfSpan, type IncomingRow, scoredRequest } from '@secagg/gateway-formats/rows';
+import { DEFAULT_BOUNDS } from '@secagg/gateway-formats/value-counts';
 import { type RewardObservation } from '@secagg/schema';
 import { claim } from '../../test/support/stored-observations';
 import { useTestFolder } from '../../test/support/test-directory';
 import { type ObservationTables, openObservationTables } from '../store/observation-tables';
-import { idsOfLitellm, idsOfPlain, idsOfSpan, type IncomingRow, scoredRequest } from './rows';
-import { DEFAULT_BOUNDS } from './values';
-import { type RawBatch } from './messages';
 import { Intake } from './intake';
+import { type RawBatch } from './messages';
 import { type IntakeLimits } from './row-adder';
 
 const directory = useTestFolder();

@@ -1,21 +1,17 @@
 /** Defines the messages between the node's main thread and the observation store's worker thread. */
 import { type IngestAnswer, type NameReport } from '@secagg/client';
+import { type AliasRules } from '@secagg/gateway-formats/aliases';
+import { type BodyFormat } from '@secagg/gateway-formats/sources';
+import { type ValueBounds, type ValueNotes } from '@secagg/gateway-formats/value-counts';
 import { type ExitCode, HostFault } from '@secagg/host';
-import { type IngestSource } from '@secagg/metrics';
+import { type Warning } from '@secagg/node-feature/warning';
 import { type BuiltContribution, type Identity } from '@secagg/protocol';
-import { type ComparedScore } from '@secagg/routing/internal';
 import { type OpenRound, type ProblemCode, type RoundConfig, SecaggError } from '@secagg/schema';
 import { type Config } from '../config';
-import { type RoutingFeedback } from '../routing/feedback';
 import { type Claim } from '../store/claims';
 import { type Sampling } from '../store/reservoir';
 import { type TrialCounts } from '../store/trial';
-import { type Warning } from '../warnings';
-import { type AliasRules } from '../aliases';
-import { type ValueBounds, type ValueNotes } from './values';
-
-/** The maximum number of observations in one request to `/v1/observations`. */
-export const MAX_BATCH = 10_000;
+import { type ByFeature } from '../store/worker-features';
 
 export interface Preparation {
   /** The round, which has already been verified. */
@@ -95,16 +91,14 @@ export interface ObservationStoreOptions {
   /** Whether the thread may force garbage collections, which needs a V8 flag that applies to the whole process. */
   readonly ownsProcess?: boolean;
   readonly aliases: AliasRules;
+  readonly withoutFeatures?: boolean;
 }
 
 /** Returns the maximum number of requests that this router contributes to a round. */
 export const getRequestLimit = ({ layout }: RoundConfig, config: Pick<Config, 'maxRequestsPerRound'>): number =>
   Math.min(layout.max_requests_per_router, config.maxRequestsPerRound);
 
-export interface IngestStart {
-  readonly source: Exclude<IngestSource, 'observations'>;
-  /** With `lines`, each line of the body is one row. */
-  readonly format: 'json' | 'lines' | 'protobuf';
+export interface IngestStart extends BodyFormat {
   readonly bounds: ValueBounds;
 }
 
@@ -124,8 +118,7 @@ export interface IngestProgress {
   readonly isFullOfUnlisted: boolean;
   /** Present after the body has been read or has failed. Every row counted as accepted is durable. */
   readonly result?: IngestResult;
-  readonly feedback?: RoutingFeedback;
-  readonly compared?: readonly ComparedScore[];
+  readonly summaries?: ByFeature;
 }
 
 export interface IngestResult {
@@ -145,8 +138,7 @@ export interface RawBatch {
 export interface BatchOutcome {
   readonly answer: IngestAnswer;
   readonly notes: ValueNotes;
-  readonly feedback?: RoutingFeedback;
-  readonly compared?: readonly ComparedScore[];
+  readonly summaries?: ByFeature;
 }
 
 /** An error in a form that can cross threads. Structured cloning would drop an `Error`'s class and custom fields. */

@@ -1,7 +1,9 @@
 import { randomBytes } from 'node:crypto';
 import { readdirSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
-import { LocalFleet, type RoundPlan, type RoundState, roundKey } from '@secagg/protocol';
+import { NO_ALIASES } from '@secagg/gateway-formats/aliases';
+import { DEFAULT_BOUNDS } from '@secagg/gateway-formats/value-counts';
+import { LocalFleet, roundKey, type RoundPlan, type RoundState } from '@secagg/protocol';
 import {
   contributionMessage,
   defaultFields,
@@ -10,10 +12,8 @@ import {
   type RewardObservation,
 } from '@secagg/schema';
 import { useTestFolder } from '../../test/support/test-directory';
-import { NO_ALIASES } from '../aliases';
-import { DEFAULT_BOUNDS } from './values';
-import { ObservationService } from './observation-service';
 import { type ObservationSettings } from './messages';
+import { ObservationService } from './observation-service';
 
 const random = (length: number): Uint8Array => new Uint8Array(randomBytes(length));
 const folder = useTestFolder();

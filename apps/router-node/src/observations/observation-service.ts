@@ -2,26 +2,17 @@
  * Implements the observation store, independently of its thread. It runs one job step at a time, each well under a
  * second.
  */
-import { type RoundHistoryPage } from '@secagg/client';
 import { type SignalStatus } from '@secagg/client/internal';
 import { wipe } from '@secagg/crypto';
+import { type Aliases, createAliases, isEmpty } from '@secagg/gateway-formats/aliases';
+import { createNames } from '@secagg/gateway-formats/names';
+import { type IncomingRow, type RowOutcome } from '@secagg/gateway-formats/rows';
 import { createStoreKey, systemRandom } from '@secagg/host';
-import { type Prior, type PriorOptions } from '@secagg/priors';
-import { type PublishedPriors } from '@secagg/priors/internal';
+import { type WorkerFeature, type WorkerHost } from '@secagg/node-feature/worker';
+import { type PriorOptions } from '@secagg/priors';
+import { computePublishedPriorsInSteps, type PublishedPriors } from '@secagg/priors/internal';
 import { deriveEpoch, prepareContribution, readAnnouncement, roundKey } from '@secagg/protocol';
-import { type OutageFailures, type StoredUsage } from '@secagg/routing';
 import { type SignalLayout, type SignalReport } from '@secagg/schema/internal';
-import { type Aliases, createAliases, isEmpty } from '../aliases';
-import {
-  type HistoryRequest,
-  PriorMaker,
-  type PriorsPart,
-  type PriorsRequest,
-  type ProvisionalRequest,
-  type RoundsChange,
-} from '../beliefs/prior-maker';
-import { HOUR_MS } from '../retention-limits';
-import { removeOutageFailures } from '../routing/outage-removal';
 import { acceptSignal } from '../signals/accept-signal';
 import { describeSignals } from '../signals/describe-signals';
 import { type Release } from '../store/claims';
@@ -39,22 +30,22 @@ import {
   getRequestLimit,
   type IngestProgress,
   type IngestStep,
+  type ObservationSettings,
   type ObservationStoreOptions,
   type Preparation,
   type Prepared,
   type RawBatch,
   type StoreStatus,
 } from './messages';
-import { createNames } from './names';
 import { OpenBatches } from './open-batch';
-import { type IncomingRow, type RowOutcome } from './rows';
 import { formatVectorJson, parseVectorBody, type VectorBody, type VectorFields } from './vector-bodies';
+import { type RoundsChange, VerifiedRounds } from './verified-rounds';
 import { WaitingNames } from './waiting-names';
 
 const MIN_DEFAULT_CAPACITY = 100_000;
-/** The number of time buckets per half-life. Requests are dated at their bucket's midpoint, an error of at most 3%. */
-const SPANS = 12;
 const MISSING_KEYS_SHOWN = 100;
+
+export type OpenFeatures = (host: WorkerHost, config: ObservationSettings) => Record<string, WorkerFeature>;
 
 const ignore = (): void => undefined;
 
@@ -66,17 +57,19 @@ export class ObservationService {
   private readonly waitingNames: WaitingNames;
   private isFlushing = false;
   private expired = 0;
-  private readonly priorMaker: PriorMaker;
+  private readonly verified = new VerifiedRounds();
   private readonly maxObservations: number;
 
   private constructor(
     private readonly tables: ObservationTables,
     private readonly options: ObservationStoreOptions,
     private readonly now: () => number,
+    openFeatures?: OpenFeatures,
   ) {
     const aliases = createAliases(options.aliases);
     this.aliases = aliases;
-    this.priorMaker = new PriorMaker(tables.own);
+    if (openFeatures)
+      tables.features.add(openFeatures({ ...tables.shared, listRounds: () => this.verified }, options.config));
     const { maxRequestsPerRound, maxUnlistedObservations } = options.config;
     const maxObservations = options.config.maxObservations ?? Math.max(MIN_DEFAULT_CAPACITY, 2 * maxRequestsPerRound);
     this.maxObservations = maxObservations;
@@ -88,17 +81,23 @@ export class ObservationService {
     );
     this.waitingNames = new WaitingNames(tables);
     const names = createNames(aliases, options.config, (key) => this.waitingNames.isListed(key));
-    this.batches = new OpenBatches(options.config, names, { acceptRows: (rows) => this.acceptRows(rows) });
+    this.batches = new OpenBatches(
+      options.config,
+      names,
+      { acceptRows: (rows) => this.acceptRows(rows) },
+      tables.features,
+    );
     const renaming = tables.renaming(options.aliases);
     // Renaming gives rows new ids, which would move them out of a claim that is not marked yet.
-    void this.repeat('other', () => tables.claims.markSome() && renaming.step()).then(
-      () => tables.ownKeyLimit.reset(),
-      ignore,
-    );
+    void this.repeat('other', () => tables.claims.markSome() && renaming.step()).catch(ignore);
   }
 
   /** @throws HostFault if the database is sealed under another key or is unusable */
-  static async open(options: ObservationStoreOptions, now = Date.now): Promise<ObservationService> {
+  static async open(
+    options: ObservationStoreOptions,
+    openFeatures?: OpenFeatures,
+    now = Date.now,
+  ): Promise<ObservationService> {
     const { config, identity } = options;
     const storeKey = options.storeKey && createStoreKey(options.storeKey, options.previousStoreKey);
     const sealing = storeKey && { storeKey, router: identity.id, random: systemRandom };
@@ -106,30 +105,23 @@ export class ObservationService {
       ...config,
       hash: requesterHash(identity.secretKey),
       rankingIds: new RankingIds(identity.secretKey),
-      ownSpanMs: Math.max(1, Math.floor(config.priorHalfLifeHours / SPANS)) * HOUR_MS,
       sealing,
     });
     wipe(options.previousStoreKey);
-    return new ObservationService(tables, options, now);
+    return new ObservationService(tables, options, now, openFeatures);
   }
 
   /** Takes ownership of the batch's body and resolves when the batch is on disk. Throws like `Intake.accept`. */
   async accept(batch: RawBatch): Promise<BatchOutcome & Pick<StoreStatus, 'isFullOfUnlisted'>> {
     const accepted = this.intake.accept(batch);
     this.flush();
-    return { ...(await accepted), ...this.drainCompared(), isFullOfUnlisted: this.intake.rows.isFullOfUnlisted };
+    return { ...(await accepted), isFullOfUnlisted: this.intake.rows.isFullOfUnlisted };
   }
 
   /** Processes the next part of a streamed body. Storage errors propagate to the caller. */
   async ingest(step: IngestStep): Promise<IngestProgress> {
     const progress = await this.batches.step(step);
-    return { ...progress, ...this.drainCompared(), isFullOfUnlisted: this.intake.rows.isFullOfUnlisted };
-  }
-
-  /** Every joined score is committed by now, because a transaction never spans an `await`. */
-  private drainCompared(): Pick<BatchOutcome, 'compared'> {
-    const compared = this.tables.compared.drain();
-    return compared.length > 0 ? { compared } : {};
+    return { ...progress, isFullOfUnlisted: this.intake.rows.isFullOfUnlisted };
   }
 
   private async acceptRows(rows: readonly IncomingRow[]): Promise<readonly RowOutcome[]> {
@@ -198,10 +190,10 @@ export class ObservationService {
   /** Atomically claims the data for a round and builds the contribution. */
   async prepare(preparation: Preparation): Promise<Prepared> {
     const built = await this.once('round', () => this.take(preparation));
-    const { catalogue, claims, ownKeyLimit, routed } = this.tables;
+    const { catalogue, claims, features, routed } = this.tables;
     void this.repeat('release', () => claims.markSome()).catch(ignore);
     void this.once('release', () => {
-      if (catalogue.learn(readRound(preparation).config.layout.keys)) ownKeyLimit.reset();
+      if (catalogue.learn(readRound(preparation).config.layout.keys)) features.notify({ kind: 'catalogueChanged' });
       this.tables.transaction(() => routed.evictUnlistedTrialRows());
       this.intake.rows.recount();
     }).catch(ignore);
@@ -224,10 +216,6 @@ export class ObservationService {
       if (!roundKeys.includes(claim.roundKey)) await this.release({ roundKey: claim.roundKey, release: 'unused' });
   }
 
-  removeOutageFailures(failures: readonly OutageFailures[]): Promise<void> {
-    return this.once('other', () => this.tables.transaction(() => removeOutageFailures(this.tables.own, failures)));
-  }
-
   /** Counts a request that was eligible for the trial. It skips the job queue, so that it precedes the report. */
   addEligible(): Promise<void> {
     return Promise.resolve(this.tables.trial.addEligible());
@@ -235,44 +223,19 @@ export class ObservationService {
 
   /** Computes the priors that steer the trial. Other jobs run between the steps. */
   async publishedPriors(options: PriorOptions): Promise<PublishedPriors> {
-    const steps = await this.once('other', () => this.priorMaker.computeForTrial(options));
+    const steps = await this.once('other', () => computePublishedPriorsInSteps(this.verified.rounds, options));
     for (;;) {
       const step = await this.once('other', () => steps.next());
       if (step.done) return step.value;
     }
   }
 
-  loadUsage(): Promise<StoredUsage[]> {
-    return this.once('other', () => this.tables.usage.list());
-  }
-
-  saveUsage(hours: readonly StoredUsage[]): Promise<void> {
-    return this.once('other', () => this.tables.usage.put(hours));
-  }
-
-  loadCosts(): Promise<string | undefined> {
-    return this.once('other', () => this.tables.costs.read());
-  }
-
-  saveCosts(text: string): Promise<void> {
-    return this.once('other', () => this.tables.costs.put(text));
-  }
-
   learnRounds(change: RoundsChange): Promise<void> {
-    return this.once('other', () => this.priorMaker.learn(change));
+    return this.once('other', () => this.verified.learn(change));
   }
 
-  /** Returns the next batch of priors. Passing a request starts a new computation. */
-  priors(request?: PriorsRequest): Promise<PriorsPart> {
-    return this.once('other', () => this.priorMaker.part(request));
-  }
-
-  provisionalPriors(request: ProvisionalRequest): Promise<Prior[]> {
-    return this.once('other', () => this.priorMaker.computeProvisional(request));
-  }
-
-  history(request: HistoryRequest): Promise<RoundHistoryPage['rounds']> {
-    return this.once('other', () => this.priorMaker.history(request));
+  runFeatureJob(call: readonly [feature: string, job: string, argument: unknown]): Promise<unknown> {
+    return this.once('other', () => this.tables.features.runJob(...call));
   }
 
   /**
@@ -286,11 +249,10 @@ export class ObservationService {
         this.tables.localVector.clear();
         this.tables.claims.clear();
         this.tables.trial.close(this.now());
-        this.tables.own.clear();
+        this.tables.features.notify({ kind: 'cleared' });
         this.tables.reservoir.countOmitted(-this.tables.reservoir.omitted);
       });
       this.tables.checkpoint();
-      this.tables.ownKeyLimit.reset();
       this.intake.rows.recount();
     });
   }

@@ -1,9 +1,11 @@
-import { type IngestStore, mapScore, type RowOutcome } from './rows';
-import { DEFAULT_BOUNDS } from './values';
-import { IngestSession, createRowReader } from './open-batch';
+import { setImmediate as nextTurn } from 'node:timers/promises';
+import { mapScore, type RowOutcome } from '@secagg/gateway-formats/rows';
+import { createRowReader } from '@secagg/gateway-formats/sources';
+import { DEFAULT_BOUNDS } from '@secagg/gateway-formats/value-counts';
+import { IngestSession, type IngestStore } from './open-batch';
 
 const begin = (store: IngestStore) =>
-  new IngestSession(createRowReader({ source: 'scores', format: 'json' }), mapScore, store, DEFAULT_BOUNDS);
+  new IngestSession(createRowReader({ source: 'scores', format: 'json' }, nextTurn), mapScore, store, DEFAULT_BOUNDS);
 const bytes = (text: string) => new Uint8Array(Buffer.from(text));
 const scores = (count: number) => JSON.stringify(Array.from({ length: count }, (_, i) => ({ id: `${i}`, quality: 1 })));
 

@@ -1,88 +1,55 @@
 /** Reads request bodies as they stream in, holding only one chunk of each in memory. */
 import { setImmediate as nextTurn } from 'node:timers/promises';
+import { type ParsedRow, type RowReader } from '@secagg/gateway-formats/json/json-rows';
+import { type Names } from '@secagg/gateway-formats/names';
+import { Evaluations } from '@secagg/gateway-formats/otlp/evaluations';
+import { type GenAiSettings } from '@secagg/gateway-formats/otlp/gen-ai';
+import { type IncomingRow, MAX_BATCH, type Row, type RowOutcome } from '@secagg/gateway-formats/rows';
+import { type FormatSettings } from '@secagg/gateway-formats/settings';
+import { MAPPERS, openReader } from '@secagg/gateway-formats/sources';
+import { type ValueBounds, type ValueNotes } from '@secagg/gateway-formats/value-counts';
+import { type SettledRow } from '@secagg/node-feature/worker';
 import { SecaggError } from '@secagg/schema';
-import { annotatePayload, annotateSpan } from '../routing/call-details';
-import { FeedbackCollector } from '../routing/feedback';
-import { addPayloadRankingId, addSpanRankingId } from '../routing/reported-ranking';
+import { type ByFeature, WorkerFeatures } from '../store/worker-features';
 import { IngestResponseBuilder } from './ingest-response';
-import { jsonReader, type ParsedRow, type RowReader } from './json-rows';
-import { mapPayload } from './litellm';
-import { type Names } from './names';
-import {
-  serializeError,
-  type IngestProgress,
-  type IngestStart,
-  type IngestStep,
-  MAX_BATCH,
-  type ObservationStoreOptions,
-} from './messages';
-import { Evaluations } from './otlp/evaluations';
-import { LOGS, type Signal, TRACES } from './otlp/format';
-import { mapLogRecord, mapSpan } from './otlp/gen-ai';
-import { withSpanContext } from './otlp/span-context';
-import { type IncomingRow, type IngestStore, mapScore, type Row, type SkippedRow } from './rows';
-import { type ValueBounds, type ValueNotes } from './values';
+import { type IngestProgress, type IngestStart, type IngestStep, serializeError } from './messages';
 
 type Mapper = (value: unknown) => Row | readonly Row[];
 
+export interface IngestStore {
+  acceptRows(rows: readonly IncomingRow[]): Promise<readonly RowOutcome[]>;
+}
+
 export class OpenBatches {
   private readonly open = new Map<number, IngestSession>();
-  /** The row mapper for each source. Plain observations are not streamed, because `Intake` reads them in one piece. */
-  private readonly mappers: Readonly<Record<IngestStart['source'], Mapper>>;
-  private readonly contextNames: readonly string[];
+  private readonly settings: GenAiSettings;
 
   constructor(
-    config: ObservationStoreOptions['config'],
+    config: FormatSettings,
     names: Names,
     private readonly store: IngestStore,
+    private readonly features = new WorkerFeatures(),
   ) {
-    const settings = { ...config, names, evaluations: new Evaluations(config) };
-    this.contextNames = [config.taskAttribute, 'secagg.ranking_id', config.requesterAttribute ?? []].flat();
-    this.mappers = {
-      litellm: (value) => addPayloadRankingId(annotatePayload(mapPayload(value, settings), value, names), value),
-      traces: (value) =>
-        mapSpan(value, settings).map((row) => addSpanRankingId(annotateSpan(row, value, settings), value)),
-      logs: (value) => mapLogRecord(value, settings),
-      scores: mapScore,
-    };
+    this.settings = { ...config, names, evaluations: new Evaluations(config) };
   }
 
   /** Processes the next chunks of a body. Storage errors propagate to the caller. */
   async step({ id, start, pieces, end }: IngestStep): Promise<Omit<IngestProgress, 'isFullOfUnlisted'>> {
-    const session = start
-      ? new IngestSession(this.openReader(start), this.mappers[start.source], this.store, start.bounds)
-      : this.open.get(id);
+    const session = start ? this.openSession(start) : this.open.get(id);
     if (!session) throw new Error(`no open batch with id ${id}`);
     this.open.delete(id);
     const progress = await session.take(pieces.length === 1 ? pieces[0] : Buffer.concat(pieces), end);
     if (!progress.result) this.open.set(id, session);
-    return { ...progress, ...session.feedback.drain() };
+    return { ...progress, summaries: this.features.summarise(session.settled.splice(0)) };
   }
 
-  private openReader(start: IngestStart): RowReader {
-    const read = createRowReader(start);
-    return start.source === 'traces' ? withSpanContext(read, this.contextNames) : read;
+  private openSession(start: IngestStart): IngestSession {
+    const { settings, store, features } = this;
+    const { source, bounds } = start;
+    const map: Mapper = (value) => MAPPERS[source](value, settings);
+    const readNotes = (value: unknown, row: Row) => features.readReport({ source, value, row, settings });
+    return new IngestSession(openReader(start, settings, nextTurn), map, store, bounds, readNotes);
   }
-}
-
-const SIGNALS: Readonly<Partial<Record<IngestStart['source'], Signal>>> = { traces: TRACES, logs: LOGS };
-
-export function createRowReader({ source, format }: Pick<IngestStart, 'source' | 'format'>): RowReader {
-  const signal = SIGNALS[source];
-  if (format === 'protobuf' && signal) return protobufReader(signal);
-  return jsonReader({ path: signal?.path, lines: format === 'lines', strict: source === 'scores' });
-}
-
-/** Buffers the whole body, because the protobuf decoder cannot read a partial message. */
-function protobufReader(signal: Signal): RowReader {
-  const all: Uint8Array[] = [];
-  return async function* (piece, isLast) {
-    all.push(piece);
-    if (!isLast) return;
-    // Load the decoder lazily, because it is large and few clients send protobuf.
-    const { protobufRows } = await import('./otlp/decode-protobuf');
-    yield* protobufRows(all.length === 1 ? all[0] : Buffer.concat(all), signal);
-  };
 }
 
 const ROWS_PER_COMMIT = 1000;
@@ -93,10 +60,10 @@ const ROWS_PER_COMMIT = 1000;
  */
 export class IngestSession {
   private readonly answer = new IngestResponseBuilder();
-  readonly feedback = new FeedbackCollector();
-  private readonly pending: { readonly index: number; readonly row: IncomingRow }[] = [];
-  /** The skipped rows that routing needs. */
-  private readonly skipped: SkippedRow[] = [];
+  readonly settled: SettledRow<ByFeature>[] = [];
+  private readonly pending: { readonly row: IncomingRow; readonly note: ByFeature | undefined }[] = [];
+  /** The skipped rows on which a feature has a note. */
+  private readonly skipped: SettledRow<ByFeature>[] = [];
   private notes: ValueNotes[] = [];
 
   constructor(
@@ -104,10 +71,11 @@ export class IngestSession {
     private readonly map: Mapper,
     private readonly store: IngestStore,
     private readonly bounds: ValueBounds,
+    private readonly readNotes?: (value: unknown, row: Row) => ByFeature | undefined,
   ) {}
 
   /** Processes one chunk. A SecaggError from the reader becomes part of the result, and other errors propagate. */
-  async take(piece: Uint8Array, end?: IngestStep['end']): Promise<Omit<IngestProgress, 'isFullOfUnlisted'>> {
+  async take(piece: Uint8Array, end?: IngestStep['end']): Promise<Pick<IngestProgress, 'notes' | 'result'>> {
     if (end === 'broken') return { notes: [], result: { answer: this.answer.build() } };
     let problem: SecaggError | undefined;
     try {
@@ -133,9 +101,10 @@ export class IngestSession {
     try {
       if ('problem' in parsed) throw parsed.problem;
       for (const row of [this.map(parsed.value)].flat()) {
-        if (row.kind === 'skip' && (row.localFailure || row.billedCall)) this.skipped.push(row);
+        const note = this.readNotes?.(parsed.value, row);
+        if (row.kind === 'skip' && note) this.skipped.push({ row, note });
         if (row.kind === 'skip') this.answer.skip(row.reason);
-        else this.pending.push({ index, row });
+        else this.pending.push({ row, note });
       }
     } catch (error) {
       if (!(error instanceof SecaggError)) throw error;
@@ -144,12 +113,12 @@ export class IngestSession {
   }
 
   private async commit(): Promise<void> {
-    for (const row of this.skipped.splice(0)) this.feedback.addSkipped(row);
+    for (const row of this.skipped.splice(0)) this.settled.push(row);
     while (this.pending.length > 0) {
       const rows = this.pending.splice(0, ROWS_PER_COMMIT);
       const incoming = rows.map(({ row }) => row);
       const outcomes = await this.store.acceptRows(incoming);
-      this.feedback.addRows(incoming, outcomes);
+      rows.forEach(({ row, note }, i) => this.settled.push({ row, note, outcome: outcomes[i] }));
       this.notes.push(this.answer.settle(rows, outcomes, this.bounds));
       // A round that is waiting for this thread has priority.
       if (this.pending.length > 0) await nextTurn();

@@ -5,15 +5,15 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { type IngestAnswer } from '@secagg/client';
-import { messageType } from './otlp/definitions';
+import { createAliases, NO_ALIASES } from '@secagg/gateway-formats/aliases';
+import { createNames } from '@secagg/gateway-formats/names';
+import { messageType } from '@secagg/gateway-formats/otlp/definitions';
+import { DEFAULT_BOUNDS } from '@secagg/gateway-formats/value-counts';
 import { sumsIn } from '../../test/support/own-sums';
+import { openRoutingTables, type RoutingTables } from '../../test/support/routing-tables';
 import { useTestFolder } from '../../test/support/test-directory';
-import { createAliases, NO_ALIASES } from '../aliases';
-import { createNames } from './names';
-import { DEFAULT_BOUNDS } from './values';
-import { type ObservationTables, openObservationTables } from '../store/observation-tables';
-import { type IngestStart, type ObservationStoreOptions } from './messages';
 import { Intake } from './intake';
+import { type IngestStart, type ObservationStoreOptions } from './messages';
 import { OpenBatches } from './open-batch';
 
 type Payload = Readonly<Record<string, unknown>> & {
@@ -39,10 +39,10 @@ const calls = payloads.flatMap((payload, kind): Payload[] =>
 );
 
 const directory = useTestFolder();
-let tables: ObservationTables;
+let tables: RoutingTables;
 let batches: OpenBatches;
 beforeEach(() => {
-  tables = openObservationTables({ dataDir: directory(), hash: (text) => `hash of ${text}` });
+  tables = openRoutingTables({ dataDir: directory(), hash: (text) => `hash of ${text}` });
   const intake = new Intake(tables, { maxObservations: 1000, maxUnlistedObservations: 0 }, () => 1_800_000_000_000);
   const config = { countRateLimits: true, taskAttribute: 'secagg.task', defaultTask: 'general', foundTasks: [] };
   const names = createNames(createAliases(NO_ALIASES), config, () => false);

@@ -1,5 +1,5 @@
 import { type IngestAnswer } from '@secagg/client';
-import { Reports } from './reports';
+import { Reports, TaskCounts } from './reports';
 
 const answer = (change: Partial<IngestAnswer>): IngestAnswer => ({ accepted: 0, skipped: {}, rejected: [], ...change });
 const invalid = { code: 'invalid', message: 'no', path: 'latency_s' };
@@ -36,4 +36,12 @@ it('limits the number of distinct rejection reasons', () => {
   const rejected = Array.from({ length: 300 }, (_, index) => ({ ...invalid, index, path: `p${index}` }));
   reports.add('observations', answer({ rejected, rejected_not_listed: 5 }));
   expect(reports.status().rejected).toMatchObject({ 'invalid: p99': 1, other: 205 });
+});
+
+it('counts requests by the origin of their task', () => {
+  const counts = new TaskCounts();
+  counts.add('found', 'writing');
+  counts.add('given', 'own');
+  counts.addAll({ given: 2, default: 3, found: { writing: 1, chat: 4 } });
+  expect(counts.report).toEqual({ given: 3, default: 3, found: { writing: 2, chat: 4 } });
 });

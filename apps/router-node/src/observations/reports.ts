@@ -1,7 +1,7 @@
 /** Counts the outcomes of reported rows since start-up, for metrics and for plain-language notes to the operator. */
 import { type IngestAnswer, type RouterNodeStatus } from '@secagg/client';
+import { type TaskOrigin } from '@secagg/gateway-formats/names';
 import { type IngestSource, type RouterNodeMetrics } from '@secagg/metrics';
-import { TaskCounts } from './names';
 
 type ReportStatus = NonNullable<RouterNodeStatus['reports']>;
 
@@ -83,3 +83,25 @@ export class Reports {
 const add = (counts: Map<string, number>, name: string, count: number): unknown =>
   counts.set(name, (counts.get(name) ?? 0) + count);
 const sum = (counts: Iterable<number>): number => [...counts].reduce((total, count) => total + count, 0);
+
+type TaskReport = NonNullable<IngestAnswer['tasks']>;
+
+export class TaskCounts {
+  private readonly counts = { given: 0, default: 0 };
+  private readonly found = new Map<string, number>();
+
+  add(origin: TaskOrigin, task: string, count = 1): void {
+    if (origin === 'found') this.found.set(task, (this.found.get(task) ?? 0) + count);
+    else this.counts[origin] += count;
+  }
+
+  addAll({ given, found, default: others }: TaskReport): void {
+    this.counts.given += given;
+    this.counts.default += others;
+    for (const [task, count] of Object.entries(found)) this.add('found', task, count);
+  }
+
+  get report(): TaskReport {
+    return { ...this.counts, found: Object.fromEntries(this.found) };
+  }
+}

@@ -1,17 +1,17 @@
 import { createHash } from 'node:crypto';
+import { parseAliases } from '@secagg/gateway-formats/aliases';
+import { idsOfPlain, type IncomingRow, scoredRequest } from '@secagg/gateway-formats/rows';
 import { addStatistics, noOwnStatistics } from '@secagg/priors';
 import { type RewardObservation } from '@secagg/schema';
+import { openRoutingTables, type RoutingTables } from '../../test/support/routing-tables';
 import { claim, readWaiting, release } from '../../test/support/stored-observations';
 import { useTestFolder } from '../../test/support/test-directory';
 import { dropSomeExpired } from '../store/expiry';
-import { type ObservationTables, openObservationTables } from '../store/observation-tables';
-import { parseAliases } from '../aliases';
 import { RowAdder } from './row-adder';
-import { idsOfPlain, type IncomingRow, scoredRequest } from './rows';
 
 const NOW_MS = 1_800_000_000_000;
 const folder = useTestFolder();
-let store: ObservationTables;
+let store: RoutingTables;
 let adder: RowAdder;
 
 /** The draw of the report with this index. */
@@ -20,7 +20,7 @@ const drawAt = (index: number) => createHash('sha256').update(String(index)).dig
 function open(maxObservations: number, requestsPerRequester?: number) {
   let drawn = 0;
   const draw = () => drawAt(drawn++);
-  store = openObservationTables({
+  store = openRoutingTables({
     dataDir: folder(),
     hash: (text) => text.padStart(22, '_'),
     draw,

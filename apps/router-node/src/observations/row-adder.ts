@@ -1,16 +1,15 @@
 /**
- * Adds reported rows to the store, in the caller's transaction. Every new request counts in the node's own statistics,
+ * Adds reported rows to the store, in the caller's transaction. Every new request is passed to the features,
  * and is also stored for a round if it is sampled. A routed request is stored only if it is in the trial. Keys that
  * the latest catalogue does not list have a small separate quota, so that they cannot displace usable rows.
  */
-import { addStatistics, noOwnStatistics, type OwnStatistics, statisticsOf } from '@secagg/priors';
+import { type RequestIds } from '@secagg/gateway-formats/request-ids';
+import { type IncomingRow, type RowOutcome } from '@secagg/gateway-formats/rows';
+import { type AddedRequest } from '@secagg/node-feature/worker';
 import { type RewardObservation, signalKey } from '@secagg/schema';
-import { ANONYMOUS, type CallerParts } from '../store/caller-parts';
 import { type ObservationTables } from '../store/observation-tables';
 import { type ObservationRow } from '../store/observations';
-import { type RequestIds } from '../store/request-ids';
 import { type UnsampledRequest } from '../store/unsampled-requests';
-import { type IncomingRow, type RowOutcome } from './rows';
 
 export interface IntakeLimits {
   readonly maxObservations: number;
@@ -19,7 +18,7 @@ export interface IntakeLimits {
 
 export type IntakeTables = Pick<
   ObservationTables,
-  'observations' | 'reservoir' | 'catalogue' | 'requests' | 'own' | 'ownKeyLimit' | 'trial' | 'routed' | 'compared'
+  'observations' | 'reservoir' | 'catalogue' | 'requests' | 'trial' | 'routed' | 'features'
 >;
 
 export class RowAdder {
@@ -45,11 +44,11 @@ export class RowAdder {
   }
 
   add(rows: readonly IncomingRow[]): RowOutcome[] {
-    const { observations, reservoir, catalogue, requests, own, ownKeyLimit, trial, compared } = this.tables;
+    const { observations, reservoir, catalogue, requests, trial, features } = this.tables;
     const nowMs = this.now();
     const waiting = this.countWaiting();
     const reports = requests.reports(rows.flatMap((row) => (row.kind === 'observation' && row.ids) || []));
-    const statistics = new Map<string, CallerParts>();
+    const added: AddedRequest[] = [];
     const callerHashes = new Map<string, string>();
     const sampled: ObservationRow[] = [];
     const routedDuplicates: [RequestIds, RewardObservation][] = [];
@@ -58,10 +57,8 @@ export class RowAdder {
     let id = observations.nextId;
     const write = (): void => {
       if (unwritten.length > 0) observations.add(unwritten, nowMs);
-      // Scores and withdrawals amend only statistics that are already stored.
-      if (statistics.size > 0)
-        for (const [key, parts] of ownKeyLimit.admit(statistics)) own.addByCaller(key, parts, nowMs);
-      statistics.clear();
+      // Features must know a request before it is scored or withdrawn.
+      if (added.length > 0) features.notify({ kind: 'added', requests: added.splice(0), nowMs });
       reports.write(nowMs);
       unwritten = [];
     };
@@ -84,15 +81,10 @@ export class RowAdder {
       const earlyScore = ids && requests.takeScore(ids);
       const observation = earlyScore === undefined ? row.observation : { quality: earlyScore, ...row.observation };
       const key = signalKey(observation.model, observation.task);
-      const outputTokens = row.call?.usage?.output;
-      const added = statisticsOf(outputTokens ? { ...observation, output_tokens: outputTokens } : observation);
       const caller = hashCaller(row.call?.caller ?? observation.requester);
-      const parts = statistics.get(key) ?? new Map<string, OwnStatistics>();
-      const part = caller ?? ANONYMOUS;
-      statistics.set(key, parts.set(part, addStatistics(parts.get(part) ?? noOwnStatistics, added)));
+      added.push({ id: ids && id, key, caller, observation, outputTokens: row.call?.usage?.output });
 
       const isRouted = observation.ranking_id !== undefined;
-      compared.add(observation, ids && id, nowMs);
       const draw = isRouted ? this.admitToTrial(observation) : observations.draw();
       if (draw === undefined) {
         if (ids) {
@@ -140,7 +132,7 @@ export class RowAdder {
     const { observations, requests, routed } = this.tables;
     if (id === undefined) return;
     routed.mark(id);
-    this.tables.compared.add(observation, id, this.now());
+    this.tables.features.notify({ kind: 'routed', id, observation, nowMs: this.now() });
     const draw = this.admitToTrial(observation);
     const earlier = draw === undefined ? undefined : observations.unsampled.withdraw(id);
     if (!earlier) return;

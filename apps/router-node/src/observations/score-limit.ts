@@ -1,5 +1,5 @@
+import { type Warning } from '@secagg/node-feature/warning';
 import { type RoundConfig } from '@secagg/schema';
-import { type Warning } from '../warnings';
 
 /**
  * Enforces a round's limit on scored requests (docs/verified-inputs.md, "Selecting requests"). The scored requests with

@@ -1,7 +1,8 @@
+import { type OptionalValue } from '@secagg/gateway-formats/rows';
+import { countValues, DEFAULT_BOUNDS, getBounds } from '@secagg/gateway-formats/value-counts';
 import { createMetrics } from '@secagg/metrics';
 import { defaultFields, type RewardObservation } from '@secagg/schema';
-import { type OptionalValue } from './rows';
-import { getBounds, countValues, DEFAULT_BOUNDS, ValueLog } from './values';
+import { ValueLog } from './values';
 
 const row = (change: Partial<RewardObservation> = {}, dropped: OptionalValue[] = []) => ({
   observation: { model: 'm', task: 't', success: true, latency_s: 1, ...change },

@@ -2,8 +2,8 @@
  * Parses and formats the HTTP bodies that contain vectors. A long JSON vector takes tens of milliseconds, so this runs
  * in the worker thread. On the main thread, it would delay rankings and the node's messages to the coordinator.
  */
+import { decodeText, parseJson } from '@secagg/host';
 import { MAX_VECTOR_LENGTH, parseVector, SecaggError, type VectorFormat, vectorFromBytes } from '@secagg/schema';
-import { decodeText, parseJson } from './json-text';
 
 export interface VectorBody {
   readonly body: Uint8Array;

@@ -1,4 +1,4 @@
-import { type Aliases, createAliases, NO_ALIASES } from '../aliases';
+import { type Aliases, createAliases, NO_ALIASES } from '@secagg/gateway-formats/aliases';
 import { NameExplainer } from './waiting-names';
 
 const explainNames = (

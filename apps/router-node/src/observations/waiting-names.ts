@@ -1,12 +1,12 @@
 /** Reports which waiting observations and signals the latest round's catalogue lists, or else the planned one. */
 import { type NameReport } from '@secagg/client';
+import { type Aliases, createAliases, MAX_RULES, NO_ALIASES, parseAliases } from '@secagg/gateway-formats/aliases';
+import { normaliseName } from '@secagg/gateway-formats/normalise-name';
+import { decodeText, parseJson } from '@secagg/host';
 import { compareKeys, joinKey, signalKeySchema, splitSignalKey, withoutNulls } from '@secagg/schema';
 import { type ObservationTables } from '../store/observation-tables';
 import { type Step } from './jobs';
-import { decodeText, parseJson } from './json-text';
-import { type Aliases, createAliases, MAX_RULES, NO_ALIASES, parseAliases } from '../aliases';
 import { type NameCounts } from './messages';
-import { normaliseName } from './normalise-name';
 
 const KEYS_SHOWN = 10_000;
 const KEYS_PER_STEP = 100;

@@ -1,10 +1,10 @@
-/** Stores the verified results of rounds, and reports them to the priors, the metrics and the log. */
+/** Stores the verified results of rounds, and reports them to the features, the metrics and the log. */
 import { type PublishedSignal } from '@secagg/client';
 import { failureFields } from '@secagg/host';
+import { type KnownRound } from '@secagg/node-feature/core-types';
 import { ofRoundKey, type OpenedSums, publishedResult, roundEvidence } from '@secagg/protocol';
 import { type AttestedOutcome } from '@secagg/schema';
 import { assertSecaggError } from '../connection/coordinator-contact';
-import { type KnownRound } from '../store/round-history';
 import { type StoredVectorResult } from '../store/vector-results';
 import { showBudget } from './budget';
 import { type Router } from './router';
@@ -45,7 +45,7 @@ export function storeResult({ store, now }: Router, { opened, published, known, 
 
 export function announceResult(router: Router, { opened, published: { implausible }, known, vector }: Result): void {
   const { cluster, round, round_time_ms: announcedMs } = opened.round.config;
-  if (known) router.priors.learn(known);
+  if (known) router.roundFeed.learn(known);
   if (vector) router.vectors.notify();
   if (implausible) {
     router.metrics.roundImplausible(cluster);

@@ -1,17 +1,16 @@
 /** The dependencies of the router role. See participant.ts for how they are used. */
+import { type Names } from '@secagg/gateway-formats/names';
 import { type RouterState } from '@secagg/protocol';
-import { type PriorCache } from '../beliefs/prior-cache';
 import { type Standing } from '../fleet/standing';
 import { type Node } from '../node';
-import { type Names } from '../observations/names';
 import { type ObservationStore } from '../observations/observation-service';
 import { type Reports } from '../observations/reports';
 import { type ValueLog } from '../observations/values';
-import { type RoutingService } from '../routing/routing-service';
-import { type DataReleases } from '../store/data-releases';
-import { type ModelsInUse } from '../setup-warnings';
 import { type SignalService } from '../signals/signal-service';
+import { type DataReleases } from '../store/data-releases';
 import { type RouterStore } from '../store/router-store';
+import { type RoundFeed } from './round-feed';
+import { type TrialService } from './trial-service';
 import { type VectorService } from './vector-service';
 
 export interface Router extends Node {
@@ -20,11 +19,10 @@ export interface Router extends Node {
   readonly releases: DataReleases;
   readonly standing: Standing;
   readonly values: ValueLog;
-  readonly modelsInUse: ModelsInUse;
   readonly names: Names;
   readonly reports: Reports;
-  readonly priors: PriorCache;
-  readonly routing: RoutingService;
+  readonly roundFeed: RoundFeed;
+  readonly trial: TrialService;
   readonly signals: SignalService;
   readonly vectors: VectorService;
 }

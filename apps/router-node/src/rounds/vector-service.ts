@@ -11,6 +11,7 @@ import {
   type VectorSubmission,
 } from '@secagg/client';
 import { Changes } from '@secagg/http';
+import { type Warning } from '@secagg/node-feature/warning';
 import { roundKey } from '@secagg/protocol';
 import {
   getVectorShape,
@@ -24,7 +25,6 @@ import {
 import { type Node } from '../node';
 import { type ObservationStore } from '../observations/observation-service';
 import { type RouterStore } from '../store/router-store';
-import { type Warning } from '../warnings';
 import { checkAfter, checkExampleBound } from './vector-options';
 
 /** How long a submission waits for the first responses from the coordinator after the node has started. */

@@ -9,18 +9,16 @@ import {
   sessionOperations,
 } from '@secagg/http';
 import { getBudgetHistory } from './budget';
-import { priorRoutes } from './priors';
 import { decisionRoutes } from './decisions';
+import { documentRoutes } from './documents';
 import { evidenceRoutes } from './evidence';
-import { getNodeReadiness, getStatus, type StatusSources } from './status';
-import { signalRoutes } from './signal';
-import { nameRoutes } from './names';
 import { ingestRoutes } from './ingest';
+import { nameRoutes } from './names';
+import { signalRoutes } from './signal';
+import { getNodeReadiness, getStatus, type StatusSources } from './status';
 import { telemetryRoutes } from './telemetry';
-import { getRankDecisions, getRankUsage, postRank } from './rank';
 import { vectorRoutes } from './vector';
 import { postWarnings } from './warnings';
-import { documentRoutes } from './documents';
 
 export interface OwnerPage {
   /** Undefined if the node requires no authentication. */
@@ -36,10 +34,7 @@ export function createOperations(sources: StatusSources, { logins, page }: Owner
     ...nameRoutes(router),
     ...signalRoutes(router),
     ...vectorRoutes(router),
-    ...priorRoutes(router),
-    postRank(router),
-    getRankDecisions(router),
-    getRankUsage(router),
+    ...sources.features.flatMap(({ routes }) => routes),
     getStatus(sources),
     postWarnings(router),
     ...documentRoutes(router.fleet),

@@ -1,19 +1,18 @@
 import { ingestAnswerSchema } from '@secagg/client';
+import { MAX_BATCH, reportedScore } from '@secagg/gateway-formats/rows';
 import {
   defineOperation,
+  describeReply,
   flagParameter,
   json,
   JSON_LINES_TYPE,
   jsonLines,
   jsonReply,
   type Operation,
-  describeReply,
 } from '@secagg/http';
 import { RewardObservation, SecaggError } from '@secagg/schema';
 import { z } from 'zod';
 import { ingestBody, ownBytes } from '../observations/ingest-body';
-import { MAX_BATCH } from '../observations/messages';
-import { reportedScore } from '../observations/rows';
 import { type Router } from '../rounds/router';
 
 const MAX_BODY_BYTES = 16 * 1024 * 1024;

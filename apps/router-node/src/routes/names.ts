@@ -1,7 +1,7 @@
 /** Reports which model and task names of waiting observations are in the catalogue, and previews aliases. */
 import { nameReportSchema } from '@secagg/client';
-import { defineOperation, json, JSON_TYPE, type Operation, type Reply, describeReply } from '@secagg/http';
-import { aliasRules } from '../aliases';
+import { aliasRules } from '@secagg/gateway-formats/aliases';
+import { defineOperation, describeReply, json, JSON_TYPE, type Operation, type Reply } from '@secagg/http';
 import { type Router } from '../rounds/router';
 
 const MAX_BODY_BYTES = 8 * 1024 * 1024;

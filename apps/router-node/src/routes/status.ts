@@ -1,17 +1,17 @@
 import { documentsStatusSchema, type RouterNodeStatus as Status, routerNodeStatusSchema } from '@secagg/client';
-import { defineOperation, getReadiness, json, jsonReply, type Operation, describeReply } from '@secagg/http';
+import { defineOperation, describeReply, getReadiness, json, jsonReply, type Operation } from '@secagg/http';
+import { type Feature } from '@secagg/node-feature/main';
 import { TOTALS } from '@secagg/priors';
 import { documentsReport, isRenewalDue, type Participation, quarantinedUntil } from '@secagg/protocol';
 import { voteBodyMessage } from '@secagg/schema';
 import { z } from 'zod';
-import { describeAdvice } from '../beliefs/advice-status';
 import { type Member, memberState } from '../committee/member';
+import { type StoreStatus } from '../observations/messages';
 import { listProblems } from '../problems';
 import { type Readiness } from '../readiness';
-import { type StoreStatus } from '../observations/messages';
 import { routerPrivacy } from '../rounds/budget';
 import { type Participant } from '../rounds/participant';
-import { type Router, getRouterState } from '../rounds/router';
+import { getRouterState, type Router } from '../rounds/router';
 
 const PARTICIPATIONS_SHOWN = 20;
 
@@ -20,6 +20,7 @@ export interface StatusSources {
   readonly participant: Participant;
   readonly readiness: Readiness;
   readonly member?: Member;
+  readonly features: readonly Feature[];
 }
 
 export const getStatus = (sources: StatusSources): Operation =>
@@ -36,7 +37,7 @@ export const getStatus = (sources: StatusSources): Operation =>
     handle: async () => jsonReply(await buildStatus(sources)),
   });
 
-async function buildStatus({ router, participant, readiness, member }: StatusSources): Promise<Status> {
+async function buildStatus({ router, participant, readiness, member, features }: StatusSources): Promise<Status> {
   const { config, store, contact } = router;
   const [held, signals] = await Promise.all([router.observations.status(), router.signals.refresh()]);
   const known = store.journal.hasBegun;
@@ -66,9 +67,6 @@ async function buildStatus({ router, participant, readiness, member }: StatusSou
     missing_keys: held.missingKeys,
     names: { ...held.names },
     tasks: router.reports.tasks.report,
-    routing: router.routing.getStatus(),
-    fleet_advice: describeAdvice(config.fleetAdvice, router.priors.current?.agreement),
-    scores: router.routing.usage.getScoreStatus(),
     reports: router.reports.status(),
     values: router.values.status(),
     receipts_not_honoured: store.evidence.list().map(({ roundKey, receipt, hasMessage }) => ({
@@ -82,7 +80,8 @@ async function buildStatus({ router, participant, readiness, member }: StatusSou
       last_problem: contact.lastProblem ?? null,
     },
   };
-  return { ...status, due: listProblems(status, known ? getRouterState(router).restoredAtMs : undefined) };
+  for (const feature of features) Object.assign(status, feature.getStatus?.());
+  return { ...status, due: listProblems(status, features, known ? getRouterState(router).restoredAtMs : undefined) };
 }
 
 function participations(router: Router, { undecided }: Participant, { claims }: StoreStatus): Status['participations'] {

@@ -1,8 +1,11 @@
 /** Implements OTLP over HTTP, the protocol that OpenTelemetry exporters use. */
-import { type IngestAnswer, ingestAnswerSchema } from '@secagg/client';
+import { ingestAnswerSchema } from '@secagg/client';
+import { LOGS, type Signal, TRACES } from '@secagg/gateway-formats/otlp/format';
+import { encodeMessage, encodeResponse, jsonResponse, partialSuccess } from '@secagg/gateway-formats/otlp/responses';
 import {
   type Call,
   defineOperation,
+  describeReply,
   json,
   JSON_TYPE,
   jsonReply,
@@ -10,12 +13,10 @@ import {
   protobuf,
   PROTOBUF_TYPE,
   type Reply,
-  describeReply,
 } from '@secagg/http';
 import { problems, type SecaggError } from '@secagg/schema';
 import { z } from 'zod';
 import { ingestBody, type IngestParts } from '../observations/ingest-body';
-import { LOGS, type Signal, TRACES } from '../observations/otlp/format';
 
 /** A protobuf body is buffered in memory. This limit exceeds what the OpenTelemetry Collector itself accepts. */
 const MAX_PROTOBUF_BYTES = 32 * 1024 * 1024;
@@ -59,43 +60,6 @@ async function* whole({ body }: Pick<Call, 'body'>): AsyncGenerator<Uint8Array> 
   yield await body(MAX_PROTOBUF_BYTES);
 }
 
-interface PartialSuccess {
-  readonly rejected: number;
-  readonly errorMessage: string;
-}
-
-/** Summarises the rejected items for the exporter. Items that are not model calls are skipped, not rejected. */
-export function partialSuccess({ rejected, rejected_not_listed: more = 0 }: IngestAnswer): PartialSuccess | undefined {
-  const [first] = rejected;
-  if (first === undefined) return undefined;
-  return { rejected: rejected.length + more, errorMessage: `item ${first.index}: ${first.code}: ${first.message}` };
-}
-
-/** Encodes the export response, which the specification requires to be empty if every item was accepted. */
-export function encodeResponse(partial?: PartialSuccess): Uint8Array {
-  if (!partial) return new Uint8Array();
-  const inner = encoded(partial.rejected, partial.errorMessage);
-  return Buffer.concat([Buffer.from([0x0a, ...varint(inner.length)]), inner]);
-}
-
-/**
- * Encodes a message with a number in field 1 and a string in field 2, the shape of every response here. This avoids
- * loading the protobuf library, which uses 5 MB and which most nodes never need.
- */
-function encoded(number: number, text: string): Uint8Array {
-  const bytes = Buffer.from(text);
-  return Buffer.concat([Buffer.from([0x08, ...varint(number), 0x12, ...varint(bytes.length)]), bytes]);
-}
-
-const varint = (value: number): number[] =>
-  value < 0x80 ? [value] : [(value % 0x80) + 0x80, ...varint(Math.floor(value / 0x80))];
-
-/** Builds the JSON response, in which 64-bit integers are strings. Exporters ignore the additional ingest counts. */
-export const jsonResponse = ({ rejected }: Signal, answer: IngestAnswer, partial?: PartialSuccess): object => ({
-  ...(partial ? { partialSuccess: { [rejected]: String(partial.rejected), errorMessage: partial.errorMessage } } : {}),
-  ...answer,
-});
-
 /** Maps HTTP statuses to gRPC codes. Any other status becomes 13 (INTERNAL). */
 const RPC_CODES: Readonly<Partial<Record<number, number>>> = {
   400: 3,
@@ -112,5 +76,5 @@ const RPC_CODES: Readonly<Partial<Record<number, number>>> = {
 export function statusBody({ code, message }: SecaggError, requestType: string) {
   const status = { code: RPC_CODES[problems[code].status] ?? 13, message: `${code}: ${message}` };
   if (!requestType.startsWith(PROTOBUF_TYPE)) return { type: JSON_TYPE, body: JSON.stringify(status) };
-  return { type: PROTOBUF_TYPE, body: encoded(status.code, status.message) };
+  return { type: PROTOBUF_TYPE, body: encodeMessage(status.code, status.message) };
 }

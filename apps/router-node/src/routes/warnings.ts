@@ -1,7 +1,7 @@
 /** Lets clients, such as the LiteLLM hook, report their own lasting problems. */
+import { parseJsonBody } from '@secagg/host';
 import { defineOperation, json, noContent, type Operation } from '@secagg/http';
 import { z } from 'zod';
-import { parseJsonBody } from '../observations/json-text';
 import { type Router } from '../rounds/router';
 
 const MAX_BODY_BYTES = 32 * 1024;

@@ -1,14 +1,14 @@
 import { join } from 'node:path';
+import { createAliases, NO_ALIASES, parseAliases } from '@secagg/gateway-formats/aliases';
 import { Database } from '@secagg/journal/sqlite';
 import { statisticsOf } from '@secagg/priors';
 import { defaultFields, QUALITY_FIELD_OPTIONS, type RoundConfig, SignalAccumulator } from '@secagg/schema';
+import { openRoutingTables, type RoutingTables } from '../../test/support/routing-tables';
 import { release } from '../../test/support/stored-observations';
 import { useTestFolder } from '../../test/support/test-directory';
-import { createAliases, NO_ALIASES, parseAliases } from '../aliases';
 import { chooseData } from '../observations/choose-data';
 import { WaitingNames } from '../observations/waiting-names';
 import { observationMigrations, OBSERVATIONS_FILE } from '../store/observation-migrations';
-import { type ObservationTables, openObservationTables } from '../store/observation-tables';
 import { acceptSignal } from './accept-signal';
 import { describeSignals } from './describe-signals';
 
@@ -17,10 +17,10 @@ const DAY_MS = 86_400_000;
 const row = { model: 'm', task: 't', success: true, latency_s: 1 };
 const [directory, legacyDirectory] = [useTestFolder(), useTestFolder()];
 let nowMs: number;
-let store: ObservationTables;
+let store: RoutingTables;
 let accumulator: SignalAccumulator;
 const open = (options = {}) =>
-  (store = openObservationTables({ dataDir: directory(), cluster: CLUSTER, hash: (text) => text, ...options }));
+  (store = openRoutingTables({ dataDir: directory(), cluster: CLUSTER, hash: (text) => text, ...options }));
 function restart(options = {}) {
   store.close();
   open(options);

@@ -1,4 +1,6 @@
 /** Validates and stores the body of `PUT /v1/signal`, on the observation store's thread. */
+import { aliasedKey, type Aliases } from '@secagg/gateway-formats/aliases';
+import { decodeText, parseJson } from '@secagg/host';
 import { MAX_LAYOUT_KEYS, type RequestSignal, SecaggError } from '@secagg/schema';
 import {
   addTotals,
@@ -14,8 +16,6 @@ import {
   sumRequestSignal,
   sumRouterSignal,
 } from '@secagg/schema/internal';
-import { aliasedKey, type Aliases } from '../aliases';
-import { decodeText, parseJson } from '../observations/json-text';
 import { type ObservationTables } from '../store/observation-tables';
 
 type Tables = Pick<ObservationTables, 'localSignal' | 'catalogue' | 'durably'>;

@@ -1,12 +1,12 @@
 /** Derives the state of the precomputed signals from the store, on the observation store's thread. */
 import { type SignalStatus } from '@secagg/client/internal';
+import { type Warning } from '@secagg/node-feature/warning';
 import { defaultFields, QUALITY_FIELD_OPTIONS } from '@secagg/schema';
 import { formatNames, reportTotals, ROUTED_REQUESTS_NOTE, type SignalLayout } from '@secagg/schema/internal';
-import { RECENT_MS } from '../store/signal-records';
 import { type ObservationTables } from '../store/observation-tables';
-import { type Warning } from '../warnings';
+import { RECENT_MS } from '../store/signal-records';
 
-type Tables = Pick<ObservationTables, 'localSignal' | 'own' | 'observations'>;
+type Tables = Pick<ObservationTables, 'localSignal' | 'features' | 'observations'>;
 
 /** Finds the missing declarations while the fleet's fields are unknown. */
 const ALL_FIELDS = defaultFields({ ...QUALITY_FIELD_OPTIONS, cost: true, latencySamples: true });
@@ -62,8 +62,9 @@ const describeReplaced = (requests: number): Warning => ({
 });
 
 /** Only warns, because rejecting either source would let one request decide whether the others count. */
-function checkObservations({ own, observations }: Tables, startMs: number): Warning[] {
-  const observed = new Set([...own.listKeysSince(startMs), ...observations.waitingByKey(1).map(([key]) => key)]);
+function checkObservations({ features, observations }: Tables, startMs: number): Warning[] {
+  const recent = features.list().flatMap((feature) => feature.listKeysSince?.(startMs) ?? []);
+  const observed = new Set([...recent, ...observations.waitingByKey(1).map(([key]) => key)]);
   const warning = {
     code: 'signal_and_observations',
     detail:

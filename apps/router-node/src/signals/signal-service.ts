@@ -1,6 +1,7 @@
 /** Accepts precomputed signals on the main thread, and reports their state to the caller, the status and the log. */
 import { type SignalReceipt } from '@secagg/client';
 import { type SignalStatus } from '@secagg/client/internal';
+import { type Warning } from '@secagg/node-feature/warning';
 import { type FleetView } from '@secagg/protocol';
 import { allowsSampledRounds } from '@secagg/protocol/internal';
 import { SecaggError } from '@secagg/schema';
@@ -8,7 +9,6 @@ import { type Node } from '../node';
 import { type ObservationStore } from '../observations/observation-service';
 import { type ValueLog } from '../observations/values';
 import { RECENT_MS } from '../store/signal-records';
-import { type Warning } from '../warnings';
 
 export class SignalService {
   private warnings: readonly Warning[] = [];

@@ -11,9 +11,9 @@ import { type Database } from '@secagg/journal/sqlite';
 import { ensure } from '@secagg/protocol';
 import { type LocalSignalTable } from './local-signal';
 import { type IdRange, type ObservationTable } from './observations';
-import { type OwnRequests } from './own-requests';
 import { type Reservoir } from './reservoir';
 import { type TrialTable } from './trial';
+import { type WorkerFeatures } from './worker-features';
 
 /** Data that is `published`, or may be, is deleted. Data that is `unused` waits for the next round. */
 export type Release = 'published' | 'unused';
@@ -36,7 +36,7 @@ export class Claims {
     private readonly reservoir: Reservoir,
     /** The tables of precomputed data, which a round claims instead of observations. */
     private readonly precomputed: readonly Pick<LocalSignalTable, 'remove' | 'requeue'>[],
-    private readonly own: Pick<OwnRequests, 'removePart'>,
+    private readonly features: WorkerFeatures,
     private readonly trial: Pick<TrialTable, 'settle'>,
   ) {}
 
@@ -105,7 +105,7 @@ export class Claims {
           const omitted = this.database.get('SELECT omitted FROM claim WHERE round_key = ?', roundKey)?.[0] ?? 0;
           this.reservoir.countOmitted(omitted as number);
           for (const table of this.precomputed) table.requeue(roundKey);
-          this.own.removePart(roundKey);
+          this.features.notify({ kind: 'returned', roundKey });
         } else {
           for (const table of this.precomputed) table.remove(roundKey);
           this.trial.settle(roundKey);

@@ -3,10 +3,7 @@ import { type Config } from '../config';
 import { HOUR_MS } from '../retention-limits';
 import { type ObservationTables } from './observation-tables';
 
-type Retention = Pick<
-  Config,
-  'observationRetentionHours' | 'requestWindowHours' | 'priorAgeLimitHours' | 'maxRememberedRequests'
->;
+type Retention = Pick<Config, 'observationRetentionHours' | 'requestWindowHours' | 'maxRememberedRequests'>;
 
 /**
  * Deletes a bounded amount of expired data in one transaction.
@@ -17,25 +14,22 @@ export function dropSomeExpired(
   retention: Retention,
   nowMs: number,
 ): { readonly observations: number; readonly isDone: boolean } {
-  const { observations, reservoir, requests, batches, own, ownKeyLimit, usage } = tables;
+  const { observations, reservoir, requests, batches, features } = tables;
   const observedBeforeMs = nowMs - retention.observationRetentionHours * HOUR_MS;
   const reportedBeforeMs = nowMs - retention.requestWindowHours * HOUR_MS;
   return tables.transaction(() => {
     const before = observations.counts();
     const oldestRememberedId = observations.nextId - retention.maxRememberedRequests;
     batches.dropOlder(observedBeforeMs);
-    usage.dropExpired(nowMs);
     tables.localSignal.dropExpired(nowMs);
     tables.localVector.dropOlder(observedBeforeMs);
-    // Statistics outlive the age limit, because priors fall back on them if no newer reports arrive.
-    if (own.dropOlder(nowMs - 4 * retention.priorAgeLimitHours * HOUR_MS)) ownKeyLimit.reset();
     const isDone = [
       requests.dropSomeOlder(reportedBeforeMs),
       requests.dropSomeBefore(oldestRememberedId),
       observations.unsampled.dropSomeOlder(Math.max(observedBeforeMs, reportedBeforeMs), oldestRememberedId),
       observations.dropSomeOlder(observedBeforeMs),
       tables.trial.dropSomeExpired(nowMs),
-      tables.compared.dropSomeExpired(reportedBeforeMs),
+      ...features.list().map((feature) => feature.dropSomeExpired?.(nowMs) ?? true),
     ].every(Boolean);
     const after = observations.counts();
     const expired = before.waiting - after.waiting;

@@ -1,21 +1,21 @@
 import { join } from 'node:path';
+import { type RequestIds } from '@secagg/gateway-formats/request-ids';
+import { idsOfLitellm, idsOfSpan, type IncomingRow, scoredRequest } from '@secagg/gateway-formats/rows';
 import { Database } from '@secagg/journal/sqlite';
 import { type RewardObservation } from '@secagg/schema';
 import { sumsIn } from '../../test/support/own-sums';
+import { openRoutingTables, type RoutingTables } from '../../test/support/routing-tables';
 import { readWaiting } from '../../test/support/stored-observations';
 import { useTestFolder } from '../../test/support/test-directory';
 import { RowAdder } from '../observations/row-adder';
-import { idsOfLitellm, idsOfSpan, type IncomingRow, scoredRequest } from '../observations/rows';
-import { type RequestIds } from './request-ids';
 import { observationMigrations, OBSERVATIONS_FILE } from './observation-migrations';
-import { type ObservationTables, openObservationTables } from './observation-tables';
 
 const directory = useTestFolder();
-let tables: ObservationTables;
+let tables: RoutingTables;
 let adder: RowAdder;
 beforeEach(open);
 function open(): void {
-  tables = openObservationTables({ dataDir: directory(), hash: (text) => `hash of ${text}` });
+  tables = openRoutingTables({ dataDir: directory(), hash: (text) => `hash of ${text}` });
   adder = new RowAdder(tables, { maxObservations: 10_000, maxUnlistedObservations: 0 }, () => 1_800_000_000_000);
 }
 afterEach(() => tables.close());

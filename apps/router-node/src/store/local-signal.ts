@@ -4,6 +4,7 @@
  */
 import { createHash } from 'node:crypto';
 import { type Database, type SqlValue } from '@secagg/journal/sqlite';
+import { nextId, type RowSeal } from '@secagg/node-feature/sealed-rows';
 import { type RequestSignal } from '@secagg/schema';
 import {
   addTotals,
@@ -16,7 +17,6 @@ import {
   sumRequestSignal,
   sumRouterSignal,
 } from '@secagg/schema/internal';
-import { nextId, type RowSeal } from './row-seal';
 import { SignalRecords } from './signal-records';
 
 /** The totals of one or more consecutive signals. */

@@ -1,25 +1,21 @@
 /** Opens `observations.db`, which holds the gateway's reports and records which rounds have claimed them. */
 import { join } from 'node:path';
+import { aliasedKey, type Aliases, type AliasRules, createAliases } from '@secagg/gateway-formats/aliases';
 import { Database } from '@secagg/journal/sqlite';
 import { splitSignalKey } from '@secagg/schema';
-import { aliasedKey, type Aliases, type AliasRules, createAliases } from '../aliases';
 import { HOUR_MS } from '../retention-limits';
-import { type RankingIds } from './ranking-ids';
 import { Claims } from './claims';
-import { ComparedRequests } from './compared-requests';
 import { LocalSignalTable } from './local-signal';
 import { LocalVectorTable } from './local-vector';
 import { observationMigrations, OBSERVATIONS_FILE } from './observation-migrations';
 import { ObservationTable } from './observations';
-import { OwnKeyLimit } from './own-key-limit';
-import { OwnRequests } from './own-requests';
+import { type RankingIds } from './ranking-ids';
 import { AcceptedBatches, ReportedRequests } from './reported-requests';
 import { Reservoir } from './reservoir';
 import { RoutedRequests } from './routed-requests';
-import { CostProfileTable } from './cost-profiles';
-import { RoutingUsageTable } from './routing-usage';
 import { openRowSeal, type RequesterHash, type RowSealOptions } from './row-seal';
 import { TrialTable } from './trial';
+import { WorkerFeatures } from './worker-features';
 
 export type ObservationTables = ReturnType<typeof openObservationTables>;
 
@@ -37,7 +33,6 @@ interface TablesOptions {
   readonly requestsPerRequester?: number | undefined;
   /** Replaces the secret random draws, for tests. */
   readonly draw?: () => number;
-  readonly ownSpanMs?: number;
   readonly groupAccess?: boolean;
 }
 
@@ -50,7 +45,7 @@ export function openObservationTables({ dataDir, cluster = '', hash, groupAccess
     const catalogue = new Catalogue(database, cluster);
     const reservoir = new Reservoir(database, observations, catalogue, options.requestsPerRequester);
     const trial = new TrialTable(database, options.rankingIds);
-    const own = new OwnRequests(database, sealed, options.ownSpanMs);
+    const features = new WorkerFeatures();
     const localSignal = new LocalSignalTable(database, sealed, {
       cluster,
       isPerRequest: (options.privacyUnit ?? 'request') === 'request',
@@ -58,8 +53,12 @@ export function openObservationTables({ dataDir, cluster = '', hash, groupAccess
     });
     const localVector = new LocalVectorTable(database, sealed, cluster);
     const routed = new RoutedRequests(database, observations);
-    const compared = new ComparedRequests(database, sealed, options.rankingIds);
-    const requests = new ReportedRequests(database, observations, hash, sealed, own, routed, compared);
+    const requests = new ReportedRequests(database, observations, hash, sealed, routed, features);
+    const readTicket = (id: string, model: string) => options.rankingIds?.read(id, model);
+    const renameOthers = (getNewKey: (key: string) => string): void => {
+      for (const table of [observations.unsampled, localSignal]) table.rename(getNewKey);
+      features.notify({ kind: 'renamed', getNewKey });
+    };
     return {
       observations,
       localSignal,
@@ -68,16 +67,12 @@ export function openObservationTables({ dataDir, cluster = '', hash, groupAccess
       reservoir,
       trial,
       routed,
-      compared,
-      claims: new Claims(database, observations, reservoir, [localSignal, localVector], own, trial),
+      claims: new Claims(database, observations, reservoir, [localSignal, localVector], features, trial),
       catalogue,
-      ownKeyLimit: new OwnKeyLimit(database, own, catalogue),
       requests,
-      own,
-      costs: new CostProfileTable(database, sealed),
-      usage: new RoutingUsageTable(database, sealed),
-      renaming: (rules: AliasRules) =>
-        new Renaming(database, observations, requests, [observations.unsampled, own, localSignal], rules),
+      features,
+      shared: { database, seal: sealed, catalogue, readTicket },
+      renaming: (rules: AliasRules) => new Renaming(database, observations, requests, renameOthers, rules),
       transaction: <T>(work: () => T): T => database.transaction(work),
       durably: <T>(name: string, work: () => T): T => database.durably(name, work),
       checkpoint: () => database.checkpoint(),
@@ -144,8 +139,8 @@ class Renaming {
     private readonly database: Database,
     private readonly observations: ObservationTable,
     private readonly requests: ReportedRequests,
-    /** The tables that are renamed in one step. */
-    private readonly others: readonly Pick<OwnRequests, 'rename'>[],
+    /** Renames the other tables in one step. */
+    private readonly renameOthers: (getNewKey: (key: string) => string) => void,
     private readonly rules: AliasRules,
   ) {
     this.aliases = createAliases(rules);
@@ -179,7 +174,7 @@ class Renaming {
   private begin(text: string): string[] {
     const begun = this.database.get('SELECT renaming_until FROM state WHERE renaming_by = ?', text)?.[0];
     if (begun === undefined) {
-      for (const table of this.others) table.rename((key) => aliasedKey(this.aliases, key));
+      this.renameOthers((key) => aliasedKey(this.aliases, key));
       const newest = 'SELECT coalesce(max(id), 0) FROM observation';
       this.database.run(`UPDATE state SET renaming_by = ?, renaming_until = (${newest})`, text);
     }

@@ -1,9 +1,11 @@
 /** Stores this node's observations from the time they are accepted until a round publishes them. */
-import { type RewardObservation, signalKey } from '@secagg/schema';
 import { type Database, type SqlValue } from '@secagg/journal/sqlite';
+import { type ScoredRequest } from '@secagg/node-feature/core-types';
+import { nextId, type RowSeal, unsealed } from '@secagg/node-feature/sealed-rows';
+import { type RewardObservation, signalKey } from '@secagg/schema';
 import { createDraws } from './draws';
-import { unsealed, nextId, type RequesterHash, type RowSeal } from './row-seal';
-import { type ScoredRequest, type UnsampledRequest, UnsampledRequests } from './unsampled-requests';
+import { type RequesterHash } from './row-seal';
+import { type UnsampledRequest, UnsampledRequests } from './unsampled-requests';
 
 /** An observation without its requester and ids. */
 export type HeldObservation = Omit<RewardObservation, 'requester' | 'id' | 'ranking_id'>;

@@ -7,7 +7,7 @@
  * id, and the node needs no state to recognise its ids after a restart.
  */
 import { createCipheriv, createDecipheriv, createSecretKey, hkdfSync, type KeyObject, randomBytes } from 'node:crypto';
-import { type Comparison } from '@secagg/routing/internal';
+import { type RankingNote, type Ticket } from '@secagg/node-feature/core-types';
 import { drawId } from '../secret-random';
 
 const NONCE_BYTES = 12;
@@ -31,18 +31,6 @@ const KEY_INFO = 'secagg/v1/ranking-id';
 
 /** A coin is stored as an integer below this number. */
 export const COIN_RANGE = 2 ** 32;
-/** A ranking id is valid for this long, and its nonce is remembered for as long. */
-export const ID_LIFETIME_MS = 24 * 3_600_000;
-
-/** The content of a scored request's id. */
-interface Ticket {
-  /** Unique to the ranking. */
-  readonly nonce: Uint8Array;
-  /** Undefined if the request is not in the trial. */
-  readonly coin: number | undefined;
-  readonly comparison: Comparison | undefined;
-  readonly rankedAtMs: number;
-}
 
 export class RankingIds {
   private readonly key: KeyObject;
@@ -55,7 +43,7 @@ export class RankingIds {
    * @param model the chosen model, under the fleet's name
    * @param trialCoin in [0, 1), or undefined if the request is not in the trial
    */
-  create(model: string, trialCoin: number | undefined, nowMs: number, comparison?: Comparison): string {
+  create(model: string, trialCoin: number | undefined, nowMs: number, comparison?: RankingNote): string {
     if (trialCoin === undefined && !comparison) return drawId(ID_BYTES);
     const content = Buffer.alloc(AT.end);
     content[AT.flags] = (trialCoin === undefined ? 0 : HAS_COIN) | (comparison ? HAS_COMPARISON : 0);

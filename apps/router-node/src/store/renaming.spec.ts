@@ -1,14 +1,14 @@
+import { parseAliases } from '@secagg/gateway-formats/aliases';
+import { idsOfPlain, scoredRequest } from '@secagg/gateway-formats/rows';
 import { statisticsOf } from '@secagg/priors';
+import { openRoutingTables, type RoutingTables } from '../../test/support/routing-tables';
 import { claim } from '../../test/support/stored-observations';
 import { useTestFolder } from '../../test/support/test-directory';
-import { parseAliases } from '../aliases';
-import { idsOfPlain, scoredRequest } from '../observations/rows';
-import { type ObservationTables, openObservationTables } from './observation-tables';
 
 const directory = useTestFolder();
-let store: ObservationTables;
+let store: RoutingTables;
 const open = () =>
-  (store = openObservationTables({ dataDir: directory(), hash: (text) => `hash of ${text}`, requestsPerRequester: 2 }));
+  (store = openRoutingTables({ dataDir: directory(), hash: (text) => `hash of ${text}`, requestsPerRequester: 2 }));
 beforeEach(open);
 afterEach(() => store.close());
 

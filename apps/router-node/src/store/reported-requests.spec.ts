@@ -1,7 +1,7 @@
 import { join } from 'node:path';
+import { idsOfLitellm, idsOfPlain, scoredRequest } from '@secagg/gateway-formats/rows';
 import { Database } from '@secagg/journal/sqlite';
 import { useTestFolder } from '../../test/support/test-directory';
-import { idsOfLitellm, idsOfPlain, scoredRequest } from '../observations/rows';
 import { observationMigrations, OBSERVATIONS_FILE } from './observation-migrations';
 import { type ObservationTables, openObservationTables } from './observation-tables';
 import { requesterHash } from './row-seal';

@@ -1,14 +1,13 @@
 /** Remembers which requests were reported, so that each counts once and scores can be joined to it. */
 import { createHash, hash as digestOf } from 'node:crypto';
+import { type RequestIds } from '@secagg/gateway-formats/request-ids';
 import { type Database } from '@secagg/journal/sqlite';
-import { addStatistics, noOwnStatistics, scored, statisticsOf } from '@secagg/priors';
+import { nextId, type RowSeal } from '@secagg/node-feature/sealed-rows';
 import { SecaggError } from '@secagg/schema';
-import { type ComparedRequests } from './compared-requests';
 import { type ObservationRow, type ObservationTable } from './observations';
-import { type OwnRequests } from './own-requests';
-import { type RequestIds } from './request-ids';
 import { type RoutedRequests } from './routed-requests';
-import { nextId, type RequesterHash, type RowSeal } from './row-seal';
+import { type RequesterHash } from './row-seal';
+import { type WorkerFeatures } from './worker-features';
 
 /** A score waits for its request until this many later scores have had to wait. */
 const MAX_WAITING_SCORES = 100_000;
@@ -24,9 +23,8 @@ export class ReportedRequests {
     private readonly observations: ObservationTable,
     private readonly hash: RequesterHash,
     private readonly sealed: RowSeal,
-    private readonly own: Pick<OwnRequests, 'amend'>,
     private readonly routed: Pick<RoutedRequests, 'has' | 'mark'>,
-    private readonly compared: Pick<ComparedRequests, 'score' | 'move'>,
+    private readonly features: WorkerFeatures,
   ) {
     this.recount();
   }
@@ -38,7 +36,7 @@ export class ReportedRequests {
 
   move(from: number, to: number): void {
     this.database.run('UPDATE reported_request SET observation = ? WHERE observation = ?', to, from);
-    this.compared.move(from, to);
+    this.features.notify({ kind: 'moved', from, to });
   }
 
   /** Removes and returns the score that arrived before its request, if there is one. */
@@ -103,11 +101,9 @@ export class ReportedRequests {
   }
 
   private join(observation: number, quality: number): 'accepted' | 'taken' {
-    this.compared.score(observation, quality);
-    const joined = this.observations.score(observation, quality);
-    if (!joined) return 'taken';
-    this.own.amend(joined.key, scored(joined.before, quality), joined.receivedAtMs, joined.caller);
-    return 'accepted';
+    const request = this.observations.score(observation, quality);
+    this.features.notify({ kind: 'scored', id: observation, quality, request });
+    return request ? 'accepted' : 'taken';
   }
 
   /** Withdraws the surplus observations of a call, and passes any score on to the observation that remains. */
@@ -116,27 +112,16 @@ export class ReportedRequests {
     for (const id of surplus) {
       if (this.routed.has(id)) this.routed.mark(kept);
       this.move(id, kept);
-      const withdrawn = this.observations.withdraw(id);
-      if (!withdrawn) {
-        inherited = this.withdrawUnsampled(id) ?? inherited;
-        continue;
-      }
-      const undone = addStatistics(noOwnStatistics, statisticsOf(withdrawn.observation), -1);
-      this.own.amend(withdrawn.key, undone, withdrawn.receivedAtMs, withdrawn.caller);
-      inherited = withdrawn.observation.quality ?? inherited;
+      const sampled = this.observations.withdraw(id);
+      const request = sampled
+        ? { ...sampled, before: sampled.observation.quality }
+        : this.observations.unsampled.withdraw(id);
+      if (request) this.features.notify({ kind: 'withdrawn', request, observation: sampled?.observation });
+      inherited = request?.before ?? inherited;
     }
     const waiting = this.takeScore(ids);
     const quality = reported ?? waiting ?? inherited;
     if (quality !== undefined) this.join(kept, quality);
-  }
-
-  /** Removes and returns the score of a duplicate outside the sample. Its other values are not stored. */
-  private withdrawUnsampled(id: number): number | undefined {
-    const request = this.observations.unsampled.withdraw(id);
-    if (request?.before === undefined) return undefined;
-    const undone = addStatistics(noOwnStatistics, scored(undefined, request.before), -1);
-    this.own.amend(request.key, undone, request.receivedAtMs, request.caller);
-    return request.before;
   }
 
   private hashOf(name: string): string {

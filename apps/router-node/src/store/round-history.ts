@@ -3,7 +3,8 @@
  */
 import { countPublished, type PublishedSignal } from '@secagg/client';
 import { type Database } from '@secagg/journal/sqlite';
-import { type CataloguedRound, type ResultRound, type SummedRound, TOTALS } from '@secagg/priors';
+import { type KnownRound } from '@secagg/node-feature/core-types';
+import { type ResultRound, type SummedRound, TOTALS } from '@secagg/priors';
 import { type CountedRound, type RoundConfig, SecaggError } from '@secagg/schema';
 import { DAY_MS, MAX_ROUNDS } from '../retention-limits';
 
@@ -13,13 +14,6 @@ export { TOTALS };
 const MAX_BYTES = 32 * 1024 * 1024;
 /** Longer than the age limit of priors, so that a fleet that pauses for a while still has its last rounds. */
 const RETENTION_DAYS = 30;
-
-export interface KnownRound extends CataloguedRound {
-  /** Whether at least one key is not withheld. */
-  readonly isOfUse: boolean;
-  /** Whether the sums include this node's contribution. */
-  readonly isOurs: boolean;
-}
 
 interface Stored {
   readonly participants: number;

@@ -6,48 +6,18 @@ import { createHmac } from 'node:crypto';
 import { type AtRest, hkdfExpand, hkdfExtract, wipe } from '@secagg/crypto';
 import { exitCodes, HostFault, STANDALONE_ID, type StoreKey } from '@secagg/host';
 import { type Database, type SqlValue } from '@secagg/journal/sqlite';
+import { type RowSeal, SEALED_TABLES, type SealedTable, unsealed } from '@secagg/node-feature/sealed-rows';
 import { type RandomBytes, SecaggError } from '@secagg/schema';
 import { failpoint } from '../failpoint';
 
 const PAGE = 1000;
 const DECODER = new TextDecoder();
 
-const SEALED_TABLES = [
-  'observation',
-  'unsampled_request',
-  'local_signal',
-  'signal_record',
-  'local_vector',
-  'waiting_score',
-  'own_requests',
-  'own_part',
-  'routing_usage',
-  'cost_profiles',
-  'compared_request',
-] as const;
-type SealedTable = (typeof SEALED_TABLES)[number];
-
-export interface RowSeal {
-  seal(text: string, table: SealedTable, id: number): SqlValue;
-  /** Returns the plain text. Throws `cannot_open` if the value was altered or moved from another row. */
-  open(stored: SqlValue, table: SealedTable, id: number): string;
-  /**
-   * Returns the keyed form of a digest for storage. The texts have so little entropy that a plain one could be guessed.
-   */
-  keyedDigest(digest: Uint8Array): Uint8Array;
-}
-
 export interface RowSealOptions {
   readonly storeKey: StoreKey;
   readonly router: string;
   readonly random: RandomBytes;
 }
-
-export const unsealed: RowSeal = {
-  seal: (text) => text,
-  open: (stored) => stored as string,
-  keyedDigest: (digest) => digest,
-};
 
 /**
  * Seals any rows that are unencrypted, under the previous key, or bound to the id that the node had without a fleet.
@@ -155,10 +125,6 @@ function keyDigests(database: Database, seal: RowSeal): void {
     );
   }
 }
-
-/** Returns the next id of an AUTOINCREMENT table. It exceeds every id the table has had, so ids are never reused. */
-export const nextId = (database: Database, table: string): number =>
-  ((database.get('SELECT seq FROM sqlite_sequence WHERE name = ?', table)?.[0] as number | undefined) ?? 0) + 1;
 
 const INFO = new TextEncoder().encode('secagg/v1/requester-id');
 const HASH_BYTES = 16;

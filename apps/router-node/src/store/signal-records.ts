@@ -1,7 +1,7 @@
 /** Stores what happened to precomputed signals, so that the status and the results still report it after a restart. */
 import { type Database } from '@secagg/journal/sqlite';
+import { nextId, type RowSeal } from '@secagg/node-feature/sealed-rows';
 import { type SignalReport, type SignalWarning } from '@secagg/schema/internal';
-import { nextId, type RowSeal } from './row-seal';
 
 interface Records {
   /** The latest accepted signal. `startMs` is the earliest time that its requests can have. */

@@ -1,26 +1,26 @@
+import { type RequestIds } from '@secagg/gateway-formats/request-ids';
+import { idsOfLitellm, idsOfPlain, idsOfSpan, type IncomingRow, scoredRequest } from '@secagg/gateway-formats/rows';
 import { defaultFields, type RewardObservation, type RoundConfig } from '@secagg/schema';
-import fc from 'fast-check';
 import { sumsIn } from '../../test/support/own-sums';
+import { openRoutingTables, type RoutingTables } from '../../test/support/routing-tables';
 import { release } from '../../test/support/stored-observations';
 import { useTestFolder } from '../../test/support/test-directory';
 import { chooseData, type SelectionLimits } from '../observations/choose-data';
 import { RowAdder } from '../observations/row-adder';
-import { idsOfLitellm, idsOfPlain, idsOfSpan, type IncomingRow, scoredRequest } from '../observations/rows';
 import { COIN_RANGE, RankingIds } from './ranking-ids';
-import { type ObservationTables, openObservationTables } from './observation-tables';
-import { type RequestIds } from './request-ids';
 import { findMaxTrialDraw } from './trial';
+import fc from 'fast-check';
 
 const directory = useTestFolder();
 const rankingIds = new RankingIds(new Uint8Array(32).fill(1));
 const layout = { keys: ['a:t', 'b:t'], fields: defaultFields({ quality: true }), max_requests_per_router: 1000 };
-let tables: ObservationTables;
+let tables: RoutingTables;
 let adder: RowAdder;
 let nowMs: number;
 let rounds = 0;
 
 function open(maxObservations = 1000): void {
-  tables = openObservationTables({ dataDir: directory(), hash: (text) => `hash of ${text}`, rankingIds });
+  tables = openRoutingTables({ dataDir: directory(), hash: (text) => `hash of ${text}`, rankingIds });
   adder = new RowAdder(tables, { maxObservations, maxUnlistedObservations: 10 }, () => nowMs);
 }
 function restart(maxObservations?: number): void {

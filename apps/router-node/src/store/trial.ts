@@ -5,7 +5,8 @@
  * other row, so other rows never displace it, and a limit on the draw selects the trial rows below a sampling rate.
  */
 import { type Database } from '@secagg/journal/sqlite';
-import { COIN_RANGE, ID_LIFETIME_MS, type RankingIds } from './ranking-ids';
+import { ID_LIFETIME_MS } from '@secagg/node-feature/core-types';
+import { COIN_RANGE, type RankingIds } from './ranking-ids';
 
 const ROWS_PER_STEP = 5000;
 /** The natural logarithm of the tolerated probability that a sampled round has more rows than it can take. */

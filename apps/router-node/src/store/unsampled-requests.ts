@@ -3,7 +3,8 @@
  * requests never enter a round.
  */
 import { type Database, type SqlValue } from '@secagg/journal/sqlite';
-import { type RowSeal } from './row-seal';
+import { type ScoredRequest } from '@secagg/node-feature/core-types';
+import { type RowSeal } from '@secagg/node-feature/sealed-rows';
 
 export interface UnsampledRequest {
   readonly key: string;
@@ -11,15 +12,6 @@ export interface UnsampledRequest {
   readonly caller?: string | null;
   /** True if a report of the request had a ranking id. */
   readonly isRouted?: boolean;
-}
-
-export interface ScoredRequest {
-  readonly key: string;
-  readonly receivedAtMs: number;
-  /** Keyed hash of the request's caller, or null if the report named none. */
-  readonly caller: string | null;
-  /** The quality that the request had before this score. */
-  readonly before: number | undefined;
 }
 
 const ROWS_PER_STEP = 5000;

@@ -2,14 +2,15 @@
 import { randomBytes } from 'node:crypto';
 import { readdirSync, statSync } from 'node:fs';
 import { join } from 'node:path';
+import { NO_ALIASES } from '@secagg/gateway-formats/aliases';
+import { DEFAULT_BOUNDS } from '@secagg/gateway-formats/value-counts';
+import { type WorkerFeature } from '@secagg/node-feature/worker';
 import { LocalFleet, type RoundState } from '@secagg/protocol';
 import { defaultFields } from '@secagg/schema';
 import { configSchema } from '../../src/config';
+import { openFeatures } from '../../src/features/worker';
 import { observationSettings } from '../../src/observations/messages';
-import { NO_ALIASES } from '../../src/aliases';
 import { ObservationService } from '../../src/observations/observation-service';
-import { DEFAULT_BOUNDS } from '../../src/observations/values';
-import { type ObservationTables } from '../../src/store/observation-tables';
 
 const STEP_MS = 600_000;
 const STEPS_PER_ROUND = 36;
@@ -49,8 +50,16 @@ export async function simulateBusyWeek(dataDir: string, scale: number, idEvery: 
     maxRequestsPerRound: defaults.maxRequestsPerRound / scale,
     maxRememberedRequests: defaults.maxRememberedRequests / scale,
   });
+  // The contribution is encrypted, so record the vector before the node adds noise.
+  let vector: Float64Array = new Float64Array();
+  const recorder: WorkerFeature = {
+    apply(event) {
+      if (event.kind === 'contributed') vector = event.vector;
+    },
+  };
   const service = await ObservationService.open(
     { config, identity, storeKey: random(32), aliases: NO_ALIASES },
+    (host, settings) => ({ ...openFeatures(host, settings), recorder }),
     () => nowMs,
   );
   const fields = defaultFields();
@@ -94,8 +103,6 @@ export async function simulateBusyWeek(dataDir: string, scale: number, idEvery: 
     const open = { announcement: verified.announcement, epoch_certificate: verified.epoch.certificate };
     const { observations } = await service.prepare({ open, secretKey: identity.secretKey, seenAtMs: nowMs });
     await service.release({ roundKey: key, release: 'published' });
-    // The contribution is encrypted, so read the vector that the node recorded before it added noise.
-    const vector = (service as unknown as { tables: ObservationTables }).tables.own.readPart(key) as Float64Array;
     const at = fields.findIndex(({ name }) => name === 'successes');
     records.push({
       successRate: (vector[at] / observations + fields[at].centre_units) / fields[at].scale,

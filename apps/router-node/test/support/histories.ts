@@ -1,7 +1,7 @@
 /** Random request histories, and the HTTP requests that report them in each ingest format. */
 import { createHash } from 'node:crypto';
+import { messageType } from '@secagg/gateway-formats/otlp/definitions';
 import * as fc from 'fast-check';
-import { messageType } from '../../src/observations/otlp/definitions';
 
 export const FORMATS = [
   'observations',

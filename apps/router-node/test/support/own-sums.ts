@@ -1,9 +1,9 @@
 /** Reads a stopped node's statistics of its own requests, by key. */
 import { randomBytes } from 'node:crypto';
 import { readFileSync } from 'node:fs';
-import { addStatistics, noOwnStatistics } from '@secagg/priors';
 import { createStoreKey } from '@secagg/host';
-import { type ObservationTables, openObservationTables } from '../../src/store/observation-tables';
+import { addStatistics, noOwnStatistics } from '@secagg/priors';
+import { openRoutingTables, type RoutingTables } from './routing-tables';
 
 export interface OwnSums {
   readonly requests: number;
@@ -19,7 +19,7 @@ export interface OwnSums {
 export async function ownSums(environment: Readonly<Record<string, string>>): Promise<Record<string, OwnSums>> {
   const random = (length: number): Uint8Array => new Uint8Array(randomBytes(length));
   const storeKey = createStoreKey(new Uint8Array(readFileSync(environment.SECAGG_STORE_KEY_FILE)));
-  const tables = openObservationTables({
+  const tables = openRoutingTables({
     dataDir: environment.SECAGG_DATA_DIR,
     hash: (requester) => requester,
     sealing: { storeKey, router: environment.SECAGG_ID, random },
@@ -29,7 +29,7 @@ export async function ownSums(environment: Readonly<Record<string, string>>): Pr
   return sums;
 }
 
-export function sumsIn({ own }: Pick<ObservationTables, 'own'>): Record<string, OwnSums> {
+export function sumsIn({ own }: Pick<RoutingTables, 'own'>): Record<string, OwnSums> {
   const computeSums = (key: string): OwnSums => {
     const { count, successes, latency, quality, cost } = own
       .readBuckets(key)

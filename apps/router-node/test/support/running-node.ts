@@ -22,7 +22,11 @@ export class LocalNode {
   ) {}
 
   /** @param observations the path of the script for the observation store's thread */
-  static async start(environment: Record<string, string>, observations?: string): Promise<LocalNode> {
+  static async start(
+    environment: Record<string, string>,
+    observations?: string,
+    withoutFeatures = false,
+  ): Promise<LocalNode> {
     const log: LogLine[] = [];
     const node = await startRouterNode(
       {},
@@ -35,6 +39,7 @@ export class LocalNode {
           throw error;
         },
         environment,
+        withoutFeatures,
         workerScript: observations ?? (await observationProgram()),
       },
     );

@@ -15,12 +15,12 @@ export const SHORT_LIMITS: Readonly<Record<string, Readonly<Record<string, numbe
     MAX_TOLERANCE_MS: 600_000,
     RETAINED_RELEASES: 30,
   },
+  'libs/node-routing/src/retention-limits.ts': { HOUR_MS: DAY_MS / 24, MAX_PARTS: 30 },
   'apps/router-node/src/retention-limits.ts': {
     HOUR_MS: DAY_MS / 24,
     DAY_MS,
     CLEANUP_INTERVAL_MS: 60_000,
     MAX_ROUNDS: 30,
-    MAX_PARTS: 30,
     MAX_DECIDED_ROUNDS: 30,
     MAX_EVIDENCE: 30,
   },

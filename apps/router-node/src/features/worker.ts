@@ -1,0 +1,7 @@
+/** Lists the features that run on the observation store's thread. */
+import { openRouting } from '@secagg/node-routing/worker';
+import { type OpenFeatures } from '../observations/observation-service';
+
+export const openFeatures: OpenFeatures = (host, config) => ({
+  routing: openRouting(host, config),
+});

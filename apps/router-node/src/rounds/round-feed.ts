@@ -1,0 +1,45 @@
+/** Sends verified rounds to the store's thread, where the trial and the features read them. */
+import { pause } from '@secagg/client';
+import { type KnownRound } from '@secagg/node-feature/core-types';
+import { TOTALS } from '@secagg/priors';
+import { ofRoundKey, roundKey } from '@secagg/protocol';
+import { type Node } from '../node';
+import { type ObservationStore } from '../observations/observation-service';
+import { type RoundHistory } from '../store/round-history';
+
+const RETRY_MS = 5_000;
+
+export class RoundFeed {
+  constructor(
+    private readonly node: Pick<Node, 'config' | 'log'>,
+    private readonly history: RoundHistory,
+    private readonly store: Pick<ObservationStore, 'learnRounds'>,
+    private readonly onChange: () => void,
+  ) {}
+
+  /** Sends the stored rounds. Call this before the features start, so that their first jobs find every round. */
+  async load(signal: AbortSignal): Promise<void> {
+    while (!signal.aborted)
+      try {
+        const stored = this.listStoredRounds().map(ofRoundKey);
+        return this.learn(...stored.flatMap(({ cluster, round }) => this.history.get(cluster, round) ?? []));
+      } catch (error) {
+        this.node.log.error({ error }, 'failed to read the stored rounds; retrying');
+        await pause(RETRY_MS, signal).catch(() => undefined);
+      }
+  }
+
+  learn(...rounds: KnownRound[]): void {
+    const kept = this.listStoredRounds();
+    // This call fails only if the worker thread has died, and then the node exits anyway.
+    for (const round of rounds) this.store.learnRounds({ added: [round], kept }).catch(() => undefined);
+    this.onChange();
+  }
+
+  private listStoredRounds(): string[] {
+    const { cluster: own, parentUrl } = this.node.config;
+    return [own, ...(parentUrl === undefined ? [] : [TOTALS])].flatMap((cluster) =>
+      this.history.list(cluster).map((number) => roundKey(cluster, number)),
+    );
+  }
+}

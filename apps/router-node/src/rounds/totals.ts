@@ -1,0 +1,123 @@
+/**
+ * Imports other cohorts' totals, signed by the parent, as evidence for priors (docs/protocol.md, "Totals of cohorts").
+ */
+import { backoffDelay, ParentClient, pause } from '@secagg/client';
+import { failureFields } from '@secagg/host';
+import { type KnownRound } from '@secagg/node-feature/core-types';
+import { cellOf, TOTALS } from '@secagg/priors';
+import { noiseOf, openTotal } from '@secagg/protocol';
+import { SecaggError, type Total } from '@secagg/schema';
+import { type Node } from '../node';
+import { type RouterStore } from '../store/router-store';
+import { type RoundFeed } from './round-feed';
+
+const BACKOFF = { firstMs: 1_000, mostMs: 300_000 };
+
+interface Follower extends Pick<Node, 'fleet' | 'config' | 'environment' | 'now' | 'log' | 'metrics'> {
+  readonly store: RouterStore;
+  readonly roundFeed: RoundFeed;
+}
+
+/** Polls the parent for totals until the signal is aborted. Returns immediately if no parent is configured. */
+export async function followTotals(router: Follower, signal: AbortSignal): Promise<void> {
+  const { parentUrl: url, parentKey } = router.config;
+  if (url === undefined || parentKey === undefined) return;
+  const client = new ParentClient({ url, environment: router.environment });
+  try {
+    await follow(router, client, Buffer.from(parentKey, 'hex'), signal);
+  } finally {
+    await client.close();
+  }
+}
+
+async function follow(router: Follower, client: ParentClient, key: Uint8Array, signal: AbortSignal): Promise<void> {
+  const { store, config, log, metrics } = router;
+  const { fleet } = await router.fleet.untilKnown(signal);
+  let after = Math.max(0, ...store.history.list(TOTALS));
+  for (let failures = 0; !signal.aborted;) {
+    try {
+      const signed = await client.total({ after, without: fleet }, { signal });
+      if (signed) {
+        const total = restrictToCatalogue(store.history.newest(config.cluster)?.layout.keys, openTotal(key, signed));
+        // An attacker on the network path could replay a total that the parent signed earlier.
+        if (total.closed_ms <= after)
+          throw new SecaggError(
+            'stale_round',
+            `the total closed at ${total.closed_ms}, which is not after the previous total (${after})`,
+          );
+        await acceptTotal(router, total, fleet).catch(async (error: unknown) => {
+          // Skip only duplicates permanently. Other rejections may be caused by an attacker injecting a total that the
+          // parent signed for another fleet.
+          if (!(error instanceof SecaggError) || error.code !== 'duplicate') throw error;
+          log.warn(failureFields(error), 'skipped a duplicate total of other cohorts');
+          await pause(BACKOFF.firstMs, signal);
+        });
+        after = Math.max(after, total.closed_ms);
+      }
+      failures = 0;
+      // The parent does not support long polling, so that it can serve a million nodes.
+      if (!signed) await pause(config.parentPollMs * (0.5 + Math.random()), signal);
+    } catch (error) {
+      if (signal.aborted) return;
+      if (!(error instanceof SecaggError)) throw error;
+      failures += 1;
+      if (error.details.unreachable !== true) metrics.messageRefused(error.code);
+      log.warn(failureFields(error), 'failed to fetch a total of other cohorts');
+      await pause(backoffDelay(BACKOFF, failures, Math.random()), signal);
+    }
+  }
+}
+
+/** Restricts a total to the keys in the catalogue, because other cohorts' catalogues can be arbitrarily long. */
+function restrictToCatalogue(catalogue: readonly string[] | undefined, total: Total): Total {
+  if (!catalogue) return total;
+  const listed = new Set(catalogue);
+  const width = total.fields.length;
+  return {
+    ...total,
+    keys: total.keys.filter((key) => listed.has(key)),
+    sums: total.sums.filter((_, i) => listed.has(total.keys[Math.floor(i / width)])),
+  };
+}
+
+/**
+ * Stores a total as evidence for priors.
+ * @throws SecaggError `wrong_config` if it includes rounds of this fleet, or `duplicate` if one of its rounds has
+ * already been counted
+ */
+export async function acceptTotal(
+  { store, roundFeed, now, log }: Pick<Follower, 'store' | 'roundFeed' | 'now' | 'log'>,
+  total: Total,
+  fleet: string,
+): Promise<void> {
+  const { rounds, closed_ms: closedMs } = total;
+  if (rounds.some((round) => round.fleet === fleet))
+    throw new SecaggError('wrong_config', "the total includes rounds of this node's own fleet");
+  await store.unlocked();
+  const known = toEvidence(total, now());
+  store.transaction(() => {
+    store.counted.add(closedMs, rounds);
+    store.history.put(known, now());
+  });
+  roundFeed.learn(known);
+  log.info({ cohorts: new Set(rounds.map((round) => round.fleet)).size, rounds: rounds.length }, 'total accepted');
+}
+
+/** Converts a total to evidence. The time is capped at now, so that it ages even if the parent's clock is ahead. */
+function toEvidence(total: Total, nowMs: number): KnownRound {
+  const { closed_ms: closedMs, keys, fields, rounds } = total;
+  const layout = { keys, fields };
+  const evidence = {
+    cluster: TOTALS,
+    round: closedMs,
+    timeMs: Math.min(closedMs, nowMs),
+    participants: rounds.reduce((sum, { participants }) => sum + participants, 0),
+    layout,
+    source: { kind: 'sums', layout, sums: Float64Array.from(total.sums), noiseVariance: noiseOf(total) } as const,
+  };
+  const isOfUse = keys.some((key) => {
+    const cell = cellOf(evidence, key);
+    return cell?.kind === 'measured' && !cell.isWithheld;
+  });
+  return { ...evidence, isOfUse, isOurs: false };
+}

@@ -1,0 +1,63 @@
+/**
+ * Decides which routed requests enter a round (docs/routing.md, "The trial"). A draw depends only on the request, the
+ * settings, the published rounds and fresh coins. The routing feature carries it out.
+ */
+import { type RankingNote } from '@secagg/node-feature/core-types';
+import { type Trial } from '@secagg/node-feature/main';
+import { type PriorOptions, priorOptionsSchema } from '@secagg/priors';
+import { drawTrial, type PublishedPriors, type TrialRequest } from '@secagg/priors/internal';
+import { SecaggError } from '@secagg/schema';
+import { type Node } from '../node';
+import { type ObservationStore } from '../observations/observation-service';
+import { drawUniform } from '../secret-random';
+import { RankingIds } from '../store/ranking-ids';
+
+export class TrialService implements Trial {
+  readonly priorOptions: PriorOptions;
+  /** Undefined at startup and without a fleet, in which case there is no trial. */
+  private published: PublishedPriors | undefined;
+  private update = Promise.resolve();
+  private readonly ids: RankingIds;
+
+  constructor(
+    private readonly node: Pick<Node, 'config' | 'aliases' | 'context' | 'log'>,
+    private readonly store: Pick<ObservationStore, 'addEligible' | 'publishedPriors'>,
+  ) {
+    this.ids = new RankingIds(node.context.identity.secretKey);
+    this.priorOptions = priorOptionsSchema.parse({
+      half_life_hours: node.config.priorHalfLifeHours,
+      age_limit_hours: node.config.priorAgeLimitHours,
+      min_mass: node.config.priorMinRequests,
+    });
+  }
+
+  draw(request: TrialRequest): ReturnType<Trial['draw']> {
+    const { scoredShare, maxCostRatio } = this.node.config;
+    const resolveModel = (model: string) => this.node.aliases.model(model);
+    const draw = drawTrial(request, drawUniform, {
+      published: this.published,
+      scoredShare,
+      maxCostRatio,
+      resolveModel,
+    });
+    const { isEligible, trialModel, trialCoin } = draw;
+    // This call fails only if the store has stopped, and then the node exits anyway.
+    if (isEligible) this.store.addEligible().catch(() => undefined);
+    // The store's thread compares the id's time with the system clock.
+    const createRankingId = (model: string, note?: RankingNote) =>
+      this.ids.create(resolveModel(model), model === trialModel ? trialCoin : undefined, Date.now(), note);
+    return { draw, createRankingId };
+  }
+
+  /** Recomputes the published priors. Only rounds may trigger this, so that its timing is independent of reports. */
+  refresh(): void {
+    const { config, log } = this.node;
+    if (config.standalone) return;
+    this.update = this.update
+      .then(async () => void (this.published = await this.store.publishedPriors(this.priorOptions)))
+      .catch((error: unknown) => {
+        if (error instanceof SecaggError && error.code === 'unavailable') return;
+        log.error({ error }, "failed to compute the trial's priors; using the previous ones until the next round");
+      });
+  }
+}

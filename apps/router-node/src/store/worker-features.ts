@@ -1,0 +1,43 @@
+/** Passes the store's events to the features. Nothing that a feature returns affects a stored row. */
+import { type RawReport, type SettledRow, type StoreEvent, type WorkerFeature } from '@secagg/node-feature/worker';
+
+/** Values by the name of their feature. */
+export type ByFeature = Record<string, unknown>;
+
+export class WorkerFeatures {
+  private readonly features = new Map<string, WorkerFeature>();
+
+  add(features: Readonly<Record<string, WorkerFeature>>): void {
+    for (const [name, feature] of Object.entries(features)) this.features.set(name, feature);
+  }
+
+  notify(event: StoreEvent): void {
+    for (const feature of this.features.values()) feature.apply?.(event);
+  }
+
+  readReport(report: RawReport): ByFeature | undefined {
+    let notes: ByFeature | undefined;
+    for (const [name, feature] of this.features) {
+      const note = feature.readReport?.(report);
+      if (note !== undefined) (notes ??= {})[name] = note;
+    }
+    return notes;
+  }
+
+  summarise(rows: readonly SettledRow<ByFeature>[]): ByFeature {
+    const summaries: ByFeature = {};
+    for (const [name, feature] of this.features)
+      summaries[name] = feature.summarise?.(
+        rows.map(({ row, outcome, note }) => ({ row, outcome, note: note?.[name] })),
+      );
+    return summaries;
+  }
+
+  runJob(feature: string, job: string, argument: unknown): unknown {
+    return (this.features.get(feature)?.jobs as Record<string, (argument: unknown) => unknown>)[job](argument);
+  }
+
+  list(): WorkerFeature[] {
+    return [...this.features.values()];
+  }
+}

@@ -1,0 +1,79 @@
+/** Lenient accessors for third-party JSON. A value of the wrong type is treated as absent. */
+import { createHash } from 'node:crypto';
+import { joinKey, parseObservation, signalKeySchema } from '@secagg/schema';
+import { type Names } from './names';
+import { type RequestIds } from './request-ids';
+import { type CallTimes, type ObservationRow, type OptionalValue } from './rows';
+
+export type JsonObject = Readonly<Record<string, unknown>>;
+
+export const asObject = (value: unknown): JsonObject | undefined =>
+  typeof value === 'object' && value !== null && !Array.isArray(value) ? (value as JsonObject) : undefined;
+
+export const asList = (value: unknown): readonly unknown[] => (Array.isArray(value) ? value : []);
+
+/** Returns the value if it is a non-blank string. */
+export const asText = (value: unknown): string | undefined =>
+  typeof value === 'string' && value.trim() !== '' ? value : undefined;
+
+/** Parses a number or numeric string. Returns undefined for a missing value and NaN for any other. */
+export function asNumber(value: unknown): number | undefined {
+  if (value === undefined || value === null || value === '') return undefined;
+  if (typeof value === 'number') return value;
+  return typeof value === 'string' && value.trim() !== '' ? Number(value) : NaN;
+}
+
+export const isTrue = (value: unknown): boolean =>
+  value === true || (typeof value === 'string' && value.toLowerCase() === 'true');
+
+export const toRequesterId = (value: unknown): string | undefined => hashIfTooLong(value, 256);
+
+export const toRequestId = (value: unknown): string | undefined => hashIfTooLong(value, 1024);
+
+/** Replaces an id that exceeds `maxLength` with its hash. */
+function hashIfTooLong(value: unknown, maxLength: number): string | undefined {
+  const id = typeof value === 'number' ? String(value) : asText(value);
+  return id === undefined || id.length <= maxLength ? id : createHash('sha256').update(id).digest('hex');
+}
+
+const LIMITS = { cost_usd: 1e6, tokens: 1e9, quality: 1 } as const satisfies Record<OptionalValue, number>;
+
+interface ReportedCall {
+  readonly name: ReturnType<Names['of']>;
+  readonly success: boolean;
+  readonly times: CallTimes;
+  readonly requester: string | undefined;
+  /** A value is undefined if it was not reported, and NaN if it is not a number. Costs are capped at the limit. */
+  readonly given: { readonly [Name in OptionalValue]?: number | undefined };
+  readonly ids: RequestIds | undefined;
+}
+
+/**
+ * Converts a call to a row, dropping any impossible optional value.
+ * @throws SecaggError `invalid` if the call does not form a valid observation
+ */
+export function callRow({ name, success, times, requester, given, ids }: ReportedCall): ObservationRow {
+  const { model, task, origin } = name;
+  const { values, dropped } = usableValues(given);
+  const latency_s = Math.round((times.end - times.start) * 1e6) / 1e6;
+  const rest = { task, success, latency_s, ...values, ...(requester === undefined ? {} : { requester }) };
+  // Only the names and latency can still be invalid. Full validation is much slower, so run it only to get the error.
+  const isGood = model !== null && latency_s <= 1e6 && !task.includes(':') && isKey(joinKey(model, task));
+  const observation = isGood ? { model, ...rest } : parseObservation({ model, ...rest });
+  return { kind: 'observation', observation, dropped, taskOrigin: origin, ...(ids ? { ids } : {}) };
+}
+
+const isKey = (text: string): boolean => signalKeySchema.safeParse(text).success;
+
+function usableValues(given: ReportedCall['given']) {
+  const values: { -readonly [Name in OptionalValue]?: number } = {};
+  const dropped: OptionalValue[] = [];
+  for (const [name, max] of Object.entries(LIMITS) as [OptionalValue, number][]) {
+    const value = given[name];
+    if (value === undefined) continue;
+    const usable = name === 'cost_usd' ? Math.min(value, max) : value;
+    if (usable >= 0 && usable <= max && (name !== 'tokens' || Number.isInteger(usable))) values[name] = usable + 0;
+    else dropped.push(name);
+  }
+  return { values, dropped };
+}

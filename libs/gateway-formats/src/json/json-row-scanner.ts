@@ -1,0 +1,148 @@
+/** Finds the end of one row in a stream of JSON bytes, and parses the row with `JSON.parse`. */
+import { isUtf8 } from 'node:buffer';
+import { checkJsonStructure, MAX_JSON_DEPTH, SecaggError } from '@secagg/schema';
+import { asObject } from '../fields';
+import { BareNumbers } from './bare-numbers';
+
+export type RowResult = { readonly value: unknown } | { readonly problem: SecaggError };
+
+export interface RowRules {
+  readonly maxRowBytes: number;
+  /**
+   * Reject a row with a duplicate key, `NaN` or invalid UTF-8. This is off for LiteLLM and OpenTelemetry bodies,
+   * because the operator does not control how they are serialized.
+   */
+  readonly strict: boolean;
+}
+
+const NO_BYTES = Buffer.alloc(0);
+const [QUOTE, BACKSLASH, RIGHT_BRACE] = Buffer.from('"\\}');
+export const [COMMA, COLON, LEFT_BRACKET, RIGHT_BRACKET, LEFT_BRACE] = Buffer.from(',:[]{');
+
+export const isWhiteSpace = (byte: number): boolean => byte === 0x20 || byte === 0x0a || byte === 0x0d || byte === 0x09;
+
+export const tooDeep = (what: string): SecaggError =>
+  new SecaggError('too_large', `${what} is nested too deeply (limit: ${MAX_JSON_DEPTH} levels)`, {
+    limit: MAX_JSON_DEPTH,
+  });
+
+/** Collects one row. A row that exceeds a limit is scanned to its end, but is neither stored nor parsed. */
+export class RowScanner {
+  /** The number of open brackets. */
+  depth = 0;
+  inString = false;
+  /** The last byte outside strings that is not white space, or -1 while the row is blank. */
+  lastByte = -1;
+  /** The limit that the row has exceeded, if any. */
+  exceeded: SecaggError | undefined;
+  /** The row is the first `length` bytes of this buffer. */
+  private buffer: Buffer = NO_BYTES;
+  private length = 0;
+  private colons = 0;
+  /** Whether the previous piece ended with the backslash of an escape sequence. */
+  private escaped = false;
+
+  constructor(private readonly rules: RowRules) {}
+
+  get isBlank(): boolean {
+    return this.lastByte < 0;
+  }
+
+  /**
+   * Adds bytes to the row.
+   * @param isElement stop at the comma or bracket that ends an array element
+   * @returns the position of that byte, or the length of `bytes`
+   */
+  scan(bytes: Buffer, from: number, isElement: boolean): number {
+    let at = from;
+    for (; at < bytes.length; at++) {
+      if (this.inString) at = this.skipString(bytes, at);
+      if (at >= bytes.length) break;
+      const byte = bytes[at];
+      if (byte === QUOTE) this.inString = true;
+      else if (byte === COLON) this.colons += 1;
+      else if (byte === LEFT_BRACKET || byte === LEFT_BRACE) {
+        if (++this.depth > MAX_JSON_DEPTH) this.exceeded ??= tooDeep('the row');
+      } else if (byte === RIGHT_BRACKET || byte === RIGHT_BRACE) {
+        if (isElement && this.depth === 0) break;
+        this.depth -= 1;
+      } else if (byte === COMMA && isElement && this.depth === 0) break;
+      if (!isWhiteSpace(byte)) this.lastByte = byte;
+    }
+    this.store(bytes.subarray(from, at));
+    return at;
+  }
+
+  /** Parses the row. A syntax error gives a problem with the code `malformed`. */
+  parse(): RowResult {
+    if (this.exceeded) return { problem: this.exceeded };
+    const bytes = this.buffer.subarray(0, this.length);
+    const text = bytes.toString();
+    try {
+      const value = parseRow(text, bytes, this.rules.strict);
+      if (!this.rules.strict) return { value };
+      if (text.includes('\uFFFD') && !isUtf8(bytes)) throw new SecaggError('invalid', 'the row is not valid UTF-8');
+      // A flat object without duplicates has one key for each colon, so most rows can skip the duplicate check.
+      if (this.colons !== Object.keys(asObject(value) ?? {}).length)
+        checkJsonStructure(text, 'the row', { uniqueKeys: true });
+      return { value };
+    } catch (error) {
+      return {
+        problem: error instanceof SecaggError ? error : new SecaggError('malformed', 'the row is not valid JSON'),
+      };
+    }
+  }
+
+  /** @returns the position after the closing quote, or the length of `bytes` */
+  private skipString(bytes: Buffer, from: number): number {
+    for (let at = from + Number(this.escaped); ;) {
+      // Strings make up most of a body, and indexOf finds their ends several times faster than a loop.
+      const quote = bytes.indexOf(QUOTE, at);
+      const end = quote < 0 ? bytes.length : quote;
+      let unescaped = end;
+      while (unescaped > at && bytes[unescaped - 1] === BACKSLASH) unescaped -= 1;
+      const isEscaped = (end - unescaped) % 2 === 1;
+      this.escaped = quote < 0 && isEscaped;
+      if (quote < 0) return end;
+      at = quote + 1;
+      if (isEscaped) continue;
+      this.inString = false;
+      return at;
+    }
+  }
+
+  private store(piece: Buffer): void {
+    const limit = this.rules.maxRowBytes;
+    const start = this.length;
+    this.length += piece.length;
+    if (this.length > limit)
+      this.exceeded ??= new SecaggError('too_large', `the row is too long (limit: ${limit} bytes)`, { limit });
+    if (this.exceeded) this.buffer = NO_BYTES;
+    else if (start === 0) this.buffer = piece;
+    else {
+      // Copy into one growing buffer, because a list of pieces would cost about 100 bytes for each line of the row.
+      if (this.length > this.buffer.length)
+        this.buffer = Buffer.concat([this.buffer], Math.min(2 * this.length, limit));
+      piece.copy(this.buffer, start);
+    }
+  }
+}
+
+function parseRow(text: string, bytes: Buffer, strict: boolean): unknown {
+  try {
+    return JSON.parse(text);
+  } catch {
+    const numbers = new BareNumbers();
+    const value: unknown = JSON.parse(Buffer.concat([numbers.write(bytes), numbers.end()]).toString());
+    if (!strict) return value;
+    // Reading NaN as a string would turn `"id": NaN` into an id that many rows share.
+    const [path, word] = Object.entries(asObject(value) ?? {}).find(([, member]) => BARE_WORDS.has(member)) ?? [];
+    const subject =
+      path === undefined ? 'the row contains NaN or Infinity' : `${path.slice(0, 100)} is ${String(word)}`;
+    throw new SecaggError('invalid', `${subject}, which JSON does not allow; send null or omit the field`, {
+      path: path?.slice(0, 100) ?? '',
+    });
+  }
+}
+
+const BARE_WORDS: ReadonlySet<unknown> = new Set(['NaN', 'Infinity', '-Infinity']);

@@ -1,0 +1,235 @@
+import { setImmediate as nextTurn } from 'node:timers/promises';
+import { setFlagsFromString } from 'node:v8';
+import { runInNewContext } from 'node:vm';
+import { SecaggError } from '@secagg/schema';
+import { jsonReader, type JsonRowsOptions, type ParsedRow } from './json-rows';
+import * as fc from 'fast-check';
+
+/** Feeds a body to the reader in chunks of the given size, and yields the rows. */
+async function* streamRows(body: string | Uint8Array, options: JsonRowsOptions | undefined, size: number) {
+  const bytes = Buffer.from(body as string);
+  const read = jsonReader(nextTurn, options);
+  if (size >= bytes.length) return yield* read(bytes, true);
+  for (let at = 0; at < bytes.length; at += size) yield* read(bytes.subarray(at, at + size), false);
+  yield* read(new Uint8Array(), true);
+}
+
+/** Returns each row's value or error code. If reading fails, the last element is that error's code. */
+async function read(body: string | Uint8Array, options?: JsonRowsOptions, size = 7): Promise<unknown[]> {
+  const found: unknown[] = [];
+  try {
+    for await (const rows of streamRows(body, options, size))
+      for (const row of rows) {
+        expect(row.index).toBe(found.length);
+        found.push('problem' in row ? row.problem.code : row.value);
+      }
+  } catch (error) {
+    if (!(error instanceof SecaggError)) throw error;
+    found.push(`ended: ${error.code}`);
+  }
+  return found;
+}
+
+it.each<[string, string, unknown[]]>([
+  ['an array', ' [{"a":1},\n {"b":[{"c":"é"}]}, 7, null]\n', [{ a: 1 }, { b: [{ c: 'é' }] }, 7, null]],
+  ['no rows', '[]', []],
+  ['one value', '{"a":{"b":1}}', [{ a: { b: 1 } }]],
+  ['one value that spans several lines', '{\n  "a": [\n    1\n  ]\n}\n', [{ a: [1] }]],
+  ['lines', '{"a":1}\r\n\n{"b":2}', [{ a: 1 }, { b: 2 }]],
+  ['a byte order mark', '\uFEFF[{"a":1}]', [{ a: 1 }]],
+  ["Python's NaN and Infinity", '[{"a":NaN},{"a":-Infinity}]', [{ a: 'NaN' }, { a: '-Infinity' }]],
+  [
+    'lines of which some are invalid',
+    '{"a":1}\n{"b":\u00002}\n{"c":3,}\nx\n{"d":"NaN\n{"e":NaN}',
+    [{ a: 1 }, 'malformed', 'malformed', 'malformed', 'malformed', { e: 'NaN' }],
+  ],
+  ['two values on a line', '{"a":1}\n{"b":2}{"c":3}\n{"d":4}\n', [{ a: 1 }, 'malformed', { d: 4 }]],
+  ['a truncated array', '[{"a":1},{"b":', [{ a: 1 }, 'ended: malformed']],
+  ['an array with an invalid element', '[{"a":1},{"b":2},{"c":x},{"d":4}]', [{ a: 1 }, { b: 2 }, 'ended: malformed']],
+  ['an array with trailing text', '[{"a":1}] {"b":2}', [{ a: 1 }, 'ended: malformed']],
+  ['one truncated value', '{"a":', ['ended: malformed']],
+  ['plain text', 'hello', ['ended: malformed']],
+  ['a NUL byte in an array', '[\0]', ['ended: malformed']],
+  ['nothing', '  ', ['ended: malformed']],
+])('reads %s', async (_, body, expected) => {
+  for (const size of [1, 2, 7, 1000]) expect(await read(body, {}, size)).toEqual(expected);
+});
+
+it('parses each line independently in line mode', async () => {
+  const lines = { lines: true };
+  expect(await read('{"a":1}\n{"b":\n{"c":3}\n[4]\n', lines)).toEqual([{ a: 1 }, 'malformed', { c: 3 }, [4]]);
+  expect(await read('', lines)).toEqual([]);
+  expect(await read('x', lines)).toEqual(['malformed']);
+});
+
+it('finds rows inside a document', async () => {
+  const path = ['list', 'rows'];
+  const body = '{"list":[{"name":"x","rows":[{"a":1},{"a":2}]},{"rows":[{"a":3}],"rest":[{"a":4}]}],"rows":[5]}';
+  expect(await read(body, { path })).toEqual([{ a: 1 }, { a: 2 }, { a: 3 }]);
+  expect(await read('{}', { path })).toEqual([]);
+  expect(await read('{"list":[{"rows":[{"a":1},', { path })).toEqual([{ a: 1 }, 'ended: malformed']);
+});
+
+it('treats __proto__ as an ordinary key', async () => {
+  const [row] = (await read('[{"__proto__":{"model":"m"}}]')) as Record<string, unknown>[];
+  expect(row.model).toBeUndefined();
+  expect(Object.keys(row)).toEqual(['__proto__']);
+});
+
+it('rejects only the row that is too long', async () => {
+  const long = `{"a":"${'x'.repeat(70_000)}"}`;
+  const options = { maxRowBytes: 60_000 };
+  expect(await read(`{"a":1}\n${long}\n{"b":2}`, options, 5000)).toEqual([{ a: 1 }, 'too_large', { b: 2 }]);
+  expect(await read(`[{"a":1},${long},{"b":2}]`, options, 5000)).toEqual([{ a: 1 }, 'too_large', { b: 2 }]);
+});
+
+describe('when a row is nested too deeply', () => {
+  const nested = (levels: number) => `${'['.repeat(levels - 1)}{}${']'.repeat(levels - 1)}`;
+  const rows = ['{"a":1}', nested(129), nested(128)];
+  const expected = [{ a: 1 }, 'too_large', JSON.parse(nested(128))];
+
+  it.each([7, 100_000])('rejects only that row, in pieces of %i bytes', async (size) => {
+    expect(await read(`[${rows.join()}]`, {}, size)).toEqual(expected);
+    expect(await read(rows.join('\n'), {}, size)).toEqual(expected);
+    expect(await read(`{"rows":[${rows.join()}]}`, { path: ['rows'] }, size)).toEqual(expected);
+  });
+
+  it('rejects the body if nothing can follow the row', async () => {
+    expect(await read('['.repeat(200))).toEqual(['ended: too_large']);
+    expect(await read(`{"a":${nested(200)}}`)).toEqual(['ended: too_large']);
+    expect(await read(`{"other":${nested(200)}}`, { path: ['rows'] })).toEqual(['ended: too_large']);
+  });
+});
+
+it('continues after a truncated line', async () => {
+  expect(await read('{"a":1\n{"b":2}\n{"c":[\n{"d":3}]}\n')).toEqual(['malformed', { b: 2 }, { c: [{ d: 3 }] }]);
+});
+
+describe.each(['', '  '])('when JSON lines are sent as JSON with the indentation %j', (indent) => {
+  const line = '{"a":[1,{"b":"c\\n"}],"d":2}';
+  const toBody = (lines: string[]) => lines.map((text) => indent + text).join('\r\n');
+
+  it('rejects only the truncated lines, wherever they are cut', async () => {
+    for (let length = 1; length < line.length; length++) {
+      const cut = line.slice(0, length);
+      const body = toBody([cut, '{"e":1}', cut, cut, '{"e":2}', '{"e":3}', cut, '{"e":4}']);
+      const expected = ['malformed', { e: 1 }, 'malformed', 'malformed', { e: 2 }, { e: 3 }, 'malformed', { e: 4 }];
+      for (const size of [1, 1000]) expect(await read(body, {}, size)).toEqual(expected);
+    }
+  });
+
+  it('reads the line after an unclosed row that is too deep', async () => {
+    expect(await read(toBody([`{"a":${'['.repeat(200)}`, '{"e":1}']))).toEqual(['too_large', { e: 1 }]);
+  });
+});
+
+it('does not read a nested object of a truncated value as a row', async () => {
+  expect(await read('{\n  "a": [\n    {"b":1}\n')).toEqual(['ended: malformed']);
+});
+
+it.each([true, false])('skips byte order marks that span chunks (lines: %s)', async (lines) => {
+  const body = Buffer.concat([Buffer.from('\uFEFF{"a":1}\n\uFEFF{"b":2}\n'), Buffer.of(0xef)]);
+  for (let size = 1; size <= body.length; size++)
+    expect(await read(body, { lines }, size)).toEqual([{ a: 1 }, { b: 2 }, 'malformed']);
+});
+
+it('retains no memory for each line of a row', async () => {
+  setFlagsFromString('--expose-gc');
+  const collectGarbage = runInNewContext('gc') as () => void;
+  const measureHeap = (): number => {
+    collectGarbage();
+    return process.memoryUsage().heapUsed;
+  };
+  const lines = 500_000;
+  const reader = jsonReader(nextTurn);
+  const before = measureHeap();
+  for await (const rows of reader(Buffer.from(`{"a":[${'0,\n'.repeat(lines)}`), false)) expect(rows).toEqual([]);
+  // One Buffer object for each line would need about 50 MB.
+  expect(measureHeap() - before).toBeLessThan(15e6);
+  const found: ParsedRow[] = [];
+  for await (const rows of reader(Buffer.from('0]}'), true)) found.push(...rows);
+  expect(found).toHaveProperty('0.value.a.length', lines + 1);
+});
+
+it('yields to the event loop while reading', async () => {
+  let turns = 0;
+  let isOver = false;
+  const count = () => {
+    turns += 1;
+    if (!isOver) setImmediate(count);
+  };
+  setImmediate(count);
+  const body = Buffer.from(
+    `[${Array.from({ length: 3000 }, (_, i) => `{"a":${i},"b":"${'x'.repeat(500)}"}`).join(',')}]`,
+  );
+  let last: ParsedRow | undefined;
+  for await (const some of streamRows(body, {}, body.length)) last = some.at(-1) ?? last;
+  isOver = true;
+  expect(last).toMatchObject({ index: 2999 });
+  // The reader yields after every 64 KiB.
+  expect(turns).toBeGreaterThanOrEqual(Math.floor(body.length / 65_536) - 1);
+});
+
+describe('with arbitrary bodies and chunk sizes', () => {
+  const run = { seed: 1, numRuns: 300 };
+  const sizes = fc.integer({ min: 1, max: 40 });
+
+  it('parses an array exactly as JSON.parse does', () =>
+    fc.assert(
+      fc.asyncProperty(fc.array(fc.jsonValue()), fc.constantFrom(undefined, 1), sizes, async (rows, indent, size) => {
+        const text = JSON.stringify(rows, null, indent);
+        expect(await read(text, {}, size)).toEqual(JSON.parse(text));
+      }),
+      run,
+    ));
+
+  it('returns the rows at the path in a document', () => {
+    const scope = fc.record({ before: fc.jsonValue(), rows: fc.array(fc.jsonValue()), after: fc.jsonValue() });
+    const document = fc.record({ rows: fc.array(fc.jsonValue()), list: fc.array(scope, { maxLength: 3 }) });
+    return fc.assert(
+      fc.asyncProperty(document, fc.constantFrom(undefined, 1), sizes, async (value, indent, size) => {
+        const text = `${JSON.stringify(value, null, indent)}\n`;
+        const expected = (JSON.parse(text) as typeof value).list.flatMap(({ rows }) => rows);
+        expect(await read(text, { path: ['list', 'rows'] }, size)).toEqual(expected);
+      }),
+      { ...run, numRuns: 50 },
+    );
+  });
+
+  it('parses a sequence of objects with any indentation', () => {
+    const objects = fc.array(fc.dictionary(fc.string(), fc.jsonValue()), { minLength: 1 });
+    return fc.assert(
+      fc.asyncProperty(
+        objects,
+        fc.constantFrom(undefined, 1),
+        fc.boolean(),
+        sizes,
+        async (rows, indent, strict, size) => {
+          const texts = rows.map((row) => JSON.stringify(row, null, indent));
+          expect(await read(texts.join('\r\n'), { strict }, size)).toEqual(
+            texts.map((text) => JSON.parse(text) as unknown),
+          );
+        },
+      ),
+      run,
+    );
+  });
+
+  it('either rejects a corrupted array or agrees with JSON.parse', () =>
+    fc.assert(
+      fc.asyncProperty(
+        fc.array(fc.jsonValue(), { minLength: 1 }),
+        fc.array(fc.tuple(fc.nat(), fc.constantFrom(...'[]{}",:\\ x0\n')), { maxLength: 3 }),
+        sizes,
+        async (rows, changes, size) => {
+          const characters = [...JSON.stringify(rows)];
+          for (const [at, character] of changes) characters[at % characters.length] = character;
+          const text = characters.join('');
+          const found = await read(text, {}, size);
+          if (text.trimStart().startsWith('[') && found.at(-1) !== 'ended: malformed')
+            expect(found).toEqual(JSON.parse(text));
+        },
+      ),
+      run,
+    ));
+});

@@ -1,0 +1,107 @@
+/**
+ * Splits a JSON body into rows as it arrives. Memory use is bounded by the largest row. If a row exceeds a limit, only
+ * that row is rejected, so the content of one request never affects whether the others in its batch are counted.
+ */
+import { SecaggError } from '@secagg/schema';
+import { isWhiteSpace, LEFT_BRACKET } from './json-row-scanner';
+import {
+  ArraySplitter,
+  BYTE_ORDER_MARK,
+  DocumentSplitter,
+  LineSplitter,
+  type ParsedRow,
+  type Splitter,
+} from './json-splitters';
+
+export type { ParsedRow };
+
+export interface JsonRowsOptions {
+  /**
+   * The keys of the nested arrays that lead to the rows: `['a', 'b']` selects the rows in `{"a":[{"b":[ROW, ROW]}]}`.
+   * Without a path, the body is an array of rows, JSON lines or a single row.
+   */
+  readonly path?: readonly string[];
+  /** Treat every line as a row. By default a value may span several lines. */
+  readonly lines?: boolean;
+  /** Reject a row that has a duplicate key, `NaN` or invalid UTF-8. */
+  readonly strict?: boolean;
+  /** The size limit of one row. The default is 32 MiB. */
+  readonly maxRowBytes?: number;
+}
+
+/** The reader yields to the event loop after this many bytes. */
+const SLICE_BYTES = 64 * 1024;
+const MAX_ROW_BYTES = 32 * 1024 * 1024;
+
+/**
+ * Accepts the next piece of a body, and yields the rows that it completes.
+ * @throws SecaggError `malformed` or `too_large` if the rest of the body cannot be read, after yielding the earlier rows
+ */
+export type RowReader = (piece: Uint8Array, isLast: boolean) => AsyncIterable<readonly ParsedRow[]>;
+
+/** Lets other work run between the slices of a body. */
+export type NextTurn = () => Promise<void>;
+
+export function jsonReader(nextTurn: NextTurn, options: JsonRowsOptions = {}): RowReader {
+  const body = new JsonBody(options);
+  return async function* (piece, isLast) {
+    let slices = 0;
+    for (const rows of body.read(piece, isLast)) {
+      yield rows;
+      if (++slices * SLICE_BYTES < piece.length) await nextTurn();
+    }
+  };
+}
+
+/** Reads a complete body, a slice at a time. Throws like a {@link RowReader}. */
+export const readJsonRows = (body: Uint8Array, options: JsonRowsOptions): Iterable<readonly ParsedRow[]> =>
+  new JsonBody(options).read(body, true);
+
+class JsonBody {
+  private splitter: Splitter | undefined;
+  /** The number of bytes of a leading byte order mark that have been skipped. */
+  private markBytes = 0;
+
+  constructor(private readonly options: JsonRowsOptions) {}
+
+  *read(piece: Uint8Array, isLast: boolean): Generator<ParsedRow[]> {
+    const whole = Buffer.from(piece.buffer, piece.byteOffset, piece.length);
+    const bytes = this.splitter ? whole : this.skipPreamble(whole);
+    for (let at = 0; at < bytes.length; at += SLICE_BYTES) {
+      const splitter = (this.splitter ??= this.chooseSplitter(bytes[0]));
+      yield* collect((rows) => splitter.write(bytes.subarray(at, at + SLICE_BYTES), rows));
+    }
+    if (!isLast) return;
+    const { splitter } = this;
+    if (splitter) yield* collect((rows) => splitter.end(rows));
+    else if (this.options.lines !== true) throw new SecaggError('malformed', 'the body is empty');
+  }
+
+  private skipPreamble(bytes: Buffer): Buffer {
+    let at = 0;
+    for (; at < bytes.length && bytes[at] === BYTE_ORDER_MARK[this.markBytes]; at++) this.markBytes += 1;
+    while (at < bytes.length && isWhiteSpace(bytes[at])) at += 1;
+    return bytes.subarray(at);
+  }
+
+  private chooseSplitter(firstByte: number): Splitter {
+    const { path, lines = false, strict = false, maxRowBytes = MAX_ROW_BYTES } = this.options;
+    const rules = { strict, maxRowBytes };
+    // A UTF-16 byte order mark starts with 0xFE or 0xFF. Neither byte occurs in UTF-8.
+    if (firstByte >= 0xfe) throw new SecaggError('malformed', 'the body is not UTF-8');
+    if (path) return new DocumentSplitter(path, rules);
+    return !lines && firstByte === LEFT_BRACKET ? new ArraySplitter(rules) : new LineSplitter(lines, rules);
+  }
+}
+
+/** Yields the rows that `split` finds. If `split` throws, yields the rows found so far and then rethrows. */
+function* collect(split: (rows: ParsedRow[]) => void): Generator<ParsedRow[]> {
+  const rows: ParsedRow[] = [];
+  try {
+    split(rows);
+  } catch (error) {
+    yield rows;
+    throw error;
+  }
+  yield rows;
+}

@@ -1,0 +1,217 @@
+/** Maps LiteLLM's StandardLoggingPayload, or the reduced row that deploy/litellm sends, to an observation. */
+import { SecaggError } from '@secagg/schema';
+import { classifyError, type ReportedError } from './error-kinds';
+import { isUseless, type RequestExpectations, setsOutputLimit } from './failures';
+import {
+  asList,
+  asNumber,
+  asObject,
+  asText,
+  callRow,
+  isTrue,
+  type JsonObject,
+  toRequesterId,
+  toRequestId,
+} from './fields';
+import { findInternalCall } from './internal-calls';
+import { type Names } from './names';
+import { type CallTimes, idsOfLitellm, type Row } from './rows';
+import { type FormatSettings } from './settings';
+
+interface PayloadSettings extends Pick<FormatSettings, 'countRateLimits'> {
+  readonly names: Names;
+}
+
+/** @throws SecaggError `invalid` if the payload does not form an observation. `details.path` names the field. */
+export function mapPayload(value: unknown, { names, countRateLimits }: PayloadSettings): Row {
+  const payload = asObject(value);
+  if (!payload) throw invalid('', 'must be an object');
+  const internal = findInternalCall(payload);
+  if (internal) return { kind: 'skip', reason: internal };
+  if (isTrue(payload.cache_hit)) return { kind: 'skip', reason: 'cache_hit' };
+  if (!isTextCall(payload) || isUnfinished(payload)) return { kind: 'skip', reason: 'call_type' };
+
+  const metadata = asObject(payload.metadata);
+  const hook = asObject(payload.secagg);
+  const isAnswered = readSuccess(payload.status);
+  if (!isAnswered && isNeverSent(payload)) return { kind: 'skip', reason: 'never_sent' };
+  const error = readError(payload);
+  const reason = error && classifyError(error, { countRateLimits }).skip;
+  if (reason) return { kind: 'skip', reason };
+  const success =
+    !error && !FAILED_OUTCOMES.has(hook?.outcome) && !isUseless(payload.response, readExpectations(payload));
+  const tokens = readTokens(payload);
+  const callId = toRequestId(payload.litellm_call_id) ?? toRequestId(payload.call_id);
+  const id = toRequestId(payload.id) ?? callId;
+  const times = readTimes(payload);
+  return callRow({
+    name: readName(payload, names),
+    success,
+    times,
+    requester: toRequesterId(payload.end_user) ?? toRequesterId(metadata?.user_api_key_hash),
+    // LiteLLM reports no meaningful cost for a failed call.
+    given: { cost_usd: isAnswered ? readCost(payload, tokens) : undefined, tokens },
+    ids: id === undefined ? undefined : idsOfLitellm(id, times, callId, readReturnedIds(hook)),
+  });
+}
+
+/** Returns the model and the task under which a call counts. */
+export function readName(payload: JsonObject, names: Names): ReturnType<Names['of']> {
+  const model = asText(payload.model_group) ?? asText(payload.model) ?? null;
+  return names.of(model, readTask(payload, asObject(payload.metadata)), {
+    messages: payload.messages,
+    // The task that this node detected when deploy/litellm asked it to choose the model.
+    found: asText(payload.found_task),
+  });
+}
+
+/** Failures that the hook detects in a response with status 200. */
+const FAILED_OUTCOMES: ReadonlySet<unknown> = new Set(['broken_stream', 'error_event', 'empty']);
+const MAX_RETURNED_IDS = 4;
+
+/** The response ids that the caller received. LiteLLM often logs a different id. */
+const readReturnedIds = (hook: JsonObject | undefined): string[] =>
+  asList(hook?.returned_ids)
+    .slice(0, MAX_RETURNED_IDS)
+    .flatMap((id) => toRequestId(id) ?? []);
+
+const invalid = (path: string, what: string) =>
+  new SecaggError('invalid', path === '' ? `payload: ${what}` : `payload ${path}: ${what}`, { path });
+
+/** Returns true if the call generates text. A payload without a call type is assumed to do so. */
+function isTextCall(payload: JsonObject): boolean {
+  const { call_type: value, model, model_group: group, status, completion_tokens: written } = payload;
+  const type = asText(value);
+  if (type === undefined || isCallType(type)) return true;
+  const hasAnswered = status === 'failure' ? asText(group) !== undefined : Number(written) > 0;
+  return isPassThrough(type) && model !== 'unknown' && hasAnswered;
+}
+
+/** Background calls are logged when they are accepted, before their outcome is known. */
+const isUnfinished = ({ response }: JsonObject): boolean =>
+  ['queued', 'in_progress'].includes(asObject(response)?.status as string);
+
+function readSuccess(status: unknown): boolean {
+  if (status !== 'success' && status !== 'failure') throw invalid('status', 'must be success or failure');
+  return status === 'success';
+}
+
+function isNeverSent(payload: JsonObject): boolean {
+  const { model_group: group, model_id: id, error_information: error, secagg: hook } = payload;
+  // LiteLLM rejects calls itself while every deployment of a model is cooling down.
+  const isCooldown =
+    asObject(hook)?.outcome === 'cooldown' ||
+    asText(asObject(error)?.error_class)?.startsWith('RouterRateLimitError') === true;
+  return isCooldown || (asText(group) === undefined && asText(id) === undefined);
+}
+
+/** Returns the error of a call, whether it arrived as a status, a stream event or a failed response. */
+export function readError(payload: JsonObject): ReportedError | undefined {
+  const response = asObject(payload.response);
+  const isEvent = asObject(payload.secagg)?.outcome === 'error_event' || response?.status === 'failed';
+  if (payload.status !== 'failure' && !isEvent) return undefined;
+  const [logged, returned] = [asObject(payload.error_information) ?? {}, asObject(response?.error) ?? {}];
+  const provider = [logged.provider_code, returned.code, returned.type];
+  // An event has no status of its own, so any status that the gateway logged for it is less reliable.
+  const codes = isEvent ? [...provider, logged.error_code] : [logged.error_code, ...provider];
+  const message = asText(logged.error_message) ?? asText(returned.message) ?? payload.error_str;
+  return { codes: [...codes, logged.error_class], message };
+}
+
+function readExpectations(payload: JsonObject): RequestExpectations {
+  const { tools, response_format: format } = asObject(payload.model_parameters) ?? {};
+  return {
+    tools,
+    json: asText(asObject(format)?.type)?.startsWith('json') === true,
+    isUnlimited: isUnlimited(payload),
+  };
+}
+
+/** Clients of earlier releases do not report the caller's limit, and LiteLLM logs it reliably only for chat calls. */
+function isUnlimited({ secagg, call_type: type, model_parameters: logged }: JsonObject): boolean {
+  const [hook, parameters] = [asObject(secagg), asObject(logged)];
+  if (hook) return hook.has_output_limit === false;
+  return (type === 'acompletion' || type === 'completion') && parameters !== undefined && !setsOutputLimit(parameters);
+}
+
+/** LiteLLM reports 0 if it knows no price. A model counts as free only if the price list has an entry with a mode. */
+function readCost(payload: JsonObject, tokens: number | undefined): number | undefined {
+  const cost = asNumber(payload.response_cost);
+  if (cost !== 0 || !tokens) return cost;
+  const entry = asObject(asObject(payload.model_map_information)?.model_map_value);
+  const isFree =
+    entry?.input_cost_per_token === 0 && entry.output_cost_per_token === 0 && asText(entry.mode) !== undefined;
+  return isFree && !payload.response_cost_failure_debug_info ? 0 : undefined;
+}
+
+function readTokens(payload: JsonObject): number | undefined {
+  const total = asNumber(payload.total_tokens);
+  if (total !== undefined) return total;
+  const parts = [asNumber(payload.prompt_tokens), asNumber(payload.completion_tokens)];
+  return parts.every((part) => part === undefined)
+    ? undefined
+    : parts.reduce((sum: number, part) => sum + (part ?? 0), 0);
+}
+
+const TASK_TAG = 'task:';
+
+function readTask({ request_tags: tags }: JsonObject, metadata: JsonObject | undefined): string | undefined {
+  const tagged = asList(tags).find((tag): tag is string => typeof tag === 'string' && tag.startsWith(TASK_TAG));
+  return (asText(tagged?.slice(TASK_TAG.length)) ?? asText(asObject(metadata?.spend_logs_metadata)?.task))?.trim();
+}
+
+/** Latency is computed from these times, because `response_time` is only the time to the first token of a stream. */
+function readTimes({ startTime, endTime }: JsonObject): CallTimes {
+  const start = epochSeconds(startTime);
+  if (start === undefined) throw invalid('startTime', 'must be a time');
+  const end = epochSeconds(endTime);
+  if (end === undefined) throw invalid('endTime', 'must be a time');
+  // The end can precede the start if the clock was set back during the call. Equal times are valid, because a call can
+  // fail immediately.
+  if (end < start) throw invalid('endTime', 'is before startTime');
+  return { start, end };
+}
+
+/** The plausible range of timestamps in seconds: the years 2001 to 2286. */
+const EARLIEST = 1e9;
+const LATEST = 1e10;
+const UNITS = [1, 1e3, 1e6, 1e9] as const;
+
+/** Python separates date and time with a space, and omits the zone for UTC. */
+const DATE = /^\d{4}-\d\d-\d\d[T ]\d\d:\d\d/;
+const ZONE = /(Z|[+-]\d\d:?\d\d)$/i;
+
+/** Converts a date string, or a number in s, ms, µs or ns, to Unix seconds. The unit is inferred from the magnitude. */
+export function epochSeconds(value: unknown): number | undefined {
+  if (typeof value === 'string' && DATE.test(value)) {
+    const text = value.trim().replace(' ', 'T');
+    const milliseconds = Date.parse(ZONE.test(text) ? text : `${text}Z`);
+    return Number.isNaN(milliseconds) ? undefined : milliseconds / 1000;
+  }
+  const number = asNumber(value);
+  if (number === undefined) return undefined;
+  const unit = UNITS.find((scale) => number / scale >= EARLIEST && number / scale < LATEST);
+  return unit === undefined ? undefined : number / unit;
+}
+
+/** LiteLLM's call types that generate text. The asynchronous variants have the prefix `a`. */
+const TEXT_CALLS: ReadonlySet<string> = new Set([
+  'completion',
+  'text_completion',
+  'anthropic_messages',
+  'responses',
+  'generate_content',
+  'generate_content_stream',
+]);
+
+/** The call types of requests that the proxy forwards unchanged, which can be of any kind. */
+const PASS_THROUGH_CALLS: ReadonlySet<string> = new Set(['pass_through_endpoint', 'llm_passthrough_route']);
+
+const isOneOf = (types: ReadonlySet<string>) => (value: string) => {
+  // Older versions use a prefix, as in `litellm.completion`.
+  const type = value.toLowerCase().replace(/^litellm\./, '');
+  return types.has(type) || (type.startsWith('a') && types.has(type.slice(1)));
+};
+
+export const isCallType = isOneOf(TEXT_CALLS);
+export const isPassThrough = isOneOf(PASS_THROUGH_CALLS);

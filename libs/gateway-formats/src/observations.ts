@@ -1,0 +1,61 @@
+/** Reads the node's own format, which `/v1/observations` accepts. */
+import { parseObservation, type RewardObservation, SecaggError } from '@secagg/schema';
+import { type Aliases } from './aliases';
+import { readJsonRows } from './json/json-rows';
+import { type ParsedRow } from './json/json-splitters';
+import { idsOfPlain, type IncomingRow, MAX_BATCH } from './rows';
+import { readObservationUsage } from './token-usage';
+
+export const toIncomingRow = (observation: RewardObservation) =>
+  ({
+    kind: 'observation',
+    // A fallback was routed, so it must stay out of rounds.
+    observation: observation.fallback_of === undefined ? observation : { ...observation, ranking_id: 'private' },
+    call: { usage: readObservationUsage(observation) },
+    ...(observation.id === undefined ? {} : { ids: idsOfPlain(observation.id) }),
+  }) as const satisfies IncomingRow;
+
+type ParsedObservation = { readonly observation: RewardObservation } | { readonly problem: SecaggError };
+
+/**
+ * Parses one observation, an array of them, or one per line. Each row is validated independently, and blank lines are
+ * ignored.
+ * @throws SecaggError `malformed` if the body is not valid JSON, or `too_large` for more than {@link MAX_BATCH} rows
+ */
+export function parseBatch(contentType: string, body: Uint8Array, aliases?: Aliases): ParsedObservation[] {
+  const rows: ParsedRow[] = [];
+  for (const slice of readJsonRows(body, { lines: contentType === 'application/x-ndjson', strict: true })) {
+    if (rows.length + slice.length > MAX_BATCH)
+      throw new SecaggError('too_large', `too many observations in one request (limit: ${MAX_BATCH}); split the batch`);
+    rows.push(...slice);
+  }
+  return rows.map((row) => ('problem' in row ? row : tryParse(() => parseAliasedObservation(row.value, aliases))));
+}
+
+/** Returns all observations, or throws the error of the first invalid row with its zero-based `details.index`. */
+export function requireAllValid(rows: readonly ParsedObservation[]): RewardObservation[] {
+  return rows.map((row, index) => {
+    if ('observation' in row) return row.observation;
+    const { code, message, details } = row.problem;
+    throw new SecaggError(code, `observation ${index}: ${message}`, { ...details, index });
+  });
+}
+
+function tryParse(act: () => RewardObservation): ParsedObservation {
+  try {
+    return { observation: act() };
+  } catch (error) {
+    if (error instanceof SecaggError) return { problem: error };
+    throw error;
+  }
+}
+
+function parseAliasedObservation(value: unknown, aliases: Aliases | undefined): RewardObservation {
+  if (!aliases || typeof value !== 'object' || value === null) return parseObservation(value);
+  const { model, task } = value as { model?: unknown; task?: unknown };
+  return parseObservation({
+    ...value,
+    ...(typeof model === 'string' ? { model: aliases.model(model) } : {}),
+    ...(typeof task === 'string' ? { task: aliases.task(task) } : {}),
+  });
+}

@@ -1,0 +1,110 @@
+/** Maps spans of model calls, and the log records that score them, to rows. Prompts and answers are not stored. */
+import { asList, asNumber, asObject, asText, callRow, type JsonObject, toRequesterId } from '../fields';
+import { type Names } from '../names';
+import { type CallTimes, idsOfSpan, type Row, type SpanId } from '../rows';
+import { type FormatSettings } from '../settings';
+import { isModelCall, NAMES, readUsage, withMetadataPrefixes } from './conventions';
+import { EVALUATION, type Evaluations, invalid, scoreRow } from './evaluations';
+import { type Attributes, findScalar, hexId, readAttributes } from './format';
+import { readPrompt } from './span-content';
+import { judgeSpan, readFailure } from './span-outcome';
+
+export interface GenAiSettings extends Pick<
+  FormatSettings,
+  'taskAttribute' | 'requesterAttribute' | 'countRateLimits'
+> {
+  readonly names: Names;
+  readonly evaluations: Evaluations;
+}
+
+/**
+ * Maps a span and the scores in its events.
+ * @throws SecaggError `invalid` if a model call lacks a required field, or `too_large` if it is nested too deeply
+ */
+export function mapSpan(value: unknown, settings: GenAiSettings): Row[] {
+  const span = asObject(value);
+  if (!span) throw invalid('', 'must be an object');
+  const { evaluations } = settings;
+  const attributes = readAttributes(span.attributes);
+  const scores = asList(span.events)
+    .filter((event) => asObject(event)?.name === EVALUATION)
+    .map((event) => readAttributes(asObject(event)?.attributes));
+  if (!isModelCall(attributes)) {
+    // An evaluation's span is a child of the span that it scores.
+    const of = toSpanId(span.traceId, span.parentSpanId);
+    return scores.length === 0
+      ? [{ kind: 'skip', reason: 'no_model_call' }]
+      : scores.map((score) => scoreRow(score, of, evaluations));
+  }
+  return [observationRow(span, attributes, evaluations.readLast(scores), settings)];
+}
+
+/**
+ * Maps a log record to a score if it is the result of an evaluation.
+ * @throws SecaggError `invalid` if the score is unusable
+ */
+export function mapLogRecord(value: unknown, settings: GenAiSettings): Row {
+  const record = asObject(value);
+  if (!record) throw invalid('', 'must be an object');
+  const attributes = readAttributes(record.attributes);
+  // Older exporters put the event name in an attribute.
+  if (record.eventName !== EVALUATION && attributes.get('event.name') !== EVALUATION)
+    return { kind: 'skip', reason: 'no_score' };
+  return scoreRow(attributes, toSpanId(record.traceId, record.spanId), settings.evaluations);
+}
+
+function observationRow(
+  span: JsonObject,
+  attributes: Attributes,
+  quality: number | undefined,
+  settings: GenAiSettings,
+): Row {
+  const { names, taskAttribute } = settings;
+  const usage = readUsage(attributes);
+  const outcome = judgeSpan(span, attributes, usage, settings);
+  if ('skip' in outcome) return { kind: 'skip', reason: outcome.skip };
+  const { success } = outcome;
+  const { tokens, costUsd: cost } = usage;
+  const model = asText(findScalar(attributes, NAMES.model)) ?? null;
+  const task = asText(findScalar(attributes, [...withMetadataPrefixes(taskAttribute), 'gen_ai.prompt.name']));
+  const id = toSpanId(span.traceId, span.spanId);
+  const response = asText(attributes.get('gen_ai.response.id'));
+  const times = readTimes(span);
+  return callRow({
+    name: names.of(model, task, { messages: readPrompt(attributes) }),
+    success,
+    times,
+    requester: readRequester(attributes, settings),
+    // Exporters report a cost of 0 if they do not know the price.
+    given: { quality, cost_usd: cost === 0 && tokens ? undefined : cost, tokens },
+    ids: id && idsOfSpan({ trace: id[0], span: id[1], parent: hexId(span.parentSpanId), response }, times),
+  });
+}
+
+function readRequester(attributes: Attributes, { requesterAttribute }: GenAiSettings): string | undefined {
+  const own = requesterAttribute === undefined ? [] : withMetadataPrefixes(requesterAttribute);
+  return toRequesterId(findScalar(attributes, [...NAMES.requester, ...own, ...NAMES.key]));
+}
+
+/** Returns the model, the requester and the error of a failed call, for the circuit breaker. */
+export function describeFailedSpan(span: JsonObject, settings: GenAiSettings) {
+  const attributes = readAttributes(span.attributes);
+  return {
+    model: asText(findScalar(attributes, NAMES.model)),
+    requester: readRequester(attributes, settings),
+    error: readFailure(span, attributes),
+  };
+}
+
+function readTimes({ startTimeUnixNano: start, endTimeUnixNano: end }: JsonObject): CallTimes {
+  const [from, to] = [asNumber(start), asNumber(end)];
+  if (from === undefined || !(from > 0)) throw invalid('startTimeUnixNano', 'must be a time');
+  if (to === undefined || !(to > 0)) throw invalid('endTimeUnixNano', 'must be a time');
+  if (to < from) throw invalid('endTimeUnixNano', 'is before startTimeUnixNano');
+  return { start: from / 1e9, end: to / 1e9 };
+}
+
+function toSpanId(traceId: unknown, spanId: unknown): SpanId | undefined {
+  const [trace, span] = [hexId(traceId), hexId(spanId)];
+  return trace !== undefined && span !== undefined ? [trace, span] : undefined;
+}

@@ -1,0 +1,40 @@
+/** Encodes the responses that OpenTelemetry exporters expect. */
+import { type IngestAnswer } from '@secagg/client';
+import { type Signal } from './format';
+
+interface PartialSuccess {
+  readonly rejected: number;
+  readonly errorMessage: string;
+}
+
+/** Summarises the rejected items for the exporter. Items that are not model calls are skipped, not rejected. */
+export function partialSuccess({ rejected, rejected_not_listed: more = 0 }: IngestAnswer): PartialSuccess | undefined {
+  const [first] = rejected;
+  if (first === undefined) return undefined;
+  return { rejected: rejected.length + more, errorMessage: `item ${first.index}: ${first.code}: ${first.message}` };
+}
+
+/** Encodes the export response, which the specification requires to be empty if every item was accepted. */
+export function encodeResponse(partial?: PartialSuccess): Uint8Array {
+  if (!partial) return new Uint8Array();
+  const inner = encodeMessage(partial.rejected, partial.errorMessage);
+  return Buffer.concat([Buffer.from([0x0a, ...varint(inner.length)]), inner]);
+}
+
+/**
+ * Encodes a message with a number in field 1 and a string in field 2, the shape of every response here. This avoids
+ * loading the protobuf library, which uses 5 MB and which most nodes never need.
+ */
+export function encodeMessage(number: number, text: string): Uint8Array {
+  const bytes = Buffer.from(text);
+  return Buffer.concat([Buffer.from([0x08, ...varint(number), 0x12, ...varint(bytes.length)]), bytes]);
+}
+
+const varint = (value: number): number[] =>
+  value < 0x80 ? [value] : [(value % 0x80) + 0x80, ...varint(Math.floor(value / 0x80))];
+
+/** Builds the JSON response, in which 64-bit integers are strings. Exporters ignore the additional ingest counts. */
+export const jsonResponse = ({ rejected }: Signal, answer: IngestAnswer, partial?: PartialSuccess): object => ({
+  ...(partial ? { partialSuccess: { [rejected]: String(partial.rejected), errorMessage: partial.errorMessage } } : {}),
+  ...answer,
+});

@@ -1,0 +1,97 @@
+/**
+ * Completes each span with what the rest of its export request states about it: its instrumentation scope, and the
+ * runtime context that `ai` 7 records only on the parent of a model call. A parent ends, and is exported, last.
+ */
+import { SecaggError } from '@secagg/schema';
+import { asList, asObject, asText, type JsonObject } from '../fields';
+import { type ParsedRow, type RowReader } from '../json/json-rows';
+import { CONTEXT_PREFIX, SCOPE_ATTRIBUTE } from './conventions';
+import { hexId, readAttributes } from './format';
+
+/** The name of the default tracer of `@ai-sdk/otel`. */
+const AI_SDK_SCOPE = 'gen_ai';
+/** Limits the total JSON length of the model calls that wait for their parents. */
+const MAX_WAITING_LENGTH = 16 * 1024 * 1024;
+
+interface WaitingCall {
+  readonly index: number;
+  readonly value: JsonObject;
+  readonly length: number;
+}
+
+const getKey = (attribute: unknown): string => asText(asObject(attribute)?.key) ?? '';
+
+/** The span's own attributes come last, so that they take precedence. */
+const addAttributes = (span: JsonObject, added: readonly unknown[]): JsonObject => ({
+  ...span,
+  attributes: [...added, ...asList(span.attributes)],
+});
+
+/** @param names the attributes that a model call inherits from the runtime context */
+export function withSpanContext(read: RowReader, names: readonly string[]): RowReader {
+  const context = new SpanContext(names);
+  return async function* (piece, isLast) {
+    try {
+      for await (const rows of read(piece, isLast)) yield rows.flatMap((row) => context.add(row));
+    } catch (error) {
+      yield context.listWaiting();
+      throw error;
+    }
+    if (isLast) yield context.listWaiting();
+  };
+}
+
+class SpanContext {
+  /** Model calls by the trace id and span id of their parent. */
+  private readonly waiting = new Map<string, WaitingCall[]>();
+  private waitingLength = 0;
+
+  constructor(private readonly names: readonly string[]) {}
+
+  /** Returns the rows that are now complete. */
+  add(row: ParsedRow): ParsedRow[] {
+    const span = 'value' in row ? asObject(row.value) : undefined;
+    if (!span) return [row];
+    const { index, scope } = row;
+    const value = scope ? addAttributes(span, [{ key: SCOPE_ATTRIBUTE, value: { stringValue: scope } }]) : span;
+    const [operation] = readAttributes(
+      asList(span.attributes).filter((attribute) => getKey(attribute) === 'gen_ai.operation.name'),
+    ).values();
+    if (operation === 'agent_step') return this.addStep(index, value);
+    return operation === 'chat' && scope === AI_SDK_SCOPE && this.defer(index, value) ? [] : [{ index, value }];
+  }
+
+  listWaiting(): ParsedRow[] {
+    return [...this.waiting.values()].flat();
+  }
+
+  private defer(index: number, value: JsonObject): boolean {
+    const parent = hexId(value.parentSpanId);
+    const { length } = JSON.stringify(value);
+    if (parent === undefined || this.waitingLength + length > MAX_WAITING_LENGTH) return false;
+    const key = `${hexId(value.traceId)}/${parent}`;
+    const calls = this.waiting.get(key) ?? [];
+    calls.push({ index, value, length });
+    this.waiting.set(key, calls);
+    this.waitingLength += length;
+    return true;
+  }
+
+  private addStep(index: number, step: JsonObject): ParsedRow[] {
+    const key = `${hexId(step.traceId)}/${hexId(step.spanId)}`;
+    const calls = this.waiting.get(key) ?? [];
+    this.waiting.delete(key);
+    for (const { length } of calls) this.waitingLength -= length;
+    const find = (name: string) => asList(step.attributes).find((attribute) => getKey(attribute) === name);
+    // `enrichSpan` sets an attribute without the prefix on every span, including the model call.
+    const inherited = this.names.flatMap((name) => (find(name) ? [] : (find(CONTEXT_PREFIX + name) ?? [])));
+    if (calls.length === 0 && inherited.length > 0) {
+      const message =
+        'the runtime context of this step could not be applied to its model call; pass ' +
+        '`enrichSpan: ({ runtimeContext }) => runtimeContext` to `new OpenTelemetry()`';
+      return [{ index, problem: new SecaggError('invalid', message, { path: 'attributes' }) }];
+    }
+    const completed = calls.map((call) => ({ index: call.index, value: addAttributes(call.value, inherited) }));
+    return [...completed, { index, value: step }];
+  }
+}

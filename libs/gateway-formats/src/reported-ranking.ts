@@ -1,0 +1,52 @@
+/** Copies the ranking id of a LiteLLM payload or a span into its observation. */
+import { asList, asObject, asText } from './fields';
+import { hasJudgeMark } from './internal-calls';
+import { withMetadataPrefixes } from './otlp/conventions';
+import { readAttributes } from './otlp/format';
+import { type Row } from './rows';
+
+const SPEND_LOGS_FIELD = 'secagg_ranking_id';
+const SPEND_LOGS_ATTRIBUTE = 'metadata.spend_logs_metadata';
+const ID_ATTRIBUTES = withMetadataPrefixes('secagg.ranking_id');
+const ATTRIBUTES: ReadonlySet<unknown> = new Set([...ID_ATTRIBUTES, SPEND_LOGS_ATTRIBUTE]);
+/** LiteLLM formats the attribute as a Python dictionary. A value that is not a plain string matches without a group. */
+const SPEND_LOGS_ENTRY = new RegExp(`["']${SPEND_LOGS_FIELD}["']: ?(?:["']([\\w-]{1,256})["'])?`);
+const PRIVATE = 'private';
+
+export function readHookIds(extension: unknown): { id: unknown; fallbackOf: unknown } {
+  const { ranking_id: id, fallback_of: fallbackOf } = asObject(extension) ?? {};
+  // A fallback was routed by private state, so it must stay out of rounds whichever id it has.
+  return { id: fallbackOf ? PRIVATE : id, fallbackOf };
+}
+
+export function addPayloadRankingId(row: Row, value: unknown): Row {
+  const { secagg, metadata } = asObject(value) ?? {};
+  const { id, fallbackOf } = readHookIds(secagg);
+  const spendLogs = asObject(asObject(metadata)?.spend_logs_metadata);
+  return withRankingId(row, id ?? spendLogs?.[SPEND_LOGS_FIELD] ?? findJudgeId(spendLogs), asText(fallbackOf));
+}
+
+export function addSpanRankingId(row: Row, span: unknown): Row {
+  if (row.kind !== 'observation') return row;
+  const attributes = readAttributes(
+    asList(asObject(span)?.attributes).filter((attribute) => ATTRIBUTES.has(asObject(attribute)?.key)),
+  );
+  const entry = SPEND_LOGS_ENTRY.exec(asText(attributes.get(SPEND_LOGS_ATTRIBUTE)) ?? '');
+  const given = ID_ATTRIBUTES.map((name) => attributes.get(name)).find((id) => id !== undefined);
+  return withRankingId(
+    row,
+    given ?? (entry ? (entry.at(1) ?? PRIVATE) : findJudgeId(attributes.get(SPEND_LOGS_ATTRIBUTE))),
+  );
+}
+
+/** Hooks of earlier releases give grading calls only this forgeable mark. Such a call counts, but not in a round. */
+const findJudgeId = (spendLogs: unknown): string | undefined => (hasJudgeMark(spendLogs) ? PRIVATE : undefined);
+
+/** An unusable id still shows that the request was routed, so the request must stay out of rounds. */
+export const toId = (id: unknown): string => (typeof id === 'string' && id.length <= 256 ? id : PRIVATE);
+
+function withRankingId(row: Row, id: unknown, fallbackOf?: string): Row {
+  if (row.kind !== 'observation' || id === undefined || id === null) return row;
+  const ids = { ranking_id: toId(id), ...(fallbackOf && { fallback_of: toId(fallbackOf) }) };
+  return { ...row, observation: { ...row.observation, ...ids } };
+}

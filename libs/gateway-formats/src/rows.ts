@@ -1,0 +1,189 @@
+/** Defines the common row types that every ingest format is mapped to. */
+import { type TokenUsage } from '@secagg/priors/internal';
+import { missingFieldMessage, type RewardObservation, SecaggError, withoutNulls } from '@secagg/schema';
+import { describeFirstIssue } from '@secagg/schema/internal';
+import { z } from 'zod';
+import { type TaskOrigin } from './names';
+import { type Link, type RequestIds } from './request-ids';
+
+/** The maximum number of observations in one request to `/v1/observations`. */
+export const MAX_BATCH = 10_000;
+
+export type OptionalValue = 'quality' | 'cost_usd' | 'tokens';
+
+export interface ObservationRow {
+  readonly kind: 'observation';
+  readonly observation: RewardObservation;
+  /** Identifies the request. Without ids, the node cannot detect duplicates. */
+  readonly ids?: RequestIds;
+  /** The values that were reported but unusable. */
+  readonly dropped?: readonly OptionalValue[];
+  readonly taskOrigin?: TaskOrigin;
+  /** The login that made the call, and its token counts, which are 0 if unknown. Rounds use neither. */
+  readonly call?: { readonly caller?: string | undefined; readonly usage?: TokenUsage | undefined };
+}
+
+/** A quality score that was reported separately from its request. */
+export interface ScoreRow {
+  readonly kind: 'score';
+  readonly request: readonly string[];
+  /** In [0, 1]. */
+  readonly quality: number;
+}
+
+/** The reason why a valid row is not counted. */
+export type SkipReason =
+  | 'cache_hit'
+  | 'call_type'
+  /** The caller, not the model, caused the failure. */
+  | 'caller_failure'
+  | 'client_gone'
+  | 'duplicate'
+  | 'health_check'
+  /** The LiteLLM hook made the call to grade an answer. */
+  | 'judge_call'
+  /** The request failed before it reached a model. */
+  | 'never_sent'
+  | 'no_model_call'
+  | 'no_scale'
+  | 'no_score'
+  | 'other_evaluation'
+  | 'rate_limit'
+  | 'request_taken'
+  | 'unlisted';
+
+export interface SkippedRow {
+  readonly kind: 'skip';
+  readonly reason: SkipReason;
+}
+
+export type Row = IncomingRow | SkippedRow;
+
+export type IncomingRow = ObservationRow | ScoreRow;
+
+/** `taken`: a round has claimed the scored request. `unlisted`: the quota for unlisted keys is full. */
+export type RowOutcome = 'accepted' | 'duplicate' | 'taken' | 'unlisted';
+
+/** The schema of a score that the gateway reports separately. */
+export const reportedScore = z.strictObject({
+  /** The `id` of an observation, LiteLLM's call id, or a response id. */
+  id: z.string().min(1).max(1024),
+  quality: z.number().min(0).max(1),
+});
+
+export function mapScore(value: unknown): Row {
+  const result = reportedScore.safeParse(withoutNulls(value), missingFieldMessage);
+  if (!result.success) {
+    const { path, message } = describeFirstIssue(result.error);
+    throw new SecaggError('invalid', `score ${path}: ${message}`, { path });
+  }
+  const { id, quality } = result.data;
+  return { kind: 'score', request: scoredRequest({ response: id }), quality: quality + 0 };
+}
+
+export type SpanId = readonly [trace: string, span: string];
+
+/** The start and end of a call, in seconds since the Unix epoch. */
+export interface CallTimes {
+  readonly start: number;
+  readonly end: number;
+}
+
+const plain = (id: string): string => `id:${id}`;
+const litellm = (id: string): string => `litellm:${id}`;
+const span = (traceId: string, spanId: string): string => `span:${traceId}/${spanId}`;
+const response = (id: string): string => `response:${id}`;
+
+/** Builds the names for an `id` that the gateway guarantees to be unique, so they need no timestamp. */
+export const idsOfPlain = (id: string): RequestIds => ({ own: plain(id), others: [], scoredAs: [response(id)] });
+
+/**
+ * @param callId the value of the `x-litellm-call-id` response header
+ * @param returnedIds the response ids that the caller received
+ */
+export function idsOfLitellm(
+  id: string,
+  times: CallTimes,
+  callId = id,
+  returnedIds: readonly string[] = [],
+): RequestIds {
+  const names = [...new Set([id, callId, ...returnedIds])];
+  return {
+    own: at(litellm(id), times),
+    others: names.map(litellm),
+    scoredAs: names.map(response),
+    links: [
+      exactLink(at(litellm(id), times), at(`traced:${id}`, times)),
+      responseLink(`callback:${id}`, `traced:${id}`, id, times),
+    ],
+  };
+}
+
+interface SpanIds {
+  readonly trace: string;
+  readonly span: string;
+  readonly parent?: string | undefined;
+  readonly response?: string | undefined;
+}
+
+/** Two spans are one call if one is the parent of the other and they end together, or if they share a response id. */
+export function idsOfSpan({ trace, span: id, parent, response: responseId }: SpanIds, times: CallTimes): RequestIds {
+  const [inner, outer] = [`inner:${trace}/`, `outer:${trace}/`];
+  return {
+    own: at(span(trace, id), times),
+    others: [span(trace, id), ...(responseId === undefined ? [] : [response(responseId)])],
+    scoredAs: [],
+    links: [
+      timedLink(`${outer}${id}`, `${inner}${id}`, times),
+      ...(parent === undefined ? [] : [timedLink(`${inner}${parent}`, `${outer}${parent}`, times)]),
+      ...(responseId === undefined ? [] : linksByResponse(trace, responseId, times)),
+    ],
+  };
+}
+
+function linksByResponse(trace: string, id: string, times: CallTimes): Link[] {
+  const inTrace = `traced:${trace}/${id}`;
+  // An application and its gateway are in different traces if the trace context is not propagated.
+  const acrossTraces = id.length < UNIQUE_LENGTH ? [] : [timedLink(`spans:${id}`, `spans:${id}`, times)];
+  return [
+    // Any number of spans that share a response can be linked. This is safe, because removing one span does not split
+    // the group.
+    ...[responseLink(inTrace, inTrace, id, times), ...acrossTraces].map((link) => ({
+      ...link,
+      rivals: [],
+      isPreferred: true,
+    })),
+    exactLink(at(`traced:${id}`, times), at(litellm(id), times)),
+    responseLink(`traced:${id}`, `callback:${id}`, id, times),
+  ];
+}
+
+/** Returns the names that a score may refer to. If none is known yet, the score waits under the first. */
+export function scoredRequest({ response: id, span: of }: { response?: string; span?: SpanId }): readonly string[] {
+  return [...(id === undefined ? [] : [response(id), plain(id), litellm(id)]), ...(of ? [span(...of)] : [])];
+}
+
+/** Appends the start time in microseconds, because a nanosecond timestamp stored as a double is no more precise. */
+const at = (name: string, { start }: CallTimes): string => `${name}@${Math.round(start * 1e6)}`;
+
+/** Reports of one call end within a second of each other, even if they started at different times. */
+const BUCKET_S = 2;
+const ending = (name: string, { end }: CallTimes): string => `${name}~${Math.round(end / BUCKET_S)}`;
+const endingNear = (name: string, { end }: CallTimes): string[] =>
+  [...new Set([Math.floor(end / BUCKET_S), Math.ceil(end / BUCKET_S)])].map((mark) => `${name}~${mark}`);
+
+const plainLink = (name: string, partner: string): Link => ({ name, rivals: [name], partners: [partner] });
+
+/** LiteLLM gives its callback and its span the same start time, which separates calls that share a response id. */
+const exactLink = (name: string, partner: string): Link => ({ ...plainLink(name, partner), isExact: true });
+
+const timedLink = (name: string, partner: string, times: CallTimes): Link => ({
+  name: ending(name, times),
+  rivals: endingNear(name, times),
+  partners: endingNear(partner, times),
+});
+
+/** Response ids of at least this length are assumed to be unique, so the clocks of the reporters need not agree. */
+const UNIQUE_LENGTH = 24;
+const responseLink = (name: string, partner: string, id: string, times: CallTimes): Link =>
+  id.length < UNIQUE_LENGTH ? timedLink(name, partner, times) : plainLink(name, partner);

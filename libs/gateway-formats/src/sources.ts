@@ -1,0 +1,66 @@
+/** Selects how a streamed body is split into reports, and how each report becomes rows. */
+import { readPayloadCaller, readSpanCaller } from './caller';
+import { asList, type JsonObject } from './fields';
+import { jsonReader, type NextTurn, type RowReader } from './json/json-rows';
+import { mapPayload } from './litellm';
+import { readSpanUsage } from './otlp/conventions';
+import { LOGS, readAttributes, type Signal, TRACES } from './otlp/format';
+import { type GenAiSettings, mapLogRecord, mapSpan } from './otlp/gen-ai';
+import { withSpanContext } from './otlp/span-context';
+import { addPayloadRankingId, addSpanRankingId } from './reported-ranking';
+import { mapScore, type Row } from './rows';
+import { readPayloadUsage } from './token-usage';
+
+export type ReportSource = 'litellm' | 'traces' | 'logs' | 'scores';
+
+export interface BodyFormat {
+  readonly source: ReportSource;
+  /** With `lines`, each line of the body is one row. */
+  readonly format: 'json' | 'lines' | 'protobuf';
+}
+
+/** A mapper throws a SecaggError if its report is invalid. */
+export const MAPPERS: Record<ReportSource, (value: unknown, settings: GenAiSettings) => Row | readonly Row[]> = {
+  litellm: (value, settings) => completePayloadRow(mapPayload(value, settings), value as JsonObject),
+  traces: (value, settings) => mapSpan(value, settings).map((row) => completeSpanRow(row, value as JsonObject)),
+  logs: mapLogRecord,
+  scores: mapScore,
+};
+
+function completePayloadRow(row: Row, payload: JsonObject): Row {
+  if (row.kind !== 'observation') return row;
+  const call = { caller: readPayloadCaller(payload), usage: readPayloadUsage(payload) };
+  return addPayloadRankingId({ ...row, call }, payload);
+}
+
+function completeSpanRow(row: Row, span: JsonObject): Row {
+  if (row.kind !== 'observation') return row;
+  const call = { caller: readSpanCaller(span), usage: readSpanUsage(readAttributes(asList(span.attributes))) };
+  return addSpanRankingId({ ...row, call }, span);
+}
+
+export function openReader(body: BodyFormat, settings: GenAiSettings, nextTurn: NextTurn): RowReader {
+  const read = createRowReader(body, nextTurn);
+  if (body.source !== 'traces') return read;
+  return withSpanContext(read, [settings.taskAttribute, 'secagg.ranking_id', settings.requesterAttribute ?? []].flat());
+}
+
+const SIGNALS: Readonly<Partial<Record<ReportSource, Signal>>> = { traces: TRACES, logs: LOGS };
+
+export function createRowReader({ source, format }: BodyFormat, nextTurn: NextTurn): RowReader {
+  const signal = SIGNALS[source];
+  if (format === 'protobuf' && signal) return protobufReader(signal, nextTurn);
+  return jsonReader(nextTurn, { path: signal?.path, lines: format === 'lines', strict: source === 'scores' });
+}
+
+/** Buffers the whole body, because the protobuf decoder cannot read a partial message. */
+function protobufReader(signal: Signal, nextTurn: NextTurn): RowReader {
+  const all: Uint8Array[] = [];
+  return async function* (piece, isLast) {
+    all.push(piece);
+    if (!isLast) return;
+    // Load the decoder lazily, because it is large and few clients send protobuf.
+    const { protobufRows } = await import('./otlp/decode-protobuf');
+    yield* protobufRows(all.length === 1 ? all[0] : Buffer.concat(all), signal, nextTurn);
+  };
+}

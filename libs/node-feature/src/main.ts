@@ -1,0 +1,68 @@
+/** The part of a feature that runs on the node's main thread (docs/architecture.md, "The node's core and its features"). */
+import { type RouterNodeStatus } from '@secagg/client';
+import { type Aliases } from '@secagg/gateway-formats/aliases';
+import { type Names } from '@secagg/gateway-formats/names';
+import { type Operation } from '@secagg/http';
+import { type RouterNodeMetrics } from '@secagg/metrics';
+import { type PriorOptions } from '@secagg/priors';
+import { type TrialDraw, type TrialRequest } from '@secagg/priors/internal';
+import { type RandomBytes } from '@secagg/schema';
+import { type Logger } from 'pino';
+import { type RankingNote } from './core-types';
+import { type Problem, type Warning } from './warning';
+
+/** `Summary` is what the feature's worker part returns from `summarise`. */
+export interface Feature<Summary = unknown> {
+  readonly routes: readonly Operation[];
+  /** Each loop runs until the signal aborts. If a loop throws, the node fails. */
+  readonly loops?: readonly ((signal: AbortSignal) => Promise<void>)[];
+  /** Runs after reports have become durable, and before the gateway receives its response. */
+  onReports?(summary: Summary): void;
+  /** Runs after the node has verified a round. Jobs that start from now on find it in `WorkerHost.listRounds`. */
+  onRound?(): void;
+  getStatus?(): Partial<RouterNodeStatus>;
+  /** Returns the node's problems, with the feature's own inserted in order of importance. */
+  addProblems?(problems: readonly Problem[], status: RouterNodeStatus): readonly Problem[];
+  /** Runs before each scrape of the metrics. */
+  refreshGauges?(): void;
+}
+
+/** A feature's jobs, as the main thread calls them. The argument and the result are copied between the threads. */
+export type RemoteJobs<Jobs> = {
+  readonly [Name in keyof Jobs]: Jobs[Name] extends (...argument: infer A) => infer R
+    ? (...argument: A) => Promise<R>
+    : never;
+};
+
+/** What the core gives to a feature. `Settings` lists the node's settings that the feature reads. */
+export interface FeatureHost<Settings, Jobs> {
+  readonly config: Settings;
+  readonly jobs: RemoteJobs<Jobs>;
+  readonly log: Logger;
+  readonly metrics: RouterNodeMetrics;
+  readonly warnings: { raise(warning: Warning): void; watch(check: () => readonly Warning[]): void };
+  readonly aliases: Aliases;
+  readonly names: Names;
+  readonly trial: Trial;
+  readonly now: () => number;
+  readonly random: RandomBytes;
+  /** Returns a secret, uniform number in [0, 1). */
+  readonly drawUniform: () => number;
+  /** Returns the keyed hash under which the store knows a caller. */
+  readonly hashCaller: (caller: string) => string;
+  /** Returns the fleet's id, or undefined until the fleet documents are known. */
+  readonly getFleet: () => string | undefined;
+  /** Returns the models of the announced or planned catalogue. */
+  readonly listModels: () => Set<string>;
+}
+
+/** The only way for a routed request to enter a round. */
+export interface Trial {
+  readonly priorOptions: PriorOptions;
+  /** Call this once for each request, as the gateway sent it, and serve `trialModel` if the draw has one. */
+  draw(request: TrialRequest): {
+    readonly draw: TrialDraw;
+    /** Creates the id that the gateway repeats in its report. Only the drawn model's id admits a report to a round. */
+    readonly createRankingId: (model: string, note?: RankingNote) => string;
+  };
+}

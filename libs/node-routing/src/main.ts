@@ -1,0 +1,42 @@
+/** The routing feature on the node's main thread: it serves priors and chooses a model for each request. */
+import { type Feature } from '@secagg/node-feature/main';
+import { describeAdvice, listAdviceWarnings } from './beliefs/advice-status';
+import { PriorCache } from './beliefs/prior-cache';
+import { RoutingGauges } from './gauges';
+import { type RoutingHost } from './host';
+import { addProblems } from './problems';
+import { ModelsInUse } from './ranking/models-in-use';
+import { RoutingService } from './ranking/routing-service';
+import { priorRoutes } from './routes/priors';
+import { getRankDecisions, getRankUsage, postRank } from './routes/rank';
+import { type RoutingSummary } from './worker';
+
+export function startRouting(host: RoutingHost): Feature<RoutingSummary> {
+  const { config, jobs, now, log } = host;
+  const priors = new PriorCache(host.trial.priorOptions, jobs, host.getFleet, now, log, config);
+  const routing = new RoutingService(host, priors);
+  const { usage } = routing;
+  const modelsInUse = new ModelsInUse(host, now);
+  const parts = { ...host, priors, routing, modelsInUse };
+  const gauges = new RoutingGauges(parts);
+  const getAdvice = () => describeAdvice(config.fleetAdvice, priors.current?.agreement);
+  host.warnings.watch(() => {
+    const rounds = priors.current?.published.pack.rounds ?? [];
+    const advice = listAdviceWarnings(getAdvice(), rounds, usage.getScoreStatus().routed_requests > 0);
+    return [...modelsInUse.check(), ...routing.coverage.listWarnings(), ...advice];
+  });
+  return {
+    routes: [...priorRoutes(parts), postRank(parts), getRankDecisions(parts), getRankUsage(parts)],
+    loops: [(signal) => priors.run(signal), (signal) => usage.run(signal), (signal) => routing.saveCosts(signal)],
+    onReports({ feedback, compared }) {
+      usage.addComparedScores(compared);
+      if (feedback) routing.learn(feedback);
+      for (const { model, failure } of feedback?.outcomes ?? []) if (!failure) modelsInUse.add(model);
+      priors.changed();
+    },
+    onRound: () => priors.changed(),
+    getStatus: () => ({ routing: routing.getStatus(), fleet_advice: getAdvice(), scores: usage.getScoreStatus() }),
+    addProblems,
+    refreshGauges: () => gauges.refresh(),
+  };
+}

@@ -1,0 +1,157 @@
+/** Runs the routing pipeline with the node's clock, randomness, priors and aliases. */
+import { hash as digest } from 'node:crypto';
+import { aliasedKey } from '@secagg/gateway-formats/aliases';
+import {
+  type OutageFailures,
+  type ParsedRequest,
+  type Priors,
+  type RouteAnswer,
+  type RoutingDecision,
+  RoutingPipeline,
+  type RoutingStatus,
+} from '@secagg/routing';
+import { BillLedger } from '@secagg/routing/internal';
+import { joinKey } from '@secagg/schema';
+import { type PriorCache } from '../beliefs/prior-cache';
+import { type RoutingHost } from '../host';
+import { type RoutingFeedback } from '../reports/feedback';
+import { checkBills, checkCeiling, checkExcess, checkMissingCeiling, ScoreLimitWatch } from './ceiling-warnings';
+import { RankingCoverage } from './ranking-coverage';
+import { saveCostsRegularly } from './saved-costs';
+import { UsageService } from './usage-service';
+
+const NO_PRIORS: Priors = new Map();
+/** 96 bits make a collision within the affinity table negligible. */
+const HASH_BYTES = 12;
+
+/** Ranking a request needs the hash of its caller several times. */
+function cacheLatest(hash: RoutingHost['hashCaller']): RoutingHost['hashCaller'] {
+  let latest: readonly [caller: string, hash: string] | undefined;
+  return (caller) => {
+    if (latest?.[0] !== caller) latest = [caller, hash(caller)];
+    return latest[1];
+  };
+}
+
+export class RoutingService {
+  readonly usage: UsageService;
+  readonly coverage: RankingCoverage;
+  private readonly pipeline: RoutingPipeline;
+  private readonly bills: BillLedger;
+  private readonly hashCaller: RoutingHost['hashCaller'];
+  private readonly scoreLimit = new ScoreLimitWatch();
+  private pendingRemovals: OutageFailures[] = [];
+
+  constructor(
+    private readonly node: RoutingHost,
+    private readonly priors: PriorCache,
+  ) {
+    this.coverage = new RankingCoverage(node.now);
+    this.hashCaller = cacheLatest(node.hashCaller);
+    // The key is never persisted, because the tables that it protects exist only in memory.
+    // A ranking needs four hashes, and a secret prefix is much cheaper than HMAC. Truncation prevents length extension.
+    const key = Buffer.from(node.random(32)).toString('hex');
+    const hash = (text: string) => digest('sha256', key + text, 'buffer').toString('base64', 0, HASH_BYTES);
+    const resolveModel = (model: string) => node.aliases.model(model);
+    this.bills = new BillLedger({ hash, hashCaller: this.hashCaller, resolveModel });
+    this.pipeline = new RoutingPipeline({
+      hash,
+      resolveModel,
+      affinityTtlHours: node.config.affinityTtlHours,
+      affinityEntries: node.config.affinityEntries,
+      fleetAdvice: node.config.fleetAdvice,
+      maxCostRatio: node.config.maxCostRatio,
+      preview: node.config.preview,
+      onOutageFailures: (failures) => this.scheduleRemoval(failures),
+    });
+    this.usage = new UsageService(node.jobs, node.now, node.log, this.pipeline.ceiling);
+    node.warnings.watch(() => checkBills(this.bills.missing.listUnbilled(node.now()), node.config.maxCostRatio));
+    if (this.pipeline.ceiling && !node.config.preview) node.warnings.watch(() => checkExcess(this.usage.report('day')));
+  }
+
+  async route(request: Parameters<RoutingPipeline['route']>[0]): Promise<RouteAnswer & { ranking_id?: string }> {
+    const { aliases, now } = this.node;
+    // Immediately after startup, only the candidates' priors are computed.
+    const priors =
+      this.findCurrentPriors(request.caller) ??
+      (await this.priors.findPriors(
+        request.candidates.map((model) => aliasedKey(aliases, joinKey(model, request.task))),
+      ));
+    const nowMs = now();
+    const quote = this.bills.quote(request, (model) => priors.get(joinKey(aliases.model(model), request.task)), nowMs);
+    const { draw: trial, createRankingId } = this.node.trial.draw(request);
+    const context = { priors, nowMs, random: this.node.drawUniform, quote, trial };
+    const { answer, isComparable, draw } = this.pipeline.decide(request, context, undefined);
+    if (request.taken !== undefined) return answer;
+    this.warnAboutCeiling(request);
+    const comparison = isComparable ? this.usage.addComparable(draw) : undefined;
+    this.coverage.addRanking();
+    const rankingId = createRankingId(answer.best, comparison);
+    const { isCompared } = quote.accept(rankingId, answer.best);
+    this.usage.addDecision(answer, request.default_model, quote.defaultCost?.warmUsd, isCompared);
+    return Object.assign(answer, { ranking_id: rankingId });
+  }
+
+  learn({ outcomes, answers, calls, scores, reports }: RoutingFeedback): void {
+    const nowMs = this.node.now();
+    const { current, callers } = this.priors;
+    const findCallerPriors = (caller: string) => current && callers.selectForReport(current, this.hashCaller(caller));
+    const keyed = outcomes.map((outcome) =>
+      outcome.failure && outcome.caller !== undefined
+        ? { ...outcome, callerKey: this.hashCaller(outcome.caller) }
+        : outcome,
+    );
+    this.pipeline.record(keyed, { priors: current?.index ?? NO_PRIORS, nowMs }, findCallerPriors);
+    for (const answer of answers) this.pipeline.recordAnswer(answer, nowMs);
+    for (const call of calls) {
+      const bill = this.bills.settle(call, nowMs);
+      if (bill) this.usage.addBill(bill);
+    }
+    this.usage.addScores(scores);
+    this.coverage.addReports(reports);
+  }
+
+  saveCosts(signal: AbortSignal): Promise<void> {
+    return saveCostsRegularly(this.bills.profiles, this.node.jobs, this.node.log, signal);
+  }
+
+  getStatus(): RoutingStatus {
+    return this.pipeline.getStatus(this.node.now());
+  }
+
+  listDecisions(limit: number): RoutingDecision[] {
+    return this.pipeline.listDecisions(limit);
+  }
+
+  private warnAboutCeiling(request: ParsedRequest): void {
+    const { maxCostRatio, scoredShare } = this.node.config;
+    const warning =
+      maxCostRatio === undefined
+        ? checkMissingCeiling(request)
+        : (checkCeiling(request) ?? this.scoreLimit.check(request, maxCostRatio, scoredShare));
+    if (warning) this.node.warnings.raise(warning);
+  }
+
+  private findCurrentPriors(caller: string | undefined): Priors | undefined {
+    const { current, callers } = this.priors;
+    if (!current || caller === undefined) return current?.index;
+    return callers.selectForRanking(current, this.hashCaller(caller));
+  }
+
+  /** Combines the removals that one batch causes into one transaction. */
+  private scheduleRemoval(failures: readonly OutageFailures[]): void {
+    if (this.pendingRemovals.length === 0) queueMicrotask(() => void this.removePending());
+    this.pendingRemovals.push(...failures);
+  }
+
+  private async removePending(): Promise<void> {
+    const failures = this.pendingRemovals;
+    this.pendingRemovals = [];
+    try {
+      await this.node.jobs.removeOutageFailures(failures);
+      this.priors.changed();
+    } catch (error) {
+      this.node.log.warn({ error }, 'failed to remove the failures of an outage from the priors');
+    }
+  }
+}

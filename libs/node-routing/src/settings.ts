@@ -1,0 +1,40 @@
+/** The settings that only routing reads. The core owns those on which the trial's draw depends. */
+import { type FormatSettings } from '@secagg/gateway-formats/settings';
+import { count } from '@secagg/host';
+import { EXPLORATION, type PriorsPack } from '@secagg/priors';
+import { DEFAULT_AFFINITY_ENTRIES, DEFAULT_AFFINITY_TTL_HOURS } from '@secagg/routing';
+import { fleetAdviceSchema } from '@secagg/routing/internal';
+import { z } from 'zod';
+
+export const routingSettings = {
+  affinityTtlHours: count(1, 8760)
+    .default(DEFAULT_AFFINITY_TTL_HOURS)
+    .describe('Hours after which an idle conversation no longer stays on its model.'),
+  affinityEntries: count(1000, 10_000_000)
+    .default(DEFAULT_AFFINITY_ENTRIES)
+    .describe('Maximum number of conversations and response ids that the node remembers for affinity.'),
+  preview: z
+    .boolean()
+    .default(false)
+    .describe(
+      'Leaves every request that is not scored on its default model, and reports what routing would gain and cost.',
+    ),
+  fleetAdvice: fleetAdviceSchema
+    .default('follow')
+    .describe(
+      "With `verify`, the node's own scores can veto the model that the fleet proposes. Use `follow` if you trust " +
+        'every member or have no scores. `secagg join` writes `verify`.',
+    ),
+  priorExploration: z
+    .number()
+    .min(0)
+    .max(1)
+    .default(EXPLORATION)
+    .describe('How much `thompson` choices explore: the spread of the draws as a fraction of the uncertainty.'),
+};
+
+export interface RoutingSettings extends z.output<z.ZodObject<typeof routingSettings>>, FormatSettings {
+  readonly cluster: PriorsPack['cluster'];
+  readonly scoredShare: number;
+  readonly maxCostRatio?: number | undefined;
+}
