@@ -1,14 +1,16 @@
-/** The routing pipeline: score the candidates, apply affinity and health, and record the decision. */
-import { AffinityTable, type AnsweredTurn, type KeyedHash } from './affinity';
-import { matchCandidateNames } from './candidate-names';
-import { SpendingCeiling } from './ceiling';
-import { DecisionLog, MAX_DECISIONS } from './decision-log';
-import { type Draw } from './exploration';
-import { HealthTracker, type Priors } from './health';
-import { type CallOutcome, type OutageFailures } from './outcomes';
-import { type PublishedPriors } from './published-priors';
-import { RequestRouter, type RoutingContext, type RoutingState } from './request-router';
-import { RetrySchedule } from './retries';
+/** The routing pipeline: take a snapshot of the state, apply the rules to it, and commit the decision. */
+import { drawTrial, type PublishedPriors, SCORED_SHARE } from '@secagg/priors/internal';
+import { AffinityTable, type AnsweredTurn, type KeyedHash } from './conversation/affinity';
+import { SpendingCeiling } from './cost/ceiling';
+import { matchCandidateNames } from './decide/candidate-names';
+import { commit } from './decide/commit';
+import { decide } from './decide/decide';
+import { type Draw } from './decide/exploration';
+import { type RoutingContext, type RoutingState, takeSnapshot } from './decide/snapshot';
+import { HealthTracker, type Priors } from './health/health';
+import { type CallOutcome, type OutageFailures } from './health/outcomes';
+import { RetrySchedule } from './health/retries';
+import { DecisionLog, MAX_DECISIONS } from './report/decision-log';
 import {
   type FleetAdvice,
   type ParsedRequest,
@@ -16,10 +18,7 @@ import {
   type RoutingDecision,
   type RoutingStatus,
 } from './schemas';
-import { drawTrial } from './trial';
 
-/** The default share of requests with `can_score` whose answer the gateway is asked to score. */
-export const SCORED_SHARE = 0.05;
 export const DEFAULT_AFFINITY_TTL_HOURS = 24;
 export const DEFAULT_AFFINITY_ENTRIES = 200_000;
 
@@ -77,14 +76,12 @@ export class RoutingPipeline {
   readonly ceiling: SpendingCeiling | undefined;
   private readonly state: RoutingState;
   private readonly decisions = new DecisionLog();
-  private readonly hash: KeyedHash;
   private readonly scoredShare: number;
 
   constructor(options: RoutingOptions) {
     const { hash, resolveModel = (model) => model, maxCostRatio } = options;
     const { affinityTtlHours = DEFAULT_AFFINITY_TTL_HOURS, affinityEntries = DEFAULT_AFFINITY_ENTRIES } = options;
     const retries = new RetrySchedule(resolveModel);
-    this.hash = hash;
     this.scoredShare = options.scoredShare ?? SCORED_SHARE;
     this.ceiling = maxCostRatio === undefined ? undefined : new SpendingCeiling(maxCostRatio);
     this.state = {
@@ -94,6 +91,7 @@ export class RoutingPipeline {
       ceiling: this.ceiling,
       isPreview: options.preview ?? false,
       fleetAdvice: options.fleetAdvice,
+      hash,
       resolveModel,
     };
   }
@@ -111,28 +109,31 @@ export class RoutingPipeline {
     const { nowMs, random } = context;
     const { taken } = request;
     // The trial draws first, so that not even the order of the random numbers depends on private state.
-    const trial = drawTrial(request, random, {
-      published,
-      scoredShare: this.scoredShare,
-      maxCostRatio: this.ceiling?.ratio,
-      resolveModel: this.state.resolveModel,
-    });
-    const caller = request.caller === undefined ? undefined : this.hash(request.caller);
-    const router = new RequestRouter(this.state, request, context, caller, trial);
-    const routed = router.route();
-    const { reason, isComparable, draw } = routed;
+    const trial =
+      context.trial ??
+      drawTrial(request, random, {
+        published,
+        scoredShare: this.scoredShare,
+        maxCostRatio: this.ceiling?.ratio,
+        resolveModel: this.state.resolveModel,
+      });
+    const snapshot = takeSnapshot(this.state, request, context);
+    const choice = decide(snapshot, { trial, random });
+    if (!snapshot.isShadow) commit(this.state, snapshot, choice);
+    this.decisions.add(snapshot, choice);
 
-    // `scoreCandidates` created these entries for this request, so modifying them is safe. Copying them is much slower.
-    const ranking = routed.order.map(({ entry, breaker }) =>
-      Object.assign(entry, { health: breaker?.getHealth(nowMs) ?? 'healthy' }),
-    );
+    const { order, reason, explanation } = choice;
+    const { isComparable, draw } = choice.exploration;
+    // The scorer created these entries for this request, so modifying them is safe. Copying them is much slower.
+    for (const { entry, breaker } of order) if (breaker) entry.health = breaker.getHealth(nowMs);
+    const ranking = order.map(({ entry }) => entry);
     if (reason === 'probe') ranking[0].health = 'probing';
-    this.decisions.add(router.describe(routed, ranking), nowMs);
     const [best, ...fallbacks] = ranking.map(({ model }) => model);
     const answer = {
       ranking,
       best,
       reason,
+      explanation,
       score_requested: trial.isScored,
       fallbacks,
       ...(taken !== undefined && { agrees: taken === best }),
