@@ -35,6 +35,18 @@ const boundaries = [
     sourceTag: 'lib:node-routing',
     onlyDependOnLibsWithTags: [...featureLibraries, 'lib:node-feature', 'lib:host', 'lib:protocol', 'lib:routing'],
   },
+  { sourceTag: 'lib:comparison', onlyDependOnLibsWithTags: [] },
+  { sourceTag: 'lib:gateway-client', onlyDependOnLibsWithTags: ['lib:client', 'lib:comparison', 'lib:host'] },
+  {
+    sourceTag: 'lib:node-comparison',
+    onlyDependOnLibsWithTags: [
+      ...featureLibraries,
+      'lib:node-feature',
+      'lib:host',
+      'lib:comparison',
+      'lib:gateway-client',
+    ],
+  },
   { sourceTag: 'type:app', onlyDependOnLibsWithTags: ['type:lib'] },
   { sourceTag: 'type:tool', onlyDependOnLibsWithTags: ['type:lib', 'type:sandbox', 'type:testbed'] },
   { sourceTag: 'type:testbed', onlyDependOnLibsWithTags: ['type:lib', 'type:sandbox', 'type:testbed'] },
@@ -142,6 +154,7 @@ const pureLibraries = [
   'libs/priors',
   'libs/routing',
   'libs/tasks',
+  'libs/comparison',
   'libs/gateway-formats',
 ];
 const impureModules = [
@@ -302,7 +315,7 @@ export default tseslint.config(
         {
           patterns: [
             {
-              regex: '^@secagg/(routing|node-(?!feature/))',
+              regex: '^@secagg/(routing|comparison|gateway-client|node-(?!feature/))',
               message: 'the core must not import a feature; use @secagg/node-feature',
             },
           ],

@@ -17,7 +17,7 @@ import { clusterHash, partyId, taskSchema } from '@secagg/schema';
 import { signalDeclarationFields } from '@secagg/schema/internal';
 import { SAFE_TASKS, TASKS } from '@secagg/tasks';
 import { z } from 'zod';
-import { featureSettings } from './features/settings';
+import { checkFeatureSettings, featureSettings } from './features/settings';
 
 export { ConfigError };
 
@@ -291,6 +291,7 @@ export const configSchema = settings
     // Also run if other settings are invalid, so that one error lists every problem.
     { when: ({ value }) => typeof value === 'object' && value !== null },
   )
+  .superRefine(checkFeatureSettings)
   .refine(({ budgetProtects, privacyUnit }) => budgetProtects !== 'event' || privacyUnit === 'request', {
     path: ['budgetProtects'],
     error:

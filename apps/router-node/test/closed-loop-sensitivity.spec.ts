@@ -18,6 +18,10 @@ jest.mock('../src/secret-random', () => ({
   ...jest.requireActual('../src/secret-random'),
   drawUniform: () => mockRandom(),
 }));
+let mockRecommended: string | undefined;
+jest.mock('@secagg/node-comparison/main', () => ({
+  startComparison: () => ({ routes: [], findRecommended: () => mockRecommended }),
+}));
 jest.setTimeout(600_000);
 
 const LATER_REQUESTS = 60;
@@ -35,12 +39,21 @@ interface Scenario {
   readonly failures?: number;
   /** The models' prices in USD per million tokens. The second model is then the default. */
   readonly prices?: readonly number[];
+  /** Whether the changed request's verdict makes the first node recommend the first model. */
+  readonly isRecommending?: boolean;
 }
 const SCORES = [0, 1].map((quality) => ({ success: true, quality }));
 const SCENARIOS: Scenario[] = [
   { name: 'private-score', coin: PRIVATE_COIN, outcomes: SCORES },
   { name: 'trial-score', coin: TRIAL_COIN, outcomes: SCORES },
   { name: 'trial-failure', coin: TRIAL_COIN, outcomes: [{ success: true }, { success: false }], failures: 4 },
+  {
+    name: 'private-verdict',
+    coin: PRIVATE_COIN,
+    outcomes: [{ success: true }, { success: true }],
+    prices: [0.1, 1, 2.5, 2.5, 3, 20],
+    isRecommending: true,
+  },
   // The large bill uses up the credit of one node's spending ceiling.
   {
     name: 'private-bill',
@@ -61,6 +74,7 @@ const coordinator = new CoordinatorDouble(fleet);
 const nodes: LocalNode[] = [];
 /** The number of later requests for which the two nodes chose different models. */
 const diverted = new Map<Scenario, number>();
+let recommendedRequests = 0;
 let config: RoundConfig;
 let sums: ArrayLike<number>;
 
@@ -102,6 +116,7 @@ async function serve(scenario: Scenario, side: number, { seed, coin, call, ...fi
   const task = getTask(scenario, side);
   const [first, random] = [coin === undefined ? [] : [coin], uniform(seed)];
   mockRandom = () => first.pop() ?? random();
+  mockRecommended = scenario.isRecommending && side === 0 ? listModels(scenario)[0] : undefined;
   const preferred = scenario.failures ? { default_model: listModels(scenario)[0] } : {};
   const ranking = await nodes[side].client.rank({
     task,
@@ -110,6 +125,7 @@ async function serve(scenario: Scenario, side: number, { seed, coin, call, ...fi
     ...describePrices(scenario),
     ...fields,
   });
+  if (ranking.explanation?.rule === 'recommendation') recommendedRequests += 1;
   for (const model of [ranking.best, ...(ranking.fallbacks ?? [])]) {
     const { quality, ...outcome } = call(model);
     const id = `${task}-${seed}-${model}`;
@@ -248,6 +264,10 @@ describe.each(SCENARIOS)('after a change of one $name', (scenario) => {
     expect(Math.hypot(...sumOtherRequests(scenario, 0))).toBeGreaterThan(2 * config.privacy.clip_norm);
     expect(sumOtherRequests(scenario, 1)).toEqual(sumOtherRequests(scenario, 0));
   });
+});
+
+it('serves some of the later requests by a recommendation', () => {
+  expect(recommendedRequests).toBeGreaterThan(0);
 });
 
 describe('if the trial used private priors', () => {

@@ -1,5 +1,5 @@
 /** Wording that the node's page, the command line and the HTML report share. */
-import { type Recommendation, type TestedModel } from './report-schema';
+import { type Recommendation, type Recommendations, type TestedModel } from './report-schema';
 
 export const CAVEATS = [
   "No check detects a judge's consistent bias, such as a preference for longer answers.",
@@ -24,6 +24,10 @@ export function formatCost({ cost_ratio: ratio }: TestedModel): string {
   if (ratio === null) return 'an unknown amount';
   return ratio <= 1 ? `${formatShare(1 - ratio)} less` : `${formatShare(ratio - 1)} more`;
 }
+
+export const describeSpending = (report: Recommendations): string =>
+  `Tests have cost ${formatDollars(report.spent_usd)}. The budget so far is ${formatDollars(report.allowed_usd)}, ` +
+  `and the cap is ${formatDollars(report.max_usd)}.`;
 
 export const describeJudge = ({ model, contradictions, decisive, malformed }: Recommendation['judge']): string =>
   `The judge ${model} contradicted itself in ${contradictions} of ${decisive} decisive comparisons` +

@@ -23,7 +23,7 @@ export {
   updateRecommendation,
 } from './contest';
 export { findBest, sumBy } from './counts';
-export { CAVEATS, describeJudge, formatCost, formatDollars, formatLead, formatShare } from './format';
+export { CAVEATS, describeJudge, describeSpending, formatCost, formatDollars, formatLead } from './format';
 export { combineVerdicts, type Preference } from './judge';
 export {
   ALL_TRAFFIC,

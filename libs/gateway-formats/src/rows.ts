@@ -38,6 +38,8 @@ export type SkipReason =
   /** The caller, not the model, caused the failure. */
   | 'caller_failure'
   | 'client_gone'
+  /** The node made the call to compare two models. */
+  | 'comparison_call'
   | 'duplicate'
   | 'health_check'
   /** The LiteLLM hook made the call to grade an answer. */

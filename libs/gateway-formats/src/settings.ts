@@ -10,4 +10,6 @@ export interface FormatSettings {
   readonly requesterAttribute?: string;
   readonly evaluation?: string;
   readonly evaluationScale?: string;
+  /** Returns true if a field contains the mark of a call that the node made itself. */
+  readonly hasOwnMark?: (field: unknown) => boolean;
 }

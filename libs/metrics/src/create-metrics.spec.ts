@@ -67,6 +67,12 @@ const ROUTER_ONLY = {
   router_model_latency_seconds: 'gauge',
   router_model_cost_usd_per_token: 'gauge',
   router_routing_quality_difference: 'gauge',
+  router_recommendation: 'gauge',
+  router_comparison_lead: 'gauge',
+  router_comparison_cost_ratio: 'gauge',
+  router_comparison_budget_usd: 'gauge',
+  router_comparison_requests_total: 'counter',
+  router_comparisons_total: 'counter',
 };
 const COORDINATOR_ONLY = {
   secure_agg_rounds_put_off: 'gauge',

@@ -12,6 +12,7 @@ import { fleetMetrics } from './fleet';
 import { Instruments } from './instruments';
 import { budgetMetric, lastRoundMetric, roundMetrics, signalMetric, waitMetrics } from './rounds';
 import { contactMetrics, ingestMetrics } from './router-node';
+import { comparisonMetrics } from './comparison';
 import { routingMetrics } from './routing';
 import { pairEstimateMetrics } from './pair-estimates';
 import { routingUsageMetrics } from './routing-usage';
@@ -122,6 +123,7 @@ export function routerNodeMetrics(includeProcess: boolean) {
     ...routingMetrics(instruments),
     ...routingUsageMetrics(instruments),
     ...pairEstimateMetrics(instruments),
+    ...comparisonMetrics(instruments),
   };
 }
 

@@ -50,6 +50,8 @@ export interface FeatureHost<Settings, Jobs> {
   readonly drawUniform: () => number;
   /** Returns the keyed hash under which the store knows a caller. */
   readonly hashCaller: (caller: string) => string;
+  /** Returns a fresh mark for a call that the feature makes through the gateway. The core skips the call's reports. */
+  readonly createCallMark: () => string;
   /** Returns the fleet's id, or undefined until the fleet documents are known. */
   readonly getFleet: () => string | undefined;
   /** Returns the models of the announced or planned catalogue. */

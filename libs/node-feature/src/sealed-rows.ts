@@ -14,6 +14,7 @@ export const SEALED_TABLES = [
   'routing_usage',
   'cost_profiles',
   'compared_request',
+  'comparison_state',
 ] as const;
 export type SealedTable = (typeof SEALED_TABLES)[number];
 

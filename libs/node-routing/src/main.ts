@@ -6,15 +6,15 @@ import { RoutingGauges } from './gauges';
 import { type RoutingHost } from './host';
 import { addProblems } from './problems';
 import { ModelsInUse } from './ranking/models-in-use';
-import { RoutingService } from './ranking/routing-service';
+import { type FindRecommended, RoutingService } from './ranking/routing-service';
 import { priorRoutes } from './routes/priors';
 import { getRankDecisions, getRankUsage, postRank } from './routes/rank';
 import { type RoutingSummary } from './worker';
 
-export function startRouting(host: RoutingHost): Feature<RoutingSummary> {
+export function startRouting(host: RoutingHost, findRecommended?: FindRecommended): Feature<RoutingSummary> {
   const { config, jobs, now, log } = host;
   const priors = new PriorCache(host.trial.priorOptions, jobs, host.getFleet, now, log, config);
-  const routing = new RoutingService(host, priors);
+  const routing = new RoutingService(host, priors, findRecommended);
   const { usage } = routing;
   const modelsInUse = new ModelsInUse(host, now);
   const parts = { ...host, priors, routing, modelsInUse };

@@ -113,6 +113,7 @@ export type RuleName =
   | 'score'
   | 'default'
   | 'own_scores'
+  | 'recommendation'
   | 'ceiling'
   | 'measurement'
   | 'preview'

@@ -48,6 +48,8 @@ export interface LitellmOptions {
   readonly modules: readonly string[];
   readonly environment?: Readonly<Record<string, string>>;
   readonly workers?: number;
+  /** By default, the proxy listens on any free port. */
+  readonly port?: number;
 }
 
 export interface Litellm {
@@ -69,7 +71,7 @@ export async function startLitellm(options: LitellmOptions): Promise<Litellm> {
   for (const module of modules) copyFileSync(module, join(folder, basename(module)));
   const configFile = join(folder, 'config.yaml');
   writeFileSync(configFile, JSON.stringify(config));
-  const port = await freePort();
+  const port = options.port ?? (await freePort());
   const args = ['--config', configFile, '--host', '127.0.0.1', '--port', String(port)];
   // Unlike uvicorn's supervisor, gunicorn does not restart workers that start slowly on a busy machine.
   if (workers > 1) args.push('--num_workers', String(workers), '--run_gunicorn');

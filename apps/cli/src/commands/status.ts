@@ -7,6 +7,7 @@ import {
   parseServiceUrl,
   RouterNodeClient,
 } from '@secagg/client';
+import { describeSpending, recommendationsSchema } from '@secagg/comparison';
 import { SecaggError } from '@secagg/schema';
 import { command } from '../command';
 import { isStandaloneStopped, readLocalSetUp } from '../enrolment/node-directory';
@@ -51,11 +52,19 @@ async function fetchNodeReport(url: string, token?: string): Promise<CommandResu
   return answer(!needsAttention(problems), status, (state) => [
     `node ${id}: ${state}`,
     '',
+    ...formatComparisons(status.comparisons),
     `fleet      ${standalone ? 'none' : (status.fleet ?? 'not contacted yet')}`,
     `last day   ${scores?.routed_requests ?? 0} requests routed, ${scores?.received ?? 0} scores received`,
     socketPath === undefined ? `page       ${shown}/dashboard/` : `socket     ${socketPath}`,
     ...formatProblems(problems),
   ]);
+}
+
+function formatComparisons(comparisons: unknown): string[] {
+  const report = recommendationsSchema.safeParse(comparisons).data;
+  if (!report) return [];
+  const others = report.recommendations.slice(1).map(({ summary }) => summary);
+  return [report.summary, ...others, describeSpending(report), ...report.caveats, ''];
 }
 
 /** Tries each kind of service in turn. */

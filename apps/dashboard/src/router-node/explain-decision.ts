@@ -7,6 +7,7 @@ const RULES: Partial<Record<string, readonly [chosen: string, lost?: string]>> =
   score: ['highest score'],
   default: ['leaving the default model needs clear evidence', 'too little evidence'],
   own_scores: ["your own scores overrule the fleet's advice", 'worse by your own scores'],
+  recommendation: ['comparisons recommend it instead of the default model'],
   ceiling: ['chosen by the spending ceiling', 'too costly for the ceiling'],
   measurement: ["the spending ceiling needs the default model's bill"],
   preview: ['the preview stays on the default model'],

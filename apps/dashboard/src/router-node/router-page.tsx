@@ -6,6 +6,7 @@ import {
   type UsagePeriod,
   type UsageReport,
 } from '@secagg/client';
+import { type Recommendations } from '@secagg/comparison';
 import { type ComponentChildren } from 'preact';
 import { useEffect, useState } from 'preact/hooks';
 import { useNow, usePolled } from '../api/request';
@@ -13,6 +14,7 @@ import { formatDuration } from '../parts/format';
 import { PageHeader, type PageProps } from '../parts/page-header';
 import { type DueItem, Verdict } from '../parts/verdict';
 import { EstimatesPanel } from './estimates-panel';
+import { RecommendationPanel } from './recommendation-panel';
 import { SavingsPanel } from './savings-panel';
 import { TrafficPanel } from './traffic-panel';
 import { FleetPanels, SLOW_POLL_MS } from './fleet-panels';
@@ -44,6 +46,9 @@ export function RouterPage({ session, onLogOut, onExpired }: PageProps) {
   const [period, setPeriod] = useState<UsagePeriod>('month');
   const usage = usePolled<UsageReport>(`/v1/rank/usage?period=${period}`, STATUS_POLL_MS);
   const decisions = usePolled<RoutingDecisions>('/v1/rank/decisions?limit=5', STATUS_POLL_MS);
+  const comparisons = status?.comparisons as Recommendations | undefined;
+  // A node that only compares models has nothing to report about routing.
+  const showsRouting = !comparisons || period !== 'month' || Boolean(usage.data?.requests);
   const [lastParticipation] = status?.participations ?? [];
   return (
     <>
@@ -51,7 +56,8 @@ export function RouterPage({ session, onLogOut, onExpired }: PageProps) {
       <main id="content">
         {status ? (
           <>
-            <SavingsPanel usage={usage} period={period} onPeriod={setPeriod} />
+            {comparisons ? <RecommendationPanel report={comparisons} /> : null}
+            {showsRouting ? <SavingsPanel usage={usage} period={period} onPeriod={setPeriod} /> : null}
             <Verdict
               words={
                 status.standalone
@@ -66,7 +72,7 @@ export function RouterPage({ session, onLogOut, onExpired }: PageProps) {
               {describeMembership(status, now)}
             </Verdict>
             <div class="grid">
-              <TrafficPanel usage={usage} />
+              {showsRouting ? <TrafficPanel usage={usage} /> : null}
               <EstimatesPanel latest={latest} isStandalone={status.standalone === true} />
             </div>
             <Details title="Model health and latest decisions">

@@ -1,10 +1,12 @@
 /** Lists the features that run on the main thread. Only this directory may import a feature. */
+import { startComparison } from '@secagg/node-comparison/main';
 import { type Feature } from '@secagg/node-feature/main';
 import { startRouting } from '@secagg/node-routing/main';
 import { createFeatureHost } from '../feature-host';
 import { type Router } from '../rounds/router';
 
 /** Each name must match the name of the feature's other part in worker.ts. */
-export const startFeatures = (router: Router): Record<string, Feature> => ({
-  routing: startRouting(createFeatureHost(router, 'routing')),
-});
+export function startFeatures(router: Router): Record<string, Feature> {
+  const comparison = startComparison(createFeatureHost(router, 'comparison'));
+  return { routing: startRouting(createFeatureHost(router, 'routing'), comparison.findRecommended), comparison };
+}

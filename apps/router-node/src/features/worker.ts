@@ -1,7 +1,9 @@
 /** Lists the features that run on the observation store's thread. */
+import { openComparison } from '@secagg/node-comparison/worker';
 import { openRouting } from '@secagg/node-routing/worker';
 import { type OpenFeatures } from '../observations/observation-service';
 
 export const openFeatures: OpenFeatures = (host, config) => ({
   routing: openRouting(host, config),
+  comparison: openComparison(host, config.compareTraffic),
 });

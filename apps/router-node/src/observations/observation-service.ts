@@ -22,6 +22,7 @@ import { type ObservationTables, openObservationTables } from '../store/observat
 import { RankingIds } from '../store/ranking-ids';
 import { countRetainedRows } from '../store/reservoir';
 import { requesterHash } from '../store/row-seal';
+import { CallMarks } from './call-marks';
 import { chooseData } from './choose-data';
 import { Intake } from './intake';
 import { Jobs, type Urgency } from './jobs';
@@ -82,7 +83,7 @@ export class ObservationService {
     this.waitingNames = new WaitingNames(tables);
     const names = createNames(aliases, options.config, (key) => this.waitingNames.isListed(key));
     this.batches = new OpenBatches(
-      options.config,
+      { ...options.config, hasOwnMark: new CallMarks(options.identity.secretKey).isMarked },
       names,
       { acceptRows: (rows) => this.acceptRows(rows) },
       tables.features,

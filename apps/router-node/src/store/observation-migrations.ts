@@ -209,4 +209,8 @@ export const observationMigrations: readonly Migration[] = [
       -- What happened to precomputed signals. name: a round (cluster/number), or the kind of the record.
       CREATE TABLE signal_record (id INTEGER PRIMARY KEY AUTOINCREMENT, name TEXT NOT NULL UNIQUE, at_ms INTEGER NOT NULL, body TEXT NOT NULL);
     `,
+  `
+      -- The counts and the spending of background comparisons.
+      CREATE TABLE comparison_state (id INTEGER PRIMARY KEY CHECK (id = 1), body TEXT NOT NULL);
+    `,
 ].map((sql, before) => ({ number: before + 1, sql }));

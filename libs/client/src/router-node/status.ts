@@ -61,6 +61,8 @@ export const routerNodeStatusSchema = z.looseObject({
   not_ready: notReady,
   /** Lasting problems that do not affect readiness. Each clears automatically. Earlier releases omit this field. */
   warnings: z.array(warningSchema).optional(),
+  /** The response of `GET /v1/recommendations`. Absent unless the node compares models. */
+  comparisons: z.looseObject({ summary: z.string(), spent_usd: z.number() }).optional(),
   /** Earlier releases omit this field. */
   documents: documentsStatusSchema.optional(),
   /**

@@ -12,6 +12,7 @@ import { readAnswer, readRequestExpectations } from './span-content';
 export type SpanOutcome = { readonly success: boolean } | { readonly skip: SkipReason };
 
 const STATUS_ERROR = 2;
+const MARK_ATTRIBUTES = ['metadata.spend_logs_metadata', 'litellm.call_id'];
 const FINISH_REASONS = 'gen_ai.response.finish_reasons';
 /** Providers bill a few tokens even for an empty answer. */
 const MAX_TOKENS_OF_EMPTY_ANSWER = 4;
@@ -20,8 +21,9 @@ export function judgeSpan(
   span: JsonObject,
   attributes: Attributes,
   usage: Usage,
-  settings: Pick<FormatSettings, 'countRateLimits'>,
+  settings: Pick<FormatSettings, 'countRateLimits' | 'hasOwnMark'>,
 ): SpanOutcome {
+  if (MARK_ATTRIBUTES.some((name) => settings.hasOwnMark?.(attributes.get(name)))) return { skip: 'comparison_call' };
   const internal = classifyLogin(attributes.get('llm.request.type'), (name) => attributes.get(`metadata.${name}`));
   if (internal) return { skip: internal };
   if (asText(asObject(readStructure(attributes, 'hidden_params'))?.cache_key)) return { skip: 'cache_hit' };

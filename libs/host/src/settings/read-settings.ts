@@ -29,6 +29,10 @@ export const commonVariables: readonly OtherVariable[] = [
       'the store key as 64 hexadecimal digits, instead of storeKeyFile. Prefer the file, because ' +
       'environment variables are visible in /proc',
   },
+  {
+    variable: 'SECAGG_GATEWAY_KEY',
+    description: 'read only by `secagg compare` and `secagg start`; services ignore it',
+  },
   { variable: 'SECAGG_UNSAFE_CRASH_AT', description: 'crash tests only: the process kills itself at this point' },
   {
     variable: 'SECAGG_UNSAFE_CRASH_TRACE',

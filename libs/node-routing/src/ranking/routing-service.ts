@@ -33,6 +33,9 @@ function cacheLatest(hash: RoutingHost['hashCaller']): RoutingHost['hashCaller']
   };
 }
 
+/** Returns the model that comparisons recommend instead of a default model. */
+export type FindRecommended = (defaultModel: string) => string | undefined;
+
 export class RoutingService {
   readonly usage: UsageService;
   readonly coverage: RankingCoverage;
@@ -45,6 +48,7 @@ export class RoutingService {
   constructor(
     private readonly node: RoutingHost,
     private readonly priors: PriorCache,
+    private readonly findRecommended?: FindRecommended,
   ) {
     this.coverage = new RankingCoverage(node.now);
     this.hashCaller = cacheLatest(node.hashCaller);
@@ -80,7 +84,9 @@ export class RoutingService {
     const nowMs = now();
     const quote = this.bills.quote(request, (model) => priors.get(joinKey(aliases.model(model), request.task)), nowMs);
     const { draw: trial, createRankingId } = this.node.trial.draw(request);
-    const context = { priors, nowMs, random: this.node.drawUniform, quote, trial };
+    // A recommendation is private state, so it must not change the request from which the trial draws.
+    const recommended = request.default_model && this.findRecommended?.(request.default_model);
+    const context = { priors, nowMs, random: this.node.drawUniform, quote, trial, recommended };
     const { answer, isComparable, draw } = this.pipeline.decide(request, context, undefined);
     if (request.taken !== undefined) return answer;
     this.warnAboutCeiling(request);

@@ -11,6 +11,15 @@ interface OrderRule {
 /** Each rule rearranges the result of the preceding one, so a later rule takes precedence. The scorer comes first. */
 export const ORDER_RULES: readonly OrderRule[] = [
   {
+    name: 'recommendation',
+    reorder: (order, { recommendedRow, defaultRow }) => {
+      if (!recommendedRow || !defaultRow || order.indexOf(recommendedRow) <= order.indexOf(defaultRow)) return order;
+      return order
+        .filter((row) => row !== recommendedRow)
+        .flatMap((row) => (row === defaultRow ? [recommendedRow, row] : row));
+    },
+  },
+  {
     name: 'ceiling',
     reorder: (order, { budget }) => (budget ? demote(order, (row) => !row.isAffordable, budget.compareCosts) : order),
   },

@@ -25,6 +25,8 @@ export interface RoutingContext {
   readonly quote?: Quote | undefined;
   /** @internal The draw that the node's core has made. Without it, the pipeline makes its own draw. */
   readonly trial?: TrialDraw | undefined;
+  /** @internal The model that the node's comparisons recommend instead of the request's default model. */
+  readonly recommended?: string | undefined;
 }
 
 /** The state and the settings that all requests share. */
@@ -52,6 +54,8 @@ export interface Snapshot {
   readonly budget: Pick<RequestBudget, 'allows' | 'compareCosts'> | undefined;
   /** The default model, if it is a candidate. */
   readonly defaultRow: Row | undefined;
+  /** The model that replaces the default model, if it is a candidate and there is no preview. */
+  readonly recommendedRow: Row | undefined;
   /** True if a preview holds the request on the default model. */
   readonly isPreview: boolean;
   /** True if the ceiling needs the default model's bill for this kind of request. */
@@ -133,6 +137,7 @@ export function takeSnapshot(state: RoutingState, request: ParsedRequest, contex
     scores,
     budget,
     defaultRow,
+    recommendedRow: state.isPreview || context.recommended === undefined ? undefined : findRow(context.recommended),
     isPreview,
     needsDefaultBill: canMeasure && quote?.measuresDefault === true,
     ongoing,

@@ -1,0 +1,102 @@
+/** Enables a node's comparisons for `secagg start`, and explains what they send and cost. */
+import { randomBytes } from 'node:crypto';
+import { join, resolve } from 'node:path';
+import { ADVANCE_DAYS, ALL_TRAFFIC, formatDollars } from '@secagg/comparison';
+import { KEY_VARIABLE, parseGatewayKey } from '@secagg/gateway-client';
+import { commonVariables, readSettings } from '@secagg/host';
+import { comparisonSettings, isEnabled, trafficEntry } from '@secagg/node-comparison/settings';
+import { type NodeSettings } from '../enrolment/node-directory';
+import { isWritten, replaceSecret } from '../files';
+import { UsageError } from '../output';
+import { list, rejectValue } from '../parse';
+import { getServiceUrl, readOwnToken, setUpSchema } from '../service-set-up';
+
+const SETTING_BY_OPTION = {
+  gateway: 'compareGatewayUrl',
+  judge: 'compareJudge',
+  candidates: 'compareCandidates',
+  traffic: 'compareTraffic',
+  maxUsd: 'compareMaxUsd',
+  goal: 'compareGoal',
+  tolerance: 'compareTolerance',
+  prices: 'comparePricesFile',
+} as const;
+const REQUIRED_OPTIONS = ['gateway', 'judge', 'candidates', 'traffic'] as const;
+const [KEY_FILE, TOKEN_FILE] = ['gateway.key', 'token.key'];
+
+export type ComparisonOptions = Partial<Record<keyof typeof SETTING_BY_OPTION, unknown>> & { prices?: string };
+
+export function parseTraffic(text: string): string[] {
+  const entries = list(text).map((entry) =>
+    entry.replace(/^(all$|key:|team:)\s*/i, (_, kind: string) => kind.toLowerCase()),
+  );
+  // Commander's error would print the value.
+  if (entries.some((entry) => /^(key:)?sk-[\w-]{16,}$/.test(entry)))
+    throw new UsageError("--traffic needs a key's alias or SHA-256 hash, and not the key itself");
+  return entries.every((entry) => trafficEntry.safeParse(entry).success)
+    ? entries
+    : rejectValue('all, or a list such as key:ALIAS,team:ALIAS');
+}
+
+/**
+ * Writes the node's gateway key and token, and returns the settings to change.
+ * @throws UsageError if a required option is neither given nor stored, before anything is written
+ */
+export function setUpComparisons(directory: string, options: ComparisonOptions, before: NodeSettings): NodeSettings {
+  const values: NodeSettings = { ...options, prices: options.prices && resolve(options.prices) };
+  const given = Object.entries(SETTING_BY_OPTION).filter(([option]) => values[option] !== undefined);
+  if (given.length === 0) return {};
+  const missing = REQUIRED_OPTIONS.filter(
+    (option) => (options[option] ?? before[SETTING_BY_OPTION[option]]) === undefined,
+  );
+  const consent =
+    '; prompts reach the providers of the candidates and the judge, so you must state whose traffic may be compared';
+  if (missing.length > 0)
+    throw new UsageError(
+      `comparisons also need ${missing.map((option) => `--${option}`).join(', ')}${missing.includes('traffic') ? consent : ''}`,
+    );
+
+  const changes = Object.fromEntries(given.map(([option, setting]) => [setting, values[option]]));
+  if (process.env[KEY_VARIABLE] || !(before.compareKeyFile ?? process.env.SECAGG_COMPARE_KEY_FILE)) {
+    replaceSecret(
+      join(directory, KEY_FILE),
+      Buffer.from(`${parseGatewayKey(process.env[KEY_VARIABLE], KEY_VARIABLE)}\n`),
+    );
+    changes.compareKeyFile = KEY_FILE;
+  }
+  if (!(before.tokenFile ?? process.env.SECAGG_TOKEN_FILE)) {
+    const path = join(directory, TOKEN_FILE);
+    if (!isWritten(path)) replaceSecret(path, Buffer.from(`${randomBytes(24).toString('hex')}\n`));
+    changes.tokenFile = TOKEN_FILE;
+  }
+  return changes;
+}
+
+/** @param isTokenNew whether to print the token. Later starts omit it, because their output may go to a log. */
+export function describeComparisons(configFile: string, port: number | undefined, isTokenNew: boolean): string {
+  const options = { others: commonVariables, shared: true, file: true, configFile };
+  const { config } = readSettings(setUpSchema.extend(comparisonSettings), process.env, options);
+  if (!isEnabled(config))
+    return (
+      'Nothing is compared, because that would send prompts to further providers. To look for a cheaper model, pass ' +
+      '--gateway, --judge, --candidates and --traffic.'
+    );
+  const { compareTraffic: traffic, compareCandidates: candidates = [], compareBudgetShare: share } = config;
+  const token = isTokenNew ? readOwnToken(config) : '<token>';
+  const endpoint = `${getServiceUrl({ ...config, port })}/v1/ingest/litellm`;
+  const round = (value: number) => Number(value.toPrecision(3));
+  return `
+The node repeats a sample of the requests of ${traffic.includes(ALL_TRAFFIC) ? 'all callers' : traffic.join(', ')}. No user's answer changes.
+Their prompts reach the providers of ${candidates.join(', ')} and the judge ${config.compareJudge}, and after a switch also the former model.
+Tests cost at most ${round(100 * share)}% of the bill. The first ${ADVANCE_DAYS} days are an advance, so up to ${round(ADVANCE_DAYS * share)} daily bills can be spent immediately.
+All tests together never cost more than ${formatDollars(config.compareMaxUsd)}; change this cap with --max-usd.
+
+Merge these lines into LiteLLM's config.yaml, and restart LiteLLM:
+
+litellm_settings: { callbacks: [secagg] }
+callback_settings:
+  secagg: { callback_type: generic_api, endpoint: "${endpoint}", headers: { Authorization: "Bearer ${token}" } }
+
+The token is in ${config.tokenFile}. The node's page and all of its other clients need it too.
+`;
+}

@@ -1,0 +1,30 @@
+/**
+ * Marks the calls that the node makes through its gateway. They depend on private state, so their reports must never
+ * enter a round. A mark is authenticated, so that a caller cannot invent one to hide its own requests.
+ */
+import { createHmac, hkdfSync, randomBytes, timingSafeEqual } from 'node:crypto';
+
+const MARK = /secagg-([0-9a-f]{16})-([0-9a-f]{24})/;
+
+export class CallMarks {
+  private readonly key: Uint8Array;
+
+  constructor(identityKey: Uint8Array) {
+    this.key = new Uint8Array(hkdfSync('sha256', identityKey, '', 'secagg call mark', 32));
+  }
+
+  readonly create = (): string => {
+    const nonce = randomBytes(8).toString('hex');
+    return `secagg-${nonce}-${this.sign(nonce)}`;
+  };
+
+  /** Returns true if the value is a text that contains one of this node's marks. */
+  readonly isMarked = (value: unknown): boolean => {
+    const match = typeof value === 'string' ? MARK.exec(value) : null;
+    return match !== null && timingSafeEqual(Buffer.from(match[2]), Buffer.from(this.sign(match[1])));
+  };
+
+  private sign(nonce: string): string {
+    return createHmac('sha256', this.key).update(nonce).digest('hex').slice(0, 24);
+  }
+}

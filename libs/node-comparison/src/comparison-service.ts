@@ -1,0 +1,125 @@
+/** Connects the gateway's log, the advisor and the tester, and stores the advisor's state. */
+import { pause } from '@secagg/client';
+import { Advisor, computeCost, type SkipReason } from '@secagg/comparison';
+import { type GatewayClient } from '@secagg/gateway-client';
+import { type FeatureHost } from '@secagg/node-feature/main';
+import { type ComparisonSettings, type EnabledSettings } from './settings';
+import { Tester } from './tester';
+import { type ComparisonJobs, type LoggedCall } from './worker';
+
+const PLAN_INTERVAL_MS = 500;
+/** A kill forgets at most this much of the bill, which can only lower the budget. */
+const SAVE_INTERVAL_MS = 5000;
+const PRICE_INTERVAL_MS = { missing: 5000, known: 300_000 };
+const STOP_GRACE_MS = 3000;
+
+export type ComparisonHost<Settings = ComparisonSettings> = FeatureHost<Settings, ComparisonJobs>;
+
+export class ComparisonService {
+  readonly advisor: Advisor;
+  readonly tester: Tester;
+  /** The logged requests since the node started. */
+  eligible = 0;
+  readonly skipped: Partial<Record<SkipReason, number>> = {};
+  /** The result of the latest request for prices, if there has been one. */
+  priceCheck: { readonly problem: string | undefined } | undefined;
+  private unsavedSinceMs: number | undefined;
+
+  constructor(
+    private readonly host: ComparisonHost<EnabledSettings>,
+    private readonly gateway: GatewayClient,
+    saved: string | undefined,
+  ) {
+    const { config, now, random } = host;
+    const rules = {
+      judge: config.compareJudge,
+      candidates: [...new Set(config.compareCandidates)],
+      goal: config.compareGoal,
+      tolerance: config.compareTolerance,
+      maxContradictions: config.compareMaxContradictions,
+      budgetShare: config.compareBudgetShare,
+      maxUsd: config.compareMaxUsd,
+    };
+    this.advisor = new Advisor(rules, now, saved);
+    this.tester = new Tester({ advisor: this.advisor, gateway, now, random, save: () => this.save() });
+  }
+
+  /** Only counts and queues, because the gateway is waiting for its response. */
+  addCalls(calls: readonly LoggedCall[]): void {
+    for (const call of calls) {
+      const isBilled = this.addBill(call);
+      const reason = call.skip ?? (isBilled ? undefined : 'unpriced');
+      if (reason) this.skipped[reason] = (this.skipped[reason] ?? 0) + 1;
+      else this.eligible += 1;
+    }
+  }
+
+  async run(signal: AbortSignal): Promise<void> {
+    await Promise.all([this.runTests(signal), this.followPrices(signal)]);
+  }
+
+  private addBill({ bill, sample }: LoggedCall): boolean {
+    const { advisor, host } = this;
+    if (!bill) return false;
+    const { model, inputTokens, outputTokens, calledAtMs } = bill;
+    const price = this.gateway.prices.get(model);
+    const usd = bill.usd || (price && inputTokens > 0 ? computeCost(price, bill) : undefined);
+    if (usd === undefined) return false;
+    const contest = advisor.addTraffic(
+      model,
+      { requests: 1, usd, inputTokens, outputTokens },
+      calledAtMs,
+      Math.random(),
+    );
+    this.unsavedSinceMs ??= performance.now();
+    if (sample) {
+      const caller = host.hashCaller(sample.caller);
+      advisor.addSample(contest, caller);
+      this.tester.pool.add({ contest, served: model, usd, caller, json: sample.json, addedAtMs: host.now() });
+    }
+    return true;
+  }
+
+  private async runTests(signal: AbortSignal): Promise<void> {
+    const { tester } = this;
+    while (!signal.aborted) {
+      tester.startTests();
+      await Promise.race([...tester.running, sleep(PLAN_INTERVAL_MS, signal)]);
+      if (performance.now() - (this.unsavedSinceMs ?? Infinity) > SAVE_INTERVAL_MS) await this.save();
+    }
+    // An interrupted call counts at its highest cost, so it is worth waiting briefly.
+    const timer = setTimeout(() => void this.gateway.close(), STOP_GRACE_MS);
+    await Promise.allSettled(tester.running);
+    clearTimeout(timer);
+    await this.gateway.close();
+    await this.save();
+  }
+
+  private async followPrices(signal: AbortSignal): Promise<void> {
+    const { advisor, gateway } = this;
+    while (!signal.aborted) {
+      this.priceCheck = { problem: await gateway.refreshPrices() };
+      advisor.prices = gateway.prices;
+      const { judge, candidates } = advisor.rules;
+      const canTest = gateway.prices.has(judge) && candidates.some((model) => gateway.prices.has(model));
+      await sleep(canTest ? PRICE_INTERVAL_MS.known : PRICE_INTERVAL_MS.missing, signal);
+    }
+  }
+
+  private async save(): Promise<boolean> {
+    this.unsavedSinceMs = undefined;
+    try {
+      await this.host.jobs.saveState(this.advisor.serialize());
+      return true;
+    } catch {
+      this.host.warnings.raise({
+        code: 'comparison_not_saved',
+        detail: 'comparisons are paused, because the node cannot store their spending',
+        action: 'check the free space and the permissions of the data directory',
+      });
+      return false;
+    }
+  }
+}
+
+const sleep = (ms: number, signal: AbortSignal): Promise<void> => pause(ms, signal).catch(() => undefined);

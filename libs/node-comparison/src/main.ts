@@ -1,0 +1,62 @@
+/** The comparison feature on the node's main thread: it tests other models on logged requests, and recommends one. */
+import { recommendationsSchema } from '@secagg/comparison';
+import { GatewayClient, parseGatewayKey, readPriceFile } from '@secagg/gateway-client';
+import { readKeyFile, settingName } from '@secagg/host';
+import { defineOperation, describeReply, json, jsonReply, type Operation } from '@secagg/http';
+import { type Feature } from '@secagg/node-feature/main';
+import { type ComparisonHost, ComparisonService } from './comparison-service';
+import { buildReport, DISABLED_REPORT, listWarnings } from './report';
+import { type EnabledSettings, isEnabled } from './settings';
+import { type LoggedCall } from './worker';
+
+export interface ComparisonFeature extends Feature<readonly LoggedCall[] | undefined> {
+  /** Returns the model that is recommended instead of `model`. This is private state, which no round may depend on. */
+  readonly findRecommended: (model: string) => string | undefined;
+}
+
+/** @throws HostFault if the key file or the price file is unusable */
+export function startComparison(host: ComparisonHost): ComparisonFeature {
+  const { config, metrics } = host;
+  if (!isEnabled(config)) return { routes: [getRecommendations(undefined)], findRecommended: () => undefined };
+
+  const gateway = openGateway(config, host.createCallMark);
+  let service: ComparisonService | undefined;
+  const loaded = host.jobs
+    .loadState()
+    .then((saved) => (service = new ComparisonService({ ...host, config }, gateway, saved)));
+  // The loop reports a failure to load.
+  const settled = loaded.catch(() => undefined);
+  host.warnings.watch(() => (service ? listWarnings(service) : []));
+  return {
+    routes: [getRecommendations(loaded)],
+    loops: [async (signal) => (await loaded).run(signal)],
+    onReports: (calls = []) => void settled.then(() => service?.addCalls(calls)),
+    getStatus: () => (service ? { comparisons: buildReport(service) } : {}),
+    refreshGauges: () =>
+      service && metrics.comparisonState({ ...buildReport(service), outcomes: service.tester.outcomes }),
+    findRecommended: (model) => service?.advisor.listContests().find(({ baseline }) => baseline === model)?.recommended,
+  };
+}
+
+function openGateway(config: EnabledSettings, createMark: () => string): GatewayClient {
+  const { compareGatewayUrl: url, compareKeyFile, comparePricesFile: pricesFile, groupAccess } = config;
+  const setting = settingName('compareKeyFile');
+  const key = parseGatewayKey(new TextDecoder().decode(readKeyFile(setting, compareKeyFile, groupAccess)), setting);
+  const prices =
+    pricesFile === undefined
+      ? undefined
+      : readPriceFile(pricesFile, [config.compareJudge, ...config.compareCandidates]);
+  return new GatewayClient({ url, key, prices, createMark });
+}
+
+const getRecommendations = (service: Promise<ComparisonService> | undefined): Operation =>
+  defineOperation({
+    id: 'get-recommendations',
+    method: 'get',
+    path: '/v1/recommendations',
+    summary: 'Reports whether a cheaper model proved better in background comparisons, with the evidence and its cost',
+    replies: {
+      200: describeReply(json(recommendationsSchema), 'One answer for each model with at least 5% of the bill'),
+    },
+    handle: async () => jsonReply(service ? buildReport(await service) : DISABLED_REPORT),
+  });

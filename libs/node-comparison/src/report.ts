@@ -1,0 +1,122 @@
+/** Reports the node's recommendations, and the problems that prevent them. */
+import {
+  CAVEATS,
+  describeCallFailure,
+  describeSkips,
+  findBest,
+  formatDollars,
+  isJudgeRejected,
+  type LiveContest,
+  PAYBACK_DAYS,
+  type Recommendation,
+  type Recommendations,
+  reportContest,
+  sumBy,
+} from '@secagg/comparison';
+import { type Warning } from '@secagg/node-feature/warning';
+import { type ComparisonService } from './comparison-service';
+import { type Obstacle } from './tester';
+
+const MIN_SKIPS_FOR_WARNING = 20;
+
+const OBSTACLES: Record<Obstacle & string, string> = {
+  no_samples: 'The node is waiting for more requests that it can compare.',
+  caller_share: "The node is waiting for requests from other keys, because it limits each key's share of the evidence.",
+  budget: 'The next test must wait until the budget has grown with the bill.',
+  cap: 'The cap does not cover the next test. Raise compareMaxUsd to continue.',
+};
+
+export const DISABLED_REPORT: Recommendations = {
+  enabled: false,
+  summary: 'Nothing is compared, because compareTraffic is not set.',
+  recommendations: [],
+  spent_usd: 0,
+  allowed_usd: 0,
+  max_usd: 0,
+  daily_bill_usd: 0,
+  eligible: 0,
+  skipped: {},
+  without_result: {},
+  caveats: [],
+};
+
+function describeContest({ advisor, tester }: ComparisonService, contest: LiveContest): Recommendation {
+  const obstacle = tester.obstacles.get(contest);
+  return reportContest(contest, {
+    rules: advisor.rules,
+    prices: advisor.prices,
+    serving: findBest(contest.servedBy, ([, requests]) => requests)?.[0] ?? contest.baseline,
+    paybackRequests: PAYBACK_DAYS * advisor.getDailyRequests(contest),
+    obstacle:
+      typeof obstacle === 'object'
+        ? `Tests are paused because ${describeCallFailure(obstacle)}.`
+        : obstacle && OBSTACLES[obstacle],
+    overrideName: 'compareMaxContradictions',
+  });
+}
+
+export function buildReport(service: ComparisonService): Recommendations {
+  const { advisor, tester, eligible, skipped } = service;
+  const { budget } = advisor;
+  const recommendations = advisor.listContests().map((contest) => describeContest(service, contest));
+  const missing = describeSkips(skipped).at(0) ?? "The node has not received a billed request from the gateway's log.";
+  return {
+    enabled: true,
+    summary: recommendations.at(0)?.summary ?? `There is too little evidence so far. ${missing}`,
+    recommendations,
+    spent_usd: budget.ledger.spentUsd,
+    allowed_usd: budget.getAllowance('watch'),
+    max_usd: budget.limits.maxUsd,
+    daily_bill_usd: budget.dailyBillUsd,
+    eligible,
+    skipped,
+    without_result: tester.withoutResult,
+    caveats: CAVEATS,
+  };
+}
+
+export function listWarnings(service: ComparisonService): Warning[] {
+  const { advisor, tester, priceCheck } = service;
+  const { judge, candidates, maxUsd } = advisor.rules;
+  const unpriced = [...new Set([judge, ...candidates])].filter((model) => !advisor.prices.has(model));
+  const failures = tester.pauses.listLastingFailures();
+  const rejected = buildReport(service).recommendations.find((entry) => isJudgeRejected(entry.judge));
+  return [
+    checkSkips(service),
+    priceCheck &&
+      unpriced.length > 0 && {
+        code: 'comparison_unpriced',
+        detail: `comparisons cannot use ${unpriced.join(', ')}, because ${priceCheck.problem ?? 'the gateway reports no price'}`,
+        action: "check the gateway, the node's key and the model names, or set comparePricesFile",
+      },
+    failures.length > 0 && {
+      code: 'comparison_calls_failing',
+      detail: `comparisons are delayed, because ${failures.map(describeCallFailure).join(', and ')}`,
+      action: "check the gateway's log, and the limits of the node's key",
+    },
+    rejected && {
+      code: 'comparison_judge',
+      detail: `the verdicts of ${judge} are ${rejected.judge.state}, so there is no recommendation for ${rejected.model}`,
+      action: 'set compareJudge to a stronger model',
+    },
+    advisor.listContests().some((contest) => tester.obstacles.get(contest) === 'cap') &&
+      tester.running.size === 0 && {
+        code: 'comparison_cap',
+        detail: `the cap of ${formatDollars(maxUsd)} prevents further tests, so recommendations may become outdated`,
+        action: 'raise compareMaxUsd',
+      },
+  ].filter((warning) => typeof warning === 'object');
+}
+
+/** Traffic that the operator has excluded is a problem only if there is no other traffic. */
+function checkSkips({ eligible, skipped }: ComparisonService): Warning | undefined {
+  const { not_allowed: _excluded, duplicate: _repeated, ...unintended } = skipped;
+  const counts = eligible > 0 ? unintended : skipped;
+  const total = sumBy(Object.values(counts), (count) => count);
+  if (total < MIN_SKIPS_FOR_WARNING || total <= eligible) return undefined;
+  return {
+    code: 'comparison_skips',
+    detail: `comparisons cover only ${eligible} of ${eligible + total} requests. ${describeSkips(counts).slice(0, 3).join(' ').slice(0, -1)}`,
+    action: 'apply a recommendation only to the kind of requests that were compared',
+  };
+}

@@ -1,0 +1,137 @@
+/** Runs the tests that the advisor plans. A call starts only after its highest cost has been reserved on disk. */
+import {
+  type Advisor,
+  type CallFailure,
+  type CallModel,
+  listExpectedCalls,
+  type LiveContest,
+  type Pairing,
+  runComparison,
+  type Sample,
+  sumBy,
+  type Test,
+} from '@secagg/comparison';
+import { type GatewayClient } from '@secagg/gateway-client';
+import { type RandomBytes } from '@secagg/schema';
+import { ModelPauses } from './model-pauses';
+import { type PooledSample, SamplePool } from './sample-pool';
+
+const CONCURRENCY = 4;
+
+/** Why a contest's next test cannot start. */
+export type Obstacle = CallFailure | 'no_samples' | 'caller_share' | 'budget' | 'cap';
+
+export interface TesterParts {
+  readonly advisor: Advisor;
+  readonly gateway: GatewayClient;
+  /** Stores the advisor's state, and returns whether that succeeded. */
+  readonly save: () => Promise<boolean>;
+  readonly now: () => number;
+  readonly random: RandomBytes;
+}
+
+interface ReservedTest {
+  readonly test: Test;
+  readonly sample: Sample;
+  readonly caller: string;
+  readonly pairing: Pairing;
+  readonly reservedUsd: number;
+}
+
+export class Tester {
+  readonly pool = new SamplePool();
+  readonly pauses: ModelPauses;
+  readonly obstacles = new WeakMap<LiveContest, Obstacle>();
+  readonly running = new Set<Promise<void>>();
+  /** The tests since the node started, by outcome and by the reason why there was none. */
+  readonly outcomes: Record<string, number> = {};
+  readonly withoutResult: Record<string, number> = {};
+
+  constructor(private readonly parts: TesterParts) {
+    this.pauses = new ModelPauses(parts.now);
+  }
+
+  /** Starts as many tests as possible. The contest with the largest bill has priority. */
+  startTests(): void {
+    this.pool.dropExpired(this.parts.now());
+    for (const contest of this.parts.advisor.listContests()) {
+      while (this.running.size < CONCURRENCY) {
+        const reserved = this.reserveNext(contest);
+        if (!reserved) break;
+        const running: Promise<void> = this.run(reserved).then(() => void this.running.delete(running));
+        this.running.add(running);
+      }
+    }
+  }
+
+  private reserveNext(contest: LiveContest): ReservedTest | undefined {
+    this.obstacles.delete(contest);
+    for (const served of contest.servedBy.keys()) {
+      for (const test of this.parts.advisor.planTests(contest, served)) {
+        const result = this.reserve(test, served);
+        if (typeof result === 'object' && 'test' in result) return result;
+        if (result !== 'no_samples' || !this.obstacles.has(contest)) this.obstacles.set(contest, result);
+        // Otherwise, less urgent but cheaper tests would use the budget as it accrues.
+        if (result === 'budget' || result === 'cap') return undefined;
+      }
+    }
+    return undefined;
+  }
+
+  private reserve(test: Test, served: string): ReservedTest | Obstacle {
+    const { advisor, gateway, random } = this.parts;
+    const { contest, challenger } = test;
+    const [{ baseline }, { judge, maxUsd }] = [contest, advisor.rules];
+    for (const model of [judge, ...[baseline, challenger].filter((name) => name !== served)]) {
+      const failure = this.pauses.find(model);
+      if (failure || !gateway.prices.has(model)) return failure ?? { problem: 'unpriced', model, usd: 0 };
+    }
+    const isRelevant = (pooled: PooledSample) => pooled.contest === contest && pooled.served === served;
+    const pooled = this.pool.findLatest((entry) => isRelevant(entry) && advisor.acceptsCaller(test, entry.caller));
+    if (!pooled) return this.pool.findLatest(isRelevant) ? 'caller_share' : 'no_samples';
+
+    const { request, logged } = JSON.parse(pooled.json) as Required<Sample>;
+    const sample = { request, logged: { model: served, answer: { ...logged.answer, usd: pooled.usd } } };
+    const pairing = { baseline, challenger, judge, nonce: Buffer.from(random(6)).toString('hex') };
+    const reservedUsd = sumBy(listExpectedCalls(sample, pairing), (call) =>
+      gateway.getMaxCost(call.model, call.request),
+    );
+    if (!advisor.reserve(test, reservedUsd)) return advisor.budget.getAllowance('watch') >= maxUsd ? 'cap' : 'budget';
+    this.pool.remove(pooled);
+    return { test, sample, caller: pooled.caller, pairing, reservedUsd };
+  }
+
+  private async run({ test, sample, caller, pairing, reservedUsd }: ReservedTest): Promise<void> {
+    const { advisor, gateway, save } = this.parts;
+    let remainingUsd = reservedUsd;
+    let isDurable = await save();
+    const call: CallModel = async (model, request) => {
+      // A long answer makes the judge's prompt more expensive than expected.
+      const missingUsd = gateway.getMaxCost(model, request) - remainingUsd;
+      if (missingUsd > 0) {
+        if (!advisor.reserve(test, missingUsd)) return { problem: 'budget', model, usd: 0 };
+        remainingUsd += missingUsd;
+        isDurable = await save();
+      }
+      if (!isDurable) return { problem: 'budget', model, usd: 0 };
+      const result = await gateway.complete(model, request);
+      const releasedUsd = Math.min(remainingUsd, result.usd);
+      remainingUsd -= releasedUsd;
+      advisor.settle(test, releasedUsd, result.usd);
+      if ('problem' in result) this.pauses.addFailure(result);
+      else this.pauses.addSuccess(model);
+      return result;
+    };
+
+    const result = await runComparison(sample, pairing, call);
+    advisor.settle(test, remainingUsd, 0);
+    if ('problem' in result) {
+      this.withoutResult[result.problem] = (this.withoutResult[result.problem] ?? 0) + 1;
+      if (result.problem === 'malformed_verdict') advisor.addMalformedVerdict(test);
+    } else {
+      this.outcomes[result.outcome] = (this.outcomes[result.outcome] ?? 0) + 1;
+      advisor.addResult(test, caller, result);
+    }
+    await save();
+  }
+}
