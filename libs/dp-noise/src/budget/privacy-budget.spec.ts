@@ -183,6 +183,22 @@ describe('when the remaining rho is divided evenly', () => {
   });
 });
 
+describe('when the caller calibrates its own noise to the requested rho', () => {
+  it('stops many tiny releases at the limit', () => {
+    const budget = new PrivacyBudget({ epsilon: 1e-4 });
+    const [limit, rho] = [budget.remaining().rho, 1.8e-12];
+    let releases = 0;
+    while (succeeds(() => budget.spend({ rho }))) releases++;
+    expect((releases * rho) / limit).toBeGreaterThan(0.9);
+    expect((releases * rho) / limit).toBeLessThanOrEqual(1);
+  });
+
+  it('never charges more than a millionth too little', () => {
+    for (let rho = 1e-14; rho < 0.1; rho *= 1.7)
+      expect(rho / new PrivacyBudget({ epsilon: 8 }).spend({ rho }).rho).toBeLessThan(1 + 1e-6);
+  });
+});
+
 describe('a stored budget', () => {
   const stored = { version: 1, epsilon: 1, delta: 1e-6, spent: [{ day: 20_000, units: 5 }] };
 

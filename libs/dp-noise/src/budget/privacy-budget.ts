@@ -54,6 +54,9 @@ export interface PrivacyBudgetJSON extends PrivacyLimit {
   readonly spent: readonly { readonly day: number; readonly units: number }[];
 }
 
+/** From this cost on, one unit is less than a millionth of the cost. */
+const MIN_UNITS_TO_ROUND_DOWN = 2 ** 20;
+
 // eslint-disable-next-line no-restricted-properties -- the high-level API has a default clock
 const systemClock = (): number => Date.now();
 const systemRandom: RandomBytes = (length) => crypto.getRandomValues(new Uint8Array(length));
@@ -123,13 +126,15 @@ export class PrivacyBudget {
 
   /**
    * Charges the cost of a release whose noise you add yourself.
-   * @returns the charged amount, which is the cost rounded down to a positive multiple of 2^-40 rho. Your mechanism
-   * must satisfy zCDP with this `rho`.
+   * @returns the charged amount, which is the cost rounded to a multiple of 2^-40 rho. Your mechanism must satisfy
+   * zCDP with this `rho`. It is at most a millionth below a requested `rho`.
    * @throws DpNoiseError `invalid`, or `budget_exhausted` with `details.availableAtMs`, which is the time at which the
    * cost will fit, or null if it never will. Nothing is charged in either case.
    */
   spend(cost: PrivacyCost): PrivacyAmount {
-    const units = this.parseCost(cost);
+    let units = this.parseCost(cost);
+    // The caller may have calibrated its noise to the requested rho, so round up unless the difference is negligible.
+    if (cost.rho !== undefined && units < MIN_UNITS_TO_ROUND_DOWN) units = Math.ceil(cost.rho * UNITS_PER_RHO);
     this.charge(units);
     const rho = unitsToRho(units);
     return { epsilon: rhoToEpsilon(rho, this.limit.delta), rho };
