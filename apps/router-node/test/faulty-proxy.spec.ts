@@ -1,5 +1,6 @@
 /** Tests a node, which is also the only committee member, behind a proxy that loses or rejects some requests. */
 import { type ServerResponse } from 'node:http';
+import { CoordinatorClient } from '@secagg/client';
 import { eventually } from '@secagg/sandbox/wait';
 import { CoordinatorDouble } from './support/coordinator-double';
 import { TestFleet } from './support/fleet';
@@ -9,12 +10,14 @@ let fleet: TestFleet;
 let coordinator: CoordinatorDouble;
 let node: LocalNode;
 
+const openRound = jest.spyOn(CoordinatorClient.prototype, 'openRound');
 const plan = { minParticipantsPerGroup: 1, maxParticipants: 1, durationMs: 20_000 };
 const timings = { reportGraceMs: 200, answerGraceMs: 3000, proposalTimeoutMs: 30_000, undecidedTimeoutMs: 300_000 };
 const getOperation = (url = ''): string => url.split('?')[0].replace(/.*\//, '');
 const findWarning = async (name: string) => (await node.client.status()).warnings?.find(({ code }) => code === name);
 
 beforeEach(async () => {
+  openRound.mockClear();
   fleet = new TestFleet({ routers: 1, committee: { size: 1, threshold: 1 }, minParticipants: 1 });
   coordinator = new CoordinatorDouble(fleet, timings);
   await coordinator.listen();
@@ -45,6 +48,29 @@ it('publishes a round that loses one request of every step', async () => {
   await eventually('publication', () => coordinator.round(key).phase === 'published');
   expect([...hedged]).toEqual(expect.arrayContaining(steps));
   expect(lost.get('work')?.req.url).toContain('wait_ms=3334');
+});
+
+describe('the poll for the next round', () => {
+  async function readPoll(after: number): Promise<{ waitMs?: number; silenceMs?: number }> {
+    const find = () => openRound.mock.calls.find(([, query]) => query.after === after);
+    await eventually('a poll', () => find() !== undefined);
+    return { waitMs: find()?.[1].waitMs, silenceMs: find()?.[2]?.silenceMs };
+  }
+
+  it('counts as lost in time to join a default round', async () => {
+    const { waitMs = NaN, silenceMs = Infinity } = await readPoll(0);
+    // A default node sends up to 13 s after it has seen a round of 30 s.
+    expect(silenceMs).toBeLessThan(30_000 - 13_000);
+    expect(silenceMs).toBeGreaterThan(waitMs);
+  });
+
+  it.each([
+    [12_000, 5000],
+    [600_000, 25_000],
+  ])('after a round of %i ms, lasts %i ms', async (durationMs, waitMs) => {
+    coordinator.startRound({ ...plan, durationMs });
+    expect(await readPoll(1)).toMatchObject({ waitMs });
+  });
 });
 
 describe('when the proxy rejects contributions', () => {

@@ -21,6 +21,7 @@ import { showBudget } from './budget';
 import { RoundFollower } from './follow-round';
 import { enterRound } from './join-round';
 import { ResultFollower } from './result-follower';
+import { RoundPollTiming } from './round-poll';
 import { type Router, getRouterState } from './router';
 import { type Slot, chooseResumedSlot, untilSlot } from './slot';
 import { type RoundProgress } from './vector-service';
@@ -54,6 +55,7 @@ export class Participant {
   private readonly preparing = new Set<number>();
   private readonly tasks = new Set<Promise<void>>();
   private readonly cursor = new RoundCursor();
+  private readonly pollTiming = new RoundPollTiming();
   private readonly resultFollower: ResultFollower;
   /** Whether the coordinator was unreachable, in which case the node may have missed rounds. */
   private wasUnreachable = false;
@@ -98,11 +100,15 @@ export class Participant {
       const after = this.cursor.after(getRouterState(router).highestRound.get(cluster) ?? 0);
       // A coordinator that was unreachable may have been rolled back. Skip the long poll, so that its state is checked
       // immediately.
-      const waitMs = this.wasUnreachable ? 0 : pollWaitMs;
+      const { waitMs, silenceMs } = this.pollTiming.plan(this.wasUnreachable ? 0 : pollWaitMs);
       const { check } = this.declined ?? {};
       const declines = check === undefined ? {} : { declines: check };
       const open = await router.contact.poll('rounds', 'open-round', () =>
-        router.client.openRound(cluster, { after, router: router.config.id, waitMs, ...declines }, { signal }),
+        router.client.openRound(
+          cluster,
+          { after, router: router.config.id, waitMs, ...declines },
+          { signal, silenceMs },
+        ),
       );
       const { wasUnreachable } = this;
       this.wasUnreachable = false;
@@ -122,12 +128,14 @@ export class Participant {
   private async join(open: OpenRound, signal: AbortSignal): Promise<boolean> {
     const { router } = this;
     const seenAtMs = router.now();
-    const { round, cluster } = roundConfigMessage.decode(open.announcement.body);
+    const config = roundConfigMessage.decode(open.announcement.body);
+    const { round, cluster } = config;
     try {
       if (cluster !== router.config.cluster)
         throw new SecaggError('wrong_config', 'the round belongs to another cluster', { round });
       await enterRound(router, open, seenAtMs, signal, (preparing, slot) => {
         this.cursor.markStarted(round);
+        this.pollTiming.observe(config, router.config);
         this.preparing.add(round);
         this.lastRejection = this.declined = undefined;
         this.start(() => this.participate(round, preparing, slot, signal), signal);
