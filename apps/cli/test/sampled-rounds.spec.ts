@@ -126,7 +126,7 @@ describe('after `fleet sampling on`', () => {
   it('publishes a sampled round with both epsilons', async () => {
     expect((await publishRound(ALL)).privacy).not.toHaveProperty('sampling');
     spentBefore = await getSpent();
-    expect((await switchSampling('on')).sampling).toMatch(/epsilon 1\.00, or 4\.31 for a request that is known/);
+    expect((await switchSampling('on')).sampling).toMatch(/epsilon 1\.00, or 4\.32 for a request that is known/);
     result = await publishRound(CURRENT);
     expect(result.participants).toEqual(CURRENT);
     expect(result.privacy).toMatchObject({

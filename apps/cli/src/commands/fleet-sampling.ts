@@ -44,16 +44,32 @@ export function checkSampledDelta(delta: number | undefined): void {
 }
 
 /** States both limits that a cluster's policy sets for a sampled round, or nothing if the cluster cannot have any. */
-export function describeSampledRounds({ protocol_versions }: PolicyTerms, policy: ClusterPolicy): string | undefined {
-  if (!protocol_versions?.includes(SAMPLED_ROUND_VERSION) || findObstacle(policy) !== undefined) return undefined;
-  const deltaInverse = getDeltaInverse(policy);
-  const format = (units: number): string => rhoToEpsilon(unitsToRho(units), 1 / deltaInverse).toFixed(2);
-  const limit = policy.max_round_rho_units;
+export function describeSampledRounds(terms: PolicyTerms, policy: ClusterPolicy): string | undefined {
+  const drawn = findDrawnLimit(terms, policy);
+  if (drawn === undefined) return undefined;
+  const delta = 1 / getDeltaInverse(policy);
+  const epsilon = rhoToEpsilon(unitsToRho(policy.max_round_rho_units), delta);
   return (
     `rounds contain only the ${TRIAL_SAMPLING_PPM / 10_000}% of requests that nodes secretly draw; the policy limits ` +
-    `a round to epsilon ${format(limit)}, or ${format(getNoiseUnits(limit, TRIAL_SAMPLING_PPM, deltaInverse))} for a ` +
-    `request that is known to be drawn; both values are valid only at a delta of ${1 / deltaInverse} or more; ` +
-    'a node declines them if its release does not support them, or until its owner raises a lower maxDrawnEpsilon'
+    `a round to epsilon ${epsilon.toFixed(2)}, or ${drawn.toFixed(2)} for a request that is known to be drawn; ` +
+    `both values are valid only at a delta of ${delta} or more; ` +
+    'nodes whose release does not support sampled rounds decline them'
+  );
+}
+
+/** Returns the limit that nodes compute for a drawn request, or undefined if the cluster has no sampled rounds. */
+function findDrawnLimit({ protocol_versions }: PolicyTerms, policy: ClusterPolicy): number | undefined {
+  if (!protocol_versions?.includes(SAMPLED_ROUND_VERSION) || findObstacle(policy) !== undefined) return undefined;
+  const deltaInverse = getDeltaInverse(policy);
+  const units = getNoiseUnits(policy.max_round_rho_units, TRIAL_SAMPLING_PPM, deltaInverse);
+  return Math.ceil(100 * rhoToEpsilon(unitsToRho(units), 1 / deltaInverse)) / 100;
+}
+
+function warnAboutConsent(terms: PolicyTerms): string {
+  const limit = Math.max(...terms.clusters.flatMap((cluster) => findDrawnLimit(terms, cluster) ?? []));
+  return (
+    'nodes that accepted only ordinary rounds in secagg join decline sampled rounds, so the fleet may publish ' +
+    `nothing; ask their owners to set maxDrawnEpsilon to ${limit} and restart them`
   );
 }
 
@@ -80,6 +96,7 @@ export const fleetSamplingCommand = () =>
           version: policy.version,
           sampling: state === 'on' ? [...statements].join('\n') : 'off',
           statement: refreshStatement(directory),
+          ...(state === 'on' && { warnings: [warnAboutConsent(policy)] }),
         };
       };
       return publish ? signAndPublish(directory, coordinator, sign) : directory.withLock(sign);
