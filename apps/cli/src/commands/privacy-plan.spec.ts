@@ -1,4 +1,9 @@
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { epsilonToRho, rhoToEpsilon } from '@secagg/dp-noise';
+import { sampledEpsilon, unamplifiedRho } from '@secagg/dp-noise/internal';
 import { accumulate, decodeSums, DEFAULT_ROUND_PLAN, defaultFields, type RoundLayout } from '@secagg/schema';
+import { getChangedRequestFactor, TRIAL_SAMPLING_PPM } from '@secagg/schema/internal';
 import { json, secagg } from '../../test/support/secagg';
 
 interface Plan {
@@ -10,6 +15,38 @@ interface Plan {
   warnings: string[];
 }
 const plan = async (...args: string[]) => (await json('privacy', 'plan', ...args)) as unknown as Plan;
+
+describe('the documented bounds for a changed request', () => {
+  const readPage = (path: string): string => readFileSync(join(__dirname, '../../../..', path), 'utf8');
+  const roundUp = (value: number): string => (Math.ceil(100 * value) / 100).toFixed(2);
+  const delta = 1e-6;
+
+  /** Returns the epsilons of an ordinary round, of a sampled round, and of a request that is known to be drawn. */
+  function computeBounds(factor: number): string[] {
+    const sampling = { rate: TRIAL_SAMPLING_PPM / 1e6, delta };
+    const rho = epsilonToRho(DEFAULT_ROUND_PLAN.epsilon, delta);
+    const drawnRho = factor * unamplifiedRho(rho, sampling);
+    return [rhoToEpsilon(factor * rho, delta), sampledEpsilon(drawnRho, sampling), rhoToEpsilon(drawnRho, delta)].map(
+      roundUp,
+    );
+  }
+
+  it('match the command for a new fleet', async () => {
+    const figures = await json('privacy', 'plan', '--epsilon', '0.5', '--fleet-fields');
+    const factor = epsilonToRho(Number(figures.changed_request_epsilon), delta) / Number(figures.rho);
+    const bounds = computeBounds(factor);
+    const rows = readPage('docs/privacy.md').matchAll(/^\| \[?(?:Ordinary|Sampled)[^|]*\| [\d.]+ \| ([\d.]+) \|$/gm);
+    expect([...rows].map(([, bound]) => bound)).toEqual(bounds);
+    expect(readPage('README.md')).toContain(`ε is ${bounds[0]}`);
+    expect(readPage('docs/privacy-analysis.md')).toContain(`costs ${roundUp(factor)} times the rho`);
+  });
+
+  it('cover a fleet without a latency count', () => {
+    const factor = getChangedRequestFactor(defaultFields(DEFAULT_ROUND_PLAN.fields), 100);
+    const stated = /the last column is ([\d.]+), ([\d.]+) and ([\d.]+)\./.exec(readPage('docs/privacy.md'));
+    expect(stated?.slice(1)).toEqual(computeBounds(factor));
+  });
+});
 
 describe('privacy plan', () => {
   it('bounds the exact epsilon of the worst change of a request', async () => {

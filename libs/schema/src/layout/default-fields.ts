@@ -97,7 +97,7 @@ export const DEFAULT_TASKS = [
 ] as const;
 
 /**
- * The fields that `secagg fleet init` configures. Only a few requests are scored, so the two quality fields get 78% of
+ * The fields that `secagg fleet init` configures. Only a few requests are scored, so the two quality fields get 75% of
  * the privacy budget. A field's share is proportional to the square of its weight.
  */
 export const QUALITY_FIELD_OPTIONS = {
