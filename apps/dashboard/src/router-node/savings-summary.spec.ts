@@ -31,6 +31,7 @@ it.each<[string, Partial<UsageReport>, string]>([
     { cost: { ...createCost(100), unbilled_usd: 100 }, preview: { cost_ratio: 0.3, quality: null } },
     'cost of routing is not known',
   ],
+  ['predictions without bills', { cost: { ...createCost(100), unbilled_usd: 100 } }, 'cost of routing is not known'],
   ['no scores', { quality: null }, 'no answers have been scored'],
   ['a free default model', { cost: createCost(3, 0) }, 'cost $3.00 more than your default model, '],
   [

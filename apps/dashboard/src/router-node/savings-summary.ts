@@ -13,9 +13,12 @@ const MAX_MARGIN = 0.05;
 /** Returns true if the 95% interval of a gain in quality is narrow, or excludes zero. */
 export const isActionable = (gain: number, sd: number): boolean => 2 * sd <= MAX_MARGIN || Math.abs(gain) > 2 * sd;
 
-/** Returns true if the comparison covers nearly all requests, and mostly rests on reported bills. */
+/** Returns true if the comparison mostly rests on reported bills. */
+const isBilled = (cost: UsageReport['cost']): cost is NonNullable<UsageReport['cost']> =>
+  cost !== null && cost.requests > 0 && (cost.unbilled_usd ?? 0) <= cost.chosen_usd / 2;
+
 const canForecast = ({ cost, requests }: UsageReport): boolean =>
-  cost !== null && cost.requests >= MIN_COVERAGE * requests && (cost.unbilled_usd ?? 0) <= cost.chosen_usd / 2;
+  isBilled(cost) && cost.requests >= MIN_COVERAGE * requests;
 
 /** Returns the reliable forecasts for the two nearest ceilings on each side of the present cost, and for no ceiling. */
 export function selectForecasts(report: UsageReport): NonNullable<UsageReport['forecasts']> {
@@ -37,7 +40,7 @@ export function formatTitle(models: readonly string[] = []): string {
 /** Returns what routing did or, in a preview, what it would have done. */
 export function selectOutcome(report: UsageReport): { cost: Cost | null; quality: Quality | null } {
   const { cost, quality, preview } = report;
-  if (!preview) return { cost: cost?.requests ? cost : null, quality };
+  if (!preview) return { cost: isBilled(cost) ? cost : null, quality };
   const { cost_ratio: ratio } = preview;
   return {
     cost:
