@@ -103,6 +103,13 @@ describe('when only some models have scores', () => {
     expect(createGateway({ large: { quality: 0.7 }, mini: { quality: 1, calls } }).route(expensive).best).toBe(model);
   });
 
+  it('does not wait for scores under a ceiling below 1', () => {
+    const { priors } = createGateway({ large: { quality: 0.7 }, mini: { quality: 1, calls: 7 } });
+    const gateway = Object.assign(new Gateway(1, { maxCostRatio: 0.5 }), { priors });
+    routeMany(gateway, expensive);
+    expect(gateway.pipeline.ceiling?.costWeight).toBe(1);
+  });
+
   it('leaves a failing default model for a reliable unscored one', () => {
     expect(createGateway({ large: { quality: 0.9, success: false }, mini: {} }).route(request).best).toBe('mini');
   });

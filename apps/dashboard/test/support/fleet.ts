@@ -157,7 +157,9 @@ export class DashboardFleet extends TrialFleetDirectory {
     const rows: RewardObservation[] = [];
     for (let i = 0; i < count; i++) {
       const task = i % 3 === 0 ? 'writing' : 'general';
-      const answer = await client.rank({ ...request, task }, CALL_OPTIONS);
+      // The first requests measure the default model on both tasks, so that every request is compared.
+      const candidates = i < 15 ? [request.default_model] : request.candidates;
+      const answer = await client.rank({ ...request, task, candidates }, CALL_OPTIONS);
       const row = { model: answer.best, task, success: true, latency_s: 1, ranking_id: answer.ranking_id };
       const quality = answer.score_requested ? scoreAnswer(row, i) : undefined;
       rows.push({ ...row, quality, cost_usd: answer.ranking[0].expected_cost_usd ?? undefined });

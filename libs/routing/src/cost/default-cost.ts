@@ -4,7 +4,7 @@ import { FULL_CALLS, FULL_CONVERSATIONS } from './cost-cells';
 import { type CallQuantity, type CostProfiles, DEFAULT_PROFILE } from './cost-profiles';
 import { type Call, isPlausible, type Offer, predictOffer, type RankedRequest, selectRead } from './ranked-request';
 
-/** Measured lengths of answers replace those from the priors if their ratios differ by more than this factor. */
+/** Measured lengths of answers replace those from the priors if the priors overstate a saving by this factor. */
 const MAX_LENGTH_ERROR = 2;
 
 /**
@@ -58,7 +58,7 @@ function compareLengths(
   const used = profiles.findMean(traffic, model, 'output');
   if (!own || !used) return expected;
   const measured = own / used;
-  return Math.max(measured / expected, expected / measured) > MAX_LENGTH_ERROR ? measured : expected;
+  return expected > MAX_LENGTH_ERROR * measured ? measured : expected;
 }
 
 const divide = (a: number, b: number): number => (a > 0 && b > 0 ? a / b : 1);

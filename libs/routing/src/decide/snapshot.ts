@@ -87,7 +87,15 @@ export function takeSnapshot(state: RoutingState, request: ParsedRequest, contex
   const findStored: FindPrior = (model) => priors.get(joinKey(resolveModel(model), task));
   const retries = state.retries.prepare(request.candidates, task, findStored, nowMs);
   const score = (scored: ParsedRequest, findPrior: FindPrior, costWeight: number | undefined): Scores =>
-    scoreWithAdvice(scored, findPrior, random, state.fleetAdvice, quote?.forecasts, costWeight);
+    scoreWithAdvice(
+      scored,
+      findPrior,
+      random,
+      state.fleetAdvice,
+      quote?.forecasts,
+      costWeight,
+      (ceiling?.ratio ?? 1) < 1,
+    );
 
   const scores = score(request, retries.findPrior, ceiling?.costWeight);
   const budget = ceiling && openBudget(ceiling, request, scores.assessments, quote, nowMs);

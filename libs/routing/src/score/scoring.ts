@@ -11,6 +11,7 @@ import { scoreByUtility } from './utility-scorer';
 /**
  * With `verify`, the fleet proposes the first candidate, and the node's own scores decide everything else.
  * @param costWeight is given under a spending ceiling. It multiplies the costs, except in the entries' `score`.
+ * @param mustSave true under a ceiling below 1
  */
 export function scoreWithAdvice(
   request: ParsedRequest,
@@ -19,6 +20,7 @@ export function scoreWithAdvice(
   advice: FleetAdvice = 'follow',
   learned?: readonly Forecast[],
   costWeight?: number,
+  mustSave = false,
 ): Scores {
   const { candidates } = request;
   const priors = candidates.map(findPrior);
@@ -36,7 +38,7 @@ export function scoreWithAdvice(
   const score = (used: readonly (Estimates | undefined)[]): Scores =>
     isCustom || request.exploration !== 'mean'
       ? scoreAsRequested(request, assess(request, used, forecasts), random, costWeight)
-      : scoreByUtility(request, assess(request, used, forecasts), costWeight);
+      : scoreByUtility(request, assess(request, used, forecasts), costWeight, mustSave);
   const advised = score(estimates);
   if (advice === 'follow' || !usesScores || !priors.some((prior) => prior?.own)) return advised;
 

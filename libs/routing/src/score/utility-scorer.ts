@@ -18,13 +18,24 @@ const SUCCESS_DEVIATIONS = 2;
 /** Exploring draws are narrower than the beliefs, because wider draws spend scarce scores on hopeless models. */
 const EXPLORATION_SPREAD = 0.75;
 
-/** @param ceilingWeight the shadow price of the spending ceiling, if there is one */
-export function scoreByUtility(request: ParsedRequest, all: Assessment[], ceilingWeight: number | undefined): Scores {
+/**
+ * @param ceilingWeight the shadow price of the spending ceiling, if there is one
+ * @param mustSave true if requests must leave the default model anyway. Waiting for scores would then only raise the
+ * shadow price, until the cheapest model wins regardless of its quality.
+ */
+export function scoreByUtility(
+  request: ParsedRequest,
+  all: Assessment[],
+  ceilingWeight: number | undefined,
+  mustSave: boolean,
+): Scores {
   const costWeight = ceilingWeight ?? 1;
   const margin = ceilingWeight === undefined ? UTILITY_DEVIATIONS : CEILING_UTILITY_DEVIATIONS;
   const usesUtility = canUseUtility(request, all);
   const scores = usesUtility
-    ? orderByScore(request, all, { costWeight, getQuality: ({ mean }) => mean }, (a, b) => isBetter(a, b, margin))
+    ? orderByScore(request, all, { costWeight, getQuality: ({ mean }) => mean }, (a, b) =>
+        isBetter(a, b, margin, mustSave),
+      )
     : orderByScore(request, all, undefined, isClearlyMoreReliable);
   scores.isDefault ||= !usesUtility && scores.ranking[0].model === request.default_model;
   scores.listProspects = () => {
@@ -41,9 +52,10 @@ export function scoreByUtility(request: ParsedRequest, all: Assessment[], ceilin
   return scores;
 }
 
-function isBetter(a: Assessment, b: Assessment, deviations: number): boolean {
+function isBetter(a: Assessment, b: Assessment, deviations: number, mustSave: boolean): boolean {
   if (a.entry.score - b.entry.score <= deviations * Math.hypot(a.quality.sd, b.quality.sd)) return false;
-  const hasEnoughScores = isModelScored(a.prior) && (isPairProven(a.prior) || a.cost.relative >= b.cost.relative);
+  const hasEnoughScores =
+    isModelScored(a.prior) && (mustSave || isPairProven(a.prior) || a.cost.relative >= b.cost.relative);
   return hasEnoughScores || isClearlyMoreReliable(a, b);
 }
 
