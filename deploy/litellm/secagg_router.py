@@ -2876,9 +2876,7 @@ class Planner:
 # ----------------------------------------------------------------------------------------------------------------------
 # overrides.py: Detects outcomes that the caller has decided, which are no evidence about a model.
 
-CALLER_OVERRIDES = ("api_base", "base_url", "user_config", "mock_response")
-# These fields can make a call fail, but a success still comes from the provider.
-CALLER_FAILURES = ("api_key", "mock_timeout")
+CALLER_OVERRIDES = ("api_base", "base_url", "user_config", "mock_response", "mock_tool_calls", "mock_timeout")
 CALLER_HEADERS = ("extra_headers", "headers")
 CALLER_TIMEOUTS = ("timeout", "request_timeout", "stream_timeout")
 
@@ -2900,9 +2898,8 @@ def is_caller_controlled(data: Json, row: Json) -> bool:
     fields = _list_request_fields(data)
     if not fields.isdisjoint(CALLER_OVERRIDES):
         return True
-    if row["status"] == "failure" and any(
-        name in CALLER_FAILURES or name.startswith("mock_testing_") for name in fields
-    ):
+    # These fields can make a call fail, but a success still comes from the provider.
+    if row["status"] == "failure" and any(name == "api_key" or name.startswith("mock_testing_") for name in fields):
         return True
     return str(row["error_information"]["error_code"]) in ("401", "403") and not fields.isdisjoint(CALLER_HEADERS)
 

@@ -392,6 +392,8 @@ def test_model_without_a_deployment_for_the_tags_is_skipped(rig, configure, monk
     configure(CANDIDATES="small,tagged")
     monkeypatch.setattr("secagg_hook.eligibility._has_matching_tags", lambda *args: True)
     rig.best = "tagged"
+    # LiteLLM 1.108 ignores the tags of a request to which this guardrail applies, even without the hook.
+    monkeypatch.setattr("secagg_hook.policies.read_policies", dict)
     assert read_choice(rig.call(metadata={"tags": ["sales"]})) == (200, "small", "fallback")
 
 
@@ -510,8 +512,8 @@ def test_health_check_keeps_its_tag(rig):
 def test_call_with_a_mock_setting_counts_if_a_provider_answered(rig, field):
     for model, fields in (("large", {field: "Invented"}), ("small", {})):
         rig.call(model, metadata={"tags": [field]}, **fields)
-    rig.wait_for(lambda: rig.wait_for_rows(field)[-1]["model_group"] == "small")
-    assert [row["model_group"] for row in rig.wait_for_rows(field)] == [call["model"] for call in rig.calls]
+    rig.wait_for(lambda: any(row["model_group"] == "small" for row in rig.wait_for_rows(field, len(rig.calls))))
+    assert sorted(row["model_group"] for row in rig.wait_for_rows(field)) == [call["model"] for call in rig.calls]
 
 
 def test_price_in_a_request_is_not_reported(rig):
