@@ -84,6 +84,26 @@ describe('a node that compares the traffic of one team', () => {
     expect(await node.sendLogs(3, (i) => rows[i])).toMatchObject({ accepted: 1, skipped: { comparison_call: 2 } });
   });
 
+  it('skips the spans of its own calls', async () => {
+    const mark = `{'secagg_comparison': '${String(mock.calls[0].headers['x-litellm-call-id'])}'}`;
+    const values = {
+      'gen_ai.operation.name': 'chat',
+      'gen_ai.request.model': 'better',
+      'metadata.spend_logs_metadata': mark,
+    };
+    const attributes = Object.entries(values).map(([key, stringValue]) => ({ key, value: { stringValue } }));
+    const time = `${Date.now()}000000`;
+    const span = {
+      traceId: 'a'.repeat(32),
+      spanId: 'b'.repeat(16),
+      startTimeUnixNano: time,
+      endTimeUnixNano: time,
+      attributes,
+    };
+    await node.requestJson('/v1/traces', { resourceSpans: [{ scopeSpans: [{ spans: [span] }] }] });
+    expect(await (await node.request('/metrics')).text()).toMatch(/source="traces".*reason="comparison_call".* 1$/m);
+  });
+
   it('routes to the recommended model', async () => {
     expect(await rank()).toMatchObject({ best: 'better', explanation: { rule: 'recommendation' } });
   });

@@ -101,9 +101,11 @@ const Details = ({ title, children }: { title: string; children: ComponentChildr
 );
 
 function describeMembership(
-  { standalone, participations: [last], coordinator }: RouterNodeStatus,
+  { standalone, comparisons, participations: [last], coordinator }: RouterNodeStatus,
   now: number,
 ): string {
+  if (standalone && comparisons)
+    return 'It belongs to no fleet. Sampled prompts reach the compared models and the judge.';
   if (standalone) return 'It learns from your own traffic, and shares nothing.';
   const round = last ? `It last participated in round ${last.round}.` : 'It has not participated in a round yet.';
   if (!coordinator.last_contact || coordinator.reachable) return round;

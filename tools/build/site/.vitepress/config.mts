@@ -71,6 +71,7 @@ export default defineConfig({
       group(
         'Join a fleet',
         'docs/join-a-fleet',
+        'docs/compare',
         'docs/litellm',
         'docs/connect-your-router',
         'docs/operations/configuration',

@@ -70,7 +70,7 @@ export class ComparingNode {
       await drive?.();
       return false;
     };
-    if (!(await pollUntil(isShown, 180_000)))
+    if (!(await pollUntil(isShown, 280_000)))
       throw new Error(`expected "${text}" in ${JSON.stringify(await this.getReport())}`);
   }
 
