@@ -1,5 +1,5 @@
 /** Bundles a library's type declarations into one file. */
-import { mkdirSync, writeFileSync } from 'node:fs';
+import { cpSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { configureExtractor, runExtractor } from '../../extractor.mjs';
 
@@ -9,9 +9,9 @@ import { configureExtractor, runExtractor } from '../../extractor.mjs';
 export function asPackages(directory, libraries, declarations) {
   for (const name of libraries) {
     const place = join(directory, 'node_modules/@secagg', name);
-    mkdirSync(place, { recursive: true });
+    // API Extractor needs a copy, because an inlined internal type can refer to a type that is also imported.
+    cpSync(dirname(declarations(name)), place, { recursive: true });
     writeFileSync(join(place, 'package.json'), JSON.stringify({ name: `@secagg/${name}`, version: '0.0.0' }));
-    writeFileSync(join(place, 'index.d.ts'), `export * from ${JSON.stringify(declarations(name).slice(0, -5))};\n`);
   }
 }
 
