@@ -61,7 +61,7 @@ export function nextRound(
       finishedAfter: plan.maxRounds,
       waitsFor: waitsFor(state, plan.cluster, 'manual', { nowMs: situation.nowMs }, false),
     };
-  const lastMs = isAwaitingResult(state, plan) ? situation.nowMs : situation.lastMs;
+  const lastMs = isAwaitingResult(state, plan, situation.nowMs) ? situation.nowMs : situation.lastMs;
   const due: Pick<NextRound, 'atMs' | 'deferral'> =
     trigger.kind === 'interval' ? nextDue(state, plan, trigger, { ...situation, lastMs }) : {};
   return { ...due, waitsFor: waitsFor(state, plan.cluster, trigger.kind, situation, due.deferral !== undefined) };

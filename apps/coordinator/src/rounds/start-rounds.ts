@@ -91,7 +91,7 @@ export class RoundTriggers extends Watch {
     const pauseMs = (this.notBeforeMs.get(cluster) ?? 0) - now();
     if (trigger.kind === 'manual' || (pauseMs > 0 && pauseMs <= RETRY_DELAY_MS)) return false;
     if (collectingRounds(state, cluster).length > 0) return false;
-    if (isScheduleFinished(state, plan) || isAwaitingResult(state, plan)) return false;
+    if (isScheduleFinished(state, plan) || isAwaitingResult(state, plan, now())) return false;
     if (isAwaitingReconnection(state, plan, trigger, now() - this.startedAtMs)) return false;
     const situation = this.situation(state, cluster);
     if (trigger.kind === 'interval') return now() >= nextDue(state, plan, trigger, situation).atMs;

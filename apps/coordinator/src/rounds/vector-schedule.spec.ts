@@ -78,6 +78,19 @@ describe.each([
     expect([await check(5999), await check(6000)]).toEqual([1, 2]);
   });
 
+  it('continues if a decided round cannot be opened', async () => {
+    const { check, fleet } = setUp(trigger);
+    await check(0);
+    await check(3000);
+    const round = fleet.coordinator.state.rounds.get(roundKey(fleet.cluster, 1));
+    for (let step = 0; step < 5 && !round?.decision; step++) {
+      fleet.members[0].work(fleet.coordinator, START_MS + 3000);
+      await check(3000);
+    }
+    expect(round?.phase).toBe('answering');
+    expect([await check(600_000), await check(604_000)]).toEqual([1, 2]);
+  });
+
   it('gives nodes one interval to reconnect after a restart', async () => {
     const { check, finish, restart } = setUp(trigger);
     await check(0);

@@ -8,15 +8,18 @@ import { isFinal } from './live-rounds';
 
 /** The longest time that nodes get to reconnect and fetch the last result after the coordinator has started. */
 const MAX_START_DELAY_MS = 60_000;
+/** A round that the committee cannot open lasts as long as its epoch, so the schedule continues after this time. */
+const MAX_RESULT_WAIT_MS = 600_000;
 
 /** Returns true if the cluster has published all of its planned rounds. */
 export const isScheduleFinished = (state: CoordinatorState, { cluster, maxRounds = Infinity }: ClusterPlan): boolean =>
   (pastRounds(state, cluster).vectors?.published ?? 0) >= maxRounds;
 
 /** Returns true if the cluster sums vectors and its latest round has not finished. */
-export function isAwaitingResult(state: CoordinatorState, { cluster, vector }: ClusterPlan): boolean {
+export function isAwaitingResult(state: CoordinatorState, { cluster, vector }: ClusterPlan, nowMs: number): boolean {
   const latest = vector && state.rounds.get(roundKey(cluster, pastRounds(state, cluster).announced));
-  return latest !== undefined && !isFinal(latest.phase);
+  if (!latest || isFinal(latest.phase)) return false;
+  return nowMs < latest.verified.config.deadline_ms + MAX_RESULT_WAIT_MS;
 }
 
 /** Returns true if the coordinator started so recently that the trainers may not have the last result yet. */
