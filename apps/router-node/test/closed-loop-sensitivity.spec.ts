@@ -153,8 +153,10 @@ async function runControl(): Promise<void> {
   // The feature interface offers no way to do this, so the test writes to the core's private field.
   route.mockImplementation(function (this: RoutingService, request) {
     if (!frozen.has(this)) frozen.set(this, this['priors'].ready.index);
-    Object.assign(this['node'].trial, { published: { byKey: frozen.get(this) } });
-    return original.call(this, request);
+    const trial = this['node'].trial as TrialService;
+    const published = trial['published'];
+    Object.assign(trial, { published: { byKey: frozen.get(this) } });
+    return original.call(this, request).finally(() => Object.assign(trial, { published }));
   });
   await sendLaterRequests(CONTROL);
   route.mockRestore();

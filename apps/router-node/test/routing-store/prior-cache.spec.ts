@@ -79,7 +79,7 @@ async function computePriors(rounds: readonly KnownRound[], ownRequests: Record<
     () => NOW_MS,
     pino({ level: 'silent' }),
     {
-      cluster: CLUSTER as never,
+      cluster: CLUSTER,
       fleetAdvice: 'follow',
       priorExploration: 0.5,
     },

@@ -1,4 +1,5 @@
 import { SecaggError } from '@secagg/schema';
+import { attributes, buildSpan, type Scalar, trace } from '../../test/spans';
 import { createAliases, NO_ALIASES } from '../aliases';
 import { createNames } from '../names';
 import { idsOfSpan } from '../rows';
@@ -12,40 +13,6 @@ const settings: GenAiSettings = {
   countRateLimits: true,
   evaluations: new Evaluations({}),
 };
-type Scalar = string | number | boolean;
-const toAnyValue = (value: Scalar) =>
-  typeof value === 'string'
-    ? { stringValue: value }
-    : typeof value === 'boolean'
-      ? { boolValue: value }
-      : Number.isInteger(value)
-        ? { intValue: String(value) }
-        : { doubleValue: value };
-const attributes = (values: Record<string, Scalar | undefined>) =>
-  Object.entries(values).flatMap(([key, value]) => (value === undefined ? [] : [{ key, value: toAnyValue(value) }]));
-const trace = '0af7651916cd43dd8448eb211c80319c';
-const chat = {
-  'gen_ai.operation.name': 'chat',
-  'gen_ai.provider.name': 'openai',
-  'gen_ai.request.model': 'gpt-4o',
-  'gen_ai.response.model': 'gpt-4o-2024-11-20',
-  'gen_ai.response.id': 'chatcmpl-1',
-  'gen_ai.usage.input_tokens': 200,
-  'gen_ai.usage.output_tokens': 100,
-  'secagg.task': 'writing',
-  'gen_ai.input.messages': 'secret',
-};
-const buildSpan = (values: Record<string, Scalar | undefined> = {}, change: object = {}) => ({
-  traceId: trace,
-  spanId: 'B7AD6B7169203331',
-  parentSpanId: '',
-  name: 'chat gpt-4o',
-  startTimeUnixNano: '1800000000250000000',
-  endTimeUnixNano: '1800000001750000000',
-  attributes: attributes({ ...chat, ...values }),
-  status: {},
-  ...change,
-});
 const map = (values?: Record<string, Scalar | undefined>, change?: object, given = settings) =>
   mapSpan(buildSpan(values, change), given);
 const observation = { model: 'gpt-4o', task: 'writing', success: true, latency_s: 1.5, tokens: 300 };

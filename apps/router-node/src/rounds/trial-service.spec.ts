@@ -1,0 +1,25 @@
+import { setImmediate as nextTurn } from 'node:timers/promises';
+import { createAliases } from '@secagg/gateway-formats/aliases';
+import { computePublishedPriors } from '@secagg/priors/internal';
+import { type Node } from '../node';
+import { RankingIds } from '../store/ranking-ids';
+import { TrialService } from './trial-service';
+
+jest.mock('../secret-random', () => ({ ...jest.requireActual('../secret-random'), drawUniform: () => 0.25 }));
+
+it('admits a request only if the feature serves the drawn model', async () => {
+  const secretKey = new Uint8Array(32);
+  const aliases = createAliases({ models: { '*': 'shared' }, tasks: {} });
+  const node = { config: { scoredShare: 1 }, aliases, context: { identity: { secretKey } } } as Node;
+  const trial = new TrialService(node, {
+    addEligible: async () => undefined,
+    publishedPriors: async (options) => computePublishedPriors([], options),
+  });
+  trial.refresh();
+  await nextTurn();
+  const candidates = ['a', 'b'];
+  const { draw, createRankingId } = trial.draw({ task: 't', candidates, can_score: true, exploration: 'mean' });
+  const coins = candidates.map((model) => new RankingIds(secretKey).read(createRankingId(model), 'shared')?.coin);
+  expect(draw.trialModel).toBe('a');
+  expect(coins).toEqual([2 ** 30, undefined]);
+});
