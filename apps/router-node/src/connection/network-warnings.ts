@@ -34,7 +34,7 @@ export class NetworkWarnings {
     this.proxyErrors.set(kind, { warning: { code, detail, action }, status, atMs: this.now() });
     if (this.isRecent(this.loggedAtMs.get(status) ?? -Infinity)) return;
     this.loggedAtMs.set(status, this.now());
-    this.log.warn({ code, status }, `${detail}; ${action}`);
+    this.log.warn({ code }, `${detail}; ${action}`);
   }
 
   /** Records that a contribution was acknowledged, or the error with which it missed its deadline. */

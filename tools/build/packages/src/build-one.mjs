@@ -9,7 +9,7 @@ const name = process.argv[2];
 if (!libraries.includes(name)) throw new Error(`unknown library ${name}: expected one of ${libraries.join(', ')}`);
 
 const types = join(root, `tmp/types-${name}`);
-const declarations = declare(types, [name]);
+const declarations = declare(types, libraries);
 asPackages(types, libraries, declarations);
 await buildLibrary(name, join(root, 'dist/packages', name), declarations);
 rmSync(types, { recursive: true, force: true });

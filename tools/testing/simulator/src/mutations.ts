@@ -56,8 +56,8 @@ export const mutations: readonly Mutation[] = [
     name: 'a client request has no timeout',
     formerName: 'a client waits for an answer for ever',
     file: 'libs/client/src/http/transport.ts',
-    find: 'const limitMs = call.timeoutMs ?? this.options.timeoutMs ?? 10_000;',
-    replace: 'const limitMs = 2 ** 31;',
+    find: 'const timeoutMs = call.timeoutMs ?? this.options.timeoutMs ?? 10_000;',
+    replace: 'const timeoutMs = 2 ** 31;',
   },
   {
     name: 'published observations are queued again',
