@@ -51,7 +51,8 @@ const SCENARIOS: Scenario[] = [
     name: 'private-verdict',
     coin: PRIVATE_COIN,
     outcomes: [{ success: true }, { success: true }],
-    prices: [0.1, 1, 2.5, 2.5, 3, 20],
+    // The trial could draw the fifth model only if the recommended model were the default.
+    prices: [1.4, 1, 2.5, 2.5, 3.5, 20],
     isRecommending: true,
   },
   // The large bill uses up the credit of one node's spending ceiling.
@@ -74,7 +75,7 @@ const coordinator = new CoordinatorDouble(fleet);
 const nodes: LocalNode[] = [];
 /** The number of later requests for which the two nodes chose different models. */
 const diverted = new Map<Scenario, number>();
-let recommendedRequests = 0;
+const appliedRules = new Set<string | undefined>();
 let config: RoundConfig;
 let sums: ArrayLike<number>;
 
@@ -125,7 +126,7 @@ async function serve(scenario: Scenario, side: number, { seed, coin, call, ...fi
     ...describePrices(scenario),
     ...fields,
   });
-  if (ranking.explanation?.rule === 'recommendation') recommendedRequests += 1;
+  if (mockRecommended) appliedRules.add(ranking.explanation?.rule);
   for (const model of [ranking.best, ...(ranking.fallbacks ?? [])]) {
     const { quality, ...outcome } = call(model);
     const id = `${task}-${seed}-${model}`;
@@ -269,7 +270,7 @@ describe.each(SCENARIOS)('after a change of one $name', (scenario) => {
 });
 
 it('serves some of the later requests by a recommendation', () => {
-  expect(recommendedRequests).toBeGreaterThan(0);
+  expect(appliedRules).toContain('recommendation');
 });
 
 describe('if the trial used private priors', () => {

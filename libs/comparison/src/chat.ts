@@ -113,7 +113,7 @@ export const formatRequest = ({ messages, tools, response_format: format }: Chat
     ...messages.map((message) => `${message.role}: ${formatMessage(message)}`),
   ].join('\n\n');
 
-export const countBytes = (value: object): number => new TextEncoder().encode(JSON.stringify(value)).length;
+export const countBytes = (value: object): number => Buffer.byteLength(JSON.stringify(value));
 
 export const getOutputLimit = (request: ChatRequest): number | undefined =>
   request.max_completion_tokens ?? request.max_tokens;

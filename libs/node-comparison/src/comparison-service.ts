@@ -7,7 +7,7 @@ import { type ComparisonSettings, type EnabledSettings } from './settings';
 import { Tester } from './tester';
 import { type ComparisonJobs, type LoggedCall } from './worker';
 
-const PLAN_INTERVAL_MS = 500;
+const PLAN_INTERVAL_MS = 1000;
 /** A kill forgets at most this much of the bill, which can only lower the budget. */
 const SAVE_INTERVAL_MS = 5000;
 const PRICE_INTERVAL_MS = { missing: 5000, known: 300_000 };
@@ -75,7 +75,7 @@ export class ComparisonService {
     if (sample) {
       const caller = host.hashCaller(sample.caller);
       advisor.addSample(contest, caller);
-      this.tester.pool.add({ contest, served: model, usd, caller, json: sample.json, addedAtMs: host.now() });
+      this.tester.pool.add({ contest, served: model, usd, caller, addedAtMs: host.now() }, sample.json);
     }
     return true;
   }

@@ -23,7 +23,7 @@ const OBSTACLES: Record<Obstacle & string, string> = {
   no_samples: 'The node is waiting for more requests that it can compare.',
   caller_share: "The node is waiting for requests from other keys, because it limits each key's share of the evidence.",
   budget: 'The next test must wait until the budget has grown with the bill.',
-  cap: 'The cap does not cover the next test. Raise compareMaxUsd to continue.',
+  cap: 'The cap, less its reserve for the watch, does not cover the next test. Raise compareMaxUsd to continue.',
 };
 
 export const DISABLED_REPORT: Recommendations = {

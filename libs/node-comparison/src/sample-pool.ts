@@ -1,45 +1,67 @@
-/** Holds sampled requests in bounded memory until a test uses them. */
+/**
+ * Holds sampled requests until a test uses them. Their text is in one fixed buffer, because discarded strings would
+ * accumulate on the heap between garbage collections.
+ */
 import { findBest, type LiveContest } from '@secagg/comparison';
 
-export const POOL_CHARACTERS = 4 * 1024 * 1024;
-/** A sample counts as at least this large, which limits the pool to 1,024 samples. */
-const MIN_CHARACTERS = 4096;
+const BLOCKS = 1024;
+const BLOCK_BYTES = 4096;
+export const POOL_BYTES = BLOCKS * BLOCK_BYTES;
 const MAX_AGE_MS = 3_600_000;
 
-export interface PooledSample {
+interface SampleFacts {
   readonly contest: LiveContest;
   /** The model that answered the request, and what it billed. */
   readonly served: string;
   readonly usd: number;
   readonly caller: string;
-  readonly json: string;
   readonly addedAtMs: number;
 }
 
-const getSize = ({ json }: PooledSample): number => Math.max(MIN_CHARACTERS, json.length);
+export interface PooledSample extends SampleFacts {
+  readonly blocks: readonly Buffer[];
+  readonly bytes: number;
+}
 
 export class SamplePool {
   private readonly samples: PooledSample[] = [];
-  private readonly sizeByCaller = new Map<string, number>();
-  private size = 0;
+  private readonly blocksByCaller = new Map<string, number>();
+  private readonly free: Buffer[];
 
-  /** A full pool drops the oldest sample of its largest caller, so that one caller cannot displace the others. */
-  add(sample: PooledSample): void {
-    this.samples.push(sample);
-    this.resize(sample.caller, getSize(sample));
-    while (this.size > POOL_CHARACTERS) {
-      const [largest] = findBest(this.sizeByCaller, ([, size]) => size)!;
+  constructor() {
+    const buffer = Buffer.alloc(POOL_BYTES);
+    this.free = Array.from({ length: BLOCKS }, (_, i) => buffer.subarray(i * BLOCK_BYTES, (i + 1) * BLOCK_BYTES));
+  }
+
+  /**
+   * A full pool drops the oldest sample of its largest caller, so that one caller cannot displace the others.
+   * @param json a text that is smaller than the pool
+   */
+  add(facts: SampleFacts, json: string): void {
+    const text = Buffer.from(json);
+    const needed = Math.ceil(text.length / BLOCK_BYTES);
+    while (this.free.length < needed) {
+      const [largest] = findBest(this.blocksByCaller, ([, count]) => count)!;
       this.remove(this.samples.find(({ caller }) => caller === largest)!);
     }
+    const blocks = this.free.splice(-needed);
+    blocks.forEach((block, i) => text.copy(block, 0, i * BLOCK_BYTES));
+    this.samples.push({ ...facts, blocks, bytes: text.length });
+    this.countBlocks(facts.caller, needed);
   }
 
   findLatest(isUsable: (sample: PooledSample) => boolean): PooledSample | undefined {
     return this.samples.findLast(isUsable);
   }
 
+  read({ blocks, bytes }: PooledSample): string {
+    return Buffer.concat(blocks, bytes).toString();
+  }
+
   remove(sample: PooledSample): void {
     this.samples.splice(this.samples.indexOf(sample), 1);
-    this.resize(sample.caller, -getSize(sample));
+    for (const block of sample.blocks) this.free.push(block.fill(0));
+    this.countBlocks(sample.caller, -sample.blocks.length);
   }
 
   dropExpired(nowMs: number): void {
@@ -47,10 +69,9 @@ export class SamplePool {
       this.remove(sample);
   }
 
-  private resize(caller: string, change: number): void {
-    const size = (this.sizeByCaller.get(caller) ?? 0) + change;
-    this.size += change;
-    if (size > 0) this.sizeByCaller.set(caller, size);
-    else this.sizeByCaller.delete(caller);
+  private countBlocks(caller: string, change: number): void {
+    const count = (this.blocksByCaller.get(caller) ?? 0) + change;
+    if (count > 0) this.blocksByCaller.set(caller, count);
+    else this.blocksByCaller.delete(caller);
   }
 }

@@ -90,7 +90,7 @@ export class Tester {
     const pooled = this.pool.findLatest((entry) => isRelevant(entry) && advisor.acceptsCaller(test, entry.caller));
     if (!pooled) return this.pool.findLatest(isRelevant) ? 'caller_share' : 'no_samples';
 
-    const { request, logged } = JSON.parse(pooled.json) as Required<Sample>;
+    const { request, logged } = JSON.parse(this.pool.read(pooled)) as Required<Sample>;
     const sample = { request, logged: { model: served, answer: { ...logged.answer, usd: pooled.usd } } };
     const pairing = { baseline, challenger, judge, nonce: Buffer.from(random(6)).toString('hex') };
     const reservedUsd = sumBy(listExpectedCalls(sample, pairing), (call) =>

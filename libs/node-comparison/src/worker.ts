@@ -12,10 +12,10 @@ import {
 } from '@secagg/comparison';
 import { epochSeconds } from '@secagg/gateway-formats/litellm';
 import { type RawReport, type SettledRow, type WorkerFeature, type WorkerHost } from '@secagg/node-feature/worker';
-import { POOL_CHARACTERS } from './sample-pool';
+import { POOL_BYTES } from './sample-pool';
 
 /** Tests cannot use samples faster than this, so a busy gateway's other samples would only occupy memory. */
-const SAMPLED_CHARACTERS_PER_MS = 128;
+const SAMPLED_CHARACTERS_PER_MS = 32;
 const MAX_REMEMBERED_IDS = 10_000;
 const INTERNAL_CALLS: ReadonlySet<string> = new Set(['comparison_call', 'health_check', 'judge_call']);
 
@@ -64,7 +64,7 @@ const isExcerpt = ({
   (secagg !== undefined || typeof flag === 'boolean') && !toFields(metadata).user_api_key_request_route;
 
 class LogSampler {
-  private credit = { characters: POOL_CHARACTERS, atMs: performance.now() };
+  private credit = { characters: POOL_BYTES, atMs: performance.now() };
   /** Whether a hook or a tracer also reports calls. The store then calls a log row a duplicate although it is new. */
   private hasOtherReporter = false;
   private readonly recentIds = new Set<string>();
@@ -100,7 +100,7 @@ class LogSampler {
   private hasCredit(): boolean {
     const atMs = performance.now();
     const characters = this.credit.characters + (atMs - this.credit.atMs) * SAMPLED_CHARACTERS_PER_MS;
-    this.credit = { characters: Math.min(POOL_CHARACTERS, characters), atMs };
+    this.credit = { characters: Math.min(POOL_BYTES, characters), atMs };
     return characters > 0;
   }
 

@@ -19,7 +19,7 @@ describe('the tester', () => {
     const json = JSON.stringify(readSample(createPayload(5)));
     for (let i = 0; i < count; i++) {
       advisor.addSample(contest, caller);
-      tester.pool.add({ contest, served: 'usual', usd: 0.002, caller, json, addedAtMs: nowMs });
+      tester.pool.add({ contest, served: 'usual', usd: 0.002, caller, addedAtMs: nowMs }, json);
     }
   }
   async function runAll(): Promise<void> {
@@ -73,6 +73,16 @@ describe('the tester', () => {
     const visit = jest.fn(() => false);
     tester.pool.findLatest(visit);
     expect(visit).toHaveBeenCalledTimes(1024);
+  });
+
+  it('preserves a long sample in a full pool', () => {
+    addSamples('app', 1024);
+    const [{ pool }, text] = [tester, 'aé中😀'.repeat(3000)];
+    pool.add(
+      pool.findLatest(() => true)!,
+      text,
+    );
+    expect(pool.read(pool.findLatest(() => true)!)).toBe(text);
   });
 
   it('forgets a sample after an hour', async () => {
