@@ -177,6 +177,22 @@ describe.each([0.5, 2])('with a ceiling of %d', (ratio) => {
   });
 });
 
+it('holds, and reports no false saving, while conversations overlap', () => {
+  const gateway = new PayingGateway(2, 2);
+  const running: { session: string; turn: number; task: string }[] = [];
+  gateway.serveMany(2000, (i) => {
+    const slot = Math.floor(40 * gateway.random());
+    if (!running[slot] || gateway.random() < 0.1)
+      running[slot] = { session: `${i}`, turn: 0, task: gateway.random() < 0.5 ? 'easy' : 'hard' };
+    const { session, task } = running[slot];
+    const turn = running[slot].turn++;
+    return { task, input_tokens: 300 + 200 * turn, conversation: { session, first_turn: turn === 0 } };
+  });
+  expect(findPeak(gateway.served)).toBeLessThan(2.1);
+  const reported = gateway.usage.report('day', gateway.nowMs).cost?.default_usd;
+  expect(Number(reported) / sum(gateway.served, 'defaultUsd')).toBeCloseTo(1, 1);
+});
+
 it('holds a ceiling of 1 with an expensive judge', () => {
   const gateway = new PayingGateway(1);
   gateway.serveMany(1500, () => ({ task: 'hard', candidates: ['tiny', 'usual'], score_cost_usd: 0.002 }));

@@ -1,6 +1,6 @@
 /** Estimates what the default model would have billed in place of another model's call (docs/spending.md). */
 import { predictCall, predictLaterTurns } from './cost';
-import { FULL_CALLS, FULL_CONVERSATIONS } from './cost-cells';
+import { FULL_CALLS } from './cost-cells';
 import { type CallQuantity, type CostProfiles, DEFAULT_PROFILE } from './cost-profiles';
 import { type Call, isPlausible, type Offer, predictOffer, type RankedRequest, selectRead } from './ranked-request';
 
@@ -38,9 +38,8 @@ export function estimateDefaultCost(
 
   const [ownUsd, usedUsd] = [own, used].map((shape) => predictLaterTurns(price, own, conversation.estimate, shape));
   const turnUsd = predictCall(price, own, usage, read) * divide(ownUsd, usedUsd);
-  // Until both models have enough conversations, each borrows from the other, which must not appear as a saving.
-  const isKnown = (name: string) => profiles.findMean(traffic, name, 'turns', FULL_CONVERSATIONS) !== undefined;
-  return isKnown(baseline.model) && isKnown(model) ? turnUsd : Math.min(turnUsd, callUsd);
+  // A conversation looks short while it runs, or if the ceiling moved it. Counting that as a saving would add credit.
+  return Math.min(turnUsd, callUsd);
 }
 
 /**
