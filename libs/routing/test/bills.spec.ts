@@ -154,6 +154,25 @@ it('follows a conversation through stored responses that are reported late', () 
   expect(rig.expect()[0]).toBe(3);
 });
 
+it('follows a change in the bills within a few hundred calls', () => {
+  repeat(300, () => rig.call('a', {}, { costUsd: UNIT }));
+  repeat(300, () => rig.call('a', {}, { costUsd: 2 * UNIT }));
+  expect(rig.expect()[0]).toBeGreaterThan(1.9);
+});
+
+it('halves the weight of bills after a week', () => {
+  repeat(20, () => rig.call('a', {}, { costUsd: UNIT }));
+  rig.nowMs += 7 * 86_400_000;
+  repeat(10, () => rig.call('a', {}, { costUsd: 2 * UNIT }));
+  expect(rig.expect()[0]).toBe(1.5);
+});
+
+it('applies a price tier to the later turns of a conversation', () => {
+  const prices = { a: { ...PRICE, tiers: [{ ...PRICE, input_usd_per_token: 2e-6, above_input_tokens: PROMPT / 2 }] } };
+  repeat(60, (i) => rig.call('a', { prices, conversation: { session: `${i >> 1}`, first_turn: i % 2 === 0 } }));
+  expect(rig.expect({ prices })[0]).toBe(4);
+});
+
 it('scales the value of an answer with the conversation', () => {
   const before = rig.quote({ answer_usd: 1 }).costs[0].relative;
   rig.converse('a', 30, 10);

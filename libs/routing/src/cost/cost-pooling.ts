@@ -40,7 +40,6 @@ export interface Pooled {
 
 /** With this many measurements, a traffic's own level replaces that of its kind. */
 const FULL_LEVEL_COUNT = 5;
-const ITERATIONS = 3;
 
 /** Moves from the prediction to the mean in proportion to the evidence, so that enough evidence leaves no bias. */
 export const blend = (predicted: number, mean: number, count: number, fullCount: number): number =>
@@ -73,31 +72,26 @@ export function pool(
   isBounded: (owner: string | undefined) => boolean,
 ): Pooled {
   const byTraffic = new Map<string, number>();
-  let [byKind, effects] = [new Map<string, number>(), new Map<string, number>()];
-  for (let i = 0; i < (isOfModel ? 1 : ITERATIONS); i++) {
-    const kinds: Ballot = new Map();
-    const levels = measurements.map(({ traffic, model, mean, count: all }) => {
-      if (isOfModel) return undefined;
-      const count = Math.min(all, fullCount);
-      const weight = count * (effects.get(model) ?? 1);
-      return addVote(kinds, traffic.kind, traffic.owner, { sum: count * mean, weight, count });
-    });
-    byKind = tally(kinds, assumed, FULL_LEVEL_COUNT, isBounded);
-    const models: Ballot = new Map();
-    measurements.forEach(({ traffic, model, mean, count: all }, index) => {
-      const own = levels[index];
-      let [level, count] = [byKind.get(traffic.kind) ?? assumed, Math.min(all, fullCount)];
-      if (own && own.weight > 0) {
-        level = blend(level, own.sum / own.weight, own.count, FULL_LEVEL_COUNT);
-        byTraffic.set(traffic.key, level);
-        // As far as the level comes from this model, comparing the two reveals nothing.
-        count *= 1 - count / Math.max(own.count, FULL_LEVEL_COUNT);
-      }
-      addVote(models, model, traffic.owner, { sum: count * mean, weight: count * level, count });
-    });
-    effects = tally(models, 1, fullCount, isBounded);
-  }
-  return { byKind, byTraffic, effects };
+  const kinds: Ballot = new Map();
+  const levels = measurements.map(({ traffic, mean, count: all }) => {
+    if (isOfModel) return undefined;
+    const count = Math.min(all, fullCount);
+    return addVote(kinds, traffic.kind, traffic.owner, { sum: count * mean, weight: count, count });
+  });
+  const byKind = tally(kinds, assumed, FULL_LEVEL_COUNT, isBounded);
+  const models: Ballot = new Map();
+  measurements.forEach(({ traffic, model, mean, count: all }, index) => {
+    const own = levels[index];
+    let [level, count] = [byKind.get(traffic.kind) ?? assumed, Math.min(all, fullCount)];
+    if (own && own.weight > 0) {
+      level = blend(level, own.sum / own.weight, own.count, FULL_LEVEL_COUNT);
+      byTraffic.set(traffic.key, level);
+      // As far as the level comes from this model, comparing the two reveals nothing.
+      count *= 1 - count / Math.max(own.count, FULL_LEVEL_COUNT);
+    }
+    addVote(models, model, traffic.owner, { sum: count * mean, weight: count * level, count });
+  });
+  return { byKind, byTraffic, effects: tally(models, 1, fullCount, isBounded) };
 }
 
 /**

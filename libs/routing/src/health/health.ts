@@ -94,7 +94,7 @@ export class HealthTracker {
     const breaker = circuit.findOpenBreaker(caller, nowMs);
     const isGeneral = breaker === circuit.findOpenBreaker(undefined, nowMs);
     // A caller whose calls fail while other callers' succeed must not keep the model from regaining its rank.
-    if (isGeneral || !breaker) this.retries.record(model, call, breaker !== undefined);
+    if (isGeneral || !breaker) this.retries.record(model, call);
     circuit.record(call);
     if (failure) return;
     circuit.answerTimes.add(call);

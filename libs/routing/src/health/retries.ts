@@ -6,6 +6,7 @@ import { type Prior } from '@secagg/priors';
 import { type Estimates } from '@secagg/priors/internal';
 import { joinKey } from '@secagg/schema';
 import { BoundedMap } from '../bounded-map';
+import { MIN_OWN_EVIDENCE } from '../score/fleet-advice';
 import { type Call } from './change-detection';
 
 const MAX_PAIRS = 4000;
@@ -17,8 +18,6 @@ const MIN_EXCESS_RATE = 0.02;
 const MIN_FAILURE_RATE = 0.01;
 /** A prior with a smaller `beta` is pessimistic for lack of data, and not because of failures. */
 const MIN_FAILURES = 3;
-/** With fewer own requests, the fleet's failures may explain the model's rank. */
-const MIN_OWN_REQUESTS = 10;
 /** The wait and the number of requests between probes double with each series of probes, up to these limits. */
 const FIRST_WAIT_MS = 5000;
 const FIRST_REQUESTS = 3;
@@ -41,8 +40,6 @@ interface Retry {
   readonly key: string;
   /** The number of retries so far, or undefined once a retried caller has reported a call. */
   unreportedProbes: number | undefined;
-  /** True if the model was chosen for a request without a caller. */
-  hasAnonymousCaller: boolean;
   series: number;
   successes: number;
   hasAnswered: boolean;
@@ -136,13 +133,11 @@ export class RetrySchedule {
     };
   }
 
-  /** @param isInIncident true if the model's breaker is open for everyone, so that the breaker schedules the probes */
-  record(model: string, { task, failure, caller }: Call, isInIncident: boolean): void {
+  record(model: string, { task, failure, caller }: Call): void {
     const retry = task === undefined ? undefined : this.retries.get(joinKey(model, task));
     if (!retry || retry.lastProbeMs === -Infinity) return;
     if (caller !== undefined && this.callers.get(`${caller} ${retry.key}`)) retry.unreportedProbes = undefined;
-    else if (caller !== undefined && !countsAllCallers(retry)) return;
-    if (isInIncident) Object.assign(retry, { series: 0, waitMs: 0, requestsToSkip: 0 });
+    else if (caller !== undefined && (retry.unreportedProbes ?? 0) <= MAX_UNREPORTED_PROBES) return;
     if (retry.relapse !== undefined) {
       const [prior, normal] = retry.rates;
       retry.relapse = Math.max(0, retry.relapse + Math.log(failure ? prior / normal : (1 - prior) / (1 - normal)));
@@ -157,19 +152,14 @@ export class RetrySchedule {
   }
 
   private addCaller(retry: Retry, caller: string | undefined): void {
-    if (caller === undefined) retry.hasAnonymousCaller = true;
-    else this.callers.set(`${caller} ${retry.key}`, true);
+    if (caller !== undefined) this.callers.set(`${caller} ${retry.key}`, true);
   }
 }
-
-const countsAllCallers = ({ hasAnonymousCaller, unreportedProbes = 0 }: Retry): boolean =>
-  hasAnonymousCaller || unreportedProbes > MAX_UNREPORTED_PROBES;
 
 const createRetry = (key: string): Retry => ({
   rates: [0, 0],
   key,
   unreportedProbes: 0,
-  hasAnonymousCaller: false,
   series: 0,
   successes: 0,
   hasAnswered: false,
@@ -200,7 +190,8 @@ function getPause({ series }: Retry): Pick<Retry, 'waitMs' | 'requestsToSkip'> {
   return { waitMs: FIRST_WAIT_MS * factor, requestsToSkip: FIRST_REQUESTS * factor };
 }
 
-const getRates = (prior: Prior): Estimates => (prior.own_requests >= MIN_OWN_REQUESTS ? (prior.own ?? prior) : prior);
+/** With few own requests, the fleet's failures may explain the model's rank. */
+const getRates = (prior: Prior): Estimates => (prior.own_requests >= MIN_OWN_EVIDENCE ? (prior.own ?? prior) : prior);
 
 function getFailureRate(prior: Prior): number {
   const { alpha, beta } = getRates(prior).success;

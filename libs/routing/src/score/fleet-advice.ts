@@ -5,7 +5,7 @@ import { type FleetAdvice } from '../schemas';
 import { type Assessment, computeUtility } from './assessment';
 
 /** A pair needs this many own scores to confirm the fleet's proposal, and this many own requests to replace its rates. */
-const MIN_OWN_EVIDENCE = 10;
+export const MIN_OWN_EVIDENCE = 10;
 /** By its own scores, the node accepts a loss of at most this many standard deviations. */
 const MAX_DEFICIT = 0.5;
 /** Estimates contradict each other if they differ by this many standard deviations. */
