@@ -23,8 +23,10 @@ export interface FleetSettings {
   readonly wrongScores: number;
   readonly defaultModel: string;
   readonly prefer?: Preference | undefined;
-  /** The value of a correct answer, for `net`. Routers do not know it. */
+  /** The value of a correct answer, for `net`. */
   readonly answerUsd: number;
+  /** True if requests state that value as `answer_usd`. Otherwise routers optimise for `prefer`. */
+  readonly sendsAnswerUsd?: boolean;
   /** This many of the routers that are not tracked send `reports` to every round, instead of their requests. */
   readonly malicious?: { readonly routers: number; readonly reports: RequestBatch } | undefined;
   /** A model that joins the catalogue and the candidates only after some rounds. */

@@ -144,7 +144,9 @@ class Fleet {
   }
 
   private createRequest(): ParsedRequest {
-    return createRequest(this.listModels(), this.settings.defaultModel, this.settings.prefer);
+    const { defaultModel, prefer, answerUsd, sendsAnswerUsd } = this.settings;
+    const request = createRequest(this.listModels(), defaultModel, prefer);
+    return sendsAnswerUsd ? { ...request, answer_usd: answerUsd } : request;
   }
 
   private listPeriods(): Period[] {

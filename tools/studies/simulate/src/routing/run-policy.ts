@@ -23,7 +23,7 @@ export interface TrialOptions {
   readonly rounds: number;
   /** Requests per router per round. */
   readonly requests: number;
-  /** The value of a correct answer, which the regret weighs against its cost. Routers do not know it. */
+  /** The value of a correct answer, which both the routers and the regret weigh against its cost. */
   readonly successWorthUsd: number;
   /** Seeds the keys and noise. Without it, they come from the operating system's generator. */
   readonly seed?: string | undefined;
@@ -56,6 +56,8 @@ export function runPolicy(
     ...{ sampled: false, fleetAdvice: 'verify', scoredShare: SCORED_SHARE, wrongScores: 0 },
     defaultModel: findDefaultModel(workload.models.filter(({ name }) => name !== newModel)),
     newModel: newModel === undefined ? undefined : { name: newModel, afterRounds: meter.halfTime },
+    // If routers had another objective than the regret, better knowledge could raise the regret.
+    sendsAnswerUsd: successWorthUsd > 0,
     firstRouterJoinsAfter: meter.halfTime,
     onRequest: meter.add,
   };

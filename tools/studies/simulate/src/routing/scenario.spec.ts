@@ -34,6 +34,14 @@ it('finds that sharing lowers the regret', () => {
   expect(pooled.late).toBeLessThan(local.late);
 });
 
+it('routes for the value of an answer that the regret assumes', () => {
+  const [low, high] = [0.001, 1].map(
+    (successWorthUsd) =>
+      runPolicy(workload, { ...options, routers: 10, successWorthUsd }, 'pooled', 'trial').costPer1000Usd,
+  );
+  expect(low).toBeLessThan(high / 2);
+});
+
 it('measures regret against the best model for the task, net of cost', () => {
   const prompt = { task: 't', inputTokens: 1, outputTokens: [1, 1], correct: [1, 0.5], costUsd: [0.025, 0] };
   const meter = new RegretMeter({ models: workload.models.slice(0, 2), traffic: [prompt], test: [] }, 0.1, 1);
