@@ -36,6 +36,7 @@ import { parse } from 'yaml';
       model: 'usual',
       messages: [{ role: 'user', content: createQuestion(sent.length) }],
       temperature: 0.5,
+      stream: false,
     };
     sent.push(body);
     expect((await call(body)).text).toContain('answer of usual');

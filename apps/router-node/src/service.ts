@@ -1,4 +1,5 @@
 /** Assembles the node. Its parts start in order and stop in reverse order. */
+import { setFlagsFromString } from 'node:v8';
 import { parseServiceUrl, pause } from '@secagg/client';
 import { createNames } from '@secagg/gateway-formats/names';
 import {
@@ -92,6 +93,8 @@ async function openNode(context: ServiceContext<Config>, options: WorkerOptions)
   const parts = wire(node, stores, files.token, { ...context, withoutFeatures: options.withoutFeatures });
   const { metrics, direct, vectors, face, monitors, loops, checkReadiness } = parts;
   await start(metrics, direct, { name: 'vector calls', stop: () => vectors.close() }, face, monitors, loops);
+  // Comparisons allocate enough on the main thread for V8 to enlarge its young generation by about 25 MB.
+  if (context.ownsProcess && config.compareTraffic) setFlagsFromString('--semi-space-growth-factor=1');
   const address = face.address();
   const coordinator = config.coordinatorUrl && parseServiceUrl(config.coordinatorUrl).shown;
   logger.info({ ...address, coordinator }, 'router-node listening');

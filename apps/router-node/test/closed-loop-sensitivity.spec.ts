@@ -51,8 +51,8 @@ const SCENARIOS: Scenario[] = [
     name: 'private-verdict',
     coin: PRIVATE_COIN,
     outcomes: [{ success: true }, { success: true }],
-    // The trial could draw the fifth model only if the recommended model were the default.
-    prices: [1.4, 1, 2.5, 2.5, 3.5, 20],
+    // The trial could not draw the fifth model if the recommended model were the default.
+    prices: [0.95, 1, 2.5, 2.5, 2.8, 20],
     isRecommending: true,
   },
   // The large bill uses up the credit of one node's spending ceiling.
@@ -124,6 +124,8 @@ async function serve(scenario: Scenario, side: number, { seed, coin, call, ...fi
     can_score: true,
     ...preferred,
     ...describePrices(scenario),
+    // Without prices, the ceiling cannot overrule the recommendation.
+    ...(scenario.isRecommending && seed % 2 === 1 && { prices: undefined }),
     ...fields,
   });
   if (mockRecommended) appliedRules.add(ranking.explanation?.rule);

@@ -51,7 +51,10 @@ const parametersSchema = z.object({
 
 /** These parameters shape the answer, but cannot be repeated on another model. */
 const UNREPEATABLE_PARAMETERS = ['web_search_options', 'functions', 'audio', 'logit_bias', 'thinking'];
-const OMITTED_TEXT = /redacted-by-litellm|litellm_truncated|\[base64_data truncated|truncated by litellm/;
+/** LiteLLM's placeholders for omitted text. */
+const OMITTED_TEXT = /redacted-by-litellm|litellm_truncated|\[base64_data truncated/;
+/** Each placeholder contains one of these. They start with a rare character, and are therefore much faster to find. */
+const OMISSION_HINTS = ['-by-litellm', '_truncated', '_data truncated'];
 
 export type Message = z.output<typeof messageSchema>;
 export type ChatRequest = z.output<typeof parametersSchema> & { readonly messages: readonly Message[] };
@@ -81,7 +84,8 @@ export function readRequest(
   return texts.some(hasOmittedText) ? 'redacted' : { ...copied, messages: turns };
 }
 
-export const hasOmittedText = (text: string): boolean => OMITTED_TEXT.test(text);
+export const hasOmittedText = (text: string): boolean =>
+  OMISSION_HINTS.some((hint) => text.includes(hint)) && OMITTED_TEXT.test(text);
 
 const choiceSchema = z.object({
   finish_reason: z.string().nullish(),

@@ -54,13 +54,7 @@ export async function observationThread(
   host: ThreadHost,
 ): Promise<ObservationStore> {
   // An application's Node.js options and preloaded modules are not meant for this thread, and some prevent its start.
-  // Comparisons enlarge the main thread's heap. A smaller young generation on this thread compensates for that.
-  const resourceLimits = options.config.compareTraffic && { maxYoungGenerationSizeMb: 6 };
-  const worker = new Worker(program, {
-    resourceLimits,
-    workerData: options,
-    ...(host.ownsProcess ? {} : { execArgv: [], env: {} }),
-  });
+  const worker = new Worker(program, { workerData: options, ...(host.ownsProcess ? {} : { execArgv: [], env: {} }) });
   const exited = new Promise((resolve) => worker.once('exit', resolve));
   const waiting = new Map<number, { resolve: (value: unknown) => void; reject: (error: unknown) => void }>();
   let calls = OPEN;
