@@ -1,6 +1,8 @@
 /** Detects any change in routing. If you intend one, run this spec with `-u` and review the counts. */
 import { createHash } from 'node:crypto';
-import { runScenario, SCENARIOS } from './scenarios';
+import { routeRequestSchema } from '../src';
+import { scoreWithAdvice } from '../src/score/scoring';
+import { prices, priors, runScenario, SCENARIOS } from './scenarios';
 
 /** Sorts fields and rounds numbers, so that neither a refactoring nor the platform changes the digest. */
 function normalise(key: string, value: unknown): unknown {
@@ -54,6 +56,21 @@ describe('the explanation', () => {
     ['an outage', 'outages', 'clear', 'medium', 'ranked: health'],
     ['a retry', 'utility', 'unscored', 'small', 'probe: retry'],
   ])('identifies %s', (_, name, task, best, expected) => expect(listRules(name, task, best)).toContain(expected));
+
+  it('blames the ceiling if its shadow price narrows a clear lead', () => {
+    const request = routeRequestSchema.parse({
+      task: 'clear',
+      candidates: ['small', 'large'],
+      default_model: 'small',
+      prices,
+    });
+    const findPrior = (model: string) => priors.get(`${model}:clear`);
+    const causes = [5, 6, 7, 8, 9]
+      .map((costWeight) => scoreWithAdvice(request, findPrior, Math.random, 'follow', undefined, costWeight))
+      .filter(({ isDefault }) => isDefault)
+      .map(({ explainLoss }) => explainLoss('large', 'small'));
+    expect(new Set(causes)).toEqual(new Set(['ceiling']));
+  });
 
   it('distinguishes a return from a conversation that stays', () => {
     const turns = all.filter(({ answer }) => answer.reason === 'affinity');

@@ -64,7 +64,7 @@ function createPrior(key: string, successRate: number, score: number | undefined
   return priorOf(key, { rounds: [], own: [{ timeMs: 0, statistics }], nowMs: 0, isListed: true }, OPTIONS);
 }
 
-const priors = indexPriors(
+export const priors = indexPriors(
   Object.entries(TASKS).flatMap(([task, models]) =>
     models.map(([successRate, quality, ownQuality], i) => ({
       ...createPrior(`${MODELS[i]}:${task}`, successRate, quality),
@@ -72,7 +72,7 @@ const priors = indexPriors(
     })),
   ),
 );
-const prices = Object.fromEntries(
+export const prices = Object.fromEntries(
   USD_PER_TOKEN.map((usd, i) => [MODELS[i], { input_usd_per_token: usd, output_usd_per_token: 4 * usd }]),
 );
 const identity = (text: string): string => text;

@@ -113,7 +113,11 @@ export function orderByScore(
     isDefault,
     isVetoed: false,
     listProspects: undefined,
-    explainLoss: (loser, winner) => (locate(loser) > locate(winner) ? 'ceiling' : 'default'),
+    explainLoss: (loser, winner) => {
+      // The scores no longer include the shadow price, so a model that now beats the default lost to that price.
+      const at = locate(loser);
+      return at > locate(winner) || (current && beatsDefault(sorted[at], current)) ? 'ceiling' : 'default';
+    },
   };
 }
 
