@@ -2,7 +2,7 @@
 name: secagg-shared
 
 x-proxy: &proxy # docs/litellm.md lists the versions with which the hook is tested.
-  image: ghcr.io/berriai/litellm:v1.108.31
+  image: ghcr.io/berriai/litellm:v1.114.1
   command: [--config, /etc/litellm/config.yaml]
   restart: unless-stopped
   depends_on: [node]

@@ -18,7 +18,7 @@ nodes:
     app:
       - name: litellm
         # docs/litellm.md lists the versions with which the hook is tested.
-        image: ghcr.io/berriai/litellm:v1.108.31
+        image: ghcr.io/berriai/litellm:v1.114.1
         args: [--config, /etc/litellm/config.yaml]
         ports: [{ containerPort: 4000 }]
         volumeMounts: [{ name: litellm, mountPath: /etc/litellm, readOnly: true }]
