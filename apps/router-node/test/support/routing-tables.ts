@@ -1,10 +1,10 @@
 import { RequestTables } from '@secagg/node-routing/store/request-tables';
-import { openObservationTables } from '../../src/store/observation-tables';
+import { type ObservationTables, openObservationTables } from '../../src/store/observation-tables';
 
-export type RoutingTables = ReturnType<typeof openRoutingTables>;
+export type RoutingTables = ObservationTables & Pick<RequestTables, 'own' | 'compared'>;
 
 /** Opens the core's tables with the routing feature's tables attached. */
-export function openRoutingTables(options: Parameters<typeof openObservationTables>[0]) {
+export function openRoutingTables(options: Parameters<typeof openObservationTables>[0]): RoutingTables {
   const tables = openObservationTables(options);
   const requests = new RequestTables(tables.shared);
   const { own, compared } = requests;
