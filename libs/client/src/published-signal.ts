@@ -102,7 +102,7 @@ export const publishedSignalSchema = z.looseObject({
   newer_implausible: z
     .looseObject({ round: z.int().min(1), verified_at: z.string().optional(), groups: implausibleGroupsSchema })
     .optional(),
-  /** What the round did with the node's own precomputed signals. Only present in responses from such a node. */
+  /** The round's report on the node's own precomputed signals. Only present in responses from such a node. */
   local_signal: signalStatusSchema.optional(),
   privacy: privacySchema,
   /** When the node verified the round, in ISO 8601 format. Only present in responses from a node. */

@@ -1,4 +1,4 @@
-/** What a node reports about its router's precomputed signals. */
+/** The schemas of a node's reports on its router's precomputed signals. */
 import { z } from 'zod';
 
 const explanations = z.array(z.object({ code: z.string(), detail: z.string(), action: z.string() }));
@@ -21,5 +21,5 @@ export const signalReceiptSchema = signalStatusSchema.extend({
   /** The number of requests that the node stored from this signal. The other fields cover all waiting signals. */
   accepted: z.number().min(0),
 });
-/** What the next round will do with the signals that wait at a node. */
+/** Describes how the next round will count the signals that wait at a node. */
 export type SignalReceipt = z.infer<typeof signalReceiptSchema>;

@@ -21,7 +21,7 @@ export interface SignalWarning {
   readonly action: string;
 }
 
-/** What a round does with a router's signals. */
+/** Describes how a round counts a router's signals. */
 export interface SignalReport {
   /** The number of requests in the signals. */
   requests: number;
