@@ -6,6 +6,8 @@ type InternalCall = 'health_check' | 'judge_call';
 /** The tag and key alias of the proxy's own health checks. */
 const HEALTH_CHECK = 'litellm-internal-health-check';
 const JUDGE_MARK = 'secagg_judge';
+/** The call types of pass-through routes. Only callers use these routes. */
+const PASS_THROUGH = /pass_?through/;
 
 /** Accepts an object of a payload, or an attribute of a span, which LiteLLM formats as a Python dictionary. */
 export const hasJudgeMark = (metadata: unknown): boolean =>
@@ -13,13 +15,15 @@ export const hasJudgeMark = (metadata: unknown): boolean =>
 
 /** Classifies a call by the logged fields of its key. */
 export function classifyLogin(callType: unknown, readField: (name: string) => unknown): InternalCall | undefined {
-  // On /v1/responses, LiteLLM 1.82 lets the caller's `metadata` overwrite these fields.
-  if (asText(callType)?.endsWith('responses')) return undefined;
+  // On these routes, LiteLLM 1.82 lets the caller's `metadata` overwrite the key's fields.
+  const type = asText(callType) ?? '';
+  if (type.endsWith('responses') || PASS_THROUGH.test(type)) return undefined;
   if (readField('user_api_key_alias') === HEALTH_CHECK) return 'health_check';
   return hasJudgeMark(readField('user_api_key_auth_metadata')) ? 'judge_call' : undefined;
 }
 
 export function findInternalCall(payload: JsonObject): InternalCall | undefined {
+  if (PASS_THROUGH.test(asText(payload.call_type) ?? '')) return undefined;
   // A caller can set the tag too, but only a caller's request passes through the hook's middleware or the router.
   const hook = asObject(payload.secagg);
   const isFromCaller = asText(hook ? hook.request_id : payload.model_group) !== undefined;

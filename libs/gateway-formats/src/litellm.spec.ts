@@ -161,6 +161,9 @@ describe('when a caller imitates an internal call', () => {
     { request_tags: ['litellm-internal-health-check'], secagg: { request_id: 'a' } },
     { call_type: 'aresponses', metadata: { user_api_key_auth_metadata: { secagg_judge: true } } },
     { call_type: 'aresponses', metadata: { user_api_key_alias: 'litellm-internal-health-check' } },
+    { call_type: 'pass_through_endpoint', request_tags: ['litellm-internal-health-check'], model_group: '' },
+    { call_type: 'pass_through_endpoint', metadata: { user_api_key_alias: 'litellm-internal-health-check' } },
+    { call_type: 'pass_through_endpoint', metadata: { user_api_key_auth_metadata: { secagg_judge: true } } },
   ])('counts the call with %j', (change) => expect(map(change).kind).toBe('observation'));
 
   it("keeps a call with an earlier hook's mark out of rounds", () =>
