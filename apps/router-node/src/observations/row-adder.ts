@@ -132,7 +132,9 @@ export class RowAdder {
     const { observations, requests, routed } = this.tables;
     if (id === undefined) return;
     routed.mark(id);
-    this.tables.features.notify({ kind: 'routed', id, observation, nowMs: this.now() });
+    // The score may have arrived before this report.
+    const quality = observations.unsampled.find(id)?.before ?? observation.quality;
+    this.tables.features.notify({ kind: 'routed', id, observation: { ...observation, quality }, nowMs: this.now() });
     const draw = this.admitToTrial(observation);
     const earlier = draw === undefined ? undefined : observations.unsampled.withdraw(id);
     if (!earlier) return;

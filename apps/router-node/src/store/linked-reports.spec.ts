@@ -98,6 +98,19 @@ describe('when one call is reported several times', () => {
   });
 });
 
+describe("when the hook and LiteLLM's log report one call", () => {
+  it.each(permutations(['log', 'hook', 'score'] as const))("joins the judge's score after %s, %s, %s", (...order) => {
+    const createRows = (call: string): Record<string, IncomingRow> => ({
+      log: report(idsOfLitellm(call, times()), { ranking_id: 'reported-by-hook' }),
+      hook: report(idsOfLitellm(call, times(), call, [`graded-${call}`]), { ranking_id: 'id' }),
+      score: { kind: 'score', request: scoredRequest({ response: `graded-${call}` }), quality: 1 },
+    });
+    for (const name of order) add(createRows('apart')[name]);
+    add(...order.map((name) => createRows('together')[name]));
+    expect(sumsIn(tables)['m:t']).toMatchObject({ requests: 2, scored: 2 });
+  });
+});
+
 describe('when one report matches many calls', () => {
   const twenty = (idsOf: (i: number) => RequestIds) => Array.from({ length: 20 }, (_, i) => report(idsOf(i)));
 

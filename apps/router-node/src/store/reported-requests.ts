@@ -155,7 +155,7 @@ interface Duplicate {
 /** A batch of reports. One statement looks up all their names, and another stores them. */
 class Reports {
   /** Maps each known name to its observation id. */
-  private readonly known: Map<string, number>;
+  private readonly known = new Map<string, number>();
   private readonly added = new Map<string, number>();
   private readonly mergedInto = new Map<number, number>();
   private readonly duplicates: Duplicate[] = [];
@@ -164,17 +164,11 @@ class Reports {
   constructor(
     private readonly database: Database,
     private readonly hash: RequesterHash,
-    hasOld: boolean,
+    private readonly hasOld: boolean,
     names: readonly string[],
     private readonly absorb: (duplicate: Duplicate) => void,
   ) {
-    const byHash = new Map(names.map((name) => [this.hashOf(name), name]));
-    if (hasOld) for (const name of names) byHash.set(hashedName(hash, name), name);
-    const found = database.all(
-      'SELECT request, observation FROM reported_request WHERE request IN (SELECT value FROM json_each(?))',
-      JSON.stringify([...byHash.keys()]),
-    ) as [string, number][];
-    this.known = new Map(found.map(([hashed, observation]) => [byHash.get(hashed) as string, observation]));
+    this.lookUp(names);
   }
 
   /** Returns the observation of the first known name. */
@@ -191,7 +185,11 @@ class Reports {
    * @param quality the score that this report carries, which is passed on to the observation of the call
    */
   isAgain(ids: RequestIds, quality?: number): boolean {
-    if (this.known.has(ids.own)) return true;
+    const earlier = this.first([ids.own]);
+    if (earlier !== undefined) {
+      this.addMissingNames(ids, earlier);
+      return true;
+    }
     const linked = this.linkedObservations(ids);
     if (linked.length === 0) return false;
     const [kept, ...surplus] = linked;
@@ -222,6 +220,27 @@ class Reports {
     );
     this.added.clear();
     for (const duplicate of this.duplicates.splice(0)) this.absorb(duplicate);
+  }
+
+  private lookUp(names: readonly string[]): void {
+    if (names.length === 0) return;
+    const byHash = new Map(names.map((name) => [this.hashOf(name), name]));
+    if (this.hasOld) for (const name of names) byHash.set(hashedName(this.hash, name), name);
+    const found = this.database.all(
+      'SELECT request, observation FROM reported_request WHERE request IN (SELECT value FROM json_each(?))',
+      JSON.stringify([...byHash.keys()]),
+    ) as [string, number][];
+    for (const [hashed, observation] of found) this.known.set(byHash.get(hashed) as string, observation);
+  }
+
+  /** LiteLLM's log and the hook give a call the same id, but only the hook reports the ids that scores refer to. */
+  private addMissingNames(ids: RequestIds, kept: number): void {
+    const listMissing = (): string[] => ids.others.filter((name) => !this.known.has(name));
+    this.lookUp(listMissing());
+    const others = listMissing();
+    if (others.length === 0) return;
+    this.put({ ...ids, others, links: [] }, kept);
+    this.duplicates.push({ ids, quality: undefined, kept, surplus: [] });
   }
 
   /** Returns the observations that these links connect to: the preferred one first, then the oldest. */

@@ -81,7 +81,7 @@ export class UnsampledRequests {
     this.database.run('DELETE FROM unsampled_request');
   }
 
-  private find(id: number): ScoredRequest | undefined {
+  find(id: number): ScoredRequest | undefined {
     const row = this.database.get('SELECT key, received_at_ms, body, caller FROM unsampled_request WHERE id = ?', id);
     if (!row) return undefined;
     const [key, receivedAtMs, body, caller] = row as [string, number, SqlValue, string | null];

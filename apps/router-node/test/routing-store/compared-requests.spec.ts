@@ -68,6 +68,12 @@ describe.each([
     expect(add(score(1))).toEqual([{ comparison, quality: 1 }]);
   });
 
+  it("counts if it arrives between LiteLLM's log and the hook's report", () => {
+    const ids = idsOfLitellm('r', { start: 1, end: 2 });
+    add(report({ ranking_id: 'reported-by-hook' }, ids), score(1));
+    expect(add(report({}, ids))).toEqual([{ comparison, quality: 1 }]);
+  });
+
   it.each<[string, Partial<RewardObservation>]>([
     ['the call failed', { success: false }],
     ['a fallback answered', { model: 'b' }],
