@@ -689,6 +689,11 @@ INTERNALS = {
         "apply policies, so it rejects routed calls if the proxy has any",
     ),
     "finish_stream": Internal("litellm", "CustomStreamWrapper.finish_reason_handler", "detect cut chat streams"),
+    "build_payload": Internal(
+        "litellm.litellm_core_utils.litellm_logging",
+        "get_standard_logging_object_payload",
+        "mark routed calls for other loggers, whose reports may then enter a round",
+    ),
     "prepare_call": Internal("litellm.utils", "async_pre_call_deployment_hook", "record prompts for the judge"),
     "should_redact": Internal(
         "litellm.litellm_core_utils.redact_messages",
@@ -785,6 +790,8 @@ def decode_deployment_id(response_id: str) -> Any:
 ROUTES = re.compile(
     r"(/v1|/cursor|/engines/.+|/openai/deployments/.+)?(/chat)?/completions|/v1/messages|(/v1|/openai/v1)?/responses"
 )
+# The mark is the same for every routed call, so it reveals nothing about the trial and admits no report to it.
+ROUTED_MARK = {"secagg_ranking_id": "reported-by-hook"}
 
 
 def _find_hook() -> Any:
@@ -845,6 +852,25 @@ def _watch_for_cut_streams() -> None:
     replace_internal("finish_stream", finish_and_record)
 
 
+def _mark_routed_calls() -> None:
+    """Marks the payload that all loggers receive, so that the node keeps their reports out of rounds too.
+
+    A mark in the request's metadata would miss the calls of tools and guardrails, and the caller could overwrite it.
+    """
+    build = find_internal("build_payload")
+
+    def build_and_mark(kwargs: Json | None, *args: Any, **options: Any) -> Any:
+        payload = build(kwargs, *args, **options)
+        with never_fail("mark a routed call for other loggers"):
+            attempt = find_attempt(kwargs or {}) or current_attempt.get()
+            if payload and attempt and (attempt.choice or attempt.is_judge_call):
+                metadata = payload["metadata"]
+                metadata["spend_logs_metadata"] = {**as_object(metadata.get("spend_logs_metadata")), **ROUTED_MARK}
+        return payload
+
+    replace_internal("build_payload", build_and_mark)
+
+
 def _record_sent_requests() -> None:
     """Wraps the last step at which guardrails change a request. A callback could run before some of them."""
     apply_hooks = find_internal("prepare_call")
@@ -867,7 +893,7 @@ def attach_to_proxy(has_judge: bool) -> None:
         return
     litellm.has_secagg_router = True
     check_internals(has_judge)
-    steps = [_add_middleware, _flush_at_shutdown, _watch_for_cut_streams]
+    steps = [_add_middleware, _flush_at_shutdown, _watch_for_cut_streams, _mark_routed_calls]
     for step in [*steps, _record_sent_requests] if has_judge else steps:
         with never_fail("attach to the proxy"):
             step()
@@ -2410,7 +2436,11 @@ class Judge:
 
     def add(self, grading: Grading, attempt: Attempt, scope: Scope) -> None:
         """Grades a delivered answer in the background."""
-        if attempt.status != 200 or not attempt.is_complete or not attempt.score_id:
+        if attempt.status != 200 or not attempt.is_complete:
+            return
+        if not attempt.score_id:
+            detail = "an answer has no score because its response is too large to retain"
+            report_problem("judge_skipped", detail, "score it in your application")
             return
         if len(self._pending) >= MAX_PENDING_GRADINGS:
             detail = f"the judge {grading.model} cannot keep up, so marked answers get no score"

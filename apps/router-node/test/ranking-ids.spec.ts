@@ -133,6 +133,47 @@ describe('a gateway that repeats the ranking id', () => {
   });
 });
 
+describe("a proxy with both the hook and LiteLLM's log", () => {
+  const price = { input_usd_per_token: 1e-6, output_usd_per_token: 1e-6 };
+  const priced = { ...REQUEST, default_model: 'vendor/a', prices: { 'vendor/a': price, 'vendor/b': price } };
+  const rankPriced = () => Promise.all(Array.from({ length: REQUESTS }, () => node.rank(priced)));
+
+  const reportFrom = (sources: readonly string[]) => async (ranking: Ranking) => {
+    const time = Date.now() / 1000;
+    const call = { id: `both-${++calls}`, startTime: time, endTime: time, response_cost: 0.001 };
+    const hook = { ...call, secagg: { ranking_id: ranking.ranking_id } };
+    const log = { ...call, metadata: { spend_logs_metadata: { secagg_ranking_id: 'reported-by-hook' } } };
+    for (const source of sources) await sendPayload(ranking, source === 'hook' ? hook : log);
+  };
+
+  async function readBilledUsd(): Promise<number> {
+    const { cost } = (await (await fetch(`${node.url}/v1/rank/usage`)).json()) as { cost?: Record<string, number> };
+    return cost ? cost.chosen_usd - cost.unbilled_usd + cost.uncompared_usd : 0;
+  }
+
+  it("contributes nothing if the hook's reports are lost", async () => {
+    expect(await countStored(await rankAll(), reportFrom(['log']))).toBe(0);
+  });
+
+  describe.each([
+    ['hook', 'log'],
+    ['log', 'hook'],
+  ])('if the %s reports before the %s', (...sources) => {
+    it('contributes only trial requests', async () => {
+      const stored = await countStored(await rankAll(), reportFrom(sources));
+      expect(stored).toBeGreaterThan(0);
+      expect(stored).toBeLessThan(REQUESTS);
+    });
+
+    it('bills each call once', async () => {
+      const rankings = await rankPriced();
+      const before = await readBilledUsd();
+      await Promise.all(rankings.map(reportFrom(sources)));
+      expect((await readBilledUsd()) - before).toBeCloseTo(REQUESTS * 0.001, 6);
+    });
+  });
+});
+
 describe('a request with a session and messages', () => {
   it.each([
     [['user'], 1],

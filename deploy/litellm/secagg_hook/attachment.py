@@ -8,15 +8,17 @@ from typing import Any
 import litellm
 from starlette.types import ASGIApp, Receive, Scope, Send
 
-from .attempt import find_attempt
+from .attempt import current_attempt, find_attempt
 from .diagnostics import never_fail
 from .internals import check_internals, find_internal, replace_internal
-from .values import Json
+from .values import Json, as_object
 
 # Pass-through routes such as /anthropic/v1/messages are excluded, because they do not use the proxy's models.
 ROUTES = re.compile(
     r"(/v1|/cursor|/engines/.+|/openai/deployments/.+)?(/chat)?/completions|/v1/messages|(/v1|/openai/v1)?/responses"
 )
+# The mark is the same for every routed call, so it reveals nothing about the trial and admits no report to it.
+ROUTED_MARK = {"secagg_ranking_id": "reported-by-hook"}
 
 
 def _find_hook() -> Any:
@@ -77,6 +79,25 @@ def _watch_for_cut_streams() -> None:
     replace_internal("finish_stream", finish_and_record)
 
 
+def _mark_routed_calls() -> None:
+    """Marks the payload that all loggers receive, so that the node keeps their reports out of rounds too.
+
+    A mark in the request's metadata would miss the calls of tools and guardrails, and the caller could overwrite it.
+    """
+    build = find_internal("build_payload")
+
+    def build_and_mark(kwargs: Json | None, *args: Any, **options: Any) -> Any:
+        payload = build(kwargs, *args, **options)
+        with never_fail("mark a routed call for other loggers"):
+            attempt = find_attempt(kwargs or {}) or current_attempt.get()
+            if payload and attempt and (attempt.choice or attempt.is_judge_call):
+                metadata = payload["metadata"]
+                metadata["spend_logs_metadata"] = {**as_object(metadata.get("spend_logs_metadata")), **ROUTED_MARK}
+        return payload
+
+    replace_internal("build_payload", build_and_mark)
+
+
 def _record_sent_requests() -> None:
     """Wraps the last step at which guardrails change a request. A callback could run before some of them."""
     apply_hooks = find_internal("prepare_call")
@@ -99,7 +120,7 @@ def attach_to_proxy(has_judge: bool) -> None:
         return
     litellm.has_secagg_router = True
     check_internals(has_judge)
-    steps = [_add_middleware, _flush_at_shutdown, _watch_for_cut_streams]
+    steps = [_add_middleware, _flush_at_shutdown, _watch_for_cut_streams, _mark_routed_calls]
     for step in [*steps, _record_sent_requests] if has_judge else steps:
         with never_fail("attach to the proxy"):
             step()

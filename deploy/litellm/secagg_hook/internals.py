@@ -48,6 +48,11 @@ INTERNALS = {
         "apply policies, so it rejects routed calls if the proxy has any",
     ),
     "finish_stream": Internal("litellm", "CustomStreamWrapper.finish_reason_handler", "detect cut chat streams"),
+    "build_payload": Internal(
+        "litellm.litellm_core_utils.litellm_logging",
+        "get_standard_logging_object_payload",
+        "mark routed calls for other loggers, whose reports may then enter a round",
+    ),
     "prepare_call": Internal("litellm.utils", "async_pre_call_deployment_hook", "record prompts for the judge"),
     "should_redact": Internal(
         "litellm.litellm_core_utils.redact_messages",

@@ -108,7 +108,11 @@ class Judge:
 
     def add(self, grading: Grading, attempt: Attempt, scope: Scope) -> None:
         """Grades a delivered answer in the background."""
-        if attempt.status != 200 or not attempt.is_complete or not attempt.score_id:
+        if attempt.status != 200 or not attempt.is_complete:
+            return
+        if not attempt.score_id:
+            detail = "an answer has no score because its response is too large to retain"
+            report_problem("judge_skipped", detail, "score it in your application")
             return
         if len(self._pending) >= MAX_PENDING_GRADINGS:
             detail = f"the judge {grading.model} cannot keep up, so marked answers get no score"

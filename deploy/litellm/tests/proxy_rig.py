@@ -41,6 +41,8 @@ class Mock(BaseHTTPRequestHandler):
         elif self.path == "/v1/warnings":
             rig.warnings.extend(body["warnings"])
             self.reply({})
+        elif self.path == "/log":
+            self.reply({})
         elif self.path.startswith("/v1/"):
             rig.rows.extend(body)
             self.reply({})
@@ -52,6 +54,9 @@ class Mock(BaseHTTPRequestHandler):
         if body["model"] in rig.silent:
             # This returns when the proxy closes the connection.
             self.rfile.read(1)
+            return
+        if body["model"] in rig.failing:
+            self.reply({"error": {"message": "overloaded"}}, status=500)
             return
         head = {"id": f"call-{len(rig.calls)}", "created": 1, "model": body["model"]}
         message = {"role": "assistant", "content": "Hello"}
@@ -83,7 +88,7 @@ class ProxyRig:
 
     def reset(self):
         self.best, self.answer, self.silent, self.catalogue = "large", {}, set(), []
-        self.is_old, self.usage = False, {}
+        self.is_old, self.usage, self.failing = False, {}, set()
         self.rankings, self.rows, self.warnings, self.calls = [], [], [], []
 
     def deploy(self, name, model, **parameters):
@@ -98,7 +103,13 @@ class ProxyRig:
 
     def start(self, directory, config):
         (directory / "loader.py").write_text("from secagg_hook.callback import secagg_router\n")
-        config = {**config, "litellm_settings": {"callbacks": ["loader.secagg_router"]}}
+        config = {
+            **config,
+            "litellm_settings": {"callbacks": ["log", "loader.secagg_router"]},
+            "callback_settings": {
+                "log": {"callback_type": "generic_api", "endpoint": f"{self.url}/log", "headers": {}}
+            },
+        }
         (directory / "config.yaml").write_text(json.dumps(config))
         os.environ.update(
             CONFIG_FILE_PATH=str(directory / "config.yaml"),
@@ -145,3 +156,10 @@ class ProxyRig:
 
         self.wait_for(lambda: len(find()) >= count)
         return find()
+
+    def wait_for_log(self, is_wanted):
+        """Returns the matching rows that LiteLLM's built-in log has queued."""
+        import litellm
+
+        [logger] = [callback for callback in litellm.callbacks if type(callback).__name__ == "GenericAPILogger"]
+        return self.wait_for(lambda: list(filter(is_wanted, logger.log_queue)))

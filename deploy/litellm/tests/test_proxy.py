@@ -110,7 +110,7 @@ def test_missing_name_is_logged_and_keeps_guardrails_and_reports(rig, key, monke
     from secagg_hook.attachment import attach_to_proxy
 
     # Attaching the hook again wraps these functions, so they have to be restored.
-    for name in ("shut_down", "finish_stream", "prepare_call"):
+    for name in ("shut_down", "finish_stream", "build_payload", "prepare_call"):
         monkeypatch.setattr(*internals._locate(name), internals.find_internal(name))
     monkeypatch.setitem(internals.INTERNALS, key, internals.INTERNALS[key]._replace(attribute="renamed"))
     monkeypatch.setattr(rig.proxy.app, "middleware_stack", rig.proxy.app.build_middleware_stack())
@@ -172,6 +172,38 @@ def test_further_call_within_a_routed_request_is_private(rig, monkeypatch, model
     rig.answer = {"ranking_id": "id-1"}
     rig.call(model)
     assert rig.wait_for_rows(tag)[0]["secagg"].get("ranking_id") == ranking_id
+    assert read_logged_ids(rig, tag) == {ranking_id and "reported-by-hook"}
+
+
+def read_logged_ids(rig, tag, status="success"):
+    rows = rig.wait_for_log(lambda row: tag in row["request_tags"] and row["status"] == status)
+    return {(row["metadata"]["spend_logs_metadata"] or {}).get("secagg_ranking_id") for row in rows}
+
+
+@pytest.mark.parametrize("path", ROUTES)
+@pytest.mark.parametrize("model", ["large", "reasoner"])
+@pytest.mark.parametrize("stream", [False, True])
+def test_built_in_log_marks_a_routed_call_without_its_id(rig, path, model, stream):
+    rig.best, rig.answer, tag = model, {"ranking_id": "secret-id"}, f"marked{path}{model}{stream}"
+    erased = {"spend_logs_metadata": {"secagg_ranking_id": None}}
+    rig.call(path=path, stream=stream, metadata=erased, headers={"x-litellm-tags": tag})
+    assert read_logged_ids(rig, tag) == {"reported-by-hook"}
+    assert "secret-id" not in str(rig.wait_for_log(bool)) and "reported-by-hook" not in str(rig.calls)
+
+
+def test_built_in_log_marks_a_failure_and_its_fallback(rig):
+    rig.failing = {"large"}
+    rig.call(metadata={"tags": ["failed"]})
+    assert [read_logged_ids(rig, "failed", status) for status in ("failure", "success")] == [{"reported-by-hook"}] * 2
+
+
+@pytest.mark.parametrize(("model", "mark"), [("best", {"secagg_ranking_id": "reported-by-hook"}), ("large", {})])
+def test_built_in_log_retains_the_task_and_matches_the_report(rig, model, mark):
+    tag = f"both-{model}"
+    rig.call(model, metadata={"tags": [tag], "spend_logs_metadata": {"task": "poems"}})
+    [row], payload = rig.wait_for_rows(tag), rig.wait_for_log(lambda row: tag in row["request_tags"])[0]
+    assert payload["metadata"]["spend_logs_metadata"] == {"task": "poems", **mark}
+    assert (payload["id"], payload["startTime"]) == (row["id"], row["startTime"])
 
 
 @pytest.fixture
@@ -478,6 +510,15 @@ def test_reports_the_cost_of_the_judge_and_marks_its_call(rig, logged, configure
     [row] = rig.wait_for(lambda: [row for row in rig.rows if row["call_type"] == "secagg_judge"])
     assert (row["secagg"], row["response_cost"]) == ({"ranking_id": "id-1"}, pytest.approx(9 * 1.25e-6 + 2 * 1e-5))
     assert [payload["model_group"] for payload in list_judge_calls(logged)] == ["reasoner"]
+
+
+def test_response_that_is_too_large_for_the_judge_is_reported(rig, configure, reported, monkeypatch, tmp_path):
+    configure(JUDGE="reasoner")
+    monkeypatch.setattr(rig.hook.judge, "_budget", JudgeBudget(str(tmp_path / "spend.db"), 100))
+    monkeypatch.setattr("secagg_hook.response.MAX_GRADED_RESPONSE_BYTES", 10)
+    rig.answer = {"score_requested": True}
+    rig.call(stream=True)
+    assert "judge_skipped" in dict(reported)
 
 
 @pytest.mark.parametrize("path", ROUTES)

@@ -12,6 +12,8 @@ const ATTRIBUTES: ReadonlySet<unknown> = new Set([...ID_ATTRIBUTES, SPEND_LOGS_A
 /** LiteLLM formats the attribute as a Python dictionary. A value that is not a plain string matches without a group. */
 const SPEND_LOGS_ENTRY = new RegExp(`["']${SPEND_LOGS_FIELD}["']: ?(?:["']([\\w-]{1,256})["'])?`);
 const PRIVATE = 'private';
+/** The id that the hook puts into other loggers' reports of a routed call. Only the hook's report has the real id. */
+export const REPORTED_BY_HOOK = 'reported-by-hook';
 
 export function readHookIds(extension: unknown): { id: unknown; fallbackOf: unknown } {
   const { ranking_id: id, fallback_of: fallbackOf } = asObject(extension) ?? {};

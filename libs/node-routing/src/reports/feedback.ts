@@ -2,6 +2,7 @@
  * Collects what ingested rows reveal about health and affinity. This code runs in the store's thread, and the result
  * travels to the main thread with the response. Nothing flows back, so routing state never affects what a round counts.
  */
+import { REPORTED_BY_HOOK } from '@secagg/gateway-formats/reported-ranking';
 import { type ObservationRow } from '@secagg/gateway-formats/rows';
 import { type SettledRow } from '@secagg/node-feature/worker';
 import { type AnsweredTurn, type CallOutcome, condenseOutcomes } from '@secagg/routing';
@@ -61,7 +62,8 @@ function toBilledCall(row: ObservationRow, isRepeated: boolean, responseId?: str
   const { observation, call } = row;
   const { model, success, cost_usd: statedUsd, fallback_of: rankingId = observation.ranking_id } = observation;
   const usage = call?.usage?.input ? call.usage : undefined;
-  if (rankingId === undefined) return undefined;
+  // A marked call is billed by the hook's report, which identifies its ranking.
+  if (rankingId === undefined || rankingId === REPORTED_BY_HOOK) return undefined;
   // A gateway that receives no token counts computes a cost of 0 from them.
   const costUsd = statedUsd === 0 && call?.usage?.input === 0 ? undefined : statedUsd;
   // Providers charge for a failed call only if it produced something.
