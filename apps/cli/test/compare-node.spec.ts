@@ -1,6 +1,6 @@
 /** Runs comparisons in real processes, against a mock gateway. */
-import { existsSync, statSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { existsSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import { dirname, join } from 'node:path';
 import { ServiceProcess } from '@secagg/sandbox/processes';
 import { until } from '@secagg/sandbox/wait';
 import { CLI, ComparingNode } from '@secagg/testbed/comparing-node';
@@ -12,6 +12,8 @@ import {
   type MockGateway,
   startMockGateway,
 } from '@secagg/testbed/mock-gateway';
+import { makeBackup, restoreBackup } from '../src/backup/data-directory';
+import { setUpComparisons } from '../src/compare/node-set-up';
 import { secagg } from './support/secagg';
 
 let mock: MockGateway;
@@ -144,6 +146,22 @@ describe('a node that is killed during its calls', () => {
     expect(mock.billedUsd).toBeGreaterThan(0);
     expect(lostUsd + mock.billedUsd).toBeLessThanOrEqual(0.04);
   });
+
+  it('spends nothing after a restore until the cap is raised', async () => {
+    await node.process.stop();
+    const [data, backup] = [join(node.directory, 'data'), join(node.directory, 'backup.db')];
+    makeBackup(data, backup);
+    rmSync(data, { recursive: true });
+    restoreBackup(backup, data, {});
+    await node.run();
+    await node.sendLogs(500);
+    expect(await node.getReport()).toMatchObject({ allowed_usd: 0, spent_usd: 0 });
+    expect(await getStatus()).toMatch(/restored from a backup.*\$0\.040/);
+    await node.process.kill();
+    await node.run({}, ['--max-usd', '0.05']);
+    await node.sendLogs(500);
+    expect((await node.getReport()).allowed_usd).toBeCloseTo(0.01, 6);
+  });
 });
 
 describe('a node with an unusable judge', () => {
@@ -154,6 +172,34 @@ describe('a node with an unusable judge', () => {
     await node.sendLogs(500);
     await node.waitForSummary('did not return JSON');
     expect(await getStatus()).toMatch(/cannot use unknown[^]*verdicts of judge are malformed/);
+  });
+});
+
+describe('changing the options of a node', () => {
+  let directory: string;
+  let before: ReturnType<typeof setUpComparisons>;
+  beforeEach(() => {
+    directory = dirname(new ComparingNode().directory);
+    process.env.SECAGG_GATEWAY_KEY = MOCK_KEY;
+    const options = { gateway: 'http://gateway.invalid', judge: 'a', candidates: ['b'], traffic: ['all'] };
+    before = setUpComparisons(directory, options, {});
+  });
+  afterEach(() => void delete process.env.SECAGG_GATEWAY_KEY);
+
+  it('replaces the key only together with --gateway', () => {
+    const readKey = () => readFileSync(join(directory, 'gateway.key'), 'utf8').trim();
+    process.env.SECAGG_GATEWAY_KEY = 'another-key';
+    setUpComparisons(directory, { maxUsd: 5 }, before);
+    expect(readKey()).toBe(MOCK_KEY);
+    setUpComparisons(directory, { gateway: 'http://gateway.invalid' }, before);
+    expect(readKey()).toBe('another-key');
+  });
+
+  it.each([
+    [{ prices: 'missing.json' }, 'missing.json'],
+    [{ judge: ' ' }, '--judge'],
+  ])('rejects %j, which would prevent every later start', (options, cause) => {
+    expect(() => setUpComparisons(directory, options, before)).toThrow(cause);
   });
 });
 

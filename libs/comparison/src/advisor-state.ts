@@ -20,7 +20,7 @@ export interface LiveContest extends Contest {
   readonly servedBy: Counts;
   /** The recent samples, by caller. */
   readonly callers: Counts;
-  /** Each challenger's comparisons, by caller. */
+  /** Each challenger's tests, by caller. */
   readonly evidence: Map<string, Counts>;
   /** What the watch has earned from the bill and not yet spent. It is negative after a test. */
   watchUsd: number;
@@ -75,6 +75,10 @@ export function ageState(state: AdvisorState, nowMs: number): void {
 
 export const serializeState = (state: AdvisorState): string =>
   JSON.stringify(state, (_, value: unknown) => (value instanceof Map ? { $map: [...value] } : value));
+
+/** Returns the saved state of a node that has lost its ledger, and must assume that it has spent `assumedUsd`. */
+export const serializeLostState = (assumedUsd: number, nowMs: number): string =>
+  serializeState({ ...createState('', nowMs), ledger: { ...createLedger(), assumedUsd } });
 
 /** Restores a saved state. The verdicts of another judge are discarded, but spending is never forgotten. */
 export function restoreState(saved: string, judge: string): AdvisorState {

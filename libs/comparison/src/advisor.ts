@@ -34,6 +34,8 @@ const MIN_BILL_SHARE = 0.05;
 /** A smaller rise in a recommended model's traffic is treated as a fluctuation, and not as a switch. */
 const MIN_MOVED_SHARE = 0.2;
 const MAX_CONTESTS = 64;
+/** The watch is stalled if it has not spent what it earns in this time. */
+const STALLED_WATCH_DAYS = 0.5;
 
 export interface Test {
   readonly contest: LiveContest;
@@ -133,10 +135,35 @@ export class Advisor {
     if (purpose === 'watch') contest.watchUsd += reservedUsd - billedUsd;
   }
 
-  addResult({ contest, challenger }: Test, caller: string, comparison: Comparison): void {
-    addComparison(contest, challenger, comparison);
+  addResult(test: Test, caller: string, comparison: Comparison): void {
+    addComparison(test.contest, test.challenger, comparison);
+    this.addToShare(test, caller);
+    this.recommend(test.contest);
+  }
+
+  /** Also call this for a test without a result, so that one caller's prompts cannot use up the budget. */
+  addToShare({ contest, challenger }: Test, caller: string, weight = 1): void {
     if (!contest.evidence.has(challenger)) contest.evidence.set(challenger, new Map());
-    addCount(contest.evidence.get(challenger)!, caller);
+    addCount(contest.evidence.get(challenger)!, caller, weight);
+  }
+
+  /**
+   * Counts a logged error as a loss if its request has moved from a baseline. The loss weighs as much as the chance
+   * that the watch tests an answered request.
+   * @param uniform a random number in [0, 1)
+   */
+  addModelError(model: string, caller: string, uniform: number): void {
+    const contest = this.findFormerContest(model, uniform);
+    const tally = contest?.tallies.get(model);
+    if (!contest || !tally?.baselineUsd || (contest.recommended ?? model) !== model) return;
+    const test: Test = { contest, challenger: model, purpose: 'watch' };
+    const watchShare = WATCH_PART * this.rules.budgetShare;
+    const dailyUsd = (this.getDailyRequests(contest) * contest.traffic.usd) / contest.traffic.requests;
+    // Without the watch's wins, even rare errors would eventually put the model behind.
+    if (contest.watchUsd > STALLED_WATCH_DAYS * watchShare * dailyUsd || !this.acceptsCaller(test, caller)) return;
+    const weight = Math.min(TESTED_SHARE, watchShare / (1 + tally.judgeUsd / tally.baselineUsd));
+    tally.failure += weight;
+    this.addToShare(test, caller, weight);
     this.recommend(contest);
   }
 

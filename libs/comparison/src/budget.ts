@@ -26,6 +26,8 @@ export interface Ledger {
   spentUsd: number;
   /** The highest cost of the calls in progress. */
   reservedUsd: number;
+  /** The cap at the time of a restore from a backup. The node may have spent all of it before it lost its ledger. */
+  assumedUsd?: number;
 }
 
 export const createLedger = (): Ledger => ({
@@ -57,6 +59,11 @@ export class Budget {
     return Math.max(loggedUsd / this.days, Math.min(baselineUsd / this.days, peakDailyUsd));
   }
 
+  /** The part of the cap that is available to the tests in this ledger. */
+  get capUsd(): number {
+    return Math.max(0, this.limits.maxUsd - (this.ledger.assumedUsd ?? 0));
+  }
+
   addBill(loggedUsd: number, baselineUsd: number, calledAtMs: number): void {
     const { ledger } = this;
     ledger.period ??= { startMs: this.now(), earliestMs: calledAtMs, latestMs: calledAtMs };
@@ -71,7 +78,7 @@ export class Budget {
   getAllowance(purpose: Purpose): number {
     const { days, limits } = this;
     const dailyUsd = limits.budgetShare * this.dailyBillUsd;
-    const allowedUsd = Math.min(limits.maxUsd, dailyUsd * Math.max(ADVANCE_DAYS, days));
+    const allowedUsd = Math.min(this.capUsd, dailyUsd * Math.max(ADVANCE_DAYS, days));
     return purpose === 'watch' ? allowedUsd : allowedUsd * (1 - WATCH_PART * Math.max(0, 1 - days / ADVANCE_DAYS));
   }
 

@@ -16,6 +16,8 @@ const FREE_COMPARISONS = 2;
 export function isWithinShare(caller: string, samples: Counts, evidence: Counts | undefined): boolean {
   const own = evidence?.get(caller) ?? 0;
   if (!evidence || sumBy(samples, ([name, count]) => (name === caller ? 0 : count)) < MIN_OTHER_SAMPLES) return true;
-  const share = Math.min(MAX_SHARE, Math.max(MIN_SHARE, 2 / samples.size));
+  // Rare callers count only in part, because they cannot supply the share that the busy callers would have to leave.
+  const callers = sumBy(samples.values(), (count) => Math.min(1, count / MIN_OTHER_SAMPLES));
+  const share = Math.min(MAX_SHARE, Math.max(MIN_SHARE, 2 / callers));
   return own < FREE_COMPARISONS + share * sumBy(evidence.values(), (count) => count);
 }

@@ -1,5 +1,5 @@
 export { Advisor, PAYBACK_DAYS, type Test, TESTED_SHARE } from './advisor';
-export type { LiveContest } from './advisor-state';
+export { type LiveContest, serializeLostState } from './advisor-state';
 export { ADVANCE_DAYS, DAY_MS, DEFAULT_LIMITS } from './budget';
 export {
   type Answer,
@@ -28,6 +28,7 @@ export { combineVerdicts, type Preference } from './judge';
 export {
   ALL_TRAFFIC,
   isAllowed,
+  isOrdinaryCall,
   type LoggedBill,
   readBill,
   readCaller,

@@ -53,13 +53,16 @@ const verdictSchema = z.object({
  */
 export function parseVerdict(response: string, material: readonly string[]): Verdict | undefined {
   const text = response.trim();
-  const json = material.some((part) => /winner/i.test(part))
-    ? text.replace(/^```(?:json)?|```$/gi, '').trim()
-    : text.slice(text.indexOf('{'), text.lastIndexOf('}') + 1);
+  const suspects = material.filter((part) => /winner/i.test(part));
+  const json =
+    suspects.length > 0
+      ? text.replace(/^```(?:json)?|```$/gi, '').trim()
+      : text.slice(text.indexOf('{'), text.lastIndexOf('}') + 1);
   if (material.includes(text) || material.includes(json) || json.match(/"winner"\s*:/g)?.length !== 1) return undefined;
   try {
     const { winner, reason } = verdictSchema.parse(JSON.parse(json));
-    return { winner: WINNERS[winner], reason };
+    const isCopied = reason !== '' && suspects.some((part) => part.includes(JSON.stringify(reason)));
+    return isCopied ? undefined : { winner: WINNERS[winner], reason };
   } catch {
     return undefined;
   }

@@ -58,6 +58,7 @@ export const readBill = (payload: Fields): LoggedBill => ({
 
 /** Returns the request and the logged answer, or the reason why the call cannot be compared. */
 export function readSample(payload: Fields): Required<Sample> | SkipReason {
+  if (payload.status === 'failure' || payload.error_str) return 'failed';
   const request = findCallProblem(payload) ?? readRequest(payload.messages, toFields(payload.model_parameters));
   if (typeof request === 'string') return request;
   const completion = readCompletion(payload.response);
@@ -68,16 +69,22 @@ export function readSample(payload: Fields): Required<Sample> | SkipReason {
   return { request, logged: { model, answer: { ...completion, usd, outputTokens } } };
 }
 
+/** Other endpoints can log either the call type or the route of a chat completion, but not both. */
+function isChatCall({ call_type: type, metadata }: Fields): boolean {
+  const route = toName(toFields(metadata).user_api_key_request_route);
+  return /^(a?completion)?$/.test(toName(type)) && (route === '' || route.endsWith('/chat/completions'));
+}
+
+/** Returns whether a call would be eligible, apart from its content, if it had not failed. */
+export const isOrdinaryCall = (payload: Fields): boolean => findCallProblem(payload) === undefined;
+
 function findCallProblem(payload: Fields): SkipReason | undefined {
   const metadata = toFields(payload.metadata);
-  if (payload.status === 'failure' || payload.error_str) return 'failed';
   if (payload.cache_hit === true || toName(payload.cache_hit).toLowerCase() === 'true') return 'cache_hit';
   // A mock call never reaches a provider, and its empty address is the only trace in LiteLLM's log.
   if (payload.api_base === '' || payload.mock_response || toFields(payload.model_parameters).mock_response)
     return 'mock_response';
-  // Other endpoints can log either the call type or the route of a chat completion, but not both.
-  const [type, route] = [toName(payload.call_type), toName(metadata.user_api_key_request_route)];
-  if (!/^(a?completion)?$/.test(type) || (route !== '' && !route.endsWith('/chat/completions'))) return 'not_chat';
+  if (!isChatCall(payload)) return 'not_chat';
   const hasGuardrailRun = (toFields(payload.status_fields).guardrail_status ?? 'not_run') !== 'not_run';
   if (hasGuardrailRun || isFilled(payload.guardrail_information) || isFilled(metadata.applied_guardrails))
     return 'guardrail';

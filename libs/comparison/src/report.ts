@@ -1,11 +1,14 @@
 /** Turns a contest into one of three answers: switch, keep the model, or wait for more evidence. */
-import { checkJudge, type Contest, getBilledRatio, isJudgeRejected, type Rules } from './contest';
+import { checkJudge, type Contest, countJudged, getBilledRatio, isJudgeRejected, type Rules } from './contest';
 import { describeJudge, formatCost, formatLead, formatShare } from './format';
 import { type Prices } from './prices';
 import { type Recommendation, type TestedModel } from './report-schema';
 import { CALL_PROBLEMS } from './run-comparison';
 import { listProspects, predictCostRatio } from './search';
 import { estimateLead, PRIOR_COMPARISONS, PROOF_ERRORS, type Tally } from './tally';
+
+/** Below this share of decisive comparisons, checking the judge needs over a thousand tests. */
+const MIN_DECISIVE_SHARE = 0.05;
 
 export interface ReportContext {
   readonly rules: Rules;
@@ -126,7 +129,10 @@ function findMissingEvidence(
   const doubt = judge.contradictions > rules.maxContradictions * judge.decisive || judge.malformed > judge.decisive;
   const judgeNote = doubt ? `${describeJudge(judge)} Consider a stronger judge.` : undefined;
   if (prospect && prospect.paybackRequests <= paybackRequests) {
-    const unchecked = `Checking the judge needs ${PRIOR_COMPARISONS - judge.decisive} more that are not ties.`;
+    const isMostlyTied = countJudged(contest) > PRIOR_COMPARISONS + judge.decisive / MIN_DECISIVE_SHARE;
+    const unchecked =
+      `Checking the judge needs ${PRIOR_COMPARISONS - judge.decisive} more that are not ties.` +
+      (isMostlyTied ? ` Almost all answers tie; to skip this check, set ${context.overrideName} to 1.` : '');
     const needed = `${prospect.model} needs about ${Number(prospect.needed.toPrecision(2))} more comparisons.`;
     return [needed, judge.state === 'unchecked' && unchecked, judgeNote, obstacle].filter(Boolean).join(' ');
   }

@@ -81,6 +81,12 @@ describe('a recommendation', () => {
     });
   });
 
+  it('names the override if ties prevent checking the judge', () => {
+    const { add, report } = setUp({ tolerance: 0.05 });
+    add('tenth', { tie: 300 });
+    expect(report().summary).toContain('set the limit to 1');
+  });
+
   it('accepts a tolerated loss only with evidence', () => {
     const { add, contest } = setUp({ tolerance: 0.2 });
     add('half', { loss: 40, win: 30, tie: 130 });

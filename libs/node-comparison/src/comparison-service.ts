@@ -47,6 +47,10 @@ export class ComparisonService {
   /** Only counts and queues, because the gateway is waiting for its response. */
   addCalls(calls: readonly LoggedCall[]): void {
     for (const call of calls) {
+      if (call.error) {
+        this.advisor.addModelError(call.error.model, this.host.hashCaller(call.error.caller), Math.random());
+        this.unsavedSinceMs ??= performance.now();
+      }
       const isBilled = this.addBill(call);
       const reason = call.skip ?? (isBilled ? undefined : 'unpriced');
       if (reason) this.skipped[reason] = (this.skipped[reason] ?? 0) + 1;

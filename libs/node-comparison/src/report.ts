@@ -81,6 +81,10 @@ export function listWarnings(service: ComparisonService): Warning[] {
   const unpriced = [...new Set([judge, ...candidates])].filter((model) => !advisor.prices.has(model));
   const failures = tester.pauses.listLastingFailures();
   const rejected = buildReport(service).recommendations.find((entry) => isJudgeRejected(entry.judge));
+  const { assumedUsd } = advisor.budget.ledger;
+  const restoreNote = assumedUsd
+    ? `; the node was restored from a backup, and assumes that it had spent ${formatDollars(assumedUsd)}`
+    : '';
   return [
     checkSkips(service),
     priceCheck &&
@@ -99,10 +103,11 @@ export function listWarnings(service: ComparisonService): Warning[] {
       detail: `the verdicts of ${judge} are ${rejected.judge.state}, so there is no recommendation for ${rejected.model}`,
       action: 'set compareJudge to a stronger model',
     },
-    advisor.listContests().some((contest) => tester.obstacles.get(contest) === 'cap') &&
+    (advisor.listContests().some((contest) => tester.obstacles.get(contest) === 'cap') ||
+      (restoreNote !== '' && advisor.budget.capUsd === 0)) &&
       tester.running.size === 0 && {
         code: 'comparison_cap',
-        detail: `the cap of ${formatDollars(maxUsd)} prevents further tests, so recommendations may become outdated`,
+        detail: `the cap of ${formatDollars(maxUsd)} prevents further tests, so recommendations may become outdated${restoreNote}`,
         action: 'raise compareMaxUsd',
       },
   ].filter((warning) => typeof warning === 'object');

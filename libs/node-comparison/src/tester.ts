@@ -66,22 +66,32 @@ export class Tester {
 
   private reserveNext(contest: LiveContest): ReservedTest | undefined {
     this.obstacles.delete(contest);
-    for (const served of contest.servedBy.keys()) {
-      for (const test of this.parts.advisor.planTests(contest, served)) {
-        const result = this.reserve(test, served);
-        if (typeof result === 'object' && 'test' in result) return result;
-        if (result !== 'no_samples' || !this.obstacles.has(contest)) this.obstacles.set(contest, result);
-        // Otherwise, less urgent but cheaper tests would use the budget as it accrues.
-        if (result === 'budget' || result === 'cap') return undefined;
-      }
+    for (const { test, served } of this.listTests(contest)) {
+      const result = this.reserve(test, served);
+      if (typeof result === 'object' && 'test' in result) return result;
+      if (result !== 'no_samples' || !this.obstacles.has(contest)) this.obstacles.set(contest, result);
+      // Otherwise, less urgent but cheaper tests would use the budget as it accrues.
+      if (result === 'budget' || result === 'cap') return undefined;
     }
     return undefined;
+  }
+
+  /** The watch prefers the latest sample, so that the few requests that have not moved do not supply all its tests. */
+  private listTests(contest: LiveContest): { test: Test; served: string }[] {
+    const latest = this.pool.findLatest((pooled) => pooled.contest === contest)?.served;
+    return [...contest.servedBy.keys()]
+      .flatMap((served) =>
+        this.parts.advisor
+          .planTests(contest, served)
+          .map((test) => ({ test, served, isPreferred: test.purpose === 'watch' && served === latest })),
+      )
+      .sort((a, b) => Number(b.isPreferred) - Number(a.isPreferred));
   }
 
   private reserve(test: Test, served: string): ReservedTest | Obstacle {
     const { advisor, gateway, random } = this.parts;
     const { contest, challenger } = test;
-    const [{ baseline }, { judge, maxUsd }] = [contest, advisor.rules];
+    const [{ baseline }, { judge }] = [contest, advisor.rules];
     for (const model of [judge, ...[baseline, challenger].filter((name) => name !== served)]) {
       const failure = this.pauses.find(model);
       if (failure || !gateway.prices.has(model)) return failure ?? { problem: 'unpriced', model, usd: 0 };
@@ -96,7 +106,8 @@ export class Tester {
     const reservedUsd = sumBy(listExpectedCalls(sample, pairing), (call) =>
       gateway.getMaxCost(call.model, call.request),
     );
-    if (!advisor.reserve(test, reservedUsd)) return advisor.budget.getAllowance('watch') >= maxUsd ? 'cap' : 'budget';
+    if (!advisor.reserve(test, reservedUsd))
+      return advisor.budget.getAllowance('watch') >= advisor.budget.capUsd ? 'cap' : 'budget';
     this.pool.remove(pooled);
     return { test, sample, caller: pooled.caller, pairing, reservedUsd };
   }
@@ -127,6 +138,7 @@ export class Tester {
     advisor.settle(test, remainingUsd, 0);
     if ('problem' in result) {
       this.withoutResult[result.problem] = (this.withoutResult[result.problem] ?? 0) + 1;
+      advisor.addToShare(test, caller);
       if (result.problem === 'malformed_verdict') advisor.addMalformedVerdict(test);
     } else {
       this.outcomes[result.outcome] = (this.outcomes[result.outcome] ?? 0) + 1;

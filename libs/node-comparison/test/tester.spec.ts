@@ -68,6 +68,22 @@ describe('the tester', () => {
     expect(evidence.get('flood')).toBeLessThanOrEqual(23);
   });
 
+  it('continues with two busy callers among many rare ones', async () => {
+    for (let i = 0; i < 8; i++) addSamples(`rare ${i}`, 1);
+    addSamples('first', 30);
+    addSamples('second', 30);
+    await runAll();
+    expect(advisor.listContests()[0].recommended).toBe('better');
+  });
+
+  it("counts tests without a result towards a caller's share", async () => {
+    mock.override = ({ body }) => (body.model === 'judge' ? 'No verdict.' : undefined);
+    addSamples('flood', 100);
+    for (let i = 0; i < 12; i++) advisor.addSample(advisor.listContests()[0], 'quiet');
+    await runAll();
+    expect(tester.withoutResult).toEqual({ malformed_verdict: 4 });
+  });
+
   it('holds at most 1,024 samples', () => {
     addSamples('app', 3000);
     const visit = jest.fn(() => false);

@@ -2,7 +2,7 @@
 import { randomBytes } from 'node:crypto';
 import { join, resolve } from 'node:path';
 import { ADVANCE_DAYS, ALL_TRAFFIC, formatDollars } from '@secagg/comparison';
-import { KEY_VARIABLE, parseGatewayKey } from '@secagg/gateway-client';
+import { KEY_VARIABLE, parseGatewayKey, readPriceFile } from '@secagg/gateway-client';
 import { commonVariables, readSettings } from '@secagg/host';
 import { comparisonSettings, isEnabled, trafficEntry } from '@secagg/node-comparison/settings';
 import { type NodeSettings } from '../enrolment/node-directory';
@@ -40,7 +40,7 @@ export function parseTraffic(text: string): string[] {
 
 /**
  * Writes the node's gateway key and token, and returns the settings to change.
- * @throws UsageError if a required option is neither given nor stored, before anything is written
+ * @throws UsageError if an option is invalid, or a required one is neither given nor stored, before anything is written
  */
 export function setUpComparisons(directory: string, options: ComparisonOptions, before: NodeSettings): NodeSettings {
   const values: NodeSettings = { ...options, prices: options.prices && resolve(options.prices) };
@@ -56,8 +56,18 @@ export function setUpComparisons(directory: string, options: ComparisonOptions, 
       `comparisons also need ${missing.map((option) => `--${option}`).join(', ')}${missing.includes('traffic') ? consent : ''}`,
     );
 
+  for (const [option, setting] of given) {
+    const problem = comparisonSettings[setting].safeParse(values[option]).error?.issues[0].message;
+    if (problem) throw new UsageError(`--${option.replace(/[A-Z]/g, '-$&').toLowerCase()} is invalid: ${problem}`);
+  }
+  if (options.prices) readPriceFile(options.prices, []);
+
   const changes = Object.fromEntries(given.map(([option, setting]) => [setting, values[option]]));
-  if (process.env[KEY_VARIABLE] || !(before.compareKeyFile ?? process.env.SECAGG_COMPARE_KEY_FILE)) {
+  // Without --gateway, the variable may still hold another gateway's key from `secagg compare`.
+  if (
+    (options.gateway !== undefined && process.env[KEY_VARIABLE]) ||
+    !(before.compareKeyFile ?? process.env.SECAGG_COMPARE_KEY_FILE)
+  ) {
     replaceSecret(
       join(directory, KEY_FILE),
       Buffer.from(`${parseGatewayKey(process.env[KEY_VARIABLE], KEY_VARIABLE)}\n`),

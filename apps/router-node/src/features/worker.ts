@@ -5,5 +5,5 @@ import { type OpenFeatures } from '../observations/observation-service';
 
 export const openFeatures: OpenFeatures = (host, config) => ({
   routing: openRouting(host, config),
-  comparison: openComparison(host, config.compareTraffic),
+  comparison: openComparison(host, config),
 });

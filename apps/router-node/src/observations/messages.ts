@@ -54,6 +54,7 @@ export type NameCounts = Pick<NameReport, 'catalogue' | 'listed' | 'unlisted'>;
 /** The worker thread parses untrusted input, so it receives only these settings and no URLs with credentials. */
 const SETTINGS = [
   'cluster',
+  'compareMaxUsd',
   'compareTraffic',
   'countRateLimits',
   'dataDir',

@@ -45,6 +45,7 @@ let service: ObservationService;
 const open = async (change: Partial<ObservationSettings> = {}, isSealed = true): Promise<void> => {
   service = await ObservationService.open({
     config: {
+      compareMaxUsd: 100,
       dataDir: folder(),
       groupAccess: false,
       cluster: 'ab' as never,
