@@ -21,12 +21,22 @@ export const normaliseName = (name: string): string =>
     .toLowerCase()
     .replace(/[\s-]+/g, '_');
 
+const countCells = (row: string, delimiter: string): number =>
+  row.split(delimiter).filter((cell) => cell.trim() !== '').length;
+
 function findHeader(text: string, columns: readonly string[]): { line: number; offset: number; delimiter: string } {
   const headers = [];
   let offset = 0;
-  for (const [i, row] of text.split('\n', MAX_HEADER_LINE).entries()) {
-    const delimiter = DELIMITERS.find((mark) => row.split(mark).some((name) => columns.includes(normaliseName(name))));
-    const names = delimiter === undefined ? 0 : row.split(delimiter).filter((name) => name.trim() !== '').length;
+  const rows = text.split('\n', MAX_HEADER_LINE);
+  for (const [i, row] of rows.entries()) {
+    const delimiter = DELIMITERS.find((mark) => {
+      // Below another row of a table, a common word such as "question" is more likely a value than a column's name.
+      const width = Math.max(2, countCells(row.replace(/"[^"]*"?/g, 'quoted'), mark));
+      const isInTable = rows.slice(0, i).some((earlier) => countCells(earlier, mark) >= width);
+      const accepted = isInTable ? columns.slice(0, 1) : columns;
+      return row.split(mark).some((name) => accepted.includes(normaliseName(name)));
+    });
+    const names = delimiter === undefined ? 0 : countCells(row, delimiter);
     if (delimiter !== undefined)
       headers.push({ line: i + 1, offset, delimiter, names, isTitle: /^\W*prompts\W*$/i.test(row) });
     offset += row.length + 1;

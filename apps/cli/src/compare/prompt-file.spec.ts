@@ -73,11 +73,37 @@ describe('a prompt file', () => {
     expect(listTexts(Buffer.from('prompt\nHello, world'))).toEqual(['Hello, world']);
   });
 
+  it('finds the header below a title with a comma', () => {
+    expect(listTexts(Buffer.from('Tickets, May\nid,question,team\n1,Why?,a'))).toEqual(['Why?']);
+  });
+
   it('reads a named column and a system prompt', () => {
     expect(parse('Frage;System prompt\nHi;Be brief', 'frage').prompts[0].request.messages).toEqual([
       { role: 'system', content: 'Be brief' },
       ...toMessages('Hi'),
     ]);
+  });
+
+  it.each([
+    [{ instruction: 'Translate', input: 'Hallo', output: 'Hello' }, toMessages('Translate\n\nHallo')],
+    [{ instruction: 'Greet me', input: '' }, toMessages('Greet me')],
+    [
+      { system: 'Be brief', messages: toMessages('Hi') },
+      [{ role: 'system', content: 'Be brief' }, ...toMessages('Hi')],
+    ],
+    [{ input: { messages: toMessages('Hi') }, preferred_output: [] }, toMessages('Hi')],
+    [{ prompt: toMessages('Hi') }, toMessages('Hi')],
+  ])('reads the whole prompt of %j', (row, messages) => {
+    expect(parse(JSON.stringify(row)).prompts[0].request.messages).toEqual(messages);
+  });
+
+  it('prefers a named column to the messages', () => {
+    const row = JSON.stringify({ masked: 'Hi NAME', messages: toMessages('Hi Ada') });
+    expect(parse(row, 'masked').prompts[0].request.messages).toEqual(toMessages('Hi NAME'));
+  });
+
+  it('explains how to convert the default encoding of Excel', () => {
+    expect(() => parsePrompts(Buffer.from('prompt\ncafé?', 'latin1'))).toThrow('CSV UTF-8');
   });
 
   it('counts duplicates and empty prompts', () => {
@@ -88,6 +114,7 @@ describe('a prompt file', () => {
     ['id,prompt\n1,a\n2,b, c', 'instead of 2 in line 3'],
     ['id,prompt\n1,"a\n2,b', 'starts in line 2'],
     ['id,name\n1,a', '--column'],
+    ['id,type,message\n1,question,Why?\n2,complaint,Too slow', '--column'],
     ['{"prompt":"a"}\n{"prompt":', 'line 2'],
     ['{"prompt":"a"}\n\n{"custom_id":"1","response":{}}', "line 3; pass the batch's input file"],
   ])('names the cause of an error in %j', (text, message) => {

@@ -3,7 +3,7 @@ import { createHash } from 'node:crypto';
 import { readFileSync, statSync } from 'node:fs';
 import { gunzipSync } from 'node:zlib';
 import { readRequest, readSample, type Sample, type SkipReason, toFields } from '@secagg/comparison';
-import { decodeTextFile, InvalidValueError, parseStrictJson } from '@secagg/host';
+import { decodeTextFile, getErrorMessage, InvalidValueError, parseStrictJson } from '@secagg/host';
 import { CommandError } from '../output';
 import { type FileRow, normaliseName, PROMPT_COLUMNS, readCsvRows } from './prompt-csv';
 
@@ -44,7 +44,7 @@ export function parsePrompts(bytes: Buffer, column?: string): PromptFile {
   const skipped: PromptFile['skipped'] = {};
   const skip = (reason: SkipReason) => (skipped[reason] = (skipped[reason] ?? 0) + 1);
   for (const row of /^\s*[[{]/.test(text) ? readJsonRows(text) : readCsvRows(text, columns)) {
-    const sample = readRow(row, columns);
+    const sample = readRow(row, columns, column !== undefined);
     if (typeof sample === 'string') {
       skip(sample);
       continue;
@@ -63,7 +63,11 @@ function decode(file: Buffer): string {
     throw new InvalidValueError('is a spreadsheet or an archive; save it as CSV');
   // PowerShell and Excel's "Unicode text" write UTF-16 with a byte order mark.
   const encoding = { fffe: 'utf-16le', feff: 'utf-16be' }[bytes.toString('hex', 0, 2)];
-  return encoding ? new TextDecoder(encoding).decode(bytes) : decodeTextFile(bytes);
+  try {
+    return encoding ? new TextDecoder(encoding).decode(bytes) : decodeTextFile(bytes);
+  } catch (error) {
+    throw new InvalidValueError(`${getErrorMessage(error)}; in Excel, save it as "CSV UTF-8"`);
+  }
 }
 
 function decompress(bytes: Buffer): Buffer {
@@ -87,19 +91,26 @@ function readJsonRows(text: string): FileRow[] {
   });
 }
 
-function readRow({ place, value }: FileRow, columns: readonly string[]): Sample | SkipReason {
+/** @param isNamed whether the operator chose the column, which is then used as it is */
+function readRow({ place, value }: FileRow, columns: readonly string[], isNamed: boolean): Sample | SkipReason {
   if (typeof value === 'string') return readPlainPrompt(value, undefined);
   const fields = Object.fromEntries(
     Object.entries(toFields(value)).map(([name, field]) => [normaliseName(name), field]),
   );
   const { body, url, messages } = fields;
   const column = columns.find((name) => typeof fields[name] === 'string' || fields[name] === null);
-  if (column !== undefined && !Array.isArray(messages))
-    return readPlainPrompt(fields[column], fields.system ?? fields.system_prompt);
+  if (column !== undefined && (isNamed || !Array.isArray(messages))) {
+    // In Alpaca's format, `input` is only the material to which `instruction` applies.
+    const parts = column === 'input' && !isNamed ? [fields.instruction, fields.input] : [fields[column]];
+    return readPlainPrompt(parts.filter(isText).join('\n\n'), fields.system ?? fields.system_prompt);
+  }
   if ('call_type' in fields || 'model_parameters' in fields) return readSample(fields);
   if (body !== undefined)
     return typeof url === 'string' && !url.endsWith('/chat/completions') ? 'not_chat' : readChat(toFields(body));
   if (Array.isArray(messages)) return readChat(fields);
+  // Preference data has its conversation in `input.messages` (OpenAI) or in `prompt` (Hugging Face).
+  if (Array.isArray(toFields(fields.input).messages)) return readChat(toFields(fields.input));
+  if (Array.isArray(fields[columns[0]])) return readChat({ ...fields, messages: fields[columns[0]] });
   const hint =
     'custom_id' in fields
       ? "pass the batch's input file instead of its output"
@@ -121,6 +132,10 @@ function readChat(body: Readonly<Record<string, unknown>>): Sample | SkipReason 
   const messages: unknown[] = Array.isArray(body.messages) ? body.messages : [];
   // A fine-tuning example ends with its reference answer, which the models must not see.
   const end = messages.findLastIndex((message) => toFields(message).role !== 'assistant') + 1;
-  const request = readRequest(messages.slice(0, end), body);
+  // Anthropic's format has the system prompt next to the messages.
+  const hasSystem =
+    end > 0 && (isText(body.system) || Array.isArray(body.system)) && toFields(messages[0]).role !== 'system';
+  const instructions = hasSystem ? [{ role: 'system', content: body.system }] : [];
+  const request = readRequest([...instructions, ...messages.slice(0, end)], body);
   return typeof request === 'string' ? request : { request };
 }
