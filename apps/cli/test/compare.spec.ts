@@ -1,8 +1,10 @@
+import { execFileSync, spawn } from 'node:child_process';
 import { mkdtempSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import { type Recommendation } from '@secagg/comparison';
 import {
+  createCompletion,
   createPayload,
   createQuestion,
   MOCK_KEY,
@@ -82,7 +84,9 @@ describe('secagg compare', () => {
 
   it('keeps the default model if the candidates lose or fail', async () => {
     replyAs('better', { status: 500 });
-    expect(await compare()).toMatchObject({ state: 'keep', recommendation: null });
+    const result = await compare();
+    expect(result).toMatchObject({ state: 'keep', recommendation: null });
+    expect(result.notes).toContainEqual(expect.stringMatching(/^28 of the 28 losses of better are errors.*status 500/));
   });
 
   it.each([
@@ -103,6 +107,71 @@ describe('secagg compare', () => {
       err: expect.stringContaining('judge is not available to the gateway key'),
     });
     expect(mock.calls).toHaveLength(24);
+  });
+
+  describe('with one prompt', () => {
+    beforeEach(() => writeRows(1, () => ({ prompt: createQuestion(5) })));
+
+    it.each([
+      ['an outage', { status: 502, body: '<html>Bad gateway</html>' }],
+      ['a Retry-After of 0', { status: 429, headers: { 'retry-after': '0' } }],
+    ])('pauses and retries after %s', async (_, reply) => {
+      mock.override = () => (mock.calls.length === 2 ? reply : undefined);
+      const { out, err } = await run('--candidates', 'better');
+      expect(err).toContain('waiting 1 s');
+      expect(out).toContain('won 1, lost 0');
+    });
+
+    it('fails without retrying if the gateway has never answered', async () => {
+      replyAs('usual', { status: 502, body: '<html>Bad gateway</html>' });
+      expect(await run('--candidates', 'better')).toMatchObject({
+        status: 1,
+        err: expect.stringContaining('status 502'),
+      });
+      expect(mock.calls).toHaveLength(1);
+    });
+
+    it('marks the spending that the gateway has not confirmed', async () => {
+      replyAs('better', { status: 504 });
+      expect((await run()).out).toMatch(/includes up to \$0\.005\d for calls that failed or were interrupted/);
+    });
+
+    it('applies corrected prices to stored answers that had no billed cost', async () => {
+      replyAs('usual', {
+        status: 200,
+        headers: { 'x-litellm-response-cost': '0.002' },
+        body: createCompletion('usual', 'WRONG'),
+      });
+      const first = await compare('--candidates', 'better');
+      const prices = join(dirname(file), 'prices.json');
+      const perMillion = (usd: number) => ({ usd_per_million_in: usd, usd_per_million_out: usd });
+      writeFileSync(prices, JSON.stringify({ usual: perMillion(8), better: perMillion(2) }));
+      const second = await compare('--candidates', 'better', '--prices', prices);
+      expect(second.tested[0].cost_ratio).toBeCloseTo(0.5, 8);
+      expect(second.spent_usd - first.spent_usd).toBeCloseTo(0.0005, 8);
+      expect(mock.calls).toHaveLength(4);
+    });
+
+    it('warns that another gateway URL starts over', async () => {
+      await run();
+      const earlier = mock;
+      mock = await startMockGateway();
+      earlier.close();
+      expect((await run()).err).toContain(`through ${earlier.url}`);
+    });
+  });
+
+  it('suggests --out if it cannot create its directory', async () => {
+    writeFileSync(`${file}.comparison`, '');
+    expect((await run()).err).toContain('--out');
+  });
+
+  it('requires --out for a pipe', async () => {
+    const source = file;
+    file = `${source}.pipe`;
+    execFileSync('mkfifo', [file]);
+    spawn('cp', [source, file]);
+    expect((await run()).err).toContain('--out');
   });
 
   it('reports a rejected key without printing it', async () => {

@@ -67,6 +67,8 @@ export interface Answer {
   readonly isTruncated: boolean;
   readonly outputTokens: number;
   readonly usd: number;
+  /** Present if the gateway reported no cost, so that `usd` was computed from the list price. */
+  readonly listedInputTokens?: number | undefined;
 }
 
 /** Returns a request that is safe to repeat, or the reason why there is none. */

@@ -54,5 +54,5 @@ export function readResponse(
   if (Number(headers['x-litellm-attempted-fallbacks']) > 0 || headers['x-litellm-cache-key'])
     return fail('substituted');
   if (usd === undefined) return fail('unpriced', 'the response has neither a cost nor token counts');
-  return { ...completion, outputTokens, usd };
+  return { ...completion, outputTokens, usd, listedInputTokens: billedUsd ? undefined : inputTokens };
 }

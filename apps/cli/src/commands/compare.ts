@@ -1,4 +1,5 @@
 /** The `compare` command, which looks for a cheaper model on a file of prompts. */
+import { accessSync, constants, statSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import {
   CAVEATS,
@@ -14,6 +15,7 @@ import {
   type Rules,
 } from '@secagg/comparison';
 import { GatewayClient, KEY_VARIABLE, parseGatewayKey, readPriceFile } from '@secagg/gateway-client';
+import { getErrorMessage, HostFault, toHostFault } from '@secagg/host';
 import { command } from '../command';
 import { renderReport } from '../compare/html-report';
 import { dollars, modelList, parseGatewayUrl, shareUpTo } from '../compare/options';
@@ -61,6 +63,8 @@ export const compareCommand = () =>
       const { prompts, skipped } = readPromptFile(file, options.column);
       if (prompts.length === 0)
         throw new CommandError([`${file} has no usable prompts.`, ...describeSkips(skipped)].join(' '));
+      if (options.out === undefined && (!statSync(file).isFile() || /^\/dev\/(stdin$|fd\/)/.test(file)))
+        throw new UsageError(`cannot write the report next to ${file}, which is a stream; name a directory with --out`);
       const prices =
         options.prices === undefined ? undefined : readPriceFile(options.prices, [baseline, judge, ...candidates]);
       const rules = { candidates, judge, goal, tolerance, maxContradictions };
@@ -96,6 +100,16 @@ async function requirePrices(gateway: GatewayClient, { baseline, rules: { judge,
     throw new CommandError(`${baseline} is free, so no model can cost less; pass its real cost with --prices`);
 }
 
+function prepareDirectory(directory: string): void {
+  try {
+    makeDirectory(directory, 0o700);
+    accessSync(directory, constants.W_OK);
+  } catch (error) {
+    const message = `cannot write the report (${getErrorMessage(error)}); name another directory with --out`;
+    throw new HostFault(toHostFault(error).exitCode, message);
+  }
+}
+
 async function runJob(job: Job, gateway: GatewayClient, output: Output): Promise<CommandResult> {
   const { directory, maxUsd, prompts } = job;
   const interruption = new AbortController();
@@ -103,7 +117,7 @@ async function runJob(job: Job, gateway: GatewayClient, output: Output): Promise
     output.err('Waiting for the calls in progress. Run the same command again to resume.');
     interruption.abort(new ExitWithStatus(INTERRUPTED));
   };
-  makeDirectory(directory, 0o700);
+  prepareDirectory(directory);
   const calls = new PaidCalls(join(directory, 'calls.db'), {
     gateway,
     maxUsd,
@@ -123,19 +137,23 @@ async function runJob(job: Job, gateway: GatewayClient, output: Output): Promise
         `Testing ${model}: ${replay.examples.length} comparisons in all, ${formatDollars(calls.spentUsd)} of ${formatDollars(maxUsd)} spent.`,
       );
     }
-    return publish(job, replay, calls.spentUsd);
+    return publish(job, replay, calls);
   } finally {
     process.off('SIGINT', interrupt).off('SIGTERM', interrupt);
     calls.close();
   }
 }
 
-function publish({ directory, maxUsd, prompts, skipped }: Job, replay: Replay, spentUsd: number): CommandResult {
-  const { examples, withoutResult, abandoned } = replay;
+function publish({ directory, maxUsd, prompts, skipped }: Job, replay: Replay, calls: PaidCalls): CommandResult {
+  const { examples, withoutResult } = replay;
+  const [spentUsd, unansweredUsd] = [calls.spentUsd, calls.readUnansweredUsd()];
   const report = replay.report();
   const lost = Object.entries(withoutResult).map(([problem, count]) => `${count} (${problem})`);
   const notes = [
     `The tests cost ${formatDollars(spentUsd)}, of at most ${formatDollars(maxUsd)}.`,
+    ...(unansweredUsd > 0
+      ? [`The cost includes up to ${formatDollars(unansweredUsd)} for calls that failed or were interrupted.`]
+      : []),
     describeJudge(report.judge),
     ...report.notes,
     ...describeSkips(skipped),
@@ -149,7 +167,7 @@ function publish({ directory, maxUsd, prompts, skipped }: Job, replay: Replay, s
       `  ${tested.model}: costs ${formatCost(tested)}, won ${tested.wins}, lost ${tested.losses}, tied ${tested.ties}, lead ${formatLead(tested)}`,
   );
   const blocks = [[report.summary], rows, notes, [`Check the judge's verdicts in ${path}`]];
-  const isFailed = abandoned.size > 0 && report.state === 'insufficient_evidence';
+  const causes = report.state === 'insufficient_evidence' ? replay.listBlockingFailures().map(describeCallFailure) : [];
   return new CommandResult(
     {
       ...report,
@@ -164,6 +182,8 @@ function publish({ directory, maxUsd, prompts, skipped }: Job, replay: Replay, s
       .filter((lines) => lines.length > 0)
       .map((lines) => lines.join('\n'))
       .join('\n\n'),
-    isFailed ? new CommandError(Array.from(abandoned.values(), describeCallFailure).join('; ')) : undefined,
+    causes.length > 0
+      ? new CommandError(`${causes.join('; ')}; repeat the command to resume when this is fixed`)
+      : undefined,
   );
 }

@@ -49,7 +49,10 @@ export class Replay {
   readonly examples: Example[] = [];
   readonly withoutResult: Partial<Record<CallFailure['problem'], number>> = {};
   /** The last failure of each model that is no longer called. */
-  readonly abandoned = new Map<string, CallFailure>();
+  private readonly abandoned = new Map<string, CallFailure>();
+  /** The cause of each model's latest error of its own. */
+  private readonly errorCauses = new Map<string, string | undefined>();
+  private lastFailure: CallFailure | undefined;
   private readonly contest: Contest;
   private readonly usedPrompts = new Map<string, number>();
   private readonly failures = new Map<string, number>();
@@ -81,10 +84,15 @@ export class Replay {
     return challenger;
   }
 
+  /** Lists the failures that ended a model's tests, or that left a short file without any result. */
+  listBlockingFailures(): CallFailure[] {
+    if (this.abandoned.size > 0) return [...this.abandoned.values()];
+    return this.lastFailure && this.examples.length === 0 ? [this.lastFailure] : [];
+  }
+
   report(): Recommendation {
     const { rules, prices, baseline, prompts } = this.options;
-    const stops = Array.from(
-      this.abandoned.values(),
+    const stops = this.listBlockingFailures().map(
       (failure) => `Tests stopped because ${describeCallFailure(failure)}.`,
     );
     if (this.withoutResult.budget) stops.push('The next call could exceed --max-usd. Raise it to continue.');
@@ -92,7 +100,17 @@ export class Replay {
     // The operator has chosen what to spend, so a test need not pay for itself within a week.
     const context = { rules, prices, serving: baseline, paybackRequests: Infinity, obstacle };
     const report = reportContest(this.contest, { ...context, overrideName: '--max-contradictions' });
-    return { ...report, notes: [...report.notes, ...stops.filter((stop) => !report.summary.includes(stop))] };
+    const errors = report.tested.filter(({ failures }) => failures > 0).map((tested) => this.describeErrors(tested));
+    return {
+      ...report,
+      notes: [...errors, ...report.notes, ...stops.filter((stop) => !report.summary.includes(stop))],
+    };
+  }
+
+  private describeErrors({ model, failures, losses }: Recommendation['tested'][number]): string {
+    const cause = this.errorCauses.get(model);
+    const advice = cause ? ` The last error was ${cause}. If it was temporary, repeat the command.` : '';
+    return `${failures} of the ${losses} losses of ${model} are errors or empty answers.${advice}`;
   }
 
   private chooseChallenger(): string | undefined {
@@ -105,7 +123,12 @@ export class Replay {
   }
 
   private compare({ id, request, logged }: Prompt, challenger: string): Promise<JudgedComparison | CallFailure> {
-    const { baseline, rules, call } = this.options;
+    const { baseline, rules } = this.options;
+    const call: CallModel = async (model, body) => {
+      const result = await this.options.call(model, body);
+      if ('problem' in result && result.problem === 'model_error') this.errorCauses.set(model, result.cause);
+      return result;
+    };
     const pairing = { baseline, challenger, judge: rules.judge, nonce: hashJson([id, challenger]).slice(0, 13) };
     // A logged answer without a cost cannot show a saving, so the model is called again.
     return runComparison({ request, logged: logged?.answer.usd ? logged : undefined }, pairing, call);
@@ -122,6 +145,7 @@ export class Replay {
     this.withoutResult[problem] = (this.withoutResult[problem] ?? 0) + 1;
     if (problem === 'malformed_verdict') this.contest.malformed += 1;
     if (problem === 'malformed_verdict' || problem === 'budget') return;
+    this.lastFailure = failure;
     const failures = (this.failures.get(model) ?? 0) + 1;
     this.failures.set(model, failures);
     if (failures >= MAX_FAILURES) this.abandoned.set(model, failure);
