@@ -32,7 +32,6 @@ import { Gauges } from './gauges';
 import { type RouterNode } from './handle';
 import { readStartFiles, type StartFiles } from './key-files';
 import { createNode, type Node } from './node';
-import { type BatchOutcome } from './observations/messages';
 import { type ObservationStore } from './observations/observation-service';
 import { Reports } from './observations/reports';
 import { ValueLog } from './observations/values';
@@ -50,7 +49,6 @@ import { createOperations } from './routes';
 import { MAX_PAYLOADS_BYTES } from './routes/ingest';
 import { checkExposure, checkValues } from './setup-warnings';
 import { SignalService } from './signals/signal-service';
-import { type ByFeature } from './store/worker-features';
 
 /** How long a shutdown waits for requests in progress. */
 export const STOP_GRACE_MS = 5000;
@@ -122,9 +120,12 @@ function wire(node: Node, stores: Stores, token: StartFiles['token'], context: S
   const router: Router = {
     ...node,
     store,
-    observations: withIngestListener({ ...observations, prepare }, (summaries) => {
+    observations: { ...observations, prepare },
+    onIntake({ isFullOfUnlisted, summaries = {}, failures = [] }) {
+      metrics.unlistedQuotaFull(isFullOfUnlisted);
+      for (const name of failures) log.error(`the ${name} feature failed to read a report; rounds are not affected`);
       for (const name in byName) byName[name].onReports?.(summaries[name]);
-    }),
+    },
     releases,
     standing,
     values,
@@ -204,16 +205,6 @@ function wire(node: Node, stores: Stores, token: StartFiles['token'], context: S
     }),
     loops: loops(config.standalone ? ownLoops : [...fleetLoops, ...ownLoops], onFailure),
   };
-}
-
-/** Wraps the store so that a listener runs after each ingested batch, before the client gets its response. */
-function withIngestListener(store: ObservationStore, listener: (summaries: ByFeature) => void): ObservationStore {
-  const notify = async <T extends Pick<BatchOutcome, 'summaries'>>(pending: Promise<T>): Promise<T> => {
-    const result = await pending;
-    if (result.summaries) listener(result.summaries);
-    return result;
-  };
-  return { ...store, accept: (batch) => notify(store.accept(batch)), ingest: (step) => notify(store.ingest(step)) };
 }
 
 async function warnWithoutStoreKey({ fleet, context, now, log }: Node, signal: AbortSignal): Promise<void> {

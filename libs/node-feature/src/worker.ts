@@ -15,7 +15,7 @@ export interface WorkerFeature<Note = unknown, Summary = unknown> {
   readonly jobs?: object;
   /**
    * Extracts what the feature needs from a streamed report. It must change no state, because the body may still break.
-   * The core holds up to 10,000 notes for each body.
+   * The core holds up to 10,000 notes for each body. If this method throws, the report has no note.
    */
   readReport?(report: RawReport): Note | undefined;
   /** Condenses durable rows for `Feature.onReports`. Skipped rows are included if any feature has a note on them. */

@@ -1,9 +1,8 @@
 /** Streams a request body to the observation store. The main thread's work does not depend on the body's content. */
 import { type IngestAnswer } from '@secagg/client';
-import { type RouterNodeMetrics } from '@secagg/metrics';
 import { SecaggError } from '@secagg/schema';
 import { type ObservationStore } from './observation-service';
-import { deserializeError, type IngestStart, type IngestStep } from './messages';
+import { deserializeError, type IngestStart, type IngestStep, type IntakeState } from './messages';
 import { type Reports } from './reports';
 import { type ValueLog } from './values';
 
@@ -11,7 +10,8 @@ export interface IngestParts {
   readonly observations: Pick<ObservationStore, 'ingest'>;
   readonly values: ValueLog;
   readonly reports: Pick<Reports, 'add'>;
-  readonly metrics: Pick<RouterNodeMetrics, 'unlistedQuotaFull'>;
+  /** Call this after each batch, before the client receives its response. */
+  readonly onIntake: (state: IntakeState) => void;
 }
 
 /** The number of body bytes per step. Each step has a fixed cost on both threads, whatever it contains. */
@@ -26,7 +26,7 @@ let bodies = 0;
 export async function ingestBody(
   start: Omit<IngestStart, 'bounds'>,
   body: AsyncIterable<Uint8Array>,
-  { observations, values, reports, metrics }: IngestParts,
+  { observations, values, reports, onIntake }: IngestParts,
 ): Promise<IngestAnswer> {
   const id = (bodies += 1);
   const pieces = body[Symbol.asyncIterator]();
@@ -34,12 +34,12 @@ export async function ingestBody(
   try {
     for (let isFirst = true; ; isFirst = false) {
       const { why, ...given } = await readNextStep(pieces);
-      const { notes, isFullOfUnlisted, result } = await observations.ingest({
+      const { notes, result, ...state } = await observations.ingest({
         id,
         ...(isFirst ? { start: { ...start, bounds: values.bounds } } : {}),
         ...given,
       });
-      metrics.unlistedQuotaFull(isFullOfUnlisted);
+      onIntake(state);
       for (const some of notes) {
         const newWarnings = values.add(some);
         if (newWarnings.length > 0) warnings = newWarnings;

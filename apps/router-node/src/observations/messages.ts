@@ -114,18 +114,19 @@ export interface IngestStep {
   readonly end?: 'whole' | 'broken';
 }
 
-export interface IngestProgress {
-  /** Notes on the rows that have become durable since the previous step. */
-  readonly notes: readonly ValueNotes[];
+/** What the store returns for every kind of report. */
+export interface IntakeState {
   readonly isFullOfUnlisted: boolean;
-  /** Present after the body has been read or has failed. Every row counted as accepted is durable. */
-  readonly result?: IngestResult;
   readonly summaries?: ByFeature;
+  /** The features that failed to read a report. */
+  readonly failures?: readonly string[];
 }
 
-export interface IngestResult {
-  readonly answer: IngestAnswer;
-  readonly problem?: SerializedError;
+export interface IngestProgress extends IntakeState {
+  /** Notes on the rows that have become durable since the previous step. */
+  readonly notes: readonly ValueNotes[];
+  /** Present after the body has been read or has failed. Every row counted as accepted is durable. */
+  readonly result?: { readonly answer: IngestAnswer; readonly problem?: SerializedError };
 }
 
 export interface RawBatch {
@@ -137,10 +138,9 @@ export interface RawBatch {
   readonly bounds: ValueBounds;
 }
 
-export interface BatchOutcome {
+export interface BatchOutcome extends Pick<IntakeState, 'summaries'> {
   readonly answer: IngestAnswer;
   readonly notes: ValueNotes;
-  readonly summaries?: ByFeature;
 }
 
 /** An error in a form that can cross threads. Structured cloning would drop an `Error`'s class and custom fields. */

@@ -40,7 +40,8 @@ export class OpenBatches {
     this.open.delete(id);
     const progress = await session.take(pieces.length === 1 ? pieces[0] : Buffer.concat(pieces), end);
     if (!progress.result) this.open.set(id, session);
-    return { ...progress, summaries: this.features.summarise(session.settled.splice(0)) };
+    const summaries = this.features.summarise(session.settled.splice(0));
+    return { ...progress, summaries, failures: this.features.failures.splice(0) };
   }
 
   private openSession(start: IngestStart): IngestSession {

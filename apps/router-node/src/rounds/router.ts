@@ -3,9 +3,9 @@ import { type Names } from '@secagg/gateway-formats/names';
 import { type RouterState } from '@secagg/protocol';
 import { type Standing } from '../fleet/standing';
 import { type Node } from '../node';
+import { type IngestParts } from '../observations/ingest-body';
 import { type ObservationStore } from '../observations/observation-service';
 import { type Reports } from '../observations/reports';
-import { type ValueLog } from '../observations/values';
 import { type SignalService } from '../signals/signal-service';
 import { type DataReleases } from '../store/data-releases';
 import { type RouterStore } from '../store/router-store';
@@ -13,12 +13,11 @@ import { type RoundFeed } from './round-feed';
 import { type TrialService } from './trial-service';
 import { type VectorService } from './vector-service';
 
-export interface Router extends Node {
+export interface Router extends Node, IngestParts {
   readonly store: RouterStore;
   readonly observations: ObservationStore;
   readonly releases: DataReleases;
   readonly standing: Standing;
-  readonly values: ValueLog;
   readonly names: Names;
   readonly reports: Reports;
   readonly roundFeed: RoundFeed;

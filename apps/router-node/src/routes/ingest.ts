@@ -36,16 +36,16 @@ export const ingestRoutes = (router: Router): Operation[] => [
     ],
     replies: { 202: describeReply(json(ingestAnswerSchema), 'The outcome of each row. Accepted rows are durable') },
     async handle(call) {
-      const { observations, values, reports, metrics } = router;
+      const { observations, values, reports, onIntake } = router;
       const idempotencyKey = parseIdempotencyKey(call.headers['idempotency-key']);
-      const { answer, notes, isFullOfUnlisted } = await observations.accept({
+      const { answer, notes, ...state } = await observations.accept({
         contentType: call.contentType,
         body: ownBytes(await call.body(MAX_BODY_BYTES)),
         atomic: call.query.atomic,
         bounds: values.bounds,
         idempotencyKey,
       });
-      metrics.unlistedQuotaFull(isFullOfUnlisted);
+      onIntake(state);
       reports.add('observations', answer);
       const warnings = values.add(notes);
       return jsonReply(warnings.length > 0 ? { ...answer, warnings } : answer, 202);

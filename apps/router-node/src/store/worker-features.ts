@@ -6,6 +6,8 @@ export type ByFeature = Record<string, unknown>;
 
 export class WorkerFeatures {
   private readonly features = new Map<string, WorkerFeature>();
+  /** The names of the features that have failed to read a report, until the main thread is notified. */
+  readonly failures: string[] = [];
 
   add(features: Readonly<Record<string, WorkerFeature>>): void {
     for (const [name, feature] of Object.entries(features)) this.features.set(name, feature);
@@ -17,10 +19,14 @@ export class WorkerFeatures {
 
   readReport(report: RawReport): ByFeature | undefined {
     let notes: ByFeature | undefined;
-    for (const [name, feature] of this.features) {
-      const note = feature.readReport?.(report);
-      if (note !== undefined) (notes ??= {})[name] = note;
-    }
+    for (const [name, feature] of this.features)
+      try {
+        const note = feature.readReport?.(report);
+        if (note !== undefined) (notes ??= {})[name] = note;
+      } catch {
+        // The error can depend on private state, so it must not reject the report. Its message could quote a prompt.
+        if (!this.failures.includes(name)) this.failures.push(name);
+      }
     return notes;
   }
 

@@ -23,7 +23,7 @@ export function readSilence(payload: JsonObject, times: CallTimes): Silence | un
   const facts = asObject(payload.secagg) ?? {};
   const durationMs = (times.end - times.start) * 1000;
   const isPending = facts.outcome === 'pending';
-  const hasContent = readFirstContentMs(payload, times) !== undefined || Number(payload.completion_tokens) > 0;
+  const hasContent = readFirstContentMs(payload, times) !== undefined || (asNumber(payload.completion_tokens) ?? 0) > 0;
   // Unless the report states that no content arrived, the wait is compared with the duration of whole calls.
   if (!hasContent)
     return { waitedMs: durationMs, isStream: isTrue(payload.stream) && facts.first_content_s === null, isPending };
