@@ -1,7 +1,9 @@
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { ConfigError, named, readConfig } from './config';
+import { ConfigError } from '@secagg/host';
+import { readConfig } from '../test/support/read-config';
+import { named } from './config';
 import { observationSettings } from './observations/messages';
 
 const needed = {

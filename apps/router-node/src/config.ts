@@ -1,30 +1,17 @@
 /** Defines the node's settings. Names include their units. The code that reads settings is in libs/host. */
 import { serviceUrl } from '@secagg/client';
-import {
-  ConfigError,
-  count,
-  type Environment,
-  hostNames,
-  listenHost,
-  path,
-  processFields,
-  readSettings,
-  settingName,
-} from '@secagg/host';
+import { formatSettings } from '@secagg/gateway-formats/settings';
+import { count, hostNames, listenHost, path, processFields, settingName } from '@secagg/host';
 import { limitsSchema } from '@secagg/http';
 import { SCORED_SHARE } from '@secagg/priors/internal';
-import { clusterHash, partyId, taskSchema } from '@secagg/schema';
+import { clusterHash, partyId } from '@secagg/schema';
 import { signalDeclarationFields } from '@secagg/schema/internal';
-import { SAFE_TASKS, TASKS } from '@secagg/tasks';
 import { z } from 'zod';
 import { checkFeatureSettings, featureSettings } from './features/settings';
-
-export { ConfigError };
 
 export const named = (field: keyof Config): string => settingName(field);
 
 const milliseconds = (least: number) => count(least, 86_400_000);
-const attribute = z.string().min(1).max(256);
 
 /** The settings that every member of a fleet needs, and that a standalone node must not have. */
 const FLEET_SETTINGS = ['cluster', 'coordinatorUrl', 'authorityKeyFile'] as const;
@@ -184,40 +171,7 @@ const settings = z.strictObject({
   aliasesFile: path(
     'JSON file of aliases for models and tasks: { "models": { "gpt-4o-*": "gpt-4o" }, "tasks": {} }',
   ).optional(),
-  defaultTask: taskSchema
-    .default('general')
-    .describe('Task to assign to requests from LiteLLM and OpenTelemetry that do not name one.'),
-  foundTasks: z
-    .array(z.enum([...TASKS, 'none']))
-    .default([...SAFE_TASKS])
-    .describe(
-      'Tasks to detect from the text of requests that do not name one, if the catalogue lists them. `none` ' +
-        'disables detection.',
-    ),
-  countRateLimits: z
-    .boolean()
-    .default(true)
-    .describe('Whether a 429 from the provider counts as a failure of the model.'),
-  taskAttribute: attribute
-    .default('secagg.task')
-    .describe('OpenTelemetry span attribute that contains the task. It takes precedence over gen_ai.prompt.name.'),
-  requesterAttribute: attribute
-    .describe('OpenTelemetry span attribute that identifies the requester if litellm.end_user.id is absent.')
-    .optional(),
-  evaluation: attribute
-    .describe('Name of the only OpenTelemetry evaluation whose scores count as quality. By default, all count.')
-    .optional(),
-  evaluationScale: z
-    .string()
-    .regex(/^-?\d+(\.\d+)?\.\.-?\d+(\.\d+)?$/, { error: 'must be the worst and the best score, such as 1..5' })
-    .refine((scale) => Number(scale.split('..')[0]) !== Number(scale.split('..')[1]), {
-      error: 'must be two different scores',
-    })
-    .describe(
-      'Worst and best score of OpenTelemetry evaluations, such as 1..5. The default is 0..1. Scores outside the ' +
-        'scale are dropped.',
-    )
-    .optional(),
+  ...formatSettings,
   scoredShare: z
     .number()
     .min(0)
@@ -306,6 +260,3 @@ export const configSchema = settings
 export type Config = z.infer<typeof configSchema>;
 /** The settings as they appear in a configuration file. */
 export type RouterNodeSettings = z.input<typeof configSchema>;
-
-/** @throws {@link ConfigError} listing every setting, with its variable, that is missing, unknown or out of range */
-export const readConfig = (environment: Environment): Config => readSettings(configSchema, environment).config;

@@ -14,9 +14,7 @@
  * - received:, before-reply: and after-reply:<operation>, for every operation of the node's own API.
  */
 import { subscribe } from 'node:diagnostics_channel';
-import { type Failpoint, failpoint } from '@secagg/host';
-
-export { type Failpoint, failpoint };
+import { failpoint } from '@secagg/host';
 
 /** Maps the last path segment of each POST request to the coordinator to its failpoint name. */
 const posted: Readonly<Record<string, string>> = {

@@ -4,7 +4,7 @@ import { RouterNodeClient } from '@secagg/client';
 import { documentedOperations, listOperations } from '@secagg/testbed/operations';
 import { freePort } from '@secagg/sandbox/ports';
 import { request } from 'undici';
-import { readConfig } from '../src/config';
+import { readConfig } from './support/read-config';
 import { type RouterNode } from '../src/handle';
 import { startRouterNode } from '../src/service';
 import { DatabaseInUse } from '@secagg/journal/sqlite';

@@ -4,7 +4,7 @@ import { random } from '@secagg/sandbox/random';
 import { eventually } from '@secagg/sandbox/wait';
 import { chmodSync, readdirSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { readConfig } from '../src/config';
+import { readConfig } from './support/read-config';
 import { readStartFiles } from '../src/key-files';
 import { CoordinatorDouble } from './support/coordinator-double';
 import { TestFleet } from './support/fleet';

@@ -2,7 +2,7 @@
 import { randomInt } from 'node:crypto';
 import { type RewardObservation } from '@secagg/schema';
 import { eventually } from '@secagg/sandbox/wait';
-import { readConfig } from '../src/config';
+import { readConfig } from './support/read-config';
 import { preparationMs } from '../src/rounds/slot';
 import { CoordinatorDouble } from './support/coordinator-double';
 import { TestFleet } from './support/fleet';

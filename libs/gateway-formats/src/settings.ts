@@ -1,15 +1,49 @@
-import { type TASKS } from '@secagg/tasks';
-
 /** The node's settings that affect how reports are read. */
-export interface FormatSettings {
-  readonly countRateLimits: boolean;
-  readonly defaultTask: string;
-  readonly foundTasks: readonly ((typeof TASKS)[number] | 'none')[];
+import { taskSchema } from '@secagg/schema';
+import { SAFE_TASKS, TASKS } from '@secagg/tasks';
+import { z } from 'zod';
+
+const attribute = z.string().min(1).max(256);
+
+export const formatSettings = {
+  defaultTask: taskSchema
+    .default('general')
+    .describe('Task to assign to requests from LiteLLM and OpenTelemetry that do not name one.'),
+  foundTasks: z
+    .array(z.enum([...TASKS, 'none']))
+    .default([...SAFE_TASKS])
+    .describe(
+      'Tasks to detect from the text of requests that do not name one, if the catalogue lists them. `none` ' +
+        'disables detection.',
+    ),
+  countRateLimits: z
+    .boolean()
+    .default(true)
+    .describe('Whether a 429 from the provider counts as a failure of the model.'),
+  taskAttribute: attribute
+    .default('secagg.task')
+    .describe('OpenTelemetry span attribute that contains the task. It takes precedence over gen_ai.prompt.name.'),
+  requesterAttribute: attribute
+    .describe('OpenTelemetry span attribute that identifies the requester if litellm.end_user.id is absent.')
+    .optional(),
+  evaluation: attribute
+    .describe('Name of the only OpenTelemetry evaluation whose scores count as quality. By default, all count.')
+    .optional(),
+  evaluationScale: z
+    .string()
+    .regex(/^-?\d+(\.\d+)?\.\.-?\d+(\.\d+)?$/, { error: 'must be the worst and the best score, such as 1..5' })
+    .refine((scale) => Number(scale.split('..')[0]) !== Number(scale.split('..')[1]), {
+      error: 'must be two different scores',
+    })
+    .describe(
+      'Worst and best score of OpenTelemetry evaluations, such as 1..5. The default is 0..1. Scores outside the ' +
+        'scale are dropped.',
+    )
+    .optional(),
+};
+
+export interface FormatSettings extends z.output<z.ZodObject<typeof formatSettings>> {
   readonly standalone?: boolean;
-  readonly taskAttribute: string;
-  readonly requesterAttribute?: string;
-  readonly evaluation?: string;
-  readonly evaluationScale?: string;
   /** Returns true if a field contains the mark of a call that the node made itself. */
   readonly hasOwnMark?: (field: unknown) => boolean;
 }

@@ -27,8 +27,8 @@ export class RoutingGauges {
   }
 
   private showRouting(listed: ReadonlySet<string>): void {
-    const { routing, metrics } = this.parts;
-    const status = routing.getStatus();
+    const { routing, metrics, now } = this.parts;
+    const status = routing.pipeline.getStatus(now());
     metrics.routingState({
       models: status.models.map(({ model, cause, affected_callers: affectedCallers }) => ({
         model: listed.has(model) ? model : undefined,

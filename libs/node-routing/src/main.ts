@@ -15,7 +15,7 @@ export function startRouting(host: RoutingHost, findRecommended?: FindRecommende
   const { config, jobs, now, log } = host;
   const priors = new PriorCache(host.trial.priorOptions, jobs, host.getFleet, now, log, config);
   const routing = new RoutingService(host, priors, findRecommended);
-  const { usage } = routing;
+  const { usage, pipeline } = routing;
   const modelsInUse = new ModelsInUse(host, now);
   const parts = { ...host, priors, routing, modelsInUse };
   const gauges = new RoutingGauges(parts);
@@ -35,7 +35,11 @@ export function startRouting(host: RoutingHost, findRecommended?: FindRecommende
       priors.changed();
     },
     onRound: () => priors.changed(),
-    getStatus: () => ({ routing: routing.getStatus(), fleet_advice: getAdvice(), scores: usage.getScoreStatus() }),
+    getStatus: () => ({
+      routing: pipeline.getStatus(now()),
+      fleet_advice: getAdvice(),
+      scores: usage.getScoreStatus(),
+    }),
     addProblems,
     refreshGauges: () => gauges.refresh(),
   };

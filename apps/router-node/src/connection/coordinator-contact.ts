@@ -1,8 +1,7 @@
 /** Tracks whether the coordinator is reachable, to inform the operator and to schedule retries. */
 import { backoffDelay, pause, waitAfter } from '@secagg/client';
 import { type NotReady, type ProblemCode, SecaggError } from '@secagg/schema';
-import { contactProblem, type ContactReason, createNoResponseProblem } from '@secagg/host';
-import { failpoint } from '../failpoint';
+import { contactProblem, type ContactReason, createNoResponseProblem, failpoint } from '@secagg/host';
 import { type NetworkWarnings } from './network-warnings';
 
 const TRANSIENT = new Set<ProblemCode>(['unavailable', 'overloaded', 'too_slow', 'internal', 'stale_documents']);

@@ -1,6 +1,7 @@
 /** Defines the messages between the node's main thread and the observation store's worker thread. */
 import { type IngestAnswer, type NameReport } from '@secagg/client';
 import { type AliasRules } from '@secagg/gateway-formats/aliases';
+import { formatSettings } from '@secagg/gateway-formats/settings';
 import { type BodyFormat } from '@secagg/gateway-formats/sources';
 import { type ValueBounds, type ValueNotes } from '@secagg/gateway-formats/value-counts';
 import { type ExitCode, HostFault } from '@secagg/host';
@@ -53,15 +54,11 @@ export type NameCounts = Pick<NameReport, 'catalogue' | 'listed' | 'unlisted'>;
 
 /** The worker thread parses untrusted input, so it receives only these settings and no URLs with credentials. */
 const SETTINGS = [
+  ...(Object.keys(formatSettings) as (keyof typeof formatSettings)[]),
   'cluster',
   'compareMaxUsd',
   'compareTraffic',
-  'countRateLimits',
   'dataDir',
-  'defaultTask',
-  'evaluation',
-  'evaluationScale',
-  'foundTasks',
   'groupAccess',
   'maxObservations',
   'maxRememberedRequests',
@@ -71,14 +68,12 @@ const SETTINGS = [
   'priorAgeLimitHours',
   'priorHalfLifeHours',
   'privacyUnit',
-  'requesterAttribute',
   'requestsPerRequester',
   'requestWindowHours',
   'signalClusterHash',
   'signalPeriodsDisjoint',
   'signalRateDecimals',
   'standalone',
-  'taskAttribute',
 ] as const satisfies readonly (keyof Config)[];
 export type ObservationSettings = Pick<Config, (typeof SETTINGS)[number]>;
 

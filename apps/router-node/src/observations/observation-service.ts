@@ -6,7 +6,6 @@ import { type SignalStatus } from '@secagg/client/internal';
 import { wipe } from '@secagg/crypto';
 import { type Aliases, createAliases, isEmpty } from '@secagg/gateway-formats/aliases';
 import { createNames } from '@secagg/gateway-formats/names';
-import { type IncomingRow, type RowOutcome } from '@secagg/gateway-formats/rows';
 import { createStoreKey, systemRandom } from '@secagg/host';
 import { type WorkerFeature, type WorkerHost } from '@secagg/node-feature/worker';
 import { type PriorOptions } from '@secagg/priors';
@@ -85,7 +84,7 @@ export class ObservationService {
     this.batches = new OpenBatches(
       { ...options.config, hasOwnMark: new CallMarks(options.identity.secretKey).isMarked },
       names,
-      { acceptRows: (rows) => this.acceptRows(rows) },
+      { acceptRows: (rows) => this.flush(this.intake.acceptRows(rows)) },
       tables.features,
     );
     const renaming = tables.renaming(options.aliases);
@@ -114,9 +113,7 @@ export class ObservationService {
 
   /** Takes ownership of the batch's body and resolves when the batch is on disk. Throws like `Intake.accept`. */
   async accept(batch: RawBatch): Promise<BatchOutcome & Pick<StoreStatus, 'isFullOfUnlisted'>> {
-    const accepted = this.intake.accept(batch);
-    this.flush();
-    return { ...(await accepted), isFullOfUnlisted: this.intake.rows.isFullOfUnlisted };
+    return { ...(await this.flush(this.intake.accept(batch))), isFullOfUnlisted: this.intake.rows.isFullOfUnlisted };
   }
 
   /** Processes the next part of a streamed body. Storage errors propagate to the caller. */
@@ -125,19 +122,15 @@ export class ObservationService {
     return { ...progress, isFullOfUnlisted: this.intake.rows.isFullOfUnlisted };
   }
 
-  private async acceptRows(rows: readonly IncomingRow[]): Promise<readonly RowOutcome[]> {
-    const accepted = this.intake.acceptRows(rows);
-    this.flush();
-    return accepted;
-  }
-
-  private flush(): void {
-    if (this.isFlushing) return;
+  /** Schedules the commit that settles `pending`. */
+  private flush<T>(pending: Promise<T>): Promise<T> {
+    if (this.isFlushing) return pending;
     this.isFlushing = true;
     void this.jobs.do('other', () => {
       this.isFlushing = !this.intake.flush();
       return this.isFlushing ? undefined : { done: undefined };
     });
+    return pending;
   }
 
   /**

@@ -16,12 +16,11 @@ export class VerifiedRounds {
 
   learn({ added, kept }: RoundsChange): void {
     const wanted = new Set(kept);
-    const known = new Map([...this.rounds, ...this.totals, ...added].map((entry) => [getRoundKey(entry), entry]));
-    const held = shareKeyArrays(
-      [...known.values()]
-        .filter((entry) => wanted.has(getRoundKey(entry)))
-        .sort((a, b) => b.timeMs - a.timeMs || b.round - a.round),
-    );
+    const earlier = [...this.rounds, ...this.totals];
+    const all = [...earlier, ...added.map((round) => shareKeys(round, earlier))];
+    const held = [...new Map(all.map((entry) => [getRoundKey(entry), entry])).values()]
+      .filter((entry) => wanted.has(getRoundKey(entry)))
+      .sort((a, b) => b.timeMs - a.timeMs || b.round - a.round);
     this.rounds = held.filter(({ cluster }) => cluster !== TOTALS);
     this.totals = held.filter(({ cluster }) => cluster === TOTALS);
   }
@@ -29,19 +28,11 @@ export class VerifiedRounds {
 
 const getRoundKey = ({ cluster, round }: KnownRound): string => roundKey(cluster, round);
 
-/** Shares one key array between consecutive rounds that have the same catalogue, to save memory. */
-function shareKeyArrays(rounds: readonly KnownRound[]): KnownRound[] {
-  const shared: KnownRound[] = [];
-  for (const round of rounds) {
-    const before = shared.at(-1)?.layout.keys;
-    const { keys } = round.layout;
-    const isSame = before?.length === keys.length && keys.every((key, i) => key === before[i]);
-    shared.push(isSame && before !== keys ? withKeys(round, before) : round);
-  }
-  return shared;
-}
-
-function withKeys(round: KnownRound, keys: readonly string[]): KnownRound {
-  const layout = { ...round.layout, keys: keys as string[] };
+/** Reuses the key array of another round that has the same catalogue, to save memory. */
+function shareKeys(round: KnownRound, others: readonly KnownRound[]): KnownRound {
+  const { keys } = round.layout;
+  const isSame = (other: readonly string[]) => other.length === keys.length && keys.every((key, i) => key === other[i]);
+  const shared = [...new Set(others.map((other) => other.layout.keys))].find(isSame);
+  const layout = { ...round.layout, keys: shared ?? keys };
   return { ...round, layout, source: round.source.kind === 'sums' ? { ...round.source, layout } : round.source };
 }

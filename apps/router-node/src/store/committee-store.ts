@@ -2,12 +2,11 @@
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { type EpochSecrets, type MemberEvent, memberRole, type MemberState } from '@secagg/protocol';
-import { type StoreKey } from '@secagg/host';
+import { failpoint, type StoreKey } from '@secagg/host';
 import { Database, type Migration, StoredJournal } from '@secagg/journal/sqlite';
 import { copySecret, wipe } from '@secagg/crypto';
 import { encodeCanonical, viewCanonical } from '@secagg/schema';
 import { type Config } from '../config';
-import { failpoint } from '../failpoint';
 import { type StoreSettings } from './router-store';
 
 export interface CommitteeStore {

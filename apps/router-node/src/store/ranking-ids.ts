@@ -12,17 +12,8 @@ import { drawId } from '../secret-random';
 
 const NONCE_BYTES = 12;
 /** The offsets of the encrypted fields. The flags state which of the coin and the comparison are present. */
-const AT = {
-  flags: 0,
-  coin: 1,
-  time: 5,
-  hour: 11,
-  belief: 15,
-  servedWeight: 19,
-  routedWeight: 23,
-  levelWeight: 27,
-  end: 31,
-};
+const AT = { flags: 0, coin: 1, time: 5, hour: 11, floats: 15, end: 31 };
+const FLOATS = ['belief', 'servedWeight', 'routedWeight', 'levelWeight'] as const;
 const [HAS_COIN, HAS_COMPARISON] = [1, 2];
 const TIME_BYTES = 6;
 const TAG_BYTES = 16;
@@ -50,8 +41,7 @@ export class RankingIds {
     content.writeUInt32BE(Math.floor((trialCoin ?? 0) * COIN_RANGE), AT.coin);
     content.writeUIntBE(nowMs, AT.time, TIME_BYTES);
     content.writeUInt32BE(comparison?.hour ?? 0, AT.hour);
-    for (const name of ['belief', 'servedWeight', 'routedWeight', 'levelWeight'] as const)
-      content.writeFloatBE(comparison?.[name] ?? 0, AT[name]);
+    FLOATS.forEach((name, i) => content.writeFloatBE(comparison?.[name] ?? 0, AT.floats + 4 * i));
     const nonce = randomBytes(NONCE_BYTES);
     const cipher = createCipheriv('aes-256-gcm', this.key, nonce).setAAD(Buffer.from(model));
     return Buffer.concat([nonce, cipher.update(content), cipher.final(), cipher.getAuthTag()]).toString('base64url');
@@ -70,13 +60,8 @@ export class RankingIds {
     } catch {
       return undefined;
     }
-    const comparison = {
-      hour: content.readUInt32BE(AT.hour),
-      belief: content.readFloatBE(AT.belief),
-      servedWeight: content.readFloatBE(AT.servedWeight),
-      routedWeight: content.readFloatBE(AT.routedWeight),
-      levelWeight: content.readFloatBE(AT.levelWeight),
-    };
+    const floats = FLOATS.map((name, i) => [name, content.readFloatBE(AT.floats + 4 * i)] as const);
+    const comparison = { hour: content.readUInt32BE(AT.hour), ...Object.fromEntries(floats) } as RankingNote;
     return {
       nonce,
       coin: content[AT.flags] & HAS_COIN ? content.readUInt32BE(AT.coin) : undefined,

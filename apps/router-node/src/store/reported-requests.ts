@@ -44,7 +44,10 @@ export class ReportedRequests {
     if (!this.mayHaveWaitingScores) return undefined;
     let quality: number | undefined;
     for (const name of [own, ...others, ...scoredAs]) {
-      const row = this.database.get('SELECT id, body FROM waiting_score WHERE request = ?', this.hashOf(name));
+      const row = this.database.get(
+        'SELECT id, body FROM waiting_score WHERE request = ?',
+        hashedName(this.hash, name),
+      );
       if (!row) continue;
       const [id, body] = row as [number, string | Uint8Array];
       quality ??= Number(this.sealed.open(body, 'waiting_score', id));
@@ -57,7 +60,7 @@ export class ReportedRequests {
   score(names: readonly string[], quality: number, nowMs: number): 'accepted' | 'taken' {
     const observation = this.known(names).first(names);
     if (observation !== undefined) return this.join(observation, quality);
-    const request = this.hashOf(names[0]);
+    const request = hashedName(this.hash, names[0]);
     const id = nextId(this.database, 'waiting_score');
     // A new score replaces any earlier score for the same request.
     this.database.run('DELETE FROM waiting_score WHERE request = ?', request);
@@ -122,10 +125,6 @@ export class ReportedRequests {
     const waiting = this.takeScore(ids);
     const quality = reported ?? waiting ?? inherited;
     if (quality !== undefined) this.join(kept, quality);
-  }
-
-  private hashOf(name: string): string {
-    return hashedName(this.hash, name);
   }
 }
 

@@ -6,6 +6,7 @@
  * a uniform sample, and so are the lowest draws of two samples combined. A round can therefore select fewer rows than
  * the store holds, and an aborted round can return its rows. The selection never depends on a row's values.
  */
+import { type RouterNodeStatus } from '@secagg/client';
 import { type Database } from '@secagg/journal/sqlite';
 import { CHUNK, type ObservationRow, type ObservationTable } from './observations';
 
@@ -18,13 +19,7 @@ const countSpareRows = (capacity: number): number => Math.min(Math.floor(capacit
 /** Returns how many of the lowest draws a store of this capacity holds, even immediately after an eviction. */
 export const countRetainedRows = (capacity: number): number => capacity - countSpareRows(capacity);
 
-export interface Sampling {
-  /** Reports of listed keys since the last round. */
-  readonly reported: number;
-  /** How many of them a round would take. */
-  readonly sampled: number;
-  readonly rate: number;
-}
+export type Sampling = NonNullable<RouterNodeStatus['sampling']>;
 
 export class Reservoir {
   /** The lowest draw that was evicted. A report with this draw or a higher one is not stored at all. */

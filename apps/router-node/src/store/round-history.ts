@@ -1,5 +1,6 @@
 /**
  * Stores verified rounds for priors. They are limited by age, count and size, but the latest usable round is retained.
+ * Other cohorts' totals are stored under the pseudo-cluster `TOTALS`, with their time as the round number.
  */
 import { countPublished, type PublishedSignal } from '@secagg/client';
 import { type Database } from '@secagg/journal/sqlite';
@@ -7,9 +8,6 @@ import { type KnownRound } from '@secagg/node-feature/core-types';
 import { type ResultRound, type SummedRound, TOTALS } from '@secagg/priors';
 import { type CountedRound, type RoundConfig, SecaggError } from '@secagg/schema';
 import { DAY_MS, MAX_ROUNDS } from '../retention-limits';
-
-/** The pseudo-cluster under which other cohorts' totals are stored, with their time as the round number. */
-export { TOTALS };
 
 const MAX_BYTES = 32 * 1024 * 1024;
 /** Longer than the age limit of priors, so that a fleet that pauses for a while still has its last rounds. */

@@ -9,8 +9,9 @@ export class RoutedRequests {
   ) {}
 
   has(id: number): boolean {
+    const isInTrial = this.database.get('SELECT 1 FROM observation WHERE id = ? AND draw < 0', id) !== undefined;
     const sql = 'SELECT 1 FROM unsampled_request WHERE id = ? AND is_routed = 1';
-    return this.isInTrial(id) || this.database.get(sql, id) !== undefined;
+    return isInTrial || this.database.get(sql, id) !== undefined;
   }
 
   /** Marks a request as routed. Unless the request is in the trial, it then teaches only this node. */
@@ -27,9 +28,5 @@ export class RoutedRequests {
          AND key IN (SELECT key FROM observation_count WHERE key NOT IN (SELECT key FROM catalogue))`,
     );
     this.observations.evict(rows.map(([id]) => id as number));
-  }
-
-  private isInTrial(id: number): boolean {
-    return this.database.get('SELECT 1 FROM observation WHERE id = ? AND draw < 0', id) !== undefined;
   }
 }

@@ -4,11 +4,10 @@
  */
 import { createHmac } from 'node:crypto';
 import { type AtRest, hkdfExpand, hkdfExtract, wipe } from '@secagg/crypto';
-import { exitCodes, HostFault, STANDALONE_ID, type StoreKey } from '@secagg/host';
+import { exitCodes, failpoint, HostFault, STANDALONE_ID, type StoreKey } from '@secagg/host';
 import { type Database, type SqlValue } from '@secagg/journal/sqlite';
 import { type RowSeal, SEALED_TABLES, type SealedTable, unsealed } from '@secagg/node-feature/sealed-rows';
 import { type RandomBytes, SecaggError } from '@secagg/schema';
-import { failpoint } from '../failpoint';
 
 const PAGE = 1000;
 const DECODER = new TextDecoder();

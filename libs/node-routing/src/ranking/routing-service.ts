@@ -6,9 +6,7 @@ import {
   type ParsedRequest,
   type Priors,
   type RouteAnswer,
-  type RoutingDecision,
   RoutingPipeline,
-  type RoutingStatus,
 } from '@secagg/routing';
 import { BillLedger } from '@secagg/routing/internal';
 import { joinKey } from '@secagg/schema';
@@ -17,7 +15,7 @@ import { type RoutingHost } from '../host';
 import { type RoutingFeedback } from '../reports/feedback';
 import { checkBills, checkCeiling, checkExcess, checkMissingCeiling, ScoreLimitWatch } from './ceiling-warnings';
 import { RankingCoverage } from './ranking-coverage';
-import { saveCostsRegularly } from './saved-costs';
+import { saveRegularly } from './regular-saving';
 import { UsageService } from './usage-service';
 
 const NO_PRIORS: Priors = new Map();
@@ -39,7 +37,7 @@ export type FindRecommended = (defaultModel: string) => string | undefined;
 export class RoutingService {
   readonly usage: UsageService;
   readonly coverage: RankingCoverage;
-  private readonly pipeline: RoutingPipeline;
+  readonly pipeline: RoutingPipeline;
   private readonly bills: BillLedger;
   private readonly hashCaller: RoutingHost['hashCaller'];
   private readonly scoreLimit = new ScoreLimitWatch();
@@ -117,16 +115,16 @@ export class RoutingService {
     this.coverage.addReports(reports);
   }
 
+  /** Restores what the node has learned from bills, and then saves it until the signal aborts. */
   saveCosts(signal: AbortSignal): Promise<void> {
-    return saveCostsRegularly(this.bills.profiles, this.node.jobs, this.node.log, signal);
-  }
-
-  getStatus(): RoutingStatus {
-    return this.pipeline.getStatus(this.node.now());
-  }
-
-  listDecisions(limit: number): RoutingDecision[] {
-    return this.pipeline.listDecisions(limit);
+    const { jobs, log } = this.node;
+    let saved: string | undefined;
+    return saveRegularly('the learned costs', log, signal, async () => {
+      if (saved === undefined) this.bills.profiles.restore((saved = (await jobs.loadCosts()) ?? '[]'));
+      const text = this.bills.profiles.serialize();
+      if (text !== saved) await jobs.saveCosts(text);
+      saved = text;
+    });
   }
 
   private warnAboutCeiling(request: ParsedRequest): void {

@@ -1,5 +1,4 @@
 /** Tracks what routing has cost and whether scores are arriving, and saves the totals regularly. */
-import { pause } from '@secagg/client';
 import {
   type RouteAnswer,
   type ScoreStatus,
@@ -18,9 +17,8 @@ import {
 } from '@secagg/routing/internal';
 import { type Logger } from 'pino';
 import { type RoutingJobs } from '../host';
+import { saveRegularly } from './regular-saving';
 
-/** A crash loses the totals of at most this interval. Saving each decision would add a disk write to every request. */
-const SAVE_INTERVAL_MS = 60_000;
 /** The maximum number of models with a request counter of their own. */
 const MAX_COUNTED_MODELS = 1000;
 
@@ -88,12 +86,12 @@ export class UsageService {
   }
 
   /** Loads the stored totals, and then saves them regularly and once more when the signal aborts. */
-  async run(signal: AbortSignal): Promise<void> {
-    await this.synchronize();
-    do {
-      await pause(SAVE_INTERVAL_MS, signal).catch(() => undefined);
-      await this.synchronize();
-    } while (!signal.aborted);
+  run(signal: AbortSignal): Promise<void> {
+    return saveRegularly('the routing usage totals', this.log, signal, async () => {
+      // Saving before restoring would overwrite the stored totals of the current hour.
+      if (!this.isRestored) this.restore(await this.store.loadUsage());
+      await this.ledger.save((hours) => this.store.saveUsage(hours));
+    });
   }
 
   private recordDebt(): void {
@@ -105,15 +103,5 @@ export class UsageService {
     const debt = findStoredDebt(stored);
     if (debt) this.ceiling?.restoreDebt(debt.usd, debt.atMs);
     this.isRestored = true;
-  }
-
-  private async synchronize(): Promise<void> {
-    try {
-      // Saving before restoring would overwrite the stored totals of the current hour.
-      if (!this.isRestored) this.restore(await this.store.loadUsage());
-      await this.ledger.save((hours) => this.store.saveUsage(hours));
-    } catch (error) {
-      this.log.warn({ error }, 'failed to load or save the routing usage totals; retrying later');
-    }
   }
 }

@@ -78,7 +78,7 @@ export const getRankDecisions = ({ routing }: Pick<RoutingParts, 'routing'>): Op
       limit: integerText(1, MAX_DECISIONS).default(DEFAULT_DECISIONS).describe('maximum number of decisions'),
     },
     replies: { 200: describeReply(json(routingDecisionsSchema), 'The decisions, newest first') },
-    handle: async ({ query: { limit } }) => jsonReply({ decisions: routing.listDecisions(limit) }),
+    handle: async ({ query: { limit } }) => jsonReply({ decisions: routing.pipeline.listDecisions(limit) }),
   });
 
 export const getRankUsage = ({ routing, config }: Pick<RoutingParts, 'routing' | 'config'>): Operation =>

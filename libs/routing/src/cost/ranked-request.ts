@@ -1,6 +1,7 @@
 /** Learns from the calls of a ranked request. */
 import { applyPrice, applyRates, type TokenUsage } from '@secagg/priors/internal';
 import { type Price } from '../schemas';
+import { type BilledCall } from './bills';
 import { predictCall } from './cost';
 import { type Traffic } from './cost-pooling';
 import { type CallQuantity, type CostProfiles, DEFAULT_PROFILE, type Profile } from './cost-profiles';
@@ -56,11 +57,7 @@ export interface RankedRequest {
   computed?: { readonly model: string; readonly usd: number } | undefined;
 }
 
-export interface Call {
-  readonly model: string;
-  readonly costUsd?: number | undefined;
-  readonly usage?: TokenUsage | undefined;
-}
+export type Call = Pick<BilledCall, 'model' | 'costUsd' | 'usage'>;
 
 /** These limits bound what one runaway conversation or one false report adds to the totals of conversations. */
 const MAX_TURNS = 2000;

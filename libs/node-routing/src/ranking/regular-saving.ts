@@ -1,0 +1,15 @@
+import { pause } from '@secagg/client';
+import { type Logger } from 'pino';
+
+/** A crash loses the updates of at most this interval. Saving each would add a disk write to every request. */
+const SAVE_INTERVAL_MS = 60_000;
+
+/** Calls `save` immediately, then regularly, and once more when the signal aborts. */
+export async function saveRegularly(subject: string, log: Logger, signal: AbortSignal, save: () => Promise<void>) {
+  const warn = (error: unknown): void => log.warn({ error }, `failed to load or save ${subject}; retrying later`);
+  await save().catch(warn);
+  do {
+    await pause(SAVE_INTERVAL_MS, signal).catch(() => undefined);
+    await save().catch(warn);
+  } while (!signal.aborted);
+}
