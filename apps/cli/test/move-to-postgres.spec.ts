@@ -2,7 +2,6 @@
 import { CoordinatorClient } from '@secagg/client';
 import { freePort } from '@secagg/sandbox/ports';
 import { eventually } from '@secagg/sandbox/wait';
-import { type ClusterHash } from '@secagg/schema';
 import { TestPostgres } from '@secagg/testbed/postgres';
 import { kill, TrialFleet } from './support/trial-fleet';
 
@@ -54,7 +53,7 @@ const plan = { minParticipantsPerGroup: 2, maxParticipants: 2, privacy: { epsilo
     expect(fleet.secagg('audit', fleet.origin, '--round', '1')).rejects.toThrow('NOT VERIFIED'));
 
   it('retains the earlier privacy charge only on the nodes', async () => {
-    const budget = await client.budget(fleet.cluster as ClusterHash);
+    const budget = await client.budget(fleet.cluster);
     expect((await fleet.status('router-0')).privacy?.spent_rho).toBeCloseTo(2 * (budget?.rho.spent ?? 0), 6);
   });
 });
