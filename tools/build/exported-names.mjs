@@ -15,8 +15,9 @@ export function exportedNames(root) {
   const present = libraries.filter((name) => existsSync(getEntryPoint(name)));
   const program = ts.createProgram(present.map(getEntryPoint), options);
   const checker = program.getTypeChecker();
+  // The members of a mapped type have no declarations.
   const isOurs = (symbol) =>
-    symbol.declarations?.some((declaration) => !declaration.getSourceFile().fileName.includes('node_modules')) ?? false;
+    symbol.declarations?.some((declaration) => !declaration.getSourceFile().fileName.includes('node_modules')) ?? true;
 
   const listMembers = (symbol) => {
     const types = [
@@ -45,6 +46,6 @@ export function exportedNames(root) {
 
 const isHidden = (member) =>
   member.name.startsWith('__') ||
-  member.declarations.some(
+  member.declarations?.some(
     (declaration) => ts.getCombinedModifierFlags(declaration) & (ts.ModifierFlags.Private | ts.ModifierFlags.Protected),
   );

@@ -18,14 +18,14 @@ export function openBudget(
   ceiling: SpendingCeiling,
   request: ParsedRequest,
   candidates: readonly { readonly cost: CandidateCost }[],
-  quote: Quote | undefined,
+  quote: Partial<Quote>,
   nowMs: number,
 ): RequestBudget | undefined {
   const model = request.default_model;
   if (model === undefined) return undefined;
   const costs = new Map(request.candidates.map((name, i) => [name, candidates[i].cost]));
-  const cost = quote?.defaultCost ?? costs.get(model) ?? estimateCosts({ ...request, candidates: [model] }, [])[0];
-  return new RequestBudget(ceiling, costs, { model, cost }, nowMs, quote?.unbilled);
+  const cost = quote.defaultCost ?? costs.get(model) ?? estimateCosts({ ...request, candidates: [model] }, [])[0];
+  return new RequestBudget(ceiling, costs, { model, cost }, nowMs, quote.unbilled);
 }
 
 export class RequestBudget {

@@ -23,6 +23,10 @@ export interface RoutingContext {
   readonly random: Random;
   /** @internal What the node has learned from bills. */
   readonly quote?: Quote | undefined;
+  /** @internal Version 0.4 passed these two parts of `quote` separately. */
+  readonly forecasts?: Quote['forecasts'] | undefined;
+  /** @internal */
+  readonly defaultCost?: Quote['defaultCost'];
   /** @internal The draw that the node's core has made. Without it, the pipeline makes its own draw. */
   readonly trial?: TrialDraw | undefined;
   /** @internal The model that the node's comparisons recommend instead of the request's default model. */
@@ -85,7 +89,8 @@ export interface WritableSnapshot extends Snapshot {
 
 export function takeSnapshot(state: RoutingState, request: ParsedRequest, context: RoutingContext): WritableSnapshot {
   const { health, ceiling, resolveModel } = state;
-  const { priors, nowMs, random, quote } = context;
+  const { priors, nowMs, random } = context;
+  const quote: Partial<Quote> = context.quote ?? context;
   const { task, conversation, default_model: defaultModel } = request;
   const caller = request.caller === undefined ? undefined : state.hash(request.caller);
   const findStored: FindPrior = (model) => priors.get(joinKey(resolveModel(model), task));
@@ -96,7 +101,7 @@ export function takeSnapshot(state: RoutingState, request: ParsedRequest, contex
       findPrior,
       random,
       state.fleetAdvice,
-      quote?.forecasts,
+      quote.forecasts,
       costWeight,
       (ceiling?.ratio ?? 1) < 1,
     );
@@ -147,7 +152,7 @@ export function takeSnapshot(state: RoutingState, request: ParsedRequest, contex
     defaultRow,
     recommendedRow: state.isPreview || context.recommended === undefined ? undefined : findRow(context.recommended),
     isPreview,
-    needsDefaultBill: canMeasure && quote?.measuresDefault === true,
+    needsDefaultBill: canMeasure && quote.measuresDefault === true,
     ongoing,
     lookup,
     retries,
