@@ -72,6 +72,7 @@ describe('with a budget allocated over two rounds', () => {
       cluster: fleet.cluster,
       keys: [...keys].sort(),
       fields: defaultFields({ unitsPerRequest: 32_768 }),
+      max_requests_per_router: 10_000,
     });
     expect(await running.client.catalogue('ab'.repeat(16))).toBeUndefined();
   });
