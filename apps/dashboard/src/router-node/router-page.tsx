@@ -106,7 +106,7 @@ function describeMembership(
 ): string {
   if (standalone && comparisons)
     return 'It belongs to no fleet. Sampled prompts reach the compared models and the judge.';
-  if (standalone) return 'It learns from your own traffic, and shares nothing.';
+  if (standalone) return 'It learns from your own traffic, and belongs to no fleet.';
   const round = last ? `It last participated in round ${last.round}.` : 'It has not participated in a round yet.';
   if (!coordinator.last_contact || coordinator.reachable) return round;
   return `${round} The coordinator last responded ${formatDuration(now - Date.parse(coordinator.last_contact))} ago.`;
