@@ -3,7 +3,8 @@
  * tools/testing/deploy/test/litellm.spec.ts.
  */
 import { execFile } from 'node:child_process';
-import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { homedir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { promisify } from 'node:util';
 import { type IngestAnswer, type RankAnswer } from '@secagg/client';
@@ -62,7 +63,7 @@ const only = (heading: string, language: string): string => {
 };
 
 it('covers every example on the page', () => {
-  expect(page.match(/^```.+$/gm)).toHaveLength(8);
+  expect(page.match(/^```.+$/gm)).toHaveLength(9);
 });
 
 it('runs the LiteLLM examples, with and without the custom callback', async () => {
@@ -115,6 +116,37 @@ await provider.shutdown();
   const before = await waiting('gpt-4o:writing');
   await shell(`${only('OpenTelemetry', 'bash env')}\n"${process.execPath}" "${application}"`);
   expect(await waiting('gpt-4o:writing')).toBe(before + 1);
+});
+
+const tools = join(homedir(), '.cache/secagg-tools');
+const hasAi7 = existsSync(join(tools, 'ai-7/node_modules/@ai-sdk/otel'));
+
+(hasAi7 ? it : it.skip)('receives the task and the ranking id from ai 7', async () => {
+  const prices = { small: { input_usd_per_token: 1e-6, output_usd_per_token: 2e-6 } };
+  const request = { task: 'writing', candidates: ['small'], default_model: 'small', prices };
+  const ranking = await fleet.ask('router-0', (client) => client.rank(request));
+  writeFileSync(
+    join(scratch, 'ai-7.mjs'),
+    `import { createRequire } from 'node:module';
+import { OTLPTraceExporter } from '@opentelemetry/exporter-trace-otlp-proto';
+import { BatchSpanProcessor, NodeTracerProvider } from '@opentelemetry/sdk-trace-node';
+const load = createRequire(${JSON.stringify(join(tools, 'ai-7/'))});
+const [{ generateText }, { OpenTelemetry }] = [load('ai'), load('@ai-sdk/otel')];
+const provider = new NodeTracerProvider({ spanProcessors: [new BatchSpanProcessor(new OTLPTraceExporter())] });
+load('@opentelemetry/api').trace.setGlobalTracerProvider(provider);
+const model = { specificationVersion: 'v4', provider: 'mock', modelId: 'small', doGenerate: async () => ({
+  content: [{ type: 'text', text: 'Hi' }], finishReason: { unified: 'stop' }, warnings: [],
+  usage: { inputTokens: { total: 1000 }, outputTokens: { total: 100 } } }) };
+const [prompt, ranking] = ['Hello', ${JSON.stringify(ranking)}];
+${only('OpenTelemetry', 'js')}
+await provider.shutdown();
+`,
+  );
+  const before = await fleet.status('router-0');
+  await shell(`${only('OpenTelemetry', 'bash env')}\n"${join(tools, 'node-22/bin/node')}" ai-7.mjs`);
+  expect((await fleet.status('router-0')).tasks?.given).toBe(Number(before.tasks?.given) + 1);
+  const { cost } = await fleet.ask('router-0', (client) => client.rankUsage());
+  expect(cost).toMatchObject({ chosen_usd: expect.closeTo(0.0012, 9), unbilled_usd: expect.closeTo(0, 9) });
 });
 
 it('accepts the plain HTTP examples and responds as documented', async () => {
