@@ -46,12 +46,15 @@ describe.each(RELEASES)('with the node of %s', (release) => {
       }),
     );
     await model.flush(60_000);
-    const names = (await (await fetch(`${url}/v1/names`)).json()) as { keys: { key: string; waiting: number }[] };
-    expect(Object.fromEntries(names.keys.map(({ key, waiting }) => [key, waiting]))).toMatchObject({
-      // The first release also counts the overflow, as it does every reported failure.
-      'first:chat': release === 'f2396c9b' ? 2 : 1,
-      'second:chat': 2,
-    });
+    // The first release also counts the overflow, as it does every reported failure.
+    const expected = { 'first:chat': release === 'f2396c9b' ? 2 : 1, 'second:chat': 2 };
+    if (release === '5fcc3919') {
+      // This release stores no routed request for rounds, so it lists no names.
+      expect((await fleet.status('router-0')).reports?.accepted).toBe(expected['first:chat'] + expected['second:chat']);
+    } else {
+      const names = (await (await fetch(`${url}/v1/names`)).json()) as { keys: { key: string; waiting: number }[] };
+      expect(Object.fromEntries(names.keys.map(({ key, waiting }) => [key, waiting]))).toMatchObject(expected);
+    }
     expect(warnings.filter((warning) => !warning.includes('too old'))).toEqual([]);
   });
 });
