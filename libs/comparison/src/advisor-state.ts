@@ -1,4 +1,4 @@
-/** What a node remembers about its comparisons. The state contains no prompts or answers. */
+/** The stored state of a node's comparisons, which contains no prompts or answers. */
 import { createLedger, DAY_MS, type Ledger } from './budget';
 import { type Contest, createContest } from './contest';
 import { type Counts, scaleCounts } from './counts';
@@ -22,7 +22,7 @@ export interface LiveContest extends Contest {
   readonly callers: Counts;
   /** Each challenger's tests, by caller. */
   readonly evidence: Map<string, Counts>;
-  /** What the watch has earned from the bill and not yet spent. It is negative after a test. */
+  /** The watch's unspent share of the bill. It is negative after a test. */
   watchUsd: number;
 }
 

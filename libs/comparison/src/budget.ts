@@ -20,7 +20,7 @@ export interface Ledger {
   /** When the node received its first call, and the range of the times at which the calls were made. */
   period?: { readonly startMs: number; earliestMs: number; latestMs: number };
   loggedUsd: number;
-  /** What the logged calls would have cost if no traffic had moved to a recommended model. */
+  /** The cost of the logged calls if no traffic had moved to a recommended model. */
   baselineUsd: number;
   peakDailyUsd: number;
   spentUsd: number;

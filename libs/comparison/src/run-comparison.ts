@@ -23,7 +23,7 @@ export const CALL_PROBLEMS = {
 export interface CallFailure {
   readonly problem: keyof typeof CALL_PROBLEMS;
   readonly model: string;
-  /** What the call cost, or its highest cost if the gateway did not respond. */
+  /** The call's cost, or its highest possible cost if the gateway did not respond. */
   readonly usd: number;
   /** An HTTP status or a network error code. The gateway's message is omitted, because it can quote the prompt. */
   readonly cause?: string | undefined;

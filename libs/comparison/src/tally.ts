@@ -17,7 +17,7 @@ const EMPTY_TALLY = {
   tie: 0,
   unconfirmed: 0,
   contradiction: 0,
-  /** What each model billed for the requests that both models answered. */
+  /** Each model's bill for the requests that both models answered. */
   challengerUsd: 0,
   baselineUsd: 0,
   judgeUsd: 0,

@@ -34,7 +34,7 @@ export type RemoteJobs<Jobs> = {
     : never;
 };
 
-/** What the core gives to a feature. `Settings` lists the node's settings that the feature reads. */
+/** The core's services for a feature. `Settings` lists the node's settings that the feature reads. */
 export interface FeatureHost<Settings, Jobs> {
   readonly config: Settings;
   readonly jobs: RemoteJobs<Jobs>;

@@ -109,7 +109,7 @@ export interface IngestStep {
   readonly end?: 'whole' | 'broken';
 }
 
-/** What the store returns for every kind of report. */
+/** The fields that the store returns for every kind of report. */
 export interface IntakeState {
   readonly isFullOfUnlisted: boolean;
   readonly summaries?: ByFeature;

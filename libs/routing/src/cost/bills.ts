@@ -1,4 +1,4 @@
-/** What the bill ledger receives and returns. */
+/** The input and output types of the bill ledger. */
 import { type TokenUsage } from '@secagg/priors/internal';
 import { type CandidateCost, type Forecast } from './cost';
 

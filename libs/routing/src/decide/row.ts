@@ -1,7 +1,7 @@
 import { type Breaker } from '../health/breaker';
 import { type RouteEntry } from '../schemas';
 
-/** What is known about one candidate of a request. */
+/** The state of one candidate of a request. */
 export interface Row {
   readonly model: string;
   /** The score, the expected cost and the expected quality. */

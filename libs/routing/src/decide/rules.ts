@@ -42,7 +42,7 @@ export const ORDER_RULES: readonly OrderRule[] = [
   },
 ];
 
-/** Tells a rule which failed models this request may test. */
+/** The failed models that this request may test. */
 export interface Recovery {
   /** The order if every model were healthy. */
   readonly wanted: Order;
