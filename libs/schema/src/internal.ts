@@ -32,3 +32,4 @@ export { SAMPLED_ROUND_VERSION } from './messages/round';
 export { getChangedRequestFactor } from './layout/request-distance';
 export { isPlaceholder } from './layout/decode';
 export { countsLatencies, getDenominator, LAYOUT_FIELD_NAMES, omitLatencyCount } from './layout/fields';
+export { buildWatchKeys, isWatchKey, parseWatchKeys, type WatchedPair, type WatchList } from './signal/watch-keys';
