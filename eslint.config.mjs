@@ -184,7 +184,7 @@ const impureModules = [
     '@secagg/journal/sqlite',
   ]);
 
-/** The adversary tests of both apps replace protocol modules with these doubles (docs/adr/0031). */
+/** The adversary tests of both apps replace protocol modules with these doubles (docs/design/adr/0031). */
 const adversaryDoubles = ['libs/protocol/test/support/(doubles|disabled-checks)$'];
 
 export default tseslint.config(
@@ -239,7 +239,7 @@ export default tseslint.config(
     rules: { '@nx/enforce-module-boundaries': moduleBoundaries(testBoundaries, adversaryDoubles) },
   },
   {
-    // Pure libraries receive time, randomness and storage as arguments (docs/adr/0001).
+    // Pure libraries receive time, randomness and storage as arguments (docs/design/adr/0001).
     files: pureLibraries.map((path) => `${path}/src/**/*.ts`),
     ignores: ['**/*.spec.ts'],
     rules: {
@@ -278,7 +278,7 @@ export default tseslint.config(
     },
   },
   {
-    // These libraries also run in browsers and edge workers (docs/adr/0043).
+    // These libraries also run in browsers and edge workers (docs/design/adr/0043).
     files: portableLibraries.map((name) => `libs/${name}/src/**/*.ts`),
     ignores: ['**/*.spec.ts'],
     rules: {
@@ -298,7 +298,7 @@ export default tseslint.config(
     },
   },
   {
-    // A released export can never be removed, so entry points name each one (docs/adr/0085).
+    // A released export can never be removed, so entry points name each one (docs/design/adr/0085).
     files: ['{apps,libs}/*/src/{index,internal}.ts', 'libs/journal/src/sqlite/index.ts'],
     rules: {
       'no-restricted-syntax': ['error', { selector: 'ExportAllDeclaration', message: 'List each export by name.' }],
@@ -306,7 +306,7 @@ export default tseslint.config(
     },
   },
   {
-    // The node's core reaches its features only through the lists in `features` (docs/adr/0103).
+    // The node's core reaches its features only through the lists in `features` (docs/design/adr/0103).
     files: ['apps/router-node/src/**/*.ts'],
     ignores: ['**/*.spec.ts', 'apps/router-node/src/features/*.ts'],
     rules: {

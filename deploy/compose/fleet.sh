@@ -1,6 +1,6 @@
 #!/bin/sh
 # Creates a trial fleet: a coordinator and four nodes that also form the committee. All keys are stored in one
-# directory, so only use it with a single owner and non-sensitive data. For production, see docs/fleet.md.
+# directory, so only use it with a single owner and non-sensitive data. For production, see docs/reference/fleet.md.
 #   deploy/compose/fleet.sh DIRECTORY
 # Set SECAGG to the command if `secagg` is not on PATH.
 set -eu

@@ -1,7 +1,8 @@
-# Two LiteLLM replicas that share one node, with or without a fleet. See docs/deploy.md, "Several proxy replicas".
+# Two LiteLLM replicas that share one node, with or without a fleet.
+# See docs/reference/deploy.md, "Several proxy replicas".
 name: secagg-shared
 
-x-proxy: &proxy # docs/litellm.md lists the versions with which the hook is tested.
+x-proxy: &proxy # docs/reference/litellm.md lists the versions with which the hook is tested.
   image: ghcr.io/berriai/litellm:v1.114.1
   command: [--config, /etc/litellm/config.yaml]
   restart: unless-stopped

@@ -1,4 +1,4 @@
-# Example values for two LiteLLM replicas that share one node. See docs/deploy.md, "Several proxy replicas".
+# Example values for two LiteLLM replicas that share one node. See docs/reference/deploy.md, "Several proxy replicas".
 coordinator: { enabled: false }
 
 nodes:
@@ -11,7 +11,7 @@ nodes:
     extraVolumes: [{ name: litellm, configMap: { name: litellm } }]
     app:
       - name: litellm
-        # docs/litellm.md lists the versions with which the hook is tested.
+        # docs/reference/litellm.md lists the versions with which the hook is tested.
         image: ghcr.io/berriai/litellm:v1.114.1
         args: [--config, /etc/litellm/config.yaml]
         ports: [{ containerPort: 4000 }]

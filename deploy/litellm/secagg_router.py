@@ -1,7 +1,7 @@
 # Generated from deploy/litellm/secagg_hook by `node tools/build/bundle-hook.mjs`. Do not edit.
 """Connects a LiteLLM proxy to a Secagg router-node: reports every call, and selects the model for calls to `best`.
 
-Enable it with `callbacks: ["secagg_router.secagg_router"]`. See docs/litellm.md for the settings.
+Enable it with `callbacks: ["secagg_router.secagg_router"]`. See docs/reference/litellm.md for the settings.
 
 LiteLLM runs callbacks after it has authorised a call, which is too late to change the model safely. This module
 therefore selects the model in front of LiteLLM's routes, and submits an ordinary request that names that model.
@@ -587,7 +587,7 @@ problems = ProblemReporter()
 # diagnostics.py: Explains problems to the operator without revealing secrets.
 
 log = logging.getLogger("secagg_router")
-VERSION_ADVICE = "upgrade the hook, or use a version of LiteLLM that docs/litellm.md lists"
+VERSION_ADVICE = "upgrade the hook, or use a version of LiteLLM that docs/reference/litellm.md lists"
 STATUS_ADVICE = {
     401: "set ROUTER_NODE_TOKEN to the contents of the node's tokenFile",
     403: "add the host of ROUTER_NODE_URL to the node's allowedHosts",

@@ -1,5 +1,5 @@
 # Sample Prometheus configuration for one fleet whose services set monitorPort. Replace the targets with your own. Each
-# owner should scrape only their own nodes (docs/operations/monitoring.md, "Metrics").
+# owner should scrape only their own nodes (docs/reference/monitoring.md, "Metrics").
 global:
   scrape_interval: 30s
   evaluation_interval: 30s

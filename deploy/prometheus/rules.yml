@@ -1,5 +1,6 @@
 # Alert rules for a fleet. Severity `page` means that rounds have stopped or will stop within hours, and `ticket` can
-# wait until working hours. The runbook is docs/alerts.md. Name the jobs secagg-coordinator and secagg-router-node.
+# wait until working hours. The runbook is docs/reference/alerts.md.
+# Name the jobs secagg-coordinator and secagg-router-node.
 groups:
   - name: secagg-coordinator
     rules:
@@ -119,7 +120,7 @@ groups:
         annotations:
           summary: '{{ $labels.job }} at {{ $labels.instance }} had an internal error: {{ $labels.reason }}.'
 
-      # Your audit job exports this metric (docs/operations/rounds.md, "Audits").
+      # Your audit job exports this metric (docs/reference/rounds.md, "Audits").
       - alert: SecaggAuditFailed
         expr: secagg_audit_exit_status == 1
         labels: { severity: ticket }

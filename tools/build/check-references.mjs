@@ -33,7 +33,9 @@ function isValidCitation([, document, cited = '']) {
 }
 
 const isDecision = ([, number, name]) =>
-  name ? isFile(`docs/adr/${number}${name}.md`) : files.some((file) => file.startsWith(`docs/adr/${number}-`));
+  name
+    ? isFile(`docs/design/adr/${number}${name}.md`)
+    : files.some((file) => file.startsWith(`docs/design/adr/${number}-`));
 
 // A citation is a path with an optional list of quoted headings, and may wrap onto the next line of its comment.
 const SPACE = String.raw`(?:\s*\n\s*(?:\*|\/\/)\s*|\s+)`;
@@ -46,7 +48,7 @@ const RULES = [
   [/\.md$/, /\]\((?![a-z]+:)([^)\s]+)\)/g, isValidLink, 'broken link'],
   [/\.md$/, PATH, ([, path]) => isFile(path) || isDirectory(path), 'no such path'],
   [/\.(ts|mjs)$/, CITATION, isValidCitation, 'no such document or heading'],
-  [/\.(ts|mjs|md)$/, /(?:docs\/adr\/|\bADR )(\d{4})([\w-]*)/g, isDecision, 'no such decision record'],
+  [/\.(ts|mjs|md)$/, /(?:docs\/design\/adr\/|\bADR )(\d{4})([\w-]*)/g, isDecision, 'no such decision record'],
   [/\.(ts|mjs)$/, /(?:PROTOCOL|\.md,?)\s+(?:sections?|§)\s*\d[\d.]*/g, () => false, 'cite a heading, not a number'],
 ];
 

@@ -1,5 +1,5 @@
 /**
- * Generates the list of metrics in docs/operations/monitoring.md from the metrics library. Run it with `npm run
+ * Generates the list of metrics in docs/reference/monitoring.md from the metrics library. Run it with `npm run
  * metrics`.
  */
 import { mkdtempSync, rmSync } from 'node:fs';
@@ -67,4 +67,4 @@ async function text() {
   );
 }
 
-await writePart({ name: 'metrics', what: 'all metrics', page: 'docs/operations/monitoring.md', text });
+await writePart({ name: 'metrics', what: 'all metrics', page: 'docs/reference/monitoring.md', text });

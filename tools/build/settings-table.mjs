@@ -1,5 +1,5 @@
 /**
- * Generates the list of settings in docs/operations/configuration.md from the programs. Run it with `npm run settings`.
+ * Generates the list of settings in docs/reference/configuration.md from the programs. Run it with `npm run settings`.
  */
 import { spawnSync } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
@@ -115,4 +115,4 @@ function formatItem(row) {
   return `- \`${row.name}\`${shown}: ${row.description}`;
 }
 
-await writePart({ name: 'settings', what: 'all settings', page: 'docs/operations/configuration.md', text });
+await writePart({ name: 'settings', what: 'all settings', page: 'docs/reference/configuration.md', text });

@@ -4,8 +4,8 @@ const { dependencies, optionalDependencies } = require('../../package.json');
 const { copyLicences } = require('./bundled-licences.cjs');
 
 /**
- * Bundles the used parts of every package that is not installed with `secagg` (docs/adr/0085). Nx would otherwise leave
- * all packages external.
+ * Bundles the used parts of every package that is not installed with `secagg` (docs/design/adr/0085). Nx would
+ * otherwise leave all packages external.
  */
 const withDevDependencies = {
   name: 'dev-dependencies',

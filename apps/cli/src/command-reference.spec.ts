@@ -9,9 +9,9 @@ async function listCommands(): Promise<string[]> {
   return paths.filter((path) => !paths.some((other) => other.startsWith(`${path} `)));
 }
 
-describe('docs/cli.md', () => {
+describe('docs/reference/cli.md', () => {
   it('has exactly one table row for each command', async () => {
-    const page = readFileSync(resolve(__dirname, '../../../docs/cli.md'), 'utf8');
+    const page = readFileSync(resolve(__dirname, '../../../docs/reference/cli.md'), 'utf8');
     const documented = [...page.matchAll(/^\| `secagg ([a-z -]+)` \|/gm)].map(([, command]) => command);
     const commands = await listCommands();
     expect(commands).toContain('fleet init');

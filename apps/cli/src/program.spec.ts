@@ -221,7 +221,7 @@ describe('fleet', () => {
 });
 
 describe('privacy', () => {
-  // The expected values are published in docs/protocol.md, "Privacy cost and ledger".
+  // The expected values are published in docs/design/protocol.md, "Privacy cost and ledger".
   it.each([
     [1 / 32, 1e-3, 0.6880024554878086],
     [0.5, 1e-6, 5.221534444530169],

@@ -41,8 +41,8 @@ beforeAll(async () => {
   const port = await freePort();
   parentUrl = `http://127.0.0.1:${port}`;
   client = new ParentClient({ url: parentUrl });
-  // Use the configuration from docs/cohorts.md, with these fleets' values.
-  const page = readFileSync(join(__dirname, '../../../docs/cohorts.md'), 'utf8');
+  // Use the configuration from docs/reference/cohorts.md, with these fleets' values.
+  const page = readFileSync(join(__dirname, '../../../docs/reference/cohorts.md'), 'utf8');
   const values = [east, west].flatMap(({ name, cluster, origin }) => [
     [`CLUSTER-OF-${name.toUpperCase()}`, cluster],
     [`CONTENT-OF-AUTHORITY.PUB-OF-${name.toUpperCase()}`, readAuthority(name)],

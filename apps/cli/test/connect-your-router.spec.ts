@@ -1,6 +1,6 @@
 /**
- * Runs every example in docs/connect-your-router.md against a real node. The call to a LiteLLM proxy is tested in
- * tools/testing/deploy/test/litellm.spec.ts.
+ * Runs every example in docs/reference/connect-your-router.md against a real node. The call to a LiteLLM proxy is
+ * tested in tools/testing/deploy/test/litellm.spec.ts.
  */
 import { execFile } from 'node:child_process';
 import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
@@ -14,7 +14,7 @@ import { parse } from 'yaml';
 import { TrialFleet } from './support/trial-fleet';
 
 const workspace = resolve(__dirname, '../../..');
-const page = readFileSync(join(workspace, 'docs/connect-your-router.md'), 'utf8');
+const page = readFileSync(join(workspace, 'docs/reference/connect-your-router.md'), 'utf8');
 const litellm = readFileSync(join(workspace, 'deploy/litellm/README.md'), 'utf8');
 /** Extracts the code examples under a heading. */
 const examples = (heading: string, language: string, text = page): string[] => {
@@ -67,7 +67,7 @@ it('covers every example on the page', () => {
 });
 
 it('runs the LiteLLM examples, with and without the custom callback', async () => {
-  const [chooser] = examples('Quick start', 'yaml', readFileSync(join(workspace, 'docs/litellm.md'), 'utf8'));
+  const [chooser] = examples('Quick start', 'yaml', readFileSync(join(workspace, 'docs/reference/litellm.md'), 'utf8'));
   const [reporter] = examples('Reporting without routing', 'yaml', litellm);
   const [callback] = (parse(chooser) as { litellm_settings: { callbacks: string[] } }).litellm_settings.callbacks;
   const [file, instance] = callback.split('.');
@@ -214,8 +214,9 @@ it('selects the better model in each ranking example', async () => {
   expect(await runProgram(program)).toMatch(/^gpt-4o-mini \[[^]*code: 'no_round'[^]*\]\n$/);
 });
 
-it('answers the example requests in docs/api.md', async () => {
-  const [, calls] = /^```sh\n([\s\S]*?)^```$/m.exec(readFileSync(join(workspace, 'docs/api.md'), 'utf8')) ?? [];
+it('answers the example requests in docs/reference/api.md', async () => {
+  const [, calls] =
+    /^```sh\n([\s\S]*?)^```$/m.exec(readFileSync(join(workspace, 'docs/reference/api.md'), 'utf8')) ?? [];
   const answers: unknown[] = [];
   for (const call of calls.trim().split('\n')) answers.push(JSON.parse(await shell(`${call} --fail --silent`)));
   expect(answers).toMatchObject([{ accepted: 1 }, { kind: 'private' }, { ranking: [{}, {}] }]);

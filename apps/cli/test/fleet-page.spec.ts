@@ -1,4 +1,4 @@
-/** Runs the commands in docs/fleet.md verbatim and in order, in an empty directory. */
+/** Runs the commands in docs/reference/fleet.md verbatim and in order, in an empty directory. */
 import { type ChildProcess, execFile, spawn } from 'node:child_process';
 import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -9,7 +9,7 @@ import { eventually } from '@secagg/sandbox/wait';
 import { FleetDirectory } from '../src/fleet-directory';
 
 const root = resolve(__dirname, '../../..');
-const page = readFileSync(join(root, 'docs/fleet.md'), 'utf8');
+const page = readFileSync(join(root, 'docs/reference/fleet.md'), 'utf8');
 
 /** Extracts the commands under a heading, joining lines that end with a backslash. */
 function extractCommands(heading: string): string[] {

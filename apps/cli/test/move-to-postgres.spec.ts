@@ -1,4 +1,4 @@
-/** Follows docs/operations/storage.md, "Move from a file to PostgreSQL". */
+/** Follows docs/reference/storage.md, "Move from a file to PostgreSQL". */
 import { CoordinatorClient } from '@secagg/client';
 import { freePort } from '@secagg/sandbox/ports';
 import { eventually } from '@secagg/sandbox/wait';

@@ -1,7 +1,7 @@
 /**
- * Checks that docs/operations lists exactly the states and codes that a user can encounter, that
- * docs/connect-your-router.md lists the fields of an observation, and that docs/protocol.md lists each error code under
- * its HTTP status.
+ * Checks that docs/reference lists exactly the states and codes that a user can encounter, that
+ * docs/reference/connect-your-router.md lists the fields of an observation, and that docs/design/protocol.md lists each
+ * error code under its HTTP status.
  */
 import { readdirSync, readFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
@@ -20,8 +20,8 @@ import {
 } from '@secagg/schema';
 
 const workspace = resolve(__dirname, '../../..');
-const pages = readdirSync(join(workspace, 'docs/operations')).map((name) => `docs/operations/${name}`);
-const sections = [...pages, 'docs/connect-your-router.md'].flatMap((page) =>
+const pages = readdirSync(join(workspace, 'docs/reference')).map((name) => `docs/reference/${name}`);
+const sections = pages.flatMap((page) =>
   readFileSync(join(workspace, page), 'utf8')
     .split(/^#+ /m)
     .map((text) => ({ page, text })),
@@ -80,17 +80,17 @@ function expectList(heading: string, wanted: readonly string[]): ReturnType<type
   return { page, entries };
 }
 
-it('lists each problem code under its status in docs/protocol.md', () => {
-  const protocol = readFileSync(join(workspace, 'docs/protocol.md'), 'utf8');
+it('lists each problem code under its status in docs/design/protocol.md', () => {
+  const protocol = readFileSync(join(workspace, 'docs/design/protocol.md'), 'utf8');
   const [, section] = protocol.split(/^## \d+\. Problem codes$/m);
   const listed = [...section.split(/^## /m)[0].matchAll(/^- (\d+): (.+)$/gm)].flatMap(([, status, codes]) =>
     codes
       .replace(/ \([^)]*\)/g, '')
       .split(', ')
-      .map((code) => `docs/protocol.md, "Problem codes": ${status} ${code}`),
+      .map((code) => `docs/design/protocol.md, "Problem codes": ${status} ${code}`),
   );
   const wanted = Object.entries(problems).map(
-    ([code, { status }]) => `docs/protocol.md, "Problem codes": ${status} ${code}`,
+    ([code, { status }]) => `docs/design/protocol.md, "Problem codes": ${status} ${code}`,
   );
   expect(listed.sort()).toEqual(wanted.sort());
 });

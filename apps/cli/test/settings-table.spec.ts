@@ -1,5 +1,5 @@
 /**
- * Checks that docs/operations/configuration.md matches the variables that each executable lists, and that the sources
+ * Checks that docs/reference/configuration.md matches the variables that each executable lists, and that the sources
  * mention no others.
  */
 import { spawnSync } from 'node:child_process';
@@ -18,7 +18,7 @@ const listSettings = (script: string, ...args: string[]) =>
 const apps = ['coordinator', 'router-node', 'parent'].map((app) => `dist/apps/${app}/main.js`);
 const cli = 'dist/tools/cli/main.js';
 const rows = [...apps.flatMap((app) => listSettings(app, '--settings')), ...listSettings(cli, 'settings')];
-const documentation = readFileSync(join(workspace, 'docs/operations/configuration.md'), 'utf8');
+const documentation = readFileSync(join(workspace, 'docs/reference/configuration.md'), 'utf8');
 
 it('documents the settings exactly as the executables list them', () => {
   const { status, stderr } = run('tools/build/settings-table.mjs', ['--check']);
@@ -48,7 +48,7 @@ it('mentions no undocumented variable in sources or docs', () => {
   const known = new Set(rows.map(({ variable }) => variable));
   const found = ['apps', 'libs', 'tools']
     .flatMap(sources)
-    .concat('README.md', 'docs/protocol.md', ...listPages('docs/operations'));
+    .concat('README.md', 'docs/design/protocol.md', ...listPages('docs/reference'));
   const named = found.flatMap((path) =>
     [...readFileSync(join(workspace, path), 'utf8').matchAll(/\bSECAGG_[A-Z][A-Z_]*[A-Z]\b/g)].map(([name]) => ({
       path,

@@ -1,4 +1,6 @@
-/** Follows "Train a model" in docs/vectors.md with ten real nodes. The tests share one fleet and run in order. */
+/**
+ * Follows "Train a model" in docs/reference/vectors.md with ten real nodes. The tests share one fleet and run in order.
+ */
 import { existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { spawn } from 'node:child_process';
 import { homedir, tmpdir } from 'node:os';

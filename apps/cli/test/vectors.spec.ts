@@ -1,4 +1,4 @@
-/** Follows docs/vectors.md with real processes. The tests share one fleet and depend on each other. */
+/** Follows docs/reference/vectors.md with real processes. The tests share one fleet and depend on each other. */
 import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';

@@ -1,7 +1,7 @@
 /**
- * The coordinator's journal (docs/adr/0035). The state is held in memory and changed by steps. Steps run in a "turn",
- * which is one database transaction shared by all queued steps. A turn first applies what other replicas have appended,
- * so that `decide` always sees the latest state. Replies are sent only after the transaction commits.
+ * The coordinator's journal (docs/design/adr/0035). The state is held in memory and changed by steps. Steps run in a
+ * "turn", which is one database transaction shared by all queued steps. A turn first applies what other replicas have
+ * appended, so that `decide` always sees the latest state. Replies are sent only after the transaction commits.
  *
  * Between a turn's first event and its commit, memory is ahead of the database. If the commit fails or its outcome is
  * unknown, the state is discarded and rebuilt from the journal. No client has seen the discarded state, because the

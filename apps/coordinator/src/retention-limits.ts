@@ -1,4 +1,4 @@
-/** Fixed limits on what the coordinator retains. The soak test injects smaller values (docs/architecture.md). */
+/** Fixed limits on what the coordinator retains. The soak test injects smaller values (docs/design/architecture.md). */
 
 /** The lowest permitted value of the `recordRetentionMs` setting. */
 export const MIN_RECORD_RETENTION_MS = 86_400_000;

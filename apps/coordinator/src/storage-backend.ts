@@ -122,8 +122,8 @@ function isNewer(state: CoordinatorState, documents: FleetDocuments): boolean {
 }
 
 /**
- * Recovers a database that was restored from a backup (docs/protocol.md, "Numbers and backups"). If there are several
- * replicas, only one of them performs the recovery. Throws `unavailable` without changing anything if it cannot
+ * Recovers a database that was restored from a backup (docs/design/protocol.md, "Numbers and backups"). If there are
+ * several replicas, only one of them performs the recovery. Throws `unavailable` without changing anything if it cannot
  * determine which round and epoch numbers were used after the backup.
  */
 const recoverFromBackup = (log: JournalLog, role: JournalOptions['role']): Promise<readonly CoordinatorEvent[]> =>

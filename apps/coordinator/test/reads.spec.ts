@@ -42,7 +42,7 @@ describe('read requests', () => {
       .split('\n')
       .filter((line) => /^(secure_agg_failures_total|federation_(failed|malformed))/.test(line));
 
-  it('serves exactly the operations listed in docs/protocol.md', async () => {
+  it('serves exactly the operations listed in docs/design/protocol.md', async () => {
     const described = JSON.parse((await get('/openapi.json')).text) as Parameters<typeof listOperations>[0];
     expect(listOperations(described)).toEqual(documentedOperations('Coordinator'));
   });

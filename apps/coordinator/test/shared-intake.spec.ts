@@ -1,4 +1,4 @@
-/** Tests replicas that accept contributions concurrently, outside the journal (docs/adr/0035). */
+/** Tests replicas that accept contributions concurrently, outside the journal (docs/design/adr/0035). */
 import { randomBytes } from 'node:crypto';
 import { Changes } from '@secagg/http';
 import {

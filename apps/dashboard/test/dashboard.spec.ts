@@ -1,6 +1,6 @@
 /**
  * Tests the dashboard in a real browser against running services: an empty system, a healthy one after several days,
- * and a failing one. Set SCREENSHOTS to a directory to write the screenshots for docs/operations/monitoring.md there.
+ * and a failing one. Set SCREENSHOTS to a directory to write the screenshots for docs/reference/monitoring.md there.
  */
 import { type Browser, type BrowserContext, type Page } from 'playwright-core';
 import { DAY_MS } from '@secagg/sandbox/fleet';

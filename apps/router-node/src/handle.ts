@@ -56,7 +56,10 @@ export interface VectorResult extends VectorRound {
 
 export type VectorValues = Float32Array | Float64Array | readonly number[];
 
-/** Secure sums of vectors (docs/vectors.md). A call that is waiting when the node closes fails with `unavailable`. */
+/**
+ * Secure sums of vectors (docs/reference/vectors.md). A call that is waiting when the node closes fails with
+ * `unavailable`.
+ */
 export interface NodeVectors {
   /**
    * Submits a vector, and waits for the first result above `after` without a time limit.

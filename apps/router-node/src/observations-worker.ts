@@ -1,4 +1,4 @@
-/** The worker thread that runs the observation store (docs/adr/0015). */
+/** The worker thread that runs the observation store (docs/design/adr/0015). */
 import { getPriority, setPriority } from 'node:os';
 import { type MessagePort, parentPort, workerData } from 'node:worker_threads';
 import { collectGarbage, collectRegularly, enableFailpoints } from '@secagg/host';

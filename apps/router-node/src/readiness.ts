@@ -1,4 +1,4 @@
-/** Determines whether this node is ready (docs/operations/troubleshooting.md, "Readiness and what to do"). */
+/** Determines whether this node is ready (docs/reference/troubleshooting.md, "Readiness and what to do"). */
 import { pause } from '@secagg/client';
 import { ReadinessLog } from '@secagg/host';
 import {

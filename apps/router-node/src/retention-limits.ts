@@ -1,4 +1,4 @@
-/** Fixed limits on what a node retains. The soak test injects smaller values (docs/architecture.md). */
+/** Fixed limits on what a node retains. The soak test injects smaller values (docs/design/architecture.md). */
 
 /** The units in which retention periods are measured. */
 export const HOUR_MS = 3_600_000;

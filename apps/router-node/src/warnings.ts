@@ -1,4 +1,4 @@
-/** Collects lasting problems that the node's operator should fix (docs/operations/troubleshooting.md, "Warnings"). */
+/** Collects lasting problems that the node's operator should fix (docs/reference/troubleshooting.md, "Warnings"). */
 import { type RouterNodeStatus } from '@secagg/client';
 import { type Warning, WARNING_TTL_MS } from '@secagg/node-feature/warning';
 import { type Logger } from 'pino';

@@ -380,7 +380,7 @@ it('describes every operation with the schemas of its parameters and bodies', as
   expect(Object.keys(components.schemas['decision-proof'].properties ?? {})).not.toEqual([]);
 });
 
-it('serves exactly the operations that docs/api.md lists', async () => {
+it('serves exactly the operations that docs/reference/api.md lists', async () => {
   await start();
   const { paths } = (await call('GET', '/openapi.json')).json as unknown as Parameters<typeof listOperations>[0];
   expect(listOperations({ paths })).toEqual(documentedOperations('Router-node'));

@@ -1,5 +1,5 @@
 # The fleet operator runs the coordinator, and each gateway owner runs nodes in a separate Helm release. Generate the
-# keys outside the Kubernetes cluster (docs/deploy.md, "On Kubernetes").
+# keys outside the Kubernetes cluster (docs/reference/deploy.md, "On Kubernetes").
 
 image:
   registry: ''
@@ -25,7 +25,7 @@ coordinator:
   sealed: false
   # The Secret and key that contain the postgres:// URL of an existing database.
   database: { secret: secagg-database, key: url, port: 5432 }
-  # Contents of the configuration file. See docs/operations/configuration.md, "Configuration".
+  # Contents of the configuration file. See docs/reference/configuration.md, "Configuration".
   config: { clusters: [] }
   resources: { requests: { cpu: 250m, memory: 256Mi }, limits: { memory: 1Gi } }
   # Additional volumes for the pod, and additional mounts for the coordinator's container.

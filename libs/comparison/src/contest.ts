@@ -1,4 +1,6 @@
-/** A contest compares challengers with one baseline model. This module decides what to recommend (docs/adr/0106). */
+/**
+ * A contest compares challengers with one baseline model. This module decides what to recommend (docs/design/adr/0106).
+ */
 import { findBest, sumBy } from './counts';
 import {
   countComparisons,

@@ -1,6 +1,6 @@
 /**
- * AssemblyScript kernel for verified inputs (docs/verified-inputs.md): operations on vectors of words and of extension
- * field elements, as defined in `field.ts`. The proof system that calls them is in src/verified-inputs.
+ * AssemblyScript kernel for verified inputs (docs/design/verified-inputs.md): operations on vectors of words and of
+ * extension field elements, as defined in `field.ts`. The proof system that calls them is in src/verified-inputs.
  */
 import {
   approximate,

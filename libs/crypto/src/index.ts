@@ -39,7 +39,7 @@ export {
   type Seeds,
   seedsFromPlaintext,
 } from './replication/seeds';
-// Unreviewed: the lattice cipher, which the `rlwe` suites select (docs/rlwe.md).
+// Unreviewed: the lattice cipher, which the `rlwe` suites select (docs/design/rlwe.md).
 export {
   padSuite,
   rlweElement,
@@ -55,7 +55,7 @@ export type { CiphertextSum, KeystreamSum, VectorCipher } from './suites/vector-
 export { latticeKernel, type LatticeKernel } from './rlwe/lattice-kernel';
 export { dhkemX25519, type SealingSuiteId, sealingSuiteIds } from './sealing/suites';
 export { unsafeReplayRandom } from './sealing/unsafe-replay-random';
-// Unreviewed: the proofs of verified inputs (docs/verified-inputs.md).
+// Unreviewed: the proofs of verified inputs (docs/design/verified-inputs.md).
 export {
   coarsenFields,
   findTermsProblem,

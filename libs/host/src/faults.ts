@@ -29,7 +29,7 @@ export class Faults {
 }
 
 /**
- * Exit codes of the services, from sysexits(3). Service managers and docs/operations/troubleshooting.md rely on them.
+ * Exit codes of the services, from sysexits(3). Service managers and docs/reference/troubleshooting.md rely on them.
  */
 export const exitCodes = {
   /** Invalid options or arguments. */

@@ -1,4 +1,4 @@
-/** Checks that the services log exactly the keys listed under "Log" in docs/operations/monitoring.md. */
+/** Checks that the services log exactly the keys listed under "Log" in docs/reference/monitoring.md. */
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import ts from 'typescript';
@@ -67,7 +67,7 @@ function isLogger(callee: ts.Expression): boolean {
 }
 
 const documented = (): string[] => {
-  const [, section] = readFileSync(join(workspace, 'docs/operations/monitoring.md'), 'utf8').split('## Log\n');
+  const [, section] = readFileSync(join(workspace, 'docs/reference/monitoring.md'), 'utf8').split('## Log\n');
   const entries = section
     .split('\n## ')[0]
     .split('\n')

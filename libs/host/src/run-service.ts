@@ -116,7 +116,7 @@ export function parseServiceArgs(
   const command = new Command(name)
     .description(
       `${description}\n\nConfigure it with environment variables or a JSON file; see ` +
-        'docs/operations/configuration.md.',
+        'docs/reference/configuration.md.',
     )
     .option('--check-config', 'validate the configuration and its files, then exit with status 0 or 78')
     .option('--settings', 'list all settings as JSON, then exit')

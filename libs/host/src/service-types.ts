@@ -1,7 +1,7 @@
 /** The types that all embeddable services share. This file is part of the package's published declarations. */
 
 /**
- * A service's settings, in the same form as its configuration file (docs/operations/configuration.md). Pass one of:
+ * A service's settings, in the same form as its configuration file (docs/reference/configuration.md). Pass one of:
  *
  * - the path of a configuration file, such as one that `secagg join` or `secagg fleet init` wrote;
  * - an object with `configFile` and the settings that override the file;

@@ -16,7 +16,7 @@ type Headers = Readonly<Record<string, string | string[] | undefined>>;
  */
 export function acceptedType({ request }: Pick<Operation, 'request'>, headers: Headers): string {
   if (request === undefined) return '';
-  // The content type defaults to CBOR (docs/protocol.md, "HTTP").
+  // The content type defaults to CBOR (docs/design/protocol.md, "HTTP").
   const [type] = String(headers['content-type'] ?? CBOR_TYPE).split(';');
   const named = type.trim().toLowerCase();
   const types = request.map((content) => content.type);

@@ -1,6 +1,6 @@
 /**
- * Event sourcing for all protocol roles (docs/adr/0029). The in-memory state is derived from a journal of events. Each
- * step computes events from the state, applies them and makes them durable, and only then replies.
+ * Event sourcing for all protocol roles (docs/design/adr/0029). The in-memory state is derived from a journal of
+ * events. Each step computes events from the state, applies them and makes them durable, and only then replies.
  */
 import { SecaggError } from '@secagg/schema';
 

@@ -1,4 +1,7 @@
-/** The part of a feature that runs on the node's main thread (docs/architecture.md, "The node's core and its features"). */
+/**
+ * The part of a feature that runs on the node's main thread (docs/design/architecture.md,
+ * "The node's core and its features").
+ */
 import { type RouterNodeStatus } from '@secagg/client';
 import { type Aliases } from '@secagg/gateway-formats/aliases';
 import { type Names } from '@secagg/gateway-formats/names';

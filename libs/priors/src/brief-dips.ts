@@ -1,6 +1,6 @@
 /**
- * Finds rounds in which a model's success rate dropped only temporarily (docs/priors.md, "Brief dips"). Such a
- * round reflects an outage that has ended, so it should not lower the model's priors.
+ * Finds rounds in which a model's success rate dropped only temporarily (docs/reference/priors.md, "Brief dips"). Such
+ * a round reflects an outage that has ended, so it should not lower the model's priors.
  */
 import { DEFAULT_WITHHOLD_BELOW } from '@secagg/schema';
 import { type NoisyRatio, type RoundEvidence, TOTALS } from './evidence';

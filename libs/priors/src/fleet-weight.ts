@@ -1,7 +1,7 @@
 /**
- * Combines the fleet's scores with the router's own, without trusting the fleet (docs/priors.md, "The weight of
- * the fleet"). The fleet's evidence is capped, shifted to the level of the router's judge, and then weighted by how well
- * it predicts the router's own scores.
+ * Combines the fleet's scores with the router's own, without trusting the fleet (docs/reference/priors.md,
+ * "The weight of the fleet"). The fleet's evidence is capped, shifted to the level of the router's judge, and then
+ * weighted by how well it predicts the router's own scores.
  */
 import {
   ASSUMED_QUALITY,

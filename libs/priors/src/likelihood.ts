@@ -1,4 +1,4 @@
-/** The likelihood of a mean given noisy sums (docs/priors.md, "Noisy sums"). */
+/** The likelihood of a mean given noisy sums (docs/reference/priors.md, "Noisy sums"). */
 import { DEFAULT_WITHHOLD_BELOW, keyIndex, type RoundLayout, type Withheld } from '@secagg/schema';
 import { getDenominator, isPlaceholder } from '@secagg/schema/internal';
 import {
@@ -214,7 +214,7 @@ export function readCellFromResult(round: ResultRound, key: string): CellEvidenc
   };
 }
 
-// Pooling of evidence across rounds (docs/priors.md, "Several rounds").
+// Pooling of evidence across rounds (docs/reference/priors.md, "Several rounds").
 
 /**
  * Cap on the weight of other cohorts in a prior, in requests, because one malicious router there can falsify a total.

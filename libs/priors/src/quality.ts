@@ -1,6 +1,6 @@
 /**
- * Predicts each model–task pair's mean score from the scores of all other pairs (docs/priors.md, "Quality"). The
- * model is the same as for success: a sum of effects for the model, the task and the pair.
+ * Predicts each model–task pair's mean score from the scores of all other pairs (docs/reference/priors.md, "Quality").
+ * The model is the same as for success: a sum of effects for the model, the task and the pair.
  */
 import { DEFAULT_WITHHOLD_BELOW } from '@secagg/schema';
 import { type NoisyRatio } from './evidence';

@@ -1,4 +1,7 @@
-/** Adds up the quality scores of one model–task pair across rounds and local requests (docs/priors.md, "Quality"). */
+/**
+ * Adds up the quality scores of one model–task pair across rounds and local requests (docs/reference/priors.md,
+ * "Quality").
+ */
 import { DEFAULT_WITHHOLD_BELOW, keyIndex, type RoundLayout } from '@secagg/schema';
 import { type NoisyRatio, type OwnBucket, type RoundEvidence, TOTALS } from './evidence';
 import { capCohortMass, createReader, isExact, Pool, readCellFromResult, weightAt } from './likelihood';

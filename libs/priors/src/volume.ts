@@ -1,4 +1,4 @@
-/** Estimates how many requests a model–task pair has per round (docs/priors.md, "Withheld cells"). */
+/** Estimates how many requests a model–task pair has per round (docs/reference/priors.md, "Withheld cells"). */
 import { type WeightedCell } from './likelihood';
 import { logNormalCdf, type Moments, computeMoments } from './special';
 

@@ -1,7 +1,7 @@
 /**
- * Simulation-based calibration (docs/priors.md, "Tests"; S. Talts et al., 2018). True values are drawn from the
- * model's prior, requests are drawn from those values, and noise is added as in a round. Each posterior interval must
- * then contain the true value at its nominal rate, for any request count and noise level.
+ * Simulation-based calibration (docs/reference/priors.md, "Tests"; S. Talts et al., 2018). True values are drawn from
+ * the model's prior, requests are drawn from those values, and noise is added as in a round. Each posterior interval
+ * must then contain the true value at its nominal rate, for any request count and noise level.
  */
 import { uniform } from '@secagg/sandbox/random';
 import { addStatistics, betaCdf, gammaCdf, type OwnBucket, type Prior, priorOf, priorOptionsSchema } from '../src';

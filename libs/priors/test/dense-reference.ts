@@ -1,5 +1,5 @@
 /**
- * A slow reference implementation of the prediction from other pairs (docs/priors.md, "Other tasks"), used to
+ * A slow reference implementation of the prediction from other pairs (docs/reference/priors.md, "Other tasks"), used to
  * test the fast solver. It builds the full covariance matrix for each combination of standard deviations, and
  * explicitly leaves out each pair in turn.
  */

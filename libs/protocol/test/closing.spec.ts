@@ -1,6 +1,6 @@
 /**
  * A member reports once, and only on the contribution list that the coordinator signed when the round closed
- * (docs/protocol.md, "Checking and reporting").
+ * (docs/design/protocol.md, "Checking and reporting").
  */
 import {
   type Closing,

@@ -1,13 +1,13 @@
 /**
- * Exhaustively checks the model of the decision step (docs/decision.pml), and confirms that the checker finds each
- * deliberate bug in the model. Requires SPIN and a C compiler.
+ * Exhaustively checks the model of the decision step (docs/design/decision.pml), and confirms that the checker finds
+ * each deliberate bug in the model. Requires SPIN and a C compiler.
  */
 import { spawnSync } from 'node:child_process';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 
-const model = join(__dirname, '../../../docs/decision.pml');
+const model = join(__dirname, '../../../docs/design/decision.pml');
 const isThere = ['spin', 'gcc'].every((command) => !spawnSync(command, ['--version']).error);
 if (!isThere) console.warn('SPIN or gcc is not installed; skipping the model check of the decision step');
 

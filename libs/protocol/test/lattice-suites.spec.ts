@@ -1,4 +1,4 @@
-/** Runs rounds with the lattice suites through every role (see docs/rlwe.md). */
+/** Runs rounds with the lattice suites through every role (see docs/design/rlwe.md). */
 import { randomBytes } from 'node:crypto';
 import { type RandomBytes, type RoundConfig, type SecaggError, transcriptMessage } from '@secagg/schema';
 import { publishedResult, auditTranscript, buildContribution, LocalFleet, runCommittee } from '../src';

@@ -1,7 +1,7 @@
 /**
- * Simulates 55 routers in 11 groups, 5 of them malicious (docs/protocol.md, "The signal"). Groups change every round.
- * There is no guarantee if the malicious routers land in half or more of the opened groups, so such rounds are counted
- * but not compared with the true values.
+ * Simulates 55 routers in 11 groups, 5 of them malicious (docs/design/protocol.md, "The signal"). Groups change every
+ * round. There is no guarantee if the malicious routers land in half or more of the opened groups, so such rounds are
+ * counted but not compared with the true values.
  */
 import { epsilonToRho } from '@secagg/dp-noise';
 import { type Combination, defaultFields, type RandomBytes, type RoundConfig } from '@secagg/schema';

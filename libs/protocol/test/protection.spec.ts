@@ -1,6 +1,6 @@
 /**
- * A router's ledger enforces the stricter of the policy and the router's own limits (docs/protocol.md, "Privacy cost
- * and ledger").
+ * A router's ledger enforces the stricter of the policy and the router's own limits (docs/design/protocol.md,
+ * "Privacy cost and ledger").
  */
 import { DAY_MS, ledgerBalance, unitsToRho } from '@secagg/dp-noise';
 import { type ClusterPolicy } from '@secagg/schema';

@@ -1,6 +1,6 @@
 /**
- * A complete round between the real roles, with one line per message (docs/protocol.md, "Overview"). One router and one
- * member go offline along the way.
+ * A complete round between the real roles, with one line per message (docs/design/protocol.md, "Overview"). One router
+ * and one member go offline along the way.
  */
 import { randomBytes } from 'node:crypto';
 import { defaultFields } from '@secagg/schema';

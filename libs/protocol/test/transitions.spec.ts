@@ -1,4 +1,4 @@
-/** The transition tables match docs/protocol.md, "States", and no role makes any other transition. */
+/** The transition tables match docs/design/protocol.md, "States", and no role makes any other transition. */
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { type SecaggError } from '@secagg/schema';
@@ -11,7 +11,7 @@ const { publicKey } = fleet.authority;
 
 /** Parses each table in that section into a list of `from -> to` transitions. */
 function documented(): string[][] {
-  const text = readFileSync(join(__dirname, '../../../docs/protocol.md'), 'utf8');
+  const text = readFileSync(join(__dirname, '../../../docs/design/protocol.md'), 'utf8');
   const [, section] = /\n## 16\. States\n([\s\S]*?)\n### /.exec(text) ?? [];
   return section
     .split('| from | to | when |\n|---|---|---|\n')

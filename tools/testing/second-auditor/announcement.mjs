@@ -1,5 +1,5 @@
-// Checks the round announcement against the policy (docs/protocol.md, "Layout: from observations to integers" and
-// "Announcement").
+// Checks the round announcement against the policy (docs/design/protocol.md, "Layout: from observations to integers"
+// and "Announcement").
 import { checkSignature, domainHash } from './crypto.mjs';
 import { check, createCheck } from './errors.mjs';
 import { partyInRole } from './fleet.mjs';

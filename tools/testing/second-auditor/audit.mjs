@@ -1,5 +1,5 @@
-// Verifies the transcript of one round. This implementation is based only on docs/protocol.md and
-// docs/verified-inputs.md.
+// Verifies the transcript of one round. This implementation is based only on docs/design/protocol.md and
+// docs/design/verified-inputs.md.
 //
 //   node tools/testing/second-auditor/audit.mjs DIR [AUTHORITY_PUBLIC_KEY]
 //

@@ -1,5 +1,5 @@
-// Implements the deterministic CBOR subset in docs/protocol.md, "CBOR". The decoder reads exactly one item and rejects
-// anything outside the subset. The encoder supports only flat maps.
+// Implements the deterministic CBOR subset in docs/design/protocol.md, "CBOR". The decoder reads exactly one item and
+// rejects anything outside the subset. The encoder supports only flat maps.
 import { check, fail } from './errors.mjs';
 
 const MAX_DEPTH = 32;

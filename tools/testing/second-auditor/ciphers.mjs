@@ -1,4 +1,4 @@
-// Adds and decrypts the ciphertexts of a round, for each suite (docs/protocol.md, "Suites").
+// Adds and decrypts the ciphertexts of a round, for each suite (docs/design/protocol.md, "Suites").
 import { getDimension } from './messages.mjs';
 import { addInto, subtractFrom, unpack } from './packing.mjs';
 import { latticeCipher } from './rlwe.mjs';

@@ -1,4 +1,5 @@
-// Derives the quorum and the pieces for a committee of m members with threshold t (docs/protocol.md, "Overview").
+// Derives the quorum and the pieces for a committee of m members with threshold t (docs/design/protocol.md,
+// "Overview").
 import { check } from './errors.mjs';
 
 export function describeCommittee(m, t) {

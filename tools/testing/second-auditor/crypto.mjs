@@ -1,4 +1,4 @@
-// Implements hashes, Merkle roots and signatures (docs/protocol.md, "Length prefix, hash, signature" and "Merkle
+// Implements hashes, Merkle roots and signatures (docs/design/protocol.md, "Length prefix, hash, signature" and "Merkle
 // root").
 import { createHash, createPrivateKey, createPublicKey, diffieHellman, verify } from 'node:crypto';
 import { check } from './errors.mjs';

@@ -1,4 +1,4 @@
-// A failed check, with its problem code (docs/protocol.md, "Problem codes") and a description of what failed.
+// A failed check, with its problem code (docs/design/protocol.md, "Problem codes") and a description of what failed.
 export class AuditFailure extends Error {
   constructor(code, detail) {
     super(`${code}: ${detail}`);

@@ -1,5 +1,5 @@
-// Validators for the field kinds in docs/protocol.md, "Field kinds". Each validator accepts a decoded value and a path
-// to use in error messages, and throws if the value is invalid.
+// Validators for the field kinds in docs/design/protocol.md, "Field kinds". Each validator accepts a decoded value and
+// a path to use in error messages, and throws if the value is invalid.
 import { check } from './errors.mjs';
 
 const LARGEST = Number.MAX_SAFE_INTEGER;

@@ -1,5 +1,5 @@
-// Verifies the fleet documents, the certificates and the epoch certificate (docs/protocol.md, "Fleet documents" and
-// "Epochs").
+// Verifies the fleet documents, the certificates and the epoch certificate (docs/design/protocol.md, "Fleet documents"
+// and "Epochs").
 import { describeCommittee } from './committee.mjs';
 import { checkSignature, domainHash, isUsableKemKey } from './crypto.mjs';
 import { check, createCheck } from './errors.mjs';

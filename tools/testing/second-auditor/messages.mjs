@@ -1,4 +1,4 @@
-// Defines the fields and size limits of the messages in a transcript (docs/protocol.md, "Fleet documents" to
+// Defines the fields and size limits of the messages in a transcript (docs/design/protocol.md, "Fleet documents" to
 // "Answering").
 import { decodeCbor } from './cbor.mjs';
 import { check, createCheck } from './errors.mjs';

@@ -1,5 +1,5 @@
-// Implements packed vectors (docs/protocol.md, "Packed vectors"). Words are below 2^48, so doubles represent them
-// exactly.
+// Implements packed vectors (docs/design/protocol.md, "Packed vectors"). Words are below 2^48, so doubles represent
+// them exactly.
 import { check, checkLength } from './errors.mjs';
 
 export const packedLength = (dimension, bits) => Math.ceil((dimension * bits) / 8);

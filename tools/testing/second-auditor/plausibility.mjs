@@ -1,4 +1,4 @@
-// Detects groups whose sums could not have come from honest routers (docs/protocol.md, "The signal").
+// Detects groups whose sums could not have come from honest routers (docs/design/protocol.md, "The signal").
 import { deriveBounds } from './verified-inputs/parameters.mjs';
 
 const COUNT_OF = { successes: 'samples', latency: 'samples' };

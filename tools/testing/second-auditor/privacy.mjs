@@ -1,5 +1,5 @@
-// Computes the privacy cost of a round (docs/protocol.md, "Privacy cost and ledger"). Costs are exact integers in units
-// of 2^-40 rho, while tau and epsilon are doubles.
+// Computes the privacy cost of a round (docs/design/protocol.md, "Privacy cost and ledger"). Costs are exact integers
+// in units of 2^-40 rho, while tau and epsilon are doubles.
 import { ceilDivide } from './integers.mjs';
 import { getDimension } from './messages.mjs';
 import { createCheck } from './errors.mjs';

@@ -1,5 +1,5 @@
-// Implements the lattice suites (docs/protocol.md, "Suites"). Arithmetic uses doubles if they are exact and BigInt
-// otherwise. All values handled here are public.
+// Implements the lattice suites (docs/design/protocol.md, "Suites"). Arithmetic uses doubles if they are exact and
+// BigInt otherwise. All values handled here are public.
 import { createHash } from 'node:crypto';
 import { domainMessage } from './crypto.mjs';
 import { check, checkLength } from './errors.mjs';

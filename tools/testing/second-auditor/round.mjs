@@ -1,5 +1,5 @@
 // Verifies the messages of a round: headers, reports, the decided set, the decision, the answers and the sums
-// (docs/protocol.md, "Collecting" to "Publishing and auditing").
+// (docs/design/protocol.md, "Collecting" to "Publishing and auditing").
 import { encodeMap } from './cbor.mjs';
 import { createCipher } from './ciphers.mjs';
 import { holds } from './committee.mjs';

@@ -1,4 +1,4 @@
-// Computes the published signal from the sums (docs/protocol.md, "The signal").
+// Computes the published signal from the sums (docs/design/protocol.md, "The signal").
 import { fail } from './errors.mjs';
 import { centred } from './packing.mjs';
 import { computeNorm, implausibleGroups } from './plausibility.mjs';
@@ -127,7 +127,8 @@ function decodeMean(field, count, sigma) {
   return { value, unclamped, error, clamped: value !== unclamped };
 }
 
-// With verified inputs, routers truncate their noise, which increases delta (docs/verified-inputs.md, "Auditing").
+// With verified inputs, routers truncate their noise, which increases delta (docs/design/verified-inputs.md,
+// "Auditing").
 function computeTruncatedDelta({ epsilon, delta }, groups) {
   const largestGroup = Math.max(...groups.map(({ members }) => members.length));
   return Math.min(1, delta + (1 + Math.exp(epsilon)) * largestGroup * 2 ** -58);

@@ -1,4 +1,4 @@
-// Reads a transcript directory and rejects unexpected files (docs/protocol.md, "Publishing and auditing").
+// Reads a transcript directory and rejects unexpected files (docs/design/protocol.md, "Publishing and auditing").
 import { readdirSync, readFileSync } from 'node:fs';
 import { check, fail } from './errors.mjs';
 

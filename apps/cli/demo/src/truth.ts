@@ -47,7 +47,7 @@ const isUsable = (signal: FederatedRewardSignal): boolean => Object.keys(signal.
 
 /**
  * Tracks the signal that the coordinator and the nodes should serve, which is that of the latest published round. A
- * round in which everything is withheld does not replace a usable signal (docs/protocol.md, "The signal").
+ * round in which everything is withheld does not replace a usable signal (docs/design/protocol.md, "The signal").
  */
 export class ServedSignal {
   private latest: FederatedRewardSignal | undefined;

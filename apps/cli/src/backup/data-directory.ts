@@ -1,6 +1,6 @@
 /**
  * Backs up and restores the main database in a service's data directory. Backups never include `committee.db`, because
- * votes and epoch secrets must not be restored (docs/protocol.md, "Epochs").
+ * votes and epoch secrets must not be restored (docs/design/protocol.md, "Epochs").
  */
 import { closeSync, copyFileSync, existsSync, openSync, readSync, statSync } from 'node:fs';
 import { join } from 'node:path';

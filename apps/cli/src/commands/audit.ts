@@ -1,6 +1,6 @@
 /**
- * Verifies a finished round from its published transcript, read from a directory or a coordinator (docs/protocol.md,
- * "Publishing and auditing").
+ * Verifies a finished round from its published transcript, read from a directory or a coordinator
+ * (docs/design/protocol.md, "Publishing and auditing").
  */
 import { exitCodes, HostFault } from '@secagg/host';
 import {

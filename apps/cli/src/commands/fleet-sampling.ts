@@ -1,4 +1,4 @@
-/** The options and the command that enable sampled rounds (docs/operations/rounds.md, "Sampled rounds"). */
+/** The options and the command that enable sampled rounds (docs/reference/rounds.md, "Sampled rounds"). */
 import { rhoToEpsilon, unitsToRho } from '@secagg/dp-noise';
 import { type PolicyTerms } from '@secagg/protocol';
 import { findSamplingObstacle, getNoiseUnits } from '@secagg/protocol/internal';
@@ -73,7 +73,7 @@ function warnAboutConsent(terms: PolicyTerms): string {
   );
 }
 
-/** States what a fleet needs before its gateways route better than alone, as measured in docs/value.md. */
+/** States what a fleet needs before its gateways route better than alone, as measured in docs/design/value.md. */
 export const describeRoutingGain = (terms: PolicyTerms, policy: ClusterPolicy): string =>
   describeSampledRounds(terms, policy) === undefined
     ? `ordinary rounds are too noisy to improve routing with fewer than ${MIN_ROUTERS_WITHOUT_SAMPLING} routers; ` +

@@ -1,6 +1,6 @@
 /**
  * The `priors` commands, which export a node's priors as a verifiable pack or in another gateway's format
- * (docs/priors.md, "Packs").
+ * (docs/reference/priors.md, "Packs").
  */
 import { readdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';

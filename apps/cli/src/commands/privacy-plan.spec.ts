@@ -35,15 +35,17 @@ describe('the documented bounds for a changed request', () => {
     const figures = await json('privacy', 'plan', '--epsilon', '0.5', '--fleet-fields');
     const factor = epsilonToRho(Number(figures.changed_request_epsilon), delta) / Number(figures.rho);
     const bounds = computeBounds(factor);
-    const rows = readPage('docs/privacy.md').matchAll(/^\| \[?(?:Ordinary|Sampled)[^|]*\| [\d.]+ \| ([\d.]+) \|$/gm);
+    const rows = readPage('docs/reference/privacy.md').matchAll(
+      /^\| \[?(?:Ordinary|Sampled)[^|]*\| [\d.]+ \| ([\d.]+) \|$/gm,
+    );
     expect([...rows].map(([, bound]) => bound)).toEqual(bounds);
     expect(readPage('README.md')).toContain(`ε is ${bounds[0]}`);
-    expect(readPage('docs/privacy-analysis.md')).toContain(`costs ${roundUp(factor)} times the rho`);
+    expect(readPage('docs/design/privacy-analysis.md')).toContain(`costs ${roundUp(factor)} times the rho`);
   });
 
   it('cover a fleet without a latency count', () => {
     const factor = getChangedRequestFactor(defaultFields(DEFAULT_ROUND_PLAN.fields), 100);
-    const stated = /the last column is ([\d.]+), ([\d.]+) and ([\d.]+)\./.exec(readPage('docs/privacy.md'));
+    const stated = /the last column is ([\d.]+), ([\d.]+) and ([\d.]+)\./.exec(readPage('docs/reference/privacy.md'));
     expect(stated?.slice(1)).toEqual(computeBounds(factor));
   });
 });

@@ -1,5 +1,5 @@
 /**
- * The `privacy` commands, which each print one JSON object (docs/protocol.md, "Privacy cost and ledger"). Inputs
+ * The `privacy` commands, which each print one JSON object (docs/design/protocol.md, "Privacy cost and ledger"). Inputs
  * without a meaningful result are rejected with an error code.
  */
 import {

@@ -1,6 +1,7 @@
 /**
- * The short text form of an invitation, which people copy from a terminal (docs/protocol.md, "Enrolment"). It expands
- * to the same signed token as the long form. It omits the field names and the public key, which the secret determines.
+ * The short text form of an invitation, which people copy from a terminal (docs/design/protocol.md, "Enrolment"). It
+ * expands to the same signed token as the long form. It omits the field names and the public key, which the secret
+ * determines.
  */
 import { identityPublicKey } from '@secagg/crypto';
 import { hex, parseInvitation } from '@secagg/protocol';

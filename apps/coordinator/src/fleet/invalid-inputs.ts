@@ -1,4 +1,4 @@
-/** Finds the routers that are proven to have sent an invalid input (docs/malicious-routers.md). */
+/** Finds the routers that are proven to have sent an invalid input (docs/reference/malicious-routers.md). */
 import { type CoordinatorState, isClusterMember, sameBytes } from '@secagg/protocol';
 import { type PartyId } from '@secagg/schema';
 

@@ -1,6 +1,6 @@
 /**
  * Determines whether this coordinator is ready to run rounds. The result appears in `/readyz`, the log and a metric
- * (docs/operations/troubleshooting.md, "Readiness and what to do").
+ * (docs/reference/troubleshooting.md, "Readiness and what to do").
  */
 import { ReadinessLog, Watch } from '@secagg/host';
 import { type CoordinatorMetrics } from '@secagg/metrics';

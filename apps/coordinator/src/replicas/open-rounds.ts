@@ -1,6 +1,6 @@
 /**
  * Stores contributions to open rounds outside the journal, so that replicas can accept them in parallel
- * (docs/adr/0035). A round's capacity is split across several rows called lanes. A batch is inserted by a single
+ * (docs/design/adr/0035). A round's capacity is split across several rows called lanes. A batch is inserted by a single
  * statement that locks one lane and succeeds only if that lane exists. Closing the round deletes the lanes, so it waits
  * for batches in progress, sees every earlier contribution and excludes all later ones.
  */

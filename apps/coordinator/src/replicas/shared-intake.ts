@@ -1,7 +1,7 @@
 /**
- * Accepts contributions on a replica (docs/adr/0035). They are validated against this process's copy of the state, and
- * inserted in batches outside the journal. The database rejects a batch if that state was out of date or the round has
- * closed, in which case the batch is validated again.
+ * Accepts contributions on a replica (docs/design/adr/0035). They are validated against this process's copy of the
+ * state, and inserted in batches outside the journal. The database rejects a batch if that state was out of date or the
+ * round has closed, in which case the batch is validated again.
  */
 import { acceptedHeader, type CoordinatorState, type RoundState } from '@secagg/protocol';
 import { type PartyId, SecaggError, type Signed } from '@secagg/schema';

@@ -7,7 +7,7 @@
  *
  * The decision uses only what the coordinator already knows: recent outcomes, the number of waiting routers, and the
  * remaining budget. It reveals nothing about a gateway's load beyond the published results (see
- * docs/operations/rounds.md).
+ * docs/reference/rounds.md).
  */
 import { type ClusterBudget, type Due } from '@secagg/client';
 import { availableAt, windowMs } from '@secagg/dp-noise';

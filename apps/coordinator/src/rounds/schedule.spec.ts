@@ -96,7 +96,7 @@ it('warns if one round costs more than the whole budget', () =>
   expect(warnings({ rho: rho(9) })).toEqual([expect.stringContaining('every round is rejected')]));
 
 it('gives no warning for the example in the set-up guide', () => {
-  const text = readFileSync(join(__dirname, '../../../../docs/fleet.md'), 'utf8');
+  const text = readFileSync(join(__dirname, '../../../../docs/reference/fleet.md'), 'utf8');
   expect(text).toMatch(/fleet init demo [^]*?--epsilon 1 --budget-epsilon 8 --budget-days 30 /);
   const sample = /^ {4}\{\n {6}"dataDir"[^]*?^ {4}\}$/m.exec(text)?.[0] ?? '';
   const cluster = 'ab'.repeat(32);

@@ -1,6 +1,6 @@
 /**
- * The rules by which the schedule of a vector cluster differs from other schedules (docs/adr/0093). Trainers compute
- * each vector from the previous result, so a round that starts before they have that result sums only noise.
+ * The rules by which the schedule of a vector cluster differs from other schedules (docs/design/adr/0093). Trainers
+ * compute each vector from the previous result, so a round that starts before they have that result sums only noise.
  */
 import { type CoordinatorState, pastRounds, roundKey } from '@secagg/protocol';
 import { type ClusterPlan, type Trigger } from '../cluster-config';

@@ -205,9 +205,9 @@ const emptySignals: Migration = {
 };
 
 /**
- * Moves contributions outside the journal (docs/adr/0035), so that replicas can insert them in parallel. They are
- * listed in the journal when their round closes. A replica running an older release would close a round without them,
- * so this migration appends an entry that such a replica does not recognise, which stops it.
+ * Moves contributions outside the journal (docs/design/adr/0035), so that replicas can insert them in parallel. They
+ * are listed in the journal when their round closes. A replica running an older release would close a round without
+ * them, so this migration appends an entry that such a replica does not recognise, which stops it.
  */
 const openRounds: Migration = {
   version: 8,

@@ -142,7 +142,7 @@ export class Committee {
   }
 }
 
-/** A member's steps in a round (docs/protocol.md, "Checking and reporting", "Deciding" and "Answering"). */
+/** A member's steps in a round (docs/design/protocol.md, "Checking and reporting", "Deciding" and "Answering"). */
 type RoundItem = Exclude<WorkItem, Item<'seat'> | Item<'sign-epoch'>>;
 
 const MAX_UNVOTED_ROUNDS = 1000;

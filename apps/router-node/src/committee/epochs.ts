@@ -1,5 +1,6 @@
 /**
- * Manages this member's epochs: seats, signatures, certificates and erasure of secrets (docs/protocol.md, "Epochs").
+ * Manages this member's epochs: seats, signatures, certificates and erasure of secrets (docs/design/protocol.md,
+ * "Epochs").
  */
 import { failureFields } from '@secagg/host';
 import {

@@ -1,4 +1,4 @@
-/** Requests this node's certificate, and renews it well before it expires (docs/protocol.md, "Enrolment"). */
+/** Requests this node's certificate, and renews it well before it expires (docs/design/protocol.md, "Enrolment"). */
 import { readFileSync } from 'node:fs';
 import { pause } from '@secagg/client';
 import { identityPublicKey } from '@secagg/crypto';

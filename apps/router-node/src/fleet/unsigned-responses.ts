@@ -1,6 +1,6 @@
 /**
- * Handles the coordinator's unsigned responses (docs/protocol.md, "Unsigned answers"). None of them is treated as
- * final.
+ * Handles the coordinator's unsigned responses (docs/design/protocol.md, "Unsigned answers"). None of them is treated
+ * as final.
  */
 import { pause } from '@secagg/client';
 import { type RoundStatus } from '@secagg/schema';

@@ -1,4 +1,7 @@
-/** Selects the data that a node contributes to a round (docs/protocol.md, "Layout: from observations to integers"). */
+/**
+ * Selects the data that a node contributes to a round (docs/design/protocol.md,
+ * "Layout: from observations to integers").
+ */
 import { clipToL2Ball } from '@secagg/dp-noise';
 import { systemRandom } from '@secagg/host';
 import { type Warning } from '@secagg/node-feature/warning';

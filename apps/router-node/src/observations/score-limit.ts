@@ -2,9 +2,9 @@ import { type Warning } from '@secagg/node-feature/warning';
 import { type RoundConfig } from '@secagg/schema';
 
 /**
- * Enforces a round's limit on scored requests (docs/verified-inputs.md, "Selecting requests"). The scored requests with
- * the lowest secret draws retain their scores, and the others count as unscored. One request therefore displaces at most
- * one other score, which the round's sensitivity includes.
+ * Enforces a round's limit on scored requests (docs/design/verified-inputs.md, "Selecting requests"). The scored
+ * requests with the lowest secret draws retain their scores, and the others count as unscored. One request therefore
+ * displaces at most one other score, which the round's sensitivity includes.
  */
 export class ScoreLimit {
   private readonly limit: number;

@@ -1,6 +1,6 @@
 /**
  * Polls for the outcome of a round until it is settled. Only a verified outcome settles a round. After any other
- * response from the coordinator, the node polls again (docs/protocol.md, "Unsigned answers").
+ * response from the coordinator, the node polls again (docs/design/protocol.md, "Unsigned answers").
  */
 import { failureFields } from '@secagg/host';
 import {

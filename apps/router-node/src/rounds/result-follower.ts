@@ -180,7 +180,7 @@ const REMIND_EVERY_MS = 60_000;
 /**
  * Detects a coordinator that may have been rolled back, because its latest round is below one that this node answered.
  * The node sends the announcement back, so that the coordinator never signs the same round number twice
- * (docs/protocol.md, "Numbers and backups").
+ * (docs/design/protocol.md, "Numbers and backups").
  */
 class Reminder {
   private remindAtMs = 0;

@@ -64,7 +64,7 @@ const ATTESTED_WITHIN_MS = 25_000;
 
 /**
  * Tries to settle a round from the attestations of t committee members, each of which has recomputed the transcript
- * (docs/protocol.md, "Attested outcome").
+ * (docs/design/protocol.md, "Attested outcome").
  * @returns the result of `take`, or false if the outcome is missing or invalid, in which case nothing has changed
  */
 export async function tryAttested(

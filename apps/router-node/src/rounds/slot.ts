@@ -1,6 +1,6 @@
 /**
  * Chooses when to send a contribution. The time is fixed before the data is read, so that it does not reveal how long
- * preparation took (docs/protocol.md, "The slot").
+ * preparation took (docs/design/protocol.md, "The slot").
  */
 import { pause } from '@secagg/client';
 import { ensure } from '@secagg/protocol';

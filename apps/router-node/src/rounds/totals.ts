@@ -1,5 +1,6 @@
 /**
- * Imports other cohorts' totals, signed by the parent, as evidence for priors (docs/protocol.md, "Totals of cohorts").
+ * Imports other cohorts' totals, signed by the parent, as evidence for priors (docs/design/protocol.md,
+ * "Totals of cohorts").
  */
 import { backoffDelay, ParentClient, pause } from '@secagg/client';
 import { failureFields } from '@secagg/host';

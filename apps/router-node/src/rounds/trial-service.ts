@@ -1,6 +1,6 @@
 /**
- * Decides which routed requests enter a round (docs/routing.md, "The trial"). A draw depends only on the request, the
- * settings, the published rounds and fresh coins. The routing feature carries it out.
+ * Decides which routed requests enter a round (docs/reference/routing.md, "The trial"). A draw depends only on the
+ * request, the settings, the published rounds and fresh coins. The routing feature carries it out.
  */
 import { type RankingNote } from '@secagg/node-feature/core-types';
 import { type Trial } from '@secagg/node-feature/main';

@@ -1,6 +1,7 @@
 /**
- * Accepts vectors and returns the results of vector rounds (docs/vectors.md). No method contacts the coordinator or
- * affects whether the node joins a round, so other parties cannot detect whether or when a vector was submitted.
+ * Accepts vectors and returns the results of vector rounds (docs/reference/vectors.md). No method contacts the
+ * coordinator or affects whether the node joins a round, so other parties cannot detect whether or when a vector was
+ * submitted.
  */
 import {
   type ClusterBudget,

@@ -21,7 +21,7 @@ export interface CommitteeStore {
 /**
  * The schema of `committee.db`, which holds a member's statements and its epoch secrets. They share one file, so that
  * an older record of votes cannot be restored next to newer secrets. The file is never backed up. A member that loses
- * it has no seats until a later epoch (docs/protocol.md, "Epochs").
+ * it has no seats until a later epoch (docs/design/protocol.md, "Epochs").
  */
 const committeeMigrations: readonly Migration[] = [
   {

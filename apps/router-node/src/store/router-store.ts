@@ -58,7 +58,7 @@ const createStore = (database: Database, journal: RouterJournal) => ({
 });
 /**
  * The mark that `secagg backup` puts in a backup. A restored node must compensate for the state that it has lost before
- * it does anything else (docs/protocol.md, "Epochs" and "Privacy cost and ledger").
+ * it does anything else (docs/design/protocol.md, "Epochs" and "Privacy cost and ledger").
  */
 export interface BackupMark {
   readonly madeAtMs: number;

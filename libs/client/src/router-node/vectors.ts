@@ -1,4 +1,4 @@
-/** The replies of a node's vector operations (docs/vectors.md). */
+/** The replies of a node's vector operations (docs/reference/vectors.md). */
 import { z } from 'zod';
 
 export const vectorSubmissionSchema = z.object({

@@ -142,7 +142,7 @@ function readWords(vector: Words, bits: number, range: 'unsigned' | 'signed'): F
 }
 
 /**
- * Packs words into bytes (docs/protocol.md, "Packed vectors").
+ * Packs words into bytes (docs/design/protocol.md, "Packed vectors").
  *
  * @param words d integers in [0, 2^b).
  * @param bits The word size b, from 1 to 48.

@@ -1,5 +1,5 @@
 /**
- * Implements key-additive lattice encryption, c_l = a_l s + e_l + 2^j x_l (docs/rlwe.md). The scheme is that of
+ * Implements key-additive lattice encryption, c_l = a_l s + e_l + 2^j x_l (docs/design/rlwe.md). The scheme is that of
  * Brakerski (2012) and Fan and Vercauteren (2012), with a fresh secret key for every vector as in Willow (eprint
  * 2024/936). A sum of ciphertexts decrypts under the sum of their keys.
  */
@@ -19,7 +19,10 @@ export interface RlweContext extends ElementContext {
 export interface RlweCiphertext {
   /** The secret key s: N integers of magnitude at most 36. Mask it with the keystreams before sending, then wipe it. */
   readonly key: Float64Array;
-  /** The 26-bit residues of all coefficients, ordered by prime and packed as in docs/protocol.md, "Packed vectors". */
+  /**
+   * The 26-bit residues of all coefficients, ordered by prime and packed as in docs/design/protocol.md,
+   * "Packed vectors".
+   */
   readonly ciphertext: Uint8Array;
 }
 

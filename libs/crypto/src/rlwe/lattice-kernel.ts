@@ -9,7 +9,7 @@ export type LatticeKernel = ReturnType<typeof latticeKernel>;
 /**
  * Prepares each kernel operation on one ring element modulo one prime, for benchmarks.
  *
- * **Unreviewed:** the lattice cipher is Secagg's own code, and no cryptographer has reviewed it (docs/rlwe.md).
+ * **Unreviewed:** the lattice cipher is Secagg's own code, and no cryptographer has reviewed it (docs/design/rlwe.md).
  */
 export function latticeKernel(suite: RlweSuiteName) {
   const ring = new Ring(rlweParameters[suite]);

@@ -1,6 +1,6 @@
 /**
  * A parameter set for the `rlwe` suites. The ring is R_q = Z_q[X]/(X^N + 1), and keys and errors are discrete Gaussians
- * with sigma 4.6, truncated at 8 sigma. docs/rlwe.md derives each value.
+ * with sigma 4.6, truncated at 8 sigma. docs/design/rlwe.md derives each value.
  */
 import { SecaggError } from '@secagg/schema';
 

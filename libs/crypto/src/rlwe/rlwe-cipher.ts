@@ -1,6 +1,6 @@
 /**
  * The `rlwe-2048` and `rlwe-4096` suites. The keystreams mask a lattice key, and that key encrypts the vector
- * (docs/rlwe.md).
+ * (docs/design/rlwe.md).
  */
 import { SecaggError } from '@secagg/schema';
 import { encryptVector } from '../pad/pad-cipher';

@@ -60,8 +60,8 @@ export interface Hpke {
   ): Sealed;
 
   /**
-   * Seals one message to each of several recipients, sharing one ephemeral key if the KEM allows it (docs/adr/0050).
-   * Each box opens in the same way as one from {@link seal}.
+   * Seals one message to each of several recipients, sharing one ephemeral key if the KEM allows it
+   * (docs/design/adr/0050). Each box opens in the same way as one from {@link seal}.
    *
    * @throws SecaggError `invalid` if two messages have the same recipient, because they would share a key and nonce.
    */

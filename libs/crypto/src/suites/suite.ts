@@ -70,7 +70,7 @@ const latticeSuite = (name: RlweSuiteName): Suite => ({
     quantumBits: null,
     source:
       'Ring-LWE with a Gaussian key of width 4.6 (3.25 given the sums of keys and errors), with log2 q within the ' +
-      'limits of Bossuat et al., eprint 2024/463. The key is encrypted with suite `pad`. See docs/rlwe.md',
+      'limits of Bossuat et al., eprint 2024/463. The key is encrypted with suite `pad`. See docs/design/rlwe.md',
   },
 });
 
@@ -87,7 +87,7 @@ export interface VectorShape extends Omit<ElementContext, 'suite'> {
 /**
  * Creates the cipher for a round. The `rlwe` suites use the lattice cipher.
  *
- * **Unreviewed:** the lattice cipher is Secagg's own code, and no cryptographer has reviewed it (docs/rlwe.md).
+ * **Unreviewed:** the lattice cipher is Secagg's own code, and no cryptographer has reviewed it (docs/design/rlwe.md).
  * @throws SecaggError `unsupported_suite` if the suite is unknown, or the word size or number of contributions exceeds
  * its capacity.
  */
@@ -141,7 +141,7 @@ export function suiteBytes(
 /**
  * Returns a round's public ring element a_l modulo each prime, exactly as sampled. Used for test vectors.
  *
- * **Unreviewed:** the lattice cipher is Secagg's own code, and no cryptographer has reviewed it (docs/rlwe.md).
+ * **Unreviewed:** the lattice cipher is Secagg's own code, and no cryptographer has reviewed it (docs/design/rlwe.md).
  */
 export const rlweElement = (context: ElementContext, element: number): Uint32Array[] =>
   rlweParameters[context.suite].primes.map((p) => expandElement(context, element, p));

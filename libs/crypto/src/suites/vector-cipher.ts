@@ -1,6 +1,6 @@
 /**
- * The interface that all suites share for encrypting, adding and decrypting the vectors of a round (docs/protocol.md,
- * "Suites").
+ * The interface that all suites share for encrypting, adding and decrypting the vectors of a round
+ * (docs/design/protocol.md, "Suites").
  */
 import { type RandomBytes, type SubsetMask } from '@secagg/schema';
 import { type RouterPad } from '../pad/keystream';

@@ -1,5 +1,5 @@
 /**
- * The numeric limits of a round with verified inputs (docs/verified-inputs.md, "Parameters").
+ * The numeric limits of a round with verified inputs (docs/design/verified-inputs.md, "Parameters").
  *
  * The bounds on the noise follow from two results. The discrete Gaussian is subgaussian (Canonne, Kamath and Steinke,
  * "The Discrete Gaussian for Differential Privacy", NeurIPS 2020), and the norm of a subgaussian vector is concentrated

@@ -1,8 +1,9 @@
 /**
- * Derives the verifier's challenges from hashes, by the Fiat–Shamir transform (docs/verified-inputs.md). A prover can
- * retry each part separately, so every round of challenges must be sound on its own (Canetti et al., "Fiat-Shamir: From
- * Practice to Theory", STOC 2019; Attema, Fehr and Klooß, "Fiat-Shamir Transformation of Multi-Round Interactive
- * Proofs", TCC 2022). That is why challenges come from the extension field and cover all earlier parts.
+ * Derives the verifier's challenges from hashes, by the Fiat–Shamir transform (docs/design/verified-inputs.md). A
+ * prover can retry each part separately, so every round of challenges must be sound on its own (Canetti et al.,
+ * "Fiat-Shamir: From Practice to Theory", STOC 2019; Attema, Fehr and Klooß,
+ * "Fiat-Shamir Transformation of Multi-Round Interactive Proofs", TCC 2022). That is why challenges come from the
+ * extension field and cover all earlier parts.
  */
 import { type Address } from '../kernel';
 import { domainHash } from '../transcript/hashing';

@@ -1,4 +1,4 @@
-/** Adds and opens ciphertexts with proofs (docs/verified-inputs.md, "Answering and opening"). */
+/** Adds and opens ciphertexts with proofs (docs/design/verified-inputs.md, "Answering and opening"). */
 import { SecaggError } from '@secagg/schema';
 import { type Address } from '../kernel';
 import { pack } from '../pad/words';

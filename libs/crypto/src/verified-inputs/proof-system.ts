@@ -1,6 +1,6 @@
 /**
  * Lets a router prove that its hidden vector is a sum of a bounded number of valid requests, plus noise of bounded norm
- * (docs/verified-inputs.md). The rest of the protocol uses the proofs only through {@link InputProofs}.
+ * (docs/design/verified-inputs.md). The rest of the protocol uses the proofs only through {@link InputProofs}.
  *
  * The ciphertext includes one verifier share for each piece, so any party can verify the proof. Each committee member
  * confirms that the shares of the pieces that it holds follow from their seeds.
@@ -55,7 +55,8 @@ const concatenate = (parts: readonly Uint8Array[]): Uint8Array => new Uint8Array
 /**
  * The proof system of one round.
  *
- * **Unreviewed:** the proofs are Secagg's own code, and no cryptographer has reviewed them (docs/verified-inputs.md).
+ * **Unreviewed:** the proofs are Secagg's own code, and no cryptographer has reviewed them
+ * (docs/design/verified-inputs.md).
  */
 export class InputProofs {
   readonly cipher: VectorCipher<KeystreamSum>;

@@ -1,4 +1,4 @@
-/** Computes a router's proof and masks it with the keystreams (docs/verified-inputs.md, "The proof"). */
+/** Computes a router's proof and masks it with the keystreams (docs/design/verified-inputs.md, "The proof"). */
 import { type RandomBytes } from '@secagg/schema';
 import { type Address } from '../kernel';
 import { digestPart, drawChallenges, listParts, type ProofContext, weighRows } from './challenges';

@@ -1,6 +1,6 @@
 /**
- * The verifier's query (docs/verified-inputs.md, "The query"). It is a linear map, so its value on the router's secret
- * words is its value on the ciphertext minus its values on the keystreams. Those values are the verifier shares.
+ * The verifier's query (docs/design/verified-inputs.md, "The query"). It is a linear map, so its value on the router's
+ * secret words is its value on the ciphertext minus its values on the keystreams. Those values are the verifier shares.
  */
 import { type Address } from '../kernel';
 import { drawChallenges, type ProofContext, weighRows } from './challenges';

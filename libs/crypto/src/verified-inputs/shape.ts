@@ -1,4 +1,4 @@
-/** The arrangement of a statement's words into polynomials (docs/verified-inputs.md, "The proof"). */
+/** The arrangement of a statement's words into polynomials (docs/design/verified-inputs.md, "The proof"). */
 import { type Address } from '../kernel';
 import { type Field, type SparseMatrix, WORD } from './field';
 import { type Statement } from './statement';

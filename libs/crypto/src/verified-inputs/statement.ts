@@ -1,7 +1,7 @@
 /**
- * The statement that a router proves (docs/verified-inputs.md, "The statement"). The router's secret is a list of
- * values, each written in base-16 digits: one offset for each coordinate, the request counters, and a slack value. The
- * statement consists of linear constraints on the counters and a bound on the norm of the offsets.
+ * The statement that a router proves (docs/design/verified-inputs.md, "The statement"). The router's secret is a list
+ * of values, each written in base-16 digits: one offset for each coordinate, the request counters, and a slack value.
+ * The statement consists of linear constraints on the counters and a bound on the norm of the offsets.
  */
 import { DENOMINATOR, type FieldSpec } from '@secagg/schema';
 import { type InputTerms, offsetBounds } from './bounds';

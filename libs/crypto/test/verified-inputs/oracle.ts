@@ -1,6 +1,6 @@
 /**
- * A slow second implementation of the proof in docs/verified-inputs.md, with BigInt and schoolbook polynomials. It
- * shares no arithmetic or hashing with the product.
+ * A slow second implementation of the proof in docs/design/verified-inputs.md, with BigInt and schoolbook polynomials.
+ * It shares no arithmetic or hashing with the product.
  */
 import { createCipheriv, createHash } from 'node:crypto';
 import { type Statement, type Terms } from '../../src/verified-inputs/statement';

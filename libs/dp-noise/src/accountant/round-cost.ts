@@ -1,6 +1,6 @@
 /**
  * Computes the privacy cost of a round as an exact integer, in units of 2^-40 rho, rounded up
- * (docs/privacy-analysis.md).
+ * (docs/design/privacy-analysis.md).
  */
 import { DpNoiseError } from '../errors';
 import { assertSupportedVariance, type Variance } from '../samplers/discrete-gaussian';

@@ -1,6 +1,7 @@
 /**
  * Describes a sum of discrete Gaussian shares. Its zCDP bound is from Kairouz, Liu and Steinke, "The Distributed
- * Discrete Gaussian Mechanism for Federated Learning with Secure Aggregation" (2021). See docs/privacy-analysis.md.
+ * Discrete Gaussian Mechanism for Federated Learning with Secure Aggregation" (2021). See
+ * docs/design/privacy-analysis.md.
  *
  * A sum of N discrete Gaussians of scale s is not a discrete Gaussian of scale sqrt(N) s, but its probabilities are
  * within a factor of exp(+-tau) of that distribution.

@@ -1,5 +1,5 @@
 /**
- * Exact L2 clipping of integer vectors (docs/privacy-analysis.md).
+ * Exact L2 clipping of integer vectors (docs/design/privacy-analysis.md).
  *
  * A vector x longer than the bound C becomes sign(x_i) floor(|x_i| C / ceil(|x|)). Its norm is at most C, because every
  * coordinate is at most |x_i| C / |x|. The sensitivity therefore does not depend on floating-point rounding. The code

@@ -1,4 +1,4 @@
-/** Plans the noise that each router adds, and adds it (docs/privacy-analysis.md). */
+/** Plans the noise that each router adds, and adds it (docs/design/privacy-analysis.md). */
 import { type Cost, costOfSum, type Release } from '../accountant/round-cost';
 import { DpNoiseError } from '../errors';
 import {
@@ -111,7 +111,7 @@ export function planNoise(request: NoiseRequest): NoisePlan {
  * Adds independent discrete Gaussian noise to every coordinate, in place, and then wipes the samples.
  *
  * If each share has the variance sigma^2/h and at least h contributions are honest, the sum has a variance of at least
- * sigma^2 (docs/privacy-analysis.md).
+ * sigma^2 (docs/design/privacy-analysis.md).
  * @param vector integers of magnitude at most 2^52, so that every sum remains exact
  * @throws DpNoiseError `variance_out_of_range`, or `noise_out_of_range` (with a probability below 2^-2900 per sample).
  * The vector is then unchanged.

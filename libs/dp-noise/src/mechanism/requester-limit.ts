@@ -15,7 +15,7 @@ export interface RequestLimits {
 export type RequestRefusal = 'requester_limit' | 'round_limit';
 
 /**
- * Selects the requests of a round for the privacy unit `request` (docs/privacy.md).
+ * Selects the requests of a round for the privacy unit `request` (docs/reference/privacy.md).
  *
  * The selection depends only on each request's sender and position, never on its values. If one request's values become
  * zero, the selection stays the same, and the sums change only by that request's clipped vector. The object holds

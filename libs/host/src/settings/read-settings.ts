@@ -294,7 +294,7 @@ function readJsonObject(source: string, file: string): object {
   return value;
 }
 
-/** A row of the settings table in `--settings` and docs/operations/configuration.md. */
+/** A row of the settings table in `--settings` and docs/reference/configuration.md. */
 export interface SettingRow {
   /** Empty if the setting can only be set in the file. */
   readonly variable: string;

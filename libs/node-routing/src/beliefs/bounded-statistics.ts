@@ -1,4 +1,4 @@
-/** Reads the node's own statistics with each caller's weight bounded (docs/priors.md, "Callers"). */
+/** Reads the node's own statistics with each caller's weight bounded (docs/reference/priors.md, "Callers"). */
 import { type OwnBucket, type OwnStatistics, type PriorOptions, type Summary } from '@secagg/priors';
 import { addSummaries, NO_VALUES } from '@secagg/priors/internal';
 import { isAttributed, isGroup, sumParts, UNATTRIBUTED } from '../store/caller-parts';

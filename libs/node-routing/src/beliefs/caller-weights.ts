@@ -1,6 +1,6 @@
 /**
  * Weighs the callers that reported one quantity of one model–task pair, so that no caller can move the mean far from
- * what the others reported (docs/priors.md, "Callers").
+ * what the others reported (docs/reference/priors.md, "Callers").
  */
 import { type Summary } from '@secagg/priors';
 import { addSummaries, NO_VALUES } from '@secagg/priors/internal';

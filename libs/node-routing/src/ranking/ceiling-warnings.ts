@@ -1,4 +1,4 @@
-/** Explains why the spending ceiling does not work as the operator expects (docs/spending.md). */
+/** Explains why the spending ceiling does not work as the operator expects (docs/reference/spending.md). */
 import { type Warning } from '@secagg/node-feature/warning';
 import { limitScoredShare } from '@secagg/priors/internal';
 import { type ParsedRequest, type UsageReport } from '@secagg/routing';

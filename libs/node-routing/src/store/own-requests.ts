@@ -1,6 +1,6 @@
 /**
- * Stores this node's request statistics for priors (docs/priors.md): sums by key, time bucket and caller, and the
- * node's part of each round.
+ * Stores this node's request statistics for priors (docs/reference/priors.md): sums by key, time bucket and caller, and
+ * the node's part of each round.
  */
 import { type Database, type SqlValue } from '@secagg/journal/sqlite';
 import { nextId, type RowSeal, unsealed } from '@secagg/node-feature/sealed-rows';

@@ -1,6 +1,6 @@
 /**
- * The randomised trial (docs/routing.md, "The trial"). Trial requests are the only routed requests that enter a round,
- * so nothing in this directory may depend on the node's own statistics, breakers or conversations.
+ * The randomised trial (docs/reference/routing.md, "The trial"). Trial requests are the only routed requests that enter
+ * a round, so nothing in this directory may depend on the node's own statistics, breakers or conversations.
  */
 import { joinKey } from '@secagg/schema';
 import { type Random } from '../prior';

@@ -1,5 +1,6 @@
 /**
- * Audits a published round using only the fleet authority's public key (docs/protocol.md, "Publishing and auditing").
+ * Audits a published round using only the fleet authority's public key (docs/design/protocol.md,
+ * "Publishing and auditing").
  */
 import { holds, WordSum } from '@secagg/crypto';
 import { type Answer, answerMessage, type Bytes, SecaggError, type Signed, type Transcript } from '@secagg/schema';

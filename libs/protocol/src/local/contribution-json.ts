@@ -7,7 +7,7 @@ import { type Bytes, contributionMessage, headerMessage, SecaggError } from '@se
  */
 export interface EncryptedRewardContribution {
   readonly router_id: string;
-  /** The signed, encrypted contribution in its wire format (docs/protocol.md), encoded as base64. */
+  /** The signed, encrypted contribution in its wire format (docs/design/protocol.md), encoded as base64. */
   readonly encrypted_signal: string;
   /** The router's Ed25519 signature over the contribution's header, encoded as base64. */
   readonly signature: string;

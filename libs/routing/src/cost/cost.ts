@@ -1,4 +1,4 @@
-/** Predicts what each candidate will bill, and what a correct answer is worth (docs/spending.md). */
+/** Predicts what each candidate will bill, and what a correct answer is worth (docs/reference/spending.md). */
 import { type Prior } from '@secagg/priors';
 import {
   ANSWER_USD_PER_TOKEN,

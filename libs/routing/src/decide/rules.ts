@@ -1,4 +1,4 @@
-/** The routing rules (docs/routing.md, "Rules"). A rule only reads its arguments. */
+/** The routing rules (docs/reference/routing.md, "Rules"). A rule only reads its arguments. */
 import { type RouteReason, type RuleName } from '../schemas';
 import { demote, type Order, promote, type Row } from './row';
 import { type Snapshot } from './snapshot';

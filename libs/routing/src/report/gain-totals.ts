@@ -1,6 +1,6 @@
 /**
- * Accumulates the evidence for routing's gain over the default model (docs/spending.md). The totals are plain numbers,
- * so that the totals of several hours can be added.
+ * Accumulates the evidence for routing's gain over the default model (docs/reference/spending.md). The totals are plain
+ * numbers, so that the totals of several hours can be added.
  */
 import { ASSUMED_QUALITY } from '@secagg/priors';
 import { type Draw } from '../decide/exploration';

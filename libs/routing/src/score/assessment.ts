@@ -1,4 +1,4 @@
-/** The estimates from which both scorers order the candidates (docs/routing.md, "Utility"). */
+/** The estimates from which both scorers order the candidates (docs/reference/routing.md, "Utility"). */
 import { summariseBeta } from '@secagg/priors';
 import { estimateQualities, type Estimates, type QualityBelief } from '@secagg/priors/internal';
 import { type CandidateCost, estimateCosts, type Forecast } from '../cost/cost';

@@ -1,4 +1,4 @@
-/** Decides which of the fleet's estimates a ranking may use (docs/routing.md, "Fleet advice"). */
+/** Decides which of the fleet's estimates a ranking may use (docs/reference/routing.md, "Fleet advice"). */
 import { type Prior, summariseBeta } from '@secagg/priors';
 import { type Estimates } from '@secagg/priors/internal';
 import { type FleetAdvice } from '../schemas';

@@ -1,4 +1,4 @@
-/** Encodes the totals of signals for a round (docs/privacy-analysis.md, "Precomputed signals"). */
+/** Encodes the totals of signals for a round (docs/design/privacy-analysis.md, "Precomputed signals"). */
 import { type RandomBytes } from '../ids';
 import { CONTINUOUS_MEASURES, type ContinuousMeasure } from '../signal/measures';
 import { type RewardSignal } from '../signal/signal';

@@ -1,4 +1,7 @@
-/** Bounds the effect of changing a request, as opposed to removing it (docs/privacy-analysis.md, "A changed request"). */
+/**
+ * Bounds the effect of changing a request, as opposed to removing it (docs/design/privacy-analysis.md,
+ * "A changed request").
+ */
 import { requestNorm } from './encode';
 import { fieldMagnitude, type FieldSpec } from './fields';
 

@@ -1,4 +1,4 @@
-/** Seats and epoch certificates (docs/protocol.md, "Epochs"). */
+/** Seats and epoch certificates (docs/design/protocol.md, "Epochs"). */
 import { z } from 'zod';
 import { defineMessage } from './define';
 import {

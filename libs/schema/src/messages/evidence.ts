@@ -1,6 +1,6 @@
 /**
  * Signed statements that prove a party's misbehaviour to anyone who trusts the fleet authority (see the "Evidence"
- * sections of docs/protocol.md).
+ * sections of docs/design/protocol.md).
  */
 import { z } from 'zod';
 import { defineMessage } from './define';

@@ -1,6 +1,6 @@
 /**
  * The documents that the offline fleet authority signs: certificates, the roster and the fleet policy
- * (docs/protocol.md, "Fleet documents" and "Epochs").
+ * (docs/design/protocol.md, "Fleet documents" and "Epochs").
  */
 import { z } from 'zod';
 import { defineMessage } from './define';
@@ -98,7 +98,7 @@ const clusterPolicySchema = z
     unsafe_no_noise: z.boolean(),
     /** The number of rounds for which a coordinator excludes a suspected router. If absent, there is no quarantine. */
     quarantine_rounds: integer(1, 10000).optional(),
-    /** Requires routers to prove that their contributions are within these limits (docs/verified-inputs.md). */
+    /** Requires routers to prove that their contributions are within these limits (docs/design/verified-inputs.md). */
     verified_inputs: z
       .strictObject({ max_requests_per_router: integer(1, 2 ** 30), max_scored_per_router: integer(0, 2 ** 30) })
       .optional(),
@@ -167,8 +167,9 @@ export const fleetDocumentsMessage = defineMessage<FleetDocumentsBody>(
   33 * 1024 * 1024,
 );
 
-// Enrolment adds a router to the roster without copying files (docs/protocol.md, "Enrolment"). An operator invites the
-// router, the router requests a certificate for a key that it generated, and the authority signs a new roster.
+// Enrolment adds a router to the roster without copying files (docs/design/protocol.md, "Enrolment"). An operator
+// invites the router, the router requests a certificate for a key that it generated, and the authority signs a new
+// roster.
 
 const invitationSchema = z.strictObject({
   ...ofFleet,

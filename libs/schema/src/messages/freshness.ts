@@ -1,7 +1,7 @@
 /**
  * A freshness statement is a short-lived list of the current fleet documents, signed by the authority or by a delegated
- * online key (docs/protocol.md, "Freshness"). Without it, a party that distributes documents could withhold newer ones
- * until the old ones expire.
+ * online key (docs/design/protocol.md, "Freshness"). Without it, a party that distributes documents could withhold
+ * newer ones until the old ones expire.
  */
 import { z } from 'zod';
 import { defineMessage } from './define';

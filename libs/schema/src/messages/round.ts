@@ -1,6 +1,6 @@
 /**
  * The messages of a round, starting with its announcement, a router's contribution and the coordinator's receipt
- * (docs/protocol.md, "Announcement", "Contribution" and "Collecting").
+ * (docs/design/protocol.md, "Announcement", "Contribution" and "Collecting").
  */
 import { z } from 'zod';
 import { roundLayoutSchema } from '../layout';
@@ -46,7 +46,7 @@ const privacySchema = z.strictObject({
 });
 export type RoundPrivacy = z.infer<typeof privacySchema>;
 
-/** How the groups' sums are combined into one result (docs/protocol.md, "The signal"). */
+/** How the groups' sums are combined into one result (docs/design/protocol.md, "The signal"). */
 export const combination = z.enum(['sum', 'median', 'trimmed-mean']);
 export type Combination = z.infer<typeof combination>;
 
@@ -72,7 +72,7 @@ const roundConfigFields = z.strictObject({
   combination,
   min_participants_per_group: integer(1, 1000000),
   max_participants: integer(1, 1000000),
-  /** Present if every contribution must include a proof of validity (docs/verified-inputs.md). */
+  /** Present if every contribution must include a proof of validity (docs/design/verified-inputs.md). */
   verified_inputs: z.strictObject({ max_scored_per_router: integer(0, 2 ** 30) }).optional(),
 });
 const roundConfigSchema = roundConfigFields.refine(
@@ -123,7 +123,7 @@ const contributionSchema = z.strictObject({
   /** The 32-byte commitment c_S to each piece (secret share), in increasing order of S. */
   commitments: bytesUpTo(maxPieces * 32),
   boxes: z.array(sealedBoxSchema).min(1).max(maxCommittee),
-  /** The encrypted vector. Its length and format depend on the round's suite (docs/protocol.md, "Suites"). */
+  /** The encrypted vector. Its length and format depend on the round's suite (docs/design/protocol.md, "Suites"). */
   ciphertext: bytesUpTo(16 * 1024 * 1024),
 });
 export type Contribution = z.infer<typeof contributionSchema>;
@@ -154,8 +154,8 @@ const quarantineSchema = z.strictObject({
 export type QuarantineNotice = z.infer<typeof quarantineSchema>;
 export const quarantineMessage = defineMessage<QuarantineNotice>('quarantine', quarantineSchema, 1024);
 
-// The messages that committee members receive and send during a round (docs/protocol.md, "Checking and reporting",
-// "Deciding" and "Answering").
+// The messages that committee members receive and send during a round (docs/design/protocol.md,
+// "Checking and reporting", "Deciding" and "Answering").
 
 const roundFields = { ...ofRound, epoch_hash: digest, config_hash: digest };
 const maxGroups = 1024;

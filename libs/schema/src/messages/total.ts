@@ -1,5 +1,6 @@
 /**
- * Totals across cohorts, computed by a parent that the cohorts need not trust (docs/protocol.md, "Totals of cohorts").
+ * Totals across cohorts, computed by a parent that the cohorts need not trust (docs/design/protocol.md,
+ * "Totals of cohorts").
  */
 import { z } from 'zod';
 import { LAYOUT_FIELD_NAMES, fieldListProblem, MAX_LAYOUT_KEYS, roundLayoutSchema } from '../layout';

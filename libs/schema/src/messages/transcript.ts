@@ -1,6 +1,6 @@
 /**
- * The published record of a finished round (docs/protocol.md, "Publishing and auditing"). It contains everything needed
- * to recompute the result.
+ * The published record of a finished round (docs/design/protocol.md, "Publishing and auditing"). It contains everything
+ * needed to recompute the result.
  */
 import { z } from 'zod';
 import { defineMessage } from './define';

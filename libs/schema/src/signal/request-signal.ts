@@ -1,6 +1,6 @@
 /**
- * A signal that also declares how much one request can change it (docs/privacy-analysis.md, "Precomputed signals").
- * The privacy unit `request` needs these declarations, and the unit `router` ignores them.
+ * A signal that also declares how much one request can change it (docs/design/privacy-analysis.md,
+ * "Precomputed signals"). The privacy unit `request` needs these declarations, and the unit `router` ignores them.
  */
 import { z } from 'zod';
 import { withoutNulls } from '../input';

@@ -35,7 +35,8 @@ export interface Rounding {
 
 /**
  * Returns the weight of an entry with a rounded rate. One of n requests moves the rate by up to 1/n plus one rounding
- * step. See docs/privacy-analysis.md, "Rounded rates", for the proof that this weight limits its effect to `maxEffect`.
+ * step. See docs/design/privacy-analysis.md, "Rounded rates", for the proof that this weight limits its effect to
+ * `maxEffect`.
  */
 const weighRounded = (requests: number, { decimals, maxEffect }: Rounding): number =>
   requests * Math.min(1, maxEffect / (1 + requests * 10 ** -decimals));

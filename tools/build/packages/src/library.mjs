@@ -1,5 +1,5 @@
 /**
- * Builds a library for publication (docs/adr/0043). Each package has a single CommonJS implementation, so that a
+ * Builds a library for publication (docs/design/adr/0043). Each package has a single CommonJS implementation, so that a
  * process never loads two copies of a class or cache, and entry points that re-export its public names. Portable
  * libraries also have a separate build for browsers, which Node.js never loads.
  */

@@ -1,4 +1,7 @@
-/** Follows the quick start in docs/litellm.md in a project that has `secagg` installed. Only the ports are changed. */
+/**
+ * Follows the quick start in docs/reference/litellm.md in a project that has `secagg` installed. Only the ports are
+ * changed.
+ */
 import { exec, spawn } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -13,7 +16,7 @@ import { workspace } from './examples';
 const KEY = 'sk-guide';
 
 function readCommands(heading: string): string[] {
-  const page = readFileSync(join(workspace, 'docs/litellm.md'), 'utf8');
+  const page = readFileSync(join(workspace, 'docs/reference/litellm.md'), 'utf8');
   const [, block] = new RegExp(`^## ${heading}\\n.*?\`\`\`sh\\n(.*?)\\n\`\`\``, 'ms').exec(page) ?? [];
   return block.split('\n');
 }

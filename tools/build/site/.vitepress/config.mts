@@ -7,7 +7,7 @@ import { defineConfig } from 'vitepress';
 import { renderSteps } from './sequence-diagram.mts';
 
 const root = fileURLToPath(new URL('../../../..', import.meta.url));
-const records = readdirSync(`${root}/docs/adr`).filter((name) => name !== 'README.md');
+const records = readdirSync(`${root}/docs/design/adr`).filter((name) => name !== 'README.md');
 const decisions = ['README.md', ...records.sort()];
 const libraries = readdirSync(`${root}/libs`)
   .map((name) => `libs/${name}/README`)
@@ -16,7 +16,7 @@ const libraries = readdirSync(`${root}/libs`)
 const readTitle = (path: string): string => /^# (.*)$/m.exec(readFileSync(`${root}/${path}.md`, 'utf8'))?.[1] ?? path;
 /** Page titles by file name. */
 const titles = new Map(
-  ['.', 'docs', 'docs/operations'].flatMap((directory) =>
+  ['.', 'docs/guide', 'docs/reference', 'docs/design'].flatMap((directory) =>
     readdirSync(`${root}/${directory}`)
       .filter((name) => name.endsWith('.md'))
       .map((name) => [name, readTitle(`${directory}/${name.slice(0, -'.md'.length)}`)] as const),
@@ -67,54 +67,60 @@ export default defineConfig({
     search: { provider: 'local' },
     outline: [2, 3],
     sidebar: [
-      group('Overview', { text: 'Secagg', link: '/' }, 'docs/concepts', 'docs/value', 'docs/comparison'),
+      group(
+        'Overview',
+        { text: 'Secagg', link: '/' },
+        'docs/design/concepts',
+        'docs/design/value',
+        'docs/design/comparison',
+      ),
       group(
         'Join a fleet',
-        'docs/join-a-fleet',
-        'docs/compare',
-        'docs/litellm',
-        'docs/connect-your-router',
-        'docs/operations/configuration',
-        'docs/routing',
-        'docs/spending',
-        'docs/operations/troubleshooting',
+        'docs/guide/join-a-fleet',
+        'docs/reference/compare',
+        'docs/reference/litellm',
+        'docs/reference/connect-your-router',
+        'docs/reference/configuration',
+        'docs/reference/routing',
+        'docs/reference/spending',
+        'docs/reference/troubleshooting',
       ),
       group(
         'Run a fleet',
-        'docs/fleet',
-        'docs/deploy',
-        ...['rounds', 'storage', 'monitoring'].map((name) => `docs/operations/${name}`),
-        'docs/alerts',
-        'docs/malicious-routers',
-        'docs/scaling',
-        'docs/cohorts',
-        'docs/cli',
+        'docs/reference/fleet',
+        'docs/reference/deploy',
+        ...['rounds', 'storage', 'monitoring'].map((name) => `docs/reference/${name}`),
+        'docs/reference/alerts',
+        'docs/reference/malicious-routers',
+        'docs/design/scaling',
+        'docs/reference/cohorts',
+        'docs/reference/cli',
       ),
       group(
         'Use the libraries',
         'examples/README',
-        'docs/embedding',
-        'docs/vectors',
-        'docs/api',
-        'docs/priors',
+        'docs/reference/embedding',
+        'docs/reference/vectors',
+        'docs/reference/api',
+        'docs/reference/priors',
         ...libraries,
         libraryReference,
       ),
       group(
         'Review the design',
-        'docs/privacy',
-        'docs/threat-model',
-        'docs/protocol',
-        'docs/privacy-analysis',
-        'docs/verified-inputs',
-        'docs/rlwe',
+        'docs/reference/privacy',
+        'docs/design/threat-model',
+        'docs/design/protocol',
+        'docs/design/privacy-analysis',
+        'docs/design/verified-inputs',
+        'docs/design/rlwe',
         'SECURITY',
       ),
-      group('Contribute', 'CONTRIBUTING', 'docs/architecture', 'CHANGELOG'),
+      group('Contribute', 'CONTRIBUTING', 'docs/design/architecture', 'CHANGELOG'),
       {
         text: 'Decisions',
         collapsed: true,
-        items: decisions.map((name) => page(`docs/adr/${name.replace('.md', '')}`)),
+        items: decisions.map((name) => page(`docs/design/adr/${name.replace('.md', '')}`)),
       },
     ],
   },

@@ -47,7 +47,7 @@ it('has a test that makes each alert fire', () => {
 });
 
 it('documents a runbook entry for each alert under its severity', () => {
-  const page = readFileSync(join(workspace, 'docs/alerts.md'), 'utf8');
+  const page = readFileSync(join(workspace, 'docs/reference/alerts.md'), 'utf8');
   for (const [heading, severity] of [
     ['Pages', 'page'],
     ['Tickets', 'ticket'],
@@ -77,7 +77,7 @@ it('pages for every abnormal reason that a round can wait for', () => {
   expect([...reasons.split('|'), ...NO_PAGE].sort()).toEqual([...roundWaits].sort());
 });
 
-it('keeps the metrics table in docs/operations/monitoring.md up to date', () => {
+it('keeps the metrics table in docs/reference/monitoring.md up to date', () => {
   expect(run(process.execPath, [join(workspace, 'tools/build/metrics-table.mjs'), '--check'])).toEqual({
     status: 0,
     output: '',

@@ -28,4 +28,4 @@ export function readCodeBlock(page: string, heading: string, language: string): 
 }
 
 export const readSystemdNodeConfig = (): object =>
-  JSON.parse(readCodeBlock('deploy.md', 'Under systemd', 'json')) as object;
+  JSON.parse(readCodeBlock('reference/deploy.md', 'Under systemd', 'json')) as object;

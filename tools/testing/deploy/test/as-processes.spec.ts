@@ -56,9 +56,9 @@ function copy(from: string, to: string): void {
 }
 const relocatePath = (text: string): string => text.replace(/^\/(etc|var)\//, `${fleet.folder}/$1/`);
 
-/** Returns the configuration shown in docs/fleet.md, without `dataDir`, which the unit sets. */
+/** Returns the configuration shown in docs/reference/fleet.md, without `dataDir`, which the unit sets. */
 function documentedConfig(): object {
-  const page = readFileSync(join(workspace, 'docs/fleet.md'), 'utf8');
+  const page = readFileSync(join(workspace, 'docs/reference/fleet.md'), 'utf8');
   const [, text] = /^### The coordinator\n[\s\S]*?^( {4}\{\n[\s\S]*?^ {4}\}\n)/m.exec(page) ?? [];
   const { dataDir, ...config } = JSON.parse(text.replace('<hash>', cluster)) as { dataDir: string };
   expect(dataDir).toBe('/var/lib/secagg');

@@ -16,6 +16,6 @@ describe.each(['latest', 'lts', 'oldest'])('the %s version of LiteLLM', (name) =
 
   it('is listed in the guide', () => {
     const version = /^litellm==(.+)$/m.exec(read(`.ci/litellm/${name}.txt`))?.[1];
-    expect(read('docs/litellm.md')).toContain(`\n| ${version}`);
+    expect(read('docs/reference/litellm.md')).toContain(`\n| ${version}`);
   });
 });

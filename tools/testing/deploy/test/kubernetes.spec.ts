@@ -1,4 +1,6 @@
-/** Runs the commands in docs/deploy.md, "On Kubernetes", unchanged against a real Kubernetes control plane. */
+/**
+ * Runs the commands in docs/reference/deploy.md, "On Kubernetes", unchanged against a real Kubernetes control plane.
+ */
 import { execFileSync } from 'node:child_process';
 import { cpSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -7,7 +9,7 @@ import { eventually } from '@secagg/sandbox/wait';
 import { readCodeBlock, workspace } from '../src/files';
 import { canStartKubernetes, Kubernetes } from './support/kubernetes';
 
-const commands = readFileSync(join(workspace, 'docs/deploy.md'), 'utf8')
+const commands = readFileSync(join(workspace, 'docs/reference/deploy.md'), 'utf8')
   .split('\n## On Kubernetes\n')[1]
   .split('\n## ')[0]
   .split('\n')
@@ -56,7 +58,7 @@ const PODS = {
 
   it('creates one shared node and two proxies with the documented commands', async () => {
     const cli = `secagg() { ${process.execPath} ${join(workspace, 'dist/tools/cli/main.js')} "$@"; }`;
-    kubernetes.sh(`${cli}\n${readCodeBlock('deploy.md', 'With Helm', 'sh')}`);
+    kubernetes.sh(`${cli}\n${readCodeBlock('reference/deploy.md', 'With Helm', 'sh')}`);
     await eventually('the pods', () => count('shared-router-0-0') === 1 && count('shared-router-0-gateway-') === 2);
   });
 

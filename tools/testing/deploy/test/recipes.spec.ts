@@ -83,22 +83,24 @@ describe('the settings of secagg start', () => {
 
   it.each([
     ['one-machine.sh', readDeployText('one-machine.sh')],
-    ['fleet.md', readCodeBlock('fleet.md', 'The nodes', 'sh')],
+    ['fleet.md', readCodeBlock('reference/fleet.md', 'The nodes', 'sh')],
   ])('apply in %s', (_, script) => {
     const words = /^.*secagg router-node/m.exec(script.replaceAll('\\\n', ' '))?.[0].split(' ') ?? [];
     expect(Object.fromEntries(words.map((word) => word.split('=')))).toMatchObject(variables);
   });
 });
 
-it.each(['README.md', 'docs/embedding.md', 'docs/connect-your-router.md', 'examples/embedded-node/main.mjs'])(
-  'sends what the ceiling needs in the rankings of %s',
-  (file) => {
-    const text = readFileSync(join(workspace, file), 'utf8');
-    const requests = text.match(/node\.rank\(.*?\);|"candidates":.*?\}'?\n(?=```| {4}\w)/gs) ?? [];
-    expect(requests).not.toEqual([]);
-    for (const request of requests) expect(request).toMatch(/default_model.*prices/s);
-  },
-);
+it.each([
+  'README.md',
+  'docs/reference/embedding.md',
+  'docs/reference/connect-your-router.md',
+  'examples/embedded-node/main.mjs',
+])('sends what the ceiling needs in the rankings of %s', (file) => {
+  const text = readFileSync(join(workspace, file), 'utf8');
+  const requests = text.match(/node\.rank\(.*?\);|"candidates":.*?\}'?\n(?=```| {4}\w)/gs) ?? [];
+  expect(requests).not.toEqual([]);
+  for (const request of requests) expect(request).toMatch(/default_model.*prices/s);
+});
 
 describe('the shared node in Compose', () => {
   it.each(['proxy-0', 'proxy-1'])('accepts %s only with the token', async (name) =>

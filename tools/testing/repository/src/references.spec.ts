@@ -11,7 +11,7 @@ it('reports each kind of broken reference, and no valid one', () => {
   const docs = 'docs';
   const files = {
     [`${docs}/a.md`]: '# 1. One\n[valid](#1-one) [anchor](a.md#two) [file](b.md) `docs/` `libs/none`',
-    'a.ts': `// ${docs}/a.md, "One"\n// ${docs}/a.md, "One" and\n// "Two"\n// ${docs}/adr/0001, ${docs}/a.md ${'section'} 1`,
+    'a.ts': `// ${docs}/a.md, "One"\n// ${docs}/a.md, "One" and\n// "Two"\n// ${docs}/design/adr/0001, ${docs}/a.md ${'section'} 1`,
   };
   mkdirSync(join(cwd, docs));
   for (const [path, text] of Object.entries(files)) writeFileSync(join(cwd, path), text);

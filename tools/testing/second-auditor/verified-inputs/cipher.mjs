@@ -1,5 +1,5 @@
-// Parses, verifies and opens the ciphertexts of a round with verified inputs (docs/verified-inputs.md, "Answering and
-// opening" and "Auditing").
+// Parses, verifies and opens the ciphertexts of a round with verified inputs (docs/design/verified-inputs.md,
+// "Answering and opening" and "Auditing").
 import { getDimension } from '../messages.mjs';
 import { decodeWords, P, reduce } from './field.mjs';
 import { describeProof, verifyProof } from './proof.mjs';

@@ -1,5 +1,5 @@
-// Implements the prime field and its cubic extension (docs/verified-inputs.md, "Fields"). A word is a BigInt below P,
-// and an element is an array of three words.
+// Implements the prime field and its cubic extension (docs/design/verified-inputs.md, "Fields"). A word is a BigInt
+// below P, and an element is an array of three words.
 import { check, checkLength } from '../errors.mjs';
 import { power } from '../integers.mjs';
 

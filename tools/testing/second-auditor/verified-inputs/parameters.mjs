@@ -1,5 +1,5 @@
 // Derives the parameters of a round with verified inputs, and checks its announcement against the policy
-// (docs/verified-inputs.md, "Parameters").
+// (docs/design/verified-inputs.md, "Parameters").
 import { check } from '../errors.mjs';
 import { ceilDivide, ceilSqrt } from '../integers.mjs';
 import { getDimension } from '../messages.mjs';

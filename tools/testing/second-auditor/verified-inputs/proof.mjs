@@ -1,5 +1,5 @@
-// Implements the challenges, the query and the public verification of a contribution (docs/verified-inputs.md, "The
-// proof" and "The query").
+// Implements the challenges, the query and the public verification of a contribution (docs/design/verified-inputs.md,
+// "The proof" and "The query").
 import { holds } from '../committee.mjs';
 import { domainHash } from '../crypto.mjs';
 import { createCheck } from '../errors.mjs';

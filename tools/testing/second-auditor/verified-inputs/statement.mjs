@@ -1,5 +1,5 @@
 // Reads the values of the statement from a list of digits, and computes the linear constraints and the output map
-// (docs/verified-inputs.md, "The statement"). All three are affine, so they also apply to masked digits.
+// (docs/design/verified-inputs.md, "The statement"). All three are affine, so they also apply to masked digits.
 import { ceilDivide } from '../integers.mjs';
 import { getDimension } from '../messages.mjs';
 import { deriveBounds } from './parameters.mjs';

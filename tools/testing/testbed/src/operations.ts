@@ -7,7 +7,7 @@ export const listOperations = ({ paths }: { readonly paths: Readonly<Record<stri
     .flatMap(([path, methods]) => Object.keys(methods).map((method) => `${method.toUpperCase()} ${path}`))
     .sort();
 
-const PAGES = { Coordinator: 'protocol.md', 'Router-node': 'api.md' } as const;
+const PAGES = { Coordinator: 'design/protocol.md', 'Router-node': 'reference/api.md' } as const;
 
 /** @param service the start of the line that introduces the service's table of operations */
 export function documentedOperations(service: keyof typeof PAGES): string[] {

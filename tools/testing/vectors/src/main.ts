@@ -4,7 +4,7 @@ import { Command } from 'commander';
 import { generate } from './generate';
 
 const program = new Command('vectors')
-  .description('Writes the test vectors of docs/protocol.md.')
+  .description('Writes the test vectors of docs/design/protocol.md.')
   .argument('[directory]', 'directory that contains the vectors', 'vectors')
   .option('--check', 'do not write; exit with status 1 if the existing files differ')
   .showHelpAfterError('(run with --help for usage)')

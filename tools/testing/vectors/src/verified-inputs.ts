@@ -1,4 +1,4 @@
-/** Generates the test vectors of docs/verified-inputs.md. */
+/** Generates the test vectors of docs/design/verified-inputs.md. */
 import { createHash } from 'node:crypto';
 import {
   commitmentList,
@@ -74,7 +74,7 @@ function buildCase(name: 'valid' | 'invalid-proof' | 'false-share') {
 
 export const verifiedInputVectors = () => ({
   about:
-    'docs/verified-inputs.md, for a 2-of-3 committee. `seeds` and `piece_sums` are in the order of `pieces`. ' +
+    'docs/design/verified-inputs.md, for a 2-of-3 committee. `seeds` and `piece_sums` are in the order of `pieces`. ' +
     '`verifies` is the result of the public verification, and `false_shares` lists the pieces whose verifier shares ' +
     'do not follow from their seeds. `opened` is vector + noise, packed at `word_bits`. The keystream of ' +
     '`skipping_key` has a group that is p or more at index `skipped_group`',

@@ -42,6 +42,6 @@ export function formatAttack(targets: readonly Target[], ...trials: [unprotected
     'Both results include differential privacy noise. An audit shows that the sum of the contributions is correct, so',
     'it cannot detect this attack. A proof shows that a contribution is a bounded number of possible requests.',
     'Proofs do not show that the requests are real: a router can still invent failed requests up to its limit, which',
-    'is enough to control a few model–task pairs. See docs/malicious-routers.md.',
+    'is enough to control a few model–task pairs. See docs/reference/malicious-routers.md.',
   ];
 }

@@ -13,7 +13,10 @@ export const quietly = (check: string): Layer => ({ quietly: check });
 export interface Attack {
   /** The checks that stop the attack, in the order in which it meets them. */
   readonly layers: readonly Layer[];
-  /** Set if a lattice suite stops the attack even without checks, by binding elements to one round (docs/rlwe.md). */
+  /**
+   * Set if a lattice suite stops the attack even without checks, by binding elements to one round
+   * (docs/design/rlwe.md).
+   */
   readonly failsInLattice?: true;
   /** Returns true if the attack succeeded. Throws {@link RejectedError} if a party rejected it. */
   readonly run: (harness: AttackHarness) => Promise<boolean>;

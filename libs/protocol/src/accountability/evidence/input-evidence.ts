@@ -1,6 +1,7 @@
 /**
- * Verifies evidence that a router sent an invalid input, or that a member misreported a proof (docs/verified-inputs.md,
- * "Evidence"). Neither kind relies on any party being honest, because the verifier repeats the computation.
+ * Verifies evidence that a router sent an invalid input, or that a member misreported a proof
+ * (docs/design/verified-inputs.md, "Evidence"). Neither kind relies on any party being honest, because the verifier
+ * repeats the computation.
  */
 import { holds, type InputProofs, matchesCommitment, type ProvenCiphertext, verifyInclusion } from '@secagg/crypto';
 import {

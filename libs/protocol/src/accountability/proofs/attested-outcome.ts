@@ -1,6 +1,6 @@
 /**
- * Verifies the sums of a round from the attestations of t members, without needing the contributions (docs/protocol.md,
- * "Attested outcome").
+ * Verifies the sums of a round from the attestations of t members, without needing the contributions
+ * (docs/design/protocol.md, "Attested outcome").
  */
 import { WordSum } from '@secagg/crypto';
 import {

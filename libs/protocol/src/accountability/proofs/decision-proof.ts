@@ -1,6 +1,6 @@
 /**
  * Decision proofs let one party show a decision to another, who needs only the authority's public key to verify it
- * (docs/protocol.md, "Decision proof").
+ * (docs/design/protocol.md, "Decision proof").
  */
 import {
   type Bytes,

@@ -1,6 +1,6 @@
 /**
  * The verified status of a router's contribution in a decided round. Verifying it does not require the other
- * contributions (docs/protocol.md, "Inclusion proof").
+ * contributions (docs/design/protocol.md, "Inclusion proof").
  */
 import { type MerkleTree, merkleTree, type ProvenLeaf, verifyInclusion, verifyNeighbours } from '@secagg/crypto';
 import {
@@ -156,7 +156,7 @@ const isInTree = ({ index, path }: HeaderLeaf, hash: Bytes, size: number, root: 
 
 /**
  * Merkle trees over the contribution list and the decided set of a `ready` round, so that building an inclusion proof
- * is only a lookup (docs/protocol.md, "Inclusion proof").
+ * is only a lookup (docs/design/protocol.md, "Inclusion proof").
  */
 export interface DecidedList {
   readonly cluster: InclusionProof['cluster'];

@@ -27,7 +27,7 @@ import { nextRoundNumber } from './numbering';
 import { type CoordinatorContext, type CoordinatorEvent, type CoordinatorState } from './state';
 
 /**
- * Announces the next round of a cluster (docs/protocol.md, "Announcement").
+ * Announces the next round of a cluster (docs/design/protocol.md, "Announcement").
  * @param beside Announce even if another round is still collecting. The routers' data is then split between the two
  * rounds, and each round is charged to the privacy budget.
  * @throws SecaggError `committee_unavailable` if no epoch is active, `round_open` if another round of the cluster is

@@ -1,6 +1,6 @@
 /**
- * The coordinator's handling of timeouts, reports and votes while it decides the set of a round (docs/protocol.md,
- * "Checking and reporting" and "Deciding").
+ * The coordinator's handling of timeouts, reports and votes while it decides the set of a round
+ * (docs/design/protocol.md, "Checking and reporting" and "Deciding").
  */
 import {
   type AbortReason,

@@ -1,4 +1,7 @@
-/** Builds the evidence that names senders of invalid inputs, and members that misreport them (docs/verified-inputs.md). */
+/**
+ * Builds the evidence that names senders of invalid inputs, and members that misreport them
+ * (docs/design/verified-inputs.md).
+ */
 import { holds, merkleTree } from '@secagg/crypto';
 import {
   type Bytes,

@@ -1,6 +1,6 @@
 /**
- * Certificate requests that are waiting for the authority (docs/protocol.md, "Enrolment"). The coordinator only stores
- * them for the authority to fetch. They grant no rights.
+ * Certificate requests that are waiting for the authority (docs/design/protocol.md, "Enrolment"). The coordinator only
+ * stores them for the authority to fetch. They grant no rights.
  */
 import { type Bytes, enrolmentRequestMessage, enrolmentMessage, invitationMessage, SecaggError } from '@secagg/schema';
 import { ensure } from '../checks/check';

@@ -1,4 +1,4 @@
-/** The coordinator's side of setting up epochs and releasing them from memory (docs/protocol.md, "Epochs"). */
+/** The coordinator's side of setting up epochs and releasing them from memory (docs/design/protocol.md, "Epochs"). */
 import { sealingSuite } from '@secagg/crypto';
 import {
   type Bytes,

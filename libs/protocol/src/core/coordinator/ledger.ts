@@ -1,7 +1,7 @@
 /**
  * The coordinator's privacy ledger for each cluster. It is used only for planning and early rejection: a router's data
- * is protected by that router's own ledger (docs/protocol.md, "Privacy cost and ledger"). The entries are derived from
- * round events, so the ledger has no events of its own.
+ * is protected by that router's own ledger (docs/design/protocol.md, "Privacy cost and ledger"). The entries are
+ * derived from round events, so the ledger has no events of its own.
  */
 import {
   allocateRound,

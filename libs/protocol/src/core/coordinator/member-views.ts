@@ -1,6 +1,6 @@
 /**
- * Builds each member's view of the contributions of a closed round (docs/protocol.md, "Checking and reporting"). All
- * members request their views right after the close, so each contribution is parsed once and shared between them.
+ * Builds each member's view of the contributions of a closed round (docs/design/protocol.md, "Checking and reporting").
+ * All members request their views right after the close, so each contribution is parsed once and shared between them.
  */
 import {
   type Bytes,

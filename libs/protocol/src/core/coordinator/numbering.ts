@@ -1,8 +1,8 @@
 /**
- * Allocates round and epoch numbers, each of which a coordinator may sign only once (docs/protocol.md, "Numbers and
- * backups"). A coordinator restored from a backup does not know which numbers were used after the backup. Announcements
- * are therefore rate-limited per cluster, so that a restored coordinator can skip past every number that could have
- * been used.
+ * Allocates round and epoch numbers, each of which a coordinator may sign only once (docs/design/protocol.md,
+ * "Numbers and backups"). A coordinator restored from a backup does not know which numbers were used after the backup.
+ * Announcements are therefore rate-limited per cluster, so that a restored coordinator can skip past every number that
+ * could have been used.
  */
 import { identityPublicKey } from '@secagg/crypto';
 import { type AbortReason, type RoundConfig, roundConfigMessage, SecaggError, type Signed } from '@secagg/schema';

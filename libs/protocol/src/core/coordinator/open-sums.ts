@@ -1,6 +1,6 @@
 /**
  * Opens the sums of a decided round: collects answers, finds the hash that t holders agree on, and selects the holder
- * that sends each piece sum (docs/protocol.md, "Answering" and "Publishing and auditing").
+ * that sends each piece sum (docs/design/protocol.md, "Answering" and "Publishing and auditing").
  */
 import { type CiphertextSum, holds } from '@secagg/crypto';
 import {
@@ -262,7 +262,7 @@ function openSums(
   });
 }
 
-// The rest of this file publishes the transcript and the attested outcome of a finished round (docs/protocol.md,
+// The rest of this file publishes the transcript and the attested outcome of a finished round (docs/design/protocol.md,
 // "Publishing and auditing" and "Attested outcome").
 
 /** Returns the routers in the decided set. A transcript needs only their ciphertexts. */

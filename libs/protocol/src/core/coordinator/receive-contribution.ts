@@ -1,4 +1,4 @@
-/** Validates incoming contributions and issues receipts (docs/protocol.md, "Collecting"). */
+/** Validates incoming contributions and issues receipts (docs/design/protocol.md, "Collecting"). */
 import {
   type Bytes,
   contributionMessage,

@@ -284,7 +284,7 @@ function applyAnswer(round: RoundState, bytes: Uint8Array, atMs: number): void {
 }
 
 /**
- * The allowed phase transitions of a round at the coordinator. A test compares this table with docs/protocol.md,
+ * The allowed phase transitions of a round at the coordinator. A test compares this table with docs/design/protocol.md,
  * "States".
  */
 const roundTransitions: Transitions<RoundPhase> = {

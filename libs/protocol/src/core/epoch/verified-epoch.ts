@@ -1,4 +1,4 @@
-/** A verified epoch certificate, which fixes the committee and its keys (docs/protocol.md, "Epochs"). */
+/** A verified epoch certificate, which fixes the committee and its keys (docs/design/protocol.md, "Epochs"). */
 import { domainHash, pieces, quorum, sealingSuite, usableThreshold } from '@secagg/crypto';
 import {
   type Bytes,

@@ -1,7 +1,7 @@
 /**
- * The fleet authority: an offline key that signs the roster of parties and the policy for rounds (docs/protocol.md,
- * "Fleet documents" and "Epochs"). The functions in this file are pure, so the CLI, the demo and the tests all create
- * fleets the same way.
+ * The fleet authority: an offline key that signs the roster of parties and the policy for rounds
+ * (docs/design/protocol.md, "Fleet documents" and "Epochs"). The functions in this file are pure, so the CLI, the demo
+ * and the tests all create fleets the same way.
  */
 import { generateIdentityKey, signMessage, tolerance } from '@secagg/crypto';
 import {
@@ -202,7 +202,7 @@ export type RequiredPolicyTerms = Omit<PolicyTerms, OptionalTerms | 'committee' 
 /**
  * Fills in the defaults for a policy: valid for a year, X25519 sealing, epochs of at most a week and a clock tolerance
  * of one minute. A lattice suite is allowed for long vectors unless sealing is post-quantum, because the lattice suites
- * make no post-quantum security claim (docs/rlwe.md).
+ * make no post-quantum security claim (docs/design/rlwe.md).
  */
 export const policyTerms = (terms: RequiredPolicyTerms): PolicyTerms => ({
   version: 1,

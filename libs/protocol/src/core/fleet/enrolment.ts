@@ -1,7 +1,7 @@
 /**
  * Enrolment lets a party join the roster with a key that it generated itself, and later renew its certificate
- * (docs/protocol.md, "Enrolment"). The coordinator only relays requests. The authority verifies them again before
- * signing the roster.
+ * (docs/design/protocol.md, "Enrolment"). The coordinator only relays requests. The authority verifies them again
+ * before signing the roster.
  */
 import { generateIdentityKey, identityPublicKey, signMessage, verifyMessage } from '@secagg/crypto';
 import {

@@ -1,4 +1,4 @@
-/** The policy and roster, as signed by the authority (docs/protocol.md, "Fleet documents"). */
+/** The policy and roster, as signed by the authority (docs/design/protocol.md, "Fleet documents"). */
 import { domainHash, identityPublicKey, verifyMessage } from '@secagg/crypto';
 import {
   type Bytes,
@@ -243,7 +243,7 @@ export const leastColluders = (
   cluster: Pick<ClusterPolicy, 'members' | 'min_assumed_colluders'>,
 ): number => Math.max(cluster.min_assumed_colluders, corruptCandidates(committee, cluster));
 
-// An outgoing authority key signs a hand-over to its successor (docs/protocol.md, "Hand-over of the authority").
+// An outgoing authority key signs a hand-over to its successor (docs/design/protocol.md, "Hand-over of the authority").
 // Rosters carry all of the fleet's hand-overs, so a party configured with an earlier key can follow the chain to the
 // current key.
 

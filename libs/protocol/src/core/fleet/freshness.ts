@@ -1,7 +1,7 @@
 /**
  * Freshness statements name the current policy and roster, like the timestamp role in The Update Framework
- * (docs/protocol.md, "Freshness"). A coordinator that withholds newer documents cannot present a new statement, and
- * parties stop taking part once their statement is too old.
+ * (docs/design/protocol.md, "Freshness"). A coordinator that withholds newer documents cannot present a new statement,
+ * and parties stop taking part once their statement is too old.
  */
 import { domainHash } from '@secagg/crypto';
 import {

@@ -1,4 +1,6 @@
-/** Verifies and applies newer fleet documents, which are never rolled back (docs/protocol.md, "Fleet documents"). */
+/**
+ * Verifies and applies newer fleet documents, which are never rolled back (docs/design/protocol.md, "Fleet documents").
+ */
 import { type Bytes, freshnessProofMessage, SecaggError, type Signed } from '@secagg/schema';
 import { AUTHORITY, encodeEvidence, ProvenMisbehaviour } from '../../accountability/evidence/verify-evidence';
 import { ensure } from '../checks/check';

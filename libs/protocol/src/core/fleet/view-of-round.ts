@@ -1,4 +1,4 @@
-/** Selects the fleet documents that apply to a round (docs/protocol.md, "Which documents apply"). */
+/** Selects the fleet documents that apply to a round (docs/design/protocol.md, "Which documents apply"). */
 import { type RoundConfig } from '@secagg/schema';
 import { ensure, reject } from '../checks/check';
 import { type FleetView } from './fleet-view';

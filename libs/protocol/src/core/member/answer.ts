@@ -1,6 +1,6 @@
 /**
  * A member's duties after a decision: transferring seeds, answering with the keystream sums of exactly the decided set,
- * and attesting the recomputed sums (docs/protocol.md, "Answering" and "Attested outcome").
+ * and attesting the recomputed sums (docs/design/protocol.md, "Answering" and "Attested outcome").
  */
 import {
   type CommitmentContext,

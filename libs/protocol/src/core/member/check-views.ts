@@ -1,6 +1,6 @@
 /**
  * A member's verification of the contributions to a closed round: it runs the public checks, then opens its own boxes
- * (docs/protocol.md, "Checking and reporting").
+ * (docs/design/protocol.md, "Checking and reporting").
  */
 import { sealingSuite, wipe } from '@secagg/crypto';
 import {

@@ -1,5 +1,5 @@
 /**
- * A member's side of epochs: taking a seat, signing the member list and erasing secret keys (docs/protocol.md,
+ * A member's side of epochs: taking a seat, signing the member list and erasing secret keys (docs/design/protocol.md,
  * "Epochs").
  */
 import { generateIdentityKey, sealingSuite, signMessage } from '@secagg/crypto';

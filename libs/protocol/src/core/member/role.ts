@@ -173,7 +173,7 @@ function recordStatement(
 }
 
 /**
- * The phase of a member's seat in an epoch. A test compares the transition tables below with docs/protocol.md,
+ * The phase of a member's seat in an epoch. A test compares the transition tables below with docs/design/protocol.md,
  * "States".
  */
 type SeatPhase = 'nothing' | 'taken' | 'signed' | 'erased';

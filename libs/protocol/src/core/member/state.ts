@@ -10,7 +10,7 @@ import { type Identity } from '../wire/documents';
 
 /**
  * The secret keys of a seat. They travel in the `seat-made` event, are stored separately from the journal, are never
- * backed up, and are erased by `epoch-erased` (docs/protocol.md, "Epochs").
+ * backed up, and are erased by `epoch-erased` (docs/design/protocol.md, "Epochs").
  */
 export interface EpochSecrets {
   readonly kemSecret: Bytes;

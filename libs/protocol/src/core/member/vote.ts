@@ -1,5 +1,6 @@
 /**
- * A member's report, its single vote per round, and its verification of the decision (docs/protocol.md, "Deciding").
+ * A member's report, its single vote per round, and its verification of the decision (docs/design/protocol.md,
+ * "Deciding").
  */
 import {
   type AbortReason,

@@ -1,4 +1,4 @@
-/** The results of auditing a finished round (docs/protocol.md, "Publishing and auditing"). */
+/** The results of auditing a finished round (docs/design/protocol.md, "Publishing and auditing"). */
 import { type Bytes, type Signed } from '@secagg/schema';
 import { type FleetView } from '../fleet/fleet-view';
 import { type VerifiedRound } from '../round/verified-round';

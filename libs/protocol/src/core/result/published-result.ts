@@ -1,6 +1,6 @@
 /**
  * The signal that routers use, decoded from the opened sums of a round, in the canonical form in which it is published
- * and compared (docs/protocol.md, "The signal" and "Privacy cost and ledger").
+ * and compared (docs/design/protocol.md, "The signal" and "Privacy cost and ledger").
  */
 import { type DecodedSums, decodeSums, type PartyId } from '@secagg/schema';
 import { type PrivacyUnit } from '@secagg/schema/internal';
@@ -227,8 +227,8 @@ function roundScore(score: GroupScore): GroupScore {
   };
 }
 
-// The input to the priors model (docs/priors.md, "Evidence"). It is the same for every party that recomputes the
-// round.
+// The input to the priors model (docs/reference/priors.md, "Evidence"). It is the same for every party that recomputes
+// the round.
 
 /**
  * Extracts the evidence for priors from a verified round.

@@ -1,6 +1,6 @@
 /**
  * Limits on the privacy cost of rounds: a router's own limits, the cluster's budget, and the ledger that enforces them
- * (docs/protocol.md, "Privacy cost and ledger").
+ * (docs/design/protocol.md, "Privacy cost and ledger").
  */
 import {
   type Budget,

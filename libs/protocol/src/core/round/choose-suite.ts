@@ -1,4 +1,4 @@
-/** Selects the cipher suite for a round whose plan does not specify one (see docs/rlwe.md). */
+/** Selects the cipher suite for a round whose plan does not specify one (see docs/design/rlwe.md). */
 import { packedLength, suiteByName, suiteBytes, suiteHasRoom } from '@secagg/crypto';
 import { type RoundConfig, SecaggError } from '@secagg/schema';
 

@@ -1,4 +1,6 @@
-/** Verifies contribution headers, reports and votes, and derives the decided set (docs/protocol.md, "Deciding"). */
+/**
+ * Verifies contribution headers, reports and votes, and derives the decided set (docs/design/protocol.md, "Deciding").
+ */
 import { domainHash, merkleRoot } from '@secagg/crypto';
 import {
   type AbortReason,
@@ -126,7 +128,8 @@ export function verifyDecision(round: VerifiedRound, decision: Decision): Verifi
   return { decision, body: decided, hash: decisionHash(body) };
 }
 
-// The set of included contributions depends only on the headers and the proposed reports (docs/protocol.md, "The set").
+// The set of included contributions depends only on the headers and the proposed reports (docs/design/protocol.md,
+// "The set").
 
 export const headerHashOf = (body: Bytes): Bytes => domainHash('contribution-header', body);
 export const headerHash = (header: Signed): Bytes => headerHashOf(header.body);

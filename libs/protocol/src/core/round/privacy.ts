@@ -1,5 +1,5 @@
 /**
- * Computes the worst-case and actual privacy cost of a round (docs/protocol.md, "Privacy cost and ledger"). The
+ * Computes the worst-case and actual privacy cost of a round (docs/design/protocol.md, "Privacy cost and ledger"). The
  * formulas are in libs/dp-noise.
  */
 import { costOfRound, costOfSum, DpNoiseError, type Release, rhoToEpsilon, unitsToRho } from '@secagg/dp-noise';

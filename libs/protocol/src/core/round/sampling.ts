@@ -1,4 +1,6 @@
-/** The rules for sampled rounds, which contain only secretly drawn requests (docs/protocol.md, "Sampled rounds"). */
+/**
+ * The rules for sampled rounds, which contain only secretly drawn requests (docs/design/protocol.md, "Sampled rounds").
+ */
 import { type Budget, rhoToBudgetUnits, rhoToEpsilon, unitsToRho } from '@secagg/dp-noise';
 import { coversSampledRounds, sampledEpsilon, sampledWindowEpsilon, unamplifiedRho } from '@secagg/dp-noise/internal';
 import { type ClusterPolicy, type RoundConfig } from '@secagg/schema';

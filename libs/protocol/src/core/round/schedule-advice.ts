@@ -1,4 +1,4 @@
-/** Checks a schedule of rounds against the privacy budget, and suggests alternatives (docs/privacy.md). */
+/** Checks a schedule of rounds against the privacy budget, and suggests alternatives (docs/reference/privacy.md). */
 import {
   type Budget,
   DAY_MS,

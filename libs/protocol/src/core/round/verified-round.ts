@@ -1,6 +1,6 @@
 /**
  * Verifies an announcement against the fleet documents and the epoch, and derives the round parameters that all roles
- * share (docs/protocol.md, "Announcement").
+ * share (docs/design/protocol.md, "Announcement").
  */
 import {
   domainHash,
@@ -262,7 +262,7 @@ export function checkRoundTime(view: FleetView, round: VerifiedRound, nowMs: num
 
 /**
  * Returns a router's group, an integer in [0, groups). The group is derived from a hash, so no party can choose it
- * (docs/protocol.md, "Announcement").
+ * (docs/design/protocol.md, "Announcement").
  */
 export function groupOf(
   config: Pick<RoundConfig, 'cluster' | 'round' | 'groups' | 'epoch_hash'>,

@@ -1,6 +1,6 @@
 /**
  * A router's checks on an announced round, which run before it charges any budget or selects any data
- * (docs/protocol.md, "Announcement").
+ * (docs/design/protocol.md, "Announcement").
  */
 import { decideCharge, type LedgerEvent } from '@secagg/dp-noise';
 import {
@@ -201,8 +201,8 @@ export function observeRound(
   return audit ?? auditTranscript(authorityKey, transcript);
 }
 
-// Quarantine (docs/protocol.md, "Announcement" and "The signal"). A quarantined router skips rounds before it charges
-// any budget or selects any data. Only the rejection that first reports the quarantine has a cost: as with any
+// Quarantine (docs/design/protocol.md, "Announcement" and "The signal"). A quarantined router skips rounds before it
+// charges any budget or selects any data. Only the rejection that first reports the quarantine has a cost: as with any
 // rejection, the charge stays open until the round's outcome is known.
 //
 // The coordinator that signs the notice is not trusted, so the policy limits its effect. A router ignores the notice if

@@ -1,6 +1,6 @@
 /**
- * Builds a router's contribution, charges and records it before it is sent, and verifies the receipt (docs/protocol.md,
- * "Contribution").
+ * Builds a router's contribution, charges and records it before it is sent, and verifies the receipt
+ * (docs/design/protocol.md, "Contribution").
  */
 import { boxPlaintext, commitmentList, drawSeeds, type Forgery, sealingSuite, type Seeds, wipe } from '@secagg/crypto';
 import { addNoise, clipToL2Ball } from '@secagg/dp-noise';

@@ -160,7 +160,7 @@ function updateParticipation(state: RouterState, key: string, what: Pick<Partici
 }
 
 /**
- * The phase of a router's participation in a round. A test compares the transition table with docs/protocol.md,
+ * The phase of a router's participation in a round. A test compares the transition table with docs/design/protocol.md,
  * "States".
  */
 type ParticipationPhase = 'nothing' | 'prepared' | 'acknowledged' | RoundOutcome;

@@ -1,5 +1,5 @@
 /**
- * Settles a router's participation in a round, and its charge (docs/protocol.md, "Publishing and auditing",
+ * Settles a router's participation in a round, and its charge (docs/design/protocol.md, "Publishing and auditing",
  * "Attested outcome" and "Deciding").
  */
 import { decideCorrection, decideRelease } from '@secagg/dp-noise';

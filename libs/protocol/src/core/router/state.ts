@@ -3,7 +3,7 @@
  *
  * Handlers return events, and each event must be durable before the reply is sent. The `contribution-prepared` event
  * carries the charge, the selected observations and the bytes together, so that one durable write commits all three
- * before anything is sent (docs/protocol.md, "Contribution" and "Privacy cost and ledger").
+ * before anything is sent (docs/design/protocol.md, "Contribution" and "Privacy cost and ledger").
  */
 import { emptyLedger, type LedgerEvent, type LedgerState } from '@secagg/dp-noise';
 import { type Bytes, type EpochCertificate, type Signed } from '@secagg/schema';
@@ -40,7 +40,7 @@ export interface Participation {
   outcome?: RoundOutcome;
 }
 
-/** A quarantine as reported by the coordinator (docs/protocol.md, "The signal"). */
+/** A quarantine as reported by the coordinator (docs/design/protocol.md, "The signal"). */
 export interface ToldQuarantine {
   /** The round in which the contribution was rejected. */
   readonly round: number;

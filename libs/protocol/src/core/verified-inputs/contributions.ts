@@ -1,4 +1,4 @@
-/** Creates and checks the proof of one contribution (docs/verified-inputs.md, "Messages"). */
+/** Creates and checks the proof of one contribution (docs/design/verified-inputs.md, "Messages"). */
 import {
   boxPlaintext,
   type ContributionContext,

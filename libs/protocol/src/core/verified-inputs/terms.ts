@@ -1,6 +1,6 @@
 /**
- * Plans and checks the terms of a round with verified inputs (docs/verified-inputs.md). This directory connects the
- * proof system in libs/crypto to the protocol. Rounds without `verified_inputs` do not depend on it.
+ * Plans and checks the terms of a round with verified inputs (docs/design/verified-inputs.md). This directory connects
+ * the proof system in libs/crypto to the protocol. Rounds without `verified_inputs` do not depend on it.
  */
 import {
   coarsenFields,

@@ -1,6 +1,6 @@
 /**
  * Domain separation for the hashes, sealed boxes and keystreams of a round. Every party must compute these identically
- * (docs/protocol.md, "Contribution", "Answering" and "Attested outcome").
+ * (docs/design/protocol.md, "Contribution", "Answering" and "Attested outcome").
  */
 import {
   type CommitmentContext,

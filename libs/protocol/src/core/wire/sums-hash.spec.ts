@@ -11,7 +11,7 @@ const sums = [
   { group: 4, words: Uint8Array.of(4, 5, 6) },
 ];
 
-it('matches the test vector in docs/protocol.md', () => {
+it('matches the test vector in docs/design/protocol.md', () => {
   expect(Buffer.from(sumsHash(round, decision, sums)).toString('hex')).toBe(
     '921a5cb15765bd5310b07f0a5a1497964417c05ea03c29930420cbe6a2acf41f',
   );

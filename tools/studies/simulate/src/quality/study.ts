@@ -1,4 +1,7 @@
-/** Compares single models with gateways that learn alone, through rounds, and from pooled plaintext (docs/value.md). */
+/**
+ * Compares single models with gateways that learn alone, through rounds, and from pooled plaintext
+ * (docs/design/value.md).
+ */
 import { randomUUID } from 'node:crypto';
 import { createDrawnRounds } from '@secagg/sandbox/quality/drawn-rounds';
 import { createFalseReports } from '@secagg/sandbox/quality/false-reports';
