@@ -167,15 +167,15 @@ if (litellmProgram === undefined) process.stderr.write('SKIPPED: LiteLLM is not 
         readCosts().reduce((total, [name, usd]) => total + ((model ?? name) === name ? usd : 0), 0);
       const { requested } = (await getUsage()).scores;
       await eventually("LiteLLM's costs", () => readCosts().length === CALLS + requested);
-      await eventually(
-        'all bills',
-        async () => Math.abs(Number((await getUsage()).cost?.chosen_usd) - sumCosts()) < 1e-12,
-      );
+      // The total includes predictions, which can equal the bills, so it may match before the last report arrives.
+      await eventually('all bills', async () => {
+        const { cost } = await getUsage();
+        return Number(cost?.unbilled_usd) < 1e-13 && Math.abs(Number(cost?.chosen_usd) - sumCosts()) < 1e-13;
+      });
 
       expect((await getUsage()).cost).toMatchObject({
         requests: CALLS,
         judge_usd: expect.closeTo(sumCosts('judge'), 12),
-        unbilled_usd: expect.closeTo(0, 12),
         default_usd: expect.closeTo(DEFAULT_USD, 4),
       });
       expect(sumCosts('judge')).toBeGreaterThan(0);
