@@ -1,5 +1,5 @@
 /**
- * Prepares a release in the working tree, for example `npm run release -- 0.4.0`. It sets the version of every package
+ * Prepares a release in the working tree, for example `npm run release -- 0.5.0`. It sets the version of every package
  * with `nx release` and moves the unreleased changelog entries under the new version. It does not commit, tag or
  * publish.
  */
