@@ -46,6 +46,29 @@ export const comparisonSettings = {
     .default(DEFAULT_LIMITS.maxUsd)
     .describe('Cap in dollars on all tests since the first one. Raise it to continue testing.'),
   comparePricesFile: path('JSON file with the prices of models, if the gateway does not report them.').optional(),
+  shareModels: z
+    .array(model)
+    .min(2)
+    .max(16)
+    .refine((models) => new Set(models).size === models.length, { error: 'must not list a model twice' })
+    .describe("Models that the node may compare for its fleet, by the gateway's names. Enables shared comparisons.")
+    .optional(),
+  shareDailyRequests: z
+    .int()
+    .min(1)
+    .max(1_000_000_000)
+    .describe('Expected unrouted first turns a day within compareTraffic. Drawing stops at twice this number.')
+    .optional(),
+  shareDailyComparisons: z
+    .int()
+    .min(1)
+    .max(10_000)
+    .default(50)
+    .describe('Shared comparisons a day at the expected traffic.'),
+  shareMaxPriceUsd: z.number().positive().max(100).default(0.5).describe('Cap in dollars on one shared comparison.'),
+  shareKeyFile: path(
+    'File with a separate gateway key for shared comparisons. Required if compareCandidates is also set.',
+  ).optional(),
 };
 
 export type ComparisonSettings = z.output<z.ZodObject<typeof comparisonSettings>> & {
@@ -54,19 +77,34 @@ export type ComparisonSettings = z.output<z.ZodObject<typeof comparisonSettings>
 };
 
 /** The token is required because forged logs would spend the node's key and manufacture wins. */
-const REQUIRED = ['compareGatewayUrl', 'compareKeyFile', 'compareJudge', 'compareCandidates', 'tokenFile'] as const;
+const COMMON = ['compareTraffic', 'compareGatewayUrl', 'compareJudge', 'tokenFile'] as const;
+const FOR_TESTS = [...COMMON, 'compareKeyFile', 'compareCandidates'] as const;
+const FOR_SHARING = [...COMMON, 'shareModels', 'shareDailyRequests'] as const;
 
-export type EnabledSettings = ComparisonSettings &
-  Required<Pick<ComparisonSettings, 'compareTraffic' | (typeof REQUIRED)[number]>>;
+type SettingsWith<Name extends keyof ComparisonSettings> = ComparisonSettings &
+  Required<Pick<ComparisonSettings, Name>>;
+export type EnabledSettings = SettingsWith<(typeof FOR_TESTS)[number]>;
+export type SharingSettings = SettingsWith<(typeof FOR_SHARING)[number]>;
 
+/** Returns whether the node runs private tests. */
 export const isEnabled = (settings: ComparisonSettings): settings is EnabledSettings =>
-  settings.compareTraffic !== undefined;
+  settings.compareTraffic !== undefined && settings.compareCandidates !== undefined;
+
+export const isSharing = (settings: ComparisonSettings): settings is SharingSettings =>
+  settings.shareModels !== undefined;
 
 export function checkComparisonSettings(
   settings: ComparisonSettings,
   context: Pick<z.RefinementCtx, 'addIssue'>,
 ): void {
-  for (const name of settings.compareTraffic ? REQUIRED : [])
-    if (settings[name] === undefined)
-      context.addIssue({ code: 'custom', path: [name], message: 'is required if compareTraffic is set' });
+  const { compareTraffic, compareCandidates, compareKeyFile, shareModels } = settings;
+  const missing = new Map<string, string>();
+  const requireAll = (names: readonly (keyof ComparisonSettings)[], condition: string): void => {
+    for (const name of names) if (settings[name] === undefined) missing.set(name, `is required if ${condition}`);
+  };
+  if (compareTraffic && (compareCandidates || !shareModels)) requireAll(FOR_TESTS, 'compareTraffic is set');
+  if (shareModels) requireAll(compareKeyFile ? FOR_SHARING : [...FOR_SHARING, 'shareKeyFile'], 'shareModels is set');
+  if (shareModels && compareCandidates)
+    requireAll(['shareKeyFile'], 'shareModels and compareCandidates are set, so that tests cannot exhaust the key');
+  for (const [name, message] of missing) context.addIssue({ code: 'custom', path: [name], message });
 }
