@@ -24,7 +24,7 @@ import {
   taskSchema,
   unitsPerRequest,
 } from '@secagg/schema';
-import { LAYOUT_FIELD_NAMES, MAX_EXAMPLES } from '@secagg/schema/internal';
+import { buildWatchKeys, isWatchKey, LAYOUT_FIELD_NAMES, MAX_EXAMPLES } from '@secagg/schema/internal';
 import { z } from 'zod';
 
 export const DAY_MS = 86_400_000;
@@ -36,6 +36,8 @@ export interface ClusterPlan extends Omit<RoundPlan, 'round' | 'privacy'> {
   readonly adaptiveMinimum?: boolean;
   /** If false, the rounds are not sampled even if the policy allows it. */
   readonly sampled?: boolean;
+  /** The models that the members compare. `keys` includes their pairs and the judge. */
+  readonly watch?: z.output<typeof watch>;
   /** The trigger stops once the cluster has published this many vector rounds. */
   readonly maxRounds?: number;
   readonly privacy: Omit<RoundPlan['privacy'], 'rho' | 'samplingPpm'> & {
@@ -64,6 +66,8 @@ const fieldOptions = z.strictObject({
   cost: z.boolean().optional(),
   latencySamples: z.boolean().optional(),
 } satisfies Record<keyof FieldOptions, z.ZodType>);
+
+const watch = z.strictObject({ models: z.array(modelSchema), judge: modelSchema.optional() });
 
 const cost = { epsilon: z.number().positive().max(1000).optional(), rho: z.number().positive().max(1000).optional() };
 
@@ -160,6 +164,8 @@ export const cluster = z
     /** An alternative to `keys`: the catalogue is every combination of `models` and `tasks`. */
     models: z.array(modelSchema).min(1).max(MAX_LAYOUT_KEYS).optional(),
     tasks: z.array(taskSchema).min(1).max(MAX_LAYOUT_KEYS).optional(),
+    /** The models whose pairs the members compare, and the judge that they should use. */
+    watch: watch.optional(),
     /** An alternative to a catalogue: the cluster sums arbitrary vectors, which are clipped to this L2 norm. */
     vector: z
       .strictObject({
@@ -211,6 +217,8 @@ export const cluster = z
     if (plan.sendDelayMs >= plan.durationMs)
       reject(['sendDelayMs'], `must be less than durationMs (${plan.durationMs})`);
     if (plan.maxRounds !== undefined && !plan.vector) reject(['maxRounds'], 'is allowed only in a vector cluster');
+    if (plan.watch && (plan.vector || (terms.unit ?? 'request') !== 'request' || !plan.fields.quality || plan.sampled))
+      reject(['watch'], 'requires the privacy unit `request`, fields.quality, and rounds that are not sampled');
     if (plan.vector) {
       if ((plan.keys ?? plan.models ?? plan.tasks) || Object.keys(plan.fields).length > 0)
         reject(['vector'], 'a vector cluster cannot have keys, models, tasks or fields');
@@ -227,11 +235,18 @@ export const cluster = z
     const catalogue = buildCatalogue({ keys, models, tasks }, context);
     for (const message of findConfusableKeys(catalogue))
       context.addIssue({ code: 'custom', message, path: [keys ? 'keys' : 'models'] });
+    const reserved = catalogue.find(isWatchKey);
+    if (reserved !== undefined)
+      context.addIssue({
+        code: 'custom',
+        message: `the task of ${reserved} is reserved for \`watch\``,
+        path: [keys ? 'keys' : 'tasks'],
+      });
     return {
       trigger: when,
       plan: {
         ...plan,
-        keys: catalogue,
+        keys: plan.watch ? addWatchKeys(catalogue, plan.watch, context) : catalogue,
         fields: buildFields(catalogue.length, planned.unit, fields, context),
         privacy: planned,
       },
@@ -241,6 +256,22 @@ export const cluster = z
 
 function getVectorUnit({ maxExamples }: { readonly maxExamples?: number }): 'router' | 'example' {
   return maxExamples === undefined ? 'router' : 'example';
+}
+
+function addWatchKeys(
+  catalogue: readonly string[],
+  { models, judge }: z.output<typeof watch>,
+  context: z.RefinementCtx,
+): string[] {
+  try {
+    const keys = [...catalogue, ...buildWatchKeys(models, judge)].sort();
+    if (keys.length <= MAX_LAYOUT_KEYS) return keys;
+    throw new SecaggError('invalid', `extends the catalogue to ${keys.length} keys (limit: ${MAX_LAYOUT_KEYS})`);
+  } catch (error) {
+    if (!(error instanceof SecaggError)) throw error;
+    context.addIssue({ code: 'custom', message: error.message, path: ['watch'] });
+    return [];
+  }
 }
 
 /** Builds the field list, and reports the layout's errors as validation issues. */

@@ -24,3 +24,4 @@ export {
 export { applyPrice, applyRates, isFreePrice, type TokenUsage } from './trial/prices';
 export { computePublishedPriors, computePublishedPriorsInSteps, type PublishedPriors } from './trial/published-priors';
 export { estimateQualities, type QualityBelief } from './trial/quality-beliefs';
+export { recomputePriors } from './pack';

@@ -1,8 +1,9 @@
 /**
  * A priors pack contains a cluster's priors and their provenance. Nodes serve packs, which can be exported to files.
  */
-import { DEFAULT_TASKS, printableText, SecaggError } from '@secagg/schema';
+import { joinKey, DEFAULT_TASKS, printableText, SecaggError } from '@secagg/schema';
 import { z } from 'zod';
+import { isWatchKey } from '@secagg/schema/internal';
 import { catalogueOf, groupBy } from './catalogue';
 import { capMass, priorOf, summariseBeta } from './combine';
 import { type RoundEvidence, type SummedRound } from './evidence';
@@ -155,8 +156,29 @@ export function publishedPriors(
   options: PriorOptions,
   modelVersion: number = PRIOR_MODEL_VERSION,
 ): Prior[] {
+  return computePriors(rounds, nowMs, options, { modelVersion, hasWatchKeys: false });
+}
+
+/** Reproduces a pack's priors. Nodes before version 0.5 export watched pairs as if they were models. */
+export const recomputePriors = (
+  pack: Pick<PriorsPack, 'made_at' | 'options' | 'model_version' | 'priors'>,
+  rounds: readonly CataloguedRound[],
+): Prior[] =>
+  computePriors(rounds, Date.parse(pack.made_at), pack.options, {
+    modelVersion: pack.model_version ?? 1,
+    hasWatchKeys: pack.priors.some(({ model, task }) => isWatchKey(joinKey(model, task))),
+  });
+
+function computePriors(
+  rounds: readonly CataloguedRound[],
+  nowMs: number,
+  options: PriorOptions,
+  { modelVersion, hasWatchKeys }: { modelVersion: number; hasWatchKeys: boolean },
+): Prior[] {
   const listed = new Set(rounds.at(0)?.layout.keys ?? []);
-  const keys = [...new Set(rounds.flatMap(({ layout }) => layout.keys))].sort();
+  const keys = [...new Set(rounds.flatMap(({ layout }) => layout.keys))]
+    .filter((key) => hasWatchKeys || !isWatchKey(key))
+    .sort();
   if (modelVersion === 1) return computeVersion1Priors(keys, listed, { rounds, nowMs }, options);
   if (modelVersion !== PRIOR_MODEL_VERSION)
     throw invalidPack(

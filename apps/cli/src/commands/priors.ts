@@ -12,7 +12,6 @@ import {
   missingRounds,
   type PriorsPack,
   priorsPackSchema,
-  publishedPriors,
   type RoundSource,
   type TaskMapping,
   toLitellm,
@@ -29,6 +28,7 @@ import {
   roundEvidence,
   verifyDecisionProof,
 } from '@secagg/protocol';
+import { recomputePriors } from '@secagg/priors/internal';
 import { command, group } from '../command';
 import { readJson, readTree, replaceFile } from '../files';
 import { authorityOption, clusterName, readTrustedKey } from '../fleet-lookup';
@@ -270,7 +270,7 @@ async function recompute(pack: PriorsPack, audit: Audit): Promise<void> {
       throw createRoundError(source.round, 'the drawn_epsilon field in the pack differs from the transcript');
     rounds.push(evidence);
   }
-  const priors = publishedPriors(rounds, Date.parse(pack.made_at), pack.options, pack.model_version ?? 1);
+  const priors = recomputePriors(pack, rounds);
   const difference = differenceOf(pack.priors, priors);
   if (difference !== undefined)
     throw new SecaggError('invalid', `${difference} differs from the value recomputed from the rounds`, {

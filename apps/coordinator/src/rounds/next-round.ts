@@ -124,8 +124,8 @@ function waitForFirstResult(state: CoordinatorState, plan: ClusterPlan, everyMs:
   const { awaitsFirstResult, fruitless: times, why } = pastRounds(state, cluster);
   const policy = state.view.policy.clusters.find((each) => each.cluster === cluster);
   if (!awaitsFirstResult || times === 0 || !policy) return Infinity;
-  // Early sampled rounds would divide the few drawn requests among many noisy sums.
-  if (why === 'all_withheld' && getSamplingPpm(state.view, plan) !== undefined) return everyMs;
+  // Early rounds would divide the few drawn requests or comparisons among many noisy sums.
+  if (why === 'all_withheld' && (plan.watch || getSamplingPpm(state.view, plan) !== undefined)) return everyMs;
   const { budget, balance } = getAccount(state, policy, nowMs);
   const isCheap = budget.protects === 'event' || balance.spentUnits < MAX_EARLY_SPEND * budget.units;
   return isCheap ? FIRST_WAIT_MS * 2 ** (times - 1) : Infinity;
@@ -154,7 +154,8 @@ function deferAfterEmptyRounds(
   { lastMs, waiting, nowMs }: Situation,
 ): Deferral | undefined {
   const { fruitless: times, why } = pastRounds(state, plan.cluster);
-  if (why === undefined || maxSkippedIntervals === 0) return undefined;
+  // The detection of regressions needs regular rounds, and also uses withheld sums.
+  if (why === undefined || maxSkippedIntervals === 0 || plan.watch) return undefined;
   const needed = plan.groups * plan.minParticipantsPerGroup;
   // Retry if enough routers have arrived since the last announcement. Routers that were already waiting then chose not
   // to contribute, so they are no reason to retry.

@@ -27,6 +27,7 @@ import {
   type VerifiedDecision,
 } from '@secagg/protocol';
 import { type Bytes, decisionMessage, type PartyId, SecaggError, transcriptMessage } from '@secagg/schema';
+import { omitWatchKeys } from '@secagg/schema/internal';
 import { type RuntimeState } from '../runtime-state';
 import { getRoundKey } from '../journal-entries';
 import { type FinishedRound, type RoundOutput, type RoundStore } from '../store/round-store';
@@ -318,12 +319,13 @@ export class RoundFinisher {
     if (round.phase !== 'published') return { output: { transcript } };
     const opened = openedRound(journal.state.view, round);
     const result = publishedResult(opened);
+    const served = omitWatchKeys(result);
     // Skip scoring if there is only one group, because there is nothing to compare and scoring would scan every key.
     return {
       output: {
         transcript,
-        signal: JSON.stringify(result),
-        isEmpty: countPublished(result) === 0,
+        signal: JSON.stringify(served),
+        isEmpty: countPublished(served) === 0,
       },
       scored: suspicionEvent(opened, opened.set.groups.length > 1 ? result.robust?.scores : []),
       result,

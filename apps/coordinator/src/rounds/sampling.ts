@@ -10,7 +10,8 @@ type Interval = Extract<Trigger, { kind: 'interval' }>;
 const wantsSampling = (view: View, { sampled, privacy }: ClusterPlan): boolean =>
   allowsSampledRounds(view) && sampled !== false && privacy.unit === 'request';
 
-function findObstacle({ policy: fleet }: View, { cluster, privacy }: ClusterPlan): string | undefined {
+function findObstacle({ policy: fleet }: View, { cluster, privacy, watch }: ClusterPlan): string | undefined {
+  if (watch) return 'the cluster watches models';
   const policy = fleet.clusters.find((entry) => entry.cluster === cluster);
   if (!policy) return 'the cluster is not in the policy';
   return findSamplingObstacle(policy, { ...privacy, hasNoise: privacy.rho !== 'unsafe-none' });
@@ -36,6 +37,7 @@ export const withActiveInterval = (view: View, plan: ClusterPlan, trigger: Inter
 export const isTooSmallForRouting = (view: View, plan: ClusterPlan, routers: number): boolean =>
   routers < MIN_ROUTERS_WITHOUT_SAMPLING &&
   plan.sampled !== false &&
+  !plan.watch &&
   plan.privacy.rho !== 'unsafe-none' &&
   plan.fields.some(({ name }) => name === 'quality') &&
   getSamplingPpm(view, plan) === undefined;

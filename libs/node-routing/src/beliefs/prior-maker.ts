@@ -19,6 +19,7 @@ import {
 import { type FleetAgreement } from '@secagg/priors/internal';
 import { roundKey } from '@secagg/protocol';
 import { DEFAULT_WITHHOLD_BELOW, signalKeySchema, splitSignalKey } from '@secagg/schema';
+import { isWatchKey } from '@secagg/schema/internal';
 import { type OwnRequests } from '../store/own-requests';
 import { BoundedStatistics } from './bounded-statistics';
 import { type CallerView, computeCallerViews, computeInSteps } from './caller-views';
@@ -113,6 +114,7 @@ export class PriorMaker {
     const all = this.listEvidence();
     const listed = new Set(rounds[0]?.layout.keys ?? []);
     const inRounds = new Set(rounds.flatMap(({ layout }) => layout.keys));
+    for (const key of inRounds) if (isWatchKey(key)) inRounds.delete(key);
     const buckets = new Map<string, readonly OwnBucket[]>();
     const sharedBuckets = new Map<string, readonly OwnBucket[]>();
     const ownKeys = this.own.keys().filter((key) => signalKeySchema.safeParse(key).success);

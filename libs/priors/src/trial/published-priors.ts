@@ -1,4 +1,5 @@
 /** Computes the priors that steer the trial. They are a function of the published rounds alone. */
+import { isWatchKey } from '@secagg/schema/internal';
 import { catalogueOf } from '../catalogue';
 import { priorOf } from '../combine';
 import { type RoundEvidence } from '../evidence';
@@ -31,7 +32,7 @@ export function* computePublishedPriorsInSteps(
 ): Generator<void, PublishedPriors> {
   const rounds = given.map((round) => ({ ...round, source: { ...round.source, own: undefined } }));
   const nowMs = Math.max(0, ...rounds.map(({ timeMs }) => timeMs));
-  const keys = [...new Set(rounds.flatMap(listKeys))].sort();
+  const keys = [...new Set(rounds.flatMap(listKeys))].filter((key) => !isWatchKey(key)).sort();
   const catalogue = catalogueOf(keys, { rounds, nowMs }, options);
   const byKey = new Map<string, Prior>();
   for (const key of keys) {

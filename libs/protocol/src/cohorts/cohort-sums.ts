@@ -10,6 +10,7 @@ import {
   type Total,
   totalMessage,
 } from '@secagg/schema';
+import { isWatchKey } from '@secagg/schema/internal';
 import { verifyAttestedUnder } from '../accountability/proofs/observed-outcome';
 import { verifyFleet } from '../core/fleet/fleet-view';
 import { type OpenedSums } from '../core/result/audited-round';
@@ -18,11 +19,25 @@ import { type Identity, openDocument, sameBytes, signDocument } from '../core/wi
 import { compare } from '../core/collections';
 
 /**
- * Extracts the sums of a verified round.
+ * Extracts the sums of a verified round. It omits watched pairs, so that cohorts may watch different models.
  * @throws SecaggError `policy` if the sums are implausible, or if the round uses a robust combination, which adding up
  * would defeat.
  */
 export function sumsOfRound(opened: OpenedSums): CohortSums {
+  return omitWatchedSums(extractSums(opened));
+}
+
+function omitWatchedSums({ keys, fields, rounds, sums }: CohortSums): CohortSums {
+  const isKept = keys.map((key) => !isWatchKey(key));
+  return {
+    keys: keys.filter((_, k) => isKept[k]),
+    fields,
+    rounds,
+    sums: sums.filter((_, i) => isKept[Math.floor(i / fields.length)]),
+  };
+}
+
+function extractSums(opened: OpenedSums): CohortSums {
   const { view, config } = opened.round;
   const { cluster, round, layout, privacy } = config;
   if (layout.vector) throw new SecaggError('policy', 'the sums of vector rounds cannot be added to a total', { round });
@@ -53,9 +68,12 @@ export function sumsOfRound(opened: OpenedSums): CohortSums {
 }
 
 /** Verifies a cohort's round using only the public key of that cohort's authority. */
-export function verifyCohortRound(authorityKey: Uint8Array, { policy, roster, outcome }: CohortRound): CohortSums {
-  return sumsOfRound(verifyAttestedUnder(verifyFleet(authorityKey, { policy, roster }), outcome));
+export function verifyCohortRound(authorityKey: Uint8Array, round: CohortRound): CohortSums {
+  return sumsOfRound(openCohortRound(authorityKey, round));
 }
+
+const openCohortRound = (authorityKey: Uint8Array, { policy, roster, outcome }: CohortRound): OpenedSums =>
+  verifyAttestedUnder(verifyFleet(authorityKey, { policy, roster }), outcome);
 
 /**
  * Encodes the catalogue: the model–task pairs, and the fields with their units, bounds and centres. Sums can be added
@@ -129,8 +147,10 @@ export function checkTotal(
   proofs: readonly CohortRound[],
   authorityOf: (fleet: string) => Bytes,
 ): void {
+  // Parents before version 0.5 include watched pairs.
+  const extract = keys.some(isWatchKey) ? extractSums : sumsOfRound;
   const added = (): CohortSums =>
-    addUp(proofs.map((proof, i) => verifyCohortRound(authorityOf(rounds[i].fleet), proof)));
+    addUp(proofs.map((proof, i) => extract(openCohortRound(authorityOf(rounds[i].fleet), proof))));
   const stated = encodeCanonical({ keys, fields, rounds, sums });
   if (proofs.length !== rounds.length || !sameBytes(encodeCanonical(added()), stated))
     throw new SecaggError('bad_proof', `total ${closed_ms} from ${parent} does not equal the sum of its rounds`);
