@@ -2,6 +2,7 @@
 import { createLedger, DAY_MS, type Ledger } from './budget';
 import { type Contest, createContest } from './contest';
 import { type Counts, scaleCounts } from './counts';
+import { type Notice } from './notice';
 import { scaleFields } from './tally';
 
 export const HALF_LIFE_DAYS = 14;
@@ -24,12 +25,15 @@ export interface LiveContest extends Contest {
   readonly evidence: Map<string, Counts>;
   /** The watch's unspent share of the bill. It is negative after a test. */
   watchUsd: number;
+  notice?: Notice | undefined;
 }
 
 export interface AdvisorState {
   /** The judge whose verdicts the contests contain. */
   judge: string;
   agedAtMs: number;
+  /** When the latest notice expires, and the next one can be accepted. */
+  noticedUntilMs?: number;
   readonly ledger: Ledger;
   readonly contests: Map<string, LiveContest>;
   readonly recentRequests: Counts;

@@ -9,7 +9,7 @@ import {
   restoreState,
   serializeState,
 } from './advisor-state';
-import { Budget, type BudgetLimits, type Purpose, WATCH_PART } from './budget';
+import { Budget, type BudgetLimits, DAY_MS, type Purpose, WATCH_PART } from './budget';
 import { isWithinShare } from './caller-share';
 import {
   addComparison,
@@ -22,6 +22,7 @@ import {
   updateRecommendation,
 } from './contest';
 import { addCount, findBest, sumBy } from './counts';
+import { NOTICE_DAYS, planNotice } from './notice';
 import { type Prices } from './prices';
 import { listProspects } from './search';
 
@@ -100,6 +101,17 @@ export class Advisor {
     return traffic.requests / Math.max(1, decayedDays);
   }
 
+  /** Makes the tests of a model precede the search. Returns false, and changes nothing, if the notice is ignored. */
+  addNotice(model: string): boolean {
+    const { state, rules, prices } = this;
+    if (this.hasRecentNotice) return false;
+    const notices = new Map(this.listContests().map((contest) => [contest, planNotice(contest, model, rules, prices)]));
+    if (![...notices.values()].some(Boolean)) return false;
+    for (const contest of state.contests.values()) contest.notice = notices.get(contest);
+    state.noticedUntilMs = this.now() + NOTICE_DAYS * DAY_MS;
+    return true;
+  }
+
   /** Lists the worthwhile tests for a request that `served` has answered, with the most urgent first. */
   planTests(contest: LiveContest, served: string): Test[] {
     const { rules, prices } = this;
@@ -108,6 +120,10 @@ export class Advisor {
     const tests = listProspects(contest, rules, prices, served)
       .filter(({ paybackRequests }) => paybackRequests <= requests)
       .map(({ model }): Test => ({ contest, challenger: model, purpose: 'search' }));
+    const { notice } = contest;
+    // The owner may have removed the candidate after the notice was stored.
+    if (notice?.remaining && this.hasRecentNotice && rules.candidates.includes(notice.challenger))
+      tests.unshift({ contest, challenger: notice.challenger, purpose: 'search' });
     const watched = contest.recommended ?? served;
     if (watched !== contest.baseline && contest.watchUsd > 0)
       tests.unshift({ contest, challenger: watched, purpose: 'watch' });
@@ -142,7 +158,9 @@ export class Advisor {
   }
 
   /** Also call this for a test without a result, so that one caller's prompts cannot use up the budget. */
-  addToShare({ contest, challenger }: Test, caller: string, weight = 1): void {
+  addToShare({ contest, challenger, purpose }: Test, caller: string, weight = 1): void {
+    const { notice } = contest;
+    if (purpose === 'search' && notice?.challenger === challenger && notice.remaining > 0) notice.remaining -= 1;
     if (!contest.evidence.has(challenger)) contest.evidence.set(challenger, new Map());
     addCount(contest.evidence.get(challenger)!, caller, weight);
   }
@@ -170,6 +188,10 @@ export class Advisor {
   addMalformedVerdict({ contest }: Test): void {
     contest.malformed += 1;
     this.recommend(contest);
+  }
+
+  private get hasRecentNotice(): boolean {
+    return this.now() < (this.state.noticedUntilMs ?? -Infinity);
   }
 
   private recommend(contest: LiveContest): void {

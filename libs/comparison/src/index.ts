@@ -36,6 +36,7 @@ export {
   type Sample,
   toFields,
 } from './logged-call';
+export { planNotice } from './notice';
 export { drawPlot, escapeHtml } from './plot';
 export { computeCost, computeMaxCost, type Price, type Prices } from './prices';
 export { reportContest } from './report';

@@ -206,3 +206,56 @@ it("limits a caller's evidence once there are other callers", () => {
   for (let i = 0; i < 12; i++) advisor.addSample(contest, 'other');
   expect(['app', 'other'].map((caller) => advisor.acceptsCaller(createTest('half'), caller))).toEqual([false, true]);
 });
+
+describe('a notice', () => {
+  it('doubles the evidence on its model before the search', () => {
+    const { advisor, add, plan } = setUp();
+    add('half', { loss: 30 });
+    advisor.addNotice('half');
+    add('half', { tie: 79 });
+    expect(plan()).toEqual(['search half', 'search tenth']);
+    add('half', { tie: 1 });
+    expect(plan()).toEqual(['search tenth']);
+  });
+
+  it('changes neither the recommendation nor the budget', () => {
+    const { advisor, add, report, contest } = setUp({ maxUsd: 1 });
+    add('half', { win: 60 });
+    const before = report();
+    expect(advisor.addNotice('half')).toBe(true);
+    expect(report()).toEqual(before);
+    expect(advisor.reserve(advisor.planTests(contest, 'usual')[0], 1)).toBe(false);
+  });
+
+  it('about the baseline tests the leading cheaper challenger', () => {
+    const { advisor, add, plan } = setUp();
+    add('half', { loss: 30 });
+    add('tenth', { loss: 40 });
+    advisor.addNotice('usual');
+    expect(plan()).toEqual(['search half']);
+  });
+
+  it('is ignored for a model that cannot be recommended', () => {
+    const { advisor } = setUp();
+    expect(['double', 'judge', 'half'].map((model) => advisor.addNotice(model))).toEqual([false, false, true]);
+  });
+
+  describe('after a restart', () => {
+    function restart(days: number, candidates = ['half', 'tenth']) {
+      const { advisor } = setUp();
+      advisor.addNotice('half');
+      const restarted = new Advisor({ ...advisor.rules, candidates }, () => days * DAY_MS, advisor.serialize());
+      restarted.prices = advisor.prices;
+      return restarted;
+    }
+    const getFirst = (advisor: Advisor) => advisor.planTests(advisor.listContests()[0], 'usual')[0].challenger;
+
+    it('blocks other notices for 28 days', () => {
+      expect([27.9, 28].map((days) => restart(days).addNotice('tenth'))).toEqual([false, true]);
+    });
+
+    it('continues only while its model is a candidate', () => {
+      expect([restart(0), restart(0, ['tenth'])].map(getFirst)).toEqual(['half', 'tenth']);
+    });
+  });
+});
