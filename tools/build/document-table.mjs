@@ -2,10 +2,32 @@
  * Updates a generated section of a document. The section lies between two marker comments, and the rest is left
  * unchanged.
  */
-import { readFileSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { pathToFileURL } from 'node:url';
+import { build } from 'esbuild';
 import { scriptCommand } from './command.mjs';
 import { root } from './declarations.mjs';
+
+/** Bundles and imports a TypeScript module. The bundle is written inside the workspace so that its imports resolve. */
+export async function importSource(path) {
+  const directory = mkdtempSync(join(root, 'node_modules/.secagg-source-'));
+  const outfile = join(directory, 'bundle.mjs');
+  try {
+    await build({
+      entryPoints: [join(root, path)],
+      outfile,
+      bundle: true,
+      platform: 'node',
+      format: 'esm',
+      packages: 'external',
+      tsconfig: join(root, 'tsconfig.base.json'),
+    });
+    return await import(pathToFileURL(outfile).href);
+  } finally {
+    rmSync(directory, { recursive: true, force: true });
+  }
+}
 
 /** Groups entries by their `of` field and renders each non-empty group under its title, in the order of `titles`. */
 export const sections = (titles, entries, render) =>
@@ -19,23 +41,25 @@ export const sections = (titles, entries, render) =>
  * Implements `npm run <name> [-- --check]`. By default it rewrites the section. With --check it only compares, and
  * exits with status 1 if the section is out of date.
  *
- * @param text returns the section as Markdown
+ * @param pages maps the path of each page to a function that returns its section as Markdown
  */
-export async function writePart({ name, what, page, text }) {
-  const { check } = scriptCommand(name, `Writes the list of ${what} in ${page}.`)
+export async function writeParts(name, pages) {
+  const { check } = scriptCommand(name, `Writes the generated list in ${Object.keys(pages).join(' and ')}.`)
     .option('--check', 'do not write; exit with status 1 if the list is out of date', false)
     .parse()
     .opts();
   const begin = `<!-- ${name}: written by npm run ${name} -->`;
   const end = `<!-- end of ${name} -->`;
-  const document = join(root, page);
-  const present = readFileSync(document, 'utf8');
-  const [from, to] = [present.indexOf(begin), present.indexOf(end)];
-  if (from < 0 || to < from) throw new Error(`cannot find the markers ${begin} and ${end} in ${document}`);
-  const wanted = `${present.slice(0, from + begin.length)}\n\n${await text()}\n\n${present.slice(to)}`;
-  if (!check) writeFileSync(document, wanted);
-  else if (wanted !== present) {
-    console.error(`The list of ${what} in ${page} is out of date. Run npm run ${name} to update it.`);
-    process.exitCode = 1;
+  for (const [page, text] of Object.entries(pages)) {
+    const document = join(root, page);
+    const present = readFileSync(document, 'utf8');
+    const [from, to] = [present.indexOf(begin), present.indexOf(end)];
+    if (from < 0 || to < from) throw new Error(`cannot find the markers ${begin} and ${end} in ${document}`);
+    const wanted = `${present.slice(0, from + begin.length)}\n\n${await text()}\n\n${present.slice(to)}`;
+    if (!check) writeFileSync(document, wanted);
+    else if (wanted !== present) {
+      console.error(`The list in ${page} is out of date. Run npm run ${name} to update it.`);
+      process.exitCode = 1;
+    }
   }
 }

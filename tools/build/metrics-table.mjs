@@ -2,32 +2,7 @@
  * Generates the list of metrics in docs/reference/monitoring.md from the metrics library. Run it with `npm run
  * metrics`.
  */
-import { mkdtempSync, rmSync } from 'node:fs';
-import { join } from 'node:path';
-import { pathToFileURL } from 'node:url';
-import { build } from 'esbuild';
-import { root } from './declarations.mjs';
-import { sections, writePart } from './document-table.mjs';
-
-/** Bundles and imports the metrics library. The bundle is written inside the workspace so that its imports resolve. */
-async function library() {
-  const directory = mkdtempSync(join(root, 'node_modules/.secagg-metrics-'));
-  const outfile = join(directory, 'metrics.mjs');
-  try {
-    await build({
-      entryPoints: [join(root, 'libs/metrics/src/index.ts')],
-      outfile,
-      bundle: true,
-      platform: 'node',
-      format: 'esm',
-      packages: 'external',
-      tsconfig: join(root, 'tsconfig.base.json'),
-    });
-    return await import(pathToFileURL(outfile).href);
-  } finally {
-    rmSync(directory, { recursive: true, force: true });
-  }
-}
+import { importSource, sections, writeParts } from './document-table.mjs';
 
 const TITLES = {
   'coordinator, router-node, parent': 'All services',
@@ -42,7 +17,7 @@ const formatItem = ({ name, labels, kind, help }) =>
   `- \`${name}${labels.length > 0 ? `{${labels.join(',')}}` : ''}\`${kind === 'histogram' ? ' (histogram)' : ''}: ${help}`;
 
 async function text() {
-  const { createMetrics, createParentMetrics } = await library();
+  const { createMetrics, createParentMetrics } = await importSource('libs/metrics/src/index.ts');
   const found = new Map();
   const services = {
     coordinator: createMetrics({ app: 'coordinator', processMetrics: false }),
@@ -67,4 +42,4 @@ async function text() {
   );
 }
 
-await writePart({ name: 'metrics', what: 'all metrics', page: 'docs/reference/monitoring.md', text });
+await writeParts('metrics', { 'docs/reference/monitoring.md': text });

@@ -3,7 +3,7 @@
  */
 import { spawnSync } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
-import { sections, writePart } from './document-table.mjs';
+import { sections, writeParts } from './document-table.mjs';
 
 const programs = [
   { name: 'coordinator', command: ['dist/apps/coordinator/main.js', '--settings'] },
@@ -115,4 +115,4 @@ function formatItem(row) {
   return `- \`${row.name}\`${shown}: ${row.description}`;
 }
 
-await writePart({ name: 'settings', what: 'all settings', page: 'docs/reference/configuration.md', text });
+await writeParts('settings', { 'docs/reference/configuration.md': text });

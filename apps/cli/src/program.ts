@@ -33,12 +33,8 @@ import { withClusterNames } from './fleet-lookup';
 import { ExitWithStatus, type Output, sanitiseOutput } from './output';
 import { parseText } from './parse';
 
-/**
- * Runs one command line and returns the exit status: 0 for success, 1 for a rejected request or failed check, 2 for
- * invalid usage, and a code from sysexits(3) otherwise.
- */
-export async function runCli(args: readonly string[], terminal: Output): Promise<number> {
-  const output = sanitiseOutput(terminal);
+/** Builds the tree of all commands, from which `npm run reference` also generates their list. */
+export function createProgram(output: Output): Command {
   const program = group(
     'secagg',
     'Secure aggregation of reward signals: manage fleets, run and audit rounds, and plan privacy budgets',
@@ -74,6 +70,16 @@ export async function runCli(args: readonly string[], terminal: Output): Promise
   for (const create of commands) program.addCommand(create());
   configure(program, output);
   for (const command of programCommands()) program.addCommand(command);
+  return program;
+}
+
+/**
+ * Runs one command line and returns the exit status: 0 for success, 1 for a rejected request or failed check, 2 for
+ * invalid usage, and a code from sysexits(3) otherwise.
+ */
+export async function runCli(args: readonly string[], terminal: Output): Promise<number> {
+  const output = sanitiseOutput(terminal);
+  const program = createProgram(output);
   try {
     rejectLongDashes(args);
     await program.parseAsync([...args], { from: 'user' });

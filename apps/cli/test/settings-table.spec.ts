@@ -1,6 +1,6 @@
 /**
- * Checks that docs/reference/configuration.md matches the variables that each executable lists, and that the sources
- * mention no others.
+ * Checks that the generated lists in docs/reference are current, and that the sources mention only the variables that
+ * an executable lists.
  */
 import { spawnSync } from 'node:child_process';
 import { readdirSync, readFileSync } from 'node:fs';
@@ -24,6 +24,10 @@ it('documents the settings exactly as the executables list them', () => {
   const { status, stderr } = run('tools/build/settings-table.mjs', ['--check']);
   expect(stderr).toBe('');
   expect(status).toBe(0);
+});
+
+it("documents the commands and the node's routes as the source defines them", () => {
+  expect(run('tools/build/reference-tables.mjs', ['--check'])).toMatchObject({ stderr: '', status: 0 });
 });
 
 it('describes every setting and derives its variable from its field', () => {

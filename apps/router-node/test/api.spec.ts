@@ -1,7 +1,6 @@
 /** Tests the node's HTTP API while the coordinator is unreachable. */
 import { join } from 'node:path';
 import { RouterNodeClient } from '@secagg/client';
-import { documentedOperations, listOperations } from '@secagg/testbed/operations';
 import { freePort } from '@secagg/sandbox/ports';
 import { request } from 'undici';
 import { readConfig } from './support/read-config';
@@ -378,12 +377,6 @@ it('describes every operation with the schemas of its parameters and bodies', as
   expect(paths['/v1/budget/history'].get.parameters[0].schema).toMatchObject({ minimum: 1, maximum: 1000 });
   expect(JSON.stringify(paths['/v1/observations'].post.requestBody)).toContain('latency_s');
   expect(Object.keys(components.schemas['decision-proof'].properties ?? {})).not.toEqual([]);
-});
-
-it('serves exactly the operations that docs/reference/api.md lists', async () => {
-  await start();
-  const { paths } = (await call('GET', '/openapi.json')).json as unknown as Parameters<typeof listOperations>[0];
-  expect(listOperations({ paths })).toEqual(documentedOperations('Router-node'));
 });
 
 it('serves only metrics and probes on the monitor port', async () => {

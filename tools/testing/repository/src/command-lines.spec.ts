@@ -9,6 +9,7 @@ const run = (tool: string, ...args: string[]) =>
 describe.each([
   'build/api-report.mjs',
   'build/metrics-table.mjs',
+  'build/reference-tables.mjs',
   'build/release.mjs',
   'testing/replica-test.mjs',
   'build/settings-table.mjs',

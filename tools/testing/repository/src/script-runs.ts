@@ -29,6 +29,7 @@ export const SCRIPT_RUNS: Readonly<Record<string, ScriptRun>> = {
   soak: { args: '--rounds 40', prints: /^rounds +\d+, [1-9]\d with a result/m },
   secagg: { args: '--help', prints: /Usage: secagg/ },
   settings: { args: '--check', prints: NOTHING },
+  reference: { args: '--check', prints: NOTHING },
   metrics: { args: '--check', prints: NOTHING },
   // A real run would rewrite the reports while lint, which runs the same program, compares them.
   api: { args: '--help', prints: /Usage: api-report/ },

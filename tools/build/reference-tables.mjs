@@ -1,0 +1,58 @@
+/** Generates the lists of commands and of the node's routes in docs/reference. Run it with `npm run reference`. */
+import { randomBytes } from 'node:crypto';
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { pathToFileURL } from 'node:url';
+import { root } from './declarations.mjs';
+import { importSource, writeParts } from './document-table.mjs';
+
+/** Uses the first clause of a description, because `--help` and the OpenAPI document have the rest. */
+function formatItem(name, description) {
+  const [clause] = description.split(/[.;](?:\s|$)/);
+  return `- \`${name}\`: ${clause[0].toUpperCase()}${clause.slice(1)}.`;
+}
+
+const formatCommand = (command, path) =>
+  command.commands.length === 0
+    ? formatItem(path, command.description())
+    : command.commands.map((child) => formatCommand(child, `${path} ${child.name()}`.trim())).join('\n');
+
+async function listCommands() {
+  const { createProgram } = await importSource('apps/cli/src/program.ts');
+  return formatCommand(createProgram({ out: console.log, err: console.error }), '');
+}
+
+/** Starts a temporary node, because its features add their routes at startup. */
+async function fetchNodeOpenApi() {
+  const { startRouterNode } = await import(pathToFileURL(join(root, 'dist/apps/library/index.mjs')).href);
+  const dataDir = mkdtempSync(join(tmpdir(), 'secagg-routes-'));
+  const identityKeyFile = join(dataDir, 'identity.key');
+  let node;
+  try {
+    writeFileSync(identityKeyFile, randomBytes(32).toString('hex'), { mode: 0o600 });
+    node = await startRouterNode({
+      id: 'node',
+      standalone: true,
+      dataDir,
+      identityKeyFile,
+      port: 0,
+      logLevel: 'silent',
+    });
+    const response = await fetch(`${node.url}/openapi.json`);
+    return await response.json();
+  } finally {
+    await node?.close();
+    rmSync(dataDir, { recursive: true, force: true });
+  }
+}
+
+async function listRoutes() {
+  const { paths } = await fetchNodeOpenApi();
+  const items = Object.entries(paths).flatMap(([path, methods]) =>
+    Object.entries(methods).map(([method, { summary }]) => formatItem(`${method.toUpperCase()} ${path}`, summary)),
+  );
+  return `Router-node, by default port 8500 on 127.0.0.1:\n\n${items.join('\n')}`;
+}
+
+await writeParts('reference', { 'docs/reference/cli.md': listCommands, 'docs/reference/api.md': listRoutes });
