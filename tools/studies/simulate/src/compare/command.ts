@@ -6,7 +6,7 @@ import { writeJson } from '@secagg/sandbox/report';
 import { readWorkload } from '../quality/read-workload';
 import { type RecordedModel, recordModels } from './simulated-gateway';
 import { JUDGES } from './simulated-judge';
-import { measureDegradation, measureNewcomer, measureSavings } from './study';
+import { measureDegradation, measureFalseNotices, measureNewcomer, measureSavings } from './study';
 
 export const parseCompareOptions = (args: readonly string[]) =>
   toolCommand('simulate --scenario compare', 'Measures 28 days of following the recommendations of comparisons.')
@@ -43,8 +43,9 @@ export function runCompare({
   const { defaults, ...groups } = measureSavings(models, options);
   const totals = { ...groups, judge_at_chance: measureSavings(models, { ...options, judge: JUDGES.chance }).all };
   const changes = { degraded: measureDegradation(models, options), newcomer: measureNewcomer(models, options) };
-  writeJson(json, { requests, seeds, goal, defaults, ...totals, ...changes });
-  for (const table of [{ ...defaults, ...totals }, changes]) console.table(roundNumbers(table));
+  const attack = { false_member: measureFalseNotices(models, options) };
+  writeJson(json, { requests, seeds, goal, defaults, ...totals, ...changes, ...attack });
+  for (const table of [{ ...defaults, ...totals }, changes, attack]) console.table(roundNumbers(table));
   return 0;
 }
 

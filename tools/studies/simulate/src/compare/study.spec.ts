@@ -2,7 +2,7 @@ import { generateWorkload } from '@secagg/sandbox/quality/generated-workload';
 import { uniform } from '@secagg/sandbox/random';
 import { recordModels } from './simulated-gateway';
 import { JUDGES } from './simulated-judge';
-import { measureDegradation, measureNewcomer, measureSavings } from './study';
+import { measureDegradation, measureFalseNotices, measureNewcomer, measureSavings } from './study';
 
 describe('the compare study', () => {
   const workload = generateWorkload(uniform(1));
@@ -22,6 +22,12 @@ describe('the compare study', () => {
 
   it('moves no traffic with a judge at chance', () => {
     expect(measureSavings(models, { ...options, judge: JUDGES.chance }).all.points).toBeCloseTo(0);
+  });
+
+  it('limits the bill that false notices add', () => {
+    const { added_bill: added } = measureFalseNotices(models, options);
+    expect(added).toBeGreaterThan(0);
+    expect(added).toBeLessThan(0.02);
   });
 
   it('follows a degradation and a new model', () => {

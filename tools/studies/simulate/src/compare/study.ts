@@ -1,8 +1,9 @@
 /** Measures what following the recommendations saves, and how quickly they respond to a change. */
-import { findBest } from '@secagg/comparison';
+import { findBest, planNotice } from '@secagg/comparison';
 import { hashSeed, uniform } from '@secagg/sandbox/random';
-import { getMean, getStandardError } from '@secagg/sandbox/statistics';
+import { getMean, getStandardError, sum } from '@secagg/sandbox/statistics';
 import { type GatewayOptions, type RecordedModel, SimulatedGateway } from './simulated-gateway';
+import { JUDGE_CALL_USD } from './simulated-judge';
 
 const DAYS = 28;
 const DAYS_BEFORE_CHANGE = 14;
@@ -98,4 +99,41 @@ export function measureNewcomer(models: readonly RecordedModel[], options: Study
         return gateway.run(DAYS, () => gateway.serving === newcomer);
       }),
   );
+}
+
+/** Names the model whose tests cost the most. A real member could not know which one that is. */
+function sendCostliestNotice({ advisor, serving }: SimulatedGateway, models: readonly RecordedModel[]): void {
+  const [contest] = advisor.listContests();
+  const getUsd = (model: RecordedModel): number => {
+    const notice = planNotice(contest, model.name, advisor.rules, advisor.prices);
+    const called = models.filter(
+      ({ name }) => name !== serving.name && [contest.baseline, notice?.challenger].includes(name),
+    );
+    return (notice?.remaining ?? 0) * (JUDGE_CALL_USD + sum(called.map(({ mean }) => mean.usd)));
+  };
+  advisor.addNotice(findBest(models, getUsd)!.name);
+}
+
+/** A member raises a false alarm every day for 56 days. The added bill is a share of the default model's bill. */
+export function measureFalseNotices(models: readonly RecordedModel[], options: StudyOptions) {
+  const attackedDays = 2 * DAYS;
+  const listBills = (baseline: RecordedModel, isAttacked: boolean) =>
+    createGateways(models, baseline, options).map((gateway) => {
+      gateway.run(DAYS_BEFORE_CHANGE);
+      for (let day = 0; day < attackedDays; day++) {
+        if (isAttacked) sendCostliestNotice(gateway, models);
+        gateway.run(1);
+      }
+      return gateway.summarise().bill * (1 + DAYS_BEFORE_CHANGE / attackedDays);
+    });
+  const added = models.map((baseline) => {
+    const honest = listBills(baseline, false);
+    return listBills(baseline, true).map((bill, seed) => bill - honest[seed]);
+  });
+  const bySeed = added[0].map((_, seed) => getMean(added.map((bills) => bills[seed])));
+  return {
+    added_bill: getMean(bySeed),
+    added_bill_error: getStandardError(bySeed),
+    added_bill_worst_default: Math.max(...added.map((bills) => getMean(bills))),
+  };
 }
