@@ -30,7 +30,7 @@ const boundaries = [
     sourceTag: 'lib:gateway-formats',
     onlyDependOnLibsWithTags: ['lib:schema', 'lib:tasks', 'lib:priors', 'lib:client'],
   },
-  { sourceTag: 'lib:node-feature', onlyDependOnLibsWithTags: featureLibraries },
+  { sourceTag: 'lib:node-feature', onlyDependOnLibsWithTags: [...featureLibraries, 'lib:host'] },
   {
     sourceTag: 'lib:node-routing',
     onlyDependOnLibsWithTags: [...featureLibraries, 'lib:node-feature', 'lib:host', 'lib:protocol', 'lib:routing'],

@@ -197,20 +197,6 @@ const settings = z.strictObject({
     .default(10)
     .describe('Minimum effective number of requests for a prior to be usable.'),
   ...featureSettings,
-  parentUrl: serviceUrl
-    .meta({
-      description: 'URL of the parent whose cohort totals count in priors, in the same format as coordinatorUrl.',
-      kind: 'secret',
-    })
-    .optional(),
-  parentKey: z
-    .string()
-    .regex(/^[0-9a-f]{64}$/, { error: 'must be 64 hexadecimal digits, as printed by `secagg identity show`' })
-    .describe('Public key of the parent.')
-    .optional(),
-  parentPollMs: milliseconds(1)
-    .default(600_000)
-    .describe('Average interval between polls of the parent for new totals.'),
   pollWaitMs: milliseconds(0).default(25_000).describe('How long the coordinator may hold a long poll open.'),
   retryMaxMs: milliseconds(1).default(5_000).describe('Maximum delay between attempts to reach the coordinator.'),
   sendSpreadMs: milliseconds(0)

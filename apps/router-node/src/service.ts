@@ -3,6 +3,7 @@ import { setFlagsFromString } from 'node:v8';
 import { parseServiceUrl, pause } from '@secagg/client';
 import { createNames } from '@secagg/gateway-formats/names';
 import {
+  DocumentsDirectory,
   hashToken,
   type HostOptions,
   loops,
@@ -26,7 +27,7 @@ import { isTransient } from './connection/coordinator-contact';
 import { createDirectCalls, type DirectCalls } from './direct-calls';
 import { startFeatures } from './features/main';
 import { Enrolment } from './fleet/enrolment';
-import { DocumentsDirectory, FreshnessWatch } from './fleet/freshness-watch';
+import { FreshnessWatch } from './fleet/freshness-watch';
 import { Standing } from './fleet/standing';
 import { Gauges } from './gauges';
 import { type RouterNode } from './handle';
@@ -41,7 +42,6 @@ import { Participant } from './rounds/participant';
 import { enforceRetention } from './rounds/retention';
 import { RoundFeed } from './rounds/round-feed';
 import { type Router } from './rounds/router';
-import { followTotals } from './rounds/totals';
 import { TrialService } from './rounds/trial-service';
 import { findExhaustedBudget } from './rounds/vector-budget';
 import { SHAPE_EVERY_MS, VectorService } from './rounds/vector-service';
@@ -183,7 +183,6 @@ function wire(node: Node, stores: Stores, token: StartFiles['token'], context: S
     (signal) => readiness.run(signal),
     (signal) => router.roundFeed.load(signal),
     ...features.flatMap((feature) => feature.loops ?? []),
-    (signal) => followTotals(router, signal),
     (signal) => enforceRetention(router, signal),
   ];
   return {

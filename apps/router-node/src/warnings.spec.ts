@@ -1,7 +1,7 @@
 import { WARNING_TTL_MS } from '@secagg/node-feature/warning';
+import { Warnings } from '@secagg/node-feature/warning-list';
 import { ModelsInUse } from '@secagg/node-routing/ranking/models-in-use';
 import { checkExposure } from './setup-warnings';
-import { Warnings } from './warnings';
 
 let nowMs = 0;
 const warning = { code: 'late', detail: 'cause', action: 'fix' };

@@ -1,28 +1,38 @@
 /** Counts the reported values that a round will clip, and those that were dropped as unusable. */
-import { costPerToken, joinKey, type RewardObservation, type RoundLayout } from '@secagg/schema';
+import { joinKey, type RewardObservation, type RoundLayout } from '@secagg/schema';
+import { BOUNDED_MEASURES, readMeasure, toRecord } from '@secagg/schema/internal';
 import { type OptionalValue } from './rows';
 
-/** Values above these bounds are clipped to them. */
-export interface ValueBounds {
-  readonly latency_s: number;
-  /** In USD per token. Undefined if the layout does not collect costs. */
-  readonly cost_usd: number | undefined;
-}
+/** How the report of clipped values names each bounded measure, and the usual cause of values above the bound. */
+const LABELS = {
+  latency: { field: 'latency_s', unit: 's', hint: 'check that they are in seconds, not milliseconds' },
+  cost: {
+    field: 'cost_usd',
+    unit: 'USD per token',
+    hint: 'check that they are in USD per request, not cents or a price per million tokens',
+  },
+} as const satisfies Record<(typeof BOUNDED_MEASURES)[number]['name'], Record<'field' | 'unit' | 'hint', string>>;
+
+export const BOUNDED_VALUES = BOUNDED_MEASURES.map((measure) => ({ ...measure, ...LABELS[measure.name] }));
+export type BoundedField = (typeof BOUNDED_VALUES)[number]['field'];
+
+/** Values above these bounds are clipped to them. A bound is undefined if the layout does not collect its measure. */
+export type ValueBounds = Readonly<Record<BoundedField, number | undefined> & { latency_s: number }>;
 
 /** The bounds of `defaultFields`, which apply until the node has seen a round's layout. */
-export const DEFAULT_BOUNDS: ValueBounds = { latency_s: 60, cost_usd: 1e-4 };
+export const DEFAULT_BOUNDS: ValueBounds = toRecord(BOUNDED_VALUES, ({ field, bound }) => [field, bound.default]);
 
 export function getBounds({ fields }: Pick<RoundLayout, 'fields'>): ValueBounds {
-  const bound = (wanted: string): number | undefined => {
-    const field = fields.find(({ name }) => name === wanted);
-    return field && field.bound_units / field.scale;
-  };
-  return { latency_s: bound('latency') ?? Infinity, cost_usd: bound('cost') };
+  const bounds = toRecord(BOUNDED_VALUES, ({ name, field }) => {
+    const found = fields.find((candidate) => candidate.name === name);
+    return [field, found && found.bound_units / found.scale];
+  });
+  return { ...bounds, latency_s: bounds.latency_s ?? Infinity };
 }
 
 export const MAX_KEYS = 1000;
 
-export type ValueField = 'latency_s' | OptionalValue;
+export type ValueField = BoundedField | OptionalValue;
 export type ValueCounts = Readonly<Partial<Record<ValueField, Readonly<Record<string, number>>>>>;
 
 export interface ValueNotes {
@@ -40,17 +50,17 @@ export function countValues(
   const clipped = new FieldCounts();
   const dropped = new FieldCounts();
   const bounded: Partial<Record<ValueField, number>> = {};
-  const hold = (field: ValueField, key: string, value: number, bound: number): void => {
-    bounded[field] = (bounded[field] ?? 0) + 1;
-    if (value > bound) clipped.add(field, key);
-  };
   for (const { observation, dropped: lost = [] } of rows) {
     const key = joinKey(observation.model, observation.task);
     for (const field of lost) dropped.add(field, key);
-    hold('latency_s', key, observation.latency_s, bounds.latency_s);
-    const cost = costPerToken(observation);
-    if (cost === undefined && observation.cost_usd !== undefined) dropped.add('cost_usd', key);
-    if (cost !== undefined && bounds.cost_usd !== undefined) hold('cost_usd', key, cost, bounds.cost_usd);
+    for (const { name, field } of BOUNDED_VALUES) {
+      const value = readMeasure(name, observation);
+      const bound = bounds[field];
+      if (value === undefined && observation[field] !== undefined) dropped.add(field, key);
+      if (value === undefined || bound === undefined) continue;
+      bounded[field] = (bounded[field] ?? 0) + 1;
+      if (value > bound) clipped.add(field, key);
+    }
   }
   return { clipped: clipped.counts, dropped: dropped.counts, bounded };
 }

@@ -1,5 +1,7 @@
 export { collectGarbage, collectRegularly } from './collect-garbage';
 export { closeAll, every, loops, type Part, registration, startParts, Watch } from './parts';
+export { DocumentsDirectory } from './documents-directory';
+export { Polls } from './polls';
 export { ignoreBrokenPipe, type OnSignal, runConfigCheck, runService } from './run-service';
 export type { ServiceHandle, ServiceOptions, Settings } from './service-types';
 export {
@@ -13,8 +15,6 @@ export {
 } from './start-service';
 export {
   contactProblem,
-  type ContactReason,
-  createNoResponseProblem,
   type ExitCode,
   exitCodes,
   Faults,
@@ -49,7 +49,6 @@ export { createDataDirectory, ensurePrivateDatabase, HEX_KEY, readKeyFile, readT
 export { failureFields, FreshnessLog, logRejection, ReadinessLog } from './logs';
 export {
   checkStoredAuthority,
-  fileVersion,
   hashToken,
   type LoginEntry,
   loginLine,

@@ -5,13 +5,14 @@
 import { type RouterNodeStatus } from '@secagg/client';
 import { type Aliases } from '@secagg/gateway-formats/aliases';
 import { type Names } from '@secagg/gateway-formats/names';
+import { type Environment } from '@secagg/host';
 import { type Operation } from '@secagg/http';
 import { type RouterNodeMetrics } from '@secagg/metrics';
 import { type PriorOptions } from '@secagg/priors';
 import { type TrialDraw, type TrialRequest } from '@secagg/priors/internal';
-import { type RandomBytes } from '@secagg/schema';
+import { type CountedRound, type RandomBytes } from '@secagg/schema';
 import { type Logger } from 'pino';
-import { type RankingNote } from './core-types';
+import { type KnownRound, type RankingNote } from './core-types';
 import { type Problem, type Warning } from './warning';
 
 /** `Summary` is what the feature's worker part returns from `summarise`. */
@@ -47,6 +48,9 @@ export interface FeatureHost<Settings, Jobs> {
   readonly aliases: Aliases;
   readonly names: Names;
   readonly trial: Trial;
+  readonly totals: TotalStore;
+  /** Supplies the proxy variables for outgoing requests. */
+  readonly environment: Environment;
   readonly now: () => number;
   readonly random: RandomBytes;
   /** Returns a secret, uniform number in [0, 1). */
@@ -57,6 +61,7 @@ export interface FeatureHost<Settings, Jobs> {
   readonly createCallMark: () => string;
   /** Returns the fleet's id, or undefined until the fleet documents are known. */
   readonly getFleet: () => string | undefined;
+  readonly waitForFleet: (signal: AbortSignal) => Promise<string>;
   /** Returns the models of the announced or planned catalogue. */
   readonly listModels: () => Set<string>;
 }
@@ -70,4 +75,14 @@ export interface Trial {
     /** Creates the id that the gateway repeats in its report. Only the drawn model's id admits a report to a round. */
     readonly createRankingId: (model: string, note?: RankingNote) => string;
   };
+}
+
+/** Stores the totals of other cohorts. They never influence the trial. */
+export interface TotalStore {
+  /** Returns the closing times of the stored totals, latest first. */
+  list(): number[];
+  /** Returns the keys of the latest verified round. */
+  getCatalogue(): readonly string[] | undefined;
+  /** @throws SecaggError `duplicate` if an earlier total includes one of the rounds */
+  add(total: KnownRound, rounds: readonly CountedRound[]): Promise<void>;
 }

@@ -2,6 +2,7 @@
 import { type Feature } from '@secagg/node-feature/main';
 import { describeAdvice, listAdviceWarnings } from './beliefs/advice-status';
 import { PriorCache } from './beliefs/prior-cache';
+import { describeTotals, followTotals } from './beliefs/totals';
 import { RoutingGauges } from './gauges';
 import { type RoutingHost } from './host';
 import { addProblems } from './problems';
@@ -27,7 +28,12 @@ export function startRouting(host: RoutingHost, findRecommended?: FindRecommende
   });
   return {
     routes: [...priorRoutes(parts), postRank(parts), getRankDecisions(parts), getRankUsage(parts)],
-    loops: [(signal) => priors.run(signal), (signal) => usage.run(signal), (signal) => routing.saveCosts(signal)],
+    loops: [
+      (signal) => priors.run(signal),
+      (signal) => usage.run(signal),
+      (signal) => routing.saveCosts(signal),
+      (signal) => followTotals(host, signal),
+    ],
     onReports({ feedback, compared }) {
       usage.addComparedScores(compared);
       if (feedback) routing.learn(feedback);
@@ -39,6 +45,7 @@ export function startRouting(host: RoutingHost, findRecommended?: FindRecommende
       routing: pipeline.getStatus(now()),
       fleet_advice: getAdvice(),
       scores: usage.getScoreStatus(),
+      totals: describeTotals(host),
     }),
     addProblems,
     refreshGauges: () => gauges.refresh(),

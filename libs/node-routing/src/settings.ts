@@ -1,4 +1,5 @@
 /** The settings that only routing reads. The core owns those on which the trial's draw depends. */
+import { serviceUrl } from '@secagg/client';
 import { type FormatSettings } from '@secagg/gateway-formats/settings';
 import { count } from '@secagg/host';
 import { EXPLORATION, type PriorsPack } from '@secagg/priors';
@@ -33,7 +34,25 @@ export const routingSettings = {
     .describe('How much `thompson` choices explore: the spread of the draws as a fraction of the uncertainty.'),
 };
 
-export interface RoutingSettings extends z.output<z.ZodObject<typeof routingSettings>>, FormatSettings {
+export const parentSettings = {
+  parentUrl: serviceUrl
+    .meta({
+      description: 'URL of the parent whose cohort totals count in priors, in the same format as coordinatorUrl.',
+      kind: 'secret',
+    })
+    .optional(),
+  parentKey: z
+    .string()
+    .regex(/^[0-9a-f]{64}$/, { error: 'must be 64 hexadecimal digits, as printed by `secagg identity show`' })
+    .describe('Public key of the parent.')
+    .optional(),
+  parentPollMs: count(1, 86_400_000)
+    .default(600_000)
+    .describe('Average interval between polls of the parent for new totals.'),
+};
+
+export interface RoutingSettings
+  extends z.output<z.ZodObject<typeof routingSettings & typeof parentSettings>>, FormatSettings {
   readonly cluster: PriorsPack['cluster'];
   readonly scoredShare: number;
   readonly maxCostRatio?: number | undefined;

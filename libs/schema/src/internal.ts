@@ -9,7 +9,14 @@ export {
   signalDeclarationFields,
   type SignalDeclarations,
 } from './signal/declarations';
-export { BOUNDED_MEASURES, CONTINUOUS_MEASURES, MEASURES, type MeasureSpec, toRecord } from './signal/measures';
+export {
+  BOUNDED_MEASURES,
+  CONTINUOUS_MEASURES,
+  MEASURES,
+  type MeasureSpec,
+  readMeasure,
+  toRecord,
+} from './signal/measures';
 export { createRequestSignalSchema, listUnknownFields, parseRequestSignal } from './signal/request-signal';
 export { addTotals, type SignalTotals, sumPairs, sumRequestSignal, sumRouterSignal } from './signal/totals';
 export { findMaxRoundedEffect } from './layout/encode-totals';
@@ -26,6 +33,7 @@ export {
 } from './layout/signal-report';
 export { MIN_ROUTERS_WITHOUT_SAMPLING, SAMPLED_ROUND_INTERVAL_MS, TRIAL_SAMPLING_PPM } from './layout/default-fields';
 export { getVectorSensitivity, MAX_EXAMPLES, parseGradient } from './layout/vector';
+export { checkAfter, checkExampleBound } from './layout/vector-options';
 export { describeFirstIssue } from './input';
 export { type PrivacyUnit } from './messages/fields';
 export { SAMPLED_ROUND_VERSION } from './messages/round';

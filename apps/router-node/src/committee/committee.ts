@@ -4,6 +4,7 @@
  */
 import { setImmediate as turn } from 'node:timers/promises';
 import { type CallOptions } from '@secagg/client';
+import { ANSWER_STEP_MS, getStepMs } from '@secagg/client/internal';
 import { failureFields } from '@secagg/host';
 import {
   answer,
@@ -36,7 +37,6 @@ import { untilOnRoster } from '../fleet/enrolment';
 import { EpochManager, type Item, seat, sign } from './epochs';
 import { type Member, memberState } from './member';
 import { OpenedRounds, type UnverifiedRound } from './opened-rounds';
-import { ANSWER_STEP_MS, getStepMs } from './step-deadlines';
 import { SeenWork } from '../fleet/unsigned-responses';
 import { audit } from '../fleet/audit';
 

@@ -1,13 +1,8 @@
 /** Renews the freshness statement, and logs when this node stops or resumes participating because of its age. */
-import { readFileSync } from 'node:fs';
-import { join } from 'node:path';
 import { pause } from '@secagg/client';
-import { fileVersion, FreshnessLog } from '@secagg/host';
+import { type DocumentsDirectory, FreshnessLog } from '@secagg/host';
 import { freshnessProblem, type FreshnessStatus } from '@secagg/protocol';
-import { freshnessProofMessage, SecaggError, signedMessage } from '@secagg/schema';
-import { type Logger } from 'pino';
 import { type Node } from '../node';
-import { describe, type FleetTracker } from '../connection/fleet-tracker';
 
 const CHECK_INTERVAL_MS = 1000;
 /** How many times the node polls the coordinator within the maximum age that the policy allows. */
@@ -64,60 +59,5 @@ export class FreshnessWatch {
     const [parts, maxMs] =
       status?.state === 'fresh' ? [POLLS_WHEN_FRESH, MAX_WAIT_FRESH_MS] : [POLLS_WHEN_DUE, MAX_WAIT_DUE_MS];
     return Math.min(maxMs, Math.max(CHECK_INTERVAL_MS, maxAgeMs / parts));
-  }
-}
-
-const FILES = ['policy.cbor', 'roster.cbor', 'freshness.cbor'] as const;
-
-/** Loads policy.cbor, roster.cbor and freshness.cbor from a directory whenever one of them changes. */
-export class DocumentsDirectory {
-  private seen = '';
-
-  constructor(
-    private readonly path: string,
-    private readonly fleet: Pick<FleetTracker, 'take' | 'takeStatement'>,
-    private readonly log: Logger,
-  ) {}
-
-  /** Accepts newer documents. Outdated or invalid documents are logged once and otherwise ignored. */
-  check(): void {
-    const now = FILES.map((file) => fileVersion(join(this.path, file))).join();
-    if (now === this.seen) return;
-    this.seen = now;
-    const [policy, roster, freshness] = FILES.map((file) => this.read(file));
-    if (policy && roster)
-      this.offer('policy.cbor and roster.cbor', () =>
-        this.fleet.take({ policy: signedMessage.decode(policy), roster: signedMessage.decode(roster) }),
-      );
-    if (freshness)
-      this.offer('freshness.cbor', () => this.fleet.takeStatement(freshnessProofMessage.decode(freshness)));
-  }
-
-  private offer(what: string, take: () => void): void {
-    try {
-      take();
-    } catch (error) {
-      if (!(error instanceof SecaggError)) throw error;
-      if (error.code === 'unavailable') {
-        // The database is temporarily locked, so read the files again on the next poll.
-        this.seen = '';
-        return;
-      }
-      this.log.warn(
-        { folder: this.path, what, detail: describe(error) },
-        'rejected documents in the documents directory',
-      );
-    }
-  }
-
-  private read(file: string): Uint8Array | undefined {
-    try {
-      return new Uint8Array(readFileSync(join(this.path, file)));
-    } catch (error) {
-      const { code } = error as NodeJS.ErrnoException;
-      // The directory may be temporarily missing or inaccessible.
-      if (code !== 'ENOENT') this.log.warn({ folder: this.path, file, code }, 'a document cannot be read');
-      return undefined;
-    }
   }
 }

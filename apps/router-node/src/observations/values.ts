@@ -1,6 +1,8 @@
 /** Tracks which observed values are clipped to the layout's bounds or dropped, to inform the node's operator. */
 import { type RouterNodeStatus } from '@secagg/client';
 import {
+  BOUNDED_VALUES,
+  type BoundedField,
   DEFAULT_BOUNDS,
   FieldCounts,
   getBounds,
@@ -8,12 +10,11 @@ import {
   MAX_KEYS,
   type ValueBounds,
   type ValueCounts,
-  type ValueField,
   type ValueNotes,
 } from '@secagg/gateway-formats/value-counts';
 import { type RouterNodeMetrics } from '@secagg/metrics';
 import { type RoundLayout } from '@secagg/schema';
-import { type SignalLayout } from '@secagg/schema/internal';
+import { type SignalLayout, toRecord } from '@secagg/schema/internal';
 import { type Logger } from 'pino';
 
 type ValueStatus = NonNullable<RouterNodeStatus['values']>;
@@ -23,11 +24,6 @@ const MEMORY = 100;
 const MIN_VALUES = 3;
 const SUSPICIOUS_SHARE = 0.9;
 const HARMLESS_SHARE = 0.5;
-
-const SUSPICIONS: Readonly<Partial<Record<ValueField, string>>> = {
-  latency_s: 'check that they are in seconds, not milliseconds',
-  cost_usd: 'check that they are in USD per request, not cents or a price per million tokens',
-};
 
 const droppedScoresWarning = (count: number): string =>
   `quality: dropped ${count} evaluation ${count === 1 ? 'score' : 'scores'} outside the scale since the node started; ` +
@@ -46,7 +42,7 @@ export class ValueLog {
   private isAnnounced = false;
   private listed: ReadonlySet<string> = new Set();
   private readonly totals = { clipped: new FieldCounts(MAX_KEYS), dropped: new FieldCounts(MAX_KEYS) };
-  private readonly recent = new Map<ValueField, Recent>();
+  private readonly recent = new Map<BoundedField, Recent>();
   private droppedScores = 0;
 
   constructor(
@@ -86,7 +82,7 @@ export class ValueLog {
     this.count('clipped', clipped, this.metrics.valuesClipped);
     this.count('dropped', dropped, this.metrics.valuesDropped);
     this.addDroppedScores(sum(dropped.quality));
-    for (const [field, values] of Object.entries(bounded) as [ValueField, number][])
+    for (const [field, values] of Object.entries(bounded) as [BoundedField, number][])
       this.judge(field, values, sum(clipped[field]));
     return this.warnings()
       .filter(({ field }) => clipped[field] !== undefined)
@@ -100,9 +96,9 @@ export class ValueLog {
   }
 
   status(): ValueStatus {
-    const { latency_s, cost_usd = null } = this.bounds;
+    const bounds = toRecord(BOUNDED_VALUES, ({ field, bound }) => [bound.declared, this.bounds[field] ?? null]);
     return {
-      bounds: { latency_s, cost_usd_per_token: cost_usd },
+      bounds: { ...bounds, latency_s: this.bounds.latency_s },
       bounds_known: this.layoutBounds !== undefined,
       clipped: this.totals.clipped.counts,
       dropped: this.totals.dropped.counts,
@@ -121,7 +117,7 @@ export class ValueLog {
     }
   }
 
-  private judge(field: ValueField, values: number, clipped: number): void {
+  private judge(field: BoundedField, values: number, clipped: number): void {
     const before = this.recent.get(field) ?? { seen: 0, clipped: 0, suspected: false };
     const kept = Math.max(0, 1 - values / MEMORY);
     const seen = before.seen * kept + values;
@@ -130,19 +126,19 @@ export class ValueLog {
     this.recent.set(field, { seen, clipped: share * seen, suspected });
     if (suspected && !before.suspected)
       this.log.warn(
-        { field, bound: this.bounds[field as 'latency_s'] },
+        { field, bound: this.bounds[field] },
         'nearly all values of a field exceed its bound; check the unit',
       );
     if (!suspected && before.suspected) this.log.info({ field }, 'values of a field are within its bound again');
   }
 
-  private warnings(): { field: ValueField; text: string }[] {
-    return [...this.recent].flatMap(([field, { seen, clipped, suspected }]) => {
-      const what = SUSPICIONS[field];
-      if (!suspected || what === undefined) return [];
-      const share = Math.round((100 * clipped) / seen);
-      const bound = field === 'latency_s' ? `${this.bounds.latency_s} s` : `${this.bounds.cost_usd} USD per token`;
-      const text = `${field}: ${share}% of recent values exceed the bound of ${bound} and are clipped; ${what}`;
+  private warnings(): { field: BoundedField; text: string }[] {
+    return BOUNDED_VALUES.flatMap(({ field, unit, hint }) => {
+      const recent = this.recent.get(field);
+      if (!recent?.suspected) return [];
+      const share = Math.round((100 * recent.clipped) / recent.seen);
+      const bound = `${this.bounds[field]} ${unit}`;
+      const text = `${field}: ${share}% of recent values exceed the bound of ${bound} and are clipped; ${hint}`;
       return [{ field, text }];
     });
   }

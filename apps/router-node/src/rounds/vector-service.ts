@@ -23,10 +23,10 @@ import {
   type VectorShape,
   voteBodyMessage,
 } from '@secagg/schema';
+import { checkAfter, checkExampleBound } from '@secagg/schema/internal';
 import { type Node } from '../node';
 import { type ObservationStore } from '../observations/observation-service';
 import { type RouterStore } from '../store/router-store';
-import { checkAfter, checkExampleBound } from './vector-options';
 
 /** How long a submission waits for the first responses from the coordinator after the node has started. */
 const START_WAIT_MS = 5000;

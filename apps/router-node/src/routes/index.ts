@@ -8,6 +8,7 @@ import {
   pageOperations,
   sessionOperations,
 } from '@secagg/http';
+import { postWarnings } from '@secagg/node-feature/client-warnings';
 import { getBudgetHistory } from './budget';
 import { decisionRoutes } from './decisions';
 import { documentRoutes } from './documents';
@@ -18,7 +19,6 @@ import { signalRoutes } from './signal';
 import { getNodeReadiness, getStatus, type StatusSources } from './status';
 import { telemetryRoutes } from './telemetry';
 import { vectorRoutes } from './vector';
-import { postWarnings } from './warnings';
 
 export interface OwnerPage {
   /** Undefined if the node requires no authentication. */
@@ -36,7 +36,7 @@ export function createOperations(sources: StatusSources, { logins, page }: Owner
     ...vectorRoutes(router),
     ...sources.features.flatMap(({ routes }) => routes),
     getStatus(sources),
-    postWarnings(router),
+    postWarnings(router.warnings),
     ...documentRoutes(router.fleet),
     getBudgetHistory(router),
     ...decisionRoutes(router),

@@ -1,13 +1,12 @@
 import { documentsStatusSchema, type RouterNodeStatus as Status, routerNodeStatusSchema } from '@secagg/client';
 import { defineOperation, describeReply, getReadiness, json, jsonReply, type Operation } from '@secagg/http';
 import { type Feature } from '@secagg/node-feature/main';
-import { TOTALS } from '@secagg/priors';
+import { listProblems } from '@secagg/node-feature/problems';
 import { documentsReport, isRenewalDue, type Participation, quarantinedUntil } from '@secagg/protocol';
 import { voteBodyMessage } from '@secagg/schema';
 import { z } from 'zod';
 import { type Member, memberState } from '../committee/member';
 import { type StoreStatus } from '../observations/messages';
-import { listProblems } from '../problems';
 import { type Readiness } from '../readiness';
 import { routerPrivacy } from '../rounds/budget';
 import { type Participant } from '../rounds/participant';
@@ -61,7 +60,7 @@ async function buildStatus({ router, participant, readiness, member, features }:
     quarantine: known ? quarantine(router) : null,
     certificate: known ? describeCertificate(router) : null,
     signal_round: store.aggregates.latestRound(config.cluster) ?? null,
-    totals: config.parentUrl === undefined ? null : describeTotals(router),
+    totals: null,
     privacy: known ? routerPrivacy(router) : null,
     committee: member ? memberSeats(member) : null,
     missing_keys: held.missingKeys,
@@ -117,11 +116,6 @@ function describeCertificate(router: Router): Status['certificate'] {
     ends: new Date(endsMs).toISOString(),
     is_due: isRenewalDue(fromMs, endsMs, router.now()),
   };
-}
-
-function describeTotals({ store }: Router): Status['totals'] {
-  const times = store.history.list(TOTALS);
-  return { kept: times.length, newest: times.length === 0 ? null : new Date(times[0]).toISOString() };
 }
 
 function quarantine(router: Router): Status['quarantine'] {

@@ -1,7 +1,6 @@
-import { encodeResponse } from '@secagg/gateway-formats/otlp/responses';
+import { encodeResponse, statusBody } from '@secagg/gateway-formats/otlp/responses';
 import { type ProblemCode, SecaggError } from '@secagg/schema';
 import { answerType } from '../../test/support/otlp-responses';
-import { statusBody } from './telemetry';
 
 it.each<[ProblemCode, number]>([
   ['malformed', 3],

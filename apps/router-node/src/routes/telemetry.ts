@@ -1,20 +1,18 @@
 /** Implements OTLP over HTTP, the protocol that OpenTelemetry exporters use. */
 import { ingestAnswerSchema } from '@secagg/client';
 import { LOGS, type Signal, TRACES } from '@secagg/gateway-formats/otlp/format';
-import { encodeMessage, encodeResponse, jsonResponse, partialSuccess } from '@secagg/gateway-formats/otlp/responses';
+import { encodeResponse, jsonResponse, partialSuccess, statusBody } from '@secagg/gateway-formats/otlp/responses';
 import {
   type Call,
   defineOperation,
   describeReply,
   json,
-  JSON_TYPE,
   jsonReply,
   type Operation,
   protobuf,
   PROTOBUF_TYPE,
   type Reply,
 } from '@secagg/http';
-import { problems, type SecaggError } from '@secagg/schema';
 import { z } from 'zod';
 import { ingestBody, type IngestParts } from '../observations/ingest-body';
 
@@ -58,23 +56,4 @@ const telemetryOperation = (parts: IngestParts, source: 'traces' | 'logs', signa
 
 async function* whole({ body }: Pick<Call, 'body'>): AsyncGenerator<Uint8Array> {
   yield await body(MAX_PROTOBUF_BYTES);
-}
-
-/** Maps HTTP statuses to gRPC codes. Any other status becomes 13 (INTERNAL). */
-const RPC_CODES: Readonly<Partial<Record<number, number>>> = {
-  400: 3,
-  401: 16,
-  403: 7,
-  404: 5,
-  408: 4,
-  413: 8,
-  422: 3,
-  429: 8,
-  503: 14,
-};
-
-export function statusBody({ code, message }: SecaggError, requestType: string) {
-  const status = { code: RPC_CODES[problems[code].status] ?? 13, message: `${code}: ${message}` };
-  if (!requestType.startsWith(PROTOBUF_TYPE)) return { type: JSON_TYPE, body: JSON.stringify(status) };
-  return { type: PROTOBUF_TYPE, body: encodeMessage(status.code, status.message) };
 }

@@ -1,5 +1,6 @@
 /** Encodes the responses that OpenTelemetry exporters expect. */
 import { type IngestAnswer } from '@secagg/client';
+import { problems, type SecaggError } from '@secagg/schema';
 import { type Signal } from './format';
 
 interface PartialSuccess {
@@ -25,7 +26,7 @@ export function encodeResponse(partial?: PartialSuccess): Uint8Array {
  * Encodes a message with a number in field 1 and a string in field 2, the shape of every response here. This avoids
  * loading the protobuf library, which uses 5 MB and which most nodes never need.
  */
-export function encodeMessage(number: number, text: string): Uint8Array {
+function encodeMessage(number: number, text: string): Uint8Array {
   const bytes = Buffer.from(text);
   return Buffer.concat([Buffer.from([0x08, ...varint(number), 0x12, ...varint(bytes.length)]), bytes]);
 }
@@ -38,3 +39,24 @@ export const jsonResponse = ({ rejected }: Signal, answer: IngestAnswer, partial
   ...(partial ? { partialSuccess: { [rejected]: String(partial.rejected), errorMessage: partial.errorMessage } } : {}),
   ...answer,
 });
+
+const PROTOBUF_TYPE = 'application/x-protobuf';
+
+/** Maps HTTP statuses to gRPC codes. Any other status becomes 13 (INTERNAL). */
+const RPC_CODES: Readonly<Partial<Record<number, number>>> = {
+  400: 3,
+  401: 16,
+  403: 7,
+  404: 5,
+  408: 4,
+  413: 8,
+  422: 3,
+  429: 8,
+  503: 14,
+};
+
+export function statusBody({ code, message }: SecaggError, requestType: string) {
+  const status = { code: RPC_CODES[problems[code].status] ?? 13, message: `${code}: ${message}` };
+  if (!requestType.startsWith(PROTOBUF_TYPE)) return { type: 'application/json', body: JSON.stringify(status) };
+  return { type: PROTOBUF_TYPE, body: encodeMessage(status.code, status.message) };
+}

@@ -174,7 +174,7 @@ export const mutations: readonly Mutation[] = [
   {
     name: 'an unconfirmed clock expires observations',
     formerName: 'observations are dropped by a clock that nobody has confirmed',
-    file: 'apps/router-node/src/rounds/retention.ts',
+    file: 'libs/client/src/coordinator/retention-clock.ts',
     find: 'return Math.min(systemMs, this.originMs + monotonicMs);',
     replace: 'return systemMs;',
   },

@@ -6,13 +6,14 @@ import { type RoundReport } from '../run-round';
 /** The maximum number of table rows. The summary below the table covers all model–task pairs. */
 const MAX_ROWS = 16;
 
-const columns: readonly { measure: Measure; title: string; digits: number; factor: number }[] = [
-  { measure: 'total_samples', title: 'requests', digits: 0, factor: 1 },
-  { measure: 'success_rate', title: 'success rate', digits: 3, factor: 1 },
-  { measure: 'avg_latency', title: 'latency (s)', digits: 2, factor: 1 },
-  { measure: 'quality_score', title: 'quality', digits: 3, factor: 1 },
-  { measure: 'cost_efficiency', title: 'USD per million tokens', digits: 2, factor: 1e6 },
-];
+const FORMATS: Record<Measure, { title: string; digits: number; factor: number }> = {
+  total_samples: { title: 'requests', digits: 0, factor: 1 },
+  success_rate: { title: 'success rate', digits: 3, factor: 1 },
+  avg_latency: { title: 'latency (s)', digits: 2, factor: 1 },
+  quality_score: { title: 'quality', digits: 3, factor: 1 },
+  cost_efficiency: { title: 'USD per million tokens', digits: 2, factor: 1e6 },
+};
+const columns = Object.entries(FORMATS).map(([measure, format]) => ({ measure: measure as Measure, ...format }));
 
 type Column = (typeof columns)[number];
 type Finished = RoundReport & Required<Pick<RoundReport, 'result' | 'truth' | 'comparison'>>;

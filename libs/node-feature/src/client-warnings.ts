@@ -2,7 +2,7 @@
 import { parseJsonBody } from '@secagg/host';
 import { defineOperation, json, noContent, type Operation } from '@secagg/http';
 import { z } from 'zod';
-import { type Router } from '../rounds/router';
+import { type Warnings } from './warning-list';
 
 const MAX_BODY_BYTES = 32 * 1024;
 const MAX_WARNINGS = 16;
@@ -24,7 +24,7 @@ const clientWarningsSchema = z.object({
     .max(MAX_WARNINGS),
 });
 
-export const postWarnings = ({ warnings }: Pick<Router, 'warnings'>): Operation =>
+export const postWarnings = (warnings: Warnings): Operation =>
   defineOperation({
     id: 'post-warnings',
     method: 'post',

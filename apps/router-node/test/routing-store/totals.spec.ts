@@ -6,6 +6,7 @@ import { join } from 'node:path';
 import { generateIdentityKey } from '@secagg/crypto';
 import { Database } from '@secagg/journal/sqlite';
 import { type KnownRound } from '@secagg/node-feature/core-types';
+import { acceptTotal, followTotals } from '@secagg/node-routing/beliefs/totals';
 import { TOTALS } from '@secagg/priors';
 import { signTotal } from '@secagg/protocol';
 import {
@@ -17,10 +18,10 @@ import {
   type Total,
 } from '@secagg/schema';
 import { pino } from 'pino';
-import { useTestFolder } from '../../test/support/test-directory';
-import { CountedRounds, RoundHistory } from '../store/round-history';
-import { routerMigrations } from '../store/router-migrations';
-import { acceptTotal, followTotals } from './totals';
+import { createTotalStore } from '../../src/feature-host';
+import { useTestFolder } from '../support/test-directory';
+import { CountedRounds, RoundHistory } from '../../src/store/round-history';
+import { routerMigrations } from '../../src/store/router-migrations';
 
 const directory = useTestFolder();
 const NOW_MS = 1_800_000_000_000;
@@ -45,7 +46,8 @@ const buildTotal = (fleets: readonly string[], closedMs = NOW_MS): Total => ({
 });
 
 function routerOver(database: Database, learned: KnownRound[]) {
-  return {
+  const core = {
+    config: { cluster: 'own' },
     store: {
       history: new RoundHistory(database),
       counted: new CountedRounds(database),
@@ -55,7 +57,8 @@ function routerOver(database: Database, learned: KnownRound[]) {
     roundFeed: { learn: (round: KnownRound) => void learned.push(round) },
     now: () => NOW_MS,
     log: pino({ level: 'silent' }),
-  } as unknown as Parameters<typeof acceptTotal>[0];
+  } as unknown as Parameters<typeof createTotalStore>[0];
+  return { ...core, totals: createTotalStore(core) };
 }
 
 it("accepts other fleets' totals, rejecting its own rounds and duplicates", async () => {
@@ -114,7 +117,7 @@ async function follow(
   const router = {
     ...routerOver(database, learned),
     config: { cluster: 'own', parentUrl: `http://127.0.0.1:${port}`, parentKey, parentPollMs: 1 },
-    fleet: { untilKnown: async () => ({ fleet: 'east' }) },
+    waitForFleet: async () => 'east',
     metrics: { messageRefused: (code: string) => void rejected.push(code) },
   } as unknown as Parameters<typeof followTotals>[0];
   await followTotals(router, stop.signal).catch(() => undefined);

@@ -1,16 +1,16 @@
 import { SecaggError } from '@secagg/schema';
-import { CoordinatorContact } from '../connection/coordinator-contact';
-import { RetentionClock } from './retention';
+import { ContactTracker } from './contact-tracker';
+import { RetentionClock } from './retention-clock';
 
 const START_MS = 1_800_000_000_000;
 const DAY_MS = 86_400_000;
 let systemMs: number;
 let monotonicMs: number;
-let contact: CoordinatorContact;
+let contact: ContactTracker;
 let clock: RetentionClock;
 beforeEach(() => {
   [systemMs, monotonicMs] = [START_MS, 0];
-  contact = new CoordinatorContact(() => systemMs, 1000);
+  contact = new ContactTracker(() => systemMs, 1000);
   clock = new RetentionClock(
     contact,
     () => systemMs,

@@ -1,6 +1,7 @@
 /** Validates the options of the vector calls. Each function throws a `SecaggError` that names the option. */
-import { SecaggError, type VectorShape } from '@secagg/schema';
-import { type PrivacyUnit } from '@secagg/schema/internal';
+import { type PrivacyUnit } from '../messages/fields';
+import { SecaggError } from '../problems';
+import { type VectorShape } from './vector';
 
 export function checkAfter(after: number | undefined): void {
   if (after === undefined || (Number.isSafeInteger(after) && after >= 0)) return;

@@ -1,7 +1,7 @@
 /** Collects lasting problems that the node's operator should fix (docs/reference/troubleshooting.md, "Warnings"). */
 import { type RouterNodeStatus } from '@secagg/client';
-import { type Warning, WARNING_TTL_MS } from '@secagg/node-feature/warning';
 import { type Logger } from 'pino';
+import { type Warning, WARNING_TTL_MS } from './warning';
 
 type ListedWarning = NonNullable<RouterNodeStatus['warnings']>[number];
 

@@ -1,5 +1,5 @@
 import { SecaggError } from '@secagg/schema';
-import { Polls } from './coordinator-contact';
+import { Polls } from './polls';
 
 const away = new SecaggError('unavailable', 'cannot reach the coordinator', { unreachable: true });
 let nowMs = 0;

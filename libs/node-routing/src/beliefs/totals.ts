@@ -2,51 +2,46 @@
  * Imports other cohorts' totals, signed by the parent, as evidence for priors (docs/design/protocol.md,
  * "Totals of cohorts").
  */
-import { backoffDelay, ParentClient, pause } from '@secagg/client';
+import { backoffDelay, ParentClient, pause, type RouterNodeStatus } from '@secagg/client';
 import { failureFields } from '@secagg/host';
 import { type KnownRound } from '@secagg/node-feature/core-types';
 import { cellOf, TOTALS } from '@secagg/priors';
 import { noiseOf, openTotal } from '@secagg/protocol';
 import { SecaggError, type Total } from '@secagg/schema';
-import { type Node } from '../node';
-import { type RouterStore } from '../store/router-store';
-import { type RoundFeed } from './round-feed';
+import { type RoutingHost } from '../host';
 
 const BACKOFF = { firstMs: 1_000, mostMs: 300_000 };
 
-interface Follower extends Pick<Node, 'fleet' | 'config' | 'environment' | 'now' | 'log' | 'metrics'> {
-  readonly store: RouterStore;
-  readonly roundFeed: RoundFeed;
-}
+type Follower = Pick<RoutingHost, 'config' | 'environment' | 'log' | 'metrics' | 'now' | 'totals' | 'waitForFleet'>;
 
 /** Polls the parent for totals until the signal is aborted. Returns immediately if no parent is configured. */
-export async function followTotals(router: Follower, signal: AbortSignal): Promise<void> {
-  const { parentUrl: url, parentKey } = router.config;
+export async function followTotals(host: Follower, signal: AbortSignal): Promise<void> {
+  const { parentUrl: url, parentKey } = host.config;
   if (url === undefined || parentKey === undefined) return;
-  const client = new ParentClient({ url, environment: router.environment });
+  const client = new ParentClient({ url, environment: host.environment });
   try {
-    await follow(router, client, Buffer.from(parentKey, 'hex'), signal);
+    await follow(host, client, Buffer.from(parentKey, 'hex'), signal);
   } finally {
     await client.close();
   }
 }
 
-async function follow(router: Follower, client: ParentClient, key: Uint8Array, signal: AbortSignal): Promise<void> {
-  const { store, config, log, metrics } = router;
-  const { fleet } = await router.fleet.untilKnown(signal);
-  let after = Math.max(0, ...store.history.list(TOTALS));
+async function follow(host: Follower, client: ParentClient, key: Uint8Array, signal: AbortSignal): Promise<void> {
+  const { totals, config, log, metrics } = host;
+  const fleet = await host.waitForFleet(signal);
+  let after = Math.max(0, ...totals.list());
   for (let failures = 0; !signal.aborted;) {
     try {
       const signed = await client.total({ after, without: fleet }, { signal });
       if (signed) {
-        const total = restrictToCatalogue(store.history.newest(config.cluster)?.layout.keys, openTotal(key, signed));
+        const total = restrictToCatalogue(totals.getCatalogue(), openTotal(key, signed));
         // An attacker on the network path could replay a total that the parent signed earlier.
         if (total.closed_ms <= after)
           throw new SecaggError(
             'stale_round',
             `the total closed at ${total.closed_ms}, which is not after the previous total (${after})`,
           );
-        await acceptTotal(router, total, fleet).catch(async (error: unknown) => {
+        await acceptTotal(host, total, fleet).catch(async (error: unknown) => {
           // Skip only duplicates permanently. Other rejections may be caused by an attacker injecting a total that the
           // parent signed for another fleet.
           if (!(error instanceof SecaggError) || error.code !== 'duplicate') throw error;
@@ -87,20 +82,14 @@ function restrictToCatalogue(catalogue: readonly string[] | undefined, total: To
  * already been counted
  */
 export async function acceptTotal(
-  { store, roundFeed, now, log }: Pick<Follower, 'store' | 'roundFeed' | 'now' | 'log'>,
+  { totals, now, log }: Pick<Follower, 'totals' | 'now' | 'log'>,
   total: Total,
   fleet: string,
 ): Promise<void> {
-  const { rounds, closed_ms: closedMs } = total;
+  const { rounds } = total;
   if (rounds.some((round) => round.fleet === fleet))
     throw new SecaggError('wrong_config', "the total includes rounds of this node's own fleet");
-  await store.unlocked();
-  const known = toEvidence(total, now());
-  store.transaction(() => {
-    store.counted.add(closedMs, rounds);
-    store.history.put(known, now());
-  });
-  roundFeed.learn(known);
+  await totals.add(toEvidence(total, now()), rounds);
   log.info({ cohorts: new Set(rounds.map((round) => round.fleet)).size, rounds: rounds.length }, 'total accepted');
 }
 
@@ -121,4 +110,10 @@ function toEvidence(total: Total, nowMs: number): KnownRound {
     return cell?.kind === 'measured' && !cell.isWithheld;
   });
   return { ...evidence, isOfUse, isOurs: false };
+}
+
+export function describeTotals({ config, totals }: Follower): RouterNodeStatus['totals'] {
+  if (config.parentUrl === undefined) return null;
+  const times = totals.list();
+  return { kept: times.length, newest: times.length === 0 ? null : new Date(times[0]).toISOString() };
 }

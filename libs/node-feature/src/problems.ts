@@ -1,7 +1,7 @@
 /** Builds the one list of a node's problems that its page, `secagg status` and `secagg doctor` show. */
 import { type Due, type RouterNodeStatus as Status } from '@secagg/client';
-import { type Feature } from '@secagg/node-feature/main';
-import { type Problem } from '@secagg/node-feature/warning';
+import { type Feature } from './main';
+import { type Problem } from './warning';
 
 const SEVERITIES: readonly Due['severity'][] = ['broken', 'due', 'note'];
 
