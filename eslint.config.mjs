@@ -20,6 +20,7 @@ const boundaries = [
   { sourceTag: 'lib:priors', onlyDependOnLibsWithTags: ['lib:schema'] },
   { sourceTag: 'lib:routing', onlyDependOnLibsWithTags: ['lib:schema', 'lib:priors'] },
   { sourceTag: 'lib:tasks', onlyDependOnLibsWithTags: [] },
+  { sourceTag: 'lib:regressions', onlyDependOnLibsWithTags: ['lib:schema'] },
   { sourceTag: 'lib:client', onlyDependOnLibsWithTags: ['lib:schema', 'lib:priors', 'lib:routing'] },
   { sourceTag: 'lib:ai-sdk', onlyDependOnLibsWithTags: [] },
   { sourceTag: 'lib:host', onlyDependOnLibsWithTags: ['lib:schema', 'lib:crypto'] },
@@ -155,6 +156,7 @@ const pureLibraries = [
   'libs/routing',
   'libs/tasks',
   'libs/comparison',
+  'libs/regressions',
   'libs/gateway-formats',
 ];
 const impureModules = [

@@ -42,3 +42,4 @@ export { isPlaceholder } from './layout/decode';
 export { countsLatencies, getDenominator, LAYOUT_FIELD_NAMES, omitLatencyCount } from './layout/fields';
 export { buildWatchKeys, isWatchKey, parseWatchKeys, type WatchedPair, type WatchList } from './signal/watch-keys';
 export { omitWatchKeys } from './layout/omit-watch-keys';
+export { type Regression, type RegressionReport, regressionReportSchema } from './regression-report';

@@ -1,0 +1,143 @@
+/** Builds the report that nodes and the coordinator serve. It depends on no clock. */
+import { compareKeys } from '@secagg/schema';
+import { type Regression, type RegressionReport } from '@secagg/schema/internal';
+import { type Episode, readHealthyStrata } from './episode';
+import { estimateSeries, formatRound, poolStrata, type Series } from './estimates';
+import { findDetectableChange, toPoints } from './plan';
+import { LOOKBACK_ROUNDS, REQUIRED_ROUNDS } from './score';
+import { buildTables, sortRounds, type Table } from './series';
+import { type RoundSummary } from './summary';
+import { addTotals, clamp, INTERVAL_ERRORS, type Totals } from './totals';
+import { type RegressionState, trackRegressions } from './track';
+
+const MAX_LISTED_MODELS = 50;
+
+/** A table with each model's totals per round. */
+type PooledTable = Table & { readonly pooled: ReadonlyMap<string, readonly Totals[]> };
+
+function formatEpisode(episode: Episode): Regression {
+  const { model, task, measure, baseline, fall, scale } = episode;
+  const expected = clamp(fall.expected, 0, 1);
+  const limit = (change: number): number => clamp(change, -expected, 1 - expected);
+  const value = limit(measure === 'latency' ? fall.value : -fall.value);
+  const margin = INTERVAL_ERRORS * fall.error;
+  return {
+    model,
+    task,
+    measure,
+    relative_to: measure === 'comparison' && baseline.strata.length === 1 ? baseline.strata[0].name : null,
+    start: formatRound(episode.start),
+    detected: formatRound(episode.detected),
+    baseline: episode.offset + scale * expected,
+    change: {
+      value: scale * value,
+      low: scale * Math.max(-1, value - margin),
+      high: scale * Math.min(1, value + margin),
+    },
+    stale: episode.unmeasured > 0,
+  };
+}
+
+function countRequests(points: readonly Totals[] = []): RegressionReport['all_models']['requests'] {
+  const { count, countVariance } = addTotals(points);
+  const value = Math.max(0, Math.round(count));
+  const margin = Math.round(INTERVAL_ERRORS * Math.sqrt(countVariance));
+  return { value, low: Math.max(0, value - margin), high: value + margin };
+}
+
+function buildSeries(table: PooledTable, model: string, episodes: readonly Episode[]): Series[] {
+  const { measure } = table;
+  const points = table.pooled.get(model);
+  const changes = episodes
+    .filter((episode) => episode.measure === measure && (episode.model === model || measure === 'comparison'))
+    .map(({ start, end }) => (end ?? start).round);
+  const estimates = points && estimateSeries(table, points, Math.max(0, ...changes));
+  if (!estimates) return [];
+  const detectable = findDetectableChange(table, readHealthyStrata(table, model, episodes));
+  return [{ measure, ...estimates, detectable_change: detectable }];
+}
+
+/** Lists the models with a regression first, then the watched ones, and then the busiest. */
+function listModels(
+  tables: readonly PooledTable[],
+  episodes: readonly Episode[],
+): Pick<RegressionReport, 'models' | 'omitted_models'> {
+  const [comparisons, successes] = ['comparison', 'success'].map(
+    (name) => tables.find(({ measure }) => measure === name)?.pooled,
+  );
+  const regressed = new Set(episodes.filter(({ end }) => !end).map(({ model }) => model));
+  const all = [...new Set(tables.flatMap(({ models }) => models))]
+    .map((model) => ({
+      model,
+      watched: comparisons?.has(model) ?? false,
+      requests: countRequests(successes?.get(model)),
+    }))
+    .sort(
+      (a, b) =>
+        Number(regressed.has(b.model)) - Number(regressed.has(a.model)) ||
+        Number(b.watched) - Number(a.watched) ||
+        b.requests.value - a.requests.value ||
+        compareKeys(a.model, b.model),
+    );
+  const models = all
+    .slice(0, MAX_LISTED_MODELS)
+    .map((entry) => ({ ...entry, measures: tables.flatMap((table) => buildSeries(table, entry.model, episodes)) }));
+  return { models, omitted_models: all.length - models.length };
+}
+
+function combineModels(tables: readonly PooledTable[]): RegressionReport['all_models'] {
+  const combined: RegressionReport['all_models'] = { requests: countRequests(), measures: [] };
+  for (const table of tables.filter(({ measure }) => measure !== 'comparison')) {
+    const totals = poolStrata([...table.pooled].map(([name, points]) => ({ name, points })));
+    const estimates = estimateSeries(table, totals, 0);
+    if (estimates) combined.measures.push({ measure: table.measure, ...estimates, detectable_change: null });
+    if (table.measure === 'success') combined.requests = countRequests(totals);
+  }
+  return combined;
+}
+
+function findDetectableLoss(models: RegressionReport['models']): RegressionReport['detectable_loss'] {
+  for (const measure of ['comparison', 'quality', 'success'] as const) {
+    const losses = models
+      .flatMap(({ measures }) => measures.find((series) => series.measure === measure)?.detectable_change ?? [])
+      .map((change) => toPoints(measure, change))
+      .sort((a, b) => a - b);
+    const median = losses.at(losses.length >> 1) ?? Infinity;
+    if (median < 100) return { measure, points: Number(median.toPrecision(2)) };
+  }
+  return null;
+}
+
+function listUnused(summary: RoundSummary, tables: readonly Table[]): RegressionReport['unused_rounds'] {
+  const entry = { ...formatRound(summary), reason: summary.unused ?? ('different_settings' as const) };
+  const without = tables.filter(({ rounds }) => !rounds.includes(summary));
+  return without.length === tables.length ? [entry] : without.map(({ measure }) => ({ ...entry, measure }));
+}
+
+/** Reports the regressions in `state`, and each model's estimates from the latest 44 rounds. */
+export function buildRegressionReport(
+  summaries: readonly RoundSummary[],
+  { episodes }: RegressionState = trackRegressions(summaries),
+): RegressionReport {
+  const rounds = sortRounds(summaries).slice(-LOOKBACK_ROUNDS);
+  const tables = buildTables(rounds).map((table) => ({
+    ...table,
+    pooled: new Map(table.models.map((model) => [model, poolStrata(table.readStrata(model))])),
+  }));
+  const latest = tables.at(0)?.rounds.at(-1);
+  const used = Math.max(0, ...tables.map((table) => table.rounds.length));
+  const listed = listModels(tables, episodes);
+  return {
+    latest: latest ? { ...formatRound(latest), participants: latest.participants } : null,
+    baseline: { complete: used >= REQUIRED_ROUNDS, rounds: used, required_rounds: REQUIRED_ROUNDS },
+    regressions: episodes.filter(({ end }) => !end).map(formatEpisode),
+    ended: episodes.flatMap(({ end, ...episode }) =>
+      end ? { ...formatEpisode(episode), end: formatRound(end), reason: end.reason } : [],
+    ),
+    detectable_loss: findDetectableLoss(listed.models),
+    ...listed,
+    all_models: combineModels(tables),
+    unused_rounds: rounds.flatMap((summary) => listUnused(summary, tables)),
+    missing_rounds: rounds.length && rounds[rounds.length - 1].round - rounds[0].round + 1 - rounds.length,
+  };
+}

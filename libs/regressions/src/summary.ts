@@ -1,0 +1,113 @@
+/** Reduces a published round to the plain JSON that the rule needs, independent of the layout's fixed-point units. */
+import { type FieldSpec, type KeyDetails, type RoundLayout } from '@secagg/schema';
+import { getDenominator, isPlaceholder } from '@secagg/schema/internal';
+
+const SOURCES = [
+  { measure: 'success', name: 'successes', mean: 'success_rate' },
+  { measure: 'quality', name: 'quality', mean: 'quality_score' },
+  { measure: 'latency', name: 'latency', mean: 'avg_latency' },
+] as const;
+type Source = (typeof SOURCES)[number];
+
+/** One measure of every key. Values are fractions of `bound`, and variances cover only the published error. */
+export interface Column {
+  /** Identifies the settings that change what the mean measures. Only rounds with equal settings are compared. */
+  readonly settings: string;
+  readonly bound: number;
+  readonly centre: number;
+  /** The sums of `value - centre`, whose noise is independent of the noise on the counts. */
+  readonly sums: readonly number[];
+  /** Noise can make a count negative. Null if a robust round withheld the value. */
+  readonly counts: readonly (number | null)[];
+  readonly sumVariance: number | readonly number[];
+  readonly countVariance: number;
+}
+type Values = Pick<Column, 'sums' | 'counts' | 'sumVariance' | 'countVariance'>;
+
+export interface RoundTime {
+  readonly round: number;
+  readonly timeMs: number;
+}
+
+export interface RoundSummary extends RoundTime {
+  readonly participants: number;
+  readonly unused?: 'implausible' | 'vector';
+  readonly keys: readonly string[];
+  readonly columns: Partial<Record<Source['measure'], Column>>;
+}
+
+type Layout = Pick<RoundLayout, 'keys' | 'fields'>;
+type Sums = { readonly kind: 'sums'; readonly sums: Float64Array; readonly noiseVariance: number };
+type Result = { readonly kind: 'result'; readonly details: Readonly<Record<string, KeyDetails>> };
+
+/** The part of the protocol's `roundEvidence` that is needed here. */
+interface Evidence extends RoundTime {
+  readonly participants: number;
+  readonly drawnEpsilon?: number;
+  readonly layout: Layout;
+  readonly source: Sums | Result;
+}
+
+/** Shortens the stored text. Adding 0 turns -0 into 0, as JSON does. */
+const shorten = (value: number): number => Math.round(value * 1e5) / 1e5 + 0;
+
+function readSums({ keys, fields }: Layout, { sums, noiseVariance }: Sums, field: FieldSpec, source: Source): Values {
+  const sumOffset = fields.indexOf(field);
+  const countOffset = fields.findIndex(({ name }) => name === getDenominator(source.name, fields));
+  const { scale } = fields[countOffset];
+  return {
+    sums: keys.map((_, k) => shorten(sums[k * fields.length + sumOffset] / field.bound_units)),
+    counts: keys.map((_, k) => shorten(sums[k * fields.length + countOffset] / scale)),
+    sumVariance: noiseVariance / field.bound_units ** 2,
+    countVariance: noiseVariance / scale ** 2,
+  };
+}
+
+/** Reads the published means of a robust round, because its raw sums include the groups that it discarded. */
+function readResult({ keys }: Layout, { details }: Result, field: FieldSpec, { mean }: Source): Values {
+  const cells = keys.map((key) => {
+    const entry: KeyDetails | undefined = details[key];
+    const value = entry?.unclamped[mean];
+    if (value === undefined || isPlaceholder(entry, mean)) return { sum: 0, count: null, error: 0 };
+    const count = entry.unclamped.total_samples;
+    const weight = count / field.bound_units;
+    const error = weight * field.scale * (entry.standard_errors[mean] ?? 0);
+    return { sum: weight * (value * field.scale - field.centre_units), count, error };
+  });
+  return {
+    sums: cells.map(({ sum }) => shorten(sum)),
+    counts: cells.map(({ count }) => count),
+    sumVariance: cells.map(({ error }) => error ** 2),
+    countVariance: 0,
+  };
+}
+
+/** Summarises a verified round. A plain sum includes the values that the round's signal withholds. */
+export function summariseRound(evidence: Evidence): RoundSummary {
+  const { round, timeMs, participants, layout, source: data } = evidence;
+  const population = evidence.drawnEpsilon === undefined ? 'all' : 'sampled';
+  const columns: RoundSummary['columns'] = {};
+  for (const source of SOURCES) {
+    const field = layout.fields.find(({ name }) => name === source.name);
+    if (!field) continue;
+    const bound = field.bound_units / field.scale;
+    columns[source.measure] = {
+      // A change of resolution moves the bound slightly, which must not restart the baseline.
+      settings: [data.kind, population, getDenominator(source.name, layout.fields), bound.toPrecision(3)].join(),
+      bound,
+      centre: field.centre_units / field.bound_units,
+      ...(data.kind === 'sums' ? readSums(layout, data, field, source) : readResult(layout, data, field, source)),
+    };
+  }
+  return { round, timeMs, participants, keys: layout.keys, columns };
+}
+
+/** Records a round that has no evidence, so that the report can list it. */
+export const summariseUnusedRound = ({ round, timeMs }: RoundTime, unused: 'implausible' | 'vector'): RoundSummary => ({
+  round,
+  timeMs,
+  participants: 0,
+  unused,
+  keys: [],
+  columns: {},
+});

@@ -1,0 +1,106 @@
+/** Applies the rule after each round, and decides which model or task an alarm names. */
+import { type Episode, readHealthyStrata, updateEpisode } from './episode';
+import { type Finding, LOOKBACK_ROUNDS, MAX_WINDOW, scoreFall, type Stratum } from './score';
+import { buildTables, sortRounds, type Table } from './series';
+import { type RoundSummary, type RoundTime } from './summary';
+
+/** With this many of the latest rounds, a state that is up to 16 rounds old can be updated exactly. */
+export const RETAINED_ROUNDS = LOOKBACK_ROUNDS + MAX_WINDOW;
+
+/** Plain JSON that contains the frozen baselines, so that a regression can outlast the retained rounds. */
+export interface RegressionState {
+  /** The latest round to which the rule was applied. */
+  readonly round: number;
+  readonly episodes: readonly Episode[];
+}
+
+interface Alarm {
+  readonly model: string;
+  readonly task: string | null;
+  readonly strata: readonly Stratum[];
+  readonly finding: Finding;
+}
+
+const EVERY_WINDOW = Array.from({ length: MAX_WINDOW }, (_, i) => i + 1);
+
+const getTime = ({ round, timeMs }: RoundTime): RoundTime => ({ round, timeMs });
+
+const isOpenFor = (episode: Episode, { measure }: Table, model: string): boolean =>
+  !episode.end && episode.measure === measure && episode.model === model;
+
+/** Names the model as a whole, unless a single task explains the fall better. */
+function findAlarms(table: Table, model: string, episodes: readonly Episode[]): Alarm[] {
+  const healthy = readHealthyStrata(table, model, episodes).filter(({ points }) => points.at(-1));
+  const test = (task: string | null, strata: readonly Stratum[]): Alarm[] => {
+    const finding = scoreFall(table.measure, strata);
+    return finding ? [{ model, task, strata, finding }] : [];
+  };
+  const isRaised = ({ finding }: Alarm): boolean => finding.score > table.threshold;
+  const whole = test(null, healthy);
+  if (whole.length === 0 || table.measure === 'comparison') return whole.filter(isRaised);
+  const tasks = healthy.flatMap((stratum) => test(stratum.name, [stratum])).filter(isRaised);
+  if (!isRaised(whole[0])) return tasks;
+  const isOneTask =
+    tasks.length === 1 &&
+    tasks[0].finding.score > whole[0].finding.score &&
+    !episodes.some((episode) => isOpenFor(episode, table, model));
+  return isOneTask ? tasks : whole;
+}
+
+/** Opens a regression. It replaces those that it includes, and inherits their start and their frozen baselines. */
+function openEpisode(episodes: readonly Episode[], table: Table, alarm: Alarm, now: RoundTime): Episode[] {
+  const { measure, settings, scale, offset } = table;
+  const { model, task } = alarm;
+  const { baseline, fall, from } = scoreFall(measure, alarm.strata, EVERY_WINDOW) ?? alarm.finding;
+  const replaced = episodes.filter((other) => isOpenFor(other, table, model) && (task ?? other.task) === other.task);
+  const merged = replaced.filter((other) => other.settings === settings);
+  // The best window can reach back into an earlier regression, whose rounds are absent.
+  const first = table.rounds.findIndex((_, i) => i >= from && alarm.strata.some(({ points }) => points[i]));
+  const [start] = [table.rounds[first], ...merged.map((other) => other.start)].sort((a, b) => a.round - b.round);
+  const episode: Episode = {
+    model,
+    task,
+    measure,
+    settings,
+    scale,
+    offset,
+    start: getTime(start),
+    detected: now,
+    baseline: { ...baseline, strata: [...baseline.strata, ...merged.flatMap((other) => other.baseline.strata)] },
+    detectedFall: fall.value,
+    fall,
+    unmeasured: 0,
+  };
+  return [...episodes.filter((other) => !replaced.includes(other)), episode];
+}
+
+function applyRound(previous: readonly Episode[], rounds: readonly RoundSummary[]): Episode[] {
+  const now = getTime(rounds[rounds.length - 1]);
+  const tables = buildTables(rounds);
+  let episodes = previous
+    .filter(({ end }) => !end || end.round >= rounds[0].round)
+    .map((episode) => (episode.end ? episode : updateEpisode(episode, tables, now)));
+  for (const table of tables) {
+    const alarms = table.models.flatMap((model) => findAlarms(table, model, episodes));
+    alarms.sort((a, b) => b.finding.score - a.finding.score);
+    // Watched models share their pairs, so only the highest score is named. The others are tested again next round.
+    for (const alarm of table.measure === 'comparison' ? alarms.slice(0, 1) : alarms)
+      episodes = openEpisode(episodes, table, alarm, now);
+  }
+  return episodes;
+}
+
+/**
+ * Applies the rule to each round after `previous.round`. Updating a stored state gives the same result as replaying
+ * every round. A round that arrives after its successor counts from the next round on.
+ */
+export function trackRegressions(summaries: readonly RoundSummary[], previous?: RegressionState): RegressionState {
+  const rounds = sortRounds(summaries);
+  let state = previous ?? { round: -1, episodes: [] };
+  for (const [i, { round, unused }] of rounds.entries()) {
+    if (round <= state.round) continue;
+    const recent = rounds.slice(Math.max(0, i + 1 - LOOKBACK_ROUNDS), i + 1);
+    state = { round, episodes: unused ? state.episodes : applyRound(state.episodes, recent) };
+  }
+  return state;
+}

@@ -1,0 +1,71 @@
+/** The response of `GET /v1/regressions`, which nodes and the coordinator compute from published rounds. */
+import { z } from 'zod';
+
+const measure = z
+  .enum(['comparison', 'quality', 'success', 'latency'])
+  .describe(
+    'Success and quality range from 0 to 1, and latency is in seconds. A comparison is the net win rate (wins minus losses, per comparison) against the other watched models, from -1 to 1.',
+  );
+const roundTime = z.object({ round: z.int(), time: z.string().describe("The round's deadline, in ISO 8601 format.") });
+const interval = z.object({ value: z.number(), low: z.number(), high: z.number() });
+
+const regression = z.object({
+  model: z.string(),
+  task: z.string().nullable().describe('Null if the regression affects the model as a whole.'),
+  measure,
+  relative_to: z.string().nullable().describe('The other model, if only one pair was compared.'),
+  start: roundTime.describe('The estimated first round of the regression.'),
+  detected: roundTime,
+  baseline: z.number().describe('The value before the start.'),
+  change: interval.describe('The change from the baseline in up to 16 recent rounds, with its 95% interval.'),
+  stale: z.boolean().describe('True if recent rounds have too little data to update the change.'),
+});
+
+const estimate = interval
+  .extend({ from: roundTime, to: roundTime, rounds: z.int() })
+  .describe('A mean over tasks and rounds, with a 95% interval for noise and sampling error.');
+
+const series = z.object({
+  measure,
+  current: estimate,
+  trend: z.array(estimate).describe('Periods that do not overlap, oldest first.'),
+  detectable_change: z
+    .number()
+    .nullable()
+    .describe('The change that is detected within a week in about 80% of cases. Null if the data is too sparse.'),
+});
+
+const traffic = z.object({
+  requests: interval.describe('The requests in the rounds that were used, with a 95% interval.'),
+  measures: z.array(series).describe('Omits each measure whose count cannot be distinguished from noise.'),
+});
+
+export const regressionReportSchema = z.object({
+  latest: roundTime.extend({ participants: z.int() }).nullable().describe('The latest round that was used.'),
+  baseline: z.object({
+    complete: z.boolean().describe('If false, there are too few rounds, and nothing has been tested.'),
+    rounds: z.int().describe('The number of rounds that were used.'),
+    required_rounds: z.int(),
+  }),
+  regressions: z.array(regression).describe('The regressions that are in progress.'),
+  ended: z.array(regression.extend({ end: roundTime, reason: z.enum(['recovered', 'no_data']) })),
+  detectable_loss: z
+    .object({ measure, points: z.number() })
+    .nullable()
+    .describe(
+      'The loss, in percentage points, that is detected within a week in about 80% of cases, for the median model. For comparisons, these are points of correct answers, assuming a judge that is right 80% of the time.',
+    ),
+  models: z.array(traffic.extend({ model: z.string(), watched: z.boolean() })),
+  omitted_models: z.int().describe('The number of models that were tested, but do not fit in `models`.'),
+  all_models: traffic.describe('All models combined, which needs the least traffic.'),
+  unused_rounds: z.array(
+    roundTime.extend({
+      reason: z.enum(['implausible', 'vector', 'different_settings']),
+      measure: measure.optional().describe('Present if only this measure was not used.'),
+    }),
+  ),
+  missing_rounds: z.int().describe('The number of gaps in the round numbers: rounds that failed or were not received.'),
+});
+
+export type RegressionReport = z.infer<typeof regressionReportSchema>;
+export type Regression = z.infer<typeof regression>;
