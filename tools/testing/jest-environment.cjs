@@ -1,6 +1,6 @@
 /**
  * Jest's Node.js environment, with ordinary globals, and with each module compiled once per worker instead of once per
- * spec file. Every spec still evaluates its own copy of each module in its own context (docs/design/adr/0084).
+ * spec file. Every spec still evaluates its own copy of each module in its own context.
  */
 const { setFlagsFromString } = require('node:v8');
 const vm = require('node:vm');

@@ -1,6 +1,6 @@
 apiVersion: v2
 name: secagg
-description: Secure aggregation of LLM routing metrics, with a PostgreSQL-backed coordinator and gateway sidecar nodes
+description: Secure aggregation of reward signals across LLM routers, with sidecar nodes and one coordinator
 type: application
 version: 0.5.0
 appVersion: 0.5.0

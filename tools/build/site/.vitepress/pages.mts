@@ -1,0 +1,30 @@
+/** Lists the pages of the sidebar. All paths are relative to the repository's root. */
+import { existsSync, readdirSync, readFileSync } from 'node:fs';
+import { join, posix } from 'node:path';
+import { fileURLToPath } from 'node:url';
+
+const root = fileURLToPath(new URL('../../../..', import.meta.url));
+
+export const readText = (path: string): string => readFileSync(join(root, path), 'utf8');
+
+export const readTitle = (path: string): string => /^# (.*)$/m.exec(readText(path))?.[1] ?? path;
+
+export const libraryPages = readdirSync(join(root, 'libs'))
+  .map((name) => `libs/${name}/README.md`)
+  .filter((path) => existsSync(join(root, path)));
+
+/**
+ * Lists a directory's pages in the order of their last links in its README, or in the main README if it has none.
+ * Pages without a link follow in alphabetical order.
+ */
+export function listPages(directory: string): string[] {
+  const pages = readdirSync(join(root, directory))
+    .filter((name) => name.endsWith('.md'))
+    .map((name) => `${directory}/${name}`)
+    .sort();
+  const index = pages.find((path) => path.endsWith('/README.md')) ?? 'README.md';
+  const links = [...readText(index).matchAll(/\]\(([^)#]+\.md)\)/g)]
+    .map(([, target]) => posix.join(posix.dirname(index), target))
+    .filter((path, position, all) => all.lastIndexOf(path) === position);
+  return [...new Set([index, ...links, ...pages])].filter((path) => pages.includes(path));
+}
