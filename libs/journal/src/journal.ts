@@ -1,5 +1,5 @@
 /**
- * Event sourcing for all protocol roles (docs/design/adr/0029). The in-memory state is derived from a journal of
+ * Event sourcing for all protocol roles (docs/design/adr/0002). The in-memory state is derived from a journal of
  * events. Each step computes events from the state, applies them and makes them durable, and only then replies.
  */
 import { SecaggError } from '@secagg/schema';
