@@ -31,7 +31,7 @@ for (const [i, name] of names.entries()) {
 }
 
 // The examples' own dependencies, which a user installs next to the packages.
-for (const dependency of ['@ai-sdk/openai']) dependencies.add(dependency);
+for (const dependency of ['@ai-sdk/openai', 'csv-parse']) dependencies.add(dependency);
 for (const dependency of dependencies) {
   const source = join(root, 'node_modules', dependency);
   if (dependency.startsWith('@secagg/') || !existsSync(source)) continue;
