@@ -26,10 +26,10 @@ const boundaries = [
   { sourceTag: 'lib:host', onlyDependOnLibsWithTags: ['lib:schema', 'lib:crypto'] },
   { sourceTag: 'lib:journal', onlyDependOnLibsWithTags: ['lib:schema', 'lib:host'] },
   { sourceTag: 'lib:http', onlyDependOnLibsWithTags: ['lib:schema', 'lib:host'] },
-  // Only the type of an ingest response comes from the client.
+  // Only types come from the client and the metrics.
   {
     sourceTag: 'lib:gateway-formats',
-    onlyDependOnLibsWithTags: ['lib:schema', 'lib:tasks', 'lib:priors', 'lib:client'],
+    onlyDependOnLibsWithTags: ['lib:schema', 'lib:tasks', 'lib:priors', 'lib:client', 'lib:metrics'],
   },
   { sourceTag: 'lib:node-feature', onlyDependOnLibsWithTags: [...featureLibraries, 'lib:host'] },
   {

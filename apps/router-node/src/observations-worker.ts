@@ -1,11 +1,10 @@
 /** The worker thread that runs the observation store (docs/design/adr/0015). */
 import { getPriority, setPriority } from 'node:os';
 import { type MessagePort, parentPort, workerData } from 'node:worker_threads';
-import { collectGarbage, collectRegularly, enableFailpoints } from '@secagg/host';
+import { collectGarbage, collectRegularly, enableFailpoints, serveStore } from '@secagg/host';
 import { openFeatures } from './features/worker';
 import { type ObservationStoreOptions } from './observations/messages';
 import { ObservationService } from './observations/observation-service';
-import { serve } from './observations/thread';
 
 /**
  * Lowers this thread's priority, so that the main thread runs first if CPUs are scarce. One step is enough, and more
@@ -25,6 +24,6 @@ if (options.ownsProcess) {
   enableFailpoints(process.env);
   void collectRegularly(collectGarbage);
 }
-void serve(parentPort as MessagePort, () =>
+void serveStore(parentPort as MessagePort, () =>
   ObservationService.open(options, options.withoutFeatures ? undefined : openFeatures),
 );

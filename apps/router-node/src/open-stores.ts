@@ -2,14 +2,16 @@
 import { join } from 'node:path';
 import { unitsToRho } from '@secagg/dp-noise';
 import {
+  checkStoredAuthority,
   closeAll,
+  createDataDirectory,
   endStoreKeyChange,
   exitCodes,
   HostFault,
-  createDataDirectory,
   readStoredState,
+  startStoreThread,
   type StoreKey,
-  checkStoredAuthority,
+  type ThreadHost,
 } from '@secagg/host';
 import { type Participation } from '@secagg/protocol';
 import { SecaggError } from '@secagg/schema';
@@ -17,8 +19,7 @@ import { named } from './config';
 import { type StartFiles } from './key-files';
 import { type Node } from './node';
 import { type ObservationStore } from './observations/observation-service';
-import { observationSettings } from './observations/messages';
-import { observationThread, type ThreadHost } from './observations/thread';
+import { observationSettings, type ObservationStoreOptions } from './observations/messages';
 import { DataReleases } from './store/data-releases';
 import { type CommitteeStore, openCommitteeStore, removeCommitteeStore } from './store/committee-store';
 import { openRouterStore, type RouterStore } from './store/router-store';
@@ -85,7 +86,7 @@ function openObservations(
 ): Promise<ObservationStore> {
   if (!storeKey) log.warn(`observations are stored unencrypted because ${named('storeKeyFile')} is not set`);
   const { id, secretKey } = context.identity;
-  return observationThread(
+  return startStoreThread<ObservationStore>(
     workerScript,
     {
       config: observationSettings(config),
@@ -95,8 +96,9 @@ function openObservations(
       aliases,
       withoutFeatures,
       ownsProcess: host.ownsProcess,
-    },
+    } satisfies ObservationStoreOptions,
     host,
+    { accept: ({ body }) => [body], ingest: ({ pieces }) => pieces, parseVectorBody: ({ body }) => [body] },
   );
 }
 

@@ -2,6 +2,7 @@
 import { setFlagsFromString } from 'node:v8';
 import { parseServiceUrl, pause } from '@secagg/client';
 import { createNames } from '@secagg/gateway-formats/names';
+import { Reports } from '@secagg/gateway-formats/report-counts';
 import {
   DocumentsDirectory,
   hashToken,
@@ -34,7 +35,6 @@ import { type RouterNode } from './handle';
 import { readStartFiles, type StartFiles } from './key-files';
 import { createNode, type Node } from './node';
 import { type ObservationStore } from './observations/observation-service';
-import { Reports } from './observations/reports';
 import { ValueLog } from './observations/values';
 import { openStores, type Stores, type WorkerOptions } from './open-stores';
 import { Readiness } from './readiness';

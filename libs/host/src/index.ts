@@ -74,6 +74,9 @@ export {
   rejectLongDashes,
 } from './settings/text-value';
 export { shellQuote } from './shell-quote';
+export { deserializeError, type SerializedError, serializeError } from './threads/errors';
+export { Jobs, type Step, type Urgency } from './threads/jobs';
+export { serveStore, startStoreThread, type ThreadHost } from './threads/store-thread';
 export { startTraces, type Traces } from './traces';
 export type { OptionsOf, TypedCommand, TypedOption } from './typed-command';
 export { decodeText, parseJson, parseJsonBody } from './json-text';

@@ -1,8 +1,8 @@
+import { Reports } from '@secagg/gateway-formats/report-counts';
 import { createMetrics } from '@secagg/metrics';
 import { SecaggError } from '@secagg/schema';
 import { type IngestProgress, type IngestStep } from './messages';
 import { ingestBody } from './ingest-body';
-import { Reports } from './reports';
 import { ValueLog } from './values';
 
 const progress = (change: Partial<IngestProgress>): IngestProgress => ({

@@ -1,9 +1,10 @@
 /** Streams a request body to the observation store. The main thread's work does not depend on the body's content. */
 import { type IngestAnswer } from '@secagg/client';
+import { type Reports } from '@secagg/gateway-formats/report-counts';
+import { deserializeError } from '@secagg/host';
 import { SecaggError } from '@secagg/schema';
 import { type ObservationStore } from './observation-service';
-import { deserializeError, type IngestStart, type IngestStep, type IntakeState } from './messages';
-import { type Reports } from './reports';
+import { type IngestStart, type IngestStep, type IntakeState } from './messages';
 import { type ValueLog } from './values';
 
 export interface IngestParts {

@@ -1,11 +1,11 @@
 /** Stores observations durably. Requests that arrive while the disk is busy share the next commit. */
 import { type Aliases } from '@secagg/gateway-formats/aliases';
+import { IngestResponseBuilder } from '@secagg/gateway-formats/ingest-response';
 import { parseBatch, requireAllValid, toIncomingRow } from '@secagg/gateway-formats/observations';
 import { type IncomingRow, type RowOutcome } from '@secagg/gateway-formats/rows';
 import { countValues } from '@secagg/gateway-formats/value-counts';
 import { SecaggError } from '@secagg/schema';
 import { type ObservationTables } from '../store/observation-tables';
-import { IngestResponseBuilder } from './ingest-response';
 import { type BatchOutcome, type RawBatch } from './messages';
 import { type IntakeLimits, type IntakeTables, RowAdder } from './row-adder';
 

@@ -4,10 +4,10 @@ import { type AliasRules } from '@secagg/gateway-formats/aliases';
 import { formatSettings } from '@secagg/gateway-formats/settings';
 import { type BodyFormat } from '@secagg/gateway-formats/sources';
 import { type ValueBounds, type ValueNotes } from '@secagg/gateway-formats/value-counts';
-import { type ExitCode, HostFault } from '@secagg/host';
+import { type SerializedError } from '@secagg/host';
 import { type Warning } from '@secagg/node-feature/warning';
 import { type BuiltContribution, type Identity } from '@secagg/protocol';
-import { type OpenRound, type ProblemCode, type RoundConfig, SecaggError } from '@secagg/schema';
+import { type OpenRound, type RoundConfig } from '@secagg/schema';
 import { type Config } from '../config';
 import { type Claim } from '../store/claims';
 import { type Sampling } from '../store/reservoir';
@@ -136,44 +136,4 @@ export interface RawBatch {
 export interface BatchOutcome extends Pick<IntakeState, 'summaries'> {
   readonly answer: IngestAnswer;
   readonly notes: ValueNotes;
-}
-
-/** An error in a form that can cross threads. Structured cloning would drop an `Error`'s class and custom fields. */
-export type SerializedError =
-  | {
-      readonly kind: 'problem';
-      readonly code: ProblemCode;
-      readonly message: string;
-      readonly details: SecaggError['details'];
-    }
-  | { readonly kind: 'fault'; readonly exitCode: ExitCode; readonly message: string }
-  | {
-      readonly kind: 'other';
-      readonly message: string;
-      readonly stack?: string;
-      readonly code?: string;
-      readonly rawCode?: number;
-    };
-
-export function serializeError(error: unknown): SerializedError {
-  if (error instanceof SecaggError)
-    return { kind: 'problem', code: error.code, message: error.message, details: error.details };
-  if (error instanceof HostFault) return { kind: 'fault', exitCode: error.exitCode, message: error.message };
-  const { message, stack, code, rawCode }: { message?: unknown; stack?: unknown; code?: unknown; rawCode?: unknown } =
-    typeof error === 'object' && error !== null ? error : { message: error };
-  return {
-    kind: 'other',
-    message: String(message),
-    ...(typeof stack === 'string' ? { stack } : {}),
-    // libs/host uses these codes to classify operating system and database errors.
-    ...(typeof code === 'string' ? { code } : {}),
-    ...(typeof rawCode === 'number' ? { rawCode } : {}),
-  };
-}
-
-export function deserializeError(error: SerializedError): Error {
-  if (error.kind === 'problem') return new SecaggError(error.code, error.message, error.details);
-  if (error.kind === 'fault') return new HostFault(error.exitCode, error.message);
-  const { message, ...rest } = error;
-  return Object.assign(new Error(message), rest);
 }

@@ -6,7 +6,7 @@ import { type SignalStatus } from '@secagg/client/internal';
 import { wipe } from '@secagg/crypto';
 import { type Aliases, createAliases, isEmpty } from '@secagg/gateway-formats/aliases';
 import { createNames } from '@secagg/gateway-formats/names';
-import { createStoreKey, systemRandom } from '@secagg/host';
+import { createStoreKey, Jobs, systemRandom, type Urgency } from '@secagg/host';
 import { type WorkerFeature, type WorkerHost } from '@secagg/node-feature/worker';
 import { type PriorOptions } from '@secagg/priors';
 import { computePublishedPriorsInSteps, type PublishedPriors } from '@secagg/priors/internal';
@@ -24,7 +24,6 @@ import { requesterHash } from '../store/row-seal';
 import { CallMarks } from './call-marks';
 import { chooseData } from './choose-data';
 import { Intake } from './intake';
-import { Jobs, type Urgency } from './jobs';
 import {
   type BatchOutcome,
   getRequestLimit,

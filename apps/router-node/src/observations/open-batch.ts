@@ -1,5 +1,6 @@
 /** Reads request bodies as they stream in, holding only one chunk of each in memory. */
 import { setImmediate as nextTurn } from 'node:timers/promises';
+import { IngestResponseBuilder } from '@secagg/gateway-formats/ingest-response';
 import { type ParsedRow, type RowReader } from '@secagg/gateway-formats/json/json-rows';
 import { type Names } from '@secagg/gateway-formats/names';
 import { Evaluations } from '@secagg/gateway-formats/otlp/evaluations';
@@ -8,11 +9,11 @@ import { type IncomingRow, MAX_BATCH, type Row, type RowOutcome } from '@secagg/
 import { type FormatSettings } from '@secagg/gateway-formats/settings';
 import { MAPPERS, openReader } from '@secagg/gateway-formats/sources';
 import { type ValueBounds, type ValueNotes } from '@secagg/gateway-formats/value-counts';
+import { serializeError } from '@secagg/host';
 import { type SettledRow } from '@secagg/node-feature/worker';
 import { SecaggError } from '@secagg/schema';
 import { type ByFeature, WorkerFeatures } from '../store/worker-features';
-import { IngestResponseBuilder } from './ingest-response';
-import { type IngestProgress, type IngestStart, type IngestStep, serializeError } from './messages';
+import { type IngestProgress, type IngestStart, type IngestStep } from './messages';
 
 type Mapper = (value: unknown) => Row | readonly Row[];
 

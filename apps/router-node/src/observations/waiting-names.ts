@@ -2,10 +2,9 @@
 import { type NameReport } from '@secagg/client';
 import { type Aliases, createAliases, MAX_RULES, NO_ALIASES, parseAliases } from '@secagg/gateway-formats/aliases';
 import { normaliseName } from '@secagg/gateway-formats/normalise-name';
-import { decodeText, parseJson } from '@secagg/host';
+import { decodeText, parseJson, type Step } from '@secagg/host';
 import { compareKeys, joinKey, signalKeySchema, splitSignalKey, withoutNulls } from '@secagg/schema';
 import { type ObservationTables } from '../store/observation-tables';
-import { type Step } from './jobs';
 import { type NameCounts } from './messages';
 
 const KEYS_SHOWN = 10_000;

@@ -1,11 +1,11 @@
 /** The dependencies of the router role. See participant.ts for how they are used. */
 import { type Names } from '@secagg/gateway-formats/names';
+import { type Reports } from '@secagg/gateway-formats/report-counts';
 import { type RouterState } from '@secagg/protocol';
 import { type Standing } from '../fleet/standing';
 import { type Node } from '../node';
 import { type IngestParts } from '../observations/ingest-body';
 import { type ObservationStore } from '../observations/observation-service';
-import { type Reports } from '../observations/reports';
 import { type SignalService } from '../signals/signal-service';
 import { type DataReleases } from '../store/data-releases';
 import { type RouterStore } from '../store/router-store';

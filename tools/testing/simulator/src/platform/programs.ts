@@ -28,12 +28,12 @@ const SOURCE = `
   import { startCoordinator } from './apps/coordinator/src/service';
   import { openFeatures } from './apps/router-node/src/features/worker';
   import { ObservationService } from './apps/router-node/src/observations/observation-service';
-  import { serve } from './apps/router-node/src/observations/thread';
+  import { serveStore } from '@secagg/host';
   import { startRouterNode } from './apps/router-node/src/service';
   import { coordinatorRole, memberRole, routerRole } from '@secagg/protocol';
 
   export { startCoordinator as coordinator, startRouterNode as 'router-node' };
-  export const observations = (port, data) => serve(port, () => ObservationService.open(data, openFeatures));
+  export const observations = (port, data) => serveStore(port, () => ObservationService.open(data, openFeatures));
   const nobody = new Uint8Array(32);
   export const phases = {
     coordinator: coordinatorRole(nobody).transitions,

@@ -1,6 +1,6 @@
 /** Counts the outcomes of reported rows since start-up, for metrics and for plain-language notes to the operator. */
 import { type IngestAnswer, type RouterNodeStatus } from '@secagg/client';
-import { type TaskOrigin } from '@secagg/gateway-formats/names';
+import { type TaskOrigin } from './names';
 import { type IngestSource, type RouterNodeMetrics } from '@secagg/metrics';
 
 type ReportStatus = NonNullable<RouterNodeStatus['reports']>;

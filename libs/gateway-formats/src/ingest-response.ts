@@ -1,16 +1,9 @@
 /** Builds the response to a batch, row by row. */
 import { type IngestAnswer } from '@secagg/client';
-import { type IncomingRow, type ObservationRow, type RowOutcome, type SkipReason } from '@secagg/gateway-formats/rows';
-import {
-  countValues,
-  FieldCounts,
-  listCounts,
-  MAX_KEYS,
-  type ValueBounds,
-  type ValueNotes,
-} from '@secagg/gateway-formats/value-counts';
+import { type IncomingRow, type ObservationRow, type RowOutcome, type SkipReason } from './rows';
+import { countValues, FieldCounts, listCounts, MAX_KEYS, type ValueBounds, type ValueNotes } from './value-counts';
 import { type SecaggError } from '@secagg/schema';
-import { TaskCounts } from './reports';
+import { TaskCounts } from './report-counts';
 
 /** The maximum number of rejected rows that are listed. Further ones are only counted. */
 const MAX_LISTED = 10_000;

@@ -1,5 +1,5 @@
 import { type IngestAnswer } from '@secagg/client';
-import { Reports, TaskCounts } from './reports';
+import { Reports, TaskCounts } from './report-counts';
 
 const answer = (change: Partial<IngestAnswer>): IngestAnswer => ({ accepted: 0, skipped: {}, rejected: [], ...change });
 const invalid = { code: 'invalid', message: 'no', path: 'latency_s' };

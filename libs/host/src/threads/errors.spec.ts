@@ -1,6 +1,6 @@
-import { toHostFault, HostFault, isDiskFault } from '@secagg/host';
+import { toHostFault, HostFault, isDiskFault } from '../faults';
 import { SecaggError } from '@secagg/schema';
-import { deserializeError, serializeError } from './messages';
+import { deserializeError, serializeError } from './errors';
 
 /** Clones an error in the same way as `postMessage`. */
 const transferError = (error: unknown): Error => deserializeError(structuredClone(serializeError(error)));
@@ -26,7 +26,7 @@ describe('an error from another thread', () => {
   });
 
   it('keeps the stack trace', () => {
-    expect(toHostFault(transferError(new TypeError('x is undefined'))).message).toContain('messages.spec');
+    expect(toHostFault(transferError(new TypeError('x is undefined'))).message).toContain('errors.spec');
   });
 
   it('uses a thrown string as the message', () => {
