@@ -28,6 +28,7 @@ import { startCommand } from './commands/start';
 import { statusCommand } from './commands/status';
 import { suspicionCommand } from './commands/suspicion';
 import { totalCommand } from './commands/total';
+import { unwatchCommand, watchCommand } from './commands/watch';
 import { describeFailure, USAGE } from './failure';
 import { withClusterNames } from './fleet-lookup';
 import { ExitWithStatus, type Output, sanitiseOutput } from './output';
@@ -48,6 +49,8 @@ export function createProgram(output: Output): Command {
     clusterCommand,
     routersCommand,
     joinCommand,
+    watchCommand,
+    unwatchCommand,
     identityCommand,
     epochCommand,
     roundCommand,

@@ -63,9 +63,9 @@ it('covers every option of fleet init', async () => {
   const used = Object.entries(FLEETS).flatMap(([name, options]) => initArguments(name, options, ''));
   const options = [...out.matchAll(/^ {2}(?:-\w, )?(--[\w-]+)/gm)].map(([, option]) => option);
   expect(options).toContain('--unit');
-  // --dry-run and --help create no fleet, and other specs cover --sampled, --decay and the options of a vector cluster.
+  // --dry-run and --help create no fleet, and other specs cover the rest.
   const others =
-    '--dry-run --help --vector-length --l2-bound --max-participants --round-s --every-s --max-examples --rounds --sampled --decay'.split(
+    '--dry-run --help --vector-length --l2-bound --max-participants --round-s --every-s --max-examples --rounds --sampled --decay --watch --judge --routers'.split(
       ' ',
     );
   expect(options.filter((option) => !used.includes(option) && !others.includes(option))).toEqual([]);

@@ -1,6 +1,7 @@
 /** Validates and edits the lists of models and tasks whose combinations form a cluster's catalogue. */
 import { formatSuggestion, lookAlike } from '@secagg/host';
 import { DEFAULT_TASKS, MAX_LAYOUT_KEYS, signalKeySchema } from '@secagg/schema';
+import { isWatchKey } from '@secagg/schema/internal';
 import { CommandError, UsageError } from '../output';
 
 export type NameKind = 'model' | 'task';
@@ -14,6 +15,7 @@ export function checkCatalogue(models: readonly string[], tasks: readonly string
   if (size > MAX_LAYOUT_KEYS)
     throw new UsageError(`the models and tasks form ${size} pairs (limit: ${MAX_LAYOUT_KEYS})`);
   for (const key of models.flatMap((model) => tasks.map((task) => `${model}:${task}`))) {
+    if (isWatchKey(key)) throw new UsageError(`the task of ${key} is reserved for watched models`);
     const { error } = signalKeySchema.safeParse(key);
     if (error) throw new UsageError(`the pair ${JSON.stringify(key)} ${error.issues[0].message}`);
   }

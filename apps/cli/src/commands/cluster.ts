@@ -6,7 +6,9 @@ import { existsSync, readFileSync, rmSync } from 'node:fs';
 import { isDeepStrictEqual } from 'node:util';
 import { replaceKeyFile, type OptionsOf } from '@secagg/host';
 import { DEFAULT_TASKS, type FieldOptions, QUALITY_FIELD_OPTIONS, SecaggError } from '@secagg/schema';
+import { SAMPLED_ROUND_VERSION } from '@secagg/schema/internal';
 import { type Command, command, group } from '../command';
+import { modelList } from '../compare/options';
 import { describeFailure, isOutcomeUnknown } from '../failure';
 import { jsonText, readJson, withFileLock } from '../files';
 import {
@@ -22,6 +24,13 @@ import {
 import { CommandError, UsageError } from '../output';
 import { count, list } from '../parse';
 import { withCoordinator } from '../services';
+import {
+  createWatchSettings,
+  DAILY_TRIGGER,
+  describeWatch,
+  fleetJudgeOption,
+  type WatchSettings,
+} from '../watch/fleet-watch';
 import { addNames, checkCatalogue, type NameKind, removeNames } from './catalogue-names';
 import { signRequest } from './operator';
 import { warnAboutRefill } from './policy-options';
@@ -37,6 +46,8 @@ interface ConfiguredCluster extends Partial<VectorSettings> {
   readonly privacy?: { readonly allocation?: { readonly kind: string } };
   readonly fields?: FieldOptions;
   readonly adaptiveMinimum?: boolean;
+  readonly sampled?: boolean;
+  readonly watch?: WatchSettings;
 }
 
 type Change = (before: readonly ConfiguredCluster[]) => readonly ConfiguredCluster[];
@@ -76,6 +87,14 @@ export const clusterCommand = () =>
     'change the catalogue, schedule and plans of a running coordinator',
     ...createNameCommands('model'),
     ...createNameCommands('task'),
+    createChangeCommand('watch', 'set the models that members compare in daily rounds, to detect regressions')
+      .argument('<models...>')
+      .option(...fleetJudgeOption)
+      .action((models, options) => watchModels(modelList(models.join()), options)),
+    createChangeCommand('unwatch', 'stop the shared comparisons; the schedule stays').action(async (options) => {
+      const { cluster } = await changeCluster(options, ({ watch: _watch, ...entry }) => entry);
+      return { cluster: clusterName(cluster, options.dir), watch: 'off' };
+    }),
     addVectorOptions(
       createChangeCommand('set-vector', 'make a cluster sum arbitrary vectors, or change its vector or schedule'),
     )
@@ -121,6 +140,28 @@ function addQuality(entry: ConfiguredCluster): ConfiguredCluster {
   };
 }
 
+/** A cluster that already watches models retains its schedule, and its judge unless another one is given. */
+async function watchModels(models: string[], options: ChangeOptions & { readonly judge?: string }): Promise<object> {
+  const { dir: directory, judge } = options;
+  const changed = await changeCluster(options, (entry) => ({
+    ...(entry.fields?.quality ? entry : addQuality(entry)),
+    ...(!entry.watch && { trigger: DAILY_TRIGGER }),
+    watch: createWatchSettings(models, judge ?? entry.watch?.judge),
+  }));
+  const allowsSampling =
+    directory.document('policy') && directory.policy().protocol_versions?.includes(SAMPLED_ROUND_VERSION);
+  return {
+    cluster: clusterName(changed.cluster, directory),
+    watch: changed.watch && describeWatch(changed.watch),
+    trigger: changed.trigger,
+    privacy: changed.privacy,
+    ...(allowsSampling &&
+      changed.sampled !== false && {
+        warnings: ["the cluster's rounds are not sampled while it watches models, so routing learns less from them"],
+      }),
+  };
+}
+
 async function changeNames(
   kind: NameKind,
   options: ChangeOptions,
@@ -140,7 +181,7 @@ async function changeNames(
 }
 
 /** The fields that only a cluster with a catalogue has. */
-const CATALOGUE_FIELDS = ['keys', 'models', 'tasks', 'fields', 'maxRequestsPerRouter', 'trigger'];
+const CATALOGUE_FIELDS = ['keys', 'models', 'tasks', 'watch', 'fields', 'maxRequestsPerRouter', 'trigger'];
 
 async function setVector(options: ChangeOptions & VectorOptions): Promise<object> {
   const { dir: directory } = options;

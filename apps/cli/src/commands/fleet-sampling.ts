@@ -77,7 +77,7 @@ function warnAboutConsent(terms: PolicyTerms): string {
 export const describeRoutingGain = (terms: PolicyTerms, policy: ClusterPolicy): string =>
   describeSampledRounds(terms, policy) === undefined
     ? `ordinary rounds are too noisy to improve routing with fewer than ${MIN_ROUTERS_WITHOUT_SAMPLING} routers; ` +
-      'for routing, use sampled rounds (--sampled, or secagg fleet sampling on)'
+      'a LiteLLM fleet gains more from watching models for regressions (--watch, or secagg cluster watch)'
     : `a clear gain over routing alone needs about ${MIN_DAILY_SCORES} scored answers a day across the fleet`;
 
 export const fleetSamplingCommand = () =>

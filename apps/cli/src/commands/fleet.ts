@@ -11,6 +11,7 @@ import { type Authority, createAuthority, type PolicyTerms, signPolicy } from '@
 import { type ClusterHash, createClusterHash, DEFAULT_TASKS, policyMessage, type Role } from '@secagg/schema';
 import { certify, changePolicy, DAY_MS, refreshStatement, signNextRoster } from '../authority';
 import { command, group } from '../command';
+import { modelList } from '../compare/options';
 import { signRequests } from '../enrolment/approve-command';
 import { importSigned } from '../enrolment/offline-transfer';
 import { addCoordinator } from '../enrolment/first-coordinator';
@@ -24,6 +25,8 @@ import { published, publishDirectory, signAndPublish } from '../publish';
 import { listDropped, fetchPublishedFleet, mergePublished } from '../published-fleet';
 import { random } from '../random';
 import { tokenFile } from '../services';
+import { describeDetectableLoss } from '../watch/detection-advice';
+import { chooseFirstWatch, describeWatch, fleetJudgeOption } from '../watch/fleet-watch';
 import { checkColluders, describeColluders } from './colluders';
 import { checkDecay, describeDecay, parseDecay } from './decay-option';
 import { fleetHandOverCommand } from './fleet-hand-over';
@@ -53,11 +56,26 @@ export const fleetCommand = () =>
             'also create an operator and a configured coordinator for this URL, so that you can invite routers',
             serviceUrl,
           )
-          .option('--models <names>', 'models to aggregate signals for; requires --coordinator', list)
+          .option(
+            '--models <names>',
+            'models to aggregate signals for (default: the watched ones); requires --coordinator',
+            list,
+          )
+          .option(
+            '--watch <models>',
+            'compare these models in daily rounds to detect regressions; recommended for LiteLLM fleets',
+            modelList,
+          )
+          .option(...fleetJudgeOption)
+          .option(
+            '--routers <n>',
+            'expected number of gateways, used only to estimate the detectable loss',
+            positiveCount,
+          )
           .option('--tasks <names>', `tasks to aggregate for each model (default: ${DEFAULT_TASKS.join(', ')})`, list)
           .option(
             '--sampled',
-            'use sampled rounds, which need far less noise; for gateways that route through their node',
+            'use sampled rounds, which contain only requests that nodes route; for LiteLLM fleets, prefer --watch',
           )
           .option(
             '--decay <fraction>',
@@ -68,9 +86,9 @@ export const fleetCommand = () =>
       ),
       'first',
     ).action((name, options) => {
-      const { coordinator: url, dir: directory, decay, everyS } = options;
+      const { coordinator: url, dir: directory, decay } = options;
       checkDecay(options);
-      const content = chooseFirstContent(options);
+      const content = chooseFirstContent(options, chooseFirstWatch(options));
       const unit = options.unit ?? ('vector' in content ? 'router' : undefined);
       const authority = createAuthority(name, random);
       // Validate the policy first, so that nothing is written if it is rejected.
@@ -78,11 +96,24 @@ export const fleetCommand = () =>
       checkMaxParticipants(options, next.terms.clusters[0].min_participants_per_group);
       // With --rounds, the policy's limit per round applies, and it never exceeds the budget.
       const epsilon = (options.rounds === undefined ? options.epsilon : (options.budgetEpsilon ?? 8)) ?? 1;
+      const [policy] = next.terms.clusters;
+      const hasEstimate =
+        'models' in content && url !== undefined && !options.sampled && policy.privacy_units.includes('request');
+      if (!hasEstimate && options.routers !== undefined)
+        throw new UsageError('--routers requires --coordinator, and ordinary rounds with --unit request');
+      const detection = hasEstimate && {
+        ...(content.watch && { routing: undefined, watch: describeWatch(content.watch) }),
+        detection: describeDetectableLoss(policy, content, { epsilon, decay }, options.routers),
+      };
       const withAdvice = (summary: { readonly warnings?: string[] }): object => {
-        const [policy] = next.terms.clusters;
-        const description = { ...summary, ...(decay && { decay: describeDecay(policy, decay, options.delta) }) };
+        const description = {
+          ...summary,
+          ...detection,
+          ...(decay && { decay: describeDecay(policy, decay, options.delta) }),
+        };
         if ('vector' in content) return addVectorPlan(description, next.terms, content, options);
-        const late = everyS === undefined || decay ? [] : warnAboutInterval(policy, epsilon, everyS);
+        const late =
+          !content.trigger || decay ? [] : warnAboutInterval(policy, epsilon, content.trigger.everyMs / 1000);
         return late.length === 0
           ? description
           : { ...description, warnings: [...(description.warnings ?? []), ...late] };

@@ -14,8 +14,9 @@ import {
   type PartyId,
   SecaggError,
 } from '@secagg/schema';
-import { type SignalDeclarations } from '@secagg/schema/internal';
+import { parseWatchKeys, type SignalDeclarations } from '@secagg/schema/internal';
 import { command } from '../command';
+import { modelList } from '../compare/options';
 import { isCertified } from '../enrolment/approve';
 import {
   describeCeiling,
@@ -46,9 +47,11 @@ import { readAuthorityKey } from '../fleet-directory';
 import { CommandError } from '../output';
 import { listenPort, oneOf, serviceUrl } from '../parse';
 import { withCoordinator } from '../services';
+import { describeSharing } from '../watch/describe-sharing';
+import { addSharingOptions, planOptIn, type SharingOptions } from '../watch/opt-in';
 import { warnAboutRefill } from './policy-options';
 
-export const joinCommand = () =>
+const createCommand = () =>
   command(
     'join',
     "accept an invitation: generate a key, request a certificate and write the node's configuration; run " +
@@ -75,23 +78,30 @@ export const joinCommand = () =>
     .option(...disjointPeriodsOption)
     .option(...rateDecimalsOption)
     .option('--start', 'start the node after joining')
-    .action(async (url, invitation, { start, ...options }, output) => {
-      // Hide the invitation from the process list.
-      process.title = 'secagg join';
-      const token = parseAnyInvitation(invitation === '-' ? await readAll(process.stdin) : invitation);
-      // Only one of several concurrent commands may take over a standalone node.
-      const mayTakeOver = options.dir === undefined && isStandalone(readNodeSettings(STANDALONE_DIRECTORY));
-      const run = () => join(url, token, options);
-      const joined = await (mayTakeOver ? withFileLock(STANDALONE_DIRECTORY, run) : run());
-      if (!start) return { ...joined, start: formatStartCommand(joined.config) };
-      output.out(JSON.stringify(joined, null, 2));
-      output.err('starting the router-node; it will join rounds once its certificate is on the roster');
-      return runNode(joined.config);
-    });
+    .option(
+      '--watch <models>',
+      'compare these watched models for the fleet, at your cost and with the options below',
+      modelList,
+    );
+
+export const joinCommand = () =>
+  addSharingOptions(createCommand()).action(async (url, invitation, { start, ...options }, output) => {
+    // Hide the invitation from the process list.
+    process.title = 'secagg join';
+    const token = parseAnyInvitation(invitation === '-' ? await readAll(process.stdin) : invitation);
+    // Only one of several concurrent commands may take over a standalone node.
+    const mayTakeOver = options.dir === undefined && isStandalone(readNodeSettings(STANDALONE_DIRECTORY));
+    const run = () => join(url, token, options);
+    const joined = await (mayTakeOver ? withFileLock(STANDALONE_DIRECTORY, run) : run());
+    if (!start) return { ...joined, start: formatStartCommand(joined.config) };
+    output.out(JSON.stringify(joined, null, 2));
+    output.err('starting the router-node; it will join rounds once its certificate is on the roster');
+    return runNode(joined.config);
+  });
 
 const formatStartCommand = (config: string): string => `SECAGG_CONFIG=${shellQuote(config)} secagg router-node`;
 
-interface JoinOptions extends SignalDeclarations {
+interface JoinOptions extends SignalDeclarations, SharingOptions {
   readonly dir?: string;
   readonly port?: number;
   readonly maxDrawnEpsilon?: number;
@@ -117,6 +127,8 @@ const join = (url: string, token: InvitationToken, options: JoinOptions) =>
     const wasStandalone = isStandalone(before);
     const unit = before && !wasStandalone && !accepted ? {} : chooseUnit(policy, accepted);
     const needsRestart = wasStandalone && isNodeRunning(readLocalSetUp(directory));
+    const watched = parseWatchKeys((await client.catalogue(cluster))?.keys ?? []);
+    const optIn = planOptIn(directory, options, watched);
     makeDirectory(directory);
     ignoreSecretsInGit(directory);
     const standaloneKey = wasStandalone ? readStandaloneKey(directory, id) : undefined;
@@ -137,6 +149,7 @@ const join = (url: string, token: InvitationToken, options: JoinOptions) =>
       ...(maxDrawnEpsilon !== undefined && { maxDrawnEpsilon }),
       ...unit,
       ...pickDeclarations(options),
+      ...optIn?.save(),
       ...(isLifetime && { budgetWindowDays: 0 }),
     };
     const built = buildSettings(before, { id, cluster, clusterName: token.cluster_name }, changes);
@@ -144,6 +157,7 @@ const join = (url: string, token: InvitationToken, options: JoinOptions) =>
     writeNodeSettings(directory, settings);
     const config = getConfigPath(directory);
     const warnings = policy ? listRequiredConsent(policy) : [];
+    if (optIn) warnings.push(...optIn.warnings);
     if (policy && accepted) warnings.push(...warnAboutRefill(policy));
     if (needsRestart) warnings.push('the standalone node is still running; restart it to connect it to the fleet');
     const next = isAdmitted
@@ -158,6 +172,7 @@ const join = (url: string, token: InvitationToken, options: JoinOptions) =>
       ...(policy && { privacy: describeGuarantee(present, policy, settings) }),
       signals: describeSignalTerms(settings),
       spending_ceiling: describeCeiling(config),
+      ...(await describeSharing(directory, watched)),
       next,
       ...(warnings.length > 0 && { warnings }),
     };

@@ -5,6 +5,7 @@ import { MAX_EXAMPLES } from '@secagg/schema/internal';
 import { type Command } from '../command';
 import { UsageError } from '../output';
 import { positive, positiveCount } from '../parse';
+import { DAILY_TRIGGER, type WatchSettings } from '../watch/fleet-watch';
 import { checkCatalogue } from './catalogue-names';
 
 const DEFAULT_MAX_EXAMPLES = 10_000;
@@ -29,7 +30,7 @@ export const addVectorOptions = <Arguments extends unknown[], Options>(command: 
     .option('--round-s <n>', 'seconds for which a vector round collects contributions (initially 30)', positiveCount)
     .option(
       '--every-s <n>',
-      'seconds between rounds (initially 6 hours, or a day if sampled); for vectors, seconds from a result to the ' +
+      'seconds between rounds (initially 6 hours, or a day with --watch or --sampled); for vectors, seconds from a result to the ' +
         'next round (initially no schedule)',
       positiveCount,
     );
@@ -48,7 +49,8 @@ export interface VectorSettings {
 export interface SignalSettings {
   readonly models: readonly string[];
   readonly tasks?: readonly string[];
-  readonly trigger?: object;
+  readonly watch?: WatchSettings;
+  readonly trigger?: { readonly kind: string; readonly everyMs: number; readonly sampledEveryMs?: number };
 }
 
 const hasVectorOptions = ({ vectorLength, l2Bound, maxExamples, maxParticipants, roundS }: VectorOptions): boolean =>
@@ -88,8 +90,9 @@ export function chooseFirstContent(
     readonly unit?: string;
     readonly verifiedInputs?: unknown;
   },
+  watch?: WatchSettings,
 ): SignalSettings | VectorSettings {
-  const { coordinator, models = [], tasks, unit = 'router', everyS } = options;
+  const { coordinator, models = watch?.models ?? [], tasks, unit = 'router', everyS } = options;
   if (tasks && models.length === 0) throw new UsageError('--tasks requires --coordinator and --models');
   if (!hasVectorOptions(options)) {
     if ((coordinator === undefined) !== (models.length === 0))
@@ -97,9 +100,13 @@ export function chooseFirstContent(
         '--coordinator and --models must be used together; for vectors, use --vector-length instead of --models',
       );
     if (unit === 'example') throw new UsageError('--unit example requires --vector-length and --l2-bound');
-    const names = { models: [...new Set(models)], ...(tasks && { tasks: [...new Set(tasks)] }) };
+    const names = {
+      models: [...new Set(models)],
+      ...(tasks && { tasks: [...new Set(tasks)] }),
+      ...(watch && { watch }),
+    };
     checkCatalogue(names.models, names.tasks);
-    if (everyS === undefined) return names;
+    if (everyS === undefined) return watch ? { ...names, trigger: DAILY_TRIGGER } : names;
     if (coordinator === undefined) throw new UsageError('--every-s requires --coordinator');
     checkRange('--every-s', everyS, 1, MAX_INTERVAL_SECONDS);
     return { ...names, trigger: { kind: 'interval', everyMs: everyS * 1000, sampledEveryMs: everyS * 1000 } };

@@ -5,6 +5,7 @@ import { ADVANCE_DAYS, ALL_TRAFFIC, formatDollars } from '@secagg/comparison';
 import { KEY_VARIABLE, parseGatewayKey, readPriceFile } from '@secagg/gateway-client';
 import { commonVariables, readSettings } from '@secagg/host';
 import { comparisonSettings, isEnabled, trafficEntry } from '@secagg/node-comparison/settings';
+import { type z } from 'zod';
 import { type NodeSettings } from '../enrolment/node-directory';
 import { isWritten, replaceSecret } from '../files';
 import { UsageError } from '../output';
@@ -74,18 +75,41 @@ export function setUpComparisons(directory: string, options: ComparisonOptions, 
     );
     changes.compareKeyFile = KEY_FILE;
   }
-  if (!(before.tokenFile ?? process.env.SECAGG_TOKEN_FILE)) {
-    const path = join(directory, TOKEN_FILE);
-    if (!isWritten(path)) replaceSecret(path, Buffer.from(`${randomBytes(24).toString('hex')}\n`));
-    changes.tokenFile = TOKEN_FILE;
-  }
-  return changes;
+  return { ...changes, ...setUpToken(directory, before) };
 }
+
+/** Creates the node's token unless it has one, and returns the setting to change. */
+export function setUpToken(directory: string, before: NodeSettings): NodeSettings {
+  if (before.tokenFile ?? process.env.SECAGG_TOKEN_FILE) return {};
+  const path = join(directory, TOKEN_FILE);
+  if (!isWritten(path)) replaceSecret(path, Buffer.from(`${randomBytes(24).toString('hex')}\n`));
+  return { tokenFile: TOKEN_FILE };
+}
+
+const comparisonSetUp = setUpSchema.extend({ ...comparisonSettings, aliasesFile: setUpSchema.shape.dataDir });
+export type ComparisonSetUp = z.output<typeof comparisonSetUp>;
+
+/** Reads the settings that a node has if it starts with this file, or with none, in the current environment. */
+export const readComparisonSetUp = (configFile: string | undefined): ComparisonSetUp =>
+  readSettings(comparisonSetUp, process.env, {
+    others: commonVariables,
+    shared: true,
+    file: configFile !== undefined,
+    configFile,
+  }).config;
+
+/** Returns the lines of LiteLLM's config.yaml that send its log to the node. */
+export const listCallbackLines = (nodeUrl: string, token: string | undefined): string[] => [
+  'litellm_settings: { callbacks: [secagg] }',
+  'callback_settings:',
+  `  secagg: { callback_type: generic_api, endpoint: "${nodeUrl}/v1/ingest/litellm", headers: { Authorization: "Bearer ${token}" } }`,
+];
 
 /** @param isTokenNew whether to print the token. Later starts omit it, because their output may go to a log. */
 export function describeComparisons(configFile: string, port: number | undefined, isTokenNew: boolean): string {
-  const options = { others: commonVariables, shared: true, file: true, configFile };
-  const { config } = readSettings(setUpSchema.extend(comparisonSettings), process.env, options);
+  const config = readComparisonSetUp(configFile);
+  if (!isEnabled(config) && config.shareModels)
+    return `The node compares ${config.shareModels.join(', ')} for its fleet. To stop this, run secagg unwatch.`;
   if (!isEnabled(config))
     return (
       'Nothing is compared, because that would send prompts to further providers. To look for a cheaper model, pass ' +
@@ -93,7 +117,6 @@ export function describeComparisons(configFile: string, port: number | undefined
     );
   const { compareTraffic: traffic, compareCandidates: candidates = [], compareBudgetShare: share } = config;
   const token = isTokenNew ? readOwnToken(config) : '<token>';
-  const endpoint = `${getServiceUrl({ ...config, port })}/v1/ingest/litellm`;
   const round = (value: number) => Number(value.toPrecision(3));
   return `
 The node repeats a sample of the requests of ${traffic.includes(ALL_TRAFFIC) ? 'all callers' : traffic.join(', ')}. No user's answer changes.
@@ -103,9 +126,7 @@ All tests together never cost more than ${formatDollars(config.compareMaxUsd)}; 
 
 Merge these lines into LiteLLM's config.yaml, and restart LiteLLM:
 
-litellm_settings: { callbacks: [secagg] }
-callback_settings:
-  secagg: { callback_type: generic_api, endpoint: "${endpoint}", headers: { Authorization: "Bearer ${token}" } }
+${listCallbackLines(getServiceUrl({ ...config, port }), token).join('\n')}
 
 The token is in ${config.tokenFile}. The node's page and all of its other clients need it too.
 `;

@@ -4,7 +4,8 @@ import { type ClusterPolicy, DEFAULT_ROUND_PLAN, defaultFields, type FleetPolicy
 import { SAMPLED_ROUND_INTERVAL_MS } from '@secagg/schema/internal';
 import { createDecayAllocation, predictDecayedRho } from '../commands/decay-option';
 
-const MAX_PARTICIPANTS = 1000;
+export const MAX_PARTICIPANTS = 1000;
+export const FIRST_FIELDS = { ...DEFAULT_ROUND_PLAN.fields, latencySamples: true };
 /** The delta at which the coordinator interprets `epsilon` by default. */
 const DELTA = 1e-6;
 /** With unit `router`, the noise hides this many requests of each router. */
@@ -27,17 +28,16 @@ export interface RoundCost {
 export function createFirstPlan(
   policy: ClusterPolicy,
   suites: FleetPolicy['suites'],
-  { epsilon, decay }: RoundCost,
+  roundCost: RoundCost,
   isSampled = false,
 ): object {
-  const { rho, cost } = planCost(policy, Math.min(epsilon, DEFAULT_ROUND_PLAN.epsilon), decay);
+  const { rho, cost } = planSignalCost(policy, roundCost);
   return {
     minParticipantsPerGroup: policy.min_participants_per_group,
     adaptiveMinimum: true,
     maxParticipants: Math.max(MAX_PARTICIPANTS, policy.min_participants_per_group),
     fields: {
-      ...DEFAULT_ROUND_PLAN.fields,
-      latencySamples: true,
+      ...FIRST_FIELDS,
       ...(suites.every((suite) => suite === 'rlwe-2048') && { unitsPerRequest: COARSE_UNITS_PER_REQUEST }),
     },
     ...(policy.privacy_units.includes('request') ? { privacy: cost } : planUnitRouter(policy, rho, cost)),
@@ -68,15 +68,16 @@ export function createFirstVectorPlan(policy: ClusterPolicy, { epsilon, decay }:
 export function warnAboutInterval(policy: ClusterPolicy, maxEpsilon: number, everySeconds: number): string[] {
   const { budget_window_days: days, budget_rho_units: budget } = policy;
   if (policy.unsafe_no_noise || policy.budget_protects === 'event' || days === 0) return [];
-  const rounds = Math.floor(
-    unitsToRho(budget) / planCost(policy, Math.min(maxEpsilon, DEFAULT_ROUND_PLAN.epsilon)).rho,
-  );
+  const rounds = Math.floor(unitsToRho(budget) / planSignalCost(policy, { epsilon: maxEpsilon }).rho);
   if (rounds * everySeconds >= days * 86_400) return [];
   return [
     `the budget pays for only ${rounds} rounds in ${days} days, so the coordinator will space them further apart ` +
       `than ${everySeconds} s; pass a longer --every-s or a lower --epsilon`,
   ];
 }
+
+export const planSignalCost = (policy: ClusterPolicy, { epsilon, decay }: RoundCost): ReturnType<typeof planCost> =>
+  planCost(policy, Math.min(epsilon, DEFAULT_ROUND_PLAN.epsilon), decay);
 
 /** Limits the cost of a round to what the policy allows. With a decay, `rho` is that of a window's noisiest round. */
 function planCost(

@@ -1,0 +1,54 @@
+/** The settings with which `fleet init` and `cluster watch` make a cluster watch models. */
+import { SecaggError } from '@secagg/schema';
+import { buildWatchKeys } from '@secagg/schema/internal';
+import { DAY_MS } from '../authority';
+import { UsageError } from '../output';
+
+export interface WatchSettings {
+  readonly models: readonly string[];
+  readonly judge?: string;
+}
+
+export const DAILY_TRIGGER = { kind: 'interval', everyMs: DAY_MS };
+
+export const fleetJudgeOption = [
+  '--judge <model>',
+  'the judge that members should use for the watched models',
+] as const;
+
+/** @throws UsageError if the models cannot be watched */
+export function createWatchSettings(models: readonly string[], judge: string | undefined): WatchSettings {
+  const watch = { models, ...(judge !== undefined && { judge: judge.trim() }) };
+  try {
+    buildWatchKeys(models, watch.judge);
+  } catch (error) {
+    throw error instanceof SecaggError ? new UsageError(error.message) : error;
+  }
+  return watch;
+}
+
+/** Returns what the options of `fleet init` watch, if anything. */
+export function chooseFirstWatch(options: {
+  readonly watch?: readonly string[];
+  readonly judge?: string;
+  readonly coordinator?: string;
+  readonly sampled?: true;
+  readonly unit?: string;
+  readonly vectorLength?: number;
+}): WatchSettings | undefined {
+  const { watch, judge, unit = 'request' } = options;
+  if (!watch && judge !== undefined) throw new UsageError('--judge requires --watch');
+  if (!watch) return undefined;
+  if (options.coordinator === undefined) throw new UsageError('--watch requires --coordinator');
+  if (options.sampled) throw new UsageError('--watch requires ordinary rounds; omit --sampled');
+  if (options.vectorLength !== undefined) throw new UsageError('--watch and --vector-length are mutually exclusive');
+  if (unit !== 'request' && unit !== 'both') throw new UsageError(`--watch requires --unit request, got ${unit}`);
+  return createWatchSettings(watch, judge);
+}
+
+export const describeWatch = ({ models, judge }: WatchSettings): string[] => [
+  `members compare ${models.join(', ')} only if their owners allow these models with secagg join --watch or secagg watch`,
+  judge === undefined
+    ? 'name a judge with --judge, because a change of judges can cause false alarms'
+    : `a node warns its owner if its judge is not ${judge}`,
+];
