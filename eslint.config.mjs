@@ -5,9 +5,16 @@ import nx from '@nx/eslint-plugin';
 import tseslint from 'typescript-eslint';
 import portableLibraries from './tools/build/packages/src/portable-libraries.cjs';
 
-const featureLibraries = ['client', 'gateway-formats', 'http', 'journal', 'metrics', 'priors', 'schema'].map(
-  (name) => `lib:${name}`,
-);
+const featureLibraries = [
+  'client',
+  'gateway-formats',
+  'http',
+  'journal',
+  'metrics',
+  'pair-draw',
+  'priors',
+  'schema',
+].map((name) => `lib:${name}`);
 
 /** The libraries that each project may import, listed from the lowest layer to the highest. */
 const boundaries = [
@@ -37,6 +44,7 @@ const boundaries = [
     onlyDependOnLibsWithTags: [...featureLibraries, 'lib:node-feature', 'lib:host', 'lib:protocol', 'lib:routing'],
   },
   { sourceTag: 'lib:comparison', onlyDependOnLibsWithTags: [] },
+  { sourceTag: 'lib:pair-draw', onlyDependOnLibsWithTags: ['lib:schema', 'lib:comparison'] },
   { sourceTag: 'lib:gateway-client', onlyDependOnLibsWithTags: ['lib:client', 'lib:comparison', 'lib:host'] },
   {
     sourceTag: 'lib:node-comparison',
@@ -156,6 +164,7 @@ const pureLibraries = [
   'libs/routing',
   'libs/tasks',
   'libs/comparison',
+  'libs/pair-draw',
   'libs/regressions',
   'libs/gateway-formats',
 ];

@@ -28,6 +28,7 @@ export { combineVerdicts, type Preference } from './judge';
 export {
   ALL_TRAFFIC,
   isAllowed,
+  isExcerpt,
   isOrdinaryCall,
   type LoggedBill,
   readBill,
@@ -42,9 +43,11 @@ export { computeCost, computeMaxCost, type Price, type Prices } from './prices';
 export { reportContest } from './report';
 export { type Recommendation, type Recommendations, recommendationsSchema } from './report-schema';
 export {
+  buildRepeat,
   type CallFailure,
   type CallModel,
   describeCallFailure,
+  judgeAnswers,
   type JudgedComparison,
   listExpectedCalls,
   type Pairing,

@@ -49,6 +49,10 @@ export const isAllowed = ({ metadata }: Fields, traffic: readonly string[]): boo
     fields.some((field) => traffic.includes(`${kind}:${toName(toFields(metadata)[field])}`)),
   );
 
+/** Secagg's own clients report only an excerpt of each prompt, and no route. */
+export const isExcerpt = ({ secagg, metadata, response_cost_failure_debug_info: flag }: Fields): boolean =>
+  (secagg !== undefined || typeof flag === 'boolean') && !toFields(metadata).user_api_key_request_route;
+
 export const readBill = (payload: Fields): LoggedBill => ({
   model: toName(payload.model_group) || toName(payload.model),
   usd: toAmount(payload.response_cost),

@@ -53,7 +53,7 @@ export interface JudgedComparison extends Comparison {
 export const describeCallFailure = ({ model, problem, cause }: CallFailure): string =>
   `${model} ${CALL_PROBLEMS[problem]}${cause === undefined ? '' : ` (${cause})`}`;
 
-const buildRepeat = ({ request, logged }: Sample): ChatRequest =>
+export const buildRepeat = ({ request, logged }: Sample): ChatRequest =>
   limitOutput(request, Math.max(MIN_OUTPUT_TOKENS, OUTPUT_FACTOR * (logged?.answer.outputTokens ?? 0)));
 
 /** Lists the calls of a comparison with two verdicts, assuming that both answers are as long as the logged one. */
@@ -97,7 +97,7 @@ export async function runComparison(
   return 'problem' in judged ? judged : { ...unjudged, ...judged };
 }
 
-async function judgeAnswers(
+export async function judgeAnswers(
   request: ChatRequest,
   { baselineText, challengerText }: Pick<JudgedComparison, 'baselineText' | 'challengerText'>,
   { judge, nonce }: Pairing,

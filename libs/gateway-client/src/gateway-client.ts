@@ -59,6 +59,8 @@ export interface GatewayOptions {
   readonly prices?: Prices | undefined;
   /** Returns a fresh value by which the node recognises a call in the gateway's reports. */
   readonly createMark?: () => string;
+  /** If true, calls do not wait for each other's connections, and a bill never changes a later call's highest cost. */
+  readonly isolatesCalls?: boolean;
 }
 
 export class GatewayClient {
@@ -77,7 +79,7 @@ export class GatewayClient {
     this.baseUrl = options.url.slice(0, options.url.length - suffix.length);
     this.chatPath = suffix.startsWith('/chat') ? '/chat/completions' : '/v1/chat/completions';
     this.service = parseServiceUrl(this.baseUrl);
-    this.dispatcher = createDispatcher(this.service, { connections: 8 });
+    this.dispatcher = createDispatcher(this.service, { connections: options.isolatesCalls ? 1024 : 8 });
     this.prices = options.prices ?? new Map();
   }
 
@@ -106,7 +108,8 @@ export class GatewayClient {
     if (typeof response === 'string')
       return { problem: 'unreachable', model, usd: CONNECT_ERROR.test(response) ? 0 : maxUsd, cause: response };
     const result = readResponse(response, model, price, maxUsd);
-    if (result.usd > maxUsd && maxUsd > 0) this.surcharges.set(model, (2 * surcharge * result.usd) / maxUsd);
+    if (result.usd > maxUsd && maxUsd > 0 && !this.options.isolatesCalls)
+      this.surcharges.set(model, (2 * surcharge * result.usd) / maxUsd);
     return result;
   }
 

@@ -1,2 +1,2 @@
-export { GatewayClient, gatewayUrl, KEY_VARIABLE, parseGatewayKey } from './gateway-client';
+export { GatewayClient, type GatewayOptions, gatewayUrl, KEY_VARIABLE, parseGatewayKey } from './gateway-client';
 export { readPriceFile } from './price-list';

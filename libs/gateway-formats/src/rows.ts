@@ -52,6 +52,8 @@ export type SkipReason =
   | 'other_evaluation'
   | 'rate_limit'
   | 'request_taken'
+  /** Only shared comparisons may use the task. */
+  | 'reserved_name'
   | 'unlisted';
 
 export interface SkippedRow {
@@ -64,7 +66,7 @@ export type Row = IncomingRow | SkippedRow;
 export type IncomingRow = ObservationRow | ScoreRow;
 
 /** `taken`: a round has claimed the scored request. `unlisted`: the quota for unlisted keys is full. */
-export type RowOutcome = 'accepted' | 'duplicate' | 'taken' | 'unlisted';
+export type RowOutcome = 'accepted' | 'duplicate' | 'taken' | 'unlisted' | 'reserved_name';
 
 /** The schema of a score that the gateway reports separately. */
 export const reportedScore = z.strictObject({

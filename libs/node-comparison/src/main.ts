@@ -1,12 +1,11 @@
 /** The comparison feature on the node's main thread: it tests other models on logged requests, and recommends one. */
 import { recommendationsSchema } from '@secagg/comparison';
-import { GatewayClient, parseGatewayKey, readPriceFile } from '@secagg/gateway-client';
-import { readKeyFile, settingName } from '@secagg/host';
 import { defineOperation, describeReply, json, jsonReply, type Operation } from '@secagg/http';
 import { type Feature } from '@secagg/node-feature/main';
 import { type ComparisonHost, ComparisonService } from './comparison-service';
+import { openGateway, readGatewayKey } from './open-gateway';
 import { buildReport, DISABLED_REPORT, listWarnings } from './report';
-import { type EnabledSettings, isEnabled } from './settings';
+import { isEnabled } from './settings';
 import { type LoggedCall } from './worker';
 
 export interface ComparisonFeature extends Feature<readonly LoggedCall[] | undefined> {
@@ -19,7 +18,8 @@ export function startComparison(host: ComparisonHost): ComparisonFeature {
   const { config, metrics } = host;
   if (!isEnabled(config)) return { routes: [getRecommendations(undefined)], findRecommended: () => undefined };
 
-  const gateway = openGateway(config, host.createCallMark);
+  const key = readGatewayKey(config, 'compareKeyFile');
+  const gateway = openGateway(config, config.compareCandidates, { key, createMark: host.createCallMark });
   let service: ComparisonService | undefined;
   const loaded = host.jobs
     .loadState()
@@ -36,17 +36,6 @@ export function startComparison(host: ComparisonHost): ComparisonFeature {
       service && metrics.comparisonState({ ...buildReport(service), outcomes: service.tester.outcomes }),
     findRecommended: (model) => service?.advisor.listContests().find(({ baseline }) => baseline === model)?.recommended,
   };
-}
-
-function openGateway(config: EnabledSettings, createMark: () => string): GatewayClient {
-  const { compareGatewayUrl: url, compareKeyFile, comparePricesFile: pricesFile, groupAccess } = config;
-  const setting = settingName('compareKeyFile');
-  const key = parseGatewayKey(new TextDecoder().decode(readKeyFile(setting, compareKeyFile, groupAccess)), setting);
-  const prices =
-    pricesFile === undefined
-      ? undefined
-      : readPriceFile(pricesFile, [config.compareJudge, ...config.compareCandidates]);
-  return new GatewayClient({ url, key, prices, createMark });
 }
 
 const getRecommendations = (service: Promise<ComparisonService> | undefined): Operation =>

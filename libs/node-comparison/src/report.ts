@@ -28,7 +28,7 @@ const OBSTACLES: Record<Obstacle & string, string> = {
 
 export const DISABLED_REPORT: Recommendations = {
   enabled: false,
-  summary: 'Nothing is compared, because compareTraffic is not set.',
+  summary: 'There are no private tests, because compareTraffic or compareCandidates is not set.',
   recommendations: [],
   spent_usd: 0,
   allowed_usd: 0,

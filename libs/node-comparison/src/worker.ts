@@ -1,6 +1,7 @@
 /** The comparison feature on the store's thread: it samples the gateway's log, and stores the advisor's state. */
 import {
   isAllowed,
+  isExcerpt,
   isOrdinaryCall,
   type LoggedBill,
   MAX_REQUEST_BYTES,
@@ -45,9 +46,13 @@ export type ComparisonJobs = ReturnType<typeof createJobs>;
 
 export function openComparison(
   host: WorkerHost,
-  { compareTraffic: traffic, compareMaxUsd }: Pick<ComparisonSettings, 'compareTraffic' | 'compareMaxUsd'>,
+  {
+    compareTraffic: traffic,
+    compareCandidates,
+    compareMaxUsd,
+  }: Pick<ComparisonSettings, 'compareTraffic' | 'compareCandidates' | 'compareMaxUsd'>,
 ): WorkerFeature<Note, LoggedCall[]> {
-  if (!traffic) return {};
+  if (!traffic || !compareCandidates) return {};
   const sampler = new LogSampler(traffic);
   return {
     jobs: createJobs(host),
@@ -74,10 +79,6 @@ const createJobs = ({ database, seal }: WorkerHost) => ({
     );
   },
 });
-
-/** Secagg's own clients report only an excerpt of each prompt, and no route. */
-const isExcerpt = ({ secagg, metadata, response_cost_failure_debug_info: flag }: Payload): boolean =>
-  (secagg !== undefined || typeof flag === 'boolean') && !toFields(metadata).user_api_key_request_route;
 
 function isModelError(payload: Payload): boolean {
   const error = readError(payload);

@@ -15,6 +15,7 @@ export const SEALED_TABLES = [
   'cost_profiles',
   'compared_request',
   'comparison_state',
+  'shared_comparisons',
 ] as const;
 export type SealedTable = (typeof SEALED_TABLES)[number];
 

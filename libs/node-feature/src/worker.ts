@@ -6,6 +6,7 @@ import { type GenAiSettings } from '@secagg/gateway-formats/otlp/gen-ai';
 import { type Row, type RowOutcome } from '@secagg/gateway-formats/rows';
 import { type ReportSource } from '@secagg/gateway-formats/sources';
 import { type Database } from '@secagg/journal/sqlite';
+import { type Draw, type DrawOutcome, type Ledger } from '@secagg/pair-draw';
 import { type RewardObservation } from '@secagg/schema';
 import { type KnownRound, type ScoredRequest, type Ticket } from './core-types';
 import { type RowSeal } from './sealed-rows';
@@ -32,11 +33,27 @@ export interface WorkerHost {
   /** A feature may access only its own tables. */
   readonly database: Database;
   readonly seal: RowSeal;
+  readonly pairDraws: PairDraws;
   readonly catalogue: { readonly isKnown: boolean; lists(key: string): boolean };
   /** Returns undefined unless this node created the ranking id for a scored request with this model. */
   readonly readTicket: (rankingId: string, model: string) => Ticket | undefined;
   /** Returns the verified rounds and the totals of other cohorts, latest first. */
   readonly listRounds: () => { readonly rounds: readonly KnownRound[]; readonly totals: readonly KnownRound[] };
+}
+
+export interface AdmittedDraw extends Draw {
+  readonly id: number;
+}
+
+/** The only way for a comparison to enter a round. The core chooses the request and the pair. */
+export interface PairDraws {
+  /** Returns the draw of a settled row, if the core has drawn it. */
+  find(row: Row): AdmittedDraw | undefined;
+  /** Call this once for each draw. The outcome must depend on no other request. */
+  settle(id: number, outcome: DrawOutcome): void;
+  /** Fails the draws that an earlier process left pending, at `maxUsd` each. */
+  resume(maxUsd: number): void;
+  describe(): Ledger & { readonly contributed: number };
 }
 
 export interface RawReport {

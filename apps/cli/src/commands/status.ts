@@ -53,6 +53,7 @@ async function fetchNodeReport(url: string, token?: string): Promise<CommandResu
     `node ${id}: ${state}`,
     '',
     ...formatComparisons(status.comparisons),
+    ...(status.shared_comparisons ? [status.shared_comparisons.summary, ''] : []),
     `fleet      ${standalone ? 'none' : (status.fleet ?? 'not contacted yet')}`,
     `last day   ${scores?.routed_requests ?? 0} requests routed, ${scores?.received ?? 0} scores received`,
     socketPath === undefined ? `page       ${shown}/dashboard/` : `socket     ${socketPath}`,

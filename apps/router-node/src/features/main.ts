@@ -1,5 +1,6 @@
 /** Lists the features that run on the main thread. Only this directory may import a feature. */
 import { startComparison } from '@secagg/node-comparison/main';
+import { startSharing } from '@secagg/node-comparison/sharing/main';
 import { type Feature } from '@secagg/node-feature/main';
 import { startRouting } from '@secagg/node-routing/main';
 import { createFeatureHost } from '../feature-host';
@@ -8,5 +9,10 @@ import { type Router } from '../rounds/router';
 /** Each name must match the name of the feature's other part in worker.ts. */
 export function startFeatures(router: Router): Record<string, Feature> {
   const comparison = startComparison(createFeatureHost(router, 'comparison'));
-  return { routing: startRouting(createFeatureHost(router, 'routing'), comparison.findRecommended), comparison };
+  const sharing = startSharing(createFeatureHost(router, 'sharing'));
+  return {
+    sharing,
+    routing: startRouting(createFeatureHost(router, 'routing'), comparison.findRecommended),
+    comparison,
+  };
 }

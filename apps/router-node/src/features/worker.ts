@@ -1,4 +1,5 @@
 /** Lists the features that run on the observation store's thread. */
+import { openSharing } from '@secagg/node-comparison/sharing/worker';
 import { openComparison } from '@secagg/node-comparison/worker';
 import { openRouting } from '@secagg/node-routing/worker';
 import { type OpenFeatures } from '../observations/observation-service';
@@ -6,4 +7,5 @@ import { type OpenFeatures } from '../observations/observation-service';
 export const openFeatures: OpenFeatures = (host, config) => ({
   routing: openRouting(host, config),
   comparison: openComparison(host, config),
+  sharing: openSharing(host, config),
 });

@@ -8,7 +8,7 @@ import { type Warning } from '@secagg/node-feature/warning';
 import { type AnnouncedRound } from '@secagg/protocol';
 import { getSampling, PPM } from '@secagg/protocol/internal';
 import { encodeObservation, encodeVector, getVectorShape, type RoundConfig, type VectorLayout } from '@secagg/schema';
-import { encodeAndReport, TRIAL_SAMPLING_PPM } from '@secagg/schema/internal';
+import { encodeAndReport, isWatchKey, TRIAL_SAMPLING_PPM } from '@secagg/schema/internal';
 import { type ObservationTables } from '../store/observation-tables';
 import { findMaxTrialDraw } from '../store/trial';
 import { ScoreLimit } from './score-limit';
@@ -18,6 +18,7 @@ interface ChosenData {
   readonly vector: Float64Array;
   /** The number of observations. In a vector round, 1 if a submitted vector is used and otherwise 0. */
   readonly observations: number;
+  readonly usesSignals?: boolean;
   /** Describes limits that affected the selection. */
   readonly warnings?: readonly Warning[];
   /** Claims the data for the round, in the caller's transaction. */
@@ -69,18 +70,20 @@ export function chooseData(
   const rate = announced && Math.min(announced.rate, TRIAL_SAMPLING_PPM / PPM);
   const capacity = Math.min(rules.maxRequests, rules.retainedRows ?? Infinity);
   const maxDraw = rate === undefined ? rules.maxDraw : findMaxTrialDraw(rate, tables.trial.countEligible(), capacity);
-  const ids = sample(tables, layout.keys, period.after, { ...rules, maxDraw });
-  const { vector, warnings } = sumObservations(tables, config, ids);
+  // Comparisons are not drawn at a sampled round's rate.
+  const keys = rate === undefined ? layout.keys : layout.keys.filter((key) => !isWatchKey(key));
+  const ids = sample(tables, keys, period.after, { ...rules, maxDraw });
+  const { vector, warnings, rows, comparisons } = sumObservations(tables, config, ids);
   if (rate !== undefined && rules.requestsPerRequester < rules.maxRequests) warnings.push(REQUESTER_LIMIT_WARNING);
   // Record the node's own values exactly as they enter the sum. With unit `router`, that means after clipping.
   const own = vector.slice();
   if (privacy.unit === 'router') clipToL2Ball(own, privacy.clip_norm);
   return {
     vector,
-    observations: ids.length,
+    observations: rows,
     warnings,
     take: (roundKey) => {
-      tables.claims.put({ roundKey, observations: ids.length }, { ...period, keys: layout.keys });
+      tables.claims.put({ roundKey, observations: rows }, { ...period, keys: layout.keys, comparisons });
       tables.trial.claim(roundKey, rules.nowMs);
       tables.features.notify({ kind: 'contributed', roundKey, vector: own, nowMs: rules.nowMs });
     },
@@ -92,6 +95,7 @@ function chooseSignals({ localSignal, claims }: Tables, config: RoundConfig, now
   return {
     vector,
     observations: 0,
+    usesSignals: true,
     take: (roundKey) => {
       claims.put({ roundKey, observations: 0 });
       localSignal.take(roundKey, config.layout, report, nowMs);
@@ -139,17 +143,25 @@ function sumObservations(
   { observations }: Tables,
   config: RoundConfig,
   ids: number[],
-): { vector: Float64Array; warnings: Warning[] } {
+): { vector: Float64Array; warnings: Warning[]; rows: number; comparisons: number } {
   const { layout, privacy } = config;
   const scores = new ScoreLimit(config, ids);
   const width = layout.fields.length;
   const vector = new Float64Array(layout.keys.length * width);
   const encoded = new Float64Array(width);
+  const counts = { rows: 0, comparisons: 0 };
   for (const observation of observations.read(ids)) {
     const index = encodeObservation(layout, observation, encoded);
+    const isComparison = isWatchKey(layout.keys[index]);
+    // A comparison without a verdict only occupies its place.
+    if (isComparison && observation.quality === undefined) encoded.fill(0);
+    else {
+      counts.rows += 1;
+      counts.comparisons += Number(isComparison);
+    }
     if (privacy.unit === 'request') clipToL2Ball(encoded, privacy.clip_norm);
     for (let field = 0; field < width; field++) vector[index * width + field] += encoded[field];
     scores.note(index, encoded);
   }
-  return { vector, warnings: scores.removeExcess(vector) };
+  return { ...counts, vector, warnings: scores.removeExcess(vector) };
 }

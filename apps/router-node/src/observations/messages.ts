@@ -56,6 +56,7 @@ export type NameCounts = Pick<NameReport, 'catalogue' | 'listed' | 'unlisted'>;
 const SETTINGS = [
   ...(Object.keys(formatSettings) as (keyof typeof formatSettings)[]),
   'cluster',
+  'compareCandidates',
   'compareMaxUsd',
   'compareTraffic',
   'dataDir',
@@ -70,6 +71,10 @@ const SETTINGS = [
   'privacyUnit',
   'requestsPerRequester',
   'requestWindowHours',
+  'shareDailyComparisons',
+  'shareDailyRequests',
+  'shareMaxPriceUsd',
+  'shareModels',
   'signalClusterHash',
   'signalPeriodsDisjoint',
   'signalRateDecimals',

@@ -46,6 +46,8 @@ const open = async (change: Partial<ObservationSettings> = {}, isSealed = true):
   service = await ObservationService.open({
     config: {
       compareMaxUsd: 100,
+      shareDailyComparisons: 50,
+      shareMaxPriceUsd: 0.5,
       dataDir: folder(),
       groupAccess: false,
       cluster: 'ab' as never,

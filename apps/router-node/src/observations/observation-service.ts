@@ -8,6 +8,7 @@ import { type Aliases, createAliases, isEmpty } from '@secagg/gateway-formats/al
 import { createNames } from '@secagg/gateway-formats/names';
 import { createStoreKey, Jobs, systemRandom, type Urgency } from '@secagg/host';
 import { type WorkerFeature, type WorkerHost } from '@secagg/node-feature/worker';
+import { toDrawRules } from '@secagg/pair-draw';
 import { type PriorOptions } from '@secagg/priors';
 import { computePublishedPriorsInSteps, type PublishedPriors } from '@secagg/priors/internal';
 import { deriveEpoch, prepareContribution, readAnnouncement, roundKey } from '@secagg/protocol';
@@ -83,7 +84,10 @@ export class ObservationService {
     this.batches = new OpenBatches(
       { ...options.config, hasOwnMark: new CallMarks(options.identity.secretKey).isMarked },
       names,
-      { acceptRows: (rows) => this.flush(this.intake.acceptRows(rows)) },
+      {
+        acceptRows: (rows) => this.flush(this.intake.acceptRows(rows)),
+        readReport: (report) => tables.pairDraws.read(report),
+      },
       tables.features,
     );
     const renaming = tables.renaming(options.aliases);
@@ -105,6 +109,8 @@ export class ObservationService {
       hash: requesterHash(identity.secretKey),
       rankingIds: new RankingIds(identity.secretKey),
       sealing,
+      drawRules: toDrawRules(config, createAliases(options.aliases).model),
+      now,
     });
     wipe(options.previousStoreKey);
     return new ObservationService(tables, options, now, openFeatures);
@@ -319,6 +325,7 @@ export class ObservationService {
       });
       const contribution = prepareContribution(round, signer, data.vector, systemRandom, preparation.seenAtMs);
       data.take(roundKey(round.config.cluster, round.config.round));
+      this.tables.pairDraws.learnRound(round.config, data.usesSignals === true);
       return { ...contribution, observations: data.observations, warnings: data.warnings ?? [] };
     });
   }

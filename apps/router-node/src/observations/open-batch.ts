@@ -10,7 +10,7 @@ import { type FormatSettings } from '@secagg/gateway-formats/settings';
 import { MAPPERS, openReader } from '@secagg/gateway-formats/sources';
 import { type ValueBounds, type ValueNotes } from '@secagg/gateway-formats/value-counts';
 import { serializeError } from '@secagg/host';
-import { type SettledRow } from '@secagg/node-feature/worker';
+import { type RawReport, type SettledRow } from '@secagg/node-feature/worker';
 import { SecaggError } from '@secagg/schema';
 import { type ByFeature, WorkerFeatures } from '../store/worker-features';
 import { type IngestProgress, type IngestStart, type IngestStep } from './messages';
@@ -19,6 +19,8 @@ type Mapper = (value: unknown) => Row | readonly Row[];
 
 export interface IngestStore {
   acceptRows(rows: readonly IncomingRow[]): Promise<readonly RowOutcome[]>;
+  /** Receives each report while its prompt is available. */
+  readReport?(report: RawReport): void;
 }
 
 export class OpenBatches {
@@ -49,7 +51,11 @@ export class OpenBatches {
     const { settings, store, features } = this;
     const { source, bounds } = start;
     const map: Mapper = (value) => MAPPERS[source](value, settings);
-    const readNotes = (value: unknown, row: Row) => features.readReport({ source, value, row, settings });
+    const readNotes = (value: unknown, row: Row) => {
+      const report = { source, value, row, settings };
+      store.readReport?.(report);
+      return features.readReport(report);
+    };
     return new IngestSession(openReader(start, settings, nextTurn), map, store, bounds, readNotes);
   }
 }

@@ -7,6 +7,7 @@ import { type RequestIds } from '@secagg/gateway-formats/request-ids';
 import { type IncomingRow, type RowOutcome } from '@secagg/gateway-formats/rows';
 import { type AddedRequest } from '@secagg/node-feature/worker';
 import { type RewardObservation, signalKey } from '@secagg/schema';
+import { isWatchKey } from '@secagg/schema/internal';
 import { type ObservationTables } from '../store/observation-tables';
 import { type ObservationRow } from '../store/observations';
 import { type UnsampledRequest } from '../store/unsampled-requests';
@@ -18,7 +19,7 @@ export interface IntakeLimits {
 
 export type IntakeTables = Pick<
   ObservationTables,
-  'observations' | 'reservoir' | 'catalogue' | 'requests' | 'trial' | 'routed' | 'features'
+  'observations' | 'reservoir' | 'catalogue' | 'requests' | 'trial' | 'routed' | 'pairDraws' | 'features'
 >;
 
 export class RowAdder {
@@ -78,9 +79,10 @@ export class RowAdder {
         if (row.observation.ranking_id !== undefined) routedDuplicates.push([ids, row.observation]);
         return 'duplicate';
       }
+      const key = signalKey(row.observation.model, row.observation.task);
+      if (isWatchKey(key)) return 'reserved_name';
       const earlyScore = ids && requests.takeScore(ids);
       const observation = earlyScore === undefined ? row.observation : { quality: earlyScore, ...row.observation };
-      const key = signalKey(observation.model, observation.task);
       const caller = hashCaller(row.call?.caller ?? observation.requester);
       added.push({ id: ids && id, key, caller, observation, outputTokens: row.call?.usage?.output });
 
@@ -111,6 +113,7 @@ export class RowAdder {
     });
     write();
     for (const [{ own: name }, observation] of routedDuplicates) this.markRouted(reports.first([name]), observation);
+    if (this.tables.pairDraws.admit(rows) > 0) this.cachedCounts = undefined;
     trial.save();
     reservoir.countOmitted(omitted);
     waiting.listed += sampled.length;
@@ -124,18 +127,19 @@ export class RowAdder {
   /** Returns the draw of a routed request's row, or undefined if the request teaches only this node. */
   private admitToTrial({ model, task, ranking_id: id = '' }: RewardObservation): number | undefined {
     const { catalogue, trial } = this.tables;
-    return catalogue.lists(signalKey(model, task)) ? trial.admit(id, model, this.now()) : undefined;
+    const key = signalKey(model, task);
+    return catalogue.lists(key) && !isWatchKey(key) ? trial.admit(id, model, this.now()) : undefined;
   }
 
   /** Applies the ranking id of a call's later report, such as a callback whose span arrived first without an id. */
   private markRouted(id: number | undefined, observation: RewardObservation): void {
     const { observations, requests, routed } = this.tables;
     if (id === undefined) return;
-    routed.mark(id);
+    const isCompared = routed.mark(id);
     // The score may have arrived before this report.
     const quality = observations.unsampled.find(id)?.before ?? observation.quality;
     this.tables.features.notify({ kind: 'routed', id, observation: { ...observation, quality }, nowMs: this.now() });
-    const draw = this.admitToTrial(observation);
+    const draw = isCompared ? undefined : this.admitToTrial(observation);
     const earlier = draw === undefined ? undefined : observations.unsampled.withdraw(id);
     if (!earlier) return;
     const row = observations.rowOf({ ...observation, quality: earlier.before }, draw);

@@ -4,6 +4,7 @@ import { type Aliases, createAliases, MAX_RULES, NO_ALIASES, parseAliases } from
 import { normaliseName } from '@secagg/gateway-formats/normalise-name';
 import { decodeText, parseJson, type Step } from '@secagg/host';
 import { compareKeys, joinKey, signalKeySchema, splitSignalKey, withoutNulls } from '@secagg/schema';
+import { isWatchKey } from '@secagg/schema/internal';
 import { type ObservationTables } from '../store/observation-tables';
 import { type NameCounts } from './messages';
 
@@ -99,11 +100,11 @@ export class NameExplainer {
     catalogue: readonly string[] | undefined,
     private readonly aliases: Aliases,
   ) {
-    this.known = catalogue && new KnownNames(catalogue);
+    this.known = catalogue && new KnownNames(catalogue.filter((key) => !isWatchKey(key)));
   }
 
   add(key: string, waiting: number): void {
-    this.keys.push({ key, waiting, ...judge(key, this.known, this.aliases) });
+    if (!isWatchKey(key)) this.keys.push({ key, waiting, ...judge(key, this.known, this.aliases) });
   }
 
   report() {

@@ -8,6 +8,7 @@ import {
   checkEntries,
   checkPeriod,
   describeOmissions,
+  isWatchKey,
   listUnknownFields,
   parseRequestSignal,
   type SignalDeclarations,
@@ -89,6 +90,7 @@ function admitPairs({ localSignal, catalogue }: Tables, totals: SignalTotals, ru
   const unlisted = new Set(waiting.filter((key) => !catalogue.lists(key)));
   const admitted = addTotals([totals], (given) => {
     const key = aliasedKey(rules.aliases, given);
+    if (isWatchKey(key)) return undefined;
     if (catalogue.lists(key)) return key;
     if (unlisted.size < rules.maxUnlistedObservations) unlisted.add(key);
     return unlisted.has(key) ? key : undefined;

@@ -27,6 +27,8 @@ export interface Claim {
 /** The observations that a round covers: those of its keys within a range of ids. */
 interface Coverage extends IdRange {
   readonly keys: readonly string[];
+  /** The number of shared comparisons in the contribution. */
+  readonly comparisons?: number;
 }
 
 export class Claims {
@@ -55,10 +57,12 @@ export class Claims {
     ensure('round.once', isNew, 'stale_round', 'this node has already selected its data for the round');
     const omitted = coverage ? this.reservoir.omitted : 0;
     this.reservoir.countOmitted(-omitted);
+    if (coverage) this.database.run('UPDATE state SET claimed_until_id = ?', coverage.until);
     const claim = {
       round_key: roundKey,
       observations,
       omitted,
+      comparisons: coverage?.comparisons ?? 0,
       after_id: coverage?.after ?? 0,
       until_id: coverage?.until ?? 0,
       unmarked_keys: coverage ? JSON.stringify(coverage.keys) : null,
@@ -109,6 +113,8 @@ export class Claims {
         } else {
           for (const table of this.precomputed) table.remove(roundKey);
           this.trial.settle(roundKey);
+          const claimed = 'SELECT total(comparisons) FROM claim WHERE round_key = ?';
+          this.database.run(`UPDATE state SET comparisons = comparisons + (${claimed})`, roundKey);
         }
         this.database.run('DELETE FROM claim WHERE round_key = ?', roundKey);
       }

@@ -213,4 +213,16 @@ export const observationMigrations: readonly Migration[] = [
       -- The counts and the spending of background comparisons.
       CREATE TABLE comparison_state (id INTEGER PRIMARY KEY CHECK (id = 1), body TEXT NOT NULL);
     `,
+  `
+      -- The counts of shared comparisons. Their rows are observations with a draw below -2^32, and no other row may have their keys.
+      CREATE TABLE shared_comparisons (id INTEGER PRIMARY KEY CHECK (id = 1), body TEXT NOT NULL);
+      DELETE FROM observation WHERE key GLOB '[[]*:secagg.watch';
+
+      -- comparison: the observation that replaces the row of a drawn request. Such a request also has is_routed.
+      -- comparisons: the verdicts in published rounds (state) or in one round (claim). claimed_until_id: the highest id that any claim has covered.
+      ALTER TABLE unsampled_request ADD COLUMN comparison INTEGER;
+      ALTER TABLE state ADD COLUMN comparisons INTEGER NOT NULL DEFAULT 0;
+      ALTER TABLE state ADD COLUMN claimed_until_id INTEGER NOT NULL DEFAULT 0;
+      ALTER TABLE claim ADD COLUMN comparisons INTEGER NOT NULL DEFAULT 0;
+    `,
 ].map((sql, before) => ({ number: before + 1, sql }));

@@ -2,7 +2,9 @@
 import { join } from 'node:path';
 import { aliasedKey, type Aliases, type AliasRules, createAliases } from '@secagg/gateway-formats/aliases';
 import { Database } from '@secagg/journal/sqlite';
+import { type DrawRules } from '@secagg/pair-draw';
 import { splitSignalKey } from '@secagg/schema';
+import { isWatchKey } from '@secagg/schema/internal';
 import { HOUR_MS } from '../retention-limits';
 import { Claims } from './claims';
 import { LocalSignalTable } from './local-signal';
@@ -14,6 +16,7 @@ import { AcceptedBatches, ReportedRequests } from './reported-requests';
 import { Reservoir } from './reservoir';
 import { RoutedRequests } from './routed-requests';
 import { openRowSeal, type RequesterHash, type RowSealOptions } from './row-seal';
+import { SharedComparisons } from './shared-comparisons';
 import { TrialTable } from './trial';
 import { WorkerFeatures } from './worker-features';
 
@@ -33,6 +36,9 @@ interface TablesOptions {
   readonly requestsPerRequester?: number | undefined;
   /** Replaces the secret random draws, for tests. */
   readonly draw?: () => number;
+  /** Without them, no request is drawn for a shared comparison. */
+  readonly drawRules?: DrawRules | undefined;
+  readonly now?: () => number;
   readonly groupAccess?: boolean;
 }
 
@@ -54,6 +60,8 @@ export function openObservationTables({ dataDir, cluster = '', hash, groupAccess
     const localVector = new LocalVectorTable(database, sealed, cluster);
     const routed = new RoutedRequests(database, observations);
     const requests = new ReportedRequests(database, observations, hash, sealed, routed, features);
+    const { drawRules, now } = options;
+    const pairDraws = new SharedComparisons(database, sealed, { observations, requests, routed }, drawRules, now);
     const readTicket = (id: string, model: string) => options.rankingIds?.read(id, model);
     const renameOthers = (getNewKey: (key: string) => string): void => {
       for (const table of [observations.unsampled, localSignal]) table.rename(getNewKey);
@@ -67,11 +75,12 @@ export function openObservationTables({ dataDir, cluster = '', hash, groupAccess
       reservoir,
       trial,
       routed,
+      pairDraws,
       claims: new Claims(database, observations, reservoir, [localSignal, localVector], features, trial),
       catalogue,
       requests,
       features,
-      shared: { database, seal: sealed, catalogue, readTicket },
+      shared: { database, seal: sealed, catalogue, readTicket, pairDraws },
       renaming: (rules: AliasRules) => new Renaming(database, observations, requests, renameOthers, rules),
       transaction: <T>(work: () => T): T => database.transaction(work),
       durably: <T>(name: string, work: () => T): T => database.durably(name, work),
@@ -174,12 +183,18 @@ class Renaming {
   private begin(text: string): string[] {
     const begun = this.database.get('SELECT renaming_until FROM state WHERE renaming_by = ?', text)?.[0];
     if (begun === undefined) {
-      this.renameOthers((key) => aliasedKey(this.aliases, key));
+      this.renameOthers((key) => this.getNewKey(key));
       const newest = 'SELECT coalesce(max(id), 0) FROM observation';
       this.database.run(`UPDATE state SET renaming_by = ?, renaming_until = (${newest})`, text);
     }
     this.until = this.database.get('SELECT renaming_until FROM state')?.[0] as number;
     const waiting = this.observations.waitingByKey(ALL).map(([key]) => key);
-    return waiting.filter((key) => aliasedKey(this.aliases, key) !== key);
+    return waiting.filter((key) => this.getNewKey(key) !== key);
+  }
+
+  /** An alias must not turn a comparison into a request, or a request into a comparison. */
+  private getNewKey(key: string): string {
+    const newKey = aliasedKey(this.aliases, key);
+    return isWatchKey(key) || isWatchKey(newKey) ? key : newKey;
   }
 }

@@ -15,7 +15,7 @@ export interface ObservationRow {
   /** Keyed hash of the requester, or null if the report names none. */
   readonly requester: string | null;
   readonly body: string;
-  /** Secret random number that decides whether the row is sampled. Lower draws come first. Negative for trial rows. */
+  /** Secret random number that orders rows for sampling, lowest first. Negative for trial and comparison rows. */
   readonly draw: number;
   /** Keyed hash of the caller, for the node's own statistics. Rounds ignore it. */
   readonly caller?: string | null;

@@ -23,7 +23,7 @@ export class ReportedRequests {
     private readonly observations: ObservationTable,
     private readonly hash: RequesterHash,
     private readonly sealed: RowSeal,
-    private readonly routed: Pick<RoutedRequests, 'has' | 'mark'>,
+    private readonly routed: Pick<RoutedRequests, 'merge'>,
     private readonly features: WorkerFeatures,
   ) {
     this.recount();
@@ -32,6 +32,23 @@ export class ReportedRequests {
   /** Looks up the names of a batch of reports. */
   reports(all: readonly RequestIds[]): Reports {
     return this.known(all.flatMap(namesToLookUp));
+  }
+
+  /** Returns the stored reports that were never selected for `purpose` before, each with the id of its request. */
+  selectOnce<T extends { readonly ids: RequestIds }>(
+    rows: readonly T[],
+    purpose: string,
+    nowMs: number,
+  ): [T, number][] {
+    const reports = this.known(rows.flatMap(({ ids }) => [ids.own, `${purpose}-${ids.own}`]));
+    const selected = rows.flatMap((row): [T, number][] => {
+      const [id, own] = [reports.first([row.ids.own]), `${purpose}-${row.ids.own}`];
+      if (id === undefined || reports.first([own]) !== undefined) return [];
+      reports.put({ own, others: [], scoredAs: [] }, id);
+      return [[row, id]];
+    });
+    reports.write(nowMs);
+    return selected;
   }
 
   move(from: number, to: number): void {
@@ -113,7 +130,7 @@ export class ReportedRequests {
   private absorb({ ids, kept, surplus, quality: reported }: Duplicate): void {
     let inherited: number | undefined;
     for (const id of surplus) {
-      if (this.routed.has(id)) this.routed.mark(kept);
+      this.routed.merge(id, kept);
       this.move(id, kept);
       const sampled = this.observations.withdraw(id);
       const request = sampled

@@ -1,11 +1,11 @@
-/** Keeps a routed call out of rounds if the node has also stored a report of it that had no ranking id. */
+/** Keeps the ordinary row of a call out of rounds if another report shows that the call was routed, or draws it. */
 import { type Database } from '@secagg/journal/sqlite';
 import { type ObservationTable } from './observations';
 
 export class RoutedRequests {
   constructor(
     private readonly database: Database,
-    private readonly observations: Pick<ObservationTable, 'evict'>,
+    private readonly observations: Pick<ObservationTable, 'evict' | 'withdraw'>,
   ) {}
 
   has(id: number): boolean {
@@ -14,11 +14,40 @@ export class RoutedRequests {
     return isInTrial || this.database.get(sql, id) !== undefined;
   }
 
-  /** Marks a request as routed. Unless the request is in the trial, it then teaches only this node. */
-  mark(id: number): void {
+  /**
+   * Marks a request as routed. Unless the request is in the trial, it then teaches only this node.
+   * @returns true if the request was drawn for a comparison, whose row is withdrawn if it still waits
+   */
+  mark(id: number): boolean {
     if (this.database.get('SELECT 1 FROM observation WHERE id = ? AND draw >= 0 AND taken_by IS NULL', id))
       this.observations.evict([id]);
     this.database.run('UPDATE unsampled_request SET is_routed = 1 WHERE id = ?', id);
+    const comparison = this.findComparison(id);
+    if (comparison !== undefined) this.observations.withdraw(comparison);
+    return comparison !== undefined;
+  }
+
+  /**
+   * Removes the ordinary row of a request in favour of the row `comparison`. Scores still reach the node's own priors.
+   * @returns false if the request is routed or already drawn, or if a round may have used its ordinary row
+   */
+  replace(id: number, comparison: number): boolean {
+    if (this.has(id) || this.precedesClaim(id)) return false;
+    this.mark(id);
+    return this.database.run('UPDATE unsampled_request SET comparison = ? WHERE id = ?', comparison, id) > 0;
+  }
+
+  /** Passes the state of a request on to `kept`, which has turned out to be the same call. */
+  merge(id: number, kept: number): void {
+    const comparison = this.findComparison(id);
+    if (comparison !== undefined && this.replace(kept, comparison)) return;
+    if (comparison !== undefined) this.observations.withdraw(comparison);
+    if (this.has(id) || (this.precedesClaim(id) && this.findComparison(kept) !== undefined)) this.mark(kept);
+  }
+
+  /** Compares only ids, because whether the round really sampled a row depends on other requests. */
+  precedesClaim(id: number): boolean {
+    return id <= (this.database.get('SELECT claimed_until_id FROM state')?.[0] as number);
   }
 
   /** Removes the waiting trial rows of unlisted keys, because a later round would not count them as eligible. */
@@ -28,5 +57,10 @@ export class RoutedRequests {
          AND key IN (SELECT key FROM observation_count WHERE key NOT IN (SELECT key FROM catalogue))`,
     );
     this.observations.evict(rows.map(([id]) => id as number));
+  }
+
+  private findComparison(id: number): number | undefined {
+    const sql = 'SELECT comparison FROM unsampled_request WHERE id = ? AND comparison IS NOT NULL';
+    return this.database.get(sql, id)?.[0] as number | undefined;
   }
 }

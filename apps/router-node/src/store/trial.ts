@@ -2,7 +2,7 @@
  * Admits the reports of trial requests, and counts the requests that were eligible for the trial.
  *
  * A trial row is an observation whose draw is its coin minus `COIN_RANGE`. Its draw is thus lower than that of every
- * other row, so other rows never displace it, and a limit on the draw selects the trial rows below a sampling rate.
+ * ordinary row, so such rows never displace it, and a limit on the draw selects the trial rows below a sampling rate.
  */
 import { type Database } from '@secagg/journal/sqlite';
 import { ID_LIFETIME_MS } from '@secagg/node-feature/core-types';

@@ -63,6 +63,31 @@ export const routerNodeStatusSchema = z.looseObject({
   warnings: z.array(warningSchema).optional(),
   /** The response of `GET /v1/recommendations`. Absent unless the node compares models. */
   comparisons: z.looseObject({ summary: z.string(), spent_usd: z.number() }).optional(),
+  /** The comparisons that the node makes for its fleet. Absent unless `shareModels` is set. */
+  shared_comparisons: z
+    .object({
+      /** `drawing`, or the reason for a pause. */
+      state: z.string(),
+      summary: z.string(),
+      /** The pairs that the owner allows and the fleet watches. */
+      pairs: z.array(z.array(z.string())),
+      judge: z.string(),
+      fleet_judge: z.string().nullable(),
+      expected_per_day: z.number(),
+      daily_requests: z.number(),
+      eligible_today: z.number(),
+      /** Null unless the node ran for that whole day. */
+      eligible_yesterday: z.number().nullable(),
+      /** The sum of `pending`, `completed` and `failed`. */
+      drawn: z.number(),
+      pending: z.number(),
+      completed: z.number(),
+      /** The completed comparisons in rounds that were published, or may have been. */
+      contributed: z.number(),
+      failed: z.record(z.string(), z.number()),
+      spent_usd: z.number(),
+    })
+    .optional(),
   /** Earlier releases omit this field. */
   documents: documentsStatusSchema.optional(),
   /**

@@ -1,0 +1,131 @@
+/** Runs a node's store with both comparison features in the test's thread, and reveals each round's vector. */
+import { type AliasRules, NO_ALIASES } from '@secagg/gateway-formats/aliases';
+import { type ReportSource } from '@secagg/gateway-formats/sources';
+import { DEFAULT_BOUNDS } from '@secagg/gateway-formats/value-counts';
+import { openSharing, type SharingCounts, type SharingSummary } from '@secagg/node-comparison/sharing/worker';
+import { type LoggedCall, openComparison } from '@secagg/node-comparison/worker';
+import { type StoreEvent } from '@secagg/node-feature/worker';
+import { type DrawOutcome } from '@secagg/pair-draw';
+import { LocalFleet, type RoundPlan, type RoundState } from '@secagg/protocol';
+import { random } from '@secagg/sandbox/random';
+import { defaultFields } from '@secagg/schema';
+import { buildWatchKeys } from '@secagg/schema/internal';
+import { type ObservationSettings } from '../../src/observations/messages';
+import { ObservationService, type OpenFeatures } from '../../src/observations/observation-service';
+
+export const [PAIR] = buildWatchKeys(['better', 'usual']);
+export const ORDINARY = 'usual:general';
+const START_MS = Date.UTC(2026, 0, 1, 12);
+
+const SETTINGS = {
+  compareMaxUsd: 100,
+  compareTraffic: ['all'],
+  shareModels: ['usual', 'better'],
+  shareDailyRequests: 4000,
+  shareDailyComparisons: 50,
+  shareMaxPriceUsd: 0.5,
+  groupAccess: false,
+  cluster: 'ab' as never,
+  maxRememberedRequests: 500_000,
+  maxRequestsPerRound: 50_000,
+  maxUnlistedObservations: 100,
+  observationRetentionHours: 168,
+  countRateLimits: true,
+  defaultTask: 'general',
+  foundTasks: [],
+  taskAttribute: 'task',
+  requestWindowHours: 24,
+  priorAgeLimitHours: 168,
+  privacyUnit: 'request',
+  priorHalfLifeHours: 72,
+} satisfies Partial<ObservationSettings>;
+
+export class SharingStore {
+  nowMs = START_MS;
+  service!: ObservationService;
+  private readonly fleet = new LocalFleet({
+    routers: 3,
+    committee: { size: 1, threshold: 1 },
+    random,
+    nowMs: START_MS,
+  });
+  readonly identity = this.fleet.routers[0].identity;
+  private vector: Float64Array | undefined;
+
+  constructor(private readonly dataDir: string) {
+    this.fleet.startEpoch(START_MS);
+  }
+
+  async open(change: Partial<ObservationSettings> = {}, aliases: AliasRules = NO_ALIASES): Promise<void> {
+    const apply = (event: StoreEvent): void => {
+      if (event.kind === 'contributed') this.vector = event.vector;
+    };
+    const features: OpenFeatures = (host, config) => ({
+      comparison: openComparison(host, config),
+      sharing: openSharing(host, config),
+      observer: { apply },
+    });
+    const config = { ...SETTINGS, dataDir: this.dataDir, ...change };
+    this.service = await ObservationService.open(
+      { config, identity: this.identity, aliases },
+      features,
+      () => this.nowMs,
+    );
+  }
+
+  async restart(...options: Parameters<SharingStore['open']>): Promise<void> {
+    await this.service.close();
+    await this.open(...options);
+  }
+
+  async report(body: object, source: ReportSource = 'litellm') {
+    const start = { source, format: 'json', bounds: DEFAULT_BOUNDS } as const;
+    const pieces = [Buffer.from(JSON.stringify(body))];
+    const { summaries, result } = await this.service.ingest({ id: 1, start, pieces, end: 'whole' });
+    const { sharing, comparison } = summaries as { sharing: SharingSummary; comparison: LoggedCall[] };
+    return { ...sharing, calls: comparison, answer: result!.answer };
+  }
+
+  readonly jobs = {
+    describe: () => this.service.runFeatureJob(['sharing', 'describe', undefined]) as Promise<SharingCounts>,
+    settle: (result: { id: number; outcome: DrawOutcome }) =>
+      this.service.runFeatureJob(['sharing', 'settle', result]) as Promise<SharingCounts>,
+  };
+
+  /** Returns the sums of each key that has rows, in natural units. */
+  async runRound(change: Partial<RoundPlan> = {}, release: 'published' | 'unused' = 'published') {
+    const plan: Omit<RoundPlan, 'cluster' | 'round'> = {
+      keys: [PAIR, ORDINARY],
+      fields: defaultFields({ quality: true, cost: true }),
+      maxRequestsPerRouter: 10_000,
+      minParticipantsPerGroup: 2,
+      maxParticipants: 3,
+      groups: 1,
+      privacy: { unit: 'request', rho: 0.01, assumedColluders: 1, deltaInverse: 1_000_000 },
+      sendDelayMs: 0,
+      durationMs: 1000,
+      ...change,
+    };
+    const { key: roundKey } = this.fleet.announce(plan, START_MS);
+    const { announcement, epoch, config } = (this.fleet.coordinator.state.rounds.get(roundKey) as RoundState).verified;
+    this.fleet.coordinator.state.rounds.delete(roundKey);
+    const open = { announcement, epoch_certificate: epoch.certificate };
+    await this.service.prepare({ open, secretKey: this.identity.secretKey, seenAtMs: 0 });
+    await this.service.release({ roundKey, release });
+
+    const { keys, fields } = config.layout;
+    const sums: Record<string, Record<string, number>> = {};
+    keys.forEach((key, k) => {
+      const units = this.vector?.subarray(k * fields.length, (k + 1) * fields.length);
+      if (!units?.some((value) => value !== 0)) return;
+      const centred = new Map<string, number>(fields.map(({ name, scale }, f) => [name, units[f] / scale]));
+      sums[key] = {};
+      for (const { name, centre_units: centre, scale } of fields) {
+        const count = centred.get(`${name}_samples`) ?? centred.get('samples')!;
+        sums[key][name] = Math.round(1e6 * (centred.get(name)! + (count * centre) / scale)) / 1e6;
+      }
+    });
+    this.vector = undefined;
+    return sums;
+  }
+}

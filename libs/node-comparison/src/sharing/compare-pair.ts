@@ -1,0 +1,54 @@
+/**
+ * Performs one shared comparison. Both models answer afresh and are treated alike, so the result does not depend on
+ * the model that served the request. No state is shared with any other comparison.
+ */
+import {
+  buildRepeat,
+  type CallModel,
+  type ChatRequest,
+  judgeAnswers,
+  listExpectedCalls,
+  type Pairing,
+  sumBy,
+} from '@secagg/comparison';
+import { type GatewayClient } from '@secagg/gateway-client';
+import { type DrawOutcome } from '@secagg/pair-draw';
+
+/**
+ * The quality is that of the challenger. An empty answer loses, but an error is no result, because a misconfigured
+ * gateway would otherwise look like a regression.
+ * @param maxUsd a call starts only if its highest cost at list prices fits into the rest of this amount
+ */
+export async function comparePair(
+  request: ChatRequest,
+  pairing: Pairing,
+  gateway: Pick<GatewayClient, 'getMaxCost' | 'complete'>,
+  maxUsd: number,
+): Promise<DrawOutcome> {
+  let usd = 0;
+  const fail = (problem: string): DrawOutcome => ({ failure: problem === 'budget' ? 'price_cap' : problem, usd });
+  const call: CallModel = async (model, body) => {
+    if (usd + gateway.getMaxCost(model, body) > maxUsd) return { problem: 'budget', model, usd: 0 };
+    const result = await gateway.complete(model, body);
+    usd += result.usd;
+    return result;
+  };
+
+  // Do not pay for answers that could not be judged.
+  const neededUsd = sumBy(listExpectedCalls({ request }, pairing), (next) =>
+    gateway.getMaxCost(next.model, next.request),
+  );
+  if (neededUsd > maxUsd) return fail(neededUsd === Infinity ? 'unpriced' : 'budget');
+  const texts: string[] = [];
+  for (const model of [pairing.challenger, pairing.baseline]) {
+    const answer = await call(model, buildRepeat({ request }));
+    if ('problem' in answer) return fail(answer.problem);
+    texts.push(answer.text);
+  }
+  const [challengerText, baselineText] = texts;
+  if (challengerText === baselineText) return { quality: 0.5, usd };
+  if (texts.includes('')) return { quality: challengerText === '' ? 0 : 1, usd };
+  const judged = await judgeAnswers(request, { challengerText, baselineText }, pairing, call);
+  if ('problem' in judged) return fail(judged.problem);
+  return { quality: judged.outcome === 'win' ? 1 : judged.outcome === 'loss' ? 0 : 0.5, usd };
+}
