@@ -146,10 +146,9 @@ function readSuccesses({ source }: RoundEvidence): [string, NoisyRatio][] {
   return read ? source.layout.keys.map((key, index) => [key, read(index)]) : [];
 }
 
-// Predicts each model–task pair from all the others (docs/reference/priors.md, "Other tasks"). A pair's success
-// probability is modelled as the sum of three normally distributed effects: one for the model, one for the task and one
-// for the pair. Their standard deviations are unknown, so the result is averaged over a grid of values, weighted by the
-// likelihood of the evidence.
+// Predicts each model–task pair from all the others. A pair's success probability is modelled as the sum of three
+// normally distributed effects: one for the model, one for the task and one for the pair. Their standard deviations are
+// unknown, so the result is averaged over a grid of values, weighted by the likelihood of the evidence.
 
 /** Standard deviation of a pair's request count, as a fraction of the count expected from its model and task. */
 const COUNT_SPREAD = 0.7;

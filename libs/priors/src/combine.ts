@@ -201,8 +201,8 @@ function addSummary(total: Summary, { count, sum, squares }: Summary, weight: nu
 }
 
 /**
- * Estimates the mean of a positive quantity whose standard deviation is proportional to its mean
- * (docs/reference/priors.md, "Latency and cost"). Returns null if no values were reported.
+ * Estimates the mean of a positive quantity whose standard deviation is proportional to its mean, with the Gamma
+ * quasi-likelihood (McCullagh and Nelder, Generalized Linear Models, 1989). Returns null if no values were reported.
  */
 function estimatePositiveMean(
   own: OwnStatistics,
@@ -286,7 +286,8 @@ function squaredVariation({ count, sum, squares }: Summary, assumed: number): nu
   return (weight * own + VARIATION_REQUESTS * assumed * assumed) / (weight + VARIATION_REQUESTS);
 }
 
-// Success probability (docs/reference/priors.md, "Success").
+// Success probability. Exact evidence updates a Beta prior. Noisy evidence multiplies that density on a grid, and the
+// result is the Beta distribution with the same mean and variance.
 
 /**
  * The fraction of the posterior's standard deviation used for sampling. It was chosen by measurement.
@@ -331,8 +332,7 @@ export function fitBeta({ mean: exact, variance }: Moments): Beta {
 }
 
 /**
- * Returns the distribution for Thompson sampling, which has the same mean and a smaller variance
- * (docs/reference/priors.md, "Exploration").
+ * Returns the distribution for Thompson sampling, which has the same mean and a smaller variance.
  * @param exploration The fraction of the standard deviation to retain, from 0 to 1.
  * @param others The correlation between models at this task. Shared uncertainty is removed because it does not affect
  * the choice.

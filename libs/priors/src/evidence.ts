@@ -1,4 +1,4 @@
-/** The evidence that one verified round provides about one model–task pair (docs/reference/priors.md, "Evidence"). */
+/** The evidence that one verified round provides about one model–task pair. */
 import {
   costPerToken,
   type KeyDetails,

@@ -1,4 +1,9 @@
-/** The likelihood of a mean given noisy sums (docs/reference/priors.md, "Noisy sums"). */
+/**
+ * The likelihood of a mean x, given a noisy sum S and a noisy count N. Integrating out the true count under a flat
+ * prior gives the normal density of S - x N, with the variance var(S) - 2 x cov(S, N) + x^2 var(N). This is Fieller's
+ * pivot (JRSS B 16, 1954), which, unlike S / N, remains valid if N is small relative to its noise. The density is
+ * multiplied by the probability that the count is not negative.
+ */
 import { DEFAULT_WITHHOLD_BELOW, keyIndex, type RoundLayout, type Withheld } from '@secagg/schema';
 import { getDenominator, isPlaceholder } from '@secagg/schema/internal';
 import {
@@ -214,7 +219,9 @@ export function readCellFromResult(round: ResultRound, key: string): CellEvidenc
   };
 }
 
-// Pooling of evidence across rounds (docs/reference/priors.md, "Several rounds").
+// Pooling of evidence across rounds. A pair is assumed to have the same share of the requests in every round, so the
+// product of the rounds' likelihoods equals the likelihood of one weighted sum. Weighting a log-likelihood by its age
+// is a power prior (Ibrahim and Chen, Statistical Science 15, 2000).
 
 /**
  * Cap on the weight of other cohorts in a prior, in requests, because one malicious router there can falsify a total.

@@ -1,5 +1,5 @@
 /**
- * Predicts each model–task pair's mean score from the scores of all other pairs (docs/reference/priors.md, "Quality").
+ * Predicts each model–task pair's mean score from the scores of all other pairs.
  * The model is the same as for success: a sum of effects for the model, the task and the pair.
  */
 import { DEFAULT_WITHHOLD_BELOW } from '@secagg/schema';

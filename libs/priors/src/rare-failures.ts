@@ -1,5 +1,5 @@
 /**
- * Refines the priors of model–task pairs that almost always succeed (docs/reference/priors.md, "Rare failures").
+ * Refines the priors of model–task pairs that almost always succeed.
  *
  * The model in `catalogue.ts` assumes that pairs differ by at least 0.1 in their success rate. Near a rate of 1, a Beta
  * distribution that wide has most of its weight within 0.0001 of 1. This module fits the same model again, to the

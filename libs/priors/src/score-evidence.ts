@@ -1,7 +1,4 @@
-/**
- * Adds up the quality scores of one model–task pair across rounds and local requests (docs/reference/priors.md,
- * "Quality").
- */
+/** Adds up the quality scores of one model–task pair across rounds and local requests. */
 import { DEFAULT_WITHHOLD_BELOW, keyIndex, type RoundLayout } from '@secagg/schema';
 import { type NoisyRatio, type OwnBucket, type RoundEvidence, TOTALS } from './evidence';
 import { capCohortMass, createReader, isExact, Pool, readCellFromResult, weightAt } from './likelihood';

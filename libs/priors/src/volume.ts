@@ -1,4 +1,4 @@
-/** Estimates how many requests a model–task pair has per round (docs/reference/priors.md, "Withheld cells"). */
+/** Estimates how many requests a model–task pair has per round. */
 import { type WeightedCell } from './likelihood';
 import { logNormalCdf, type Moments, computeMoments } from './special';
 
@@ -13,7 +13,7 @@ interface MeasuredGroup {
 
 /**
  * Returns the posterior of the number of requests per round, or undefined if no round has evidence. A withheld count
- * reveals only that it was below its threshold.
+ * reveals only that it was below its threshold, so it is a censored observation (Tobin, Econometrica 26, 1958).
  */
 export function volumePosterior(cells: readonly WeightedCell[]): Moments | undefined {
   const groups = new Map<number, MeasuredGroup>();

@@ -1,7 +1,6 @@
 /**
- * A slow reference implementation of the prediction from other pairs (docs/reference/priors.md, "Other tasks"), used to
- * test the fast solver. It builds the full covariance matrix for each combination of standard deviations, and
- * explicitly leaves out each pair in turn.
+ * A slow reference implementation of the prediction from other pairs, used to test the fast solver. It builds the full
+ * covariance matrix for each combination of standard deviations, and explicitly leaves out each pair in turn.
  */
 import { normalCdf, normalDensity } from '../src/special';
 import { type FromOthers, type KeySums } from '../src/pooling-types';

@@ -227,8 +227,7 @@ function roundScore(score: GroupScore): GroupScore {
   };
 }
 
-// The input to the priors model (docs/reference/priors.md, "Evidence"). It is the same for every party that recomputes
-// the round.
+// The input to the priors model. It is the same for every party that recomputes the round.
 
 /**
  * Extracts the evidence for priors from a verified round.
