@@ -31,9 +31,15 @@ export const createRequestSignalSchema = (maxKeys: number) =>
 export type RequestSignal = z.infer<ReturnType<typeof createRequestSignalSchema>>;
 export type SignalEntry = RequestSignal['reward_signals'][string];
 
+/** Compiling a schema takes longer than encrypting a signal. */
+const schemaByMaxKeys = new Map<number, ReturnType<typeof createRequestSignalSchema>>();
+
 /** @throws SecaggError `invalid`, with the offending field in `details.path` */
-export const parseRequestSignal = (value: unknown, maxKeys = MAX_SIGNAL_KEYS): RequestSignal =>
-  parseOrRefuse(createRequestSignalSchema(maxKeys), withoutNulls(value, 3), 'signal');
+export function parseRequestSignal(value: unknown, maxKeys = MAX_SIGNAL_KEYS): RequestSignal {
+  const schema = schemaByMaxKeys.get(maxKeys) ?? createRequestSignalSchema(maxKeys);
+  schemaByMaxKeys.set(maxKeys, schema);
+  return parseOrRefuse(schema, withoutNulls(value, 3), 'signal');
+}
 
 /** Returns the names of the fields that {@link parseRequestSignal} removed from `input`. */
 export function listUnknownFields(input: unknown, signal: RequestSignal): string[] {
