@@ -1,0 +1,45 @@
+// Reads a column of numbers from a CSV file, as Excel, LibreOffice, Numbers or Google Sheets saves it.
+import { isUtf8 } from 'node:buffer';
+import { readFileSync } from 'node:fs';
+import { parse } from 'csv-parse/sync';
+
+function decode(bytes) {
+  const utf16 = { fffe: 'utf-16le', feff: 'utf-16be' }[bytes.toString('hex', 0, 2)];
+  const text = new TextDecoder(utf16 ?? (isUtf8(bytes) ? 'utf-8' : 'windows-1252')).decode(bytes);
+  // Some versions of Node.js decode Windows-1252 as Latin-1, which lacks the euro sign.
+  return text.replaceAll('\x80', '€').replace(/\r\n?/g, '\n');
+}
+
+/** The locale decides what "1,250" means. A guess from the data would let one row change the values of all others. */
+function createNumberParser(locale) {
+  if (Intl.NumberFormat.supportedLocalesOf(locale).length === 0) throw new Error(`unknown locale ${locale}`);
+  const [decimal, group] = (0.5).toLocaleString(locale).includes(',') ? [',', '.'] : ['.', ','];
+  const whole = `\\d+|[1-9]\\d{0,2}(?:[${group}\\s'’]\\d{2,3})*[${group}\\s'’]\\d{3}`;
+  const pattern = new RegExp(`^(-?)(${whole})(?:[${decimal}](\\d+))?(e[+-]?\\d+)?$`, 'i');
+  return (cell) => {
+    const [, sign, digits, fraction = '0', exponent = ''] = pattern.exec(cell.replace(/\s*\p{Sc}\s*/u, '')) ?? [];
+    return digits ? Number(`${sign}${digits.replace(/\D/g, '')}.${fraction}${exponent}`) : NaN;
+  };
+}
+
+/** Returns the numbers in a column, and how many of its cells are empty. Throws if a cell contains anything else. */
+export function readColumn(file, column, locale) {
+  const text = decode(readFileSync(file));
+  const declared = /^sep=(.)\n/i.exec(text)?.[1];
+  const options = { from_line: declared ? 2 : 1, skip_empty_lines: true, relax_quotes: true };
+  const isColumn = (name) => name.trim().toLowerCase() === column.trim().toLowerCase();
+  const findColumn = (delimiter) => parse(text, { ...options, delimiter, to: 1 })[0]?.findIndex(isColumn) ?? -1;
+  // Only the header selects the delimiter. The comma comes last, because a single column may have decimal commas.
+  const delimiter = (declared ? [declared] : ['\t', ';', ',']).find((candidate) => findColumn(candidate) >= 0);
+  if (!delimiter) throw new Error(`the first row of ${file} has no column "${column}"`);
+
+  const [index, parseNumber] = [findColumn(delimiter), createNumberParser(locale)];
+  const rows = parse(text, { ...options, delimiter, from: 2, info: true, relax_column_count_less: true });
+  const filled = rows.filter(({ record }) => record[index]?.trim());
+  const values = filled.map(({ record, info }) => {
+    const value = parseNumber(record[index].trim());
+    if (Number.isFinite(value)) return value;
+    throw new Error(`${file}, line ${info.lines}: expected a number such as ${(1234.5).toLocaleString(locale)}`);
+  });
+  return { values, empty: rows.length - filled.length };
+}

@@ -1,0 +1,57 @@
+/** Tests the CSV reader and the statistics of examples/private-histogram. examples.spec.ts runs the whole example. */
+import { execFileSync } from 'node:child_process';
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { workspace } from './examples';
+
+const directory = mkdtempSync(join(tmpdir(), 'secagg-histogram-'));
+afterAll(() => rmSync(directory, { recursive: true }));
+
+/** Calls a function in a child process, because Jest does not load ES modules. */
+function call(module: string, name: string, ...args: unknown[]): unknown {
+  const code = `import('./${module}.mjs').then((m) => console.log(JSON.stringify(m.${name}(...${JSON.stringify(args)}))))`;
+  const cwd = join(workspace, 'examples/private-histogram');
+  return JSON.parse(execFileSync(process.execPath, ['-e', code], { cwd, encoding: 'utf8', stdio: 'pipe' }));
+}
+
+describe('readColumn', () => {
+  function read(contents: string | Buffer, locale: string): unknown {
+    const file = join(directory, 'input.csv');
+    writeFileSync(file, contents);
+    return call('read-column', 'readColumn', file, 'Durée', locale);
+  }
+
+  it.each([
+    ['a byte order mark and quoted line breaks', '\uFEFFDurée,Note\r\n"1,250.5","a,""b""\nc"\r\n7,\r\n', 'en-US'],
+    ['quotes around every cell', '"Id","durée "\n"1","$1,250.50 "\n"2","7"', 'en-US'],
+    ['Windows-1252 with semicolons', Buffer.from('Id;Durée\r\n1;1.250,50 \x80\r\n2;7\r\n', 'latin1'), 'de-DE'],
+    ['UTF-16 with tabs', Buffer.from('\uFEFFId\tDurée\r\n1\t1\u202F250,5\r\n2\t7\r\n', 'utf16le'), 'fr-FR'],
+    ['a single column with decimal commas', 'Durée\r1250,5\r7\r', 'de-DE'],
+    ['a declared separator and exponents', 'sep=|\nId|Durée\n1|1.2505E+03\n2|7\n', 'en-GB'],
+  ])('reads %s', (_, contents, locale) => expect(read(contents, locale)).toEqual({ values: [1250.5, 7], empty: 0 }));
+
+  it('does not count empty cells as zeros', () =>
+    expect(read('Id,Durée\n1,0\n2,\n,\n3\n', 'en-US')).toEqual({ values: [0], empty: 3 }));
+
+  it.each([
+    ['a formula error', 'Durée\n1\n#N/A\n', 'line 3: expected a number'],
+    ["another locale's number", 'Durée\n1,5\n', 'line 2: expected a number'],
+    ['a row with too many cells', 'Id,Durée\n1,1,250\n', 'line 2'],
+    ['a missing column', 'Id,Time\n1,2\n', 'no column "Durée"'],
+  ])('rejects %s', (_, contents, message) => expect(() => read(contents, 'en-US')).toThrow(message));
+});
+
+it('adds every value to exactly one bin', () =>
+  expect(call('histogram', 'countValues', [-1e300, 249.9, 250, 9999, 10_000, 1e300])).toEqual([
+    2, 1, 0, 0, 0, 0, 0, 0, 1, 2,
+  ]));
+
+describe('describeQuantile', () => {
+  const estimate = (share: number, error: number) =>
+    call('histogram', 'describeQuantile', [-10, 410, 500, 0, 0, 0, 0, 0, 0, 100], share, error);
+
+  it('interpolates without discarding negative counts', () => expect(estimate(0.5, 1)).toMatch(/^about 550,/));
+  it('gives only a bound in an open bin', () => expect(estimate(0.95, 1)).toBe('10000 or more'));
+  it('withholds a quantile that is mostly noise', () => expect(estimate(0.95, 10)).toMatch(/^withheld/));
+});
