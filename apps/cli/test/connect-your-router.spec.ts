@@ -67,7 +67,11 @@ it('covers every example on the page', () => {
 });
 
 it('runs the LiteLLM examples, with and without the custom callback', async () => {
-  const [chooser] = examples('Quick start', 'yaml', readFileSync(join(workspace, 'docs/reference/litellm.md'), 'utf8'));
+  const [chooser] = examples(
+    'Quick start',
+    'yaml',
+    readFileSync(join(workspace, 'docs/guide/route-requests.md'), 'utf8'),
+  );
   const [reporter] = examples('Reporting without routing', 'yaml', litellm);
   const [callback] = (parse(chooser) as { litellm_settings: { callbacks: string[] } }).litellm_settings.callbacks;
   const [file, instance] = callback.split('.');

@@ -1,23 +1,17 @@
-/** Runs the commands in docs/reference/fleet.md verbatim and in order, in an empty directory. */
-import { type ChildProcess, execFile, spawn } from 'node:child_process';
+/** Runs the guide's commands for fleets with the packed package. The tests share one fleet and run in order. */
+import { type ChildProcess, execFile, execFileSync, spawn } from 'node:child_process';
 import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
-import { CoordinatorClient, RouterNodeClient } from '@secagg/client';
+import { CoordinatorClient, type PublishedSignal, RouterNodeClient } from '@secagg/client';
 import { freePort } from '@secagg/sandbox/ports';
 import { eventually } from '@secagg/sandbox/wait';
+import { readGuideBlocks, readGuideCommands } from '@secagg/testbed/guide';
+import { MOCK_KEY, startMockGateway } from '@secagg/testbed/mock-gateway';
 import { FleetDirectory } from '../src/fleet-directory';
 
 const root = resolve(__dirname, '../../..');
-const page = readFileSync(join(root, 'docs/reference/fleet.md'), 'utf8');
-
-/** Extracts the commands under a heading, joining lines that end with a backslash. */
-function extractCommands(heading: string): string[] {
-  const section = page.split(/^## /m).find((text) => text.startsWith(`${heading}\n`)) ?? '';
-  return [...section.matchAll(/```sh\n(.*?)```/gs)].flatMap(([, block]) =>
-    block.replaceAll('\\\n', ' ').trim().split('\n'),
-  );
-}
+const firstRound = readGuideCommands('reward-signals', 'The first round');
 
 let folder: string;
 const ports = new Map<string, number>();
@@ -30,7 +24,8 @@ beforeAll(async () => {
   for (const part of ['tools/cli', 'apps/coordinator', 'apps/router-node'])
     if (!existsSync(join(root, 'dist', part, 'main.js'))) throw new Error('build the CLI and the apps first');
   folder = mkdtempSync(join(tmpdir(), 'secagg-fleet-page-'));
-  for (const port of ['8400', '8500', '8501', '8502', '8503']) ports.set(port, await freePort());
+  execFileSync(process.execPath, ['tools/build/packages/src/install.mjs', folder, 'secagg'], { cwd: root });
+  for (const port of [8400, 8500, 8501, 8502, 8503, 8504, 8505, 8506]) ports.set(String(port), await freePort());
 });
 afterAll(async () => {
   // Kill each process group, to include child processes.
@@ -38,7 +33,7 @@ afterAll(async () => {
   rmSync(folder, { recursive: true, force: true });
 });
 
-/** Adapts a command to use free ports, the printed invitations and this checkout's executables. */
+/** Adapts a command to use free ports and the printed invitations, and to skip the startup time of npx. */
 function adaptCommand(command: string): string {
   const free = command.replace(/\b8[45]\d\d\b/g, (port) => String(ports.get(port)));
   const invited = free.replace(/INVITATION-OF-([A-Z]+-\d)/, (_, name: string) => {
@@ -46,7 +41,7 @@ function adaptCommand(command: string): string {
     if (found === undefined) throw new Error(`${name} was not invited`);
     return found;
   });
-  return invited.replace(/\bnpx secagg /, `node ${root}/dist/tools/cli/main.js `);
+  return invited.replace(/\bnpx secagg /, `node ${folder}/node_modules/secagg/dist/tools/cli/main.js `);
 }
 
 async function run(command: string): Promise<string> {
@@ -81,18 +76,14 @@ function noteInvitations(answer: string): void {
   for (const { id, join: command } of found) invitations.set(id, command.split(' ').at(-1) as string);
 }
 
-/** Shortens the default 30-second round to speed up the test. */
-function shortenRounds(): void {
-  const text = readFileSync(configuration(), 'utf8');
-  writeFileSync(configuration(), text.replace('"durationMs": 30000', '"durationMs": 20000'));
-}
-
-async function observe(port: string): Promise<void> {
-  const client = new RouterNodeClient({ url: `http://127.0.0.1:${ports.get(port)}` });
-  await client.postObservations(
-    Array.from({ length: 500 }, () => ({ model: 'gpt-4o', task: 'general', success: true, latency_s: 1 })),
-  );
-  await client.close();
+/** Runs commands in order, and returns the output of the last one. */
+async function runAll(commands: readonly string[]): Promise<string> {
+  let output = '';
+  for (const command of commands) {
+    output = await run(command);
+    if (command.includes(' invite ')) noteInvitations(output);
+  }
+  return output;
 }
 
 const fetchReadinessReasons = async (port: string): Promise<string[]> => {
@@ -102,42 +93,68 @@ const fetchReadinessReasons = async (port: string): Promise<string[]> => {
   return (not_ready ?? []).map(({ reason }) => reason);
 };
 
-it('runs the guide from the first round through to fleet maintenance', async () => {
-  const first = extractCommands('The first round');
-  expect(first).toHaveLength(8);
-  let result = '';
-  for (const [i, command] of first.entries()) {
-    result = await run(command);
-    if (i === 0) shortenRounds();
-    if (command.includes(' invite ')) noteInvitations(result);
-    const port = /--port (\d+)/.exec(command)?.[1];
-    if (port !== undefined) await observe(port);
-  }
-  expect(JSON.parse(result)).toMatchObject({ participants: ['router-0', 'router-1', 'router-2'] });
-  expect(Object.keys((JSON.parse(result) as { signal: { reward_signals: object } }).signal.reward_signals)).toEqual([
-    'gpt-4o:general',
-  ]);
+it("repeats only the guide's commands in the README", () => {
+  const blocks = [...readFileSync(join(root, 'README.md'), 'utf8').matchAll(/^```sh\n(.*?)\n```$/gms)];
+  const signals = readGuideBlocks('reward-signals', 'The first round', 'sh');
+  const [start] = readGuideBlocks('find-a-cheaper-model', 'Compare live traffic', 'sh');
+  expect(blocks.map(([, block]) => block)).toEqual([signals[0], signals.at(-1), start]);
+});
 
-  const fourth = extractCommands('Add a router');
-  expect(fourth).toHaveLength(3);
-  for (const command of fourth) {
-    const answer = await run(command);
-    if (command.includes(' invite ')) noteInvitations(answer);
-  }
-  await eventually('the fourth router is ready', async () => (await fetchReadinessReasons('8503')).length === 0);
+it('verifies the signals of six routers with six different commands', async () => {
+  const names = firstRound.flatMap((command) => /npx secagg (join|coordinator|\w+ \w+)/.exec(command)?.[1] ?? []);
+  expect(new Set(names).size).toBe(6);
+  const { participants, signal } = JSON.parse(await runAll(firstRound)) as PublishedSignal;
+  // A node on a busy machine may miss the round. The tolerances exceed six standard errors.
+  expect(participants.length).toBeGreaterThanOrEqual(5);
+  const { total_samples, success_rate } = signal.reward_signals['example-large:writing'];
+  expect(Math.abs(total_samples - 800 * participants.length)).toBeLessThan(250);
+  expect(Math.abs(success_rate - 0.9)).toBeLessThan(0.08);
+});
 
-  const [revoke, renew, epoch, model, handOver, ...rest] = extractCommands('Maintain the fleet');
+it("runs a member's checks", async () => {
+  expect(await runAll(readGuideCommands('join-a-fleet', 'Check the node'))).toContain('in the catalogue, 0 not');
+  expect(await runAll(readGuideCommands('privacy', 'Check your budget'))).toContain('spent');
+  const report = await runAll(readGuideCommands('detect-regressions', 'Check for regressions'));
+  expect(JSON.parse(report)).toMatchObject({ regressions: [] });
+});
+
+it('predicts the standard errors that the guide states', async () => {
+  expect(JSON.parse(await runAll(readGuideCommands('privacy', 'Plan the noise')))).toMatchObject({
+    standard_errors: { total_samples: expect.closeTo(35, 0), success_rate: expect.closeTo(0.006, 3) },
+  });
+});
+
+it.each([
+  ['run-a-fleet', 'Choose the policy', { minParticipantsPerGroup: 8 }],
+  ['detect-regressions', 'Watch models with comparisons', { watch: { judge: 'gpt-4o' } }],
+  ['use-the-libraries', 'Compute a private histogram', { vector: { length: 10, l2Bound: 1, maxExamples: 100_000 } }],
+])('creates the fleet of %s', async (page, heading, cluster) => {
+  const init = readGuideCommands(page, heading).find((command) => command.includes('fleet init'));
+  const { coordinator } = JSON.parse(await run(`${init} --dir ${page}`)) as { coordinator: string };
+  expect(JSON.parse(readFileSync(join(folder, coordinator), 'utf8'))).toMatchObject({ clusters: [cluster] });
+});
+
+it('adds a router and maintains the fleet', async () => {
+  const result = await run('npx secagg round result');
+  const additions = readGuideCommands('run-a-fleet', 'Add a router');
+  const [asMember] = readGuideCommands('join-a-fleet', 'Start the node');
+  expect(additions[1].replace(/http\S+ \S+/, 'https://secagg.example INVITATION')).toContain(asMember);
+  await runAll(additions);
+  await eventually('the new router is ready', async () => (await fetchReadinessReasons('8506')).length === 0);
+  await runAll(readGuideCommands('run-a-fleet', 'Renew the fleet every week'));
+
+  const [revoke, renew, epoch, model, handOver, ...rest] = readGuideCommands('run-a-fleet', 'Maintain the fleet');
   expect(rest).toEqual([]);
   await run(revoke);
   await eventually('it reports the revocation', async () =>
-    (await fetchReadinessReasons('8503')).includes('certificate_revoked'),
+    (await fetchReadinessReasons('8506')).includes('certificate_revoked'),
   );
   expect(JSON.parse(await run(renew))).toMatchObject({
-    renewed: ['coordinator', 'operator', 'router-0', 'router-1', 'router-2'],
+    renewed: ['coordinator', 'operator', 'router-0', 'router-1', 'router-2', 'router-3', 'router-4', 'router-5'],
   });
-  expect(JSON.parse(await run(epoch))).toMatchObject({ members: ['router-0', 'router-1', 'router-2'] });
-  expect(JSON.parse(await run(model))).toMatchObject({ models: ['gpt-4o', 'llama3:70b', 'gpt-5'] });
-  expect(await catalogued()).toEqual(['gpt-4o', 'gpt-5', 'llama3:70b']);
+  expect(JSON.parse(await run(epoch))).toMatchObject({ members: ['router-0', 'router-1', 'router-2', 'router-3'] });
+  expect(JSON.parse(await run(model))).toMatchObject({ models: ['example-large', 'gpt-5'] });
+  expect(await catalogued()).toEqual(['example-large', 'gpt-5']);
   await clustersHaveNames();
   const former = readFileSync(join(folder, 'fleet/authority.pub'), 'utf8');
   const { authority } = JSON.parse(await run(handOver)) as { authority: string };
@@ -148,7 +165,7 @@ it('runs the guide from the first round through to fleet maintenance', async () 
   // Restart the coordinator, whose startup files are still signed by the former authority key.
   running[0].kill('SIGTERM');
   await eventually('the coordinator has stopped', () => running[0].exitCode !== null);
-  await run(first[1]);
+  await run(firstRound[1]);
   // Parties that were set up with the former key must be able to form a new committee.
   await eventually('an epoch under the new authority', () =>
     run(epoch).then(
@@ -157,6 +174,14 @@ it('runs the guide from the first round through to fleet maintenance', async () 
     ),
   );
   await plansAreChecked();
+});
+
+it('watches models in the running fleet, and lets a member opt in', async () => {
+  await run(readGuideCommands('detect-regressions', 'Watch models with comparisons')[1]);
+  const gateway = await startMockGateway();
+  const [optIn] = readGuideCommands('detect-regressions', 'Contribute comparisons');
+  const command = optIn.replace('sk-...', MOCK_KEY).replace('http://localhost:4000', gateway.url);
+  expect(await run(command).finally(() => gateway.close())).toContain('About 50 prompts a day from all callers');
 });
 
 const configuration = () => join(folder, 'fleet/parties/coordinator/coordinator.json');
@@ -192,7 +217,7 @@ async function plansAreChecked(): Promise<void> {
   writeFileSync(join(folder, 'below.json'), plans({ models: ['m'], minParticipantsPerGroup: 1 }));
   await expect(run('npx secagg cluster apply below.json')).rejects.toThrow(/minParticipantsPerGroup: 1: the policy/);
   expect(readFileSync(configuration(), 'utf8')).toBe(before);
-  expect(await catalogued()).toHaveLength(3);
+  expect(await catalogued()).toHaveLength(2);
 
   writeFileSync(configuration(), plans({ models: ['by-hand'] }));
   running.at(-1)?.kill('SIGHUP');

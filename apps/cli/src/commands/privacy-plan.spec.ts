@@ -39,7 +39,7 @@ describe('the documented bounds for a changed request', () => {
       /^\| \[?(?:Ordinary|Sampled)[^|]*\| [\d.]+ \| ([\d.]+) \|$/gm,
     );
     expect([...rows].map(([, bound]) => bound)).toEqual(bounds);
-    expect(readPage('README.md')).toContain(`ε is ${bounds[0]}`);
+    expect(readPage('docs/guide/privacy.md')).toContain(`ε is ${bounds[0]}`);
     expect(readPage('docs/design/privacy-analysis.md')).toContain(`costs ${roundUp(factor)} times the rho`);
   });
 

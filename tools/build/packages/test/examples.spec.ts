@@ -3,6 +3,7 @@ import { execFile } from 'node:child_process';
 import { cpSync, existsSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
+import { readGuideBlocks, readGuideCommands } from '@secagg/testbed/guide';
 import { build } from 'esbuild';
 import { workspace } from './examples';
 import { runScript, usePackedProject } from './packed-project';
@@ -11,6 +12,8 @@ import { useStandaloneNode } from './standalone-node';
 const MAX_LINES = 59;
 /** These examples use no package and call a running node. */
 const NEEDS_NODE = ['http-gateway.mjs', 'reward-signal.py', 'train-digits.py'];
+/** These examples have their own tests, which run the guide's commands. */
+const IN_GUIDE = ['private-histogram', 'contribution-time.mjs'];
 const directory = join(workspace, 'examples');
 const read = (file: string): string => readFileSync(join(directory, file), 'utf8');
 
@@ -42,7 +45,31 @@ describe('with the packed packages', () => {
     expect(Number(await runScript(project.directory, outfile))).toBeGreaterThan(0);
   });
 
-  const selfContained = examples.filter(({ name }) => !NEEDS_NODE.includes(name));
+  const runGuideCommand = (page: string, heading: string) =>
+    runScript(project.directory, readGuideCommands(page, heading)[0].replace(/^node /, ''));
+
+  it('private-histogram adds up the files and finds their median', async () => {
+    const output = await runGuideCommand('use-the-libraries', 'Compute a private histogram');
+    const readNumber = (label: string) => Number(new RegExp(`${label} ([\\d.]+)`).exec(output)?.[1]);
+    const expectedCount = readNumber('includes') * 5000 * (1 - Math.exp(-250 / 1200));
+    // Both tolerances exceed six standard errors, even if only one file is in time for the round.
+    expect(Math.abs(readNumber('below 250:') - expectedCount)).toBeLessThan(50);
+    expect(Math.abs(readNumber('p50: about') - 1200 * Math.LN2)).toBeLessThan(50);
+    expect(readNumber('epsilon')).toBeLessThanOrEqual(1);
+  });
+
+  it('contribution-time.mjs measures both roles', async () => {
+    const output = await runGuideCommand('original-design', 'Time per contribution');
+    expect(output).toMatch(/^catalogue of 84: router [\d.]+ ms, coordinator [\d.]+ ms, 52\d\d bytes$/m);
+  });
+
+  it("the original design's example prints its documented result with noise", async () => {
+    const [code] = readGuideBlocks('original-design', 'Run the usage example', 'js');
+    const output = await runScript(project.directory, '--input-type=module', '-e', code);
+    expect(output.trim()).toBe(code.split('// ').at(-1));
+  });
+
+  const selfContained = examples.filter(({ name }) => ![...NEEDS_NODE, ...IN_GUIDE].includes(name));
   it.each(selfContained)('$name prints a result and exits with status 0', async ({ main }) => {
     expect(await runScript(project.directory, join('examples', main))).not.toBe('');
   });

@@ -4,8 +4,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { litellmProgram } from '@secagg/sandbox/litellm';
 import { workspace } from './examples';
-import { createProject, environment, packWorkspace, run, SMALL_DEMO } from './installed-package';
-import { followLitellmGuide } from './litellm-guide';
+import { createProject, packWorkspace, run, SMALL_DEMO } from './installed-package';
+import { followComparisonGuide, followRoutingGuide } from './litellm-guide';
 
 jest.setTimeout(1_500_000);
 
@@ -54,6 +54,12 @@ it('installs at most 90 MB, with the licences of bundled packages', async () => 
 
 (litellmProgram === undefined ? describe.skip : describe)('the LiteLLM guide', () => {
   it('leads from an install to a routed call', async () => {
-    expect(await followLitellmGuide(projects.tarball, environment)).toMatch(/litellm_routing.*litellm_report/s);
+    expect(await followRoutingGuide(projects.tarball)).toMatch(/litellm_routing.*litellm_report/s);
+  });
+
+  it('compares a proxy after one command and one configuration edit', async () => {
+    const { status, compare } = await followComparisonGuide(projects.tarball);
+    expect(status).toContain('claude-3-haiku');
+    expect(compare).toContain('prompts.csv.comparison/report.html');
   });
 });

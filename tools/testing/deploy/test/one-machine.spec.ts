@@ -1,5 +1,5 @@
 /**
- * Runs the commands in docs/reference/deploy.md, "A monitored fleet of four on one machine", changing only the ports.
+ * Runs the commands in docs/guide/deploy-and-monitor.md, changing only the ports.
  */
 import { spawn } from 'node:child_process';
 import { cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
@@ -12,7 +12,7 @@ jest.setTimeout(600_000);
 
 /** The ports in the documentation. The test replaces them because they may be in use. */
 const PORTS = ['8400', '8500', '8501', '8502', '8503', '9090', '9400', '9500', '9501', '9502', '9503'];
-const page = readFileSync(join(workspace, 'docs/reference/deploy.md'), 'utf8');
+const page = readFileSync(join(workspace, 'docs/guide/deploy-and-monitor.md'), 'utf8');
 const [[start], checks, [renew]] = page
   .split('## A monitored fleet of four on one machine\n')[1]
   .split('\n## ')[0]

@@ -91,8 +91,7 @@ describe('the settings of secagg start', () => {
 });
 
 it.each([
-  'README.md',
-  'docs/reference/embedding.md',
+  'docs/guide/use-the-libraries.md',
   'docs/reference/connect-your-router.md',
   'examples/embedded-node/main.mjs',
 ])('sends what the ceiling needs in the rankings of %s', (file) => {
