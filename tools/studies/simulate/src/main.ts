@@ -9,6 +9,7 @@ import { machine } from '@secagg/testbed/measure';
 import { type CommandLine, parseCommandLine } from './options';
 import { runQuality } from './quality/command';
 import { parseQualityOptions } from './quality/options';
+import { parseRegressionOptions, runRegressions } from './regressions/command';
 import { runReplay } from './routing/command';
 import { parseReplayCommand } from './routing/options';
 import { routingReport } from './routing/scenario';
@@ -36,6 +37,7 @@ async function main(args: readonly string[]): Promise<number | void> {
   if (scenario === 'accuracy') return runTool(() => parseAccuracyOptions(args), runAccuracy);
   if (scenario === 'compare') return runTool(() => parseCompareOptions(args), runCompare);
   if (scenario === 'quality') return runTool(() => parseQualityOptions(args), runQuality);
+  if (scenario === 'regressions') return runTool(() => parseRegressionOptions(args), runRegressions);
   if (scenario === 'routing' && (input ?? coarse)) return runTool(() => parseReplayCommand(args), runReplay);
   return runTool(() => parseCommandLine(args), run);
 }

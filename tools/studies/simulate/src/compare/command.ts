@@ -4,8 +4,8 @@ import { getErrorMessage } from '@secagg/host';
 import { oneOf, outputFile, toolCommand, wholeNumber } from '@secagg/sandbox/command-line';
 import { writeJson } from '@secagg/sandbox/report';
 import { readWorkload } from '../quality/read-workload';
-import { type RecordedModel, recordModels } from './simulated-gateway';
-import { JUDGES } from './simulated-judge';
+import { type RecordedModel, recordModels } from '@secagg/sandbox/compare/simulated-gateway';
+import { JUDGES } from '@secagg/sandbox/compare/simulated-judge';
 import { measureDegradation, measureFalseNotices, measureNewcomer, measureSavings } from './study';
 
 export const parseCompareOptions = (args: readonly string[]) =>

@@ -1,7 +1,7 @@
 import { generateWorkload } from '@secagg/sandbox/quality/generated-workload';
 import { uniform } from '@secagg/sandbox/random';
-import { recordModels } from './simulated-gateway';
-import { JUDGES } from './simulated-judge';
+import { recordModels } from '@secagg/sandbox/compare/simulated-gateway';
+import { JUDGES } from '@secagg/sandbox/compare/simulated-judge';
 import { measureDegradation, measureFalseNotices, measureNewcomer, measureSavings } from './study';
 
 describe('the compare study', () => {

@@ -2,8 +2,8 @@
 import { findBest, planNotice } from '@secagg/comparison';
 import { hashSeed, uniform } from '@secagg/sandbox/random';
 import { getMean, getStandardError, sum } from '@secagg/sandbox/statistics';
-import { type GatewayOptions, type RecordedModel, SimulatedGateway } from './simulated-gateway';
-import { JUDGE_CALL_USD } from './simulated-judge';
+import { type GatewayOptions, type RecordedModel, SimulatedGateway } from '@secagg/sandbox/compare/simulated-gateway';
+import { JUDGE_CALL_USD } from '@secagg/sandbox/compare/simulated-judge';
 
 const DAYS = 28;
 const DAYS_BEFORE_CHANGE = 14;

@@ -1,6 +1,6 @@
 /** An imperfect judge, which decides from whether each answer is correct. */
 import { combineVerdicts, type Outcome, type Preference } from '@secagg/comparison';
-import { type Uniform } from '@secagg/sandbox/random';
+import { type Uniform } from '../random';
 
 export interface SimulatedJudge {
   /** If exactly one answer is correct, the chances that the judge prefers that answer and the other one. */
@@ -33,4 +33,14 @@ export function simulateJudgement(
   };
   const first = decide();
   return combineVerdicts(first, random() < judge.repeats ? first : decide());
+}
+
+/** Returns the chance that both verdicts prefer a model, given the chances that only it or only its rival is correct. */
+export function getWinChance(
+  { right, wrong, ties, repeats }: SimulatedJudge,
+  onlyOwn: number,
+  onlyRival: number,
+): number {
+  const confirm = (chance: number): number => chance * (repeats + (1 - repeats) * chance);
+  return onlyOwn * confirm(right) + onlyRival * confirm(wrong) + (1 - onlyOwn - onlyRival) * confirm((1 - ties) / 2);
 }

@@ -10,9 +10,9 @@ import {
   type Test,
   TESTED_SHARE,
 } from '@secagg/comparison';
-import { type Prompt, type StudyModel } from '@secagg/sandbox/quality/workload';
-import { type Uniform } from '@secagg/sandbox/random';
-import { getMean, sum } from '@secagg/sandbox/statistics';
+import { type Prompt, type StudyModel } from '../quality/workload';
+import { type Uniform } from '../random';
+import { getMean, sum } from '../statistics';
 import { JUDGE_CALL_USD, type SimulatedJudge, simulateJudgement } from './simulated-judge';
 
 const JUDGE = 'simulated judge';

@@ -1,0 +1,68 @@
+/** The `regressions` scenario. */
+import { join } from 'node:path';
+import { getErrorMessage } from '@secagg/host';
+import { numberFrom, outputFile, toolCommand, wholeNumber } from '@secagg/sandbox/command-line';
+import { readJson, readJsonLines } from '@secagg/sandbox/json-lines';
+import { MIN_PARTICIPANTS } from '@secagg/sandbox/regressions/noisy-round';
+import { type Outcomes, tabulateOutcomes } from '@secagg/sandbox/regressions/traffic';
+import { writeJson } from '@secagg/sandbox/report';
+import { modelSchema } from '@secagg/schema';
+import { z } from 'zod';
+import { measureRegressions } from './study';
+
+export const parseRegressionOptions = (args: readonly string[]) =>
+  toolCommand('simulate --scenario regressions', 'Measures how reliably a fleet detects a model that became worse.')
+    .requiredOption('--data <dir>', 'directory with models.json and open.jsonl.gz')
+    .option('--routers <n>', 'number of gateways; 1 is a gateway alone, without noise', wholeNumber(1, 5000), 40)
+    .option(
+      '--watched <k>',
+      'number of watched models: 2 for one pair, or 0 to send only signals',
+      wholeNumber(0, 8),
+      2,
+    )
+    .option('--loss <points>', 'percentage points of correct answers that one model loses', numberFrom(0, 100), 5)
+    .option('--seeds <n>', 'number of runs', wholeNumber(1, 100_000), 300)
+    .option('--json <file>', 'write the results to this file', outputFile)
+    .option('--scenario <name>', 'regressions')
+    .parse([...args], { from: 'user' })
+    .opts();
+
+function readOutcomes(directory: string): Outcomes {
+  const models = readJson(join(directory, 'models.json'), z.array(z.object({ model: modelSchema })).min(1));
+  const file = join(directory, 'open.jsonl.gz');
+  const correct = z.array(z.number().min(0).max(1)).length(models.length);
+  const rows = readJsonLines(file, z.object({ source: z.string().optional(), correct }));
+  if (rows.length === 0) throw new Error(`${file} contains no prompts`);
+  return tabulateOutcomes(
+    models.map(({ model }) => model),
+    rows.map((row) => ({ task: row.source ?? 'general', correct: row.correct })),
+  );
+}
+
+export function runRegressions({
+  data,
+  routers,
+  watched,
+  loss,
+  seeds,
+  json,
+}: ReturnType<typeof parseRegressionOptions>): number {
+  try {
+    const outcomes = readOutcomes(data);
+    if (routers > 1 && routers < MIN_PARTICIPANTS)
+      throw new Error(`--routers must be 1 or at least ${MIN_PARTICIPANTS}, the minimum of a round, got ${routers}`);
+    if (watched === 1 || watched > outcomes.models.length)
+      throw new Error(
+        `--watched counts models: expected 0, or from 2 (one pair) to the ${outcomes.models.length} in the data, got ${watched}`,
+      );
+    const options = { routers, watched, loss, seeds };
+    const report = { ...options, ...measureRegressions(outcomes, options) };
+    writeJson(json, report);
+    for (const [name, value] of Object.entries<number | null>(report))
+      console.log(`${name.padEnd(30)} ${value === null ? 'none' : Number(value.toFixed(3))}`);
+    return 0;
+  } catch (error) {
+    console.error(`error: ${getErrorMessage(error)}`);
+    return 2;
+  }
+}

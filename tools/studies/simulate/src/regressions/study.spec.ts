@@ -1,0 +1,66 @@
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { gzipSync } from 'node:zlib';
+import { getWinChance, JUDGES, simulateJudgement } from '@secagg/sandbox/compare/simulated-judge';
+import { generateWorkload } from '@secagg/sandbox/quality/generated-workload';
+import { uniform } from '@secagg/sandbox/random';
+import { getMean } from '@secagg/sandbox/statistics';
+import { parseRegressionOptions, runRegressions } from './command';
+
+const directory = mkdtempSync(join(tmpdir(), 'secagg-regressions-'));
+const output = join(directory, 'result.json');
+
+beforeAll(() => {
+  const { models, traffic } = generateWorkload(uniform(1), 400);
+  const lines = traffic.map(({ task, correct }) => JSON.stringify({ source: task, correct }));
+  writeFileSync(join(directory, 'models.json'), JSON.stringify(models.map(({ name }) => ({ model: name }))));
+  writeFileSync(join(directory, 'open.jsonl.gz'), gzipSync(lines.join('\n')));
+});
+beforeEach(() => void jest.spyOn(console, 'log').mockImplementation());
+afterEach(() => jest.restoreAllMocks());
+afterAll(() => rmSync(directory, { recursive: true }));
+
+const run = (options: string): number =>
+  runRegressions(parseRegressionOptions(['--data', directory, '--json', output, ...options.split(' ')]));
+
+function measure(options: string): Record<string, number> {
+  expect(run(options)).toBe(0);
+  return JSON.parse(readFileSync(output, 'utf8'));
+}
+
+it('detects the estimated loss in most runs, with few false alarms', () => {
+  const loss = measure('--routers 40 --seeds 1').planned_detectable_loss;
+  const result = measure(`--routers 40 --watched 2 --loss ${loss} --seeds 60`);
+  expect(result.within_7_days).toBeGreaterThan(0.65);
+  expect(result.within_7_days).toBeLessThan(0.95);
+  expect(result.reported_detectable_loss / loss).toBeCloseTo(1, 0.5);
+  expect(result.false_alarms_28_days).toBeLessThan(0.12);
+});
+
+it('rarely detects five points with one gateway', () => {
+  expect(measure('--routers 1 --loss 5 --seeds 20').within_7_days).toBeLessThan(0.2);
+});
+
+it('detects a loss from signals alone', () => {
+  expect(measure('--watched 0 --loss 10 --seeds 1')).toMatchObject({ within_7_days: 1, false_alarms_28_days: 0 });
+});
+
+it.each(['--watched 1', '--watched 7', '--routers 4'])('rejects %s', (options) => {
+  const error = jest.spyOn(console, 'error').mockImplementation();
+  expect(run(options)).toBe(2);
+  expect(error).toHaveBeenCalledWith(expect.stringContaining(options.split(' ')[0]));
+});
+
+it.each([
+  [1, 0],
+  [0, 1],
+  [0, 0],
+])('computes the chance of a win for correctness %i against %i', (own, rival) => {
+  const random = uniform(1);
+  const wins = Array.from(
+    { length: 20_000 },
+    () => simulateJudgement(JUDGES.useful, rival > 0, own > 0, random) === 'win',
+  );
+  expect(getWinChance(JUDGES.useful, own, rival)).toBeCloseTo(getMean(wins.map(Number)), 1.7);
+});

@@ -1,0 +1,84 @@
+/** Measures how often a fleet detects a degraded model, and how often it raises a false alarm. */
+import { buildRegressionReport, estimateDetection } from '@secagg/regressions';
+import { hashSeed, shuffle, uniform } from '@secagg/sandbox/random';
+import { createLayout, MIN_PARTICIPANTS, planShareVariance } from '@secagg/sandbox/regressions/noisy-round';
+import { SimulatedFleet } from '@secagg/sandbox/regressions/simulated-fleet';
+import {
+  createComparisons,
+  createSignals,
+  getAccuracy,
+  type Outcomes,
+  type Traffic,
+} from '@secagg/sandbox/regressions/traffic';
+import { getMean } from '@secagg/sandbox/statistics';
+import { DEFAULT_TASKS, getAdaptiveMinimum } from '@secagg/schema';
+
+const BASELINE_ROUNDS = 28;
+/** Each run draws its watched models from this many of the most accurate ones. */
+const CANDIDATES = 9;
+const DAILY_TURNOVER = 0.02;
+
+interface StudyOptions {
+  readonly routers: number;
+  /** Zero for a fleet that sends only signals. */
+  readonly watched: number;
+  /** In percentage points. */
+  readonly loss: number;
+  readonly seeds: number;
+}
+
+function runSeed(outcomes: Outcomes, { routers, watched, loss }: StudyOptions, seed: number) {
+  const ranked = [...outcomes.models.keys()].sort((a, b) => getAccuracy(outcomes, b) - getAccuracy(outcomes, a));
+  const models = shuffle(ranked.slice(0, CANDIDATES), uniform(hashSeed(`${seed}/models`))).map(
+    (i) => outcomes.models[i],
+  );
+  const traffic =
+    watched > 0 ? createComparisons(outcomes, models.slice(0, watched)) : createSignals(outcomes, models[0]);
+  const fleet = new SimulatedFleet(traffic, routers, `${seed}/baseline`);
+  let earlyAlarms = 0;
+  while (fleet.rounds.length < BASELINE_ROUNDS) earlyAlarms += fleet.runRound().length;
+  const alarm = fleet.fork(`${seed}/degraded`).runUntilAlarm(7, { loss: loss / 100 });
+  const isRight = alarm?.models.every((model) => model === models[0]);
+  const changing = fleet.fork(`${seed}/changing`);
+  changing.grow(Math.floor(routers / 2));
+  return {
+    traffic,
+    days: alarm && isRight ? alarm.days : Infinity,
+    isMisnamed: isRight === false,
+    hasEarlyAlarm: earlyAlarms > 0,
+    hasFalseAlarm: changing.runUntilAlarm(28, { turnover: DAILY_TURNOVER }) !== undefined,
+    detectable: buildRegressionReport(fleet.rounds, fleet.state).detectable_loss?.points ?? Infinity,
+  };
+}
+
+function estimateFromPlan(
+  { keys, intervalMs }: Traffic,
+  models: number,
+  { routers, watched }: StudyOptions,
+): number | null {
+  const layout = createLayout(keys);
+  const minimum = Math.max(MIN_PARTICIPANTS, getAdaptiveMinimum(routers));
+  const noiseVariance = routers === 1 ? 0 : routers * planShareVariance(layout, minimum);
+  const catalogue = { watchedModels: watched, models, tasks: DEFAULT_TASKS.length, fields: layout.fields };
+  return estimateDetection({ ...catalogue, routers, noiseVariance, intervalMs }).points;
+}
+
+function getFiniteMedian(values: number[]): number | null {
+  const median = values.sort((a, b) => a - b)[values.length >> 1];
+  return Number.isFinite(median) ? median : null;
+}
+
+/** A detection counts only if the first alarm after the loss names the degraded model and no other. */
+export function measureRegressions(outcomes: Outcomes, options: StudyOptions): Record<string, number | null> {
+  const runs = Array.from({ length: options.seeds }, (_, seed) => runSeed(outcomes, options, seed));
+  const getShare = (test: (run: (typeof runs)[number]) => boolean): number => getMean(runs.map(test).map(Number));
+  return {
+    within_7_days: getShare(({ days }) => days <= 7),
+    median_days: getFiniteMedian(runs.map(({ days }) => days)),
+    misnamed: getShare(({ isMisnamed }) => isMisnamed),
+    false_alarms_28_days: getShare(({ hasFalseAlarm }) => hasFalseAlarm),
+    false_alarms_first_28_rounds: getShare(({ hasEarlyAlarm }) => hasEarlyAlarm),
+    planned_detectable_loss: estimateFromPlan(runs[0].traffic, outcomes.models.length, options),
+    reported_detectable_loss: getFiniteMedian(runs.map(({ detectable }) => detectable)),
+  };
+}
