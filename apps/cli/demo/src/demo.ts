@@ -3,6 +3,8 @@ import { existsSync, mkdirSync, readdirSync, rmSync, writeFileSync } from 'node:
 import { dirname, join } from 'node:path';
 import { getErrorMessage, shellQuote } from '@secagg/host';
 import { hex } from '@secagg/protocol';
+import { generateWorkload } from '@secagg/sandbox/quality/generated-workload';
+import { uniform } from '@secagg/sandbox/random';
 import { createProgressPrinter, writeJson } from '@secagg/sandbox/report';
 import { type RewardObservation } from '@secagg/schema';
 import { OBSERVATION_COLUMNS, parseRow, readRows } from '@secagg/sandbox/rows-file';
@@ -10,10 +12,11 @@ import { DemoFleet, type Scripts } from './demo-fleet';
 import { generateTraffic } from './input/generate-traffic';
 import { type DemoOptions } from './options';
 import { makePlan } from './plan';
-import { waitForChoices, formatChoices, computeTrueRates } from './report/choices';
 import { describePrivacy, privacyStatement } from './report/privacy';
-import { formatRoutingComparison } from './report/routing-comparison';
+import { showRecommendation } from './report/recommendation';
+import { showRegression } from './report/regression';
 import { accuracy, isFinished, table } from './report/table';
+import { wrap } from './report/wrap';
 import { chooseDropouts, type Demo, postObservations, type RoundReport, runRound, waitUntilSettled } from './run-round';
 import { Backlog, ServedSignal, splitRows } from './truth';
 
@@ -45,21 +48,21 @@ export async function runDemo(options: DemoOptions, { scripts, print }: ToolCont
   let status: number;
   try {
     const demo = { fleet, backlog: new Backlog(), served: new ServedSignal(), logProgress };
+    const isFullTour = options.input === undefined;
+    if (isFullTour) print('1. An audited round (generated traffic; real processes, encryption and noise)');
     introduce(demo, rows);
     const timings: Timings = {};
     const reports = await runRounds(demo, rows, timings);
     timings.total_ms = Date.now() - startedAt;
     const kept = options.keep ? await listRunningProcesses(fleet) : undefined;
     status = conclude(fleet, reports, timings, print, kept);
-    const { round, outcome, participants } = reports[reports.length - 1];
-    const router = participants.find(fleet.isRunning);
-    if (outcome === 'published' && router !== undefined) {
-      const choices = await waitForChoices(fleet.router(router), round).catch(() => undefined);
-      const truth = computeTrueRates(rows, options.input === undefined);
-      for (const line of choices ? ['', ...formatChoices(router, choices, truth)] : []) print(line);
+    if (isFullTour) {
+      const workload = generateWorkload(uniform(1));
+      for (const line of ['', ...showRecommendation(workload), '', ...showRegression(workload)].flatMap(wrap))
+        print(line);
     }
-    if (options.input === undefined) for (const line of ['', ...formatRoutingComparison()]) print(line);
     if (kept) {
+      const { round } = reports[reports.length - 1];
       for (const line of ['', ...describeKept(kept, fleet, round)]) print(line);
       await fleet.detach();
       return status;
@@ -147,7 +150,7 @@ function conclude(
     for (const line of [...table(last), '', ...accuracy(last, plan, !options.unsafeNoNoise)]) print(line);
   const absent = last.dropped.length > 0 ? `; absent: ${last.dropped.join(', ')}` : '';
   print(`participants: ${last.participants.join(', ') || 'none'}${absent}`);
-  for (const line of describePrivacy(fleet, last)) print(line);
+  for (const line of describePrivacy(fleet, last).flatMap(wrap)) print(line);
   const failed = reports.filter(
     ({ problems, outcome, expected }) => problems.length > 0 || !(outcome === 'published' || expected),
   );

@@ -8,7 +8,8 @@ const command = () =>
   toolCommand(
     'demo',
     'Starts a coordinator and several router-nodes on this machine, forms a committee, and runs a round ' +
-      'of secure aggregation over HTTP.',
+      'of secure aggregation over HTTP. Without --input, it then simulates a recommendation and ' +
+      'a fleet that detects a degraded model.',
   )
     .option('--routers <n>', 'number of router-nodes', wholeNumber(1, 200), 7)
     .option('--committee <m>', 'number of committee members, chosen from the first routers', wholeNumber(1, 30), 4)

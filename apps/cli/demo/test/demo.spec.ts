@@ -100,9 +100,6 @@ it("publishes the survivors' exact sums with a tamper-evident transcript", async
   expect(result.dropped).toEqual(['router-3', 'router-5']);
   expect(result.participants).toEqual(['router-0', 'router-1', 'router-2', 'router-4']);
   expect(result.audit.verified).toBe(true);
-  // The row shows the choice made alone, the choice made with the fleet, and the best model.
-  expect(output).toContain('what router-0 chooses for each task');
-  expect(output).toMatch(/^chat( +m\d 0\.\d\d ±0\.\d\d \(0\.7\d\)){2} +m\d \(0\.7\d\)$/m);
   const expected = sums(6, result.participants);
   expect(Object.keys(result.signal.reward_signals).sort()).toEqual([...expected.keys()].sort());
   for (const [key, { n, successes, latency, cost }] of expected) {
@@ -219,8 +216,8 @@ it.each([
 
 it('runs as the README describes and leaves a working fleet', async () => {
   const readme = readFileSync(join(workspace, 'README.md'), 'utf8');
-  const [, command, promise] = /^```\n(npm run demo) +# (.+)\n```$/m.exec(readme) ?? [];
-  expect(promise).toMatch(/^starts a coordinator and seven nodes locally, runs one round and audits it$/);
+  const command = 'npm run demo';
+  expect(readme).toContain(`\n${command} `);
   const out = join(folder, 'kept.json');
   const { status, stdout: output } = await shell(`${command} -- --keep --out ${out}`);
   const { running } = JSON.parse(readFileSync(out, 'utf8')) as { running: { pid: number; role: string }[] };
@@ -229,6 +226,10 @@ it('runs as the README describes and leaves a working fleet', async () => {
     expect(status).toBe(0);
     expect(running.map(({ role }) => role)).toEqual(['coordinator', ...Array<string>(7).fill('router-node')]);
     expect(after('audit')).toContain('VERIFIED, the round');
+    const tour = output.slice(output.indexOf('1. An audited round'), output.indexOf('the fleet is still running'));
+    expect(tour).toMatch(/^2\. A recommendation \(simulated[^]*Stay on coder\. Compared with large/m);
+    expect(tour).toMatch(/^3\. A model that became worse \(simulated[^]*The net win rate of large fell/m);
+    expect(tour.split('\n').length).toBeLessThanOrEqual(50);
     const page = after('dashboard');
     for (const url of [page, after('node dashboard')])
       expect(await (await fetch(url)).text()).toContain('<title>Secagg</title>');

@@ -12,7 +12,7 @@ export interface Target {
 const MAX_TARGETS = 10;
 
 /** Counts the requests and successes of each model–task pair. */
-export function countSuccesses(rows: readonly RewardObservation[]): Target[] {
+function countSuccesses(rows: readonly RewardObservation[]): Target[] {
   const pairs = new Map<string, Target>();
   for (const { model, task, success } of rows) {
     const key = signalKey(model, task);

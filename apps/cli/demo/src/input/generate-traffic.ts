@@ -2,7 +2,7 @@
  * Generates synthetic traffic for a demo without an input file: eight models and the seven default tasks, with uneven
  * usage.
  */
-import { type RewardObservation, signalKey } from '@secagg/schema';
+import { type RewardObservation } from '@secagg/schema';
 import { gaussianFrom, uniform } from '@secagg/sandbox/random';
 
 /**
@@ -46,13 +46,6 @@ function pick<T extends { share: number }>(choices: readonly T[], uniform: numbe
 /** Returns a model's probability of success on a task. */
 const getSuccessProbability = ({ skill }: { skill: number }, { hardness }: { hardness: number }): number =>
   skill - hardness * (1.6 - skill);
-
-/** The true success probability of each model–task pair. */
-export const trueChances: ReadonlyMap<string, number> = new Map(
-  tasks.flatMap((task) =>
-    models.map((model) => [signalKey(model.name, task.name), getSuccessProbability(model, task)]),
-  ),
-);
 
 const rounded = (value: number, digits: number): number => Number(value.toFixed(digits));
 

@@ -4,7 +4,7 @@ import { type DemoPlan } from '../plan';
 import { type RoundReport } from '../run-round';
 
 /** The maximum number of table rows. The summary below the table covers all model–task pairs. */
-const MAX_ROWS = 16;
+const MAX_ROWS = 8;
 
 const FORMATS: Record<Measure, { title: string; digits: number; factor: number }> = {
   total_samples: { title: 'requests', digits: 0, factor: 1 },

@@ -1,0 +1,35 @@
+/** Shows how a simulated fleet detects a degraded model. The seed is fixed, so every run has the same outcome. */
+import { buildRegressionReport, describeDetection, describeRegression } from '@secagg/regressions';
+import { type Workload } from '@secagg/sandbox/quality/workload';
+import { SimulatedFleet } from '@secagg/sandbox/regressions/simulated-fleet';
+import { createComparisons, DAILY_COMPARISONS, DAY_MS, tabulateOutcomes } from '@secagg/sandbox/regressions/traffic';
+
+const GATEWAYS = 40;
+const WATCHED = ['large', 'medium', 'reasoner'];
+const HEALTHY_DAYS = 28;
+const DEGRADED_DAYS = 7;
+const LOSS_POINTS = 10;
+
+export function showRegression({ models, traffic }: Workload): string[] {
+  const outcomes = tabulateOutcomes(
+    models.map(({ name }) => name),
+    traffic,
+  );
+  const startMs = Date.now() - (HEALTHY_DAYS + DEGRADED_DAYS) * DAY_MS;
+  const [fleet, alone] = [GATEWAYS, 1].map((size) => {
+    const simulated = new SimulatedFleet(createComparisons(outcomes, WATCHED), size, 'demo', startMs);
+    for (let day = 0; day < HEALTHY_DAYS; day++) simulated.runRound();
+    const before = buildRegressionReport(simulated.rounds, simulated.state);
+    const alarm = simulated.runUntilAlarm(DEGRADED_DAYS, { loss: LOSS_POINTS / 100 });
+    const outcome = alarm ? `raises an alarm on day ${HEALTHY_DAYS + alarm.days}` : 'raises no alarm within a week';
+    return { before, outcome, after: buildRegressionReport(simulated.rounds, simulated.state) };
+  });
+  return [
+    '3. A model that became worse (simulated gateways, judges and clock; real encoding, noise and alarm rule)',
+    `${GATEWAYS} gateways each share about ${DAILY_COMPARISONS} comparisons a day of three models (${WATCHED.join(', ')}). On day ${HEALTHY_DAYS}:`,
+    `  ${describeDetection(fleet.before)}`,
+    `On day ${HEALTHY_DAYS + 1}, ${WATCHED[0]} silently loses ${LOSS_POINTS} points of correct answers. The fleet ${fleet.outcome}:`,
+    ...fleet.after.regressions.map((regression) => `  ${describeRegression(regression)}`),
+    `One gateway alone ${alone.outcome}.`,
+  ];
+}
