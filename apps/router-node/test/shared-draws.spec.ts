@@ -196,22 +196,25 @@ describe("a pair's key", () => {
     expect(await putSignal([PAIR, ORDINARY])).toBe(10);
   });
 
-  it('is neither the source nor the target of an alias', async () => {
+  it.each([
+['source', { models: { [model]: 'usual' }, tasks: { [task]: 'general' } }],
+['target', { models: { usual: model }, tasks: { general: task } }],
+])('cannot be the %s of an alias', async (_, aliases) => {
     await compare();
     await store.report({ ...createPayload(2), messages: [] });
-    const swap = { models: { usual: model, [model]: 'usual' }, tasks: { general: task, [task]: 'general' } };
-    await store.restart({}, parseAliases(swap));
+    await store.restart({}, parseAliases(aliases));
+    // Each job lets the renaming advance by one step.
     for (let step = 0; step < 5; step++) await store.service.status();
     expect(await store.runRound()).toEqual({ [PAIR]: WIN, ...ONE_ORDINARY_ROW });
   });
 });
 
 async function putSignal(keys: string[]): Promise<number> {
-  await store.restart({ signalClusterHash: 'prod', signalPeriodsDisjoint: true });
+  await store.restart({ signalClusterHash: 'ab'.repeat(8), signalPeriodsDisjoint: true });
   const entries = keys.map((key) => [key, { success_rate: 1, avg_latency: 1, total_samples: 10 }]);
   const signal = {
     schema_version: 1,
-    cluster_hash: 'prod',
+    cluster_hash: 'ab'.repeat(8),
     aggregation_round: 1,
     participant_count: 1,
     timestamp: new Date(store.nowMs).toISOString(),

@@ -45,6 +45,7 @@ export class SharingStore {
   service!: ObservationService;
   private readonly fleet = new LocalFleet({
     routers: 3,
+    policy: { protocol_versions: [1, 2] },
     committee: { size: 1, threshold: 1 },
     random,
     nowMs: START_MS,
