@@ -197,9 +197,9 @@ describe("a pair's key", () => {
   });
 
   it.each([
-['source', { models: { [model]: 'usual' }, tasks: { [task]: 'general' } }],
-['target', { models: { usual: model }, tasks: { general: task } }],
-])('cannot be the %s of an alias', async (_, aliases) => {
+    ['source', { models: { [model]: 'usual' }, tasks: { [task]: 'general' } }],
+    ['target', { models: { usual: model }, tasks: { general: task } }],
+  ])('cannot be the %s of an alias', async (_, aliases) => {
     await compare();
     await store.report({ ...createPayload(2), messages: [] });
     await store.restart({}, parseAliases(aliases));

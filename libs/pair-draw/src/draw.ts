@@ -56,12 +56,14 @@ export function toDrawRules(settings: DrawSettings, toFleetName: (model: string)
  */
 export function drawPair(value: unknown, rules: DrawRules, random: () => number): Draw | 'not_drawn' | 'ineligible' {
   const payload = toFields(value);
-  if (isExcerpt(payload) || !isAllowed(payload, rules.traffic) || !isOrdinaryCall(payload)) return 'ineligible';
+  const hasFailed = payload.status === 'failure' || Boolean(payload.error_str);
+  // A failure without a provider's address would otherwise look like a mock response.
+  const call = hasFailed ? { ...payload, api_base: undefined } : payload;
+  if (isExcerpt(payload) || !isAllowed(payload, rules.traffic) || !isOrdinaryCall(call)) return 'ineligible';
   const request = readRequest(payload.messages, toFields(payload.model_parameters));
   if (typeof request === 'string' || request.messages.some(({ role }) => role === 'assistant' || role === 'tool'))
     return 'ineligible';
   if (random() >= rules.probability) return 'not_drawn';
-  const hasFailed = payload.status === 'failure' || Boolean(payload.error_str);
   const pair = rules.pairs[Math.floor(random() * rules.pairs.length)];
   return { pair, request: hasFailed ? undefined : JSON.stringify(request) };
 }

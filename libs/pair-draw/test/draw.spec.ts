@@ -25,7 +25,9 @@ it('draws each pair with the same fixed probability', () => {
 });
 
 it('ignores the serving model, id, prompt, bill and outcome', () => {
-  expect(drawMany({ ...createPayload(2, 'worse'), status: 'failure' })).toEqual(drawMany(createPayload(1)));
+  expect(drawMany({ ...createPayload(2, 'worse'), status: 'failure', api_base: '' })).toEqual(
+    drawMany(createPayload(1)),
+  );
 });
 
 it('withholds the prompt of a failed call', () => {
