@@ -56,6 +56,10 @@ const boundaries = [
       'lib:gateway-client',
     ],
   },
+  {
+    sourceTag: 'lib:node-regressions',
+    onlyDependOnLibsWithTags: [...featureLibraries, 'lib:node-feature', 'lib:regressions'],
+  },
   { sourceTag: 'type:app', onlyDependOnLibsWithTags: ['type:lib'] },
   { sourceTag: 'type:tool', onlyDependOnLibsWithTags: ['type:lib', 'type:sandbox', 'type:testbed'] },
   { sourceTag: 'type:testbed', onlyDependOnLibsWithTags: ['type:lib', 'type:sandbox', 'type:testbed'] },

@@ -342,3 +342,20 @@ tests:
           - exp_labels: { severity: ticket, instance: r, model: large }
             exp_annotations: { summary: r is routing around large because its calls fail. }
       - { alertname: SecaggModelUnhealthy, eval_time: 20m, exp_alerts: [] }
+
+  - name: raises one ticket for a regression, until the model recovers
+    interval: 1m
+    input_series:
+      # Both services restart after ten minutes.
+      - series: 'secure_agg_model_regressions{instance="c", cluster="x", model="large", measure="success"}'
+        values: '_x5 1x5 stale _x2 1x10 stale'
+      - series: 'secure_agg_model_regressions{instance="r", cluster="x", model="large", measure="success"}'
+        values: '_x5 1x5 stale _x2 1x10 stale'
+    alert_rule_test:
+      - { alertname: SecaggModelRegressed, eval_time: 4m, exp_alerts: [] }
+      - alertname: SecaggModelRegressed
+        eval_time: 12m
+        exp_alerts:
+          - exp_labels: { severity: ticket, cluster: x, model: large, measure: success }
+            exp_annotations: { summary: large became worse in cluster x (success). }
+      - { alertname: SecaggModelRegressed, eval_time: 36m, exp_alerts: [] }

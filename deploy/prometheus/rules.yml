@@ -133,6 +133,13 @@ groups:
         annotations:
           summary: '{{ $labels.instance }} rejected {{ $value | humanize }} invalid keys, tokens or certificates in the last hour.'
 
+      # All services report the same regression, so they share one alert. The range bridges a restart.
+      - alert: SecaggModelRegressed
+        expr: max by (cluster, model, measure) (max_over_time(secure_agg_model_regressions[10m])) > 0
+        labels: { severity: ticket }
+        annotations:
+          summary: '{{ $labels.model }} became worse in cluster {{ $labels.cluster }} ({{ $labels.measure }}).'
+
   - name: secagg-router-node
     rules:
       - alert: SecaggClockOff

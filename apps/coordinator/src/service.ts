@@ -31,6 +31,7 @@ import { RouterActivity, WaitingRouters } from './fleet/routers';
 import { type Coordinator } from './handle';
 import { attachLogsAndMetrics } from './logs-and-metrics';
 import { type LoadedState, loadState } from './load-state';
+import { RegressionReports } from './regressions/regression-reports';
 import { computeBudgetMetrics } from './rounds/budget';
 import { LiveClusters, reload, type Reloading, applyClusters } from './rounds/clusters';
 import { HARD_CAP_BYTES } from './rounds/contributions';
@@ -86,6 +87,7 @@ async function openCoordinator(
   await start(
     parts.metrics,
     parts.replica?.clusters,
+    parts.regressions,
     parts.finisher,
     parts.replica?.tasks,
     parts.face,
@@ -139,7 +141,9 @@ function wire(
     const named = await scores.refresh(journal.state.view, cluster);
     observer.routersNamed(cluster, named);
   };
+  const regressions = new RegressionReports(runtime, logger);
   const onFinished: ConstructorParameters<typeof RoundFinisher>[1] = async (record, round, result) => {
+    regressions.refresh([record.cluster]);
     if (record.phase === 'published') await refreshScores(record.cluster);
     observer.roundFinished(record, round, result);
   };
@@ -167,6 +171,8 @@ function wire(
     checkFreshness();
     readiness.check();
     served.refresh().catch(() => undefined);
+    regressions.refresh();
+    metrics.regressions(regressions.listActive());
     metrics.nodesActive(activeRouters());
     metrics.committee(memberLiveness.getStatistics(journal.state, now()));
     for (const { plan } of clusters.all)
@@ -229,6 +235,7 @@ function wire(
     refreshGauges,
     readiness,
     served,
+    regressions,
     logins,
     page: new URL('./dashboard/', import.meta.url),
   });
@@ -257,6 +264,7 @@ function wire(
     },
     metrics: registry && registration('shared metrics', () => metrics.addTo(registry, refreshGauges)),
     replica,
+    regressions,
     /** On replicas, the task runner invokes the finisher, so it does not watch the journal itself. */
     finisher: {
       name: 'finished rounds',

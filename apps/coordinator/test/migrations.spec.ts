@@ -114,6 +114,9 @@ const seedByVersion: Record<number, (db: Kysely<Tables>) => Promise<unknown>> = 
   8: async (db) => {
     await db.insertInto('open_rounds').values({ round_key: 'ab/2', lane: 0, room: 5, taken: 1 }).execute();
   },
+  9: async (db) => {
+    await db.insertInto('regression_checkpoints').values({ cluster: 'ab', round: 1, body: '{}' }).execute();
+  },
 };
 const tablesByVersion: Record<number, (keyof Tables)[]> = {
   1: ['journal', 'contributions', 'finished_rounds', 'transcripts', 'operator_nonces', 'snapshots'],
@@ -123,6 +126,7 @@ const tablesByVersion: Record<number, (keyof Tables)[]> = {
   6: [],
   7: [],
   8: ['open_rounds'],
+  9: ['regression_checkpoints'],
 };
 
 describe.each(databases)('migrations on %s', (_name, open) => {

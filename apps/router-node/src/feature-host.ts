@@ -21,6 +21,7 @@ export function createFeatureHost<Jobs>(router: Router, feature: string): Featur
     waitForFleet: async (signal) => (await router.fleet.untilKnown(signal)).fleet,
     environment: router.environment,
     totals: createTotalStore(router),
+    listMissedRounds: () => [...router.roundFeed.missed],
     listModels: () => router.values.listModels(),
   };
 }

@@ -72,3 +72,6 @@ export const dueSchema = z.looseObject({
   /** Null if the item applies to the whole fleet, or to a node. */
   cluster: z.string().nullable(),
 });
+
+/** The number of regressions in progress, and a sentence about what the rounds can detect. */
+export const regressionStatusSchema = z.looseObject({ active: z.int().min(0), detection: z.string() });

@@ -37,6 +37,7 @@ const COMMON = {
   secure_agg_rounds_implausible_total: 'counter',
   secure_agg_expires_in_seconds: 'gauge',
   secure_agg_signal_timestamp_seconds: 'gauge',
+  secure_agg_model_regressions: 'gauge',
   secure_agg_signal_keys: 'gauge',
   http_request_duration_seconds: 'histogram',
   secure_agg_not_ready: 'gauge',

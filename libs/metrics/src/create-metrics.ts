@@ -13,6 +13,7 @@ import { Instruments } from './instruments';
 import { budgetMetric, lastRoundMetric, roundMetrics, signalMetric, waitMetrics } from './rounds';
 import { contactMetrics, ingestMetrics } from './router-node';
 import { comparisonMetrics } from './comparison';
+import { regressionMetric } from './regressions';
 import { routingMetrics } from './routing';
 import { pairEstimateMetrics } from './pair-estimates';
 import { routingUsageMetrics } from './routing-usage';
@@ -162,6 +163,7 @@ function commonMetrics(instruments: Instruments, service: string, reasons: reado
     misbehaviourProven: (kind: EvidenceKind) => misbehaviour.inc({ kind }),
     roundImplausible: (cluster: string) => implausible.inc({ cluster }),
     expiresIn: expiryMetric(instruments),
+    regressions: regressionMetric(instruments),
     signalServed: signalMetric(instruments),
   };
 }

@@ -24,7 +24,7 @@ export interface Feature<Summary = unknown> {
   onReports?(summary: Summary): void;
   /** Runs after the node has verified a round. Jobs that start from now on find it in `WorkerHost.listRounds`. */
   onRound?(): void;
-  getStatus?(): Partial<RouterNodeStatus>;
+  getStatus?(): Partial<RouterNodeStatus> | Promise<Partial<RouterNodeStatus>>;
   /** Returns the node's problems, with the feature's own inserted in order of importance. */
   addProblems?(problems: readonly Problem[], status: RouterNodeStatus): readonly Problem[];
   /** Runs before each scrape of the metrics. */
@@ -62,6 +62,8 @@ export interface FeatureHost<Settings, Jobs> {
   /** Returns the fleet's id, or undefined until the fleet documents are known. */
   readonly getFleet: () => string | undefined;
   readonly waitForFleet: (signal: AbortSignal) => Promise<string>;
+  /** Lists recent rounds that the coordinator reports as published, but that the features did not receive. */
+  readonly listMissedRounds: () => number[];
   /** Returns the models of the announced or planned catalogue. */
   readonly listModels: () => Set<string>;
 }

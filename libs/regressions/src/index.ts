@@ -1,6 +1,8 @@
 /** Detects models that became worse, from published rounds alone (docs/design/regressions.md). */
 export { describeDetection, describeRegression } from './describe';
 export { estimateDetection } from './plan';
+export { type FollowedReport, RegressionFollower, summariseWithinLimit } from './follower';
+export { getRegressionStatus, listHistoryProblems, listRegressionProblems } from './problems';
 export { buildRegressionReport } from './report';
-export { type RoundSummary, summariseRound, summariseUnusedRound } from './summary';
+export { type RoundSummary, summariseRound } from './summary';
 export { type RegressionState, RETAINED_ROUNDS, trackRegressions } from './track';

@@ -31,7 +31,7 @@ export interface RoundTime {
 
 export interface RoundSummary extends RoundTime {
   readonly participants: number;
-  readonly unused?: 'implausible' | 'vector';
+  readonly unused?: 'too_large';
   readonly keys: readonly string[];
   readonly columns: Partial<Record<Source['measure'], Column>>;
 }
@@ -102,8 +102,8 @@ export function summariseRound(evidence: Evidence): RoundSummary {
   return { round, timeMs, participants, keys: layout.keys, columns };
 }
 
-/** Records a round that has no evidence, so that the report can list it. */
-export const summariseUnusedRound = ({ round, timeMs }: RoundTime, unused: 'implausible' | 'vector'): RoundSummary => ({
+/** Records a round that is not tested, so that the report can list it. */
+export const summariseUnusedRound = ({ round, timeMs }: RoundTime, unused: 'too_large'): RoundSummary => ({
   round,
   timeMs,
   participants: 0,

@@ -60,11 +60,13 @@ export const regressionReportSchema = z.object({
   all_models: traffic.describe('All models combined, which needs the least traffic.'),
   unused_rounds: z.array(
     roundTime.extend({
-      reason: z.enum(['implausible', 'vector', 'different_settings']),
+      reason: z.enum(['too_large', 'different_settings']),
       measure: measure.optional().describe('Present if only this measure was not used.'),
     }),
   ),
-  missing_rounds: z.int().describe('The number of gaps in the round numbers: rounds that failed or were not received.'),
+  missing_rounds: z
+    .int()
+    .describe('The number of gaps in the round numbers: rounds that failed, were implausible or were not received.'),
 });
 
 export type RegressionReport = z.infer<typeof regressionReportSchema>;

@@ -18,11 +18,13 @@ import { command } from '../command';
 import { readTree } from '../files';
 import { readAuthorityKey } from '../fleet-directory';
 import { cluster, clusterName, coordinatorUrl, onlyCluster, readTrustedKey } from '../fleet-lookup';
+import { UsageError } from '../output';
 import { positiveCount } from '../parse';
 import { isUrl, parseRoundUrl } from '../proof-source';
 import { withCoordinator } from '../services';
 import { describeImplausible } from './implausible';
 import { resolveRound } from './round';
+import { auditRegressions } from './audit-regressions';
 import { type Verdict, runVerification } from './verdict';
 
 /**
@@ -50,15 +52,20 @@ export const auditCommand = () =>
     )
     .option('--cluster <name>', "cluster to audit, with a coordinator URL (default: the fleet's only cluster)", cluster)
     .option('--round <n>', 'round to audit, with a coordinator URL (default: the latest)', positiveCount)
-    .action((where, { authority, ...options }) =>
+    .option('--regressions', "verify all retained rounds, and recompute the coordinator's regressions from them")
+    .action((where, { authority, regressions, ...options }) =>
       runVerification(['verified', 'NOT VERIFIED'], async () => {
         if (where !== undefined && !isUrl(where)) {
+          if (regressions) throw new UsageError('--regressions needs a coordinator URL, but got a directory');
           const key = authority === undefined ? undefined : readAuthorityKey(authority);
           return buildVerdict(auditFiles(readTree(where), key), key === undefined);
         }
         const { url, cluster = onlyCluster(), round } = parseRoundUrl(coordinatorUrl(where), options);
+        if (regressions && round !== undefined)
+          throw new UsageError('--regressions verifies all retained rounds, so omit the round');
         const key = readTrustedKey(authority);
         try {
+          if (regressions) return await withCoordinator(url, (client) => auditRegressions(client, key, cluster));
           return buildVerdict(await auditServed(key, url, cluster, round), false);
         } catch (error) {
           // No round has finished yet. Use a separate exit code, so that a scheduled audit can distinguish this from an

@@ -55,6 +55,7 @@ async function fetchNodeReport(url: string, token?: string): Promise<CommandResu
     ...formatComparisons(status.comparisons),
     ...(status.shared_comparisons ? [status.shared_comparisons.summary, ''] : []),
     `fleet      ${standalone ? 'none' : (status.fleet ?? 'not contacted yet')}`,
+    ...formatRegressions(status.regressions),
     `last day   ${scores?.routed_requests ?? 0} requests routed, ${scores?.received ?? 0} scores received`,
     socketPath === undefined ? `page       ${shown}/dashboard/` : `socket     ${socketPath}`,
     ...formatProblems(problems),
@@ -125,14 +126,21 @@ function formatLines(overview: Overview, state: string): string[] {
     `routers    ${routers} on the roster`,
     `committee  ${epoch?.members.length ?? 0} of ${seats} seats; ${toDecide} decide a round, ${toOpen} open a sum`,
     `epoch      ${epoch ? `${epoch.epoch}, until ${formatMinute(epoch.not_after)}` : 'none'}`,
-    ...clusters.map(
-      (cluster) => `cluster    ${formatCluster(cluster.cluster)}  ${formatRound(cluster)}${formatBudget(cluster)}`,
-    ),
+    ...clusters.flatMap((cluster) => [
+      `cluster    ${formatCluster(cluster.cluster)}  ${formatRound(cluster)}${formatBudget(cluster)}`,
+      ...formatRegressions(cluster.regressions),
+    ]),
     ...formatProblems(listFleetProblems(overview)),
   ];
 }
 
 type Cluster = Overview['clusters'][number];
+
+function formatRegressions(status: Cluster['regressions']): string[] {
+  if (!status) return [];
+  const { active, detection } = status;
+  return [`models     ${active || 'No'} ${active === 1 ? 'regression' : 'regressions'} found. ${detection}`];
+}
 
 function formatRound({ latest, next }: Cluster): string {
   const after = next === null ? '' : `, next ${formatMinute(next)}`;

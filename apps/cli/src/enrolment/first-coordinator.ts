@@ -10,6 +10,8 @@ import { type FleetDirectory } from '../fleet-directory';
 import { createFirstPlan, createFirstVectorPlan, type RoundCost } from './first-plan';
 
 const DAYS = 365;
+/** Long enough to recompute regressions from daily rounds, even if a quarter of the rounds fail. */
+const TRANSCRIPT_RETENTION_MS = 120 * 86_400_000;
 const DOCUMENTS = ['policy.cbor', 'roster.cbor', 'freshness.cbor'] as const;
 
 /** Returns the path of the coordinator's configuration. */
@@ -38,6 +40,7 @@ export function addCoordinator(
     policyFile: 'policy.cbor',
     rosterFile: 'roster.cbor',
     ...(documents.length === DOCUMENTS.length ? { freshnessFile: 'freshness.cbor' } : {}),
+    ...(!('vector' in content) && { transcriptRetentionMs: TRANSCRIPT_RETENTION_MS }),
     clusters: [
       {
         cluster: cluster.cluster,

@@ -11,6 +11,7 @@ import {
 } from '@secagg/protocol';
 import { type ClusterPolicy } from '@secagg/schema';
 import { MIN_ROUTERS_WITHOUT_SAMPLING } from '@secagg/schema/internal';
+import { describeRegressions } from '../regressions/regression-overview';
 import { type RuntimeState } from '../runtime-state';
 import { budgetReport } from '../rounds/budget';
 import { type Found, type NextFacts, obstacles } from '../rounds/next-round';
@@ -107,6 +108,7 @@ async function describeCluster(
   const plan = planned?.plan;
   const next = sources.triggers.next(cluster);
   const rounds = await sources.rounds.list(cluster, Number.MAX_SAFE_INTEGER, RECENT_ROUNDS);
+  const regressions = await describeRegressions(state.view, sources, cluster);
   const served = await sources.served.get(cluster);
   const [published] = served ? await sources.rounds.listRecords([served]) : [];
   const budget = planned && budgetReport(state, planned, listWarnings(state, planned), nowMs);
@@ -128,10 +130,14 @@ async function describeCluster(
       needed,
       latest: rounds[0] ?? null,
       published: published ?? null,
+      regressions: regressions.status,
       budget_left: hasPromise ? (budget.rho.budget > 0 ? budget.rho.remaining / budget.rho.budget : 0) : null,
       next: next?.atMs !== undefined ? formatNextStart(next.atMs, budget?.refusal ?? null) : null,
     },
-    due: listClusterActions({ cluster, isPlanned: !!plan, rounds, budget, ...findings, next, waiting, needed }),
+    due: [
+      ...listClusterActions({ cluster, isPlanned: !!plan, rounds, budget, ...findings, next, waiting, needed }),
+      ...regressions.problems.map((problem) => listed({ ...problem, cluster })),
+    ],
   };
 }
 

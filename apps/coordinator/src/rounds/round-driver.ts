@@ -28,6 +28,7 @@ import {
 } from '@secagg/protocol';
 import { type Bytes, decisionMessage, type PartyId, SecaggError, transcriptMessage } from '@secagg/schema';
 import { omitWatchKeys } from '@secagg/schema/internal';
+import { encodeSummary } from '../regressions/round-summaries';
 import { type RuntimeState } from '../runtime-state';
 import { getRoundKey } from '../journal-entries';
 import { type FinishedRound, type RoundOutput, type RoundStore } from '../store/round-store';
@@ -325,6 +326,7 @@ export class RoundFinisher {
       output: {
         transcript,
         signal: JSON.stringify(served),
+        summary: encodeSummary(opened, result),
         isEmpty: countPublished(served) === 0,
       },
       scored: suspicionEvent(opened, opened.set.groups.length > 1 ? result.robust?.scores : []),

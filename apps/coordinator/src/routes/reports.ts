@@ -13,6 +13,7 @@ import {
   type Trends,
   trendsSchema,
 } from '@secagg/client';
+import { fleetRegressionsSchema } from '@secagg/client/internal';
 import {
   defineOperation,
   getReadiness,
@@ -25,7 +26,7 @@ import {
   describeReply,
 } from '@secagg/http';
 import { coarsenFields } from '@secagg/crypto';
-import { documentsReport, epochInForce, isRenewalDue, planLayout } from '@secagg/protocol';
+import { documentsReport, epochInForce, isRenewalDue, planLayout, roundKey } from '@secagg/protocol';
 import { clusterCatalogueSchema, suspicionReportSchema } from '@secagg/schema';
 import { isPlaceholder, omitLatencyCount } from '@secagg/schema/internal';
 import { z } from 'zod';
@@ -103,6 +104,21 @@ export function reportRoutes(runtime: RuntimeState, parts: RouteParts): Operatio
       async handle({ params: { cluster }, query: { measure, rounds } }) {
         requireCluster(journal.state.view, cluster);
         return jsonReply(await buildTrends(store, cluster, measure, rounds));
+      },
+    }),
+    defineOperation({
+      id: 'get-regressions',
+      ...ofCluster('/regressions'),
+      summary: 'List the models that became worse; anyone can recompute this from the published transcripts',
+      replies: {
+        200: describeReply(json(fleetRegressionsSchema), "The regressions, and each model's trend"),
+        404: 'The cluster is not in the fleet policy',
+      },
+      async handle({ params: { cluster } }) {
+        requireCluster(journal.state.view, cluster);
+        const latest = journal.state.latestRound.get(cluster);
+        if (latest !== undefined) await parts.finisher.written(roundKey(cluster, latest));
+        return jsonReply(await parts.regressions.get(cluster));
       },
     }),
     defineOperation({

@@ -6,6 +6,7 @@ import { type EvidenceRecorder } from '../fleet/misbehaviour';
 import { type Readiness } from '../fleet/readiness';
 import { type RouterActivity, type WaitingRouters } from '../fleet/routers';
 import { type Scores } from '../fleet/scores';
+import { type RegressionReports } from '../regressions/regression-reports';
 import { type LiveClusters } from '../rounds/clusters';
 import { type ProofSource, type ViewSource } from '../rounds/proofs';
 import { type RoundLister, type ServedSignals } from '../rounds/results';
@@ -20,6 +21,7 @@ export interface RouteParts {
   readonly triggers: RoundTriggers;
   readonly memberLiveness: MemberLiveness;
   readonly rounds: RoundLister;
+  readonly regressions: RegressionReports;
   readonly served: ServedSignals;
   readonly routerActivity: RouterActivity;
   readonly scores: Scores;

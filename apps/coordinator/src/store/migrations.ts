@@ -238,5 +238,14 @@ const openRounds: Migration = {
   },
 };
 
+/** Adds the history for regression reports. The summaries of earlier rounds are recovered from their transcripts. */
+const regressions: Migration = {
+  version: 9,
+  up: statements(({ integer }) => [
+    'ALTER TABLE finished_rounds ADD COLUMN summary text',
+    `CREATE TABLE regression_checkpoints (cluster text PRIMARY KEY, round ${integer} NOT NULL, body text NOT NULL)`,
+  ]),
+};
+
 /** All migrations, in version order. */
-export const migrations = [journal, suspicion, replicas, restored, epochEntries, emptySignals, openRounds];
+export const migrations = [journal, suspicion, replicas, restored, epochEntries, emptySignals, openRounds, regressions];

@@ -5,6 +5,7 @@ import { type Bytes, type PartyId, type RoundPhase } from '@secagg/schema';
 import { type Kysely, sql } from 'kysely';
 import { failpoint } from '../failpoint';
 import { type StoredContribution } from './journal-log';
+import { SummaryStore } from './summary-store';
 import { type SuspicionRow, type Tables } from './tables';
 
 export interface FinishedRound {
@@ -26,6 +27,8 @@ export interface RoundOutput {
   readonly signal?: string;
   /** Whether every key in the signal is withheld. */
   readonly isEmpty?: boolean;
+  /** The round's input to the regression report. */
+  readonly summary?: string;
 }
 
 /** Adds a finished round to its cluster's suspicion scores. */
@@ -48,10 +51,14 @@ interface RoundStoreOptions {
 }
 
 export class RoundStore {
+  readonly summaries: SummaryStore;
+
   constructor(
     protected readonly db: Kysely<Tables>,
     private readonly options: RoundStoreOptions,
-  ) {}
+  ) {
+    this.summaries = new SummaryStore(db, options.ask);
+  }
 
   /** Yields a round's stored contributions, optionally only those from the given routers. Skips missing ones. */
   async *contributions(roundKey: string, routers?: readonly PartyId[]): AsyncIterable<StoredContribution> {
@@ -93,6 +100,7 @@ export class RoundStore {
       decision: decision ?? null,
       finished_at_ms: finishedAtMs,
       signal: output?.signal ?? null,
+      summary: output?.summary ?? null,
       is_empty: output?.isEmpty ? 1 : 0,
     };
     return this.write('finish-round', async (transaction) => {

@@ -37,7 +37,9 @@ export interface Tables {
     signal: string | null;
     /** Null if the record predates this column. */
     is_empty: Generated<number | null>;
+    summary: Generated<string | null>;
   };
+  regression_checkpoints: { cluster: string; round: number; body: string };
   transcripts: { round_key: string; finished_at_ms: number; body: Bytes };
   operator_nonces: { operator: string; nonce: Bytes; expires_at_ms: number };
   snapshots: { name: string; body: Bytes };

@@ -2,17 +2,20 @@
 import { startComparison } from '@secagg/node-comparison/main';
 import { startSharing } from '@secagg/node-comparison/sharing/main';
 import { type Feature } from '@secagg/node-feature/main';
+import { startRegressions } from '@secagg/node-regressions/main';
 import { startRouting } from '@secagg/node-routing/main';
 import { createFeatureHost } from '../feature-host';
 import { type Router } from '../rounds/router';
 
 /** Each name must match the name of the feature's other part in worker.ts. */
 export function startFeatures(router: Router): Record<string, Feature> {
+  const regressions = startRegressions(createFeatureHost(router, 'regressions'));
   const comparison = startComparison(createFeatureHost(router, 'comparison'));
   const sharing = startSharing(createFeatureHost(router, 'sharing'));
   return {
     sharing,
     routing: startRouting(createFeatureHost(router, 'routing'), comparison.findRecommended),
     comparison,
+    regressions,
   };
 }

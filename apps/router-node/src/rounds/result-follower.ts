@@ -12,6 +12,7 @@ import {
   proofOfRound,
   roundKey,
 } from '@secagg/protocol';
+import { RETAINED_ROUNDS } from '@secagg/regressions';
 import { type DecisionProof, roundConfigMessage, type Signed } from '@secagg/schema';
 import { audit } from '../fleet/audit';
 import { assertSecaggError, isTransient } from '../connection/coordinator-contact';
@@ -23,8 +24,8 @@ const MAX_WATCHED_ROUNDS = 8;
 /** How long to watch a round without a result. After that, only the poll for the latest round can pick it up. */
 const WATCH_DURATION_MS = 3_600_000;
 const POLL_INTERVAL_MS = 60_000;
-/** The maximum number of missed rounds to fetch after downtime, because their transcripts can be large. */
-const MAX_MISSED = 32;
+/** The maximum number of missed vector rounds to fetch after downtime, because their transcripts can be large. */
+const MAX_MISSED_VECTORS = 32;
 /** With exponential backoff, the last attempt happens after about eight hours. */
 const MAX_ATTEMPTS = 10;
 
@@ -108,17 +109,20 @@ export class ResultFollower {
    * @returns false if a later attempt may find more
    */
   private async catchUp(newest: number, signal: AbortSignal): Promise<boolean> {
-    const { config } = this.router;
-    let isComplete = true;
-    for (let round = newest; round > Math.max(0, newest - MAX_MISSED); round--) {
-      if (this.isKnown(round) || this.watched.has(round)) continue;
+    const { config, store, roundFeed } = this.router;
+    const limit = store.vectorResults.latestRound(config.cluster) > 0 ? MAX_MISSED_VECTORS : RETAINED_ROUNDS;
+    let [isComplete, hasFailed] = [true, false];
+    for (let round = newest; round > Math.max(0, newest - limit); round--) {
+      if (this.isKnown(round) || this.watched.has(round) || (hasFailed && roundFeed.missed.has(round))) continue;
       const reported = await pollRoundStatus(this.router, config.cluster, round, signal);
       if (typeof reported === 'string' || !isReportedFinished(reported)) return false;
       if (reported.phase === 'undecided') isComplete = false;
       if (reported.phase !== 'published') continue;
-      if (!(await this.observe(round, signal)) || !this.isKnown(round)) return false;
+      // Earlier transcripts would fail for the same reason, so only record that those rounds are missing.
+      hasFailed ||= !(await this.observe(round, signal)) || !this.isKnown(round);
+      if (hasFailed) roundFeed.markMissed(round);
     }
-    return isComplete;
+    return isComplete && !hasFailed;
   }
 
   /** Fetches the result of the latest round if it has finished. Returns true while the round is still in progress. */
@@ -166,6 +170,7 @@ export class ResultFollower {
     } catch (error) {
       assertSecaggError(error, signal);
       if (isTransient(error)) return false;
+      router.roundFeed.markMissed(round);
       const times = (before?.times ?? 0) + 1;
       this.lastRejection = { round, times, untilMs: performance.now() + config.retryMaxMs * 2 ** Math.min(times, 10) };
       router.metrics.messageRefused(error.code);
@@ -274,7 +279,11 @@ function storeObserved(router: Router, key: string, result: Result, decision: De
     storeResult(router, result);
     store.decided.put(key, decision, now());
   });
+  const { cluster, round } = ofRoundKey(key);
+  // The history immediately deletes a round that is older than its retention period.
+  if (result.known && !store.history.list(cluster).includes(round)) router.roundFeed.markMissed(round);
+  else router.roundFeed.missed.delete(round);
   announceResult(router, result);
   const { participant_count: participants } = result.published.signal;
-  log.info({ round: ofRoundKey(key).round, participants }, 'verified a round in which this node did not take part');
+  log.info({ round, participants }, 'verified a round in which this node did not take part');
 }

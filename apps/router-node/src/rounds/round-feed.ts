@@ -5,11 +5,15 @@ import { TOTALS } from '@secagg/priors';
 import { ofRoundKey, roundKey } from '@secagg/protocol';
 import { type Node } from '../node';
 import { type ObservationStore } from '../observations/observation-service';
+import { MAX_ROUNDS } from '../retention-limits';
 import { type RoundHistory } from '../store/round-history';
 
 const RETRY_MS = 5_000;
 
 export class RoundFeed {
+  /** The rounds that this node could not use. This is only for display, because it relies on unsigned statuses. */
+  readonly missed = new Set<number>();
+
   constructor(
     private readonly node: Pick<Node, 'config' | 'log'>,
     private readonly history: RoundHistory,
@@ -34,6 +38,10 @@ export class RoundFeed {
     // This call fails only if the worker thread has died, and then the node exits anyway.
     for (const round of rounds) this.store.learnRounds({ added: [round], kept }).catch(() => undefined);
     this.onChange();
+  }
+
+  markMissed(round: number): void {
+    if (this.missed.add(round).size > MAX_ROUNDS) this.missed.delete(Math.min(...this.missed));
   }
 
   private listStoredRounds(): string[] {

@@ -79,7 +79,7 @@ async function buildStatus({ router, participant, readiness, member, features }:
       last_problem: contact.lastProblem ?? null,
     },
   };
-  for (const feature of features) Object.assign(status, feature.getStatus?.());
+  for (const feature of features) Object.assign(status, await feature.getStatus?.());
   return { ...status, due: listProblems(status, features, known ? getRouterState(router).restoredAtMs : undefined) };
 }
 

@@ -225,4 +225,9 @@ export const observationMigrations: readonly Migration[] = [
       ALTER TABLE state ADD COLUMN claimed_until_id INTEGER NOT NULL DEFAULT 0;
       ALTER TABLE claim ADD COLUMN comparisons INTEGER NOT NULL DEFAULT 0;
     `,
+  `
+      -- Summaries of published rounds, and the frozen baselines of regressions.
+      CREATE TABLE round_summary (cluster TEXT NOT NULL, round INTEGER NOT NULL, body TEXT NOT NULL, PRIMARY KEY (cluster, round));
+      CREATE TABLE regression_checkpoint (cluster TEXT PRIMARY KEY, body TEXT NOT NULL);
+    `,
 ].map((sql, before) => ({ number: before + 1, sql }));

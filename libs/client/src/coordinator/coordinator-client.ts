@@ -50,6 +50,7 @@ import {
 import { type FleetDocuments, ifFound, PartyClient } from '../http/service-client';
 import { type CallOptions, type TransportOptions } from '../http/transport';
 import { type PublishedSignal, publishedSignalSchema } from '../published-signal';
+import { type FleetRegressions, fleetRegressionsSchema } from '../regressions';
 import { OPERATOR_ATTEMPTS, sendOperatorRequest } from './operator-request';
 import {
   type ClusterBudget,
@@ -299,6 +300,14 @@ export class CoordinatorClient extends PartyClient {
    */
   suspicion(cluster: string, call?: CallOptions): Promise<SuspicionReport> {
     return this.getJson(suspicionReportSchema, `${clusterPath(cluster)}/suspicion`, call);
+  }
+
+  /**
+   * Fetches the models that became worse, without verifying the report.
+   * @throws SecaggError `not_found` if the cluster is not in the policy.
+   */
+  regressions(cluster: string, call?: CallOptions): Promise<FleetRegressions> {
+    return this.getJson(fleetRegressionsSchema, `${clusterPath(cluster)}/regressions`, call);
   }
 
   // --- committee

@@ -2,7 +2,7 @@
 import { clusterHash, type Mean } from '@secagg/schema';
 import type { MEASURES } from '@secagg/schema/internal';
 import { z } from 'zod';
-import { documentsStatusSchema, dueSchema, samplingSchema } from '../shared-status';
+import { documentsStatusSchema, dueSchema, samplingSchema, regressionStatusSchema } from '../shared-status';
 
 type AllMeans = readonly Mean[] & Pick<typeof MEASURES, 'length'>;
 
@@ -110,6 +110,8 @@ export const overviewSchema = z.looseObject({
       published: listedRoundSchema.nullable().optional(),
       /** Remaining fraction of the privacy budget. Null if no rounds are planned or a round added no noise. */
       budget_left: z.number().min(0).max(1).nullable(),
+      /** Absent until a round has published model–task pairs. `due` describes each regression. */
+      regressions: regressionStatusSchema.optional(),
       /** Earliest start of the next automatic round, or null if none is scheduled. */
       next: time.nullable(),
     }),

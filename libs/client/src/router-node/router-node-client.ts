@@ -16,6 +16,7 @@ import {
 import { ifFound, json, MAX_JSON_BYTES, parseJson, PartyClient } from '../http/service-client';
 import { type CallOptions, type Request, type TransportOptions } from '../http/transport';
 import { type PublishedSignal, publishedSignalSchema } from '../published-signal';
+import { type FleetRegressions, fleetRegressionsSchema } from '../regressions';
 import {
   type AcceptedDecision,
   acceptedDecisionSchema,
@@ -215,6 +216,11 @@ export class RouterNodeClient extends PartyClient {
     const round = parseJson(vectorRoundSchema, body);
     const sum = await this.getBytes(`/v1/vector/rounds/${round.round}/sum`, 8 * MAX_VECTOR_LENGTH, { signal });
     return createVectorResult(round, vectorFromBytes(sum));
+  }
+
+  /** Fetches the models that became worse, according to the rounds that the node has verified. */
+  regressions(call?: CallOptions): Promise<FleetRegressions> {
+    return this.getJson(fleetRegressionsSchema, '/v1/regressions', call);
   }
 
   /** Fetches the latest aggregate that the node has verified, or undefined if there is none yet. */

@@ -2,7 +2,7 @@
 import { routingStatusSchema, scoreStatusSchema } from '@secagg/routing';
 import { fleetAdviceSchema } from '@secagg/routing/internal';
 import { z } from 'zod';
-import { documentsStatusSchema, dueSchema, routerPrivacySchema } from '../shared-status';
+import { documentsStatusSchema, dueSchema, regressionStatusSchema, routerPrivacySchema } from '../shared-status';
 import { nameReportSchema, taskCounts } from './replies';
 import { signalStatusSchema } from './signals';
 
@@ -61,6 +61,8 @@ export const routerNodeStatusSchema = z.looseObject({
   not_ready: notReady,
   /** Lasting problems that do not affect readiness. Each clears automatically. Earlier releases omit this field. */
   warnings: z.array(warningSchema).optional(),
+  /** Absent until a round has published model–task pairs. `due` describes each regression. */
+  regressions: regressionStatusSchema.optional(),
   /** The response of `GET /v1/recommendations`. Absent unless the node compares models. */
   comparisons: z.looseObject({ summary: z.string(), spent_usd: z.number() }).optional(),
   /** The comparisons that the node makes for its fleet. Absent unless `shareModels` is set. */

@@ -78,6 +78,7 @@ const operations: Readonly<Record<string, Need>> = {
   'get-budget': 'probe',
   'get-decision': 'probe',
   'get-inclusion': 'probe',
+  'get-regressions': 'probe',
   'get-suspicion': 'probe',
   'list-evidence': 'probe',
   'get-evidence': 'probe',

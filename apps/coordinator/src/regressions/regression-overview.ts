@@ -1,0 +1,55 @@
+/** Adds a cluster's regressions, and any lack of history, to the overview. */
+import { type Overview } from '@secagg/client';
+import { type FleetView } from '@secagg/protocol';
+import { getRegressionStatus, listHistoryProblems, listRegressionProblems, RETAINED_ROUNDS } from '@secagg/regressions';
+import { DAY_MS } from '../cluster-config';
+import { type Found } from '../rounds/next-round';
+import { withActiveInterval } from '../rounds/sampling';
+import { type RouteParts } from '../routes/route';
+
+type Sources = Pick<RouteParts, 'regressions' | 'clusters' | 'config'>;
+
+const RETENTION_NEEDS = [
+  { setting: 'recordRetentionMs', rounds: RETAINED_ROUNDS, purpose: 'detecting regressions' },
+  // A report lists the regressions of the last 44 rounds, and each of them depends on up to 44 earlier rounds.
+  { setting: 'transcriptRetentionMs', rounds: 88, purpose: 'recomputing regressions' },
+] as const;
+
+const RECOVERING: Found = {
+  reason: 'regression_history_incomplete',
+  detail: 'regressions are not known yet, because the coordinator is reading the transcripts of an earlier release',
+  action: 'check again in a few minutes',
+  severity: 'note',
+};
+
+export async function describeRegressions(
+  view: FleetView,
+  { regressions, clusters, config }: Sources,
+  cluster: string,
+): Promise<{ status?: Overview['clusters'][number]['regressions']; problems: Found[] }> {
+  const planned = clusters.get(cluster);
+  if (planned?.plan.vector) return { problems: [] };
+  if (regressions.isRecovering(cluster)) return { problems: [RECOVERING] };
+  const report = await regressions.get(cluster);
+  const plannedMs =
+    planned?.trigger.kind === 'interval' ? withActiveInterval(view, planned.plan, planned.trigger).everyMs : 0;
+  return {
+    status: getRegressionStatus(report),
+    problems: [
+      ...listRegressionProblems(report),
+      ...listHistoryProblems(report.unavailable_rounds, 'no valid transcript remained after the upgrade'),
+      ...checkRetention(config, Math.max(plannedMs, regressions.getIntervalMs(cluster))),
+    ],
+  };
+}
+
+const checkRetention = (config: Sources['config'], intervalMs: number): Found[] =>
+  RETENTION_NEEDS.filter(({ setting, rounds }) => config[setting] < rounds * intervalMs).map(
+    ({ setting, rounds, purpose }) => ({
+      reason: 'retention_too_short',
+      detail: `${purpose} needs ${rounds} rounds, but \`${setting}\` covers only ${Math.floor(config[setting] / intervalMs)}`,
+      // The extra third allows for rounds that fail.
+      action: `set \`${setting}\` to ${Math.ceil((4 * rounds * intervalMs) / (3 * DAY_MS)) * DAY_MS}, and restart the coordinator`,
+      severity: 'note',
+    }),
+  );

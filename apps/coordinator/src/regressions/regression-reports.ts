@@ -1,0 +1,126 @@
+/** Caches each cluster's regression report, and recomputes it only if the stored rounds have changed. */
+import { type FleetRegressions } from '@secagg/client';
+import { failureFields, type Part } from '@secagg/host';
+import { roundKey } from '@secagg/protocol';
+import { RegressionFollower, type RoundSummary } from '@secagg/regressions';
+import { SecaggError } from '@secagg/schema';
+import { type Logger } from 'pino';
+import { type RuntimeState } from '../runtime-state';
+import { NO_SUMMARY } from '../store/summary-store';
+import { recoverSummary, runSteps } from './round-summaries';
+
+type LoadedSummary = RoundSummary | 'unavailable' | 'unusable';
+
+interface CachedReport {
+  readonly follower: RegressionFollower;
+  readonly summaries: ReadonlyMap<number, LoadedSummary>;
+  readonly report: FleetRegressions;
+}
+
+export class RegressionReports implements Part {
+  readonly name = 'regression reports';
+  private readonly cached = new Map<string, CachedReport>();
+  /** Each cluster's latest update. Requests share an update until it starts, so that they never get an older result. */
+  private readonly updates = new Map<string, { hasStarted: boolean; readonly result: Promise<FleetRegressions> }>();
+  private readonly recovering = new Set<string>();
+  private readonly stopping = new AbortController();
+
+  constructor(
+    private readonly runtime: Pick<RuntimeState, 'journal' | 'store'>,
+    private readonly log: Pick<Logger, 'warn'>,
+  ) {}
+
+  start(): void {
+    this.refresh();
+  }
+
+  async stop(): Promise<void> {
+    this.stopping.abort(new SecaggError('unavailable', 'the service is shutting down'));
+    await Promise.allSettled([...this.updates.values()].map(({ result }) => result));
+  }
+
+  /** Updates reports in the background. If that fails, the next round, scrape or request tries again. */
+  refresh(clusters: readonly string[] = this.listClusters()): void {
+    for (const cluster of clusters)
+      this.get(cluster).catch((error: unknown) => {
+        // The readiness check already reports a database that is unavailable.
+        if (!isUnavailable(error)) this.log.warn({ cluster, error }, 'failed to update the regression report');
+      });
+  }
+
+  /** Returns the report, including rounds that other replicas have published. */
+  get(cluster: string): Promise<FleetRegressions> {
+    const previous = this.updates.get(cluster);
+    if (previous?.hasStarted === false) return previous.result;
+    const run = (): Promise<FleetRegressions> => {
+      update.hasStarted = true;
+      return this.update(cluster).finally(() => this.recovering.delete(cluster));
+    };
+    const update = { hasStarted: false, result: Promise.resolve(previous?.result).then(run, run) };
+    this.updates.set(cluster, update);
+    return update.result;
+  }
+
+  /** Whether the first report after an upgrade is waiting for transcripts to be read, which can take minutes. */
+  isRecovering(cluster: string): boolean {
+    return this.recovering.has(cluster) && !this.cached.has(cluster);
+  }
+
+  /** Returns the cached regressions, without waiting for the database. */
+  listActive(): Map<string, FleetRegressions['regressions']> {
+    return new Map(this.listClusters().map((cluster) => [cluster, this.cached.get(cluster)?.report.regressions ?? []]));
+  }
+
+  /** Returns the mean time between the cached rounds, or 0 if there are fewer than two. */
+  getIntervalMs(cluster: string): number {
+    const times = listUsable(this.cached.get(cluster)?.summaries ?? new Map()).map(({ timeMs }) => timeMs);
+    return times.length < 2 ? 0 : (Math.max(...times) - Math.min(...times)) / (times.length - 1);
+  }
+
+  private listClusters(): string[] {
+    return this.runtime.journal.state.view.policy.clusters.map(({ cluster }) => cluster);
+  }
+
+  private async update(cluster: string): Promise<FleetRegressions> {
+    const { signal } = this.stopping;
+    signal.throwIfAborted();
+    const store = this.runtime.store.summaries;
+    const before = this.cached.get(cluster);
+    const rounds = await store.listRounds(cluster);
+    const added = rounds.filter((round) => !before?.summaries.has(round));
+    if (before?.summaries.size === rounds.length && added.length === 0) return before.report;
+    const summaries = new Map<number, LoadedSummary>();
+    for (const round of rounds) summaries.set(round, before?.summaries.get(round) ?? (await this.load(cluster, round)));
+    // If other replicas have published several rounds, this replica's state can be older than the retained rounds.
+    const follower =
+      before && added.length <= 1 ? before.follower : new RegressionFollower(await store.readCheckpoint(cluster));
+    const updated = await runSteps(follower.update(listUsable(summaries)), signal);
+    const unavailable = rounds.filter((round) => summaries.get(round) === 'unavailable');
+    const report = { ...updated.report, unavailable_rounds: unavailable };
+    this.cached.set(cluster, { follower, summaries, report });
+    if (updated.checkpoint) await store.writeCheckpoint(cluster, updated.checkpoint);
+    return report;
+  }
+
+  private async load(cluster: string, round: number): Promise<LoadedSummary> {
+    const store = this.runtime.store.summaries;
+    const key = roundKey(cluster, round);
+    let text = await store.read(key);
+    if (text === undefined) {
+      this.recovering.add(cluster);
+      text = await recoverSummary(this.runtime, key, this.stopping.signal).catch((error: unknown) => {
+        if (!(error instanceof SecaggError) || isUnavailable(error)) throw error;
+        this.log.warn({ cluster, round, ...failureFields(error) }, 'the stored transcript is invalid');
+        return undefined;
+      });
+      if (text === undefined) return 'unavailable';
+      await store.write(key, text);
+    }
+    return text === NO_SUMMARY ? 'unusable' : (JSON.parse(text) as RoundSummary);
+  }
+}
+
+const listUsable = (summaries: CachedReport['summaries']): RoundSummary[] =>
+  [...summaries.values()].filter((summary) => typeof summary !== 'string');
+
+const isUnavailable = (error: unknown): boolean => error instanceof SecaggError && error.code === 'unavailable';

@@ -1,0 +1,50 @@
+/** Creates the summary that is stored with each published round, because a signal lacks the withheld sums. */
+import { setImmediate as yieldToEventLoop } from 'node:timers/promises';
+import {
+  auditInSteps,
+  authorityKeysOf,
+  type OpenedRound,
+  type PublishedResult,
+  publishedResult,
+  roundEvidence,
+} from '@secagg/protocol';
+import { summariseWithinLimit } from '@secagg/regressions';
+import { transcriptMessage } from '@secagg/schema';
+import { type RuntimeState } from '../runtime-state';
+import { NO_SUMMARY } from '../store/summary-store';
+
+export function encodeSummary(opened: OpenedRound, result: PublishedResult): string {
+  const evidence = roundEvidence(opened, result);
+  return evidence ? JSON.stringify(summariseWithinLimit(evidence)) : NO_SUMMARY;
+}
+
+/**
+ * Recomputes the summary of a round that an earlier release published.
+ * @returns undefined if the transcript has expired
+ * @throws SecaggError if the transcript is invalid
+ */
+export async function recoverSummary(
+  { journal, store }: Pick<RuntimeState, 'journal' | 'store'>,
+  key: string,
+  signal: AbortSignal,
+): Promise<string | undefined> {
+  // Check the signal first, because the transcript of a vector round can be very large.
+  const { vector, implausible } = JSON.parse((await store.signal(key)) ?? '{}') as Partial<PublishedResult>;
+  if (vector || implausible) return NO_SUMMARY;
+  const transcript = await store.transcript(key);
+  if (!transcript) return undefined;
+  // The first authority key verifies the rounds both before and after a hand-over.
+  const [authorityKey] = authorityKeysOf(journal.state.view);
+  const audited = await runSteps(auditInSteps(authorityKey, transcriptMessage.decode(transcript)), signal);
+  return audited.kind === 'opened' ? encodeSummary(audited, publishedResult(audited)) : NO_SUMMARY;
+}
+
+/** Runs a long computation, and lets the service handle requests between its steps. */
+export async function runSteps<Result>(steps: Generator<void, Result, void>, signal: AbortSignal): Promise<Result> {
+  for (;;) {
+    signal.throwIfAborted();
+    const step = steps.next();
+    if (step.done) return step.value;
+    await yieldToEventLoop();
+  }
+}

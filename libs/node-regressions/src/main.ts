@@ -1,0 +1,121 @@
+/** The regression feature on the node's main thread: it reports the models that became worse in verified rounds. */
+import { type FleetRegressions, pause } from '@secagg/client';
+import { fleetRegressionsSchema } from '@secagg/client/internal';
+import { defineOperation, describeReply, json, jsonReply } from '@secagg/http';
+import { type Feature, type FeatureHost } from '@secagg/node-feature/main';
+import { type Warning } from '@secagg/node-feature/warning';
+import {
+  type FollowedReport,
+  getRegressionStatus,
+  listHistoryProblems,
+  listRegressionProblems,
+  RETAINED_ROUNDS,
+} from '@secagg/regressions';
+import { SecaggError } from '@secagg/schema';
+import { type RegressionJobs } from './worker';
+
+const RETRY_MS = 30_000;
+
+const OUTDATED: Warning = {
+  code: 'regressions_outdated',
+  detail: 'the node failed to update its regression report',
+  action: 'check the log and the free disk space; the node retries automatically',
+};
+
+type Host = Pick<
+  FeatureHost<{ readonly cluster: string }, RegressionJobs>,
+  'config' | 'jobs' | 'log' | 'metrics' | 'warnings' | 'listMissedRounds'
+>;
+
+export interface RegressionFeature extends Feature {
+  /** Returns the latest report, or undefined just after startup. It depends only on published rounds. */
+  readonly getReport: () => FleetRegressions | undefined;
+}
+
+export function startRegressions(host: Host): RegressionFeature {
+  const cache = new ReportCache(host);
+  host.warnings.watch(() => (cache.hasFailed ? [OUTDATED] : []));
+  const route = defineOperation({
+    id: 'get-regressions',
+    path: '/v1/regressions',
+    summary: 'Lists the models that became worse, according to the rounds that this node has verified',
+    replies: { 200: describeReply(json(fleetRegressionsSchema), "The regressions, and each model's trend") },
+    async handle() {
+      await cache.updated;
+      const report = cache.get();
+      if (!report || cache.hasFailed)
+        throw new SecaggError('unavailable', 'the regression report is not up to date; retry, or check the log');
+      return jsonReply(report);
+    },
+  });
+  return {
+    routes: [route],
+    loops: [(signal) => cache.retryFailures(signal)],
+    onRound: () => cache.refresh(),
+    getReport: () => cache.get(),
+    async getStatus() {
+      // A restart must not make the node look healthy during a regression.
+      if (!cache.get()) await cache.updated;
+      const report = cache.get();
+      return { regressions: report && getRegressionStatus(report) };
+    },
+    addProblems(problems) {
+      const report = cache.get();
+      if (!report?.rounds.length) return problems;
+      const cause = 'this node was offline or had not joined, and could not verify the results afterwards';
+      return [...listRegressionProblems(report), ...problems, ...listHistoryProblems(report.unavailable_rounds, cause)];
+    },
+    refreshGauges: () => host.metrics.regressions(new Map([[host.config.cluster, cache.get()?.regressions ?? []]])),
+  };
+}
+
+class ReportCache {
+  /** Resolves when the requested updates have finished. Never rejects. */
+  updated: Promise<void> = Promise.resolve();
+  hasFailed = false;
+  private isQueued = false;
+  private report: FollowedReport | undefined;
+  private stopping: AbortSignal | undefined;
+
+  constructor(private readonly host: Host) {}
+
+  get(): FleetRegressions | undefined {
+    if (!this.report) return undefined;
+    const { rounds } = this.report;
+    const oldest = rounds.at(-RETAINED_ROUNDS) ?? 0;
+    const missed = this.host.listMissedRounds().filter((round) => round > oldest && !rounds.includes(round));
+    return { ...this.report, unavailable_rounds: missed.sort((a, b) => a - b) };
+  }
+
+  /** The rounds that arrive during an update share the next update. */
+  refresh(): void {
+    if (this.isQueued) return;
+    this.isQueued = true;
+    this.updated = this.updated.then(() => this.update());
+  }
+
+  async retryFailures(signal: AbortSignal): Promise<void> {
+    this.stopping = signal;
+    while (!signal.aborted) {
+      if (this.hasFailed) this.refresh();
+      await pause(RETRY_MS, signal).catch(() => undefined);
+    }
+  }
+
+  private async update(): Promise<void> {
+    const { jobs, config, log } = this.host;
+    this.isQueued = false;
+    try {
+      let report: FollowedReport | undefined;
+      while (!report) {
+        if (this.stopping?.aborted) return;
+        report = await jobs.continueUpdate(config.cluster);
+      }
+      this.report = report;
+      this.hasFailed = false;
+    } catch (error) {
+      this.hasFailed = true;
+      if (!this.stopping?.aborted) log.warn({ error }, 'failed to update the regression report; retrying later');
+    }
+  }
+}
