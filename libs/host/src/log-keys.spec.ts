@@ -18,7 +18,9 @@ const sources = [
   'apps/parent/src',
   'apps/router-node/src',
   'libs/host/src',
-  'libs/node-routing/src',
+  ...readdirSync(join(workspace, 'libs'))
+    .filter((name) => name.startsWith('node-'))
+    .map((name) => `libs/${name}/src`),
 ].flatMap((folder) =>
   readdirSync(join(workspace, folder), { recursive: true, encoding: 'utf8' })
     .filter((file) => file.endsWith('.ts') && !file.endsWith('.spec.ts'))
