@@ -242,3 +242,13 @@ describe('configuration', () => {
     expect(listProblems({ SECAGG_CONFIG: join(directory, 'absent.json') })[0]).toMatch(/cannot read .*absent.json/);
   });
 });
+
+it.each([
+  ['fields.quality', { fields: {} }],
+  ['not sampled', { sampled: true }],
+  ['got 1', { watch: { models: ['a'] } }],
+  ['reserved', { keys: ['a:secagg.watch'] }],
+])('rejects a watching cluster with "%s"', (message, changes) => {
+  const clusters = [{ ...cluster, fields: { quality: true }, watch: { models: ['a', 'b'] }, ...changes }];
+  expect(listProblems({ SECAGG_CONFIG: file({ ...needed, clusters }) }).join()).toContain(message);
+});

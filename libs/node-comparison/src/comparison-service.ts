@@ -3,6 +3,7 @@ import { pause } from '@secagg/client';
 import { Advisor, computeCost, type SkipReason } from '@secagg/comparison';
 import { type GatewayClient } from '@secagg/gateway-client';
 import { type FeatureHost } from '@secagg/node-feature/main';
+import { type Regression } from '@secagg/schema/internal';
 import { type ComparisonSettings, type EnabledSettings } from './settings';
 import { Tester } from './tester';
 import { type ComparisonJobs, type LoggedCall } from './worker';
@@ -14,6 +15,9 @@ const PRICE_INTERVAL_MS = { missing: 5000, known: 300_000 };
 const STOP_GRACE_MS = 3000;
 
 export type ComparisonHost<Settings = ComparisonSettings> = FeatureHost<Settings, ComparisonJobs>;
+
+type Alarm = Pick<Regression, 'model' | 'measure'>;
+export type RegressionSource = () => { readonly regressions: readonly Alarm[] } | undefined;
 
 export class ComparisonService {
   readonly advisor: Advisor;
@@ -58,8 +62,8 @@ export class ComparisonService {
     }
   }
 
-  async run(signal: AbortSignal): Promise<void> {
-    await Promise.all([this.runTests(signal), this.followPrices(signal)]);
+  async run(signal: AbortSignal, getRegressions: RegressionSource): Promise<void> {
+    await Promise.all([this.runTests(signal, getRegressions), this.followPrices(signal)]);
   }
 
   private addBill({ bill, sample }: LoggedCall): boolean {
@@ -84,9 +88,10 @@ export class ComparisonService {
     return true;
   }
 
-  private async runTests(signal: AbortSignal): Promise<void> {
+  private async runTests(signal: AbortSignal, getRegressions: RegressionSource): Promise<void> {
     const { tester } = this;
     while (!signal.aborted) {
+      if (getRegressions()?.regressions.some((alarm) => this.acceptNotice(alarm))) await this.save();
       tester.startTests();
       await Promise.race([...tester.running, sleep(PLAN_INTERVAL_MS, signal)]);
       if (performance.now() - (this.unsavedSinceMs ?? Infinity) > SAVE_INTERVAL_MS) await this.save();
@@ -97,6 +102,16 @@ export class ComparisonService {
     clearTimeout(timer);
     await this.gateway.close();
     await this.save();
+  }
+
+  /** A judge cannot assess latency, so such an alarm must not use up the notice. */
+  private acceptNotice({ model, measure }: Alarm): boolean {
+    const { advisor, host } = this;
+    if (measure === 'latency') return false;
+    const names = [...advisor.rules.candidates, ...advisor.listContests().map(({ baseline }) => baseline)];
+    const name = names.find((own) => host.aliases.model(own) === model && advisor.addNotice(own));
+    if (name !== undefined) host.log.info({ model: name }, 'the fleet reports a regression; testing this model first');
+    return name !== undefined;
   }
 
   private async followPrices(signal: AbortSignal): Promise<void> {

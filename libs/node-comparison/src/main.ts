@@ -2,7 +2,7 @@
 import { recommendationsSchema } from '@secagg/comparison';
 import { defineOperation, describeReply, json, jsonReply, type Operation } from '@secagg/http';
 import { type Feature } from '@secagg/node-feature/main';
-import { type ComparisonHost, ComparisonService } from './comparison-service';
+import { type ComparisonHost, ComparisonService, type RegressionSource } from './comparison-service';
 import { openGateway, readGatewayKey } from './open-gateway';
 import { buildReport, DISABLED_REPORT, listWarnings } from './report';
 import { isEnabled } from './settings';
@@ -14,7 +14,7 @@ export interface ComparisonFeature extends Feature<readonly LoggedCall[] | undef
 }
 
 /** @throws HostFault if the key file or the price file is unusable */
-export function startComparison(host: ComparisonHost): ComparisonFeature {
+export function startComparison(host: ComparisonHost, getRegressions: RegressionSource): ComparisonFeature {
   const { config, metrics } = host;
   if (!isEnabled(config)) return { routes: [getRecommendations(undefined)], findRecommended: () => undefined };
 
@@ -29,7 +29,7 @@ export function startComparison(host: ComparisonHost): ComparisonFeature {
   host.warnings.watch(() => (service ? listWarnings(service) : []));
   return {
     routes: [getRecommendations(loaded)],
-    loops: [async (signal) => (await loaded).run(signal)],
+    loops: [async (signal) => (await loaded).run(signal, getRegressions)],
     onReports: (calls = []) => void settled.then(() => service?.addCalls(calls)),
     getStatus: () => (service ? { comparisons: buildReport(service) } : {}),
     refreshGauges: () =>

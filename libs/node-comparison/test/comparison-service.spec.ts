@@ -4,6 +4,7 @@ import { GatewayClient } from '@secagg/gateway-client';
 import { idsOfPlain, type Row, type RowOutcome } from '@secagg/gateway-formats/rows';
 import { type RawReport, type WorkerHost } from '@secagg/node-feature/worker';
 import { random } from '@secagg/sandbox/random';
+import { until } from '@secagg/sandbox/wait';
 import { createPayload, MOCK_KEY, type MockGateway, startMockGateway } from '@secagg/testbed/mock-gateway';
 import { z } from 'zod';
 import { type ComparisonHost, ComparisonService } from '../src/comparison-service';
@@ -120,4 +121,36 @@ it("samples other callers during one caller's flood of long prompts", () => {
   log(100, () => createPayload(1, 'usual', { user_api_key_hash: 'quiet' }));
   clock.mockRestore();
   expect(service.tester.pool.findLatest(() => true)?.caller).toBe('quiet');
+});
+
+describe("after a fleet's alarm", () => {
+  it.each([
+    ['comparison', 'better'],
+    ['latency', 'worse'],
+  ] as const)('about the measure %s, tests %s first', async (measure, first) => {
+    const config = z
+      .object(comparisonSettings)
+      .parse({ compareJudge: 'judge', compareCandidates: ['worse', 'better'] });
+    const saveState = jest.fn<void, [string]>();
+    const aliases = { model: (name: string) => `fleet/${name}` };
+    const host = {
+      config,
+      random,
+      now: () => nowMs,
+      hashCaller: String,
+      aliases,
+      log: { info: jest.fn() },
+      jobs: { saveState },
+    };
+    service = new ComparisonService(host as unknown as ComparisonHost<EnabledSettings>, gateway, undefined);
+    service.advisor.prices = gateway.prices;
+    log(300, () => createPayload(5));
+    const stop = new AbortController();
+    const running = service.run(stop.signal, () => ({ regressions: [{ model: 'fleet/better', measure }] }));
+    await until(() => mock.calls.length > 0);
+    stop.abort();
+    await running;
+    expect(mock.calls[0].body.model).toBe(first);
+    expect(saveState.mock.calls[0][0].includes('noticedUntilMs')).toBe(measure === 'comparison');
+  });
 });

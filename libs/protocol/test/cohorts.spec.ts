@@ -8,6 +8,7 @@ import {
   type PartyId,
   totalMessage,
 } from '@secagg/schema';
+import { buildWatchKeys } from '@secagg/schema/internal';
 import { addUp, catalogueOf, checkTotal, LocalFleet, noiseOf, openTotal, signTotal, verifyCohortRound } from '../src';
 import { catchCode, now, quietFleet, random, Scenario } from './support/scenario';
 
@@ -137,5 +138,23 @@ describe('when a total is tampered with', () => {
     expect(catchCode(() => openTotal(east.authority.publicKey, signed))).toBe('bad_signature');
     const body = totalMessage.encode({ ...total, closed_ms: now + 1 });
     expect(catchCode(() => openTotal(parent.publicKey, { ...signed, body }))).toBe('bad_signature');
+  });
+});
+
+describe('when a cohort watches models', () => {
+  const fleet = makeFleet('north');
+  const keys = [...buildWatchKeys(['a', 'b']), ...parts[0].keys].sort();
+  const scenario = runRound(fleet, { keys });
+  const proof = buildProof(scenario);
+  const part = verifyCohortRound(fleet.authority.publicKey, proof);
+
+  it('adds its sums to those of other cohorts without the pairs', () => {
+    expect(addUp([parts[0], part])).toMatchObject({ keys: parts[0].keys, sums: parts[0].sums });
+  });
+
+  it('verifies the total of an earlier parent, which includes the pairs', () => {
+    const sums = Array.from(scenario.audit().sums[0].values);
+    const total = openTotal(parent.publicKey, signTotal(parent, now, { ...part, keys, sums }));
+    expect(() => checkTotal(total, [proof], () => fleet.authority.publicKey)).not.toThrow();
   });
 });

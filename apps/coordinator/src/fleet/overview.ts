@@ -314,8 +314,9 @@ export function listClusterActions(facts: ClusterFacts): Due[] {
     found.push({
       reason: 'too_small_for_routing',
       detail: `with ordinary rounds and fewer than ${MIN_ROUTERS_WITHOUT_SAMPLING} routers, gateways route no better than alone`,
-      action: 'switch to sampled rounds; if the gateways only report, set `sampled` to false for the cluster instead',
-      command: 'secagg fleet sampling on',
+      action:
+        'with LiteLLM, watch models for regressions instead; if the gateways only report, set `sampled` to false for the cluster',
+      command: 'secagg cluster watch <models>',
       severity: 'note',
     });
   const isInProgress = rounds.some(({ finished_at: at }) => at === null);

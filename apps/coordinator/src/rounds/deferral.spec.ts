@@ -4,6 +4,7 @@ import { clusterLedger, coordinatorRole, LocalFleet, pastRounds, runCommittee } 
 import { accumulate, type ClusterPolicy, decodeCanonical, defaultFields, encodeCanonical } from '@secagg/schema';
 import { type ClusterPlan } from '../cluster-config';
 import { type Interval, nextDue, type Deferral, findDeferral } from './next-round';
+import { getSamplingPpm } from './sampling';
 
 const start = Date.UTC(2026, 0, 1);
 const HOUR = 3_600_000;
@@ -234,5 +235,25 @@ describe('when the budget cannot cover one round per interval', () => {
     const about = { lastMs: start, waiting: { now: 0, atAnnouncement: 0 }, nowMs: start + HOUR };
     expect(findDeferral(state, broken, hourly, about)).toBeUndefined();
     expect(found()).toBeUndefined();
+  });
+});
+
+describe('a cluster that watches models', () => {
+  const watch = { models: ['a', 'b'] };
+
+  it('stays on its schedule after rounds without a usable result', () => {
+    const { round, state, plan } = setUp();
+    for (const [i, story] of (['idle', 'idle', 'useful', 'idle', 'idle', 'nobody'] as const).entries()) {
+      round(story, i * HOUR);
+      const lastMs = start + i * HOUR;
+      const situation = { lastMs, nowMs: lastMs + MINUTE, waiting: { now: 0, atAnnouncement: 0 } };
+      expect(nextDue(state, { ...plan, watch }, hourly, situation)).toEqual({ atMs: lastMs + HOUR });
+    }
+  });
+
+  it('has ordinary rounds even if the policy allows sampling', () => {
+    const { state, plan } = setUp({ rho: 0.005 }, { unsafe_no_noise: false });
+    const view = { policy: { ...state.view.policy, protocol_versions: [1, 2] } };
+    expect([getSamplingPpm(view, plan), getSamplingPpm(view, { ...plan, watch })]).toEqual([25_000, undefined]);
   });
 });

@@ -10,7 +10,7 @@ import { type Router } from '../rounds/router';
 /** Each name must match the name of the feature's other part in worker.ts. */
 export function startFeatures(router: Router): Record<string, Feature> {
   const regressions = startRegressions(createFeatureHost(router, 'regressions'));
-  const comparison = startComparison(createFeatureHost(router, 'comparison'));
+  const comparison = startComparison(createFeatureHost(router, 'comparison'), regressions.getReport);
   const sharing = startSharing(createFeatureHost(router, 'sharing'));
   return {
     sharing,

@@ -56,9 +56,10 @@ export function listAdviceWarnings(
     {
       code: 'fleet_too_noisy',
       detail:
-        `the fleet is too small or too noisy to help: after noise, its rounds are worth ${fleet} scores, ` +
+        `the fleet is too small or too noisy to help routing: after noise, its rounds are worth ${fleet} scores, ` +
         `and this gateway has ${own} of its own`,
-      action: "ask the fleet's operator to run secagg fleet sampling on, or to add members that score their answers",
+      action:
+        "ask the fleet's operator to add members that score their answers; with secagg cluster watch, the fleet can still detect regressions",
     },
   ];
 }
