@@ -63,7 +63,7 @@ function checkListLengths(value: unknown, path: readonly string[], opaqueField?:
     throw invalidField({ issues: [{ path, message: `too many entries (${value.length})` }] });
   if (path.length === 2) return;
   for (const [name, member] of Object.entries(value))
-    if (name !== opaqueField) checkListLengths(member, [...path, name]);
+    if (typeof member === 'object' && name !== opaqueField) checkListLengths(member, [...path, name]);
 }
 
 function invalidField(error: Parameters<typeof describeFirstIssue>[0]): SecaggError {

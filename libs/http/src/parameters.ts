@@ -61,6 +61,7 @@ export const invalid = (path: string, what: string): SecaggError =>
 
 /** Parses a query. Throws `invalid` for the first parameter that is unknown, repeated or out of range. */
 export function parseQuery(schemas: Parameters, query: URLSearchParams): Readonly<Record<string, unknown>> {
+  if (query.size === 0) return parseParameters(schemas, {});
   for (const name of query.keys()) {
     if (!Object.hasOwn(schemas, name)) throw invalid(name.slice(0, 80), 'is not a known parameter');
     if (query.getAll(name).length > 1) throw invalid(name, 'is given more than once');

@@ -17,9 +17,9 @@ type Headers = Readonly<Record<string, string | string[] | undefined>>;
 export function acceptedType({ request }: Pick<Operation, 'request'>, headers: Headers): string {
   if (request === undefined) return '';
   // The content type defaults to CBOR (docs/design/protocol.md, "HTTP").
-  const [type] = String(headers['content-type'] ?? CBOR_TYPE).split(';');
-  const named = type.trim().toLowerCase();
+  const header = String(headers['content-type'] ?? CBOR_TYPE);
   const types = request.map((content) => content.type);
+  const named = types.includes(header) ? header : header.split(';')[0].trim().toLowerCase();
   if (types.includes(named)) return named;
   const wanted = types.length === 1 ? types[0] : `one of ${types.join(', ')}`;
   throw new SecaggError('malformed', `unsupported content type: expected ${wanted}`);

@@ -18,7 +18,7 @@ export class BoundedMap<Value> {
 
   set(key: string, value: Value): void {
     this.previous.delete(key);
-    if (!this.current.has(key) && this.current.size >= Math.floor(this.capacity / 2)) {
+    if (this.current.size >= Math.floor(this.capacity / 2) && !this.current.has(key)) {
       this.previous = this.current;
       this.current = new Map();
     }

@@ -7,3 +7,4 @@ export { type Draw } from './decide/exploration';
 export { type ComparedScore, type Comparison } from './report/gain-totals';
 export { BillLedger } from './cost/bill-ledger';
 export { type Bill, type BilledCall, type Quote } from './cost/bills';
+export { BoundedMap } from './bounded-map';

@@ -16,17 +16,17 @@ export const missingFieldMessage = {
  * an absent field. Array elements are preserved. Returns the same value if there is nothing to remove.
  */
 export function withoutNulls(value: unknown, depth = 1): unknown {
-  if (depth === 0 || typeof value !== 'object' || value === null) return value;
-  if (Array.isArray(value)) {
-    const elements = value.map((element) => withoutNulls(element, depth - 1));
-    return elements.some((element, i) => element !== value[i]) ? elements : value;
-  }
-  const members = Object.entries(value);
-  const kept = members
-    .filter(([, member]) => member !== null)
-    .map(([name, member]) => [name, withoutNulls(member, depth - 1)] as const);
-  const same = kept.length === members.length && kept.every(([, member], i) => member === members[i][1]);
-  return same ? value : Object.fromEntries(kept);
+  if (!hasNullMember(value, depth)) return value;
+  if (Array.isArray(value)) return value.map((element) => withoutNulls(element, depth - 1));
+  const members = Object.entries(value).filter(([, member]) => member !== null);
+  return Object.fromEntries(members.map(([name, member]) => [name, withoutNulls(member, depth - 1)]));
+}
+
+function hasNullMember(value: unknown, depth: number): value is object {
+  if (depth === 0 || typeof value !== 'object' || value === null) return false;
+  return Object.values(value).some((member) =>
+    member === null ? !Array.isArray(value) : hasNullMember(member, depth - 1),
+  );
 }
 
 const MAX_PATH_LENGTH = 200;

@@ -2,13 +2,14 @@
 import { hash as digest } from 'node:crypto';
 import { aliasedKey } from '@secagg/gateway-formats/aliases';
 import {
+  type KeyedHash,
   type OutageFailures,
   type ParsedRequest,
   type Priors,
   type RouteAnswer,
   RoutingPipeline,
 } from '@secagg/routing';
-import { BillLedger } from '@secagg/routing/internal';
+import { BillLedger, BoundedMap } from '@secagg/routing/internal';
 import { joinKey } from '@secagg/schema';
 import { type PriorCache } from '../beliefs/prior-cache';
 import { type RoutingHost } from '../host';
@@ -21,13 +22,19 @@ import { UsageService } from './usage-service';
 const NO_PRIORS: Priors = new Map();
 /** 96 bits make a collision within the affinity table negligible. */
 const HASH_BYTES = 12;
+const MAX_CACHED_CALLERS = 10_000;
 
-/** Ranking a request needs the hash of its caller several times. */
-function cacheLatest(hash: RoutingHost['hashCaller']): RoutingHost['hashCaller'] {
-  let latest: readonly [caller: string, hash: string] | undefined;
+/**
+ * A ranking needs its caller's persistent hash twice, and that HMAC is slow. The cache uses the fast hash as its key,
+ * so that it does not collect caller ids.
+ */
+function cacheCallers(hashCaller: KeyedHash, hashQuickly: KeyedHash): KeyedHash {
+  const cache = new BoundedMap<string>(MAX_CACHED_CALLERS);
   return (caller) => {
-    if (latest?.[0] !== caller) latest = [caller, hash(caller)];
-    return latest[1];
+    const key = hashQuickly(caller);
+    let hash = cache.get(key);
+    if (hash === undefined) cache.set(key, (hash = hashCaller(caller)));
+    return hash;
   };
 }
 
@@ -49,11 +56,11 @@ export class RoutingService {
     private readonly findRecommended?: FindRecommended,
   ) {
     this.coverage = new RankingCoverage(node.now);
-    this.hashCaller = cacheLatest(node.hashCaller);
     // The key is never persisted, because the tables that it protects exist only in memory.
-    // A ranking needs four hashes, and a secret prefix is much cheaper than HMAC. Truncation prevents length extension.
+    // A ranking needs six hashes, and a secret prefix is much cheaper than HMAC. Truncation prevents length extension.
     const key = Buffer.from(node.random(32)).toString('hex');
-    const hash = (text: string) => digest('sha256', key + text, 'buffer').toString('base64', 0, HASH_BYTES);
+    const hash = (text: string) => digest('sha256', key + text, 'binary').slice(0, HASH_BYTES);
+    this.hashCaller = cacheCallers(node.hashCaller, hash);
     const resolveModel = (model: string) => node.aliases.model(model);
     this.bills = new BillLedger({ hash, hashCaller: this.hashCaller, resolveModel });
     this.pipeline = new RoutingPipeline({

@@ -64,7 +64,7 @@ export class BillLedger {
   constructor(private readonly options: BillLedgerOptions) {}
 
   quote(request: ParsedRequest, findPrior: (candidate: string) => Prior | undefined, nowMs: number): Quote {
-    const { task, caller, default_model: defaultModel, input_tokens: estimate = ASSUMED_TOKENS } = request;
+    const { task, caller, candidates, default_model: defaultModel, input_tokens: estimate = ASSUMED_TOKENS } = request;
     const owner = caller === undefined ? undefined : this.options.hashCaller(caller);
     const { key, previous, isFirstTurn, ongoing } = this.findConversation(request);
     const sizeClass = SIZE_LIMITS.filter((limit) => estimate >= limit).length;
@@ -77,7 +77,7 @@ export class BillLedger {
     const isActive = !isFirstTurn || isRecent(task);
 
     this.profiles.refresh(nowMs);
-    const names = [...new Set([...request.candidates, defaultModel ?? request.candidates[0]])];
+    const names = !defaultModel || candidates.includes(defaultModel) ? candidates : [...candidates, defaultModel];
     const [models, priors] = [names.map(this.options.resolveModel), names.map(findPrior)];
     const forecasts = models.map((model, i): Forecast => {
       const price = findListPrice(request, names[i]);
@@ -87,7 +87,8 @@ export class BillLedger {
       const output = request.billing_class ? this.profiles.findMean(traffic, model, 'output', FULL_CALLS) : undefined;
       return { profile, isFirstTurn, read, warmRead, output };
     });
-    const costs = estimateCosts({ ...request, candidates: names }, priors.map(getOwnEstimates), forecasts);
+    const quoted = names === candidates ? request : { ...request, candidates: names };
+    const costs = estimateCosts(quoted, priors.map(getOwnEstimates), forecasts);
     const describe = (name: string, amount: 'expectedUsd' | 'warmUsd'): Offer => {
       const i = names.indexOf(name);
       const { price, outputTokens, [amount]: usd } = costs[i];

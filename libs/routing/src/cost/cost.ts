@@ -58,7 +58,7 @@ export function estimateCosts(
   forecasts: readonly Forecast[] = [],
 ): CandidateCost[] {
   const { candidates, input_tokens: estimate = ASSUMED_TOKENS, max_output_tokens: maxOutput = Infinity } = request;
-  const lengths = priors.flatMap((prior) => prior?.output_tokens ?? []);
+  const lengths = priors.map((prior) => prior?.output_tokens).filter((length) => length !== undefined);
   const typicalOutput = Math.min(maxOutput, findMedian(lengths) ?? ASSUMED_TOKENS);
   const size = Math.max(1, estimate + typicalOutput);
   // The value uses the typical conversation, so that a model gains nothing from needing more turns.
@@ -79,7 +79,7 @@ export function estimateCosts(
     const { profile, isFirstTurn, read, warmRead } = forecasts[i] ?? LIST_FORECAST;
     const input = estimate * (isFirstTurn ? profile.firstInput : profile.laterInput);
     const usd = predictCall(price, profile, { input, output: outputTokens }, read);
-    const warmUsd = predictCall(price, profile, { input, output: outputTokens }, warmRead);
+    const warmUsd = warmRead === read ? usd : predictCall(price, profile, { input, output: outputTokens }, warmRead);
     const conversationUsd = warmUsd + (isFirstTurn ? predictLaterTurns(price, profile, estimate) : 0);
     highestUsd = Math.max(highestUsd, usd);
     highestConversationUsd = Math.max(highestConversationUsd, conversationUsd);
