@@ -4,6 +4,7 @@
  */
 import { DEFAULT_WITHHOLD_BELOW } from '@secagg/schema';
 import { type NoisyRatio, type RoundEvidence, TOTALS } from './evidence';
+import { getNoiseVariance } from './score-evidence';
 
 /** A dip is at least this deep, both in standard errors and as a success rate. */
 const MIN_STANDARD_ERRORS = 3;
@@ -84,9 +85,8 @@ const addSums = (a: NoisyRatio, b: NoisyRatio, sign: 1 | -1): NoisyRatio => ({
 function addShortfall(shortfall: Shortfall, ratio: NoisyRatio, others: NoisyRatio): void {
   const requests = ratio.count + others.count;
   const rate = (Math.min(Math.max(0, ratio.sum + others.sum), requests) + 1) / (requests + 2);
-  const getVariance = ({ count, sumVariance, countVariance, covariance }: NoisyRatio): number =>
-    (count * rate * (1 - rate) + Math.max(0, sumVariance - 2 * rate * covariance + rate * rate * countVariance)) /
-    (count * count);
+  const getVariance = (sums: NoisyRatio): number =>
+    (sums.count * rate * (1 - rate) + getNoiseVariance(sums, rate)) / (sums.count * sums.count);
   const precision = 1 / (getVariance(ratio) + getVariance(others));
   shortfall.weighted += precision * (others.sum / others.count - ratio.sum / ratio.count);
   shortfall.precision += precision;

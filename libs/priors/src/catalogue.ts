@@ -6,6 +6,7 @@ import { splitSignalKey } from '@secagg/schema';
 import { type Dips, findBriefDips } from './brief-dips';
 import { type NoisyRatio, type OwnBucket, type RoundEvidence, TOTALS } from './evidence';
 import { type FleetAgreement, weighFleet } from './fleet-weight';
+import { clamp, groupBy } from './helpers';
 import {
   readCellFromResult,
   isExact,
@@ -19,9 +20,9 @@ import {
 import { estimateOutputLengths, type PairOutput } from './output-length';
 import { type FromOthers, type KeySums } from './pooling-types';
 import { type Beta, type PriorOptions } from './prior';
-import { clamp, poolQuality, type QualityEvidence, type ScoredPair } from './quality';
+import { poolQuality, type QualityEvidence, type ScoredPair } from './quality';
 import { refineRareFailures } from './rare-failures';
-import { type Evidence, solve } from './random-effects';
+import { buildGrid, type Evidence, solve } from './random-effects';
 import { gatherScores, listScoredRounds, type ScoredRound, weighScore } from './score-evidence';
 import { truncateAtZero } from './special';
 
@@ -168,14 +169,11 @@ export function predictFromOtherPairs(given: readonly KeySums[], prior: Beta): F
   const order = groupIndices(given, 'task').flat();
   const keys = order.map((at) => given[at]);
   const [byModel, byTask] = [groupIndices(keys, 'model'), groupIndices(keys, 'task')];
-  const modelOf = new Int32Array(keys.length);
-  byModel.forEach((of, model) => of.forEach((key) => (modelOf[key] = model)));
-  const tasks = byTask.map((of) => ({ from: of[0], to: of[0] + of.length }));
+  const grid = buildGrid(keys);
   const requests = estimateCounts(keys, byModel, byTask);
   const minMass = prior.alpha + prior.beta;
   const centre = prior.alpha / minMass;
-  const solveWith = (guess: (key: number) => number) =>
-    solve({ models: byModel.length, modelOf, tasks }, computeEvidence(keys, requests, centre, guess));
+  const solveWith = (guess: (key: number) => number) => solve(grid, computeEvidence(keys, requests, centre, guess));
   // The variances depend on the success probabilities, so solve once with a guess and again with the estimates.
   const first = solveWith(() => FIRST_GUESS);
   const { mean, variance, correlation } = solveWith((key) => clamp(0.1, 0.9, first.mean[key] + centre));
@@ -194,17 +192,6 @@ export function predictFromOtherPairs(given: readonly KeySums[], prior: Beta): F
 const groupIndices = (keys: readonly KeySums[], by: 'model' | 'task'): number[][] => [
   ...groupBy(keys.keys(), (key) => keys[key][by]).values(),
 ];
-
-/** Groups items by name, in order of first appearance. */
-export function groupBy<T>(items: Iterable<T>, getName: (item: T) => string): Map<string, T[]> {
-  const groups = new Map<string, T[]>();
-  for (const item of items) {
-    const group = groups.get(getName(item));
-    if (group) group.push(item);
-    else groups.set(getName(item), [item]);
-  }
-  return groups;
-}
 
 /**
  * Estimates the true request counts from noisy ones. A pair's expected count is proportional to its model's share of

@@ -3,14 +3,15 @@
  * "The weight of the fleet"). The fleet's evidence is capped, shifted to the level of the router's judge, and then
  * weighted by how well it predicts the router's own scores.
  */
+import { clamp } from './helpers';
 import {
   ASSUMED_QUALITY,
-  clamp,
   compareTasks,
   estimateAlone,
   findScoredModels,
   guessVariance,
   hasScores,
+  MIN_FLEET_SD,
   poolQuality,
   QUALITY_SPREADS,
   type QualityEvidence,
@@ -19,8 +20,6 @@ import {
 import { buildGrid, computeLogEvidence, MAX_MODELS } from './random-effects';
 import { type Moments } from './special';
 
-/** The fleet's mean score for a pair never counts as more precise than this, which is about 450 scores. */
-const MIN_FLEET_SD = 0.02;
 /** The standard deviation of the difference between the router's judge and the fleet's, before any evidence. */
 const JUDGE_OFFSET_SD = 0.1;
 /** The odds that the fleet describes this router's traffic, before any own scores. The same factor decides a verdict. */

@@ -4,9 +4,10 @@
 import { joinKey, DEFAULT_TASKS, printableText, SecaggError } from '@secagg/schema';
 import { z } from 'zod';
 import { isWatchKey } from '@secagg/schema/internal';
-import { catalogueOf, groupBy } from './catalogue';
+import { catalogueOf } from './catalogue';
 import { capMass, priorOf, summariseBeta } from './combine';
 import { type RoundEvidence, type SummedRound } from './evidence';
+import { groupBy } from './helpers';
 import { computeVersion1Priors } from './model-version-1';
 import { type Beta, type Prior, type PriorOptions, priorOptionsSchema, priorSchema } from './prior';
 

@@ -4,12 +4,15 @@
  */
 import { DEFAULT_WITHHOLD_BELOW } from '@secagg/schema';
 import { type NoisyRatio } from './evidence';
+import { clamp } from './helpers';
 import { type Beta } from './prior';
 import { buildGrid, solve, type Spreads } from './random-effects';
 import { getNoiseVariance, type ScoreEvidence } from './score-evidence';
 
 /** The mean score that is assumed before anything has been scored. */
 export const ASSUMED_QUALITY = 0.7;
+/** Other gateways have different prompts and judges, so a fleet's mean is never more precise (about 450 scores). */
+export const MIN_FLEET_SD = 0.02;
 
 export const QUALITY_SPREADS: Spreads = { model: [0.05, 0.1, 0.2], task: [0.05, 0.15, 0.25], key: [0.04, 0.08, 0.2] };
 /** The total count must exceed this many standard errors before the catalogue is treated as scored. */
@@ -29,8 +32,6 @@ export interface QualityEvidence extends ScoreEvidence {
   /** True if the pair's model has scores for any task. */
   readonly isModelScored: boolean;
 }
-
-export const clamp = (low: number, high: number, value: number): number => Math.min(high, Math.max(low, value));
 
 export const compareTasks = ({ task: a }: { task: string }, { task: b }: { task: string }): number =>
   Number(a > b) - Number(a < b);

@@ -1,9 +1,9 @@
 /** Ranks candidate models for a task, and finds the best model for each task. */
 import { joinKey, modelSchema, taskSchema } from '@secagg/schema';
 import { z } from 'zod';
+import { groupBy } from './helpers';
 import { type Beta, type Estimates, type Prior, priorStateSchema, type Random, sampleBeta, sampleGamma } from './prior';
 import { summariseBeta } from './combine';
-import { groupBy } from './catalogue';
 
 const weight = z.number().min(0).max(1000);
 const usd = z.number().min(0).max(1_000_000).default(0);

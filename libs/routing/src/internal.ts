@@ -8,3 +8,4 @@ export { type ComparedScore, type Comparison } from './report/gain-totals';
 export { BillLedger } from './cost/bill-ledger';
 export { type Bill, type BilledCall, type Quote } from './cost/bills';
 export { BoundedMap } from './bounded-map';
+export { MIN_OTHER_CALLS } from './cost/cost-cells';

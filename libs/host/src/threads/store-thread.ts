@@ -95,9 +95,8 @@ export async function startStoreThread<S extends Store>(
       throw new SecaggError('unavailable', 'the store has stopped');
     calls += 1;
     const answered = reply(calls);
-    const parts = (transfers as Partial<Methods<Uint8Array[]>>)
-      [name]?.(argument)
-      .map(({ buffer }) => buffer as ArrayBuffer);
+    const listTransfers = (transfers as Partial<Methods<Uint8Array[]>>)[name];
+    const parts = listTransfers?.(argument).map(({ buffer }) => buffer as ArrayBuffer);
     worker.postMessage({ id: calls, name, argument } satisfies Call, parts);
     return answered;
   };

@@ -1,16 +1,13 @@
 /** Reads the node's own statistics with each caller's weight bounded (docs/reference/priors.md, "Callers"). */
 import { type OwnBucket, type OwnStatistics, type PriorOptions, type Summary } from '@secagg/priors';
-import { addSummaries, NO_VALUES } from '@secagg/priors/internal';
+import { addSummaries, NO_VALUES, QUALITY_HALF_LIFE_FACTOR } from '@secagg/priors/internal';
+import { MIN_OTHER_CALLS } from '@secagg/routing/internal';
 import { isAttributed, isGroup, sumParts, UNATTRIBUTED } from '../store/caller-parts';
 import { type OwnRequests, type SplitBucket } from '../store/own-requests';
 import { type Scale, weighCallers } from './caller-weights';
 
-/** The busiest caller is not bounded until the others have made this many requests, so that test calls are harmless. */
-const MIN_OTHER_REQUESTS = 10;
 /** A caller needs priors of its own if it loses this fraction of a pair's evidence about any quantity. */
 const MATERIAL_LOSS = 0.1;
-/** Old scores lose weight this many times more slowly than other values, as they do in the priors. */
-const SCORE_LIFETIME_FACTOR = 5;
 /** Callers are recognised from this many of each pair's latest buckets, up to a total. */
 const REPORTER_BUCKETS = 24;
 const MAX_REPORTERS = 10_000;
@@ -88,7 +85,7 @@ export class BoundedStatistics {
   }
 
   private get isShared(): boolean {
-    return this.requests - this.busiest.requests >= MIN_OTHER_REQUESTS;
+    return this.requests - this.busiest.requests >= MIN_OTHER_CALLS;
   }
 
   /** Returns undefined if every caller has its full weight. */
@@ -121,7 +118,7 @@ export class BoundedStatistics {
       const halfLives = (latestMs - timeMs) / (this.options.half_life_hours * HOUR_MS);
       for (const [caller, statistics] of parts)
         for (const [quantity, summary] of listQuantities(statistics)) {
-          const weight = 2 ** -(quantity === 'quality' ? halfLives / SCORE_LIFETIME_FACTOR : halfLives);
+          const weight = 2 ** -(quantity === 'quality' ? halfLives / QUALITY_HALF_LIFE_FACTOR : halfLives);
           const callers = totals.get(quantity) ?? new Map<string, Summary>();
           totals.set(quantity, callers.set(caller, addSummaries(callers.get(caller) ?? NO_VALUES, summary, weight)));
         }

@@ -16,7 +16,7 @@ import {
   type RoundSource,
   type TaskChoice,
 } from '@secagg/priors';
-import { type FleetAgreement } from '@secagg/priors/internal';
+import { type FleetAgreement, getNoiseVariance } from '@secagg/priors/internal';
 import { roundKey } from '@secagg/protocol';
 import { DEFAULT_WITHHOLD_BELOW, signalKeySchema, splitSignalKey } from '@secagg/schema';
 import { isWatchKey } from '@secagg/schema/internal';
@@ -225,8 +225,7 @@ function describeCell(round: RoundEvidence, key: string): CellSummary {
   };
 }
 
-function computeMean({ sum, count, sumVariance, countVariance, covariance }: NoisyRatio) {
-  const value = sum / count;
-  const variance = Math.max(0, sumVariance - 2 * value * covariance + value * value * countVariance);
-  return { value, standard_error: Math.sqrt(variance) / count };
+function computeMean(ratio: NoisyRatio) {
+  const value = ratio.sum / ratio.count;
+  return { value, standard_error: Math.sqrt(getNoiseVariance(ratio, value)) / ratio.count };
 }

@@ -3,7 +3,9 @@
  * a round, so nothing in this directory may depend on the node's own statistics, breakers or conversations.
  */
 import { joinKey } from '@secagg/schema';
+import { sum } from '../helpers';
 import { type Random } from '../prior';
+import { MIN_FLEET_SD } from '../quality';
 import { type LimitedRequest, limitScoredShare, limitTrialModels } from './limits';
 import { estimateListCosts } from './list-costs';
 import { type PublishedPriors } from './published-priors';
@@ -15,8 +17,6 @@ export const SCORED_SHARE = 0.05;
 export const TRIAL_FRACTION = 0.5;
 /** Limits how far false sums can steer the trial. The excess is spread evenly over all candidates. */
 const MAX_MODEL_SHARE = 0.25;
-/** Other gateways have different prompts and judges, so the fleet's scores never make a quality certain. */
-const MIN_QUALITY_SD = 0.02;
 /** Draws are wider than the beliefs, because scoring the runners-up teaches more than scoring the leader. */
 const SPREAD = 1.5;
 const GRID_CELLS = 64;
@@ -102,7 +102,7 @@ export function tabulateTrial(
   const lowestCost = Math.min(...costs.map(({ relative }) => relative));
   const capped = computeWinProbabilities(
     qualities.map(({ mean }, i) => mean - (costs[i].relative - lowestCost)),
-    qualities.map(({ sd }) => SPREAD * Math.hypot(sd, MIN_QUALITY_SD)),
+    qualities.map(({ sd }) => SPREAD * Math.hypot(sd, MIN_FLEET_SD)),
   ).map((probability) => Math.min(probability, MAX_MODEL_SHARE));
   const excess = 1 - sum(capped);
   const table = new Map(candidates.map((model, i) => [model, capped[i] + excess / capped.length]));
@@ -134,5 +134,3 @@ export function computeWinProbabilities(means: readonly number[], deviations: re
   const total = sum(wins);
   return wins.map((win) => win / total);
 }
-
-const sum = (values: readonly number[]): number => values.reduce((total, value) => total + value, 0);

@@ -1,4 +1,5 @@
 /** Completes the quality priors of a request's candidates with what their prices suggest. */
+import { clamp } from '../helpers';
 import { type Estimates } from '../prior';
 import { ASSUMED_QUALITY } from '../quality';
 
@@ -34,31 +35,23 @@ export function estimateQualities(
     };
   });
   // The predictions for unscored models are centred on the scored models, so prices are compared with theirs.
-  const weights = candidates.map(({ unexplained }) => 1.01 - unexplained);
-  const typicalMean =
-    average(
-      candidates.map(({ mean }) => mean),
-      weights,
-    ) ?? ASSUMED_QUALITY;
-  const typicalLogPrice =
-    average(
-      candidates.map(({ logPrice }) => logPrice),
-      weights,
-    ) ?? 0;
+  const typicalMean = average(candidates, 'mean') ?? ASSUMED_QUALITY;
+  const typicalLogPrice = average(candidates, 'logPrice') ?? 0;
   return candidates.map(({ mean = typicalMean, sd, unexplained, logPrice = typicalLogPrice }) => ({
     mean: clamp(0, 1, mean + unexplained * QUALITY_PER_LOG_PRICE * (logPrice - typicalLogPrice)),
     sd,
   }));
 }
 
-const clamp = (low: number, high: number, value: number): number => Math.min(high, Math.max(low, value));
+type Candidate = Partial<Record<'mean' | 'logPrice', number>> & { readonly unexplained: number };
 
-function average(values: readonly (number | undefined)[], weights: readonly number[]): number | undefined {
+function average(candidates: readonly Candidate[], name: 'mean' | 'logPrice'): number | undefined {
   let [sum, total] = [0, 0];
-  values.forEach((value, i) => {
-    if (value === undefined) return;
-    sum += weights[i] * value;
-    total += weights[i];
-  });
+  for (const { [name]: value, unexplained } of candidates) {
+    if (value === undefined) continue;
+    const weight = 1.01 - unexplained;
+    sum += weight * value;
+    total += weight;
+  }
   return total > 0 ? sum / total : undefined;
 }

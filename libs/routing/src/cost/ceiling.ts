@@ -5,6 +5,7 @@
  * capped, so no period can exceed the ceiling by more than the cap, however much was saved before it. A shadow price,
  * `costWeight`, rises until routing wants no more than it earns, which directs the money to the best upgrades.
  */
+import { clamp } from '@secagg/priors/internal';
 import { type Bill } from './bills';
 
 /** The ceiling that `secagg join` writes into a new configuration. */
@@ -91,8 +92,8 @@ export class SpendingCeiling {
     this.balance = Math.min(maxCredit, this.balance - premium);
     if (maxCredit === 0) return;
     const step = (PRICE_GAIN * CREDIT_REQUESTS * (premium + deniedUsd)) / maxCredit;
-    const logWeight = this.logWeight + clamp(step, -MAX_PRICE_STEP, MAX_PRICE_STEP);
-    this.logWeight = clamp(logWeight, 0, Math.log(MAX_COST_WEIGHT));
+    const logWeight = this.logWeight + clamp(-MAX_PRICE_STEP, MAX_PRICE_STEP, step);
+    this.logWeight = clamp(0, Math.log(MAX_COST_WEIGHT), logWeight);
   }
 
   /** Replaces a request's prediction with its bill, or adds the bill of a fallback or of the judge. */
@@ -112,7 +113,7 @@ export class SpendingCeiling {
 
   /** Sets credit aside, or releases it if the amount is negative. */
   commit(usd: number, nowMs: number): void {
-    this.commitment = { usd: clamp(this.getCommitted(nowMs) + usd, 0, this.maxCredit), atMs: nowMs };
+    this.commitment = { usd: clamp(0, this.maxCredit, this.getCommitted(nowMs) + usd), atMs: nowMs };
   }
 
   /** Takes over the debt that an earlier process had at the given time. */
@@ -137,5 +138,3 @@ export class SpendingCeiling {
     this.premiums.set(hour, (this.premiums.get(hour) ?? 0) + usd);
   }
 }
-
-const clamp = (value: number, low: number, high: number): number => Math.min(high, Math.max(low, value));

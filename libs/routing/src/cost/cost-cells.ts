@@ -10,7 +10,7 @@ const HALF_LIFE_MS = 7 * 86_400_000;
 /** A mean over calls follows about this many of the latest, so that it adapts quickly to a new price or prompt. */
 const CALL_WINDOW = 100;
 /** The busiest caller is not bounded until the others have this many calls, so that test calls are harmless. */
-const MIN_OTHER_CALLS = 10;
+export const MIN_OTHER_CALLS = 10;
 
 const amount = z.number().min(0);
 export const cellSchema = z.object({

@@ -4,6 +4,7 @@
  * The prediction is the traffic's level times the model's effect. Effects come from comparing models within the same
  * traffic, so a model does not look expensive because a caller with long conversations uses it.
  */
+import { FULL_CALLS } from './cost-cells';
 
 /** One caller's requests of one kind. */
 export interface Traffic {
@@ -37,9 +38,6 @@ export interface Pooled {
   readonly byTraffic: ReadonlyMap<string, number>;
   readonly effects: ReadonlyMap<string, number>;
 }
-
-/** With this many measurements, a traffic's own level replaces that of its kind. */
-const FULL_LEVEL_COUNT = 5;
 
 /** Moves from the prediction to the mean in proportion to the evidence, so that enough evidence leaves no bias. */
 export const blend = (predicted: number, mean: number, count: number, fullCount: number): number =>
@@ -78,16 +76,16 @@ export function pool(
     const count = Math.min(all, fullCount);
     return addVote(kinds, traffic.kind, traffic.owner, { sum: count * mean, weight: count, count });
   });
-  const byKind = tally(kinds, assumed, FULL_LEVEL_COUNT, isBounded);
+  const byKind = tally(kinds, assumed, FULL_CALLS, isBounded);
   const models: Ballot = new Map();
   measurements.forEach(({ traffic, model, mean, count: all }, index) => {
     const own = levels[index];
     let [level, count] = [byKind.get(traffic.kind) ?? assumed, Math.min(all, fullCount)];
     if (own && own.weight > 0) {
-      level = blend(level, own.sum / own.weight, own.count, FULL_LEVEL_COUNT);
+      level = blend(level, own.sum / own.weight, own.count, FULL_CALLS);
       byTraffic.set(traffic.key, level);
       // As far as the level comes from this model, comparing the two reveals nothing.
-      count *= 1 - count / Math.max(own.count, FULL_LEVEL_COUNT);
+      count *= 1 - count / Math.max(own.count, FULL_CALLS);
     }
     addVote(models, model, traffic.owner, { sum: count * mean, weight: count * level, count });
   });

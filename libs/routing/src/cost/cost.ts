@@ -12,10 +12,10 @@ import {
   type TokenUsage,
 } from '@secagg/priors/internal';
 import { type Price } from '../schemas';
+import { FULL_CALLS } from './cost-cells';
 import { DEFAULT_PROFILE, type Profile } from './cost-profiles';
 
-/** A mean cost per token contradicts a list price if it has this many requests, and differs by this many deviations. */
-const MIN_BILLS = 5;
+/** A mean cost per token contradicts a list price if it has enough requests, and differs by this many deviations. */
 const BILL_DEVIATIONS = 2;
 
 /** The expected use of tokens by one request to one model. */
@@ -133,7 +133,7 @@ export function predictLaterTurns(price: Price, profile: Profile, estimate: numb
 export function forecastFromPrior(price: Price | undefined, prior: Prior | undefined): Forecast {
   const own = prior?.own ?? (prior?.rounds === 0 ? prior : undefined);
   const observed = own?.cost_usd_per_token;
-  if (!price || !prior || !observed || prior.own_requests < MIN_BILLS) return LIST_FORECAST;
+  if (!price || !prior || !observed || prior.own_requests < FULL_CALLS) return LIST_FORECAST;
   const rates = [price, ...(price.tiers ?? [])].flatMap((tier) => [
     tier.input_usd_per_token,
     tier.output_usd_per_token,

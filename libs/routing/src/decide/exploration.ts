@@ -3,7 +3,7 @@
  * probabilities, so nothing may override a draw.
  */
 import { type Random } from '@secagg/priors';
-import { computeWinProbabilities, drawIndex, TRIAL_FRACTION, type TrialDraw } from '@secagg/priors/internal';
+import { computeWinProbabilities, drawIndex, sum, TRIAL_FRACTION, type TrialDraw } from '@secagg/priors/internal';
 import { type RouteEntry } from '../schemas';
 import { type Prospect } from '../score/assessment';
 import { type Row } from './row';
@@ -104,5 +104,3 @@ function tabulateExploration(
   const scale = (1 - sum(reserved)) / sum(surplus);
   return surplus.map((share, i) => reserved[i] + scale * share);
 }
-
-const sum = (values: readonly number[]): number => values.reduce((total, value) => total + value, 0);

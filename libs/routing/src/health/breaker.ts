@@ -6,17 +6,17 @@ const WINDOW_CALLS = 64;
 /** The number of latest calls by which unhealthy models are compared. */
 const COMPARED_CALLS = 10;
 /** The interval between probes doubles from the first value to the second. */
-const FIRST_PROBE_MS = 5_000;
+export const FIRST_PROBE_MS = 5_000;
 const MAX_PROBE_INTERVAL_MS = 20_000;
 /** Requests that avoid a failing model between two probes. Without this, a quiet gateway would probe on every request. */
-const MIN_REQUESTS_BETWEEN_PROBES = 3;
+export const MIN_REQUESTS_BETWEEN_PROBES = 3;
 /** The interval between probes while they succeed. */
 const RECOVERY_PROBE_INTERVAL_MS = 1_000;
 /** How long a due probe is withheld from a caller that may waste it, so that another caller can send it. */
 const OTHER_CALLER_WAIT_MS = 10_000;
 /** The net number of successes that closes the breaker. More are needed after a relapse, to limit flapping. */
 const RECOVERY_SUCCESSES = 5;
-const RELAPSE_RECOVERY_SUCCESSES = 15;
+export const RELAPSE_RECOVERY_SUCCESSES = 15;
 const RELAPSE_WINDOW_MS = 300_000;
 /** An open breaker expires if no failure is reported for this long, which happens if the model gets no traffic. */
 const EXPIRY_MS = 600_000;

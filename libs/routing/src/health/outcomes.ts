@@ -1,4 +1,5 @@
 /** The outcomes of model calls, as the pipeline receives them. */
+import { groupBy } from '@secagg/priors/internal';
 import { type FailureCause } from '../schemas';
 
 /** The outcome of one attempt to call a model. */
@@ -63,13 +64,7 @@ const MAX_OUTCOMES_PER_MODEL = 256;
  * spread evenly among the successes, so that only the failure rate of the batch matters.
  */
 export function condenseOutcomes(outcomes: readonly CallOutcome[]): CallOutcome[] {
-  const byModel = new Map<string, CallOutcome[]>();
-  for (const outcome of outcomes) {
-    const group = byModel.get(outcome.model);
-    if (group) group.push(outcome);
-    else byModel.set(outcome.model, [outcome]);
-  }
-  return [...byModel.values()].flatMap((group) => {
+  return [...groupBy(outcomes, ({ model }) => model).values()].flatMap((group) => {
     const timed = group.filter(({ endedAtMs }) => endedAtMs !== undefined);
     const untimed = group.filter(({ endedAtMs }) => endedAtMs === undefined);
     timed.sort((a, b) => (a.endedAtMs ?? 0) - (b.endedAtMs ?? 0));

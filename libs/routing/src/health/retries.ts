@@ -7,27 +7,23 @@ import { type Estimates } from '@secagg/priors/internal';
 import { joinKey } from '@secagg/schema';
 import { BoundedMap } from '../bounded-map';
 import { MIN_OWN_EVIDENCE } from '../score/fleet-advice';
+import { SUCCESS_MARGIN } from '../score/utility-scorer';
+import { FIRST_PROBE_MS, MIN_REQUESTS_BETWEEN_PROBES, RELAPSE_RECOVERY_SUCCESSES } from './breaker';
 import { type Call } from './change-detection';
 
 const MAX_PAIRS = 4000;
 const MAX_CALLERS = 40_000;
 /** If this many retries are never reported under their callers, the gateway's reports use other ids. */
 const MAX_UNREPORTED_PROBES = 3;
-/** Smaller differences between success rates are not worth a retry. */
-const MIN_EXCESS_RATE = 0.02;
 const MIN_FAILURE_RATE = 0.01;
 /** A prior with a smaller `beta` is pessimistic for lack of data, and not because of failures. */
 const MIN_FAILURES = 3;
-/** The wait and the number of requests between probes double with each series of probes, up to these limits. */
-const FIRST_WAIT_MS = 5000;
-const FIRST_REQUESTS = 3;
+/** The wait and the requests between probes start as in a breaker, and double with each series up to this limit. */
 const MAX_DOUBLINGS = 7;
 /** A model that has not answered at all is in an outage, which can end at any time. */
 const MAX_DOUBLINGS_IN_OUTAGE = 2;
 /** The wait after a success, and after finding that failures do not explain a caller's ranking. */
 const SHORT_WAIT_MS = 1000;
-/** This many consecutive successes reinstate the model. */
-const REQUIRED_SUCCESSES = 15;
 /** The CUSUM threshold (see change-detection.ts) at which the model fails as often as its prior claims. */
 const RELAPSE_THRESHOLD = 5;
 
@@ -91,7 +87,7 @@ export class RetrySchedule {
     const unreliable = new Map<string, Retry>();
     for (const [model, prior] of stored) {
       if (!prior || !reliable || getRates(prior).success.beta < MIN_FAILURES) continue;
-      if (getFailureRate(prior) < getFailureRate(reliable) + MIN_EXCESS_RATE) continue;
+      if (getFailureRate(prior) < getFailureRate(reliable) + SUCCESS_MARGIN) continue;
       const key = joinKey(this.resolveModel(model), task);
       const retry = this.retries.get(key) ?? createRetry(key);
       retry.rates = [getFailureRate(prior), Math.max(MIN_FAILURE_RATE, getFailureRate(reliable))];
@@ -146,8 +142,8 @@ export class RetrySchedule {
       if (retry.successes > 0) Object.assign(retry, { successes: 0 }, getPause(retry));
     } else {
       Object.assign(retry, { hasAnswered: true, waitMs: SHORT_WAIT_MS });
-      retry.requestsToSkip = Math.min(retry.requestsToSkip, FIRST_REQUESTS);
-      if (++retry.successes >= REQUIRED_SUCCESSES) Object.assign(retry, { relapse: 0 }, getPause(retry));
+      retry.requestsToSkip = Math.min(retry.requestsToSkip, MIN_REQUESTS_BETWEEN_PROBES);
+      if (++retry.successes >= RELAPSE_RECOVERY_SUCCESSES) Object.assign(retry, { relapse: 0 }, getPause(retry));
     }
   }
 
@@ -165,7 +161,7 @@ const createRetry = (key: string): Retry => ({
   hasAnswered: false,
   lastProbeMs: -Infinity,
   waitMs: 0,
-  requestsToSkip: FIRST_REQUESTS,
+  requestsToSkip: MIN_REQUESTS_BETWEEN_PROBES,
   relapse: undefined,
 });
 
@@ -187,7 +183,7 @@ function startProbe(retry: Retry, nowMs: number): void {
 
 function getPause({ series }: Retry): Pick<Retry, 'waitMs' | 'requestsToSkip'> {
   const factor = 2 ** Math.max(0, series - 1);
-  return { waitMs: FIRST_WAIT_MS * factor, requestsToSkip: FIRST_REQUESTS * factor };
+  return { waitMs: FIRST_PROBE_MS * factor, requestsToSkip: MIN_REQUESTS_BETWEEN_PROBES * factor };
 }
 
 /** With few own requests, the fleet's failures may explain the model's rank. */

@@ -5,6 +5,7 @@
  * that loses more of its scores does not bias the result.
  */
 import { ASSUMED_QUALITY } from '@secagg/priors';
+import { clamp } from '@secagg/priors/internal';
 import { type Contrast, type GainTotals, type Policy, type Side } from './gain-totals';
 import { type UsageReport } from './usage-schemas';
 import { type UsageTotals } from './usage-totals';
@@ -67,10 +68,10 @@ function estimateQuality(totals: GainTotals, contrast: Contrast, believedDefault
     return { ...common, ...unknown, measured: false, scores_needed: needed };
   }
   const { gain, sd } = estimateGain(totals, contrast, contrast);
-  const difference = clamp(gain, -1, 1);
+  const difference = clamp(-1, 1, gain);
   // Noise can put a level outside the scale. Moving both levels preserves their difference.
   const level = totals.level.score / totals.level.weight - estimateGain(totals, totals.served, totals.served).gain;
-  const baseline = clamp(level, Math.max(0, -difference), Math.min(1, 1 - difference));
+  const baseline = clamp(Math.max(0, -difference), Math.min(1, 1 - difference), level);
   const shortfall = ((2 * sd) / Math.max(Math.abs(gain), SMALLEST_USEFUL_GAIN)) ** 2 - 1;
   const estimate = { chosen: baseline + difference, default: baseline, difference_sd: sd };
   return { ...common, ...estimate, measured: true, scores_needed: Math.max(0, Math.ceil(scores * shortfall)) };
@@ -106,5 +107,3 @@ function forecastCeilings(totals: GainTotals, servedRatio: number): Forecast[] {
   const [{ ratio, gain, sd }] = points;
   return [...limited, { max_cost_ratio: null, cost_ratio: ratio, gain, gain_sd: sd }];
 }
-
-const clamp = (value: number, low: number, high: number): number => Math.min(high, Math.max(low, value));

@@ -1,4 +1,5 @@
 /** Records by hour where requests were routed, and compares the result with always using the default model. */
+import { sum } from '@secagg/priors/internal';
 import { type Bill } from '../cost/bills';
 import { type Draw } from '../decide/exploration';
 import { describeGain } from './gain-estimate';
@@ -197,8 +198,6 @@ export class UsageLedger {
     return totals;
   }
 }
-
-const sum = (values: readonly number[]): number => values.reduce((total, value) => total + value, 0);
 
 /**
  * Returns the spending ceiling's debt at the end of the stored hours, which must be sorted by time. Only debt from their

@@ -13,7 +13,7 @@ const MIN_CHEAPER_SCORES = 20;
 /** A belief that is as precise as this many scores also suffices, because `scores` omits those of other cohorts. */
 const MIN_CHEAPER_MASS = 100;
 /** Without scores, its success rate must be higher by this margin plus this many standard deviations. */
-const SUCCESS_MARGIN = 0.02;
+export const SUCCESS_MARGIN = 0.02;
 const SUCCESS_DEVIATIONS = 2;
 /** Exploring draws are narrower than the beliefs, because wider draws spend scarce scores on hopeless models. */
 const EXPLORATION_SPREAD = 0.75;

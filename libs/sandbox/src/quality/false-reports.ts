@@ -1,4 +1,5 @@
 /** The reports of a malicious router that promotes the worst model and demotes the best model of each task. */
+import { groupBy } from '@secagg/priors/internal';
 import { createObservation, type RequestBatch } from './request-batch';
 import { measureModel, type Workload } from './workload';
 
@@ -18,8 +19,7 @@ export function createFalseReports(workload: Workload, { scores, failures }: Att
       .sort((a, b) => b.net - a.net)
       .map(({ name }) => name);
   const worst = rankModels(traffic)[models.length - 1];
-  return [...new Set(traffic.map(({ task }) => task))].flatMap((task) => {
-    const prompts = traffic.filter((prompt) => prompt.task === task);
+  return [...groupBy(traffic, ({ task }) => task)].flatMap(([task, prompts]) => {
     const [best] = rankModels(prompts);
     const getShare = (total: number): number => Math.floor((total * prompts.length) / traffic.length);
     return [

@@ -11,7 +11,7 @@ import {
   type RoundEvidence,
   statisticsOf,
 } from '@secagg/priors';
-import { type PublishedPriors } from '@secagg/priors/internal';
+import { groupBy, type PublishedPriors } from '@secagg/priors/internal';
 import { type ParsedRequest, type Priors, RoutingPipeline } from '@secagg/routing';
 import { type FleetAdvice } from '@secagg/routing/internal';
 import { joinKey } from '@secagg/schema';
@@ -63,8 +63,7 @@ const sortedByList = new WeakMap<readonly Prompt[], number[][]>();
 function sortByTaskAndSize(prompts: readonly Prompt[]): number[][] {
   const cached = sortedByList.get(prompts);
   if (cached) return cached;
-  const byTask = new Map<string, number[]>();
-  prompts.forEach(({ task }, i) => byTask.get(task)?.push(i) ?? byTask.set(task, [i]));
+  const byTask = groupBy(prompts.keys(), (i) => prompts[i].task);
   const sorted = [...byTask.values()].map((indices) =>
     indices.sort((a, b) => prompts[a].inputTokens - prompts[b].inputTokens),
   );

@@ -1,8 +1,9 @@
 /** Entry point of the benchmarks. Run `npm run bench -- --help` for usage. */
-import { readFileSync, writeFileSync } from 'node:fs';
+import { readFileSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { outputFile, runTool, toolCommand } from '@secagg/sandbox/command-line';
+import { writeJson } from '@secagg/sandbox/report';
 import { machine, machineLine } from '@secagg/testbed/measure';
 import { measureVerifyMs } from '@secagg/testbed/pace';
 import { Bench, type Note } from './bench';
@@ -89,7 +90,7 @@ async function run({ json, only, compare, profile }: Options): Promise<number> {
   if (only === undefined && slowdown) bench.notes.push({ name: 'machine_slowed_by_others', value: slowdown });
   const notes = bench.notes.map((note) => ({ ...note, unit: getUnit(note.name) }));
   for (const note of notes) console.log(noteLine(note));
-  if (json !== undefined) writeFileSync(json, `${JSON.stringify({ machine: measuredOn, results, notes }, null, 2)}\n`);
+  writeJson(json, { machine: measuredOn, results, notes });
   if (profile !== undefined) for (const text of describeProfiles(profile)) console.log(text);
   console.log(`\n${met} of ${chosen.length} targets met`);
   for (const problem of problems) console.error(`\n${problem}`);

@@ -4,46 +4,8 @@ import { pieces, suiteNames } from '@secagg/crypto';
 import { type RoundConfig } from '@secagg/schema';
 import { numberFrom, oneOf, outputFile, toolCommand, wholeNumber } from '@secagg/sandbox/command-line';
 import { hasThreadClock } from './meter';
-import { type RoutingOptions } from './routing/scenario';
 
-export interface SimulationOptions {
-  /** Number of routers invited to each round. */
-  readonly routers: number;
-  /** Vector length in words, rounded up to a whole number of model–task pairs. */
-  readonly dimension: number;
-  /** Fraction of routers, in [0, 1), that drop out after the announcement. */
-  readonly dropout: number;
-  readonly suite: RoundConfig['suite'];
-  readonly committee: { readonly size: number; readonly threshold: number };
-  readonly groups: number;
-  /** Minimum participants per group. Defaults to half of the average group size. */
-  readonly minParticipants?: number;
-  readonly requestsPerRouter: number;
-  /** With `requests`, routers prove that their contributions are valid. */
-  readonly check?: 'none' | 'requests';
-  /** Number of participants that send an invalid contribution. Requires `check`. */
-  readonly invalid?: number;
-  /** zCDP cost of a round. */
-  readonly rho: number;
-  readonly unsafeNoNoise: boolean;
-  /** Whether a sample of routers settles each round using the members' attestations. */
-  readonly settle: boolean;
-  /** Number of consecutive rounds, all in one epoch. The reported metrics are medians across rounds. */
-  readonly rounds: number;
-  /** Number of additional rounds that run first. They are checked, but not measured. */
-  readonly warmUp?: number;
-  /** With 2, a second thread simulates half of the routers and members. */
-  readonly threads: 1 | 2;
-  /** Seeds all randomness, including keys and noise. Defaults to the operating system's generator. */
-  readonly seed?: string;
-}
-
-export interface CommandLine {
-  readonly json?: string;
-  readonly scenario: 'protocol' | 'routing';
-  readonly simulation: SimulationOptions;
-  readonly routing: RoutingOptions;
-}
+type Suite = RoundConfig['suite'];
 
 /** A second thread pays off at this number of routers. */
 const LARGE = 2000;
@@ -58,7 +20,12 @@ const command = () =>
       1024,
     )
     .option('--dropout <p>', 'fraction of routers that drop out after the announcement', numberFrom(0, 0.999), 0)
-    .option('--suite <s>', 'cipher suite; the lattice suites are meant for long vectors', oneOf(...suiteNames), 'pad')
+    .option(
+      '--suite <s>',
+      'cipher suite; the lattice suites are meant for long vectors',
+      oneOf(...(suiteNames as Suite[])),
+      'pad' as const,
+    )
     .option('--committee <m>', 'committee size', wholeNumber(1, 30), 7)
     .option('--threshold <t>', 'members needed to decrypt a sum', wholeNumber(1, 15), 3)
     .option('--groups <g>', 'number of groups that are decrypted separately', wholeNumber(1, 1024), 1)
@@ -97,25 +64,13 @@ const command = () =>
       'protocol',
     );
 
-interface Given extends Omit<SimulationOptions, 'committee' | 'threads' | 'requestsPerRouter' | 'routers' | 'rounds'> {
-  readonly committee: number;
-  readonly threshold: number;
-  readonly routers?: number;
-  readonly rounds?: number;
-  readonly requests?: number;
-  readonly threads?: 1 | 2;
-  readonly worlds: number;
-  readonly json?: string;
-  readonly scenario: CommandLine['scenario'];
-}
-
 /**
  * @throws CommanderError after printing the usage error
  * @throws RangeError if the committee size and threshold are invalid
  */
-export function parseCommandLine(args: readonly string[]): CommandLine {
+export function parseCommandLine(args: readonly string[]) {
   const program = command().parse([...args], { from: 'user' });
-  const { committee: size, threshold, worlds, json, scenario, ...given } = program.opts<Given>();
+  const { committee: size, threshold, worlds, json, scenario, ...given } = program.opts();
   pieces(size, threshold);
   const defaults =
     scenario === 'routing' ? { routers: 50, rounds: 12, requests: 1000 } : { routers: 300, rounds: 1, requests: 50 };
@@ -137,3 +92,6 @@ export function parseCommandLine(args: readonly string[]): CommandLine {
     routing: { routers, rounds, requests: Math.max(1, requestsPerRouter), seed, worlds },
   };
 }
+
+export type CommandLine = ReturnType<typeof parseCommandLine>;
+export type SimulationOptions = CommandLine['simulation'];

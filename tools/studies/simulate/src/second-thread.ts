@@ -11,6 +11,7 @@ import {
   LocalRouter,
   verifyFleet,
 } from '@secagg/protocol';
+import { formatStack } from '@secagg/sandbox/report';
 import { type Bytes, openRoundMessage, roundConfigMessage, type Signed, workMessage } from '@secagg/schema';
 import { ExpectedSums } from './expected-sums';
 import { UnsafeRecorder } from './randomness';
@@ -99,7 +100,7 @@ export function runSecondThread({ port, parties }: ThreadData): void {
       // The main thread does not wait for methods that return nothing.
       if (result !== undefined) port.postMessage({ result });
     } catch (error) {
-      port.postMessage({ problem: error instanceof Error ? (error.stack ?? error.message) : String(error) });
+      port.postMessage({ problem: formatStack(error) });
     }
   });
 }

@@ -3,6 +3,7 @@
  * role. Metrics are returned only if the decrypted sums exactly equal the participants' vectors plus noise.
  */
 import { type LocalFleet, publishedResult, type PublishedResult, verifyEvidence } from '@secagg/protocol';
+import { getMean } from '@secagg/sandbox/statistics';
 import { type ClusterPolicy, layoutDimension, type RoundConfig } from '@secagg/schema';
 import { median } from '@secagg/testbed/measure';
 import { hashSeed, uniform } from '@secagg/sandbox/random';
@@ -41,27 +42,6 @@ export interface RoundFigures {
   readonly settle_download_bytes?: number;
 }
 
-export interface SimulationResult extends RoundFigures {
-  /** In every round, each decrypted sum exactly matched the participants' vectors plus noise. */
-  readonly checked: true;
-  /** The routers that verifiable evidence names as senders of invalid inputs. Requires `check`. */
-  readonly rejected?: readonly string[];
-  readonly routers: number;
-  readonly participants: number;
-  readonly dropout: number;
-  readonly dimension: number;
-  readonly keys: number;
-  readonly fields: number;
-  readonly word_bits: number;
-  readonly suite: string;
-  readonly committee: { readonly size: number; readonly threshold: number };
-  readonly groups: number;
-  readonly noise_variance: number;
-  readonly rounds: number;
-  /** With two threads, CPU times are measured on the main thread and are means across routers instead of medians. */
-  readonly threads: number;
-}
-
 const MAX_REQUESTS = 1000;
 
 const coordinatorMethods = [
@@ -82,12 +62,13 @@ const coordinatorMethods = [
  * @param script the script for the second thread, if the options specify two threads
  * @throws Error if a round aborts or produces an incorrect sum
  */
-export function simulate(options: SimulationOptions, script?: URL): SimulationResult {
+export function simulate(options: SimulationOptions, script?: URL) {
   const simulation = new Simulation(options, options.threads === 2 ? script : undefined);
   for (let i = 0; i < (options.warmUp ?? 0); i++) simulation.runRound();
   const rounds = Array.from({ length: options.rounds }, () => simulation.runRound());
   const { layout, privacy } = rounds[0].config;
   return {
+    /** In every round, each decrypted sum exactly matched the participants' vectors plus noise. */
     checked: true,
     ...(options.check === 'requests' && { rejected: simulation.listRejected() }),
     ...medians(rounds.map(({ figures }) => figures)),
@@ -103,6 +84,7 @@ export function simulate(options: SimulationOptions, script?: URL): SimulationRe
     groups: options.groups,
     noise_variance: privacy.noise_variance_numerator / privacy.noise_variance_denominator,
     rounds: options.rounds,
+    /** With two threads, CPU times come from the main thread, and are means across routers instead of medians. */
     threads: options.threads,
   };
 }
@@ -210,7 +192,7 @@ class Simulation {
     });
     const settled = options.settle ? settleSome(fleet, key, publishedResult(opened), checked.nowMs) : {};
     checked.forget(key);
-    const usual = options.threads === 2 ? mean : median;
+    const usual = options.threads === 2 ? getMean : median;
     const members = fleet.members.map((_, j) => meter.ms(`member-${j}`)).filter((ms) => ms > 0);
     return {
       config,
@@ -228,8 +210,6 @@ class Simulation {
     };
   }
 }
-
-const mean = (values: readonly number[]): number => values.reduce((sum, value) => sum + value, 0) / values.length;
 
 const medians = (figures: readonly RoundFigures[]): RoundFigures =>
   Object.fromEntries(

@@ -17,10 +17,9 @@ export interface Scripts {
   readonly cli: string;
 }
 
-export interface CrashFixture extends Fixture {
+export interface CrashFixture extends Fixture<Subject> {
   readonly scripts: Scripts;
   readonly launcher: Launcher;
-  readonly subjects: ReadonlyMap<string, Subject>;
   /** Gives the nodes a stable address for the coordinator across restarts. */
   readonly proxy: TestProxy;
   /** The processes append the name of every crash point that they reach to this file. */

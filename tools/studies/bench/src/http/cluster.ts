@@ -195,25 +195,13 @@ async function collectGarbage(url: string): Promise<void> {
   const socket = new WebSocket(url);
   try {
     await once(socket, 'open');
-    await call(socket, 1, 'HeapProfiler.enable');
     // Collect twice, because objects held by finalisers are freed only in the second pass.
-    await call(socket, 2, 'HeapProfiler.collectGarbage');
-    await call(socket, 3, 'HeapProfiler.collectGarbage');
+    for (const id of [1, 2]) {
+      socket.send(JSON.stringify({ id, method: 'HeapProfiler.collectGarbage' }));
+      const [{ data }] = (await once(socket, 'message')) as [{ data: string }];
+      if (!('result' in JSON.parse(data))) throw new Error(`failed to collect garbage: ${data}`);
+    }
   } finally {
     socket.close();
   }
-}
-
-function call(socket: WebSocket, id: number, method: string): Promise<void> {
-  return new Promise((resolve, reject) => {
-    const listen = ({ data }: { data: unknown }) => {
-      const { id: answered, error } = JSON.parse(String(data)) as { id?: number; error?: { message: string } };
-      if (answered !== id) return;
-      socket.removeEventListener('message', listen);
-      if (error) reject(new Error(error.message));
-      else resolve();
-    };
-    socket.addEventListener('message', listen);
-    socket.send(JSON.stringify({ id, method }));
-  });
 }

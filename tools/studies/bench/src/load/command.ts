@@ -8,9 +8,11 @@
  *
  * The committee is suspended during timed sections, because its seven members would run on other machines.
  */
-import { closeSync, openSync, readSync, writeFileSync, writeSync } from 'node:fs';
+import { closeSync, openSync, readSync, writeSync } from 'node:fs';
 import { setTimeout as pause } from 'node:timers/promises';
 import { outputFile, runTool, toolCommand, wholeNumber } from '@secagg/sandbox/command-line';
+import { writeJson } from '@secagg/sandbox/report';
+import { forEachConcurrently } from '@secagg/sandbox/wait';
 import { machine, machineLine, quantile } from '@secagg/testbed/measure';
 import { shuffle } from '@secagg/sandbox/random';
 import { CoordinatorClient } from '@secagg/client';
@@ -37,8 +39,7 @@ async function load(options: LoadOptions, scripts: Scripts): Promise<number> {
   console.log(machineLine(measuredOn));
   try {
     const figures = await runLoad(options, scripts);
-    if (options.json !== undefined)
-      writeFileSync(options.json, `${JSON.stringify({ machine: measuredOn, options, figures }, null, 2)}\n`);
+    writeJson(options.json, { machine: measuredOn, options, figures });
     return 0;
   } catch (error) {
     console.error(error instanceof Error ? error.message : String(error));
@@ -138,15 +139,11 @@ async function peakPhase(cluster: HttpCluster, contributions: number): Promise<n
     Math.min(contributions, fleet.routers.length - 1),
   );
   const tally = emptyTally();
-  let next = 0;
   cluster.signalMembers('SIGSTOP');
   const startedMs = performance.now();
-  await Promise.all(
-    Array.from({ length: PEAK_CONNECTIONS }, async () => {
-      for (let i = next++; i < bodies.length; i = next++)
-        await contributeUntilAccepted(cluster.api, fleet.cluster, round, () => bodies[i], Infinity, tally);
-    }),
-  );
+  await forEachConcurrently(bodies, PEAK_CONNECTIONS, async (body) => {
+    await contributeUntilAccepted(cluster.api, fleet.cluster, round, () => body, Infinity, tally);
+  });
   const perSecond = bodies.length / ((performance.now() - startedMs) / 1000);
   await checkCounts(cluster, new Map([[round, bodies.length]]));
   console.log(`peak: ${perSecond.toFixed(0)} contributions per second over ${PEAK_CONNECTIONS} connections`);

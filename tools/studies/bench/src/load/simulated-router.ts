@@ -6,28 +6,21 @@ import { setTimeout as pause } from 'node:timers/promises';
 import { backoffDelay, type CoordinatorClient, waitAfter } from '@secagg/client';
 import { SecaggError } from '@secagg/schema';
 
-/** Counts request outcomes. */
-export interface Tally {
-  sent: number;
-  accepted: number;
-  /** Rejections that included a retry delay. */
-  toldToRetry: number;
-  /** Counts of all other failures, by problem code or error message. */
-  readonly failed: Map<string, number>;
-  /** Time from the first attempt to the receipt, in milliseconds. */
-  readonly latenciesMs: number[];
-  /** The `performance.now()` timestamp of each receipt. */
-  readonly acceptedAtMs: number[];
-}
-
-export const emptyTally = (): Tally => ({
+export const emptyTally = () => ({
   sent: 0,
   accepted: 0,
+  /** Rejections that included a retry delay. */
   toldToRetry: 0,
-  failed: new Map(),
-  latenciesMs: [],
-  acceptedAtMs: [],
+  /** Counts of all other failures, by problem code or error message. */
+  failed: new Map<string, number>(),
+  /** Time from the first attempt to the receipt, in milliseconds. */
+  latenciesMs: [] as number[],
+  /** The `performance.now()` timestamp of each receipt. */
+  acceptedAtMs: [] as number[],
 });
+
+/** Counts request outcomes. */
+export type Tally = ReturnType<typeof emptyTally>;
 
 const REQUEST_TIMEOUT_MS = 30_000;
 

@@ -2,7 +2,8 @@
 import { wholeNumber } from '@secagg/sandbox/command-line';
 import { studyCommand } from '../publish';
 
-const command = () =>
+/** @throws CommanderError after printing the usage error */
+export const parseAccuracyOptions = (args: readonly string[]) =>
   studyCommand('accuracy', 'Measures accuracy as a function of epsilon on your own requests.')
     .requiredOption(
       '--input <file>',
@@ -21,11 +22,8 @@ const command = () =>
       'requests per router per round that the operator plans for',
       wholeNumber(1, 1_000_000),
       550,
-    );
-
-/** @throws CommanderError after printing the usage error */
-export const parseAccuracyOptions = (args: readonly string[]) =>
-  command()
+    )
     .parse([...args], { from: 'user' })
     .opts();
+
 export type AccuracyOptions = ReturnType<typeof parseAccuracyOptions>;

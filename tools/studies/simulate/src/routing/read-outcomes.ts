@@ -1,5 +1,6 @@
 /** Reads real outcomes of several models on several tasks from a file, so that routing choices can be replayed. */
 import { getErrorMessage } from '@secagg/host';
+import { groupBy } from '@secagg/priors/internal';
 import { signalKey } from '@secagg/schema';
 import { type Prompt, type Workload } from '@secagg/sandbox/quality/workload';
 import {
@@ -133,11 +134,7 @@ function groupByPrompt(rows: readonly Row[], models: readonly string[]): Row[][]
 
 /** Combines the nth row of each model on a task into one prompt. A model with fewer rows repeats them. */
 function combineRows(rows: readonly Row[], models: readonly string[], tasks: readonly string[]): Row[][] {
-  const byKey = new Map<string, Row[]>();
-  for (const row of rows) {
-    const key = signalKey(row.model, row.task);
-    if (!byKey.get(key)?.push(row)) byKey.set(key, [row]);
-  }
+  const byKey = groupBy(rows, ({ model, task }) => signalKey(model, task));
   return tasks.flatMap((task) => {
     const byModel = models.map((model) => {
       const found = byKey.get(signalKey(model, task));

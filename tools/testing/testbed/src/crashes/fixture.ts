@@ -40,23 +40,7 @@ export interface FinishedRound {
   isReleased?: boolean;
 }
 
-export interface Fixture {
-  readonly fleet: CrashFleet;
-  readonly draw: UnsafeDraw;
-  readonly subjects: ReadonlyMap<string, Subject>;
-  readonly coordinator: CoordinatorClient;
-  readonly witness: Witness;
-  readonly backlog: Backlog;
-  readonly rounds: Map<number, FinishedRound>;
-  /** The participation state that each node last reported for each round. */
-  readonly participations: Map<string, Map<number, string>>;
-  readonly problems: string[];
-  /** Returns undefined while the coordinator is down. */
-  coordinatorUrl(): string | undefined;
-  node(id: string): RouterNodeClient | undefined;
-  fail(problem: string): void;
-  logProgress(text: string): void;
-}
+export type Fixture<S extends Subject = Subject> = ReturnType<typeof createEmptyFixture<S>>;
 
 /** Disable client retries, so that the test controls what is repeated when a process crashes. */
 const ONCE = { attempts: 1, timeoutMs: 5000 };
@@ -91,7 +75,9 @@ export function createEmptyFixture<S extends Subject>(
     witness: new Witness(fail),
     backlog: new Backlog(),
     rounds: new Map<number, FinishedRound>(),
+    /** The participation state that each node last reported for each round. */
     participations: new Map<string, Map<number, string>>(),
+    /** Returns undefined while the coordinator is down. */
     coordinatorUrl: () => subjects.get('coordinator')?.url,
     node: (id: string): RouterNodeClient | undefined => {
       const at = subjects.get(id)?.url;
@@ -107,10 +93,7 @@ export function createEmptyFixture<S extends Subject>(
   };
 }
 
-export function subject<S extends Subject>(
-  { subjects }: { readonly subjects: ReadonlyMap<string, S> },
-  name: string,
-): S {
+export function subject<S extends Subject>({ subjects }: Pick<Fixture<S>, 'subjects'>, name: string): S {
   const found = subjects.get(name);
   if (!found) throw new Error(`unknown process: ${name}`);
   return found;

@@ -18,21 +18,12 @@ import {
   signedMessage,
   voteMessage,
 } from '@secagg/schema';
+import { type ProxiedAnswer, type ProxiedRequest } from '../proxy';
 
 const sha256 = (bytes: Uint8Array): string => createHash('sha256').update(bytes).digest('hex');
 const hex = (bytes: Uint8Array): string => Buffer.from(bytes).toString('hex');
 
-export interface Exchange {
-  readonly method: string;
-  /** Includes the query string. */
-  readonly path: string;
-  readonly body: Buffer;
-}
-
-export interface Answer {
-  readonly status: number;
-  readonly body: Buffer;
-}
+export type Exchange = Pick<ProxiedRequest, 'method' | 'path' | 'body'>;
 
 export interface WitnessedReceipt {
   readonly round: number;
@@ -63,7 +54,7 @@ export class Witness {
     else if (round !== undefined) this.inRound(Number(round), kind, body);
   }
 
-  onResponse({ method, path }: Exchange, { status, body }: Answer): void {
+  onResponse({ method, path }: Exchange, { status, body }: ProxiedAnswer): void {
     if (method === 'GET' && status === 200 && /\/rounds\/open(\?|$)/.test(path)) this.announcement(body);
     const [, , kind] = roundPath.exec(path) ?? [];
     if (method === 'POST' && kind === 'contributions' && (status === 200 || status === 201)) this.receipt(body);
