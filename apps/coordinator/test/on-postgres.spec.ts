@@ -7,6 +7,7 @@ onPostgres([
   'plans',
   'fleet-and-epochs',
   'retention',
+  'regressions',
   'misbehaviour',
   'proofs',
   'scores-crash',

@@ -24,7 +24,7 @@ const OUTDATED: Warning = {
 
 type Host = Pick<
   FeatureHost<{ readonly cluster: string }, RegressionJobs>,
-  'config' | 'jobs' | 'log' | 'metrics' | 'warnings' | 'listMissedRounds'
+  'config' | 'jobs' | 'log' | 'metrics' | 'warnings' | 'listMissedRounds' | 'listModels'
 >;
 
 export interface RegressionFeature extends Feature {
@@ -61,7 +61,8 @@ export function startRegressions(host: Host): RegressionFeature {
     },
     addProblems(problems) {
       const report = cache.get();
-      if (!report?.rounds.length) return problems;
+      // A vector cluster has no models, so its missed rounds do not matter here.
+      if (!report || report.rounds.length + host.listModels().size === 0) return problems;
       const cause = 'this node was offline or had not joined, and could not verify the results afterwards';
       return [...listRegressionProblems(report), ...problems, ...listHistoryProblems(report.unavailable_rounds, cause)];
     },
