@@ -7,8 +7,8 @@ import { getRequestVariance, type Measure } from './totals';
 const DAY_MS = 86_400_000;
 /** The 80th percentile of the normal distribution. */
 const POWER_ERRORS = 0.84;
-/** The study's allowance for absent members, and for variance that the rule overestimates by chance. */
-const PLAN_ALLOWANCE = 1.1;
+/** Calibrated with the study. It covers absent members, aborted rounds, and variance that the rule overestimates. */
+const PLAN_ALLOWANCE = 1.25;
 /** With the study's judges, the net win rate falls by this much for each unit of correct answers that is lost. */
 const JUDGE_SENSITIVITY = 0.63;
 const ASSUMED = { comparisonsPerDay: 50, requestsPerDay: 4000, successRate: 0.95 };

@@ -96,16 +96,17 @@ function combineModels(tables: readonly PooledTable[]): RegressionReport['all_mo
   return combined;
 }
 
+/** Prefers comparisons, which see wrong answers, and otherwise selects the more sensitive measure. */
 function findDetectableLoss(models: RegressionReport['models']): RegressionReport['detectable_loss'] {
-  for (const measure of ['comparison', 'quality', 'success'] as const) {
+  const findMedian = (measure: Series['measure']) => {
     const losses = models
       .flatMap(({ measures }) => measures.find((series) => series.measure === measure)?.detectable_change ?? [])
-      .map((change) => toPoints(measure, change))
+      .map((change) => Number(toPoints(measure, change).toPrecision(2)))
       .sort((a, b) => a - b);
-    const median = losses.at(losses.length >> 1) ?? Infinity;
-    if (median < 100) return { measure, points: Number(median.toPrecision(2)) };
-  }
-  return null;
+    return { measure, points: losses.at(losses.length >> 1) ?? 100 };
+  };
+  const signals = [findMedian('quality'), findMedian('success')].sort((a, b) => a.points - b.points);
+  return [findMedian('comparison'), ...signals].find(({ points }) => points < 100) ?? null;
 }
 
 function listUnused(summary: RoundSummary, tables: readonly Table[]): RegressionReport['unused_rounds'] {

@@ -3,6 +3,7 @@ import { type Episode, readHealthyStrata, updateEpisode } from './episode';
 import { type Finding, LOOKBACK_ROUNDS, MAX_WINDOW, scoreFall, type Stratum } from './score';
 import { buildTables, sortRounds, type Table } from './series';
 import { type RoundSummary, type RoundTime } from './summary';
+import { addTotals } from './totals';
 
 /** With this many of the latest rounds, a state that is up to 16 rounds old can be updated exactly. */
 export const RETAINED_ROUNDS = LOOKBACK_ROUNDS + MAX_WINDOW;
@@ -47,11 +48,26 @@ function findAlarms(table: Table, model: string, episodes: readonly Episode[]): 
   return isOneTask ? tasks : whole;
 }
 
+/**
+ * Returns the window that a single step explains best, among those that raise the alarm. The score itself would favour
+ * an early start, because the assumed variance of a request grows with the fall.
+ */
+function findStart({ measure, threshold }: Table, { strata }: Alarm): Finding {
+  const getFit = ({ baseline, fall, from }: Finding): number => {
+    const recent = addTotals(strata.map(({ points }) => addTotals(points, from))).count;
+    const before = baseline.strata.reduce((sum, { count }) => sum + count, 0);
+    return fall.value / Math.sqrt(1 / Math.max(1, recent) + 1 / before);
+  };
+  return EVERY_WINDOW.flatMap((window) => scoreFall(measure, strata, [window]) ?? [])
+    .filter(({ score }) => score > threshold)
+    .reduce((best, finding) => (getFit(finding) > getFit(best) ? finding : best));
+}
+
 /** Opens a regression. It replaces those that it includes, and inherits their start and their frozen baselines. */
 function openEpisode(episodes: readonly Episode[], table: Table, alarm: Alarm, now: RoundTime): Episode[] {
   const { measure, settings, scale, offset } = table;
   const { model, task } = alarm;
-  const { baseline, fall, from } = scoreFall(measure, alarm.strata, EVERY_WINDOW) ?? alarm.finding;
+  const { baseline, fall, from } = findStart(table, alarm);
   const replaced = episodes.filter((other) => isOpenFor(other, table, model) && (task ?? other.task) === other.task);
   const merged = replaced.filter((other) => other.settings === settings);
   // The best window can reach back into an earlier regression, whose rounds are absent.
