@@ -5,15 +5,18 @@ import { gzipSync } from 'node:zlib';
 import { getWinChance, JUDGES, simulateJudgement } from '@secagg/sandbox/compare/simulated-judge';
 import { generateWorkload } from '@secagg/sandbox/quality/generated-workload';
 import { uniform } from '@secagg/sandbox/random';
+import { tabulateOutcomes } from '@secagg/sandbox/regressions/traffic';
 import { getMean } from '@secagg/sandbox/statistics';
 import { parseRegressionOptions, runRegressions } from './command';
+import { measureRegressions } from './study';
 
+const { models, traffic } = generateWorkload(uniform(1), 400);
 const directory = mkdtempSync(join(tmpdir(), 'secagg-regressions-'));
 const output = join(directory, 'result.json');
 
 beforeAll(() => {
-  const { models, traffic } = generateWorkload(uniform(1), 400);
-  const lines = traffic.map(({ task, correct }) => JSON.stringify({ source: task, correct }));
+  // Without a source, every gateway has the same mix of prompts.
+  const lines = traffic.map(({ correct }) => JSON.stringify({ correct }));
   writeFileSync(join(directory, 'models.json'), JSON.stringify(models.map(({ name }) => ({ model: name }))));
   writeFileSync(join(directory, 'open.jsonl.gz'), gzipSync(lines.join('\n')));
 });
@@ -35,7 +38,17 @@ it('detects the estimated loss in most runs, with few false alarms', () => {
   expect(result.within_7_days).toBeGreaterThan(0.65);
   expect(result.within_7_days).toBeLessThan(0.95);
   expect(result.reported_detectable_loss / loss).toBeCloseTo(1, 0.5);
-  expect(result.false_alarms_28_days).toBeLessThan(0.12);
+  expect(result.false_alarms_28_days).toBeLessThan(0.08);
+});
+
+it('raises more false alarms if models specialise and the prompts change', () => {
+  const outcomes = tabulateOutcomes(
+    models.map(({ name }) => name),
+    traffic,
+  );
+  const result = measureRegressions(outcomes, { routers: 40, watched: 2, loss: 5, seeds: 60 });
+  // docs/design/regressions.md states this limit.
+  expect(result.false_alarms_28_days).toBeCloseTo(10 / 60, 1);
 });
 
 it('rarely detects five points with one gateway', () => {
