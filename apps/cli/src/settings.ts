@@ -36,5 +36,8 @@ export const cliSchema = z.strictObject({
 export const cliVariables = commonVariables.filter(({ variable }) => variable === 'SECAGG_STORE_KEY');
 
 /** @throws ConfigError if a variable is misspelt or invalid */
-export const cliSettings = (environment: Environment): z.infer<typeof cliSchema> =>
-  readSettings(cliSchema, environment, { others: cliVariables, shared: true }).config;
+export function cliSettings(environment: Environment): z.infer<typeof cliSchema> {
+  // This variable of the node would be rejected as a misspelling of SECAGG_STORE_KEY_FILE.
+  const entries = Object.entries(environment).filter(([name]) => name !== 'SECAGG_SHARE_KEY_FILE');
+  return readSettings(cliSchema, Object.fromEntries(entries), { others: cliVariables, shared: true }).config;
+}
