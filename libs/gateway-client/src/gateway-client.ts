@@ -1,4 +1,5 @@
 /** Calls models through an OpenAI-compatible gateway. It never retries a paid call, and never follows a redirect. */
+import { randomBytes } from 'node:crypto';
 import { parseServiceUrl, type ServiceUrl, serviceUrl } from '@secagg/client';
 import { createDispatcher, readBody } from '@secagg/client/internal';
 import {
@@ -59,7 +60,7 @@ export interface GatewayOptions {
   readonly prices?: Prices | undefined;
   /** Returns a fresh value by which the node recognises a call in the gateway's reports. */
   readonly createMark?: () => string;
-  /** If true, calls do not wait for each other's connections, and a bill never changes a later call's highest cost. */
+  /** If true, calls do not wait for each other's connections, and a response never changes a later call. */
   readonly isolatesCalls?: boolean;
 }
 
@@ -124,14 +125,15 @@ export class GatewayClient {
   }
 
   private async post(body: object): Promise<GatewayResponse | string> {
-    const mark = this.options.createMark?.();
+    const mark = this.options.createMark?.() ?? createUnsignedMark();
     if (this.sendsLitellmFields) {
-      const metadata = mark && { spend_logs_metadata: { secagg_comparison: mark } };
+      const metadata = { spend_logs_metadata: { secagg_comparison: mark } };
       const response = await this.send('POST', this.chatPath, { ...body, ...LITELLM_FIELDS, metadata }, mark);
       if (typeof response === 'string' || !rejectsLitellmFields(response)) return response;
     }
     const response = await this.send('POST', this.chatPath, body, mark);
-    if (typeof response !== 'string' && response.status === 200) this.sendsLitellmFields = false;
+    if (typeof response !== 'string' && response.status === 200 && !this.options.isolatesCalls)
+      this.sendsLitellmFields = false;
     return response;
   }
 
@@ -164,6 +166,9 @@ export class GatewayClient {
     }
   }
 }
+
+/** Any node that reads the gateway's reports keeps a call with such a mark out of rounds. */
+const createUnsignedMark = (): string => `secagg-${randomBytes(8).toString('hex')}-${'0'.repeat(24)}`;
 
 /** Other gateways may reject fields that they do not know. */
 const rejectsLitellmFields = (response: GatewayResponse): boolean =>

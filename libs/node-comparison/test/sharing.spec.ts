@@ -2,7 +2,15 @@ import { DAY_MS } from '@secagg/comparison';
 import { GatewayClient } from '@secagg/gateway-client';
 import { createLedger, resumeLedger, startDay, toDrawRules } from '@secagg/pair-draw';
 import { buildWatchKeys, parseWatchKeys } from '@secagg/schema/internal';
-import { createQuestion, MOCK_KEY, type MockGateway, startMockGateway } from '@secagg/testbed/mock-gateway';
+import {
+  createCompletion,
+  createQuestion,
+  MOCK_KEY,
+  type MockGateway,
+  startMockGateway,
+} from '@secagg/testbed/mock-gateway';
+import { z } from 'zod';
+import { comparisonSettings } from '../src/settings';
 import { comparePair } from '../src/sharing/compare-pair';
 import { listSharingWarnings } from '../src/sharing/status';
 import { type SharingCounts } from '../src/sharing/worker';
@@ -38,6 +46,44 @@ describe('a shared comparison', () => {
     expect(await compare('better', 'usual', 0.01)).toEqual({ failure: 'price_cap', usd: 0 });
     expect(await compare('better', 'other')).toEqual({ failure: 'unpriced', usd: 0 });
     expect(mock.calls).toEqual([]);
+  });
+
+  it('disables fallbacks even if the gateway rejected that for another prompt', async () => {
+    const rejection = { status: 400, body: { error: { message: 'the prompt asks for metadata' } } };
+    mock.override = () => (mock.calls.length === 1 ? rejection : undefined);
+    await compareBothWays();
+    expect(mock.calls.slice(-4).map(({ body }) => body.disable_fallbacks)).toEqual([true, true, true, true]);
+  });
+
+  describe('at $5 and $25 per million tokens, with the default cap', () => {
+    const { shareMaxPriceUsd: capUsd } = z.object(comparisonSettings).parse({});
+
+    function compareLongPrompt(usage: object) {
+      const price = { inputUsdPerToken: 5e-6, outputUsdPerToken: 25e-6 };
+      gateway.prices = new Map(['better', 'usual', 'judge'].map((model) => [model, price]));
+      mock.override = ({ body: { model } }) => ({
+        status: 200,
+        body: { ...createCompletion(model, model === 'judge' ? '{"winner":"A"}' : model.repeat(400)), usage },
+      });
+      const messages = [{ role: 'user' as const, content: 'word '.repeat(6000) }];
+      return comparePair(
+        { messages },
+        { challenger: 'better', baseline: 'usual', judge: 'judge', nonce: 'abc' },
+        gateway,
+        capUsd,
+      );
+    }
+
+    it('judges a prompt of 30 KB', async () => {
+      const outcome = await compareLongPrompt({ prompt_tokens: 7500, completion_tokens: 500 });
+      expect(outcome).toEqual({ quality: 0.5, usd: expect.closeTo(0.2, 8) });
+    });
+
+    it('stays below the cap if every byte is a token', async () => {
+      const outcome = await compareLongPrompt({ prompt_tokens: 30_000, completion_tokens: 4096 });
+      expect(outcome).toMatchObject({ failure: 'price_cap' });
+      expect(outcome.usd).toBeLessThanOrEqual(capUsd);
+    });
   });
 
   it('stops before long answers make the judge exceed the cap', async () => {

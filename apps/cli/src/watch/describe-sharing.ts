@@ -1,7 +1,8 @@
 /** Tells a node's owner what shared comparisons send and cost. */
-import { ALL_TRAFFIC, computeCost, formatDollars, listExpectedCalls, sumBy } from '@secagg/comparison';
+import { ALL_TRAFFIC, computeCost, formatDollars, sumBy } from '@secagg/comparison';
 import { GatewayClient, readPriceFile } from '@secagg/gateway-client';
 import { isSharing, type SharingSettings } from '@secagg/node-comparison/settings';
+import { estimateNeededCap } from '@secagg/node-comparison/sharing/compare-pair';
 import { type WatchList } from '@secagg/schema/internal';
 import { type ComparisonSetUp, listCallbackLines, readComparisonSetUp } from '../compare/node-set-up';
 import { getConfigPath, readLocalSetUp } from '../enrolment/node-directory';
@@ -76,13 +77,11 @@ function warnAboutCap(
     messages: [{ role: 'user' as const, content: 'x'.repeat(BYTES_PER_TOKEN * ASSUMED_CALL.inputTokens) }],
   };
   const getMaxUsd = (baseline: string, challenger: string): number =>
-    sumBy(listExpectedCalls({ request }, { baseline, challenger, judge, nonce: '' }), (call) =>
-      gateway.getMaxCost(call.model, call.request),
-    );
+    estimateNeededCap(request, { baseline, challenger, judge, nonce: '' }, gateway);
   const usd = Math.max(...models.flatMap((first, i) => models.slice(i + 1).map((second) => getMaxUsd(first, second))));
   return usd > shareMaxPriceUsd
     ? [
-        `The node will skip comparisons, because one with the longest answers could cost ${formatDollars(usd)}. Raise --max-comparison-usd.`,
+        `The node will skip comparisons, because such a prompt needs a cap of ${formatDollars(usd)}. Raise --max-comparison-usd.`,
       ]
     : [];
 }

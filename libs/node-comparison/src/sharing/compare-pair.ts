@@ -14,6 +14,23 @@ import {
 import { type GatewayClient } from '@secagg/gateway-client';
 import { type DrawOutcome } from '@secagg/pair-draw';
 
+/** A call's highest cost assumes one token per byte and the longest answer. Most calls cost less than this share. */
+const USUAL_SHARE = 1 / 3;
+
+/**
+ * Estimates the cap under which a comparison can finish, which is Infinity if a model has no price. The calls run in
+ * sequence, so the cap must cover the highest cost of only one call at a time.
+ */
+export function estimateNeededCap(
+  request: ChatRequest,
+  pairing: Pairing,
+  gateway: Pick<GatewayClient, 'getMaxCost'>,
+): number {
+  const costs = listExpectedCalls({ request }, pairing).map((call) => gateway.getMaxCost(call.model, call.request));
+  const [highest, ...others] = costs.sort((a, b) => b - a);
+  return highest + sumBy(others, (usd) => USUAL_SHARE * usd);
+}
+
 /**
  * The quality is that of the challenger. An empty answer loses, but an error is no result, because a misconfigured
  * gateway would otherwise look like a regression.
@@ -34,10 +51,8 @@ export async function comparePair(
     return result;
   };
 
-  // Do not pay for answers that could not be judged.
-  const neededUsd = sumBy(listExpectedCalls({ request }, pairing), (next) =>
-    gateway.getMaxCost(next.model, next.request),
-  );
+  // Do not pay for answers that are unlikely to be judged.
+  const neededUsd = estimateNeededCap(request, pairing, gateway);
   if (neededUsd > maxUsd) return fail(neededUsd === Infinity ? 'unpriced' : 'budget');
   const texts: string[] = [];
   for (const model of [pairing.challenger, pairing.baseline]) {

@@ -109,7 +109,7 @@ function checkFailures({ counts: { recent }, priceProblem }: SharingFacts): Warn
       ? `shared comparisons ${priceProblem}`
       : `${reasons.length} of the latest ${recent.length} shared comparisons failed (${[...new Set(reasons)].join(', ')})`,
     action: reasons.includes('price_cap')
-      ? 'raise shareMaxPriceUsd, which must cover the longest possible answers'
+      ? 'raise shareMaxPriceUsd, which is too low for these prompts at the list prices'
       : "check the gateway's log, the model names and the limits of the node's key",
   };
 }
