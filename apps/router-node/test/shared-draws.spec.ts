@@ -2,11 +2,13 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { DAY_MS } from '@secagg/comparison';
+import { GatewayClient } from '@secagg/gateway-client';
 import { parseAliases } from '@secagg/gateway-formats/aliases';
 import { uniform } from '@secagg/sandbox/random';
 import { defaultFields, splitSignalKey } from '@secagg/schema';
 import { buildWatchKeys } from '@secagg/schema/internal';
-import { createPayload } from '@secagg/testbed/mock-gateway';
+import { createPayload, MOCK_KEY, type MockCall, startMockGateway } from '@secagg/testbed/mock-gateway';
+import { CallMarks } from '../src/observations/call-marks';
 import { RankingIds } from '../src/store/ranking-ids';
 import { ORDINARY, PAIR, SharingStore } from './support/sharing-store';
 import { useTestFolder } from './support/test-directory';
@@ -29,12 +31,13 @@ const createCalls = (count: number): Payload[] => Array.from({ length: count }, 
 const reportByHook = (secagg = {}) => store.report({ ...call, metadata: {}, secagg });
 
 /** Level 0 is the innermost span, and only that span knows the response. */
-function reportSpan(level = 0) {
+function reportSpan(level = 0, extra: Record<string, string> = {}) {
   const attributes = {
     'gen_ai.operation.name': 'chat',
     'gen_ai.request.model': 'usual',
     'gen_ai.usage.output_tokens': '100',
     ...(level === 0 && { 'gen_ai.response.id': call.id }),
+    ...extra,
   };
   const span = {
     traceId: 'a'.repeat(32),
@@ -182,6 +185,50 @@ it('draws no routed request, whichever report has the ranking id', async () => {
   expect(await compare([call, marked])).toBe(0);
 });
 
+it('counts a batch in which a caller sent an object as n', async () => {
+  await compare([{ ...createPayload(2), model_parameters: { n: { toString: 1 } } }, call]);
+  expect(await store.runRound()).toEqual({ [PAIR]: WIN, ...ONE_ORDINARY_ROW });
+});
+
+it("counts the gateway's failed attempt and its retry as two requests", async () => {
+  mockRandom = () => 0.9;
+  await compare({ ...call, id: 'call', litellm_call_id: 'call', status: 'failure', startTime: call.startTime - 1 });
+  mockRandom = () => 0;
+  await compare({ ...call, litellm_call_id: 'call' });
+  expect(await store.runRound()).toEqual({ [PAIR]: WIN, ...ONE_ORDINARY_ROW });
+});
+
+describe.each([
+  ['another node behind the same gateway', { createMark: new CallMarks(new Uint8Array(32)).create }],
+  ['secagg compare', {}],
+])('a call by %s', (_, options) => {
+  let sent: MockCall;
+  const getCallId = () => String(sent.headers['x-litellm-call-id']);
+
+  beforeAll(async () => {
+    const mock = await startMockGateway();
+    const gateway = new GatewayClient({ url: mock.url, key: MOCK_KEY, ...options });
+    await gateway.refreshPrices();
+    await gateway.complete('usual', { messages: [{ role: 'user', content: 'question 1' }] });
+    [sent] = mock.calls;
+    await gateway.close();
+    mock.close();
+  });
+
+  it.each([
+    ['the log', () => store.report(createPayload(1, 'usual', sent.body.metadata as object))],
+    ['the hook', () => store.report({ ...call, metadata: {}, secagg: {}, litellm_call_id: getCallId() })],
+    ["a span's call id", () => reportSpan(0, { 'litellm.call_id': getCallId() })],
+    [
+      "a span's metadata",
+      () => reportSpan(0, { 'metadata.spend_logs_metadata': `{'secagg_comparison': '${getCallId()}'}` }),
+    ],
+  ])('enters no draw or round through %s', async (_source, report) => {
+    const { answer, counts } = await report();
+    expect([answer.accepted, counts.eligibleToday, await store.runRound()]).toEqual([1, 0, {}]);
+  });
+});
+
 describe("a pair's key", () => {
   const { model, task } = splitSignalKey(PAIR);
 
@@ -236,6 +283,18 @@ it("counts comparisons first towards a requester's limit", async () => {
   await store.restart({ requestsPerRequester: 1 });
   await compare([{ ...call, messages: [] }, ...createCalls(3)]);
   expect(await store.runRound()).toEqual({ [PAIR]: WIN });
+});
+
+it('reports only verdicts within the limit on scores as contributed', async () => {
+  await store.service.close();
+  store = new SharingStore(folder(), {
+    privacy_units: ['request'],
+    verified_inputs: { max_requests_per_router: 100, max_scored_per_router: 2 },
+  });
+  await store.open();
+  await compare(createCalls(3));
+  expect(await store.runRound()).toMatchObject({ [PAIR]: { quality_samples: 2 } });
+  expect(await store.jobs.describe()).toMatchObject({ completed: 3, contributed: 2 });
 });
 
 describe('drawing stops', () => {

@@ -79,8 +79,9 @@ export function readRequest(
   if (!Array.isArray(messages) || messages.length === 0) return 'no_content';
   const [turns, copied] = [messagesSchema.safeParse(messages).data, parametersSchema.safeParse(parameters).data];
   if (!turns) return 'not_text';
-  if (!copied || Number(parameters.n) > 1 || UNREPEATABLE_PARAMETERS.some((name) => parameters[name]))
-    return 'parameters';
+  // The caller can send any JSON value, and converting an object to a number can throw.
+  const hasOneAnswer = (parameters.n ?? 1) === 1 || parameters.n === '1';
+  if (!copied || !hasOneAnswer || UNREPEATABLE_PARAMETERS.some((name) => parameters[name])) return 'parameters';
   const texts = turns.map(formatMessage);
   if (texts.reduce((length, text) => length + text.length, 0) > MAX_REQUEST_BYTES) return 'too_large';
   return texts.some(hasOmittedText) ? 'redacted' : { ...copied, messages: turns };

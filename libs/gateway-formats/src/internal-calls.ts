@@ -9,6 +9,11 @@ const JUDGE_MARK = 'secagg_judge';
 /** The call types of pass-through routes. Only callers use these routes. */
 const PASS_THROUGH = /pass_?through/;
 
+/** The mark of a comparison's call: a nonce, and a signature that only the calling node can verify. */
+export const CALL_MARK = /secagg-([0-9a-f]{16})-([0-9a-f]{24})/;
+/** The attributes of a span that can contain the mark. */
+export const MARK_ATTRIBUTES = ['metadata.spend_logs_metadata', 'litellm.call_id'];
+
 /** Accepts an object of a payload, or an attribute of a span, which LiteLLM formats as a Python dictionary. */
 export const hasJudgeMark = (metadata: unknown): boolean =>
   typeof metadata === 'string' ? metadata.includes(`'${JUDGE_MARK}': True`) : asObject(metadata)?.[JUDGE_MARK] === true;

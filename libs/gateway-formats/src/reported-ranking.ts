@@ -1,6 +1,6 @@
 /** Copies the ranking id of a LiteLLM payload or a span into its observation. */
 import { asList, asObject, asText } from './fields';
-import { hasJudgeMark } from './internal-calls';
+import { CALL_MARK, hasJudgeMark, MARK_ATTRIBUTES } from './internal-calls';
 import { withMetadataPrefixes } from './otlp/conventions';
 import { readAttributes } from './otlp/format';
 import { type Row } from './rows';
@@ -8,7 +8,7 @@ import { type Row } from './rows';
 const SPEND_LOGS_FIELD = 'secagg_ranking_id';
 const SPEND_LOGS_ATTRIBUTE = 'metadata.spend_logs_metadata';
 const ID_ATTRIBUTES = withMetadataPrefixes('secagg.ranking_id');
-const ATTRIBUTES: ReadonlySet<unknown> = new Set([...ID_ATTRIBUTES, SPEND_LOGS_ATTRIBUTE]);
+const ATTRIBUTES: ReadonlySet<unknown> = new Set([...ID_ATTRIBUTES, ...MARK_ATTRIBUTES, SPEND_LOGS_ATTRIBUTE]);
 /** LiteLLM formats the attribute as a Python dictionary. A value that is not a plain string matches without a group. */
 const SPEND_LOGS_ENTRY = new RegExp(`["']${SPEND_LOGS_FIELD}["']: ?(?:["']([\\w-]{1,256})["'])?`);
 const PRIVATE = 'private';
@@ -22,10 +22,11 @@ export function readHookIds(extension: unknown): { id: unknown; fallbackOf: unkn
 }
 
 export function addPayloadRankingId(row: Row, value: unknown): Row {
-  const { secagg, metadata } = asObject(value) ?? {};
+  const { secagg, metadata, litellm_call_id: callId } = asObject(value) ?? {};
   const { id, fallbackOf } = readHookIds(secagg);
   const spendLogs = asObject(asObject(metadata)?.spend_logs_metadata);
-  return withRankingId(row, id ?? spendLogs?.[SPEND_LOGS_FIELD] ?? findJudgeId(spendLogs), asText(fallbackOf));
+  const implied = findJudgeId(spendLogs) ?? findComparisonId([spendLogs?.secagg_comparison, callId]);
+  return withRankingId(row, id ?? spendLogs?.[SPEND_LOGS_FIELD] ?? implied, asText(fallbackOf));
 }
 
 export function addSpanRankingId(row: Row, span: unknown): Row {
@@ -35,14 +36,20 @@ export function addSpanRankingId(row: Row, span: unknown): Row {
   );
   const entry = SPEND_LOGS_ENTRY.exec(asText(attributes.get(SPEND_LOGS_ATTRIBUTE)) ?? '');
   const given = ID_ATTRIBUTES.map((name) => attributes.get(name)).find((id) => id !== undefined);
-  return withRankingId(
-    row,
-    given ?? (entry ? (entry.at(1) ?? PRIVATE) : findJudgeId(attributes.get(SPEND_LOGS_ATTRIBUTE))),
-  );
+  const marks = MARK_ATTRIBUTES.map((name) => attributes.get(name));
+  const implied = findJudgeId(attributes.get(SPEND_LOGS_ATTRIBUTE)) ?? findComparisonId(marks);
+  return withRankingId(row, given ?? (entry ? (entry.at(1) ?? PRIVATE) : implied));
 }
 
 /** Hooks of earlier releases give grading calls only this forgeable mark. Such a call counts, but not in a round. */
 const findJudgeId = (spendLogs: unknown): string | undefined => (hasJudgeMark(spendLogs) ? PRIVATE : undefined);
+
+/**
+ * Another node, or `secagg compare`, repeats private requests with a mark that this node cannot verify. The hook's
+ * placeholder keeps such a call out of rounds and draws, without charging it to the spending ceiling.
+ */
+const findComparisonId = (marks: readonly unknown[]): string | undefined =>
+  marks.some((mark) => typeof mark === 'string' && CALL_MARK.test(mark)) ? REPORTED_BY_HOOK : undefined;
 
 /** An unusable id still shows that the request was routed, so the request must stay out of rounds. */
 export const toId = (id: unknown): string => (typeof id === 'string' && id.length <= 256 ? id : PRIVATE);

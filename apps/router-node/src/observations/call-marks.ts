@@ -3,8 +3,7 @@
  * enter a round. A mark is authenticated, so that a caller cannot invent one to hide its own requests.
  */
 import { createHmac, hkdfSync, randomBytes, timingSafeEqual } from 'node:crypto';
-
-const MARK = /secagg-([0-9a-f]{16})-([0-9a-f]{24})/;
+import { CALL_MARK } from '@secagg/gateway-formats/internal-calls';
 
 export class CallMarks {
   private readonly key: Uint8Array;
@@ -20,7 +19,7 @@ export class CallMarks {
 
   /** Returns true if the value is a text that contains one of this node's marks. */
   readonly isMarked = (value: unknown): boolean => {
-    const match = typeof value === 'string' ? MARK.exec(value) : null;
+    const match = typeof value === 'string' ? CALL_MARK.exec(value) : null;
     return match !== null && timingSafeEqual(Buffer.from(match[2]), Buffer.from(this.sign(match[1])));
   };
 

@@ -163,5 +163,7 @@ function sumObservations(
     for (let field = 0; field < width; field++) vector[index * width + field] += encoded[field];
     scores.note(index, encoded);
   }
+  // Verdicts have the lowest draws, so only other verdicts can displace them.
+  counts.comparisons = Math.min(counts.comparisons, config.verified_inputs?.max_scored_per_router ?? Infinity);
   return { ...counts, vector, warnings: scores.removeExcess(vector) };
 }

@@ -6,7 +6,7 @@ import { openSharing, type SharingCounts, type SharingSummary } from '@secagg/no
 import { type LoggedCall, openComparison } from '@secagg/node-comparison/worker';
 import { type StoreEvent } from '@secagg/node-feature/worker';
 import { type DrawOutcome } from '@secagg/pair-draw';
-import { LocalFleet, type RoundPlan, type RoundState } from '@secagg/protocol';
+import { LocalFleet, type LocalFleetOptions, type RoundPlan, type RoundState } from '@secagg/protocol';
 import { random } from '@secagg/sandbox/random';
 import { defaultFields } from '@secagg/schema';
 import { buildWatchKeys } from '@secagg/schema/internal';
@@ -43,17 +43,23 @@ const SETTINGS = {
 export class SharingStore {
   nowMs = START_MS;
   service!: ObservationService;
-  private readonly fleet = new LocalFleet({
-    routers: 3,
-    policy: { protocol_versions: [1, 2] },
-    committee: { size: 1, threshold: 1 },
-    random,
-    nowMs: START_MS,
-  });
-  readonly identity = this.fleet.routers[0].identity;
+  readonly identity: LocalFleet['routers'][number]['identity'];
+  private readonly fleet: LocalFleet;
   private vector: Float64Array | undefined;
 
-  constructor(private readonly dataDir: string) {
+  constructor(
+    private readonly dataDir: string,
+    cluster: LocalFleetOptions['cluster'] = {},
+  ) {
+    this.fleet = new LocalFleet({
+      routers: 3,
+      policy: { protocol_versions: [1, 2] },
+      cluster,
+      committee: { size: 1, threshold: 1 },
+      random,
+      nowMs: START_MS,
+    });
+    this.identity = this.fleet.routers[0].identity;
     this.fleet.startEpoch(START_MS);
   }
 

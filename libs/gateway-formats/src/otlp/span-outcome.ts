@@ -2,7 +2,7 @@
 import { classifyError, type ReportedError } from '../error-kinds';
 import { isCutByRequest, isUseless } from '../failures';
 import { asList, asNumber, asObject, asText, type JsonObject } from '../fields';
-import { classifyLogin } from '../internal-calls';
+import { classifyLogin, MARK_ATTRIBUTES } from '../internal-calls';
 import { type SkipReason } from '../rows';
 import { type FormatSettings } from '../settings';
 import { NAMES, type Usage } from './conventions';
@@ -12,7 +12,6 @@ import { readAnswer, readRequestExpectations } from './span-content';
 export type SpanOutcome = { readonly success: boolean } | { readonly skip: SkipReason };
 
 const STATUS_ERROR = 2;
-const MARK_ATTRIBUTES = ['metadata.spend_logs_metadata', 'litellm.call_id'];
 const FINISH_REASONS = 'gen_ai.response.finish_reasons';
 /** Providers bill a few tokens even for an empty answer. */
 const MAX_TOKENS_OF_EMPTY_ANSWER = 4;
