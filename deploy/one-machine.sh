@@ -1,6 +1,6 @@
 #!/bin/bash
 # Runs a trial fleet on this machine until it is stopped: a coordinator, four nodes, synthetic traffic and Prometheus.
-# Keys, data and logs are written to the working directory. See docs/reference/deploy.md.
+# Keys, data and logs are written to the working directory. See docs/guide/deploy-and-monitor.md.
 set -eu
 deploy=$(dirname "$0")
 "$deploy/compose/fleet.sh" fleet > fleet.log

@@ -36,7 +36,7 @@ const initArguments = (name: string, options: string, url: string): string[] => 
   ...`${COMMON} ${options}`.split(' '),
 ];
 
-/** Follows docs/reference/fleet.md, and applies the settings that `join` asks the router's owner for. */
+/** Follows docs/guide/reward-signals.md, and applies the settings that `join` asks the router's owner for. */
 async function startFleet(name: string, options: string): Promise<void> {
   const url = `http://127.0.0.1:${await freePort()}`;
   const dir = ['--dir', join(directory, name)];

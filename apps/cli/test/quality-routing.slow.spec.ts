@@ -78,7 +78,7 @@ function respond({ model, messages }: ProviderCall): string {
   return JSON.stringify({ score: VERDICTS[author] });
 }
 
-/** Follows docs/reference/fleet.md, and returns the URLs of the nodes. */
+/** Follows docs/guide/reward-signals.md, and returns the URLs of the nodes. */
 async function startFleet(): Promise<string[]> {
   coordinatorUrl = `http://127.0.0.1:${await freePort()}`;
   const created = await json(
