@@ -1,6 +1,7 @@
 // Reads a column of numbers from a CSV file, as Excel, LibreOffice, Numbers or Google Sheets saves it.
 import { isUtf8 } from 'node:buffer';
 import { readFileSync } from 'node:fs';
+import { TextDecoder } from 'node:util';
 import { parse } from 'csv-parse/sync';
 
 function decode(bytes) {

@@ -103,7 +103,7 @@ it("repeats only the guide's commands in the README", () => {
 it('verifies the signals of six routers with six different commands', async () => {
   const names = firstRound.flatMap((command) => /npx secagg (join|coordinator|\w+ \w+)/.exec(command)?.[1] ?? []);
   expect(new Set(names).size).toBe(6);
-  const { participants, signal } = JSON.parse(await runAll(firstRound)) as PublishedSignal;
+  const { participants = [], signal } = JSON.parse(await runAll(firstRound)) as PublishedSignal;
   // A node on a busy machine may miss the round. The tolerances exceed six standard errors.
   expect(participants.length).toBeGreaterThanOrEqual(5);
   const { total_samples, success_rate } = signal.reward_signals['example-large:writing'];
