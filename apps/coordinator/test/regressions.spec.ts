@@ -72,7 +72,7 @@ describe('regressions', () => {
     try {
       for (let round = 1; round <= 8; round++) await runRound(round, round < 8 ? 1 : 9);
       report = await getReport();
-      expect(report.regressions).toMatchObject([{ model: 'm1', measure: 'latency', detected: { round: 8 } }]);
+      expect(report.regressions).toMatchObject([{ model: 'm1', measure: 'latency', start: { round: 8 } }]);
       expect(await getReport(replica)).toEqual(report);
     } finally {
       await replica?.stop();

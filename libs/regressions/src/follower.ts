@@ -37,7 +37,7 @@ export class RegressionFollower {
   constructor(private checkpoint?: RegressionState) {}
 
   /** Applies the rule from the first round that is new, and yields after each round so that other work can run. */
-  *update(summaries: readonly RoundSummary[]): Generator<void, FollowerUpdate> {
+  *update(summaries: readonly RoundSummary[]): Generator<void, FollowerUpdate, void> {
     const rounds = sortRounds(summaries);
     const previousLatest = this.states.at(-1)?.round;
     const states: RegressionState[] = [];
