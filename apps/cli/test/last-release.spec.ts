@@ -169,6 +169,9 @@ describe.each(fleets)('a fleet of $release with $database', ({ release, before, 
       const source = recomputed ? ['--coordinator', fleet.origin] : ['--rounds-only'];
       expect(await fleet.secagg(...verify, ...source)).toMatchObject({ recomputed });
       await playRound(3);
+      const report = await read(fleet.coordinator as Running, `/v1/clusters/${fleet.cluster}/regressions`);
+      expect(report).toMatchObject({ rounds: [1, 2, 3], unavailable_rounds: [] });
+      expect(await read(fleet.node(ids[0]), '/v1/regressions')).toEqual(report);
     },
   );
 });
