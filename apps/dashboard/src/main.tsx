@@ -10,6 +10,7 @@ import { RouterPage } from './router-node/router-page';
 import './style/base.css';
 import './style/parts.css';
 import './style/sections.css';
+import './style/models.css';
 import './style/routing.css';
 
 const RETRY_MS = 3000;

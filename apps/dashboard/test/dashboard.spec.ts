@@ -7,6 +7,7 @@ import { DAY_MS } from '@secagg/sandbox/fleet';
 import { stubResponses, troubledCoordinator } from './support/responses';
 import { findPageProblems, findChromium, launchBrowser, type OpenedPage, openPage } from './support/browser';
 import { DashboardFleet, ROUND_MS } from './support/fleet';
+import { simulateRegression } from './support/reports';
 
 const chromium = findChromium();
 const withBrowser = chromium === undefined ? describe.skip : describe;
@@ -56,9 +57,9 @@ withBrowser('the dashboard', () => {
     for (const text of texts) await page.getByText(text).first().waitFor();
   };
 
-  /** Opens the collapsed sections of a node's page, or closes them again. */
+  /** Opens the collapsed sections of a page, or closes them again. */
   const toggleDetails = async (page: Page): Promise<void> => {
-    for (const title of ['Model health and latest', 'Fleet, rounds and privacy']) await page.getByText(title).click();
+    for (const index of [0, 1]) await page.locator('.more > summary').nth(index).click();
   };
 
   it('logs in with a valid token', async () => {
@@ -84,6 +85,7 @@ withBrowser('the dashboard', () => {
 
   it('shows the first steps for an empty system', async () => {
     const { page } = coordinator;
+    await toggleDetails(page);
     await expectText(page, 'There is no committee, so no round can start.', 'No rounds yet', 'No trends yet');
     expect(await findPageProblems(page, 'coordinator-empty')).toEqual([]);
 
@@ -91,7 +93,12 @@ withBrowser('the dashboard', () => {
     router = await openPage(context, `${routerUrls[0]}/dashboard/`);
     await logIn(router.page);
     await toggleDetails(router.page);
-    await expectText(router.page, 'It has not participated in a round yet.', 'No charges yet', 'No data yet');
+    await expectText(
+      router.page,
+      'It has not participated in a round yet.',
+      'No charges yet',
+      'No estimates by task yet',
+    );
     expect(await findPageProblems(router.page, 'router-empty')).toEqual([]);
   });
 
@@ -131,6 +138,7 @@ withBrowser('the dashboard', () => {
       'The fleet is running but needs attention',
       '1 router was flagged in too many rounds: oslo-2.',
     );
+    await toggleDetails(page);
     await page.getByLabel('Cluster').selectOption('north');
     await expectText(
       page,
@@ -153,6 +161,7 @@ withBrowser('the dashboard', () => {
     const elsewhere = await browser.newContext();
     await stubResponses(elsewhere, troubledCoordinator);
     const { page } = await openPage(elsewhere, coordinator.page.url());
+    await toggleDetails(page);
     const row = page.getByRole('region', { name: 'Latest round' }).getByRole('row', { name: 'open-8b' });
     await row.waitFor();
     expect(await row.getByRole('cell').allTextContents()).toEqual([
@@ -182,8 +191,9 @@ withBrowser('the dashboard', () => {
     await logInAgain(coordinator);
     await logInAgain(router);
     const { page } = coordinator;
+    await toggleDetails(page);
     await expectText(page, 'The fleet is', 'was published', 'not projected to run out', 'open-70b');
-    await expectText(page, '4 of 4', 'Members recompute the result', 'Connected');
+    await expectText(page, 'Collecting a baseline', '4 of 4', 'Members recompute the result', 'Connected');
     expect(await findPageProblems(page, 'coordinator')).toEqual([]);
 
     await toggleDetails(router.page);
@@ -196,8 +206,38 @@ withBrowser('the dashboard', () => {
       'europe',
       'no totals yet',
       'Models by task',
+      'Collecting a baseline',
     );
     expect(await findPageProblems(router.page, 'router')).toEqual([]);
+  });
+
+  it('leads both pages with a model that became worse', async () => {
+    const elsewhere = await browser.newContext();
+    await stubResponses(elsewhere, { '/regressions': simulateRegression() });
+    for (const [name, opened] of Object.entries({ coordinator, router })) {
+      const { page } = await openPage(elsewhere, opened.page.url());
+      await logIn(page);
+      const panel = page.locator('main .panel').first();
+      await panel.getByText('atlas-pro has become worse').waitFor();
+      expect(await panel.textContent()).toMatch(/atlas-pro fell by .*95% interval.*can detect a loss of about/);
+      expect(await panel.getByRole('row', { name: 'worse' }).getByRole('rowheader').textContent()).toMatch(
+        /^atlas-pro/,
+      );
+      expect(await findPageProblems(page, `${name}-regression`)).toEqual([]);
+      await page.close();
+    }
+    await elsewhere.close();
+  });
+
+  it('combines tasks and rounds for a fleet with little traffic', async () => {
+    const elsewhere = await browser.newContext();
+    await stubResponses(elsewhere, troubledCoordinator);
+    const { page } = await openPage(elsewhere, coordinator.page.url());
+    const panel = page.getByRole('region', { name: 'Models across the fleet' });
+    await panel.getByRole('row', { name: /^All models.*% .*3 rounds/ }).waitFor();
+    expect(await panel.getByRole('row', { name: /^model-.*%/ }).count()).toBeGreaterThan(0);
+    expect(await panel.textContent()).toContain('too few requests for the noise so far: model-');
+    await elsewhere.close();
   });
 
   it('shows no estimate for a task without requests', async () => {
@@ -232,7 +272,7 @@ withBrowser('the dashboard', () => {
     await expectText(page, "The fleet's rounds contain no scores above their noise.");
     await toggleDetails(page);
     expect(await findPageProblems(page, 'router-savings')).toEqual([]);
-    expect(await page.evaluate('document.documentElement.scrollHeight')).toBeLessThan(1300);
+    expect(await page.evaluate('document.documentElement.scrollHeight')).toBeLessThan(1800);
   });
 
   it('reports failures and the suggested fixes', async () => {
@@ -240,12 +280,9 @@ withBrowser('the dashboard', () => {
     await Promise.all([fleet.kill('router-2'), fleet.kill('router-3')]);
     fleet.advanceClock(DAY_MS);
     await logInAgain(coordinator);
-    await expectText(
-      page,
-      'Collecting',
-      '2 of 4 committee members are not responding: router-2, router-3.',
-      'Rounds cannot run',
-    );
+    await toggleDetails(page);
+    await expectText(page, '2 of 4 committee members are not responding: router-2, router-3.', 'Rounds cannot run');
+    await page.locator('.panel.round').getByText('Collecting').first().waitFor();
     fleet.advanceClock(ROUND_MS);
     await expectText(page, 'Aborting');
     fleet.advanceClock(ROUND_MS);

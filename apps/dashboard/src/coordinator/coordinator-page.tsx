@@ -1,5 +1,4 @@
 import {
-  type BudgetOutlook,
   type ClusterBudget,
   type ClusterRouters,
   type ListedRound,
@@ -10,21 +9,23 @@ import {
   type WaitingEnrolments,
 } from '@secagg/client';
 import { type SuspicionReport } from '@secagg/schema';
+import { type RegressionReport } from '@secagg/schema/internal';
 import { useEffect, useState } from 'preact/hooks';
 import { type Polled, useNow, usePolled } from '../api/request';
+import { ModelsPanel, REPORT_POLL_MS } from '../models/models-panel';
 import { PageHeader, type PageProps } from '../parts/page-header';
 import { Select } from '../parts/select';
 import { type DueItem, Verdict } from '../parts/verdict';
 import { Aggregate } from '../parts/aggregate';
 import { hasQuality } from '../parts/signal-rows';
+import { BudgetPanel } from './budget-panel';
 import { EstimatesPanel } from './estimates-panel';
 import { isRunning, describeOutcome, RoundPanel } from './round-panel';
 import { RoutersPanel } from './routers-panel';
 import { TrendsPanel } from './trends-panel';
-import { formatDate, formatNumber, formatPercent, formatRelativeTime, truncateId } from '../parts/format';
-import { Empty, Fact, Loaded, Panel, Status } from '../parts/panel';
+import { formatDate, formatNumber, formatRelativeTime, truncateId } from '../parts/format';
+import { Details, Empty, Loaded, Panel, Status } from '../parts/panel';
 import { Table } from '../parts/table';
-import { Chart } from '../parts/chart';
 
 const OVERVIEW_POLL_MS = 3000;
 const FAST_POLL_MS = 1000;
@@ -75,7 +76,11 @@ export function CoordinatorPage({ session, onLogOut, onExpired }: PageProps) {
   const routers = usePolled<ClusterRouters>(path && `${path}/routers`, OVERVIEW_POLL_MS);
   const suspicion = usePolled<SuspicionReport>(path && `${path}/suspicion`, SLOW_POLL_MS, ended);
   const enrolments = usePolled<{ enrolments: WaitingEnrolments }>('/v1/enrolments', OVERVIEW_POLL_MS);
+  const report = usePolled<RegressionReport>(path && `${path}/regressions`, REPORT_POLL_MS, ended);
 
+  const headline = <Headline glance={overviewPoll} cluster={cluster} published={published} now={now} />;
+  // While rounds cannot run, the models' results are out of date, so the failure comes first.
+  const isFailing = overviewPoll.problem !== undefined || overview?.due.some(({ severity }) => severity === 'broken');
   return (
     <>
       <PageHeader service={overview ? `Fleet ${overview.fleet}` : 'Coordinator'} session={session} onLogOut={onLogOut}>
@@ -86,10 +91,10 @@ export function CoordinatorPage({ session, onLogOut, onExpired }: PageProps) {
         ) : null}
       </PageHeader>
       <main id="content">
-        <Headline glance={overviewPoll} cluster={cluster} published={published} now={now} />
-        <div class="grid">
-          <RoundPanel progress={progress} newest={latestRound} cluster={cluster} now={now} />
-          <History rounds={rounds} now={now} />
+        {isFailing ? headline : null}
+        {path ? <ModelsPanel report={report} /> : null}
+        {isFailing ? null : headline}
+        <Details title="Results by task">
           {path && published && signal.data ? (
             <EstimatesPanel
               path={path}
@@ -99,10 +104,14 @@ export function CoordinatorPage({ session, onLogOut, onExpired }: PageProps) {
           ) : null}
           <Aggregate signal={signal} isEmpty={rounds.data !== undefined && !published} />
           <TrendsPanel path={path} latest={published?.round} />
+        </Details>
+        <Details title="Rounds, routers and privacy">
+          <RoundPanel progress={progress} newest={latestRound} cluster={cluster} now={now} />
+          <History rounds={rounds} now={now} />
           <BudgetPanel budget={budget} isPlanned={cluster?.planned ?? false} />
           <RoutersPanel routers={routers} suspicion={suspicion} enrolments={enrolments} now={now} />
           <CommitteePanel overview={overview} now={now} />
-        </div>
+        </Details>
       </main>
     </>
   );
@@ -192,86 +201,6 @@ const Rounds = ({ rounds, now }: { rounds: readonly ListedRound[]; now: number }
     ]}
   />
 );
-
-/** Shows the remaining privacy budget, its history and how long it is projected to last. */
-const BudgetPanel = ({ budget, isPlanned }: { budget: Polled<ClusterBudget>; isPlanned: boolean }) => (
-  <Panel id="budget" title="Privacy budget">
-    {isPlanned ? (
-      <Loaded from={budget}>{(known) => <Budget budget={known} />}</Loaded>
-    ) : (
-      <Empty title="No rounds are configured for this cluster">
-        The ledger is kept by the coordinator that starts the cluster's rounds.
-      </Empty>
-    )}
-  </Panel>
-);
-
-function Budget({ budget }: { budget: ClusterBudget }) {
-  const { rho, epsilon, window_days: days, next_round_rho: next, outlook } = budget;
-  const left = rho.budget > 0 ? rho.remaining / rho.budget : 0;
-  const isExact = typeof budget.without_noise === 'number';
-  return (
-    <>
-      <p class="fact">
-        {isExact ? <strong>Exact values were published.</strong> : <strong>{formatPercent(left)}</strong>}
-        {isExact ? '' : ' remaining.'} {forecast(budget)}
-      </p>
-      {outlook && rho.spent > 0 ? <BurnDown outlook={outlook} /> : null}
-      <dl class="facts">
-        <Fact name={days === null ? 'Spent in total' : `Spent in the last ${days} days`}>
-          {isExact ? 'unbounded' : `epsilon ${formatNumber(epsilon.spent)} of ${formatNumber(epsilon.budget)}`}
-        </Fact>
-        <Fact name="Rounds charged">{budget.rounds}</Fact>
-        <Fact name="Next round">
-          {next === null ? '–' : `${formatNumber((100 * next) / rho.budget)}% of the budget`}
-        </Fact>
-      </dl>
-      <p class="note">
-        {budget.protected}
-        {isExact ? '' : ' Percentages are based on rho because, unlike epsilon, it adds up across rounds.'}
-      </p>
-    </>
-  );
-}
-
-function forecast(budget: ClusterBudget): string {
-  const { rho, refusal, outlook, window_days: days } = budget;
-  if (refusal)
-    return refusal.available_at === null
-      ? 'No round can start.'
-      : `The next round can start on ${formatDate(refusal.available_at)}, when earlier spending leaves the window.`;
-  if (budget.next_round_rho === null) return 'Rounds without noise have no finite privacy cost.';
-  if (!outlook) return 'The limit applies to each request separately, so rounds can continue.';
-  if (rho.spent === 0) return 'No budget has been spent yet.';
-  if (outlook.ahead.length < 2) return 'There is not enough data to project how long the budget will last.';
-  if (outlook.runs_out !== null) return `The budget is projected to last until ${formatDate(outlook.runs_out)}.`;
-  return days === null
-    ? 'The budget is projected to last for more than a year.'
-    : 'The budget is not projected to run out, because earlier rounds leave the window in time.';
-}
-
-const DAY_MS = 86_400_000;
-
-function BurnDown({ outlook: { past, ahead } }: { outlook: BudgetOutlook }) {
-  const days = [...past, ...ahead.slice(1)].map(({ day }) => Date.parse(day) / DAY_MS);
-  const gap = (length: number): null[] => Array.from({ length }, () => null);
-  const shares = (of: BudgetOutlook['past']): number[] => of.map(({ left }) => left);
-  return (
-    <Chart
-      label="Remaining budget at the end of each day, with the projection as a dashed line"
-      positions={days}
-      lines={[
-        { colour: 1, values: [...shares(past), ...gap(ahead.length - 1)] },
-        { colour: 1, isDashed: true, values: [...gap(past.length - 1), ...shares(ahead)] },
-      ]}
-      from={0}
-      to={1}
-      max={1}
-      xText={(day) => formatDate(new Date(day * DAY_MS).toISOString().slice(0, 10), 'short')}
-      yText={formatPercent}
-    />
-  );
-}
 
 interface HeadlineProps {
   readonly glance: Polled<Overview>;

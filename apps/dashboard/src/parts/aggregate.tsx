@@ -1,9 +1,10 @@
 /** Shows the fleet's aggregated results for each model and task, with their uncertainty. */
-import { type PublishedSignal } from '@secagg/client';
+import { type PublishedSignal, type TrendMeasure } from '@secagg/client';
 import { type Polled } from '../api/request';
 import { type Estimate, formatEstimate, isKnown, RATE_LIMIT } from './format';
+import { isRate, MEASURE_LABELS, toEstimate } from './measures';
 import { Empty, Loaded, Panel } from './panel';
-import { Table } from './table';
+import { type Column, Table } from './table';
 import { getErrorLimit, toSignalRows, type SignalRow } from './signal-rows';
 
 export const Aggregate = ({ signal, isEmpty }: { signal: Polled<PublishedSignal>; isEmpty: boolean }) => (
@@ -22,28 +23,36 @@ const emptyState = (
   </Empty>
 );
 
-const metrics: Readonly<Record<string, (row: SignalRow) => Estimate | undefined>> = {
-  'Latency (s)': ({ latency }) => latency,
-  Quality: ({ quality }) => quality,
-  'USD per 1M tokens': ({ cost }) => cost,
-  Requests: ({ requests }) => requests,
-};
+/** Quality and cost are optional, so a column without data is omitted. */
+function buildColumn(
+  rows: readonly SignalRow[],
+  title: string,
+  read: (row: SignalRow) => Estimate | undefined,
+  isBounded = false,
+): Column<SignalRow>[] {
+  const [limit, max] = isBounded ? [RATE_LIMIT, 1] : [getErrorLimit(rows.map(read)), Infinity];
+  const cell = (row: SignalRow): string => {
+    const estimate = read(row);
+    return estimate ? formatEstimate(estimate, limit, max) : '–';
+  };
+  return rows.some(read) ? [{ title, kind: 'number', cell }] : [];
+}
 
-const buildMetricColumn = (title: string, of: (row: SignalRow) => Estimate | undefined, rows: readonly SignalRow[]) => {
-  const limit = title === 'Quality' ? RATE_LIMIT : getErrorLimit(rows.map(of));
-  return {
-    title,
-    kind: 'number',
-    cell: (row: SignalRow) => {
-      const figure = of(row);
-      return figure ? formatEstimate(figure, limit, title === 'Quality' ? 1 : Infinity) : '–';
-    },
-  } as const;
-};
+const OTHER_MEASURES = (Object.keys(MEASURE_LABELS) as TrendMeasure[]).filter((name) => name !== 'success_rate');
+
+function readMean({ means, errors }: SignalRow, measure: TrendMeasure): Estimate | undefined {
+  const value = means[measure];
+  return value === undefined ? undefined : toEstimate(measure, [value, errors?.[measure] ?? 0], null);
+}
 
 function Models({ signal }: { signal: PublishedSignal }) {
   const rows = toSignalRows(signal);
-  if (rows.length === 0) return emptyState;
+  if (rows.length === 0)
+    return (
+      <Empty title="Every model–task pair was withheld">
+        Each pair had too few requests for the noise of one round. The requests still count in the table of models.
+      </Empty>
+    );
   const known = rows.map(({ success }) => success).filter((rate) => isKnown(rate, RATE_LIMIT));
   const lowest = Math.max(0, Math.min(0.9, ...known.map(({ value, error }) => value - 2 * error)));
   const scale = { from: Math.floor(10 * lowest) / 10, to: 1 };
@@ -64,10 +73,10 @@ function Models({ signal }: { signal: PublishedSignal }) {
         columns={[
           { title: 'Model', kind: 'head', cell: ({ model }) => model },
           { title: 'Success', under: axis, kind: 'lead', cell: ({ success }) => <ErrorBar {...success} {...scale} /> },
-          // Quality and cost are optional, so omit columns without data.
-          ...Object.entries(metrics)
-            .filter(([, of]) => rows.some((row) => of(row) !== undefined))
-            .map(([title, of]) => buildMetricColumn(title, of, rows)),
+          ...OTHER_MEASURES.flatMap((name) =>
+            buildColumn(rows, MEASURE_LABELS[name], (row) => readMean(row, name), isRate(name)),
+          ),
+          ...buildColumn(rows, 'Requests', ({ requests }) => requests),
         ]}
       />
       <p class="note">

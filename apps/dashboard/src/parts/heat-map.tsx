@@ -31,7 +31,7 @@ export function HeatMap({ panel, measure, cells }: Props) {
     return measure === 'quality_score' ? (
       <Empty title="No quality estimates yet">They appear once gateways have scored enough answers.</Empty>
     ) : (
-      <Empty title="No data yet">Estimates appear after requests are reported or a round is published.</Empty>
+      <Empty title="No estimates by task yet">They appear once a model has enough requests for a single task.</Empty>
     );
   const [models, tasks] = [listNames(cells.map(({ model }) => model)), listNames(cells.map(({ task }) => task))];
   const byPair = new Map(cells.map(({ model, task, estimate }) => [`${model}:${task}`, estimate]));

@@ -21,6 +21,14 @@ export const Panel = ({ id, title, aside, children }: PanelProps) => (
   </section>
 );
 
+/** A group of panels that is collapsed at first. */
+export const Details = ({ title, children }: { title: string; children: ComponentChildren }) => (
+  <details class="more">
+    <summary>{title}</summary>
+    <div class="grid">{children}</div>
+  </details>
+);
+
 /** An empty state, with an optional hint on how to get data. */
 export const Empty = ({ title, children }: { title: string; children?: ComponentChildren }) => (
   <div class="empty">

@@ -1,5 +1,5 @@
 /** Converts a published signal to table rows, grouped by task and sorted by descending success rate. */
-import { type PublishedSignal } from '@secagg/client';
+import { type PublishedSignal, type TrendMeasure } from '@secagg/client';
 import { type Estimate, isKnown, RATE_LIMIT } from './format';
 
 /**
@@ -13,15 +13,15 @@ export function rateError(rate: number, noiseError: number, requests: number): n
   return Math.sqrt(noiseError ** 2 + (adjusted * (1 - adjusted)) / count);
 }
 
+type Means = { readonly [Measure in TrendMeasure]?: number | undefined };
+
 export interface SignalRow {
   readonly model: string;
   readonly task: string;
   /** The error includes sampling error. The errors of the other fields include only noise. */
   readonly success: Estimate;
-  readonly latency: Estimate;
-  readonly quality?: Estimate;
-  /** USD per million tokens. */
-  readonly cost?: Estimate;
+  readonly means: Means;
+  readonly errors: Means | undefined;
   readonly requests: Estimate;
 }
 
@@ -49,10 +49,6 @@ export function toSignalRows({ signal, details, robust }: PublishedSignal): Sign
   const rows = Object.entries(signal.reward_signals).map(([key, entry]): SignalRow => {
     const { model, task } = splitPair(key);
     const errors = details[key]?.standard_errors;
-    const estimate = (name: keyof typeof entry, scale = 1): Estimate => ({
-      value: scale * (entry[name] ?? 0),
-      error: scale * (errors?.[name] ?? 0),
-    });
     return {
       model,
       task,
@@ -63,10 +59,9 @@ export function toSignalRows({ signal, details, robust }: PublishedSignal): Sign
           ? (errors?.success_rate ?? 0)
           : rateError(entry.success_rate, errors?.success_rate ?? 0, entry.total_samples),
       },
-      latency: estimate('avg_latency'),
-      requests: estimate('total_samples'),
-      ...(entry.quality_score === undefined ? {} : { quality: estimate('quality_score') }),
-      ...(entry.cost_efficiency === undefined ? {} : { cost: estimate('cost_efficiency', 1e6) }),
+      means: entry,
+      errors,
+      requests: { value: entry.total_samples, error: errors?.total_samples ?? 0 },
     };
   });
   return rows.sort((a, b) => (a.task === b.task ? getSortKey(b) - getSortKey(a) : a.task < b.task ? -1 : 1));

@@ -1,4 +1,4 @@
-/** A responsive table. On small screens, a table with a `lead` column is shown as a list of labelled values. */
+/** A responsive table. On small screens, it can be shown as a list of labelled values. */
 import { type ComponentChildren, Fragment } from 'preact';
 
 export interface Column<Row> {
@@ -14,6 +14,8 @@ interface Props<Row> {
   /** Id of the enclosing panel, whose title labels the table. */
   readonly panel: string;
   readonly columns: readonly Column<Row>[];
+  /** Whether small screens show a list. By default, they do if there is a `lead` column. */
+  readonly isList?: boolean;
   readonly rows: readonly Row[];
   readonly keyOf: (row: Row) => string | number;
   /** Returns a row's group heading. Rows in the same group must be adjacent. */
@@ -22,8 +24,15 @@ interface Props<Row> {
   readonly noteOf?: (row: Row) => string | undefined;
 }
 
-export function Table<Row>({ panel, columns, rows, keyOf, groupOf, noteOf }: Props<Row>) {
-  const isList = columns.some(({ kind }) => kind === 'lead');
+export function Table<Row>({
+  panel,
+  columns,
+  rows,
+  keyOf,
+  groupOf,
+  noteOf,
+  isList = columns.some(({ kind }) => kind === 'lead'),
+}: Props<Row>) {
   return (
     <div class="scroll" tabIndex={0} role="group" aria-labelledby={`${panel}-title`}>
       <table class={isList ? 'list' : undefined}>

@@ -44,12 +44,17 @@ const states: Record<Participation['state'], { readonly tone: Tone; readonly wor
   undecided: { tone: 'due', word: 'Round undecided' },
 };
 
-const ContributionsPanel = ({ status: { observations, participations, privacy } }: { status: RouterNodeStatus }) => (
+const ContributionsPanel = ({
+  status: { observations, participations, privacy, shared_comparisons },
+}: {
+  status: RouterNodeStatus;
+}) => (
   <Panel id="given" title="Contributions">
     <p class="fact">
       <strong>{formatCount(observations.waiting)}</strong> requests are waiting for a round
       {observations.taken > 0 ? `; ${formatCount(observations.taken)} are in rounds with no outcome yet` : ''}.
     </p>
+    {shared_comparisons ? <p class="fact">{shared_comparisons.summary}</p> : null}
     {participations.length === 0 ? (
       <Empty title="No rounds yet">The node will join the next round that its limits and the fleet policy allow.</Empty>
     ) : (
@@ -64,8 +69,8 @@ const ContributionsPanel = ({ status: { observations, participations, privacy } 
     )}
     <p class="note">
       Each round receives an encrypted sum
-      {typeof privacy?.without_noise === 'number' ? ', which in at least one round had no noise' : ' with noise'}.
-      Individual requests never leave this router.
+      {typeof privacy?.without_noise === 'number' ? ', which in at least one round had no noise' : ' with noise'}. The
+      fleet never sees individual requests.
     </p>
   </Panel>
 );

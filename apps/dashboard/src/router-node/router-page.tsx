@@ -1,4 +1,4 @@
-/** The node's dashboard page: what routing saves, the node's contributions and the fleet's results. */
+/** The node's dashboard page: its recommendation, what routing saves, and the fleet's results. */
 import {
   type PublishedSignal,
   type RouterNodeStatus,
@@ -7,11 +7,13 @@ import {
   type UsageReport,
 } from '@secagg/client';
 import { type Recommendations } from '@secagg/comparison';
-import { type ComponentChildren } from 'preact';
+import { type RegressionReport } from '@secagg/schema/internal';
 import { useEffect, useState } from 'preact/hooks';
 import { useNow, usePolled } from '../api/request';
+import { ModelsPanel, REPORT_POLL_MS } from '../models/models-panel';
 import { formatDuration } from '../parts/format';
 import { PageHeader, type PageProps } from '../parts/page-header';
+import { Details } from '../parts/panel';
 import { type DueItem, Verdict } from '../parts/verdict';
 import { EstimatesPanel } from './estimates-panel';
 import { RecommendationPanel } from './recommendation-panel';
@@ -47,8 +49,10 @@ export function RouterPage({ session, onLogOut, onExpired }: PageProps) {
   const usage = usePolled<UsageReport>(`/v1/rank/usage?period=${period}`, STATUS_POLL_MS);
   const decisions = usePolled<RoutingDecisions>('/v1/rank/decisions?limit=5', STATUS_POLL_MS);
   const comparisons = status?.comparisons as Recommendations | undefined;
-  // A node that only compares models has nothing to report about routing.
-  const showsRouting = !comparisons || period !== 'month' || Boolean(usage.data?.requests);
+  const isMember = status !== undefined && !status.standalone;
+  const report = usePolled<RegressionReport>(isMember ? '/v1/regressions' : undefined, REPORT_POLL_MS, latest);
+  // A node that only compares models or contributes to a fleet has nothing to report about routing.
+  const showsRouting = !(comparisons || isMember) || period !== 'month' || Boolean(usage.data?.requests);
   const [lastParticipation] = status?.participations ?? [];
   return (
     <>
@@ -71,6 +75,7 @@ export function RouterPage({ session, onLogOut, onExpired }: PageProps) {
             >
               {describeMembership(status, now)}
             </Verdict>
+            {isMember ? <ModelsPanel report={report} /> : null}
             <div class="grid">
               {showsRouting ? <TrafficPanel usage={usage} /> : null}
               <EstimatesPanel latest={latest} isStandalone={status.standalone === true} />
@@ -92,13 +97,6 @@ export function RouterPage({ session, onLogOut, onExpired }: PageProps) {
     </>
   );
 }
-
-const Details = ({ title, children }: { title: string; children: ComponentChildren }) => (
-  <details class="more">
-    <summary>{title}</summary>
-    <div class="grid">{children}</div>
-  </details>
-);
 
 function describeMembership(
   { standalone, comparisons, participations: [last], coordinator }: RouterNodeStatus,

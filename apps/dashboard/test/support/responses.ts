@@ -15,6 +15,7 @@ import {
 } from '@secagg/client';
 import { type Session } from '@secagg/http';
 import { type ClusterHash, type PartyId, type SuspicionReport } from '@secagg/schema';
+import { simulateSparseFleet } from './reports';
 
 const HOUR_MS = 3_600_000;
 const at = (hours: number): string => new Date(Date.now() + hours * HOUR_MS).toISOString();
@@ -213,6 +214,7 @@ export const troubledCoordinator = {
   '/v1/enrolments': { enrolments },
   '/rounds?limit=50': { cluster: north, rounds: [published, aborted], next_before: null } satisfies RoundList,
   '/signal': signal,
+  '/regressions': simulateSparseFleet(),
   '/trends?measure=success_rate': trends,
   '/trends?rounds=100&measure=success_rate': trends,
   [`/v1/clusters/${north}/routers`]: makeRouters(north, 'oslo', 12),

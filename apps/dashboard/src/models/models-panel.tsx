@@ -1,0 +1,56 @@
+/** Answers "did a model become worse?" on both pages, from the fleet's regression report. */
+import { describeDetection, describeRegression } from '@secagg/regressions';
+import { type RegressionReport } from '@secagg/schema/internal';
+import { type Polled } from '../api/request';
+import { formatDate } from '../parts/format';
+import { Empty, Loaded, Panel, Sign } from '../parts/panel';
+import { ModelsTable } from './models-table';
+import { listNotes, summarise } from './wording';
+
+/** A round can change the report without replacing the published signal, so the pages also poll for it. */
+export const REPORT_POLL_MS = 15_000;
+
+export function ModelsPanel({ report }: { report: Polled<RegressionReport> }) {
+  const latest = report.data?.latest;
+  return (
+    <Panel
+      id="models"
+      title="Models across the fleet"
+      aside={latest ? `round ${latest.round}, ${formatDate(latest.time)}, ${latest.participants} routers` : undefined}
+    >
+      <Loaded from={report}>{(known) => <Models report={known} />}</Loaded>
+    </Panel>
+  );
+}
+
+function Models({ report }: { report: RegressionReport }) {
+  const notes = listNotes(report).map((note) => (
+    <p key={note} class="note">
+      {note}
+    </p>
+  ));
+  if (!report.latest)
+    return (
+      <>
+        <Empty title="No round has published model statistics yet">{describeDetection(report)}</Empty>
+        {notes}
+      </>
+    );
+  const { tone, text } = summarise(report);
+  return (
+    <>
+      <p class={`verdict ${tone}`}>
+        <Sign tone={tone} />
+        {text}
+      </p>
+      {report.regressions.map(describeRegression).map((sentence) => (
+        <p key={sentence} class="since finding">
+          {sentence}
+        </p>
+      ))}
+      <p class="since">{describeDetection(report)}</p>
+      <ModelsTable report={report} />
+      {notes}
+    </>
+  );
+}

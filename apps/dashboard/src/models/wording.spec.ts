@@ -1,0 +1,32 @@
+import { simulateRegression } from '../../test/support/reports';
+import { formatCurrent, listNotes, summarise } from './wording';
+
+const report = simulateRegression();
+const [regression] = report.regressions;
+
+it.each([
+  ['atlas-pro has become worse', {}],
+  ['atlas-pro fell relative to b', { regressions: [{ ...regression, relative_to: 'b' }] }],
+  ['2 models have become worse', { regressions: [regression, { ...regression, model: 'b' }] }],
+  ['No regression detected', { regressions: [] }],
+  ['Too little data to detect a regression', { regressions: [], detectable_loss: null }],
+  ['Collecting a baseline', { regressions: [], baseline: { ...report.baseline, complete: false } }],
+])('summarises a report as "%s"', (text, changes) => {
+  expect(summarise({ ...report, ...changes }).text).toBe(text);
+});
+
+it.each([
+  ['success', [0.8123, 0.7, 0.93], '81%', '70 to 93, 2 rounds'],
+  ['success', [0.9991, 0.9985, 0.9997], '99.91%', '99.85 to 99.97, 2 rounds'],
+  ['comparison', [-0.001, -0.04, 0.04], '0%', '-4 to +4, 2 rounds'],
+  ['latency', [2.345, 2.1, 2.6], '2.3 s', '2.1 to 2.6, 2 rounds'],
+] as const)('rounds %s to the precision of its interval', (measure, [value, low, high], text, detail) => {
+  const [series] = report.all_models.measures;
+  const current = { ...series.current, value, low, high, rounds: 2 };
+  expect(formatCurrent({ ...series, measure, current })).toEqual({ value: text, detail });
+});
+
+it('does not describe a lack of data as a recovery', () => {
+  const ended = [{ ...regression, end: regression.detected, reason: 'no_data' as const }];
+  expect(listNotes({ ...report, ended })[0]).toMatch(/atlas-pro .* could no longer be measured/);
+});

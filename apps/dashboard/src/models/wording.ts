@@ -1,0 +1,72 @@
+/** The headline, values and footnotes of the models panel. */
+import { type Regression, type RegressionReport } from '@secagg/schema/internal';
+import { formatCount, formatDate } from '../parts/format';
+import { type Tone } from '../parts/panel';
+
+export type Series = RegressionReport['all_models']['measures'][number];
+
+export const MEASURE_TITLES: Readonly<Record<Regression['measure'], string>> = {
+  comparison: 'Net win rate',
+  quality: 'Quality',
+  success: 'Success',
+  latency: 'Latency',
+};
+
+const UNUSED_REASONS: Readonly<Record<RegressionReport['unused_rounds'][number]['reason'], string>> = {
+  too_large: 'too many model–task pairs',
+  different_settings: 'different settings',
+};
+
+/** Reports good news only if the fleet could have detected a loss. */
+export function summarise({ regressions, baseline, detectable_loss }: RegressionReport): { tone: Tone; text: string } {
+  const models = [...new Set(regressions.map(({ model }) => model))];
+  if (models.length > 1) return { tone: 'bad', text: `${models.length} models have become worse` };
+  if (models.length === 1) {
+    // One pair cannot show which of its two models changed.
+    const rival = regressions.length === 1 ? regressions[0].relative_to : null;
+    return { tone: 'bad', text: `${models[0]} ${rival ? `fell relative to ${rival}` : 'has become worse'}` };
+  }
+  if (!baseline.complete) return { tone: 'busy', text: 'Collecting a baseline' };
+  return detectable_loss
+    ? { tone: 'good', text: 'No regression detected' }
+    : { tone: 'quiet', text: 'Too little data to detect a regression' };
+}
+
+/** Formats the current mean and its interval, with only the decimals that the interval's width justifies. */
+export function formatCurrent({ measure, current }: Series): { value: string; detail: string } {
+  const [scale, unit] = measure === 'latency' ? [1, ' s'] : [100, '%'];
+  const decimals = Math.min(3, Math.max(0, Math.ceil(-Math.log10((scale * (current.high - current.low)) / 4))));
+  const [value, low, high] = [current.value, current.low, current.high].map((part) =>
+    (scale * part).toLocaleString('en', {
+      minimumFractionDigits: decimals,
+      maximumFractionDigits: decimals,
+      signDisplay: measure === 'comparison' ? 'exceptZero' : 'auto',
+    }),
+  );
+  return { value: `${value}${unit}`, detail: `${low} to ${high}, ${formatRounds(current.rounds)}` };
+}
+
+export const formatRequests = ({ value, low, high }: RegressionReport['all_models']['requests']): string => {
+  if (low === high) return `${formatCount(value)} requests`;
+  return low > 0
+    ? `${formatCount(value)} ± ${formatCount(high - value)} requests`
+    : `under ${formatCount(high)} requests`;
+};
+
+const formatRounds = (count: number): string => `${count} ${count === 1 ? 'round' : 'rounds'}`;
+
+/** Lists past regressions, and everything that the table leaves out. */
+export function listNotes({ ended, omitted_models, missing_rounds, unused_rounds }: RegressionReport): string[] {
+  const notes = ended.map(({ model, task, measure, start, end, reason }) => {
+    const subject = `${model}${task === null ? '' : ` on ${task}`} (${MEASURE_TITLES[measure].toLowerCase()})`;
+    const outcome = reason === 'recovered' ? 'recovered' : 'could no longer be measured';
+    return `Earlier: ${subject} regressed on ${formatDate(start.time)}, and ${outcome} on ${formatDate(end.time)}.`;
+  });
+  if (omitted_models > 0) notes.push(`Further models that are tested but not listed: ${formatCount(omitted_models)}.`);
+  if (missing_rounds > 0) notes.push(`${formatRounds(missing_rounds)} failed, or had no usable result.`);
+  for (const [reason, cause] of Object.entries(UNUSED_REASONS)) {
+    const { size } = new Set(unused_rounds.filter((entry) => entry.reason === reason).map(({ round }) => round));
+    if (size > 0) notes.push(`Some or all measures omit ${formatRounds(size)} with ${cause}.`);
+  }
+  return notes;
+}

@@ -1,0 +1,50 @@
+/** Regression reports of simulated fleets, computed with the product's noise and rule. */
+import { buildRegressionReport, summariseRound } from '@secagg/regressions';
+import { unsafeSeededRandom } from '@secagg/sandbox/random';
+import { createLayout, planShareVariance, sumRows } from '@secagg/sandbox/regressions/noisy-round';
+import { SimulatedFleet } from '@secagg/sandbox/regressions/simulated-fleet';
+import { createComparisons, createSignals, DAY_MS, type Traffic } from '@secagg/sandbox/regressions/traffic';
+import { DEFAULT_TASKS } from '@secagg/schema';
+
+const ACCURACY = { 'atlas-pro': 0.9, 'atlas-mini': 0.78, 'open-70b': 0.84, 'open-8b': 0.68 };
+
+/** Forty gateways watch three models for 28 days, after which `atlas-pro` loses 10 points. */
+export function simulateRegression() {
+  const [models, rates] = [Object.keys(ACCURACY), Object.values(ACCURACY)];
+  const outcomes = { models, kinds: [{ share: 1, both: rates.map((a) => rates.map((b) => Math.min(a, b))) }] };
+  const [comparisons, signals] = [createComparisons(outcomes, models.slice(0, 3)), createSignals(outcomes, '')];
+  const traffic: Traffic = {
+    ...comparisons,
+    keys: [...comparisons.keys, ...signals.keys],
+    // Ordinary requests have no scores, so only the comparisons reveal the loss.
+    draw: (gateways, loss, random) => [
+      ...comparisons.draw(gateways, loss, random),
+      ...signals
+        .draw(
+          gateways.map(([volume]) => signals.shares.map((share) => share * volume)),
+          0,
+          random,
+        )
+        .filter(([row]) => row.quality === undefined),
+    ],
+  };
+  const fleet = new SimulatedFleet(traffic, 40, 'page', Date.now() - 34 * DAY_MS);
+  for (let day = 0; day < 34; day++) fleet.runRound({ loss: day < 28 ? 0 : 0.1 });
+  return buildRegressionReport(fleet.rounds, fleet.state);
+}
+
+/** Six routers spread 4,536 requests over 84 model–task pairs and three rounds. Eight of nine requests succeed. */
+export function simulateSparseFleet() {
+  const pairs = DEFAULT_TASKS.flatMap((task) => Array.from({ length: 12 }, (_, i) => ({ model: `model-${i}`, task })));
+  const layout = createLayout(pairs.map(({ model, task }) => `${model}:${task}`));
+  const rows = pairs.flatMap((pair) =>
+    [true, false].map((success) => [{ ...pair, success, latency_s: 2 }, success ? 16 : 2] as const),
+  );
+  const random = unsafeSeededRandom('page');
+  return buildRegressionReport(
+    [1, 2, 3].map((round) => {
+      const source = sumRows(layout, rows, 6 * planShareVariance(layout, 5), random);
+      return summariseRound({ round, timeMs: Date.now() + (round - 3) * DAY_MS, participants: 6, layout, source });
+    }),
+  );
+}
