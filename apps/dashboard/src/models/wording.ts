@@ -43,6 +43,9 @@ export function formatCurrent({ measure, current }: Series): { value: string; de
       signDisplay: measure === 'comparison' ? 'exceptZero' : 'auto',
     }),
   );
+  // A single number would suggest too much precision if the interval is this wide.
+  if (current.high - current.low > (measure === 'latency' ? current.value : 1 / 3))
+    return { value: `${low} to ${high}${unit}`, detail: formatRounds(current.rounds) };
   return { value: `${value}${unit}`, detail: `${low} to ${high}, ${formatRounds(current.rounds)}` };
 }
 
