@@ -127,7 +127,11 @@ const join = (url: string, token: InvitationToken, options: JoinOptions) =>
     const wasStandalone = isStandalone(before);
     const unit = before && !wasStandalone && !accepted ? {} : chooseUnit(policy, accepted);
     const needsRestart = wasStandalone && isNodeRunning(readLocalSetUp(directory));
-    const watched = parseWatchKeys((await client.catalogue(cluster))?.keys ?? []);
+    const catalogue = await client.catalogue(cluster).catch((error: unknown) => {
+      // Without --watch, the catalogue only supplies a hint.
+      if (options.watch || !(error instanceof SecaggError)) throw error;
+    });
+    const watched = parseWatchKeys(catalogue?.keys ?? []);
     const optIn = planOptIn(directory, options, watched);
     makeDirectory(directory);
     ignoreSecretsInGit(directory);

@@ -77,7 +77,7 @@ export function planOptIn(directory: string, options: SharingOptions, fleet: Wat
   const hint = missing.includes('judge') && fleet.judge ? `; the fleet's judge is ${fleet.judge}` : '';
   if (missing.length > 0) throw new UsageError(`shared comparisons also need ${missing.map(toFlag).join(', ')}${hint}`);
   const changes = parseChanges(given, { ...options, prices: prices && resolve(prices) });
-  const judge = String(changes.compareJudge ?? before.compareJudge);
+  const judge = String(options.judge?.trim() ?? before.compareJudge);
   if (prices) readPriceFile(prices, [judge, ...models]);
   const key = chooseKey(options.gateway, before);
 

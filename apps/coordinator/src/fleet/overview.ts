@@ -119,7 +119,13 @@ async function describeCluster(
   const { suspects } = suspicionReport(cluster, sources.scores.of(cluster), quarantineRounds(state.view, cluster));
   const routers = eligibleRouters(state.view, cluster).length;
   const isTooNoisy = published !== undefined && plan !== undefined && isTooSmallForRouting(state.view, plan, routers);
-  const findings = { suspects, invalidSenders: listInvalidSenders(state, cluster), declined, isTooNoisy };
+  const findings = {
+    suspects,
+    invalidSenders: listInvalidSenders(state, cluster),
+    declined,
+    isTooNoisy,
+    isWatching: plan?.watch !== undefined,
+  };
   return {
     shown: {
       cluster,
@@ -259,6 +265,7 @@ export interface ClusterFacts extends Omit<NextFacts, 'isInProgress'> {
   readonly declined?: ReadonlySet<string>;
   /** True if the rounds have too much noise to improve routing. */
   readonly isTooNoisy?: boolean;
+  readonly isWatching?: boolean;
 }
 
 /** Maps the name of each limit check to an explanation that names the node's setting. */
@@ -284,7 +291,15 @@ export function listClusterActions(facts: ClusterFacts): Due[] {
     });
   // Omit the advice about missing participants if the nodes have already reported why they declined.
   if (last?.advice && !(limits.length > 0 && last.advice.reason === 'insufficient_participants'))
-    found.push({ ...last.advice, detail: `round ${last.round}: ${last.advice.detail}` });
+    found.push({
+      ...last.advice,
+      detail: `round ${last.round}: ${last.advice.detail}`,
+      ...(facts.isWatching &&
+        last.advice.reason === 'all_withheld' && {
+          action: 'keep the schedule, because the detection of regressions also uses withheld values',
+          severity: 'note',
+        }),
+    });
   if (invalidSenders.length > 0)
     found.push({
       reason: 'invalid_inputs',

@@ -14,7 +14,7 @@ import {
 } from '@secagg/gateway-formats/value-counts';
 import { type RouterNodeMetrics } from '@secagg/metrics';
 import { type RoundLayout } from '@secagg/schema';
-import { type SignalLayout, toRecord } from '@secagg/schema/internal';
+import { type SignalLayout, toRecord, isWatchKey } from '@secagg/schema/internal';
 import { type Logger } from 'pino';
 
 type ValueStatus = NonNullable<RouterNodeStatus['values']>;
@@ -61,7 +61,7 @@ export class ValueLog {
 
   /** Returns the models of the catalogue. */
   listModels(): Set<string> {
-    return new Set([...this.listed].map((key) => key.slice(0, key.lastIndexOf(':'))));
+    return new Set([...this.listed].filter((key) => !isWatchKey(key)).map((key) => key.slice(0, key.lastIndexOf(':'))));
   }
 
   /** Records the layout of an announced round, or the layout that the coordinator plans for the next round. */
