@@ -26,7 +26,7 @@ export function getOpenApi(title: string, operations: readonly Operation[]): Ope
 
 const ABOUT =
   'Errors are problem details (RFC 9457) with a stable `code`. Paths under /v1 are backward compatible: fields and ' +
-  'parameters may be added, and anything to be removed is first deprecated for one release. See docs/reference/api.md.';
+  'parameters may be added, and deprecated features continue to work. See docs/reference/api.md.';
 
 export function describe(title: string, operations: readonly Operation[]): object {
   const schemas = new Components();

@@ -31,7 +31,7 @@ export const commonVariables: readonly OtherVariable[] = [
   },
   {
     variable: 'SECAGG_GATEWAY_KEY',
-    description: 'read only by `secagg compare` and `secagg start`; services ignore it',
+    description: 'read only by the commands `compare`, `start`, `join` and `watch`; services ignore it',
   },
   { variable: 'SECAGG_UNSAFE_CRASH_AT', description: 'crash tests only: the process kills itself at this point' },
   {

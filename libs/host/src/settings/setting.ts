@@ -98,9 +98,9 @@ function listFields({ properties = {}, required = [] }: JsonSchema, path: readon
 
 function formatRange({ minimum, maximum, exclusiveMinimum, exclusiveMaximum }: JsonSchema): string | undefined {
   if (minimum !== undefined && maximum !== undefined) return `${minimum} to ${maximum}`;
-  const least = exclusiveMinimum === undefined ? minimum : `above ${exclusiveMinimum}`;
-  const most = exclusiveMaximum === undefined ? maximum && `at most ${maximum}` : `below ${exclusiveMaximum}`;
-  return least === undefined && most === undefined ? undefined : [least, most].filter(Boolean).join(', ');
+  const bounds = { above: exclusiveMinimum, 'at least': minimum, below: exclusiveMaximum, 'at most': maximum };
+  const parts = Object.entries(bounds).flatMap(([words, bound]) => (bound === undefined ? [] : `${words} ${bound}`));
+  return parts.join(', ') || undefined;
 }
 
 function getSettingType({ type, items }: JsonSchema): Type {

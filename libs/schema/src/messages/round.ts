@@ -174,7 +174,7 @@ const memberViewsSchema = z.strictObject({
   round: roundNumber,
   member: memberIndex,
   views: z.array(memberViewSchema).max(maxRouters),
-  /** The signed {@link Closing}, if the member requested it. */
+  /** The signed `Closing`, if the member requested it. */
   closing: signedSchema.optional(),
 });
 export type MemberViews = z.infer<typeof memberViewsSchema>;
