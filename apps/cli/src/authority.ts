@@ -2,6 +2,7 @@
 import { formatSuggestion } from '@secagg/host';
 import {
   type Authority,
+  type CertificateRequest,
   issueCertificate,
   type PolicyTerms,
   signFreshness,
@@ -10,7 +11,7 @@ import {
   storedFreshness,
   verifyFleet,
 } from '@secagg/protocol';
-import { freshnessMessage, type FreshnessProof, freshnessProofMessage, type Role, rosterMessage } from '@secagg/schema';
+import { freshnessMessage, type FreshnessProof, freshnessProofMessage, rosterMessage } from '@secagg/schema';
 import { type FleetDirectory, normaliseSerials } from './fleet-directory';
 import { CommandError } from './output';
 
@@ -19,12 +20,7 @@ export const DAY_MS = 24 * HOUR_MS;
 /** Certificates are backdated so that parties with slow clocks accept them immediately. */
 export const BACKDATED_MS = 3_600_000;
 
-interface Subject {
-  readonly id: string;
-  readonly roles: readonly Role[];
-  readonly publicKey: Uint8Array;
-  readonly organisation: string;
-}
+type Subject = Pick<CertificateRequest, 'id' | 'roles' | 'publicKey' | 'organisation'>;
 
 /**
  * Signs a certificate, writes it to the party's directory and returns its serial number. The certificate takes effect

@@ -1,5 +1,5 @@
 /** Validates and applies aliases, which map the gateway's model and task names to the fleet's names. */
-import { modelSchema, SecaggError, signalKey, splitSignalKey, taskSchema } from '@secagg/schema';
+import { modelSchema, SecaggError, signalKey, splitSignalKey, taskSchema, unlessRefused } from '@secagg/schema';
 import { describeFirstIssue } from '@secagg/schema/internal';
 import { z } from 'zod';
 
@@ -70,14 +70,12 @@ export const createAliases = ({ models, tasks }: AliasRules): Aliases => ({
 
 /** Applies aliases to a model–task pair. Returns the key unchanged if the result would be invalid. */
 export function aliasedKey(aliases: Aliases, key: string): string {
-  try {
+  const renamed = unlessRefused(() => {
     const { model, task } = splitSignalKey(key);
     const [ownModel, ownTask] = [aliases.model(model), aliases.task(task)];
     return ownModel === model && ownTask === task ? key : signalKey(ownModel, ownTask);
-  } catch (error) {
-    if (!(error instanceof SecaggError)) throw error;
-    return key;
-  }
+  });
+  return renamed ?? key;
 }
 
 /** @throws SecaggError `invalid` if the value is not a valid set of rules. `details.path` names the alias. */

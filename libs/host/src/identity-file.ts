@@ -14,7 +14,7 @@ import {
 import { dirname } from 'node:path';
 import { randomFillSync } from 'node:crypto';
 import { type AtRest, atRest, openIdentityKey, sealedIdentityLength, sealIdentityKey, wipe } from '@secagg/crypto';
-import { type PartyId, SecaggError } from '@secagg/schema';
+import { type PartyId, unlessRefused } from '@secagg/schema';
 import { exitCodes, HostFault } from './faults';
 import { fileFault, HEX_KEY, parseKey, readKeyFile, syncPath } from './key-file';
 import { settingName } from './settings/setting';
@@ -87,14 +87,8 @@ export function replaceKeyFile(path: string, content: Uint8Array, like = path): 
 /** Replaces the current signing key with the next key. The old key is lost. */
 export const promoteNextIdentity = (path: string): void => renameSync(nextIdentityFile(path), path);
 
-function tryOpenIdentity(storeKey: AtRest, content: Uint8Array, id: PartyId): Uint8Array | undefined {
-  try {
-    return openIdentityKey(storeKey, content, id);
-  } catch (error) {
-    if (error instanceof SecaggError) return undefined;
-    throw error;
-  }
-}
+const tryOpenIdentity = (storeKey: AtRest, content: Uint8Array, id: PartyId): Uint8Array | undefined =>
+  unlessRefused(() => openIdentityKey(storeKey, content, id));
 
 /** The id of a node that `secagg start` set up. The node takes the id in its invitation when it joins a fleet. */
 export const STANDALONE_ID = 'standalone';

@@ -3,7 +3,7 @@
  * (join-round.ts) and follow it until it is settled (follow-round.ts), so the next poll waits for neither. After a
  * restart, unsettled rounds resume where they stopped.
  */
-import { pause } from '@secagg/client';
+import { pause, type RouterNodeStatus } from '@secagg/client';
 import { failureFields } from '@secagg/host';
 import {
   authorityKeysOf,
@@ -27,12 +27,7 @@ import { type Slot, chooseResumedSlot, untilSlot } from './slot';
 import { type RoundProgress } from './vector-service';
 
 /** The reason why the node did not join a round. `check` names the check that failed. */
-type Rejection = {
-  readonly round: number;
-  readonly code: string;
-  readonly check?: string;
-  readonly problem: string;
-};
+type Rejection = NonNullable<RouterNodeStatus['last_refusal']>;
 
 /** Limits that depend only on the configuration and the announcement, so they are safe to reveal to the coordinator. */
 const OWN_LIMITS = [

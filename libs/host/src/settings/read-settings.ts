@@ -114,10 +114,7 @@ class SettingsReader {
       this.migrateFormerName(setting);
       const value = valueAt(this.values, setting.path);
       if (typeof value !== 'string' || setting.type === 'json') continue;
-      this.setFromText(setting, value);
-      const taken = valueAt(this.values, setting.path);
-      if (setting.kind === 'path' && typeof taken === 'string')
-        this.set(setting, this.resolvePath(taken, setting, dirname(resolve(file))));
+      this.setFromText(setting, value, (path) => this.resolvePath(path, setting, dirname(resolve(file))));
     }
   }
 
@@ -129,16 +126,14 @@ class SettingsReader {
       const value = valueAt(given, setting.path) ?? formerValue;
       this.migrateFormerName(setting);
       if (typeof value !== 'string' || setting.type === 'json') continue;
-      this.setFromText(setting, value);
-      const parsed = valueAt(this.values, setting.path);
-      if (setting.kind === 'path' && typeof parsed === 'string' && parsed !== '') this.set(setting, resolve(parsed));
+      this.setFromText(setting, value, (path) => path && resolve(path));
     }
   }
 
   loadVariables(): void {
     const foreign = serviceVariables(this.environment);
     for (const setting of this.settings) {
-      const { variable, formerly, path, kind } = setting;
+      const { variable, formerly, path } = setting;
       if (variable === undefined) continue;
       const former = formerly === undefined ? undefined : toVariableName(formerly);
       const used = former !== undefined && !this.environment[variable] && this.environment[former] ? former : variable;
@@ -154,9 +149,7 @@ class SettingsReader {
         );
         continue;
       }
-      this.setFromText(setting, text);
-      const value = valueAt(this.values, path);
-      if (kind === 'path' && typeof value === 'string') this.set(setting, resolve(value));
+      this.setFromText(setting, text, resolve);
     }
   }
 
@@ -191,13 +184,15 @@ class SettingsReader {
     this.problem(names, message.endsWith('received undefined') ? 'is missing' : message);
   }
 
-  private setFromText(setting: Setting, text: string): void {
+  private setFromText(setting: Setting, text: string, toAbsolute: (path: string) => string): void {
     try {
       this.set(setting, parseSettingValue(setting, text));
     } catch (error) {
       if (!(error instanceof InvalidValueError)) throw error;
       this.problem(setting.path, error.message);
     }
+    const value = valueAt(this.values, setting.path);
+    if (setting.kind === 'path' && typeof value === 'string') this.set(setting, toAbsolute(value));
   }
 
   /**
