@@ -1,6 +1,6 @@
 /** Stores what the regression report needs: a summary in each round's record, and one checkpoint for each cluster. */
 import { type RegressionState, RETAINED_ROUNDS } from '@secagg/regressions';
-import { type Kysely } from 'kysely';
+import { type Kysely, sql } from 'kysely';
 import { type Tables } from './tables';
 
 /** Marks a vector round or an implausible round. SQL's NULL means that an earlier release wrote the record. */
@@ -19,7 +19,8 @@ export class SummaryStore {
       .select('round')
       .where('cluster', '=', cluster)
       .where('phase', '=', 'published')
-      .where((where) => where('summary', 'is', null).or('summary', '<>', NO_SUMMARY))
+      // Every request runs this query. Comparing the text would make SQLite read each row, including its large signal.
+      .where(sql<boolean>`coalesce(octet_length(summary), 1) > 0`)
       .orderBy('round', 'desc')
       .limit(RETAINED_ROUNDS);
     return (await this.ask(() => query.execute())).map(({ round }) => round).reverse();
