@@ -25,14 +25,15 @@ export function describeRegression({ model, task, measure, relative_to, start, c
 }
 
 /** States what the fleet can detect, or why it cannot detect anything yet. */
-export function describeDetection({
-  baseline,
-  detectable_loss: loss,
-}: Pick<RegressionReport, 'baseline' | 'detectable_loss'>): string {
+export function describeDetection({ baseline, models, detectable_loss: loss }: RegressionReport): string {
   if (!baseline.complete)
     return `The baseline is incomplete: detection needs ${baseline.required_rounds} rounds, and has ${baseline.rounds}.`;
   if (!loss) return 'Recent rounds have too little data to detect a new loss within a week.';
   const unit =
     loss.measure === 'comparison' ? "a watched model's correct answers" : `a typical model's ${LABELS[loss.measure]}`;
-  return `Within a week, this fleet can detect a loss of about ${loss.points} ${loss.points === 1 ? 'point' : 'points'} in ${unit}.`;
+  const note =
+    loss.measure !== 'comparison' && models.some(({ watched }) => watched)
+      ? ` Comparisons cannot detect a new loss yet: they need ${baseline.required_rounds} rounds with enough data.`
+      : '';
+  return `Within a week, this fleet can detect a loss of about ${loss.points} ${loss.points === 1 ? 'point' : 'points'} in ${unit}.${note}`;
 }

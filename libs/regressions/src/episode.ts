@@ -1,5 +1,5 @@
 /** Follows one regression against its frozen baseline until it ends. */
-import { type Baseline, type Fall, MAX_WINDOW, measureFall, type Stratum, WINDOWS } from './score';
+import { type Baseline, type Fall, type FrozenBaseline, MAX_WINDOW, measureFall, type Stratum, WINDOWS } from './score';
 import { type Table } from './series';
 import { type RoundTime } from './summary';
 
@@ -16,6 +16,19 @@ export interface Episode extends Pick<Table, 'measure' | 'settings' | 'scale' | 
   readonly end?: RoundTime & { readonly reason: 'recovered' | 'no_data' };
 }
 
+/** Two parts of a regression have different sizes if they are this many standard errors apart. */
+const STEP_ERRORS = 4;
+
+const belongsTo = (episode: Episode, { measure, settings }: Table): boolean =>
+  episode.measure === measure && episode.settings === settings;
+
+/** Omits the comparisons with a rival that has its own regression, because they would hide this model's fall. */
+function readOwnStrata(table: Table, { model }: Episode, episodes: readonly Episode[]): Stratum[] {
+  if (table.measure !== 'comparison') return table.readStrata(model);
+  const others = episodes.filter((other) => other.model !== model);
+  return readHealthyStrata(table, model, others);
+}
+
 const findPosition = ({ rounds }: Table, firstRound: number): number =>
   Math.max(rounds.length - MAX_WINDOW, rounds.filter(({ round }) => round < firstRound).length);
 
@@ -23,8 +36,17 @@ const findPosition = ({ rounds }: Table, firstRound: number): number =>
 function hasRecovered(episode: Episode, table: Table, strata: readonly Stratum[]): boolean {
   const { length } = table.rounds;
   const sinceDetection = length - findPosition(table, episode.detected.round + 1);
+  // A new fall of one rival raises the model's mean, but leaves it behind the other rivals.
+  const trailsRival = (from: number): boolean =>
+    table.measure === 'comparison' &&
+    strata.some((stratum) => {
+      const fall = measureFall(table.measure, [stratum], episode.baseline, from);
+      return fall && fall.value > 3 * fall.error;
+    });
   const measureLast = (rounds: number): Fall | undefined =>
-    rounds <= sinceDetection ? measureFall(table.measure, strata, episode.baseline, length - rounds) : undefined;
+    rounds > sinceDetection || trailsRival(length - rounds)
+      ? undefined
+      : measureFall(table.measure, strata, episode.baseline, length - rounds);
   const hasImproved = ({ value, error }: Fall): boolean =>
     value <= 2 * error && episode.fall.value - value >= 3 * Math.hypot(error, episode.fall.error);
   if (WINDOWS.map(measureLast).some((fall) => fall && hasImproved(fall))) return true;
@@ -34,10 +56,15 @@ function hasRecovered(episode: Episode, table: Table, strata: readonly Stratum[]
 }
 
 /** Updates a regression that is in progress with the latest round. */
-export function updateEpisode(episode: Episode, tables: readonly Table[], now: RoundTime): Episode {
-  const table = tables.find(({ measure, settings }) => measure === episode.measure && settings === episode.settings);
+export function updateEpisode(
+  episode: Episode,
+  episodes: readonly Episode[],
+  tables: readonly Table[],
+  now: RoundTime,
+): Episode {
+  const table = tables.find((candidate) => belongsTo(episode, candidate));
   if (table) {
-    const strata = table.readStrata(episode.model);
+    const strata = readOwnStrata(table, episode, episodes);
     if (hasRecovered(episode, table, strata))
       return { ...episode, unmeasured: 0, end: { ...now, reason: 'recovered' } };
     const fall = measureFall(table.measure, strata, episode.baseline, findPosition(table, episode.start.round));
@@ -47,12 +74,73 @@ export function updateEpisode(episode: Episode, tables: readonly Table[], now: R
   return { ...episode, unmeasured, ...(unmeasured >= MAX_WINDOW && { end: { ...now, reason: 'no_data' } }) };
 }
 
+/** Returns the position at which the size of a fall last changed, or `from` if it has been steady. */
+function findLastStep(episode: Episode, strata: readonly Stratum[], from: number, to: number): number {
+  const { measure, baseline } = episode;
+  let best = { position: from, errors: STEP_ERRORS };
+  for (let position = from + 1; position < to; position++) {
+    const earlier = strata.map(({ name, points }) => ({ name, points: points.slice(0, position) }));
+    const before = measureFall(measure, earlier, baseline, from);
+    const after = measureFall(measure, strata, baseline, position);
+    const errors = before && after ? Math.abs(after.value - before.value) / Math.hypot(before.error, after.error) : 0;
+    if (errors > best.errors) best = { position, errors };
+  }
+  return best.position === from ? from : findLastStep(episode, strata, best.position, to);
+}
+
+/**
+ * Returns the current size of a regression in progress, because its mean would hide a new outage or a partial
+ * recovery. Returns undefined if the latest rounds have too little traffic.
+ */
+export function measureCurrentFall(
+  episode: Episode,
+  episodes: readonly Episode[],
+  tables: readonly Table[],
+): Fall | undefined {
+  const table = tables.find((candidate) => belongsTo(episode, candidate));
+  if (!table || episode.unmeasured > 0) return undefined;
+  const { measure, baseline, start, detected } = episode;
+  const { length } = table.rounds;
+  const names = new Set(baseline.strata.map(({ name }) => name));
+  const strata = readOwnStrata(table, episode, episodes).filter(({ name }) => names.has(name));
+  const from = findPosition(table, start.round);
+  // Sparse traffic may need as many rounds for a confirmation as it needed for the detection.
+  const recent = Math.max(from, length - Math.max(2, detected.round - start.round + 1));
+  if (!measureFall(measure, strata, baseline, recent)) return undefined;
+  return measureFall(measure, strata, baseline, findLastStep(episode, strata, from, length));
+}
+
+/** Returns the baseline that the latest recovered regression froze for these strata of a model. */
+export function findFrozenBaseline(
+  table: Table,
+  model: string,
+  strata: readonly Stratum[],
+  episodes: readonly Episode[],
+): FrozenBaseline | undefined {
+  let latest: FrozenBaseline | undefined;
+  for (const episode of episodes) {
+    const { end, baseline } = episode;
+    const isOwn = episode.model === model;
+    if (end?.reason !== 'recovered' || !belongsTo(episode, table) || (!isOwn && table.measure !== 'comparison'))
+      continue;
+    // A rival's baseline contains the same comparisons, from the other side.
+    const frozen = isOwn
+      ? baseline.strata
+      : baseline.strata
+          .filter(({ name }) => name === model)
+          .map((stratum) => ({ ...stratum, name: episode.model, mean: 1 - stratum.mean }));
+    const shared = frozen.filter(({ name }) => strata.some((stratum) => stratum.name === name));
+    if (shared.length > 0) latest = { baseline: { ...baseline, strata: shared }, from: findPosition(table, end.round) };
+  }
+  return latest;
+}
+
 /**
  * Returns a model's strata without the rounds of any regression, which must neither raise a second alarm nor enter a
  * later baseline. A comparison is also removed for the rival, which would otherwise appear to fall at the recovery.
  */
 export function readHealthyStrata(table: Table, model: string, episodes: readonly Episode[]): Stratum[] {
-  const related = episodes.filter(({ measure, settings }) => measure === table.measure && settings === table.settings);
+  const related = episodes.filter((episode) => belongsTo(episode, table));
   return table.readStrata(model).map(({ name, points }) => {
     const covering = related.filter((episode) =>
       episode.model === model

@@ -1,6 +1,14 @@
 /** Estimates the smallest loss that the rule detects within a week in about 80% of cases. */
 import { type FieldSpec } from '@secagg/schema';
-import { BASELINE_ROUNDS, fitBaseline, getRequiredErrors, getThreshold, MAX_WINDOW, type Stratum } from './score';
+import {
+  BASELINE_ROUNDS,
+  fitBaseline,
+  getMinError,
+  getRequiredErrors,
+  getThreshold,
+  MAX_WINDOW,
+  type Stratum,
+} from './score';
 import { type Table } from './series';
 import { getRequestVariance, type Measure } from './totals';
 
@@ -33,7 +41,8 @@ export function findDetectableChange(table: Table, strata: readonly Stratum[]): 
   const count = baseline.strata.reduce((sum, stratum) => sum + stratum.count, 0);
   const variance = baseline.strata.reduce((sum, stratum) => sum + stratum.variance, baseline.extra * count);
   const factor = Math.min(1, baseline.inflation / window) + Math.min(1, baseline.inflation / baseline.rounds);
-  const error = Math.sqrt(variance * baseline.rounds * factor) / count;
+  const mean = baseline.strata.reduce((sum, stratum) => sum + stratum.mean * stratum.count, 0) / count;
+  const error = Math.max(Math.sqrt(variance * baseline.rounds * factor) / count, getMinError(measure, mean));
   const change = (getRequiredErrors(measure, baseline, table.threshold) + POWER_ERRORS) * error;
   return window > 0 && change < 1 ? change * table.scale : null;
 }
@@ -85,7 +94,7 @@ function estimatePoints(plan: FleetPlan, measure: DetectionEstimate['measure']):
   const variance = (strata * noise + count * getRequestVariance(measure, mean)) / count ** 2;
   const error = Math.sqrt(variance * (1 / getWeeklyWindow(plan.intervalMs) + 1 / BASELINE_ROUNDS));
   const errors = PLAN_ALLOWANCE * (getThreshold(measure, models * (tasks + 1)) + POWER_ERRORS);
-  const points = toPoints(measure, scale * errors * error);
+  const points = toPoints(measure, scale * errors * Math.max(error, getMinError(measure, mean)));
   return points < 100 ? Number(points.toPrecision(2)) : null;
 }
 

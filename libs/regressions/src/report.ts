@@ -1,7 +1,7 @@
 /** Builds the report that nodes and the coordinator serve. It depends on no clock. */
 import { compareKeys } from '@secagg/schema';
 import { type Regression, type RegressionReport } from '@secagg/schema/internal';
-import { type Episode, readHealthyStrata } from './episode';
+import { type Episode, measureCurrentFall, readHealthyStrata } from './episode';
 import { estimateSeries, formatRound, poolStrata, type Series } from './estimates';
 import { findDetectableChange, toPoints } from './plan';
 import { LOOKBACK_ROUNDS, REQUIRED_ROUNDS } from './score';
@@ -131,7 +131,12 @@ export function buildRegressionReport(
   return {
     latest: latest ? { ...formatRound(latest), participants: latest.participants } : null,
     baseline: { complete: used >= REQUIRED_ROUNDS, rounds: used, required_rounds: REQUIRED_ROUNDS },
-    regressions: episodes.filter(({ end }) => !end).map(formatEpisode),
+    regressions: episodes
+      .filter(({ end }) => !end)
+      .map((episode) => {
+        const fall = measureCurrentFall(episode, episodes, tables);
+        return fall ? formatEpisode({ ...episode, fall }) : { ...formatEpisode(episode), stale: true };
+      }),
     ended: episodes.flatMap(({ end, ...episode }) =>
       end ? { ...formatEpisode(episode), end: formatRound(end), reason: end.reason } : [],
     ),

@@ -58,6 +58,18 @@ export interface Finding {
   readonly from: number;
 }
 
+/** The baseline of a regression that has ended, for windows that start at position `from` or later. */
+export interface FrozenBaseline {
+  readonly baseline: Baseline;
+  readonly from: number;
+}
+
+/** Returns the smallest standard error of a fall, so that a huge fleet raises no alarm for a negligible change. */
+export function getMinError(measure: Measure, mean: number): number {
+  if (measure === 'comparison') return 0;
+  return measure === 'latency' ? 0.01 * mean : 0.001;
+}
+
 /** Fits the rounds before position `to`. Returns undefined if no stratum has enough rounds and traffic. */
 export function fitBaseline(measure: Measure, all: readonly Stratum[], to: number): Baseline | undefined {
   const from = Math.max(0, to - BASELINE_ROUNDS);
@@ -120,7 +132,8 @@ export function measureFall(
   }
   if (!hasTraffic({ count, countVariance }, WINDOW_COUNT_ERRORS)) return undefined;
   const value = (measure === 'latency' ? sum - expected : expected - sum) / count;
-  return { value, error: Math.sqrt(variance) / count, expected: expected / count };
+  const error = Math.max(Math.sqrt(variance) / count, getMinError(measure, expected / count));
+  return { value, error, expected: expected / count };
 }
 
 /**
@@ -144,12 +157,21 @@ export function getRequiredErrors(measure: Measure, baseline: Baseline, score: n
   return degrees === Infinity ? score : Math.sqrt(degrees * Math.expm1((score * score) / degrees));
 }
 
-/** Returns the window with the highest score, or undefined if none can be tested. */
-export function scoreFall(measure: Measure, strata: readonly Stratum[], windows = WINDOWS): Finding | undefined {
+/**
+ * Returns the window with the highest score, or undefined if none can be tested.
+ * @param frozen is used if a long regression has left too few healthy rounds for a new baseline
+ */
+export function scoreFall(
+  measure: Measure,
+  strata: readonly Stratum[],
+  frozen?: FrozenBaseline,
+  windows = WINDOWS,
+): Finding | undefined {
   let best: Finding | undefined;
   for (const window of windows) {
     const from = (strata.at(0)?.points.length ?? 0) - window;
-    const baseline = fitBaseline(measure, strata, from);
+    const baseline =
+      fitBaseline(measure, strata, from) ?? (frozen && from >= frozen.from ? frozen.baseline : undefined);
     const fall = baseline && measureFall(measure, strata, baseline, from);
     if (!baseline || !fall) continue;
     const score = toScore(fall.value / fall.error, getDegrees(measure, baseline));

@@ -1,6 +1,6 @@
 /** Applies the rule after each round, and decides which model or task an alarm names. */
-import { type Episode, readHealthyStrata, updateEpisode } from './episode';
-import { type Finding, LOOKBACK_ROUNDS, MAX_WINDOW, scoreFall, type Stratum } from './score';
+import { type Episode, findFrozenBaseline, readHealthyStrata, updateEpisode } from './episode';
+import { type Finding, type FrozenBaseline, LOOKBACK_ROUNDS, MAX_WINDOW, scoreFall, type Stratum } from './score';
 import { buildTables, sortRounds, type Table } from './series';
 import { type RoundSummary, type RoundTime } from './summary';
 import { addTotals } from './totals';
@@ -19,6 +19,7 @@ interface Alarm {
   readonly model: string;
   readonly task: string | null;
   readonly strata: readonly Stratum[];
+  readonly frozen: FrozenBaseline | undefined;
   readonly finding: Finding;
 }
 
@@ -33,8 +34,9 @@ const isOpenFor = (episode: Episode, { measure }: Table, model: string): boolean
 function findAlarms(table: Table, model: string, episodes: readonly Episode[]): Alarm[] {
   const healthy = readHealthyStrata(table, model, episodes).filter(({ points }) => points.at(-1));
   const test = (task: string | null, strata: readonly Stratum[]): Alarm[] => {
-    const finding = scoreFall(table.measure, strata);
-    return finding ? [{ model, task, strata, finding }] : [];
+    const frozen = findFrozenBaseline(table, model, strata, episodes);
+    const finding = scoreFall(table.measure, strata, frozen);
+    return finding ? [{ model, task, strata, frozen, finding }] : [];
   };
   const isRaised = ({ finding }: Alarm): boolean => finding.score > table.threshold;
   const whole = test(null, healthy);
@@ -52,13 +54,13 @@ function findAlarms(table: Table, model: string, episodes: readonly Episode[]): 
  * Returns the window that a single step explains best, among those that raise the alarm. The score itself would favour
  * an early start, because the assumed variance of a request grows with the fall.
  */
-function findStart({ measure, threshold }: Table, { strata }: Alarm): Finding {
+function findStart({ measure, threshold }: Table, { strata, frozen }: Alarm): Finding {
   const getFit = ({ baseline, fall, from }: Finding): number => {
     const recent = addTotals(strata.map(({ points }) => addTotals(points, from))).count;
     const before = baseline.strata.reduce((sum, { count }) => sum + count, 0);
     return fall.value / Math.sqrt(1 / Math.max(1, recent) + 1 / before);
   };
-  return EVERY_WINDOW.flatMap((window) => scoreFall(measure, strata, [window]) ?? [])
+  return EVERY_WINDOW.flatMap((window) => scoreFall(measure, strata, frozen, [window]) ?? [])
     .filter(({ score }) => score > threshold)
     .reduce((best, finding) => (getFit(finding) > getFit(best) ? finding : best));
 }
@@ -91,11 +93,12 @@ function openEpisode(episodes: readonly Episode[], table: Table, alarm: Alarm, n
 }
 
 function applyRound(previous: readonly Episode[], rounds: readonly RoundSummary[]): Episode[] {
-  const now = getTime(rounds[rounds.length - 1]);
-  const tables = buildTables(rounds);
+  const latest = rounds[rounds.length - 1];
+  const now = getTime(latest);
+  const tables = latest.unused ? [] : buildTables(rounds);
   let episodes = previous
     .filter(({ end }) => !end || end.round >= rounds[0].round)
-    .map((episode) => (episode.end ? episode : updateEpisode(episode, tables, now)));
+    .map((episode) => (episode.end ? episode : updateEpisode(episode, previous, tables, now)));
   for (const table of tables) {
     const alarms = table.models.flatMap((model) => findAlarms(table, model, episodes));
     alarms.sort((a, b) => b.finding.score - a.finding.score);
@@ -113,10 +116,10 @@ function applyRound(previous: readonly Episode[], rounds: readonly RoundSummary[
 export function trackRegressions(summaries: readonly RoundSummary[], previous?: RegressionState): RegressionState {
   const rounds = sortRounds(summaries);
   let state = previous ?? { round: -1, episodes: [] };
-  for (const [i, { round, unused }] of rounds.entries()) {
+  for (const [i, { round }] of rounds.entries()) {
     if (round <= state.round) continue;
     const recent = rounds.slice(Math.max(0, i + 1 - LOOKBACK_ROUNDS), i + 1);
-    state = { round, episodes: unused ? state.episodes : applyRound(state.episodes, recent) };
+    state = { round, episodes: applyRound(state.episodes, recent) };
   }
   return state;
 }

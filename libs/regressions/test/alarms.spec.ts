@@ -1,5 +1,6 @@
 import { buildWatchKeys } from '@secagg/schema/internal';
 import { buildRegressionReport, describeDetection, describeRegression, RETAINED_ROUNDS } from '../src';
+import { summariseUnusedRound } from '../src/summary';
 import { createPair, createRequests, History } from './history';
 
 const NO_ALARM = { regressions: [], ended: [] };
@@ -70,6 +71,15 @@ describe('raises no alarm', () => {
     expect(new History().add(44, [], { extraKeys }).report).toMatchObject({ ...NO_ALARM, detectable_loss: null });
   });
 
+  it('for a negligible change in a huge fleet', () => {
+    const [before, after] = [{}, { success: 0.899, latency: 4.04 }].map((values) =>
+      createRequests('a:x', { count: 1e7, ...values }),
+    );
+    const { report } = new History().add(20, before).add(2, after);
+    expect(report).toMatchObject(NO_ALARM);
+    expect(report.detectable_loss?.points).toBeGreaterThan(0.4);
+  });
+
   it('for the first two failures of a model', () => {
     const [before, after] = [1, 0.98].map((success) => createRequests('a:x', { count: 100, success }));
     expect(new History().add(28, before, { isExact: true }).add(1, after, { isExact: true }).report).toMatchObject(
@@ -103,17 +113,38 @@ describe('during a regression', () => {
     expect(history.add(1, degraded).report.regressions).toMatchObject([{ start: { round: 28 } }]);
   });
 
+  it.each([
+    ['a', null],
+    ['a:y', 'y'],
+  ])('detects a relapse of %s after the healthy rounds have expired', (prefix, task) => {
+    const rows = change(prefix, { success: 0.7 });
+    const { report } = new History().add(10, healthy).add(40, rows).add(3, healthy).add(5, rows);
+    expect(report.regressions).toMatchObject([
+      { task, start: { round: 54 }, change: { value: expect.closeTo(-0.2, 1) } },
+    ]);
+  });
+
+  it.each([0, 0.85])('reports the current change if the success rate moves to %d', (success) => {
+    const [{ change: reported }] = start().add(2, change('a', { success })).report.regressions;
+    expect(Math.abs(reported.value - (success - 0.9))).toBeLessThan(0.015);
+  });
+
+  it('claims no confirmation from rounds that are too large to test', () => {
+    const unused = summariseUnusedRound({ round: 25, timeMs: 0 }, 'too_large');
+    expect(buildRegressionReport([...start().rounds, unused]).regressions).toMatchObject([{ stale: true }]);
+  });
+
   it('continues after a partial recovery', () => {
     expect(start().add(20, change('a', { success: 0.85 })).report.ended).toEqual([]);
   });
 
   it.each([
-    ['loses its traffic', change('a', { count: 0 }), 20],
-    ['leaves the catalogue', createRequests('b:x'), 2],
+    ['loses its traffic', change('a', { count: 0 }), 29],
+    ['leaves the catalogue', createRequests('b:x'), 14],
   ])('claims no recovery if the model %s', (_, rows, rounds) => {
-    const history = start().add(rounds, rows);
+    const history = start().add(2, rows);
     expect(describeRegression(history.report.regressions[0])).toContain('too little data');
-    expect(history.add(16, rows).report).toMatchObject({ regressions: [], ended: [{ reason: 'no_data' }] });
+    expect(history.add(rounds, rows).report).toMatchObject({ regressions: [], ended: [{ reason: 'no_data' }] });
   });
 });
 
@@ -139,6 +170,33 @@ describe('with watched models', () => {
     ];
     const { report } = new History().add(10, rows(0)).add(40, rows(0.2)).add(10, rows(0));
     expect(report).toMatchObject({ regressions: [], ended: [{ model: 'b', relative_to: null, reason: 'recovered' }] });
+  });
+
+  it("does not mistake a rival's outage for a recovery", () => {
+    const rows = (a: number, b: number) => [
+      ...createPair('a', 'b', a - b),
+      ...createPair('a', 'c', a),
+      ...createPair('b', 'c', b),
+    ];
+    const history = new History().add(20, rows(0, 0)).add(5, rows(-0.1, 0));
+    for (const rival of [-0.9, -0.9, 0, 0]) {
+      const [first] = history.add(1, rows(-0.1, rival)).report.regressions;
+      expect(first).toMatchObject({ model: 'a', start: { round: 21 }, change: { value: expect.closeTo(-0.1, 1.5) } });
+    }
+  });
+
+  it('names the rival if its fall ends a long regression', () => {
+    const [before, during, after] = [0.2, 0.1, 0.5].map((lead) => createPair('a', 'b', lead));
+    expect(new History().add(10, before).add(40, during).add(2, after).report.regressions).toMatchObject([
+      { model: 'b', relative_to: 'a', change: { value: expect.closeTo(-0.3, 1) } },
+    ]);
+  });
+
+  it('states that newly watched models have no baseline yet', () => {
+    const rows = [...healthy, ...createPair('a', 'b')];
+    const history = new History().add(10, healthy);
+    expect(describeDetection(history.add(2, rows).report)).toContain('Comparisons cannot detect');
+    expect(describeDetection(history.add(5, rows).report)).not.toContain('Comparisons cannot detect');
   });
 
   it('restarts the baseline if the fleet names another judge', () => {
