@@ -7,10 +7,10 @@ import {
   type FollowedReport,
   RegressionFollower,
   type RegressionState,
-  RETAINED_ROUNDS,
   type RoundSummary,
   summariseWithinLimit,
 } from '@secagg/regressions';
+import { MAX_SUMMARIES } from './retention-limits';
 
 type Host = Pick<WorkerHost, 'database' | 'listRounds'>;
 
@@ -59,7 +59,7 @@ class SummaryHistory {
     const { host, cluster, summaries } = this;
     const { rounds } = host.listRounds();
     const numbers = new Set([...summaries.keys(), ...rounds.map(({ round }) => round)]);
-    const oldest = [...numbers].sort((a, b) => a - b).at(-RETAINED_ROUNDS) ?? 0;
+    const oldest = [...numbers].sort((a, b) => a - b).at(-MAX_SUMMARIES) ?? 0;
     const added = rounds.filter(({ round }) => round >= oldest && !summaries.has(round)).map(summariseWithinLimit);
     if (added.length === 0 && this.report) return this.report;
     for (const summary of added) summaries.set(summary.round, summary);

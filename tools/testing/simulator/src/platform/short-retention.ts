@@ -15,6 +15,7 @@ export const SHORT_LIMITS: Readonly<Record<string, Readonly<Record<string, numbe
     MAX_TOLERANCE_MS: 600_000,
     RETAINED_RELEASES: 30,
   },
+  'libs/node-regressions/src/retention-limits.ts': { MAX_SUMMARIES: 30 },
   'libs/node-routing/src/retention-limits.ts': { HOUR_MS: DAY_MS / 24, MAX_PARTS: 30 },
   'apps/router-node/src/retention-limits.ts': {
     HOUR_MS: DAY_MS / 24,
