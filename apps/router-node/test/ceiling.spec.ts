@@ -146,16 +146,20 @@ if (litellmProgram === undefined) process.stderr.write('SKIPPED: LiteLLM is not 
     });
     try {
       const reasons: (string | null)[] = [];
-      const callInTurn = async (_: unknown, client: number) => {
-        for (let i = 0; i < CALLS / 4; i++) {
-          const messages = [{ role: 'user', content: `Write poem ${client}-${i} about the sea and the wind.` }];
+      let started = 0;
+      const callUntil = async (total: number, headers = {}) => {
+        while (started < total) {
+          const messages = [{ role: 'user', content: `Write poem ${100 + started++} about the sea and the wind.` }];
           const body = { model: 'best', messages, max_tokens: 10 };
-          reasons.push(
-            (await callLitellm(proxy, '/v1/chat/completions', body, { 'x-litellm-tags': 'task:writing' })).reason,
-          );
+          const tagged = { ...headers, 'x-litellm-tags': 'task:writing' };
+          reasons.push((await callLitellm(proxy, '/v1/chat/completions', body, tagged)).reason);
         }
       };
-      await Promise.all(Array.from({ length: 4 }, callInTurn));
+      // A bill of the large model would be reported as uncompared if it overtook the first five bills of the default
+      // model. The judge may not read redacted calls, so the node does not explore with them.
+      await callUntil(5, { 'x-litellm-enable-message-redaction': 'true' });
+      await eventually("the default model's bills", async () => Number((await getUsage()).cost?.unbilled_usd) < 1e-13);
+      await Promise.all(Array.from({ length: 4 }, () => callUntil(CALLS)));
       expect(reasons).toContain('fallback');
 
       const log = join(folder, 'litellm/cost_logger.py.jsonl');
@@ -175,6 +179,7 @@ if (litellmProgram === undefined) process.stderr.write('SKIPPED: LiteLLM is not 
 
       expect((await getUsage()).cost).toMatchObject({
         requests: CALLS,
+        uncompared_usd: 0,
         judge_usd: expect.closeTo(sumCosts('judge'), 12),
         default_usd: expect.closeTo(DEFAULT_USD, 4),
       });
