@@ -21,9 +21,9 @@ import { parse } from 'yaml';
   let node: ComparingNode;
   let litellm: Litellm;
   const sent: object[] = [];
-  /** A second log, which the node never sees. */
+  /** A second log, which the node never sees. LiteLLM would lose a batch if its idle connection were just closing. */
   const logged: { model_group: string; response_cost: number }[] = [];
-  const audit = createServer((request, response) => {
+  const audit = createServer({ keepAliveTimeout: 600_000 }, (request, response) => {
     void json(request).then((rows) => response.end(String(logged.push(...(rows as typeof logged)))));
   });
   const call = (body: object) =>

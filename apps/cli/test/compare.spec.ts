@@ -79,7 +79,8 @@ describe('secagg compare', () => {
         ? { status: 429, headers: { 'retry-after': '1' } }
         : undefined;
     expect((await compare()).tested[0]).toMatchObject({ model: 'better', wins: 1, losses: 0 });
-    expect(times[1] - times[0]).toBeGreaterThanOrEqual(1000);
+    // Timers use a clock with whole milliseconds, so they can fire slightly early.
+    expect(times[1] - times[0]).toBeGreaterThanOrEqual(998);
   });
 
   it('keeps the default model if the candidates lose or fail', async () => {
