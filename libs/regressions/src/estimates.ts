@@ -1,6 +1,6 @@
 /** Combines tasks and rounds until a mean can be displayed. */
 import { type RegressionReport } from '@secagg/schema/internal';
-import { BASELINE_COUNT_ERRORS, LOOKBACK_ROUNDS, type Stratum, WINDOW_COUNT_ERRORS, WINDOWS } from './score';
+import { BASELINE_COUNT_ERRORS, LOOKBACK_ROUNDS, type Stratum, WINDOWS } from './score';
 import { type Table } from './series';
 import { type RoundTime } from './summary';
 import { addTotals, clamp, getRequestVariance, hasTraffic, INTERVAL_ERRORS, type Totals } from './totals';
@@ -12,6 +12,12 @@ type Estimate = Series['current'];
 const TARGET_MARGINS = { comparison: 0.03, quality: 0.02, success: 0.02, latency: 0.1 };
 /** A trend has at least this many periods if the counts allow it, even if their margins are wide. */
 const MIN_PERIODS = 6;
+
+/**
+ * The standard errors by which a count must exceed zero. A count that barely passes has usually been inflated by noise,
+ * which pulls the mean towards the middle of its range. Latency has the noisiest count, and is far from its middle.
+ */
+const MIN_COUNT_ERRORS = { comparison: 3, quality: 3, success: 3, latency: 5 };
 
 export const formatRound = ({ round, timeMs }: RoundTime): Estimate['from'] => ({
   round,
@@ -30,7 +36,8 @@ export function poolStrata(strata: readonly Stratum[]): Totals[] {
 /** Uses Fieller's interval for a ratio, which remains valid if the count is noisy. */
 function estimateMean(table: Table, points: readonly Totals[], from: number, to: number): Estimate | undefined {
   const totals = addTotals(points, from, to);
-  if (!hasTraffic(totals, WINDOW_COUNT_ERRORS)) return undefined;
+  const minErrors = MIN_COUNT_ERRORS[table.measure];
+  if (!hasTraffic(totals, minErrors)) return undefined;
   const { sum, count } = totals;
   const mean = sum / count;
   // Smoothing gives a rate of 0 or 1 a margin. It also covers comparisons, however many of them are decisive.
@@ -38,7 +45,8 @@ function estimateMean(table: Table, points: readonly Totals[], from: number, to:
     table.measure === 'latency'
       ? getRequestVariance('latency', mean)
       : getRequestVariance('success', (sum + 2) / (count + 4));
-  const square = INTERVAL_ERRORS ** 2;
+  // A wider interval compensates for that selection.
+  const square = (hasTraffic(totals, minErrors + 1) ? INTERVAL_ERRORS : (minErrors + INTERVAL_ERRORS) / 2) ** 2;
   const a = count ** 2 - square * totals.countVariance;
   const b = sum * count - square * totals.covariance;
   const c = sum ** 2 - square * (totals.sumVariance + count * perRequest);
@@ -68,13 +76,16 @@ export function estimateSeries(
     );
   const sinceChange = estimateWindows(table.rounds.filter(({ round }) => round >= changedRound).length);
   const candidates = sinceChange.length > 0 ? sinceChange : estimateWindows(length);
+  // A target relative to each window's own latency would favour the windows that noise has raised.
+  const unit = table.measure === 'latency' ? (candidates.at(-1)?.value ?? 0) : 1;
   const isPrecise = ({ value, low, high }: Estimate): boolean =>
-    Math.max(high - value, value - low) <= TARGET_MARGINS[table.measure] * (table.measure === 'latency' ? value : 1);
+    Math.max(high - value, value - low) <= TARGET_MARGINS[table.measure] * unit;
   const current = candidates.find(isPrecise) ?? candidates.at(-1);
   if (!current) return undefined;
 
   const { count, countVariance } = addTotals(points);
-  const roundsForCount = Math.ceil((length * countVariance * BASELINE_COUNT_ERRORS ** 2) / Math.max(1, count) ** 2);
+  const countErrors = MIN_COUNT_ERRORS[table.measure] + 2;
+  const roundsForCount = Math.ceil((length * countVariance * countErrors ** 2) / Math.max(1, count) ** 2);
   const period = Math.max(1, roundsForCount, Math.min(current.rounds, Math.floor(length / MIN_PERIODS)));
   const trend: Estimate[] = [];
   for (let to = length; to > 0; to -= period) {

@@ -24,6 +24,18 @@ describe('with six routers and about 4,500 requests over 84 pairs', () => {
   });
 });
 
+it.each(['latency', 'quality', 'success'] as const)('covers the true %s if counts are near the noise', (name) => {
+  const truth = { latency: 2, quality: 0.9, success: 0.9 };
+  for (const count of [10, 20, 60]) {
+    const rows = KEYS.flatMap((key) => createRequests(key, { count, ...truth }));
+    const shown = Array.from({ length: 80 }, (_, seed) => new History(`${seed}`).add(3, rows).report.models)
+      .flat()
+      .flatMap(({ measures }) => measures.find(({ measure }) => measure === name)?.current ?? []);
+    const misses = shown.filter(({ low, high }) => low > truth[name] || high < truth[name]);
+    expect(misses.length).toBeLessThanOrEqual(1 + 0.08 * shown.length);
+  }
+});
+
 it('does not let unused tasks hide a busy one', () => {
   const extraKeys = Array.from({ length: 200 }, (_, i) => `a:${i}`);
   const [{ measures }] = new History().add(1, createRequests('a:x', { count: 600 }), { extraKeys }).report.models;
