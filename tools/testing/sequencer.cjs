@@ -5,7 +5,7 @@ const LONGEST = [
   /[\\/](npm-scripts|node-versions|images)\.spec\.ts$/,
   /\.slow\.spec\.ts$/,
   /[\\/](one-package|last-release|crash-test|crash|power-loss|gateways|simulator|dashboard|kubernetes)\.spec\.ts$/,
-  /litellm[\w-]*\.spec\.ts$/,
+  /(litellm[\w-]*|signal-regressions|gap371-routers|fleet-page)\.spec\.ts$/,
 ];
 
 const getRank = ({ path }) => [...LONGEST, /./].findIndex((pattern) => pattern.test(path));
