@@ -18,7 +18,8 @@ function createNumberParser(locale) {
   const whole = `\\d+|[1-9]\\d{0,2}(?:[${group}\\s'’]\\d{2,3})*[${group}\\s'’]\\d{3}`;
   const pattern = new RegExp(`^(-?)(${whole})(?:[${decimal}](\\d+))?(e[+-]?\\d+)?$`, 'i');
   return (cell) => {
-    const [, sign, digits, fraction = '0', exponent = ''] = pattern.exec(cell.replace(/\s*\p{Sc}\s*/u, '')) ?? [];
+    const plain = cell.replace(/\s*\p{Sc}\s*/u, '').replaceAll('\u2212', '-');
+    const [, sign, digits, fraction = '0', exponent = ''] = pattern.exec(plain) ?? [];
     return digits ? Number(`${sign}${digits.replace(/\D/g, '')}.${fraction}${exponent}`) : NaN;
   };
 }
@@ -32,7 +33,7 @@ export function readColumn(file, column, locale) {
   const findColumn = (delimiter) => parse(text, { ...options, delimiter, to: 1 })[0]?.findIndex(isColumn) ?? -1;
   // Only the header selects the delimiter. The comma comes last, because a single column may have decimal commas.
   const delimiter = (declared ? [declared] : ['\t', ';', ',']).find((candidate) => findColumn(candidate) >= 0);
-  if (!delimiter) throw new Error(`the first row of ${file} has no column "${column}"`);
+  if (!delimiter) throw new Error(`the first row of ${file} has no column "${column}"; the header must come first`);
 
   const [index, parseNumber] = [findColumn(delimiter), createNumberParser(locale)];
   const rows = parse(text, { ...options, delimiter, from: 2, info: true, relax_column_count_less: true });
@@ -40,7 +41,8 @@ export function readColumn(file, column, locale) {
   const values = filled.map(({ record, info }) => {
     const value = parseNumber(record[index].trim());
     if (Number.isFinite(value)) return value;
-    throw new Error(`${file}, line ${info.lines}: expected a number such as ${(1234.5).toLocaleString(locale)}`);
+    const expected = `a number such as ${(-1234.5).toLocaleString(locale)} for the locale ${locale}`;
+    throw new Error(`${file}, line ${info.lines}: expected ${expected}, without a unit, or an empty cell`);
   });
   return { values, empty: rows.length - filled.length };
 }

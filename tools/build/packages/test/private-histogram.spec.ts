@@ -31,12 +31,15 @@ describe('readColumn', () => {
     ['a declared separator and exponents', 'sep=|\nId|Durée\n1|1.2505E+03\n2|7\n', 'en-GB'],
   ])('reads %s', (_, contents, locale) => expect(read(contents, locale)).toEqual({ values: [1250.5, 7], empty: 0 }));
 
+  it('reads the minus sign that Swedish spreadsheets write', () =>
+    expect(read('Durée\n\u22121 250,5\n', 'sv-SE')).toEqual({ values: [-1250.5], empty: 0 }));
+
   it('does not count empty cells as zeros', () =>
     expect(read('Id,Durée\n1,0\n2,\n,\n3\n', 'en-US')).toEqual({ values: [0], empty: 3 }));
 
   it.each([
     ['a formula error', 'Durée\n1\n#N/A\n', 'line 3: expected a number'],
-    ["another locale's number", 'Durée\n1,5\n', 'line 2: expected a number'],
+    ["another locale's number", 'Durée\n1,5\n', 'line 2: expected a number such as -1,234.5 for the locale en-US'],
     ['a row with too many cells', 'Id,Durée\n1,1,250\n', 'line 2'],
     ['a missing column', 'Id,Time\n1,2\n', 'no column "Durée"'],
   ])('rejects %s', (_, contents, message) => expect(() => read(contents, 'en-US')).toThrow(message));
