@@ -118,6 +118,12 @@ it("runs a member's checks", async () => {
   expect(JSON.parse(report)).toMatchObject({ regressions: [] });
 });
 
+it('verifies the regressions, and backs up both services', async () => {
+  expect(await runAll(readGuideCommands('detect-regressions', 'Verify the report'))).toMatch(/^VERIFIED/);
+  expect(await runAll(readGuideCommands('run-a-fleet', 'Back up the fleet'))).toContain('"coordinator"');
+  expect(await runAll(readGuideCommands('join-a-fleet', 'Keep it running'))).toContain('"router-node"');
+});
+
 it('predicts the standard errors that the guide states', async () => {
   expect(JSON.parse(await runAll(readGuideCommands('privacy', 'Plan the noise')))).toMatchObject({
     standard_errors: { total_samples: expect.closeTo(35, 0), success_rate: expect.closeTo(0.006, 3) },
@@ -182,6 +188,7 @@ it('watches models in the running fleet, and lets a member opt in', async () => 
   const [optIn] = readGuideCommands('detect-regressions', 'Contribute comparisons');
   const command = optIn.replace('sk-...', MOCK_KEY).replace('http://localhost:4000', gateway.url);
   expect(await run(command).finally(() => gateway.close())).toContain('About 50 prompts a day from all callers');
+  expect(await runAll(readGuideCommands('detect-regressions', 'Check or stop your comparisons'))).toContain('"off"');
 });
 
 const configuration = () => join(folder, 'fleet/parties/coordinator/coordinator.json');
