@@ -5,7 +5,7 @@
 import { existsSync, readFileSync, rmSync } from 'node:fs';
 import { isDeepStrictEqual } from 'node:util';
 import { replaceKeyFile, type OptionsOf } from '@secagg/host';
-import { DEFAULT_TASKS, type FieldOptions, QUALITY_FIELD_OPTIONS, SecaggError } from '@secagg/schema';
+import { DEFAULT_TASKS, QUALITY_FIELD_OPTIONS, SecaggError } from '@secagg/schema';
 import { SAMPLED_ROUND_VERSION } from '@secagg/schema/internal';
 import { type Command, command, group } from '../command';
 import { modelList } from '../compare/options';
@@ -21,33 +21,22 @@ import {
   findOperatorDirectory,
   operatorOption,
 } from '../fleet-lookup';
-import { CommandError, UsageError } from '../output';
+import { CommandError, type Output, UsageError } from '../output';
 import { count, list } from '../parse';
 import { withCoordinator } from '../services';
-import {
-  createWatchSettings,
-  DAILY_TRIGGER,
-  describeWatch,
-  fleetJudgeOption,
-  type WatchSettings,
-} from '../watch/fleet-watch';
+import { createWatchSettings, DAILY_TRIGGER, describeWatch, fleetJudgeOption } from '../watch/fleet-watch';
 import { addNames, checkCatalogue, type NameKind, removeNames } from './catalogue-names';
 import { signRequest } from './operator';
 import { warnAboutRefill } from './policy-options';
+import { type ConfiguredCatalogue, servesOtherCatalogue } from './served-catalogue';
 import { describeSchedule, warnAboutDuration, warnAboutSchedule, warnAboutSuites } from './vector-advice';
 import { addVectorOptions, createVectorSettings, type VectorOptions, type VectorSettings } from './vector-options';
 
 /** A cluster in the configuration file. The coordinator validates the remaining fields. */
-interface ConfiguredCluster extends Partial<VectorSettings> {
-  readonly cluster: string;
-  readonly models?: readonly string[];
-  readonly tasks?: readonly string[];
-  readonly keys?: readonly string[];
+interface ConfiguredCluster extends ConfiguredCatalogue, Partial<VectorSettings> {
   readonly privacy?: { readonly allocation?: { readonly kind: string } };
-  readonly fields?: FieldOptions;
   readonly adaptiveMinimum?: boolean;
   readonly sampled?: boolean;
-  readonly watch?: WatchSettings;
 }
 
 type Change = (before: readonly ConfiguredCluster[]) => readonly ConfiguredCluster[];
@@ -73,12 +62,14 @@ const createNameCommands = (kind: NameKind) => [
   createChangeCommand(`add-${kind}`, `add ${kind}s to future rounds`)
     .argument(`<${kind}s...>`)
     .option('--new', `add the ${kind} even if its name differs from an existing one only in case or spacing`)
-    .action((names, options) =>
-      changeNames(kind, options, (before) => addNames(kind, before, names.flatMap(list), options.new)),
+    .action((names, options, output) =>
+      changeNames(kind, options, output, (before) => addNames(kind, before, names.flatMap(list), options.new)),
     ),
   createChangeCommand(`remove-${kind}`, `remove ${kind}s from future rounds`)
     .argument(`<${kind}s...>`)
-    .action((names, options) => changeNames(kind, options, (before) => removeNames(kind, before, names.flatMap(list)))),
+    .action((names, options, output) =>
+      changeNames(kind, options, output, (before) => removeNames(kind, before, names.flatMap(list))),
+    ),
 ];
 
 export const clusterCommand = () =>
@@ -90,11 +81,13 @@ export const clusterCommand = () =>
     createChangeCommand('watch', 'set the models that members compare in daily rounds, to detect regressions')
       .argument('<models...>')
       .option(...fleetJudgeOption)
-      .action((models, options) => watchModels(modelList(models.join()), options)),
-    createChangeCommand('unwatch', 'stop the shared comparisons; the schedule stays').action(async (options) => {
-      const { cluster } = await changeCluster(options, ({ watch: _watch, ...entry }) => entry);
-      return { cluster: clusterName(cluster, options.dir), watch: 'off' };
-    }),
+      .action((models, options, output) => watchModels(modelList(models.join()), options, output)),
+    createChangeCommand('unwatch', 'stop the shared comparisons; the schedule stays').action(
+      async (options, output) => {
+        const { cluster } = await changeCluster(options, output, ({ watch: _watch, ...entry }) => entry);
+        return { cluster: clusterName(cluster, options.dir), watch: 'off' };
+      },
+    ),
     addVectorOptions(
       createChangeCommand('set-vector', 'make a cluster sum arbitrary vectors, or change its vector or schedule'),
     )
@@ -111,8 +104,8 @@ export const clusterCommand = () =>
     createChangeCommand(
       'add-quality',
       'aggregate quality scores in future rounds, with most of the privacy budget',
-    ).action(async (options) => {
-      const { cluster, fields } = await changeCluster(options, addQuality);
+    ).action(async (options, output) => {
+      const { cluster, fields } = await changeCluster(options, output, addQuality);
       return { cluster: clusterName(cluster, options.dir), fields };
     }),
     addConfigOptions(
@@ -121,9 +114,9 @@ export const clusterCommand = () =>
         "replace all clusters with those in a file, in the configuration's format; accepts names instead of " +
           'hashes',
       ).argument('<file>', '{ "clusters": [ .. ] }'),
-    ).action(async (file, options) => {
+    ).action(async (file, options, output) => {
       const named = readClusters(file).clusters.map((entry) => ({ ...entry, cluster: cluster(entry.cluster) }));
-      const applied = await apply(options, () => named);
+      const applied = await apply(options, output, () => named);
       return { clusters: applied.map((entry) => clusterName(entry.cluster, options.dir)) };
     }),
   );
@@ -141,9 +134,13 @@ function addQuality(entry: ConfiguredCluster): ConfiguredCluster {
 }
 
 /** A cluster that already watches models retains its schedule, and its judge unless another one is given. */
-async function watchModels(models: string[], options: ChangeOptions & { readonly judge?: string }): Promise<object> {
+async function watchModels(
+  models: string[],
+  options: ChangeOptions & { readonly judge?: string },
+  output: Output,
+): Promise<object> {
   const { dir: directory, judge } = options;
-  const changed = await changeCluster(options, (entry) => ({
+  const changed = await changeCluster(options, output, (entry) => ({
     ...(entry.fields?.quality ? entry : addQuality(entry)),
     ...(!entry.watch && { trigger: DAILY_TRIGGER }),
     watch: createWatchSettings(models, judge ?? entry.watch?.judge),
@@ -165,10 +162,11 @@ async function watchModels(models: string[], options: ChangeOptions & { readonly
 async function changeNames(
   kind: NameKind,
   options: ChangeOptions,
+  output: Output,
   change: (before: readonly string[]) => string[],
 ): Promise<object> {
   const field = `${kind}s` as const;
-  const after = await changeCluster(options, (entry) => {
+  const after = await changeCluster(options, output, (entry) => {
     if (entry.vector) throw new UsageError(`the cluster sums vectors, so it has no ${field}`);
     if (!entry.models)
       throw new UsageError('the cluster is configured with keys instead of models; use secagg cluster apply <file>');
@@ -183,14 +181,14 @@ async function changeNames(
 /** The fields that only a cluster with a catalogue has. */
 const CATALOGUE_FIELDS = ['keys', 'models', 'tasks', 'watch', 'fields', 'maxRequestsPerRouter', 'trigger'];
 
-async function setVector(options: ChangeOptions & VectorOptions): Promise<object> {
+async function setVector(options: ChangeOptions & VectorOptions, output: Output): Promise<object> {
   const { dir: directory } = options;
   const convert = (entry: ConfiguredCluster): ConfiguredCluster => ({
     ...omit(entry, CATALOGUE_FIELDS),
     cluster: entry.cluster,
     privacy: omit(entry.privacy ?? {}, ['unit', 'routerClipNorm']),
   });
-  const changed = await changeCluster(options, (entry) => ({
+  const changed = await changeCluster(options, output, (entry) => ({
     ...(entry.vector ? entry : convert(entry)),
     ...createVectorSettings(options, entry.vector),
   }));
@@ -210,8 +208,8 @@ async function setVector(options: ChangeOptions & VectorOptions): Promise<object
   };
 }
 
-async function stopSchedule(options: ChangeOptions): Promise<object> {
-  const changed = await changeCluster(options, (entry) => {
+async function stopSchedule(options: ChangeOptions, output: Output): Promise<object> {
+  const changed = await changeCluster(options, output, (entry) => {
     if (!entry.vector)
       throw new UsageError('the cluster does not sum vectors; change its trigger with secagg cluster apply <file>');
     return { ...entry, trigger: { kind: 'manual' } };
@@ -231,11 +229,12 @@ function readClusters(path: string): { clusters: ConfiguredCluster[] } {
 /** Changes the selected cluster, and returns its new configuration. */
 async function changeCluster(
   options: ChangeOptions,
+  output: Output,
   change: (entry: ConfiguredCluster) => ConfiguredCluster,
 ): Promise<ConfiguredCluster> {
   const { dir: directory, cluster: wanted = onlyCluster(directory) } = options;
   const isSelected = (entry: ConfiguredCluster): boolean => entry.cluster === wanted;
-  const after = await apply(options, (before) => {
+  const after = await apply(options, output, (before) => {
     if (before.some(isSelected)) return before.map((entry) => (isSelected(entry) ? change(entry) : entry));
     const name = clusterName(wanted, directory);
     throw new CommandError(
@@ -248,6 +247,7 @@ async function changeCluster(
 /** Changes the configuration under a lock, so that concurrent commands cannot overwrite each other. */
 async function apply(
   { dir: directory, config, coordinator, operator }: ClusterOptions,
+  output: Output,
   change: Change,
 ): Promise<readonly ConfiguredCluster[]> {
   const path = config ?? directory.at('parties', 'coordinator', 'coordinator.json');
@@ -256,7 +256,14 @@ async function apply(
   return withCoordinator(coordinatorUrl(coordinator, directory), (client) =>
     withFileLock(path, async () => {
       const request = await signRequest(findOperatorDirectory(operator, directory), { action: 'reload' });
-      return changeAndReload(path, change, () => client.reload(request));
+      const clusters = await changeAndReload(path, change, () => client.reload(request));
+      const differences = await Promise.all(clusters.map((entry) => servesOtherCatalogue(client, entry)));
+      if (differences.includes(true))
+        output.err(
+          `warning: the change is saved in ${path}, but the coordinator serves a different catalogue; run the ` +
+            'command on the machine of each replica, and pass the file that the replica reads with --config',
+        );
+      return clusters;
     }),
   );
 }
