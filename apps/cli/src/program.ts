@@ -88,6 +88,9 @@ export async function runCli(args: readonly string[], terminal: Output): Promise
     await program.parseAsync([...args], { from: 'user' });
     return 0;
   } catch (error) {
+    const hasExcess = error instanceof CommanderError && error.code === 'commander.excessArguments';
+    if (hasExcess && args.some((argument) => argument.endsWith(',')))
+      output.err('A list must be one argument: remove the spaces after its commas, or put it in quotes.');
     if (error instanceof CommanderError) return error.exitCode === 0 ? 0 : USAGE;
     const ended = error instanceof ExitWithStatus ? error : undefined;
     if (ended && ended.cause === undefined) return ended.status;

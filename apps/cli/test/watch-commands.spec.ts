@@ -1,12 +1,13 @@
 /** The commands of a fleet's operator and of its members' owners, against a real coordinator. */
-import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { copyFileSync, existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { freePort } from '@secagg/sandbox/ports';
 import { parseWatchKeys } from '@secagg/schema/internal';
 import { ComparingNode } from '@secagg/testbed/comparing-node';
 import { MOCK_KEY, type MockGateway, startMockGateway } from '@secagg/testbed/mock-gateway';
-import { readNodeSettings } from '../src/enrolment/node-directory';
+import { describeComparisons, setUpComparisons } from '../src/compare/node-set-up';
+import { getConfigPath, readNodeSettings, writeNodeSettings } from '../src/enrolment/node-directory';
 import { EmbeddedServices } from './support/embedded-services';
 import { json, secagg } from './support/secagg';
 
@@ -89,7 +90,19 @@ describe('fleet init --watch', () => {
   });
 
   it.each([
+    ['--watch a,b --watch c,a', 'members compare a, b, c only'],
+    ['--watch a,b --judge a', 'the judge a is also watched'],
+    ['--watch a,b --routers 1,000', '1000 gateways'],
+  ])('explains %s', async (options, message) => {
+    expect(JSON.stringify(await run(`${init} ${options}`))).toContain(message);
+  });
+
+  it.each([
     ['--watch a', 'got 1'],
+    ['--watch a, b', 'remove the spaces after its commas'],
+    ['--watch a,A', 'differ only in case'],
+    ['--watch a,b --judge j,k', 'one model'],
+    ['--watch a,b --routers 5000', 'at most 1000'],
     ['--watch a,b --sampled', 'omit --sampled'],
     ['--watch a,b --unit router', 'requires --unit request'],
     ['--models a --judge j', 'requires --watch'],
@@ -163,7 +176,70 @@ describe('a member that has not opted in', () => {
   });
 });
 
+describe('a member that has opted in', () => {
+  let directory: string;
+  let advice: string;
+  const watch = (options = ''): string => `watch usual,better --dir ${directory} ${options}`.trim();
+  const change = (settings: object) => writeNodeSettings(directory, { ...readNodeSettings(directory), ...settings });
+  const setUpTests = (options: object) =>
+    change(setUpComparisons(directory, { candidates: ['worse'], ...options }, readNodeSettings(directory)!));
+
+  beforeEach(async () => {
+    const invited = await invite();
+    directory = invited.directory;
+    advice = String((await run(`${invited.command} --watch usual,better ${getOptIn()}`)).comparisons);
+    process.env.SECAGG_GATEWAY_KEY = 'sk-second';
+  });
+
+  it('opts out with the printed command', async () => {
+    expect(await run(/secagg (unwatch.*)/.exec(advice)![1])).toMatchObject({ comparisons: 'off' });
+  });
+
+  it('is warned that a new key needs --gateway', async () => {
+    expect(String((await run(watch())).warnings)).toContain('also pass --gateway');
+  });
+
+  it('learns of a rejected key even if a file supplies the prices', async () => {
+    const price = { usd_per_million_in: 1, usd_per_million_out: 1 };
+    writeFileSync(join(root, 'prices.json'), JSON.stringify({ usual: price, better: price, judge: price }));
+    const { comparisons } = await run(watch(`--gateway ${gateway.url} --prices ${root}/prices.json`));
+    expect(String(comparisons)).toMatch(/rejected the key.*SECAGG_GATEWAY_KEY/);
+  });
+
+  it('is reminded of both costs when the node starts', () => {
+    setUpTests({});
+    expect(describeComparisons(getConfigPath(directory), 8500, false)).toMatch(/Tests cost.*unwatch --dir/s);
+  });
+
+  it('cannot give the shared key to private tests', () => {
+    process.env.SECAGG_GATEWAY_KEY = MOCK_KEY;
+    expect(() => setUpTests({})).toThrow('a second key');
+  });
+
+  it('never sends the shared key to another gateway', async () => {
+    const moved = { gateway: `${gateway.url}/other`, traffic: ['all'] };
+    expect(() => setUpTests(moved)).toThrow('secagg unwatch');
+    await run(`unwatch --dir ${directory}`);
+    setUpTests(moved);
+    expect(await getError(watch())).toContain('a second key');
+  });
+
+  it('does not restart private tests that the owner has stopped', async () => {
+    setUpTests({});
+    change({ shareModels: undefined, compareTraffic: undefined });
+    expect(await getError(watch('--traffic all'))).toContain('remove compareCandidates');
+  });
+});
+
 describe('the cluster commands', () => {
+  it.each(['watch a,b', 'unwatch', 'add-model m', 'remove-model worse', 'set-vector --vector-length 4 --l2-bound 1'])(
+    'warn if %s edits only a copy',
+    async (change) => {
+      copyFileSync(String(fleet.coordinator), join(root, 'copy.json'));
+      expect(await getError(`cluster ${change} --config ${root}/copy.json`)).toContain('serves a different catalogue');
+    },
+  );
+
   it('change the models and retain the judge', async () => {
     await run('cluster watch usual, ollama/llama3.1:8b');
     expect(await fetchWatched()).toMatchObject({ models: ['ollama/llama3.1:8b', 'usual'], judge: 'judge' });

@@ -11,7 +11,7 @@ import { type Authority, createAuthority, type PolicyTerms, signPolicy } from '@
 import { type ClusterHash, createClusterHash, DEFAULT_TASKS, policyMessage, type Role } from '@secagg/schema';
 import { certify, changePolicy, DAY_MS, refreshStatement, signNextRoster } from '../authority';
 import { command, group } from '../command';
-import { modelList } from '../compare/options';
+import { collectModels, groupedCount } from '../compare/options';
 import { signRequests } from '../enrolment/approve-command';
 import { importSigned } from '../enrolment/offline-transfer';
 import { addCoordinator } from '../enrolment/first-coordinator';
@@ -64,13 +64,13 @@ export const fleetCommand = () =>
           .option(
             '--watch <models>',
             'compare these models in daily rounds to detect regressions; recommended for LiteLLM fleets',
-            modelList,
+            collectModels,
           )
           .option(...fleetJudgeOption)
           .option(
             '--routers <n>',
             'expected number of gateways, used only to estimate the detectable loss',
-            positiveCount,
+            groupedCount,
           )
           .option('--tasks <names>', `tasks to aggregate for each model (default: ${DEFAULT_TASKS.join(', ')})`, list)
           .option(

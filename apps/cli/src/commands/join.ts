@@ -16,7 +16,7 @@ import {
 } from '@secagg/schema';
 import { parseWatchKeys, type SignalDeclarations } from '@secagg/schema/internal';
 import { command } from '../command';
-import { modelList } from '../compare/options';
+import { collectModels } from '../compare/options';
 import { isCertified } from '../enrolment/approve';
 import {
   describeCeiling,
@@ -81,7 +81,7 @@ const createCommand = () =>
     .option(
       '--watch <models>',
       'compare these watched models for the fleet, at your cost and with the options below',
-      modelList,
+      collectModels,
     );
 
 export const joinCommand = () =>

@@ -1,12 +1,13 @@
 /** Enables a node's comparisons for `secagg start`, and explains what they send and cost. */
 import { randomBytes } from 'node:crypto';
-import { join, resolve } from 'node:path';
+import { existsSync } from 'node:fs';
+import { dirname, join, resolve } from 'node:path';
 import { ADVANCE_DAYS, ALL_TRAFFIC, formatDollars } from '@secagg/comparison';
 import { KEY_VARIABLE, parseGatewayKey, readPriceFile } from '@secagg/gateway-client';
-import { commonVariables, readSettings } from '@secagg/host';
+import { commonVariables, readKeyFile, readSettings, shellQuote } from '@secagg/host';
 import { comparisonSettings, isEnabled, trafficEntry } from '@secagg/node-comparison/settings';
 import { type z } from 'zod';
-import { type NodeSettings } from '../enrolment/node-directory';
+import { getConfigPath, type NodeSettings } from '../enrolment/node-directory';
 import { isWritten, replaceSecret } from '../files';
 import { UsageError } from '../output';
 import { list, rejectValue } from '../parse';
@@ -64,15 +65,33 @@ export function setUpComparisons(directory: string, options: ComparisonOptions, 
   if (options.prices) readPriceFile(options.prices, []);
 
   const changes = Object.fromEntries(given.map(([option, setting]) => [setting, values[option]]));
+  const sharing = before.shareKeyFile === undefined ? undefined : readComparisonSetUp(getConfigPath(directory));
+  if (sharing && options.gateway !== undefined && options.gateway !== sharing.compareGatewayUrl) {
+    if (sharing.shareModels)
+      throw new UsageError(
+        `--gateway differs from the URL of the node's shared comparisons; omit it, or first run ${formatUnwatch(directory)}`,
+      );
+    // A later `secagg watch` must not send the saved key to the new gateway.
+    changes.shareKeyFile = undefined;
+  }
   // Without --gateway, the variable may still hold another gateway's key from `secagg compare`.
   if (
     (options.gateway !== undefined && process.env[KEY_VARIABLE]) ||
     !(before.compareKeyFile ?? process.env.SECAGG_COMPARE_KEY_FILE)
   ) {
-    replaceSecret(
-      join(directory, KEY_FILE),
-      Buffer.from(`${parseGatewayKey(process.env[KEY_VARIABLE], KEY_VARIABLE)}\n`),
-    );
+    const key = parseGatewayKey(process.env[KEY_VARIABLE], KEY_VARIABLE);
+    if (
+      sharing?.shareKeyFile &&
+      existsSync(sharing.shareKeyFile) &&
+      key === readGatewayKey(sharing.shareKeyFile, sharing)
+    ) {
+      if (sharing.shareModels)
+        throw new UsageError(
+          `set ${KEY_VARIABLE} to a second key for the gateway, because shared comparisons use this one`,
+        );
+      changes.shareKeyFile = undefined;
+    }
+    replaceSecret(join(directory, KEY_FILE), Buffer.from(`${key}\n`));
     changes.compareKeyFile = KEY_FILE;
   }
   return { ...changes, ...setUpToken(directory, before) };
@@ -98,6 +117,14 @@ export const readComparisonSetUp = (configFile: string | undefined): ComparisonS
     configFile,
   }).config;
 
+export const readGatewayKey = (file: string, { groupAccess }: ComparisonSetUp): string =>
+  parseGatewayKey(new TextDecoder().decode(readKeyFile('the gateway key', file, groupAccess)), file);
+
+const formatUnwatch = (directory: string): string => `secagg unwatch --dir ${shellQuote(directory)}`;
+
+export const describeOptOut = (directory: string): string =>
+  `This cost is outside the budget of private tests. To opt out, run: ${formatUnwatch(directory)}`;
+
 /** Returns the lines of LiteLLM's config.yaml that send its log to the node. */
 export const listCallbackLines = (nodeUrl: string, token: string | undefined): string[] => [
   'litellm_settings: { callbacks: [secagg] }',
@@ -108,8 +135,11 @@ export const listCallbackLines = (nodeUrl: string, token: string | undefined): s
 /** @param isTokenNew whether to print the token. Later starts omit it, because their output may go to a log. */
 export function describeComparisons(configFile: string, port: number | undefined, isTokenNew: boolean): string {
   const config = readComparisonSetUp(configFile);
-  if (!isEnabled(config) && config.shareModels)
-    return `The node compares ${config.shareModels.join(', ')} for its fleet. To stop this, run secagg unwatch.`;
+  const sharing = config.shareModels
+    ? `The node compares ${config.shareModels.join(', ')} for its fleet, at your cost and with the judge ` +
+      `${config.compareJudge}. ${describeOptOut(dirname(configFile))}\n`
+    : '';
+  if (!isEnabled(config) && sharing) return sharing;
   if (!isEnabled(config))
     return (
       'Nothing is compared, because that would send prompts to further providers. To look for a cheaper model, pass ' +
@@ -123,7 +153,7 @@ The node repeats a sample of the requests of ${traffic.includes(ALL_TRAFFIC) ? '
 Their prompts reach the providers of ${candidates.join(', ')} and the judge ${config.compareJudge}, and after a switch also the former model.
 Tests cost at most ${round(100 * share)}% of the bill. The first ${ADVANCE_DAYS} days are an advance, so up to ${round(ADVANCE_DAYS * share)} daily bills can be spent immediately.
 All tests together never cost more than ${formatDollars(config.compareMaxUsd)}; change this cap with --max-usd.
-
+${sharing}
 Merge these lines into LiteLLM's config.yaml, and restart LiteLLM:
 
 ${listCallbackLines(getServiceUrl({ ...config, port }), token).join('\n')}

@@ -1,13 +1,19 @@
 /** Tells a node's owner what shared comparisons send and cost. */
 import { ALL_TRAFFIC, computeCost, formatDollars, sumBy } from '@secagg/comparison';
-import { GatewayClient, readPriceFile } from '@secagg/gateway-client';
+import { GatewayClient, KEY_VARIABLE, readPriceFile } from '@secagg/gateway-client';
 import { isSharing, type SharingSettings } from '@secagg/node-comparison/settings';
 import { estimateNeededCap } from '@secagg/node-comparison/sharing/compare-pair';
 import { type WatchList } from '@secagg/schema/internal';
-import { type ComparisonSetUp, listCallbackLines, readComparisonSetUp } from '../compare/node-set-up';
+import {
+  type ComparisonSetUp,
+  describeOptOut,
+  listCallbackLines,
+  readComparisonSetUp,
+  readGatewayKey,
+} from '../compare/node-set-up';
 import { getConfigPath, readLocalSetUp } from '../enrolment/node-directory';
 import { getServiceUrl } from '../service-set-up';
-import { describeOptIn, readGatewayKey } from './opt-in';
+import { describeOptIn } from './opt-in';
 
 const ASSUMED_CALL = { inputTokens: 1000, outputTokens: 500 };
 /** The judge reads its instructions, the prompt and both answers. */
@@ -32,7 +38,7 @@ export async function describeSharing(
         `reach ${models.join(', ')} and the judge ${judge}. The fleet's operator cannot add a model or a comparison.`,
       ...(await describeExpectedCost(config, daily)),
       ...describeLimits(config, daily),
-      'This cost is outside the budget of private tests. To opt out, run secagg unwatch.',
+      describeOptOut(directory),
     ],
     litellm: [
       `# Merge these lines into LiteLLM's config.yaml. The token is in ${config.tokenFile}.`,
@@ -54,11 +60,17 @@ async function describeExpectedCost(config: ComparisonSetUp & SharingSettings, d
     prices: pricesFile === undefined ? undefined : readPriceFile(pricesFile, []),
   });
   const problem = await gateway.refreshPrices().finally(() => gateway.close());
+  const check = problem
+    ? [
+        `Check the gateway, because ${problem}. To correct its URL or key, set ${KEY_VARIABLE} and repeat the command with --gateway.`,
+      ]
+    : [];
   const unpriced = [...models, judge].filter((model) => !gateway.prices.has(model));
   if (unpriced.length > 0)
     return [
-      `The expected cost is unknown, because ${problem ?? `the gateway has no price for ${unpriced.join(', ')}`}. ` +
-        'The node never calls a model without a price. Check the gateway, or pass --prices.',
+      `The expected cost is unknown, because the ${problem ? 'node' : 'gateway'} has no price for ${unpriced.join(', ')}. ` +
+        'The node never calls a model without a price. You can supply prices with --prices.',
+      ...check,
     ];
   const answerUsd = sumBy(models, (model) => computeCost(gateway.prices.get(model)!, ASSUMED_CALL)) / models.length;
   const usd = 2 * (answerUsd + computeCost(gateway.prices.get(judge)!, ASSUMED_VERDICT));
@@ -66,6 +78,7 @@ async function describeExpectedCost(config: ComparisonSetUp & SharingSettings, d
     `Expected cost: ${formatDollars(daily * usd)} a day at list prices. This is not measured: it assumes prompts of ` +
       `${ASSUMED_CALL.inputTokens} tokens, answers of ${ASSUMED_CALL.outputTokens} tokens and two short verdicts.`,
     ...warnAboutCap(config, gateway),
+    ...check,
   ];
 }
 

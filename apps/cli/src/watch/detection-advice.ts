@@ -35,9 +35,12 @@ export function describeDetectableLoss(
   policy: ClusterPolicy,
   content: SignalSettings,
   cost: RoundCost,
-  routers = policy.min_participants_per_group + 1,
+  expected?: number,
 ): string[] {
   const minimum = policy.min_participants_per_group;
+  const [routers, maximum] = [expected ?? minimum + 1, Math.max(MAX_PARTICIPANTS, minimum)];
+  if (expected !== undefined && expected > maximum)
+    throw new UsageError(`--routers must be at most ${maximum}, the capacity of a new fleet's round, got ${expected}`);
   if (routers < minimum)
     throw new UsageError(`--routers must be at least ${minimum}, the minimum of a round, got ${routers}`);
   const { rho } = planSignalCost(policy, cost);

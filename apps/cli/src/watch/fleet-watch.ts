@@ -1,7 +1,9 @@
 /** The settings with which `fleet init` and `cluster watch` make a cluster watch models. */
+import { lookAlike } from '@secagg/host';
 import { SecaggError } from '@secagg/schema';
 import { buildWatchKeys } from '@secagg/schema/internal';
 import { DAY_MS } from '../authority';
+import { oneModel } from '../compare/options';
 import { UsageError } from '../output';
 
 export interface WatchSettings {
@@ -14,11 +16,17 @@ export const DAILY_TRIGGER = { kind: 'interval', everyMs: DAY_MS };
 export const fleetJudgeOption = [
   '--judge <model>',
   'the judge that members should use for the watched models',
+  oneModel,
 ] as const;
 
 /** @throws UsageError if the models cannot be watched */
 export function createWatchSettings(models: readonly string[], judge: string | undefined): WatchSettings {
-  const watch = { models, ...(judge !== undefined && { judge: judge.trim() }) };
+  const watch = { models, ...(judge !== undefined && { judge }) };
+  for (const [index, model] of models.entries()) {
+    const alike = lookAlike(model, models.slice(0, index));
+    if (alike !== undefined)
+      throw new UsageError(`${alike} and ${model} differ only in case or spacing; list each model once`);
+  }
   try {
     buildWatchKeys(models, watch.judge);
   } catch (error) {
@@ -51,4 +59,7 @@ export const describeWatch = ({ models, judge }: WatchSettings): string[] => [
   judge === undefined
     ? 'name a judge with --judge, because a change of judges can cause false alarms'
     : `a node warns its owner if its judge is not ${judge}`,
+  ...(judge !== undefined && models.includes(judge)
+    ? [`the judge ${judge} is also watched, so its own regression could distort the verdicts; choose another judge`]
+    : []),
 ];

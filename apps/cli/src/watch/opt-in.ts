@@ -3,25 +3,28 @@ import { existsSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { KEY_VARIABLE, parseGatewayKey, readPriceFile } from '@secagg/gateway-client';
 import { createAliases, parseAliases } from '@secagg/gateway-formats/aliases';
-import { type OptionsOf, readKeyFile, shellQuote } from '@secagg/host';
+import { type OptionsOf, shellQuote } from '@secagg/host';
 import { comparisonSettings } from '@secagg/node-comparison/settings';
 import { type WatchList } from '@secagg/schema/internal';
 import { type Command } from '../command';
-import { type ComparisonSetUp, parseTraffic, readComparisonSetUp, setUpToken } from '../compare/node-set-up';
-import { dollars, parseGatewayUrl } from '../compare/options';
+import {
+  type ComparisonSetUp,
+  parseTraffic,
+  readComparisonSetUp,
+  readGatewayKey,
+  setUpToken,
+} from '../compare/node-set-up';
+import { dollars, groupedCount, oneModel, parseGatewayUrl } from '../compare/options';
 import { getConfigPath, type NodeSettings } from '../enrolment/node-directory';
 import { readJson, replaceSecret } from '../files';
 import { CommandError, UsageError } from '../output';
-import { positiveCount } from '../parse';
 
 const KEY_FILE = 'shared-gateway.key';
-
-const groupedCount = (text: string): number => positiveCount(text.trim().replace(/[,_](?=\d{3}(\D|$))/g, ''));
 
 export const addSharingOptions = <Arguments extends unknown[], Options>(command: Command<Arguments, Options>) =>
   command
     .option('--gateway <url>', `compare models through this gateway, with the key in ${KEY_VARIABLE}`, parseGatewayUrl)
-    .option('--judge <model>', "the model that compares two answers; use the fleet's judge")
+    .option('--judge <model>', "the model that compares two answers; use the fleet's judge", oneModel)
     .option('--traffic <callers>', 'whose prompts may be compared: all, or key:ALIAS,team:ALIAS', parseTraffic)
     .option(
       '--daily-requests <n>',
@@ -70,6 +73,11 @@ export function planOptIn(directory: string, options: SharingOptions, fleet: Wat
     models.map((model) => aliases.model(model)),
     fleet,
   );
+  if (before.compareCandidates && !before.compareTraffic)
+    throw new UsageError(
+      `--traffic would also restart the node's private tests; remove compareCandidates from ${configFile}, or ` +
+        'restart the tests first with secagg start --traffic',
+    );
   // The fleet's judge is not a default, because only the owner may decide which models receive prompts.
   const missing = REQUIRED_OPTIONS.filter(
     (option) => (options[option] ?? before[SETTING_BY_OPTION[option]]) === undefined,
@@ -77,7 +85,7 @@ export function planOptIn(directory: string, options: SharingOptions, fleet: Wat
   const hint = missing.includes('judge') && fleet.judge ? `; the fleet's judge is ${fleet.judge}` : '';
   if (missing.length > 0) throw new UsageError(`shared comparisons also need ${missing.map(toFlag).join(', ')}${hint}`);
   const changes = parseChanges(given, { ...options, prices: prices && resolve(prices) });
-  const judge = String(options.judge?.trim() ?? before.compareJudge);
+  const judge = String(options.judge ?? before.compareJudge);
   if (prices) readPriceFile(prices, [judge, ...models]);
   const key = chooseKey(options.gateway, before);
 
@@ -91,6 +99,9 @@ export function planOptIn(directory: string, options: SharingOptions, fleet: Wat
       `the fleet's judge is ${fleet.judge}, but yours is ${judge}, which can cause false alarms; change it with --judge`,
     isChangedForTests('compareJudge') && "the node's private tests also use the new judge, and discard their verdicts",
     isChangedForTests('compareTraffic') && "the new --traffic also applies to the node's private tests",
+    !key &&
+      hasUnusedKey(before) &&
+      `the node retains its saved key; to use ${KEY_VARIABLE} instead, also pass --gateway`,
     !before.tokenFile &&
       'all clients of the node now need the token in token.key, because a forged log could spend your money',
   ].filter((warning) => typeof warning === 'string');
@@ -107,7 +118,8 @@ function checkModels(models: readonly string[], fleet: WatchList): void {
   const unknown = models.find((model) => !fleet.models.includes(model));
   if (unknown !== undefined)
     throw new UsageError(
-      `the fleet watches ${fleet.models.join(', ')}, but not ${unknown}; if your gateway uses other names, map them in aliasesFile`,
+      `the fleet watches ${fleet.models.join(', ')}, but not ${unknown}; if your gateway uses other names, ` +
+        'join without --watch, map them in aliasesFile (docs/guide/join-a-fleet.md), and then run secagg watch',
     );
   if (new Set(models).size < 2) throw new UsageError(`allow at least two of ${fleet.models.join(', ')}`);
 }
@@ -122,8 +134,10 @@ const parseChanges = (given: readonly Option[], values: SharingOptions): NodeSet
     }),
   );
 
-export const readGatewayKey = (file: string, { groupAccess }: ComparisonSetUp): string =>
-  parseGatewayKey(new TextDecoder().decode(readKeyFile('the gateway key', file, groupAccess)), file);
+function hasUnusedKey(config: ComparisonSetUp): boolean {
+  const key = process.env[KEY_VARIABLE]?.trim();
+  return !!key && config.shareKeyFile !== undefined && key !== readGatewayKey(config.shareKeyFile, config);
+}
 
 /** Returns the key to store, or undefined if the stored key stays. A stored key is never sent to another gateway. */
 function chooseKey(gateway: string | undefined, before: ComparisonSetUp): string | undefined {
