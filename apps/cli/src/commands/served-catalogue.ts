@@ -19,7 +19,7 @@ export async function servesOtherCatalogue(
   client: CoordinatorClient,
   configured: ConfiguredCatalogue & { readonly vector?: { readonly length: number } },
 ): Promise<boolean> {
-  const entry = withoutNulls(configured) as typeof configured;
+  const entry = withoutNulls(configured, 2) as typeof configured;
   const { cluster, models = [], tasks = DEFAULT_TASKS, keys = [], fields, watch, vector } = entry;
   const served = await client.catalogue(cluster, { attempts: 1 }).catch((error: unknown) => {
     if (!(error instanceof SecaggError)) throw error;
