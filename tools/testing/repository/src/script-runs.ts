@@ -42,7 +42,7 @@ export const RUN_ELSEWHERE: Readonly<Record<string, readonly [file: string, text
   lint: ['.ci/run', 'checks=(typecheck lint)'],
   typecheck: ['.ci/run', 'checks=(typecheck lint)'],
   build: ['tools/testing/repository/test/npm-scripts.spec.ts', 'npm run build'],
-  demo: ['apps/cli/demo/test/demo.spec.ts', '(npm run demo)'],
+  demo: ['apps/cli/demo/test/demo.spec.ts', "command = 'npm run demo'"],
   release: ['tools/testing/repository/src/release.spec.ts', "'run', 'release'"],
   pack: ['tools/build/packages/test/outside-projects.slow.spec.ts', "'npm', 'run', 'pack'"],
 };
