@@ -85,7 +85,7 @@ function checkPairs({ counts, rules }: SharingFacts): Warning | undefined {
     detail:
       `the fleet watches ${counts.round.models.join(', ') || 'no models'}, so the node compares ` +
       (watched === 0 ? 'no pair of shareModels' : `only ${watched} of the ${rules.pairs.length} pairs of shareModels`),
-    action: "list only watched models in shareModels, and add aliases if your gateway's names differ",
+    action: "run `secagg watch` with only the watched models, and add aliases if your gateway's names differ",
   };
 }
 
@@ -95,7 +95,7 @@ function checkJudge({ counts, judge }: SharingFacts): Warning | undefined {
   return {
     code: 'sharing_judge',
     detail: `the fleet's judge is ${wanted}, but this node uses ${judge}, which can cause false alarms`,
-    action: `set compareJudge to ${wanted} if that model may read your prompts, or add an alias if it is the same model`,
+    action: `run \`secagg watch\` with the judge ${wanted} if it may read your prompts, or add an alias if it is your judge`,
   };
 }
 
