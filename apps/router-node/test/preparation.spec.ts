@@ -6,8 +6,10 @@ import { mkdirSync, readdirSync, writeFileSync } from 'node:fs';
 import { getPriority } from 'node:os';
 import { join } from 'node:path';
 import { type RouterNodeClient } from '@secagg/client';
+import { buildRegressionReport } from '@secagg/regressions';
 import { eventually } from '@secagg/sandbox/wait';
 import { build } from 'esbuild';
+import { ObservationService } from '../src/observations/observation-service';
 import { CoordinatorDouble } from './support/coordinator-double';
 import { TestFleet } from './support/fleet';
 import { LocalNode } from './support/running-node';
@@ -54,6 +56,12 @@ async function startWith(delayMs: number, settings: Record<string, string>): Pro
   const environment = fleet.environment('router-1', coordinator.port, { SECAGG_UNSAFE_NO_NOISE: 'false', ...settings });
   mkdirSync(environment.SECAGG_DATA_DIR, { recursive: true });
   writeFileSync(join(environment.SECAGG_DATA_DIR, 'delay-ms'), String(delayMs));
+  const replies = {
+    methods: Object.getOwnPropertyNames(ObservationService.prototype),
+    report: { ...buildRegressionReport([]), rounds: [] },
+  };
+  for (const [name, value] of Object.entries(replies))
+    writeFileSync(join(environment.SECAGG_DATA_DIR, `${name}.json`), JSON.stringify(value));
   node = await LocalNode.start(environment, join(__dirname, 'support/slow-store.mjs'));
   client = node.client;
   await eventually('its first poll', () => polls.length > 0);

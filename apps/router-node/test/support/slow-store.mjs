@@ -21,7 +21,9 @@ const status = () => ({
   names: { catalogue: null, listed: 0, unlisted: 0 },
 });
 
-parentPort.postMessage({ id: 0, value: undefined });
+const readJson = (name) => JSON.parse(readFileSync(join(workerData.config.dataDir, name), 'utf8'));
+
+parentPort.postMessage({ id: 0, value: readJson('methods.json') });
 parentPort.on('message', ({ id, name, argument }) => {
   const answer = (value) => parentPort.postMessage({ id, value });
   if (name === 'prepare') {
@@ -29,6 +31,7 @@ parentPort.on('message', ({ id, name, argument }) => {
     if (Number.isFinite(delayMs)) setTimeout(() => answer(built), delayMs);
     return;
   }
+  if (name === 'runFeatureJob' && argument[0] === 'regressions') return answer(readJson('report.json'));
   if (name === 'release') released[`${argument.roundKey} ${argument.release}`] = 1;
   answer(name === 'status' ? status() : undefined);
   if (name === 'close') parentPort.close();
