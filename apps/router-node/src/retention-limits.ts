@@ -13,5 +13,8 @@ export const MAX_ROUNDS = 256;
 /** The number of decided rounds that are stored. */
 export const MAX_DECIDED_ROUNDS = 1000;
 
+/** The number of rounds for which the node stores what happened to its precomputed signals. */
+export const MAX_SIGNAL_REPORTS = 20;
+
 /** The number of most recent evidence entries to retain. Each proves the same misbehaviour by the coordinator. */
 export const MAX_EVIDENCE = 1000;

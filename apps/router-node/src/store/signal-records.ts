@@ -2,6 +2,7 @@
 import { type Database } from '@secagg/journal/sqlite';
 import { nextId, type RowSeal } from '@secagg/node-feature/sealed-rows';
 import { type SignalReport, type SignalWarning } from '@secagg/schema/internal';
+import { MAX_SIGNAL_REPORTS } from '../retention-limits';
 
 interface Records {
   /** The latest accepted signal. `startMs` is the earliest time that its requests can have. */
@@ -16,7 +17,6 @@ interface Records {
 
 /** The status reports an event for this long. */
 export const RECENT_MS = 86_400_000;
-const ROUNDS_RETAINED = 20;
 const ROUNDS = "FROM signal_record WHERE name LIKE '%/%' ORDER BY id DESC";
 
 /** All methods that write run in the caller's transaction. */
@@ -51,7 +51,9 @@ export class SignalRecords {
 
   putRound(roundKey: string, report: SignalReport, nowMs: number): void {
     this.write(roundKey, report, nowMs);
-    this.database.run(`DELETE FROM signal_record WHERE id IN (SELECT id ${ROUNDS} LIMIT -1 OFFSET ${ROUNDS_RETAINED})`);
+    this.database.run(
+      `DELETE FROM signal_record WHERE id IN (SELECT id ${ROUNDS} LIMIT -1 OFFSET ${MAX_SIGNAL_REPORTS})`,
+    );
   }
 
   remove(name: string): void {

@@ -23,6 +23,7 @@ export const SHORT_LIMITS: Readonly<Record<string, Readonly<Record<string, numbe
     CLEANUP_INTERVAL_MS: 60_000,
     MAX_ROUNDS: 30,
     MAX_DECIDED_ROUNDS: 30,
+    MAX_SIGNAL_REPORTS: 3,
     MAX_EVIDENCE: 30,
   },
 };
