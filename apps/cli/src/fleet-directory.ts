@@ -14,6 +14,7 @@
 import { existsSync, readdirSync, readFileSync, renameSync } from 'node:fs';
 import { join } from 'node:path';
 import { generateIdentityKey, identityPublicKey } from '@secagg/crypto';
+import { systemRandom } from '@secagg/host';
 import { type Authority, decodeAuthorityKey, type FleetDocuments, handOver, hex } from '@secagg/protocol';
 import {
   type Certificate,
@@ -43,7 +44,6 @@ import {
   writeSecret,
 } from './files';
 import { CommandError } from './output';
-import { random } from './random';
 
 const recordSchema = z.strictObject({
   fleet: z.string(),
@@ -106,7 +106,7 @@ export class FleetDirectory {
    */
   handOver(): void {
     const [keyFile, nextFile] = [this.at('authority.key'), this.at('authority.key.next')];
-    if (!isWritten(nextFile)) writeSecret(nextFile, generateIdentityKey(random).secretKey);
+    if (!isWritten(nextFile)) writeSecret(nextFile, generateIdentityKey(systemRandom).secretKey);
     const record = this.record();
     const [from, to] = [keyFile, nextFile].map((file) => {
       const secretKey = readSecret(file);
@@ -231,7 +231,7 @@ export class FleetDirectory {
    */
   partyKey(id: string): { publicKey: Uint8Array; secretKey: Uint8Array } {
     const [key, certificate] = ['identity.key', 'certificate.cbor'].map((name) => this.at('parties', id, name));
-    if (!isWritten(key) || existsSync(certificate)) return generateIdentityKey(random);
+    if (!isWritten(key) || existsSync(certificate)) return generateIdentityKey(systemRandom);
     const secretKey = readSecret(key);
     return { publicKey: identityPublicKey(secretKey), secretKey };
   }

@@ -71,12 +71,6 @@ function receiptVerdict(authorityKey: Uint8Array, bytes: Uint8Array): Verdict {
   };
 }
 
-/** The verifier for each value of the message's `kind` field. */
-const checks: Readonly<Record<string, typeof receiptVerdict>> = {
-  'receipt-not-honoured': receiptVerdict,
-  ...Object.fromEntries(Object.keys(descriptions).map((kind) => [kind, misbehaviourVerdict])),
-};
-
 export const evidenceCommand = () =>
   group(
     'evidence',
@@ -127,10 +121,10 @@ const list = (url: string | undefined, authorityKey: Uint8Array): Promise<Comman
 function selectVerifier(bytes: Uint8Array): typeof receiptVerdict {
   const value = decodeCanonical(bytes);
   const kind: unknown = typeof value === 'object' && value !== null && 'kind' in value ? value.kind : undefined;
-  const check = typeof kind === 'string' && Object.hasOwn(checks, kind) ? checks[kind] : undefined;
-  if (!check)
-    throw new SecaggError('invalid', `unknown kind of evidence; expected one of ${Object.keys(checks).join(', ')}`);
-  return check;
+  if (kind === 'receipt-not-honoured') return receiptVerdict;
+  if (typeof kind === 'string' && Object.hasOwn(descriptions, kind)) return misbehaviourVerdict;
+  const kinds = ['receipt-not-honoured', ...Object.keys(descriptions)];
+  throw new SecaggError('invalid', `unknown kind of evidence; expected one of ${kinds.join(', ')}`);
 }
 
 /** Fetches the raw evidence. Coordinators and nodes serve it in the same way. */

@@ -6,7 +6,7 @@ import { randomBytes } from 'node:crypto';
 import { existsSync } from 'node:fs';
 import { parseServiceUrl } from '@secagg/client';
 import { tolerance } from '@secagg/crypto';
-import { lookAlike, formatSuggestion } from '@secagg/host';
+import { formatSuggestion, lookAlike, systemRandom } from '@secagg/host';
 import { type Authority, createAuthority, type PolicyTerms, signPolicy } from '@secagg/protocol';
 import { type ClusterHash, createClusterHash, DEFAULT_TASKS, policyMessage, type Role } from '@secagg/schema';
 import { certify, changePolicy, DAY_MS, refreshStatement, signNextRoster } from '../authority';
@@ -23,7 +23,6 @@ import { CommandError, UsageError } from '../output';
 import { list, oneOf, positiveCount, publicKey, serviceUrl, parseText } from '../parse';
 import { published, publishDirectory, signAndPublish } from '../publish';
 import { listDropped, fetchPublishedFleet, mergePublished } from '../published-fleet';
-import { random } from '../random';
 import { tokenFile } from '../services';
 import { describeDetectableLoss } from '../watch/detection-advice';
 import { chooseFirstWatch, describeWatch, fleetJudgeOption } from '../watch/fleet-watch';
@@ -90,7 +89,7 @@ export const fleetCommand = () =>
       checkDecay(options);
       const content = chooseFirstContent(options, chooseFirstWatch(options));
       const unit = options.unit ?? ('vector' in content ? 'router' : undefined);
-      const authority = createAuthority(name, random);
+      const authority = createAuthority(name, systemRandom);
       // Validate the policy first, so that nothing is written if it is rejected.
       const next = preparePolicy(authority, {}, undefined, { ...options, unit });
       checkMaxParticipants(options, next.terms.clusters[0].min_participants_per_group);

@@ -4,7 +4,7 @@
  */
 import { pause } from '@secagg/client';
 import { generateIdentityKey, identityPublicKey, wipe } from '@secagg/crypto';
-import { getErrorMessage } from '@secagg/host';
+import { getErrorMessage, systemRandom } from '@secagg/host';
 import { hex, lendFreshnessKey, sameBytes, signFreshnessWithKey } from '@secagg/protocol';
 import { freshnessKeyMessage, rosterMessage, type Signed } from '@secagg/schema';
 import {
@@ -23,7 +23,6 @@ import { coordinatorOption, fleetDir, WITH_OR_WITHOUT_KEY } from '../fleet-looku
 import { CommandError } from '../output';
 import { positive, positiveCount, publicKey, serviceUrl } from '../parse';
 import { published, publishTo, signAndPublish } from '../publish';
-import { random } from '../random';
 import { tokenFile } from '../services';
 
 /** Renewal attempts per statement lifetime, so that some can fail without harm. */
@@ -129,7 +128,7 @@ function lend(
 ): object {
   const authority = directory.authority();
   const record = directory.record();
-  const made = given ? undefined : generateIdentityKey(random);
+  const made = given ? undefined : generateIdentityKey(systemRandom);
   const nowMs = Date.now();
   const key = lendFreshnessKey(authority, {
     serial: record.next_serial,

@@ -15,6 +15,7 @@ import {
   readKeyFile,
   readStoreKey,
   replaceKeyFile,
+  systemRandom,
   wipeStoreKey,
   writeNextIdentity,
 } from '@secagg/host';
@@ -23,7 +24,6 @@ import { type PartyId, partyId } from '@secagg/schema';
 import { command, group } from '../command';
 import { readSecret, writeSecret } from '../files';
 import { CommandError, UsageError } from '../output';
-import { random } from '../random';
 
 const STORE_KEY_OPTION = '--store-key <file>';
 const idOption = ['--id <id>', 'id of the party that owns the key; requires --store-key'] as const;
@@ -73,7 +73,7 @@ export const identityCommand = () =>
               'its log tells you to',
           );
         replaceKeyFile(previous, present.bytes, file);
-        replaceKeyFile(file, random(32));
+        replaceKeyFile(file, systemRandom(32));
         wipeStoreKey(present);
         return { file, previous };
       }),
@@ -91,7 +91,7 @@ export const identityCommand = () =>
   );
 
 function create(file: string, options: Partial<Sealing>, write: (key: Uint8Array) => void): object {
-  const { publicKey, secretKey } = generateIdentityKey(random);
+  const { publicKey, secretKey } = generateIdentityKey(systemRandom);
   const sealing = parseSealingOptions(options);
   write(sealing ? seal(secretKey, sealing) : secretKey);
   wipe(secretKey);

@@ -3,13 +3,14 @@ import { existsSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { parseServiceUrl } from '@secagg/client';
 import {
+  formatSuggestion,
   hashToken,
   loginLine,
   type LoginRole,
   loginRoles,
-  formatSuggestion,
   parseLogins,
   readLogins,
+  systemRandom,
 } from '@secagg/host';
 import { signedMessage } from '@secagg/schema';
 import { command, group } from '../command';
@@ -17,7 +18,6 @@ import { makeDirectory, readText, replaceFile, withFileLock } from '../files';
 import { coordinatorUrl, findOperatorDirectory, operatorOption, urlArgument } from '../fleet-lookup';
 import { CommandError } from '../output';
 import { oneOf } from '../parse';
-import { random } from '../random';
 import { signRequest } from './operator';
 
 const TOKEN_BYTES = 32;
@@ -37,7 +37,7 @@ export const loginCommand = () =>
         'viewer',
       )
       .action(async (name, { file, role }) => {
-        const token = Buffer.from(random(TOKEN_BYTES)).toString('base64url');
+        const token = Buffer.from(systemRandom(TOKEN_BYTES)).toString('base64url');
         const line = loginLine({ name, role, tokenHash: hashToken(token) });
         makeDirectory(dirname(file));
         await withFileLock(file, () => write(file, [...linesWithout(file, name), line]));

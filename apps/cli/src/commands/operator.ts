@@ -1,11 +1,10 @@
 /** Signs operator requests with the key of a party that has the operator role. */
 import { join } from 'node:path';
 import { identityPublicKey, wipe } from '@secagg/crypto';
-import { readIdentityFile, takeStoreKey, wipeStoreKey } from '@secagg/host';
+import { readIdentityFile, systemRandom, takeStoreKey, wipeStoreKey } from '@secagg/host';
 import { type Identity, sameBytes, signDocument } from '@secagg/protocol';
 import { type ClusterHash, operatorRequestMessage, type RoundOverrides, type Signed } from '@secagg/schema';
 import { readCertificate } from '../fleet-directory';
-import { random } from '../random';
 import { cliSettings } from '../settings';
 
 type Action =
@@ -20,7 +19,8 @@ type Action =
 /** Signs a single-use request for one action. */
 export const signRequest = (directory: string, action: Action): Promise<Signed> =>
   asOperator(directory, ({ id, secretKey }, fleet) => {
-    const request = { v: 1 as const, fleet, operator: id, nonce: random(16), issued_at_ms: Date.now(), ...action };
+    const nonce = systemRandom(16);
+    const request = { v: 1 as const, fleet, operator: id, nonce, issued_at_ms: Date.now(), ...action };
     return signDocument(operatorRequestMessage, fleet, request, secretKey);
   });
 

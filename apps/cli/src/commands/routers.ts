@@ -1,5 +1,5 @@
 /** The `routers` commands, which invite, approve and revoke parties by name. */
-import { shellQuote } from '@secagg/host';
+import { shellQuote, systemRandom } from '@secagg/host';
 import { invitationText, invite, LONGEST_INVITATION_MS } from '@secagg/protocol';
 import { partyId } from '@secagg/schema';
 import { HOUR_MS, signNextRoster } from '../authority';
@@ -20,7 +20,6 @@ import {
 import { CommandResult, UsageError } from '../output';
 import { list, oneOf, positive, positiveCount, parseText } from '../parse';
 import { signAndPublish } from '../publish';
-import { random } from '../random';
 import { fleetOverview, formatCertificate } from './fleet-show';
 import { asOperator } from './operator';
 
@@ -111,7 +110,7 @@ const inviteCommand = () =>
           const { organisation = fleet } = options;
           const authorityKey = directory.publicKey();
           const terms = { fleet, authorityKey, id, roles, organisation, cluster, issuedAtMs, notAfterMs };
-          return { id, roles, token: { ...invite(operator, terms, random), ...called } };
+          return { id, roles, token: { ...invite(operator, terms, systemRandom), ...called } };
         }),
       );
       const [join, expires] = [`secagg join ${shellQuote(url)}`, new Date(notAfterMs).toISOString()];

@@ -13,6 +13,7 @@ import {
 } from '@secagg/protocol';
 import { SecaggError } from '@secagg/schema';
 import { listFleetProblems } from '../problems';
+import { type SetUp as ServiceSetUp } from '../service-set-up';
 import { withClient } from '../services';
 import { fault, type Finding, ok, toFindings } from './finding';
 
@@ -20,10 +21,7 @@ export const COORDINATOR_TITLE = 'Secagg coordinator';
 const once = { attempts: 1 };
 
 /** The settings of the service that is being checked. Only a node has a cluster. */
-interface SetUp {
-  readonly cluster?: string | undefined;
-  readonly coordinatorCaFile?: string | undefined;
-}
+type SetUp = Pick<ServiceSetUp, 'cluster' | 'coordinatorCaFile'>;
 
 interface Keys {
   readonly identity: Identity | undefined;

@@ -1,16 +1,16 @@
 import { generateIdentityKey } from '@secagg/crypto';
+import { systemRandom } from '@secagg/host';
 import { invitationText, invite } from '@secagg/protocol';
 import { clusterHash, partyId } from '@secagg/schema';
 import fc from 'fast-check';
-import { random } from '../random';
 import { formatShortInvitation, parseAnyInvitation } from './short-invitation';
 
-const operator = { id: partyId.parse('operator'), ...generateIdentityKey(random) };
+const operator = { id: partyId.parse('operator'), ...generateIdentityKey(systemRandom) };
 const createToken = (cluster: string, organisation = 'demo') => {
   const party = { id: partyId.parse('router-0'), roles: ['router' as const], organisation };
   const times = { issuedAtMs: 1_800_000_000_000, notAfterMs: 1_800_259_200_000 };
-  const fleet = { fleet: 'demo', authorityKey: random(32), cluster: clusterHash.parse(cluster) };
-  return invite(operator, { ...fleet, ...party, ...times }, random);
+  const fleet = { fleet: 'demo', authorityKey: systemRandom(32), cluster: clusterHash.parse(cluster) };
+  return invite(operator, { ...fleet, ...party, ...times }, systemRandom);
 };
 const short = formatShortInvitation(createToken('ab'.repeat(32)));
 
