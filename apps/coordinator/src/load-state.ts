@@ -24,13 +24,13 @@ import { openSqlite, sqliteLog } from './store/sqlite';
 
 export type LoadedState = Awaited<ReturnType<typeof loadState>>;
 
-/** Throws if the files, configuration or database are unusable. Nothing is left open in that case. */
+/** Throws if the files, configuration or database are unusable. The service then closes what was opened. */
 export async function loadState({ config, logger, onFailure, now, environment, start }: ServiceContext<Config>) {
   const files = await readStartFiles(config, environment, (problem) => logger.warn(problem));
   const { storeKey, authorityKey, documents, freshness } = files;
   const { sealed, ...keys } = files.identity;
   // Also erase the key if the start fails before the key is normally erased below.
-  await start({ name: 'store key', stop: () => wipeStoreKey(storeKey) });
+  await start({ stop: () => wipeStoreKey(storeKey) });
   if (!sealed)
     logger.warn('the identity key is stored unencrypted; run `secagg identity seal` to seal it under a store key');
   const changes = new Changes();
@@ -38,35 +38,30 @@ export async function loadState({ config, logger, onFailure, now, environment, s
   const backend = await checkStoredAuthority(formatSetting('authorityKeyFile'), 'the database', () =>
     openStorageBackend({ config, authorityKey, documents, validateFleet, changes, logger, onFailure, now }),
   );
+  await start({ stop: () => backend.close() });
   const { journal, intake, store } = backend;
-  try {
-    // Detect a read-only database now, rather than at the first event.
-    await store.check();
-    endStoreKeyChange(storeKey, config, (text) => logger.warn(text));
-    wipeStoreKey(storeKey);
-    await validateFleet(journal.state.view);
-    // Skip the statement if it has expired or is older than the one in the journal.
-    if (freshness)
-      await journal
-        .record((state) => takeFreshness(state, freshness, backend.now()))
-        .catch((error: unknown) => {
-          if (!(error instanceof SecaggError)) throw error;
-          logger.warn(failureFields(error), 'ignoring the statement in freshnessFile');
-        });
-    wakeOnEvents(changes, journal);
-    const scores = new Scores(store, await store.clusterRecords());
-    const context = {
-      identity: { id: config.id, ...keys },
-      timings: config.timings,
-      quarantinedUntil: (cluster: string, router: string) =>
-        scores.quarantinedUntil(journal.state.view, cluster, router),
-    };
-    const runtime: RuntimeState = { journal, intake, context, store, changes, now: backend.now };
-    return { backend, runtime, scores };
-  } catch (error) {
-    await backend.close();
-    throw error;
-  }
+  // Detect a read-only database now, rather than at the first event.
+  await store.check();
+  endStoreKeyChange(storeKey, config, (text) => logger.warn(text));
+  wipeStoreKey(storeKey);
+  await validateFleet(journal.state.view);
+  // Skip the statement if it has expired or is older than the one in the journal.
+  if (freshness)
+    await journal
+      .record((state) => takeFreshness(state, freshness, backend.now()))
+      .catch((error: unknown) => {
+        if (!(error instanceof SecaggError)) throw error;
+        logger.warn(failureFields(error), 'ignoring the statement in freshnessFile');
+      });
+  wakeOnEvents(changes, journal);
+  const scores = new Scores(store, await store.clusterRecords());
+  const context = {
+    identity: { id: config.id, ...keys },
+    timings: config.timings,
+    quarantinedUntil: (cluster: string, router: string) => scores.quarantinedUntil(journal.state.view, cluster, router),
+  };
+  const runtime: RuntimeState = { journal, intake, context, store, changes, now: backend.now };
+  return { backend, runtime, scores };
 }
 
 /** Opens the configured backend. The replica code is loaded only if the database is PostgreSQL. */

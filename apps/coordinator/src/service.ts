@@ -33,7 +33,7 @@ import { attachLogsAndMetrics } from './logs-and-metrics';
 import { type LoadedState, loadState } from './load-state';
 import { RegressionReports } from './regressions/regression-reports';
 import { computeBudgetMetrics } from './rounds/budget';
-import { LiveClusters, reload, type Reloading, applyClusters } from './rounds/clusters';
+import { ClusterReloader, LiveClusters } from './rounds/clusters';
 import { HARD_CAP_BYTES } from './rounds/contributions';
 import { isFinal } from './rounds/live-rounds';
 import { scheduleWarnings } from './rounds/plan-problems';
@@ -75,34 +75,15 @@ async function openCoordinator(
   const logger = context.logger.child({}, { serializers: { cluster: clusters.getName, next_rounds: clusters.named } });
   const traces = await startTraces('coordinator', config.id, logger, environment);
   let hasStarted = false;
-  await start(
-    { name: 'log', stop: () => hasStarted && logger.info('coordinator has stopped') },
-    { name: 'traces', stop: () => traces.stop() },
-  );
+  await start({ stop: () => hasStarted && logger.info('coordinator has stopped') }, traces);
   const opened = await loadState({ ...context, logger });
-  const { backend, runtime } = opened;
-  await start({ name: 'database', stop: () => backend.close() });
-  const parts = wire({ ...context, logger }, opened, clusters, settings);
+  const { runtime } = opened;
+  const { parts, face, readiness, methods } = wire({ ...context, logger }, opened, clusters, settings);
   traceRounds(runtime, traces);
-  await start(
-    parts.metrics,
-    parts.replica?.clusters,
-    parts.regressions,
-    parts.finisher,
-    parts.replica?.tasks,
-    parts.face,
-    parts.monitors,
-    ...(parts.replica?.activityTasks ?? []),
-    parts.driver,
-    parts.freshness,
-    parts.readiness,
-    parts.epochs,
-    parts.triggers,
-    parts.retention,
-  );
+  await start(...parts);
   hasStarted = true;
   const { journal, now } = runtime;
-  const address = parts.face.address();
+  const address = face.address();
   logger.info(
     {
       ...address,
@@ -112,14 +93,10 @@ async function openCoordinator(
     },
     'coordinator is listening',
   );
-  return {
-    address,
-    checkReadiness: () => parts.readiness.checkStore().then(() => parts.readiness.problems()),
-    methods: { reload: parts.reload, release: parts.retention.release },
-  };
+  return { address, checkReadiness: () => readiness.checkStore().then(() => readiness.problems()), methods };
 }
 
-/** Creates and connects the coordinator's parts without starting them. */
+/** Creates and connects the coordinator's parts, and lists them in the order in which they must start. */
 function wire(
   { config, logger, environment, registry, ownsProcess }: ServiceContext<Config>,
   { backend, runtime, scores }: LoadedState,
@@ -166,7 +143,7 @@ function wire(
   const triggers = new RoundTriggers(runtime, clusters.all, waiting, observer.roundRefused, observer.roundsPutOff);
   const memberLiveness = new MemberLiveness(now());
   const served = new ServedSignals(runtime, metrics);
-  const parts = { clusters, waiting, routerActivity, memberLiveness, finisher, refreshScores };
+  const shared = { clusters, waiting, routerActivity, memberLiveness, finisher, refreshScores };
   const refreshGauges = () => {
     checkFreshness();
     readiness.check();
@@ -193,28 +170,21 @@ function wire(
     metrics.invalidSenders(new Map([...senders].map(([cluster, ids]) => [cluster, ids.length])));
   };
   let activeSettings = settings;
-  const readConfig = (from: Settings<object>) => readServiceSettings(configSchema, from, environment).config;
   const configFile = splitSettings(settings).configFile ?? environment.SECAGG_CONFIG ?? '';
-  const reloading: Reloading = {
-    config,
-    read: () => readConfig(activeSettings),
-    journal,
-    clusters,
-    onChanged: () => {
-      readiness.plansChanged();
-      warnAboutSchedules();
-    },
-    share: () => replica?.clusters,
-    log: logger,
-  };
+  const reloader = new ClusterReloader(config, journal, clusters, logger, () => {
+    readiness.plansChanged();
+    warnAboutSchedules();
+  });
   const replica = backend.replica?.({
-    ...parts,
+    ...shared,
     runtime,
-    take: (next) => applyClusters(reloading, next, 'another replica'),
+    take: (next) => reloader.apply(next, 'another replica'),
     changedMs: statSync(configFile, { throwIfNoEntry: false })?.mtimeMs,
     roundFailed,
     unexpected,
   });
+  const reload = (from: Settings<object>) =>
+    reloader.reload(readServiceSettings(configSchema, from, environment).config, replica?.clusters);
   const logins = new Logins(
     config.loginsFile === undefined ? () => [] : watchedLogins(formatSetting('loginsFile'), config.loginsFile),
     runtime.context.identity.secretKey,
@@ -222,7 +192,7 @@ function wire(
     (name) => certifiedLogin(journal.state, name, now()),
   );
   const operations = createOperations(runtime, {
-    ...parts,
+    ...shared,
     config,
     views,
     misbehaviour,
@@ -230,7 +200,7 @@ function wire(
     triggers,
     proofs: new ProofSource(runtime, finisher),
     rounds: new RoundLister(runtime),
-    reload: () => reload(reloading),
+    reload: () => reload(activeSettings),
     metrics,
     refreshGauges,
     readiness,
@@ -239,7 +209,7 @@ function wire(
     logins,
     page: new URL('./dashboard/', import.meta.url),
   });
-  const faces = httpServers(operations, config, {
+  const { face, monitors } = httpServers(operations, config, {
     fresh: () => journal.fresh(),
     reading: () => journal.reading(),
     logins,
@@ -256,33 +226,34 @@ function wire(
     renewBeforeMs: config.epochRenewBeforeMs ?? renewBefore(config),
     setupTimeoutMs: config.epochSetupTimeoutMs,
   };
-  return {
-    reload: async (next: Settings<object> = activeSettings) => {
+  const isLost = memberLiveness.isCommitteeLost.bind(memberLiveness);
+  const cleanUp = retention(runtime, config, unexpected);
+  const methods: Methods = {
+    async reload(next = activeSettings) {
       if (closing.signal.aborted) throw new SecaggError('unavailable', 'the service has been closed');
-      await reload({ ...reloading, read: () => readConfig(next) });
+      await reload(next);
       activeSettings = next;
     },
-    metrics: registry && registration('shared metrics', () => metrics.addTo(registry, refreshGauges)),
-    replica,
-    regressions,
-    /** On replicas, the task runner invokes the finisher, so it does not watch the journal itself. */
-    finisher: {
-      name: 'finished rounds',
-      start: () => (replica ? undefined : finisher.watch()),
-      stop: () => finisher.stop(),
-    },
-    ...faces,
-    driver,
-    freshness: every('freshness', 1000, checkFreshness, true),
-    readiness,
-    epochs: config.autoEpochs
-      ? new AutoEpochs(runtime, epochs, observer.epochStarted, unexpected, (...at) =>
-          memberLiveness.isCommitteeLost(...at),
-        )
-      : undefined,
-    triggers,
-    retention: retention(runtime, config, unexpected),
+    release: cleanUp.release,
   };
+  const parts = [
+    registry && registration(() => metrics.addTo(registry, refreshGauges)),
+    replica?.clusters,
+    regressions,
+    // On replicas, the task runner invokes the finisher, so it does not watch the journal itself.
+    { start: () => (replica ? undefined : finisher.watch()), stop: () => finisher.stop() },
+    replica?.tasks,
+    face,
+    monitors,
+    ...(replica?.activityTasks ?? []),
+    driver,
+    every(1000, checkFreshness, true),
+    readiness,
+    config.autoEpochs ? new AutoEpochs(runtime, epochs, observer.epochStarted, unexpected, isLost) : undefined,
+    triggers,
+    cleanUp,
+  ];
+  return { parts, face, readiness, methods };
 }
 
 /**

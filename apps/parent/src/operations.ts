@@ -94,7 +94,7 @@ export function createOperations(
     }),
     getHealth('alive'),
     getReadiness('Check that all cohorts are reachable and that their rounds verify', {}, async () => ({
-      reasons: [...storeProblems(store), ...notReady(cohorts)],
+      reasons: listProblems(store, cohorts),
       also: {},
     })),
     getStoreReadiness('Check that rounds can be stored', 'The store is not writable', () => storeProblems(store)),
@@ -106,19 +106,18 @@ export function createOperations(
   return [...operations, getOpenApi('Secagg parent', operations)];
 }
 
+export const listProblems = (store: ParentStore, cohorts: readonly Cohort[]): NotReady[] =>
+  storeProblems(store).concat(notReady(cohorts));
+
 /** Lists the cohorts that have problems. Totals are still produced without them. */
 const notReady = (cohorts: readonly Cohort[]): NotReady[] =>
-  cohorts.flatMap(({ config: { fleet }, problem }) =>
-    problem === undefined
-      ? []
-      : [
-          {
-            reason: 'cohort_left_out',
-            detail: `${fleet}: ${problem}`,
-            action: "check the cohort's coordinator and its entry under `cohorts`",
-          },
-        ],
-  );
+  cohorts
+    .filter(({ problem }) => problem !== undefined)
+    .map(({ config: { fleet }, problem }) => ({
+      reason: 'cohort_left_out',
+      detail: `${fleet}: ${problem}`,
+      action: "check the cohort's coordinator and its entry under `cohorts`",
+    }));
 
 function storeProblems(store: ParentStore): NotReady[] {
   try {

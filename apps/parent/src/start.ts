@@ -2,39 +2,42 @@
 import { join } from 'node:path';
 import { CoordinatorClient, pause } from '@secagg/client';
 import {
+  createDataDirectory,
   failureFields,
   loops,
-  createDataDirectory,
   type OnSignal,
   readIdentityFile,
   readStoredState,
   runService,
-  type ServiceProcess,
+  type ServiceContext,
   settingName,
-  startParts,
+  startService,
 } from '@secagg/host';
 import { httpServers } from '@secagg/http';
 import { createParentMetrics } from '@secagg/metrics';
 import { SecaggError } from '@secagg/schema';
 import { Cohort } from './cohort';
 import { type Config, configSchema } from './config';
-import { createOperations } from './operations';
+import { createOperations, listProblems } from './operations';
 import { ParentStore } from './store';
 
 /** How long shutdown waits for requests in progress. */
 const STOP_GRACE_MS = 5000;
 
-async function start({ config, logger: log, exit: onFailure }: ServiceProcess<Config>) {
-  const { id, identityKeyFile, dataDir, groupAccess, totalEveryMs, totalRetentionMs } = config;
-  const { secretKey } = readIdentityFile(settingName('identityKeyFile'), identityKeyFile, id, undefined, groupAccess);
+const readIdentity = ({ id, identityKeyFile, groupAccess }: Config) =>
+  readIdentityFile(settingName('identityKeyFile'), identityKeyFile, id, undefined, groupAccess);
+
+async function open({ config, logger: log, start }: ServiceContext<Config>) {
+  const { id, dataDir, groupAccess, totalEveryMs, totalRetentionMs } = config;
+  const { secretKey } = readIdentity(config);
   createDataDirectory(settingName('dataDir'), dataDir);
   const store = await readStoredState(join(dataDir, 'parent.db'), async () => ParentStore.open(dataDir, groupAccess));
   const metrics = createParentMetrics();
-  const cohorts = config.cohorts.map((cohort) => {
-    const client = new CoordinatorClient({ url: cohort.coordinatorUrl });
-    const onRejected = ({ code }: SecaggError) => metrics.messageRefused(code);
-    return { client, cohort: new Cohort(cohort, { client, store, now: Date.now, log, onRejected }) };
-  });
+  const onRejected = ({ code }: SecaggError) => metrics.messageRefused(code);
+  const clients = config.cohorts.map(({ coordinatorUrl: url }) => new CoordinatorClient({ url }));
+  const cohorts = clients.map(
+    (client, i) => new Cohort(config.cohorts[i], { client, store, now: Date.now, log, onRejected }),
+  );
 
   /** Closes totals at each multiple of the interval. Rounds that arrive later go into the next total. */
   async function addUp(signal: AbortSignal): Promise<void> {
@@ -52,24 +55,18 @@ async function start({ config, logger: log, exit: onFailure }: ServiceProcess<Co
     }
   }
 
-  const followed = cohorts.map(({ cohort }) => cohort);
-  const { face, monitors } = httpServers(createOperations({ id, secretKey }, store, followed, metrics), config, {
+  const { face, monitors } = httpServers(createOperations({ id, secretKey }, store, cohorts, metrics), config, {
     closing: new AbortController(),
     graceMs: STOP_GRACE_MS,
     log,
     metrics,
     largestBodyBytes: 0,
   });
-  const stop = await startParts([
-    { name: 'database', stop: () => store.close() },
-    { name: 'clients', stop: () => Promise.all(cohorts.map(({ client }) => client.close())) },
-    face,
-    monitors,
-    loops([addUp, ...followed.map(({ follow }) => follow)], onFailure),
-  ]);
+  await start({ stop: () => store.close() }, { stop: () => Promise.all(clients.map((client) => client.close())) });
+  await start(face, monitors, loops([addUp, ...cohorts.map(({ follow }) => follow)]));
   const address = face.address();
   log.info({ ...address, cohorts: cohorts.length }, 'parent is listening');
-  return { close: stop };
+  return { address, checkReadiness: () => listProblems(store, cohorts), methods: {} };
 }
 
 /** Runs the parent as a process. */
@@ -79,9 +76,8 @@ export const run = (onSignal: OnSignal): Promise<void> =>
       name: 'parent',
       description: 'Verifies and adds up the results that several fleets have published.',
       schema: configSchema,
-      check: async ({ id, identityKeyFile, groupAccess }) =>
-        readIdentityFile(settingName('identityKeyFile'), identityKeyFile, id, undefined, groupAccess),
-      start,
+      check: async (config) => readIdentity(config),
+      start: (owner) => startService({ name: 'parent', schema: configSchema, open }, owner, {}),
       graceMs: () => STOP_GRACE_MS,
     },
     onSignal,

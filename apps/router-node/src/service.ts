@@ -78,19 +78,16 @@ async function openNode(context: ServiceContext<Config>, options: WorkerOptions)
   if (config.auditorsPerRound !== undefined)
     logger.warn(`${named('auditorsPerRound')} has no effect; run \`secagg audit\` on a schedule instead`);
   const files = await readStartFiles(config, environment, (problem) => logger.warn(problem));
-  await start({ name: 'store key', stop: () => wipeStoreKey(files.storeKey) });
+  await start({ stop: () => wipeStoreKey(files.storeKey) });
   const traces = await startTraces('router-node', config.id, logger, environment);
-  await start({ name: 'traces', stop: () => traces.stop() });
+  await start(traces);
   const node = createNode(context, files, traces);
-  await start({ name: 'coordinator client', stop: () => node.client.close() });
+  await start({ stop: () => node.client.close() });
   const stores = await openStores(node, files, options, context);
-  await start(
-    { name: 'stores', stop: () => stores.close() },
-    { name: 'data releases', stop: () => stores.releases.stop() },
-  );
+  await start({ stop: () => stores.close() }, { stop: () => stores.releases.stop() });
   const parts = wire(node, stores, files.token, { ...context, withoutFeatures: options.withoutFeatures });
   const { metrics, direct, vectors, face, monitors, loops, checkReadiness } = parts;
-  await start(metrics, direct, { name: 'vector calls', stop: () => vectors.close() }, face, monitors, loops);
+  await start(metrics, direct, { stop: () => vectors.close() }, face, monitors, loops);
   // Comparisons allocate enough on the main thread for V8 to enlarge its young generation by about 25 MB.
   if (context.ownsProcess && config.compareTraffic) setFlagsFromString('--semi-space-growth-factor=1');
   const address = face.address();
@@ -101,7 +98,7 @@ async function openNode(context: ServiceContext<Config>, options: WorkerOptions)
 
 /** Creates and connects the node's components without starting them. */
 function wire(node: Node, stores: Stores, token: StartFiles['token'], context: ServiceContext<Config> & WorkerOptions) {
-  const { registry, onFailure } = context;
+  const { registry } = context;
   const { config, log, metrics } = node;
   const { store, observations, releases, seats } = stores;
   const standing = new Standing(store.misbehaviour, metrics, log, node.now);
@@ -186,7 +183,7 @@ function wire(node: Node, stores: Stores, token: StartFiles['token'], context: S
     (signal) => enforceRetention(router, signal),
   ];
   return {
-    metrics: registry && registration('shared metrics', () => metrics.addTo(registry, refreshGauges)),
+    metrics: registry && registration(() => metrics.addTo(registry, refreshGauges)),
     vectors: router.vectors,
     checkReadiness: () => {
       // Start a store check, as `/readyz` does. A later call reports its result.
@@ -202,7 +199,7 @@ function wire(node: Node, stores: Stores, token: StartFiles['token'], context: S
       metrics,
       largestBodyBytes: Math.max(MAX_PAYLOADS_BYTES, fleetDocumentsMessage.maxBytes),
     }),
-    loops: loops(config.standalone ? ownLoops : [...fleetLoops, ...ownLoops], onFailure),
+    loops: loops(config.standalone ? ownLoops : [...fleetLoops, ...ownLoops]),
   };
 }
 

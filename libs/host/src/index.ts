@@ -1,5 +1,5 @@
 export { collectGarbage, collectRegularly } from './collect-garbage';
-export { closeAll, every, loops, type Part, registration, startParts, Watch } from './parts';
+export { closeAll, every, loops, type Part, registration, Watch } from './parts';
 export { DocumentsDirectory } from './documents-directory';
 export { Polls } from './polls';
 export { ignoreBrokenPipe, type OnSignal, runConfigCheck, runService } from './run-service';

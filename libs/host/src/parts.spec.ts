@@ -1,4 +1,16 @@
-import { every, type Part, startParts } from './parts';
+import { z } from 'zod';
+import { every, type Part } from './parts';
+import { type ServiceContext, startService } from './start-service';
+
+/** Starts a service that consists of the parts, and returns the function that closes it. */
+async function startParts(parts: Part[]): Promise<() => Promise<void>> {
+  const schema = z.object({ id: z.string().default('test'), logLevel: z.string().default('silent') });
+  const open = async ({ start }: ServiceContext<z.infer<typeof schema>>) => {
+    await start(...parts);
+    return { address: { socket: 'unused' }, checkReadiness: () => [], methods: {} };
+  };
+  return (await startService({ name: 'test', schema, open }, {}, {})).close;
+}
 
 /** Creates parts that record when they are started and stopped. */
 function createRecordingParts(names: readonly string[], failing: readonly string[] = []) {
@@ -8,7 +20,7 @@ function createRecordingParts(names: readonly string[], failing: readonly string
     done.push(what);
     if (failing.includes(what)) throw new Error(what);
   };
-  const parts = names.map((name): Part => ({ name, start: note(`start ${name}`), stop: note(`stop ${name}`) }));
+  const parts = names.map((name): Part => ({ start: note(`start ${name}`), stop: note(`stop ${name}`) }));
   return { parts, done };
 }
 
@@ -36,10 +48,7 @@ it('stops the remaining parts after one fails to stop', async () => {
 
 it('accepts parts that only start or only stop', async () => {
   const done: string[] = [];
-  const stop = await startParts([
-    { name: 'a', stop: () => done.push('stop a') },
-    { name: 'b', start: () => done.push('start b') },
-  ]);
+  const stop = await startParts([{ stop: () => done.push('stop a') }, { start: () => done.push('start b') }]);
   await stop();
   expect(done).toEqual(['start b', 'stop a']);
 });
@@ -48,7 +57,7 @@ it('runs a periodic task without overlap and awaits it when stopping', async () 
   jest.useFakeTimers();
   try {
     const ends: (() => void)[] = [];
-    const part = every('a', 10, () => new Promise<void>((resolve) => ends.push(resolve)));
+    const part = every(10, () => new Promise<void>((resolve) => ends.push(resolve)));
     part.start?.();
     await jest.advanceTimersByTimeAsync(35);
     expect(ends).toHaveLength(1);

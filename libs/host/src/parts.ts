@@ -3,36 +3,9 @@ import { setMaxListeners } from 'node:events';
 
 /** A component of a service. Components start in order and stop in reverse order. */
 export interface Part {
-  readonly name: string;
   /** @param onFailure receives a fatal error from work that continues in the background */
   start?(onFailure?: (error: unknown) => void): unknown;
   stop?(): unknown;
-}
-
-/**
- * Starts the parts sequentially, skipping undefined entries (parts disabled by the configuration). If a part fails to
- * start, stops those already started and rethrows the error.
- * @returns an idempotent function that stops all parts in reverse order, even if some fail, and then throws the first
- * failure
- */
-export async function startParts(
-  parts: readonly (Part | undefined)[],
-  onFailure?: (error: unknown) => void,
-): Promise<() => Promise<void>> {
-  const started: Part[] = [];
-  const stop = (): Promise<void> => closeAll([...started].reverse().map((part) => () => part.stop?.()));
-  for (const part of parts) {
-    try {
-      await part?.start?.(onFailure);
-    } catch (error) {
-      // Report the startup error, not any later error from stopping.
-      await stop().catch(() => undefined);
-      throw error;
-    }
-    if (part) started.push(part);
-  }
-  let stopping: Promise<void> | undefined;
-  return () => (stopping ??= stop());
 }
 
 function rethrow(error: unknown): void {
@@ -43,11 +16,10 @@ function rethrow(error: unknown): void {
  * Runs a task periodically, without overlapping runs. Stopping waits for the run in progress.
  * @param runsImmediately also run the task immediately on start
  */
-export function every(name: string, ms: number, run: () => unknown, runsImmediately = false): Part {
+export function every(ms: number, run: () => unknown, runsImmediately = false): Part {
   let timer: NodeJS.Timeout | undefined;
   let running: Promise<unknown> | undefined;
   return {
-    name,
     start: (onFailure = rethrow) => {
       const begin = (): void => {
         running ??= Promise.resolve(run())
@@ -73,20 +45,17 @@ export function every(name: string, ms: number, run: () => unknown, runsImmediat
 }
 
 /** A part that calls `register` on start, and the function that `register` returned on stop. */
-export function registration(name: string, register: () => () => void): Part {
+export function registration(register: () => () => void): Part {
   let unregister: (() => void) | undefined;
-  return { name, start: () => void (unregister = register()), stop: () => unregister?.() };
+  return { start: () => void (unregister = register()), stop: () => unregister?.() };
 }
 
 /** A part that runs a check on start and then periodically. */
 export abstract class Watch implements Part {
   private readonly periodicCheck: Part;
 
-  constructor(
-    readonly name: string,
-    everyMs: number,
-  ) {
-    this.periodicCheck = every(name, everyMs, () => this.check(), true);
+  constructor(everyMs: number) {
+    this.periodicCheck = every(everyMs, () => this.check(), true);
   }
 
   abstract check(): unknown;
@@ -113,18 +82,14 @@ export async function closeAll(closers: readonly (() => unknown)[]): Promise<voi
   if (failures.length > 0) throw failures[0];
 }
 
-/** @param onFailure called if a loop fails; errors thrown after the loops are stopped are ignored */
-export function loops(
-  runs: readonly ((signal: AbortSignal) => Promise<void>)[],
-  onFailure: (error: unknown) => void,
-): Part {
+/** Runs background loops. A loop that fails stops the service, unless the loops have already been stopped. */
+export function loops(runs: readonly ((signal: AbortSignal) => Promise<void>)[]): Part {
   const stopping = new AbortController();
   // Every timer and request in a loop adds a listener to this signal.
   setMaxListeners(0, stopping.signal);
   let running: Promise<void>[] = [];
   return {
-    name: 'loops',
-    start: () => {
+    start: (onFailure = rethrow) => {
       running = runs.map((run) =>
         run(stopping.signal).catch((error: unknown) => {
           if (!stopping.signal.aborted) onFailure(error);

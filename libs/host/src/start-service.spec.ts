@@ -16,7 +16,7 @@ const schema = z.strictObject({
 /** Starts a service with two parts that record when they stop, followed by `last`. */
 function start(last?: Part, options: HostOptions = {}, settings = {}) {
   const stopped: string[] = [];
-  const part = (name: string): Part => ({ name, stop: () => stopped.push(name) });
+  const part = (name: string): Part => ({ stop: () => stopped.push(name) });
   const handle = startService(
     {
       name: 'test',
@@ -43,7 +43,7 @@ describe('startService', () => {
   });
 
   it('stops the started parts if the start fails', async () => {
-    const { stopped, handle } = start({ name: 'port', start: () => Promise.reject(new Error('no port')) });
+    const { stopped, handle } = start({ start: () => Promise.reject(new Error('no port')) });
     await expect(handle).rejects.toThrow('no port');
     expect(stopped).toEqual(['server', 'store']);
   });
@@ -61,7 +61,7 @@ describe('startService', () => {
     };
     const logger = { debug: fail, info: fail, warn: fail, error: fail };
     const write = jest.spyOn(process.stderr, 'write').mockReturnValue(true);
-    const task = every('task', 1, () => Promise.reject(new Error('disk full')));
+    const task = every(1, () => Promise.reject(new Error('disk full')));
     const service = await start(task, { logger }, { logLevel: 'info' }).handle;
     await expect(service.closed).rejects.toThrow('disk full');
     expect(write).toHaveBeenCalledWith(expect.stringContaining('cannot continue'));
@@ -78,7 +78,7 @@ describe('startService', () => {
     ],
   ])('when a periodic task %s', (_name, task) => {
     it('closes the service and reports the error through the handle', async () => {
-      const { stopped, handle } = start(every('task', 1, task));
+      const { stopped, handle } = start(every(1, task));
       const service = await handle;
       await expect(service.closed).rejects.toThrow('disk full');
       expect(stopped).toEqual(['server', 'store']);

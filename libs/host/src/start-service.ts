@@ -8,7 +8,7 @@ import { type NotReady, SecaggError } from '@secagg/schema';
 import { type Logger } from 'pino';
 import { type z } from 'zod';
 import { toHostFault } from './faults';
-import { closeAll, type Part, startParts } from './parts';
+import { closeAll, type Part } from './parts';
 import { createServiceLogger } from './service-logger';
 import { type MetricsRegistry, type ServiceHandle, type ServiceOptions, type Settings } from './service-types';
 import { ConfigError, type Environment, readSettings } from './settings/read-settings';
@@ -52,7 +52,7 @@ export interface ServiceContext<Config> {
   readonly onFailure: (error: unknown) => void;
   /** Aborts as soon as the service fails. */
   readonly failed: AbortSignal;
-  /** Starts parts in order. They stop in reverse order when the service closes or fails to start. */
+  /** Starts the defined parts in order. They stop in reverse order when the service closes or fails to start. */
   readonly start: (...parts: (Part | undefined)[]) => Promise<void>;
 }
 
@@ -149,7 +149,7 @@ class Lifecycle {
   isClosing = false;
   private readonly failure = new AbortController();
   readonly failed = this.failure.signal;
-  private readonly stops: (() => Promise<void>)[] = [];
+  private readonly stops: (() => unknown)[] = [];
   private hasStarted = false;
   private closing: Promise<void> | undefined;
   private settle!: (outcome: Promise<void>) => void;
@@ -165,7 +165,10 @@ class Lifecycle {
 
   start = async (...parts: (Part | undefined)[]): Promise<void> => {
     this.failed.throwIfAborted();
-    this.stops.unshift(await startParts(parts, this.fail));
+    for (const part of parts) {
+      await part?.start?.(this.fail);
+      if (part) this.stops.unshift(() => part.stop?.());
+    }
   };
 
   finishStart(): void {

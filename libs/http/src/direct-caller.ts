@@ -22,7 +22,6 @@ export interface DirectRequest {
 }
 
 export class DirectCaller implements Part {
-  readonly name = 'direct calls';
   private readonly operations: ReadonlyMap<string, Operation>;
   private readonly pending = new Set<Promise<unknown>>();
 

@@ -65,7 +65,6 @@ export function httpServers(
     const server = createHttpServer(served, { ...options, access });
     let address: Address | undefined;
     return {
-      name: 'http',
       start: async () => {
         address = await namingSettings(where, () => server.listen(where));
       },

@@ -57,7 +57,7 @@ export class AutoEpochs extends Watch {
     /** Returns whether members have become unresponsive and other candidates could replace them. */
     private readonly isCommitteeLost: (state: CoordinatorState, nowMs: number) => boolean = () => false,
   ) {
-    super('epochs', 250);
+    super(250);
   }
 
   /** Starts an epoch if one is needed and no setup is in progress. */

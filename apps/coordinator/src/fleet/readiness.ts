@@ -39,7 +39,7 @@ export class Readiness extends Watch {
     logger: Logger,
     metrics: Pick<CoordinatorMetrics, 'notReady'>,
   ) {
-    super('readiness', 1000);
+    super(1000);
     this.log = new ReadinessLog(logger, (reasons) => metrics.notReady(reasons));
   }
 

@@ -18,7 +18,6 @@ interface CachedReport {
 }
 
 export class RegressionReports implements Part {
-  readonly name = 'regression reports';
   private readonly cached = new Map<string, CachedReport>();
   /** Each cluster's latest update. Requests share an update until it starts, so that they never get an older result. */
   private readonly updates = new Map<string, { hasStarted: boolean; readonly result: Promise<FleetRegressions> }>();

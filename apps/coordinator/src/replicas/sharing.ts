@@ -47,7 +47,7 @@ export class ClusterShare extends Watch implements OtherReplicas {
     private readonly onError: (error: unknown) => void,
     private readonly fileChangedMs = 0,
   ) {
-    super('clusters of other replicas', 1000);
+    super(1000);
   }
 
   /**
@@ -139,7 +139,7 @@ export function shareActivity(
       if (!(error instanceof SecaggError) || error.code !== 'unavailable') onError(error);
     }
   };
-  return every('node activity at other replicas', ACTIVITY_INTERVAL_MS, share, true);
+  return every(ACTIVITY_INTERVAL_MS, share, true);
 }
 
 export function shareWaiting(
@@ -166,7 +166,7 @@ export function shareWaiting(
       for (const cluster of triggered) waiting.setElsewhere(cluster, []);
     }
   };
-  return every('waiting routers of other replicas', 300, share);
+  return every(300, share);
 }
 
 /** The interval for a full refresh, which catches updates missed during a database outage or a state rebuild. */
@@ -189,7 +189,7 @@ export function followScores(
   const refreshAll = async (): Promise<void> => {
     for (const { cluster } of journal.state.view.policy.clusters) await refresh(cluster);
   };
-  const again = every('scores of other replicas', SCORES_EVERY_MS, () => refreshAll().catch(failed));
+  const again = every(SCORES_EVERY_MS, () => refreshAll().catch(failed));
   return {
     ...again,
     start: (onFailure) => {

@@ -74,7 +74,6 @@ const CONCURRENCY = 2;
 
 /** Claims and runs queued tasks. Every replica has one runner. */
 export class TaskRunner implements Part {
-  readonly name = 'tasks';
   private timer: NodeJS.Timeout | undefined;
   /** Each worker runs until the queue is empty. */
   private readonly workers: (Promise<void> | undefined)[] = [];

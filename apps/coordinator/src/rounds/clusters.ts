@@ -38,48 +38,37 @@ export interface OtherReplicas {
   reloaded(before: readonly TriggeredCluster[]): Promise<void>;
 }
 
-export interface Reloading {
-  /** The configuration at startup. Only its clusters can be reloaded. */
-  readonly config: Config;
-  /** Rereads the configuration files and environment variables. Throws ConfigError. */
-  readonly read: () => Config;
-  readonly journal: Pick<CoordinatorJournal, 'state'>;
-  readonly clusters: LiveClusters;
-  readonly onChanged: () => void;
-  /** Returns the other replicas, if the database is shared. */
-  readonly share: () => OtherReplicas | undefined;
-  readonly log: Logger;
-}
+/** Changes the clusters. Each method throws a ConfigError and changes nothing if they violate the fleet policy. */
+export class ClusterReloader {
+  /** @param config The configuration at startup. Only its clusters can be reloaded. */
+  constructor(
+    private readonly config: Config,
+    private readonly journal: Pick<CoordinatorJournal, 'state'>,
+    private readonly clusters: LiveClusters,
+    private readonly log: Logger,
+    private readonly onChanged: () => void,
+  ) {}
 
-/**
- * Reloads the clusters from the configuration. Throws a ConfigError and changes nothing if the configuration is invalid
- * or violates the fleet policy.
- */
-export async function reload(reloading: Reloading): Promise<void> {
-  const { config, read, clusters, share, log } = reloading;
-  const next = read();
-  const before = [...clusters.all];
-  share()?.admit(next.clusters);
-  applyClusters(reloading, next.clusters, 'the configuration');
-  await share()?.reloaded(before);
-  const others = (Object.keys(config) as (keyof Config)[]).filter(
-    (field) => field !== 'clusters' && JSON.stringify(config[field]) !== JSON.stringify(next[field]),
-  );
-  if (others.length > 0)
-    log.warn({ fields: others }, 'these settings have also changed, but take effect only after a restart');
-}
+  /** Applies the clusters of a local configuration, and passes them on to the other replicas. */
+  async reload(next: Config, replicas: OtherReplicas | undefined): Promise<void> {
+    const before = [...this.clusters.all];
+    replicas?.admit(next.clusters);
+    this.apply(next.clusters, 'the configuration');
+    await replicas?.reloaded(before);
+    const fields = (Object.keys(this.config) as (keyof Config)[]).filter(
+      (field) => field !== 'clusters' && JSON.stringify(this.config[field]) !== JSON.stringify(next[field]),
+    );
+    if (fields.length > 0)
+      this.log.warn({ fields }, 'these settings have also changed, but take effect only after a restart');
+  }
 
-/** Applies new clusters. Throws a ConfigError and changes nothing if they violate the fleet policy. */
-export function applyClusters(
-  { journal, clusters, onChanged, log }: Omit<Reloading, 'config' | 'read' | 'share'>,
-  next: readonly TriggeredCluster[],
-  from: string,
-): void {
-  checkPlans(journal.state.view, next);
-  clusters.replace(next);
-  onChanged();
-  const keys = clusters.named(Object.fromEntries(next.map(({ plan }) => [plan.cluster, plan.keys.length])));
-  log.info({ keys }, `loaded clusters from ${from}; they apply from the next round`);
+  apply(next: readonly TriggeredCluster[], from: string): void {
+    checkPlans(this.journal.state.view, next);
+    this.clusters.replace(next);
+    this.onChanged();
+    const keys = this.clusters.named(Object.fromEntries(next.map(({ plan }) => [plan.cluster, plan.keys.length])));
+    this.log.info({ keys }, `loaded clusters from ${from}; they apply from the next round`);
+  }
 }
 
 /** Returns a cluster's plan and trigger. Throws `not_found` if the cluster is not configured. */

@@ -71,5 +71,5 @@ export function retention(
   const everyMs = Math.min(60_000, Math.max(1000, times.finishedRoundRetentionMs));
   const clock = new RetentionClock(runtime.now);
   const release = () => releaseFinishedRounds(runtime, times, clock).catch(onError);
-  return { ...every('retention', everyMs, release), release };
+  return { ...every(everyMs, release), release };
 }

@@ -49,7 +49,7 @@ export class RoundDriver extends Watch {
     private readonly runtime: RuntimeState,
     private readonly onFailure: (error: unknown, key: string) => void,
   ) {
-    super('rounds', TICK_MS);
+    super(TICK_MS);
     runtime.journal.onEvent((event) => this.after(event));
   }
 

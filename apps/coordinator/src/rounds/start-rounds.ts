@@ -36,7 +36,7 @@ export class RoundTriggers extends Watch {
     /** Called when a cluster's rounds are deferred, resume, or are deferred for a different reason. */
     private readonly onDeferred: (cluster: string, found: Deferral | undefined) => void = () => undefined,
   ) {
-    super('triggers', 100);
+    super(100);
     this.startedAtMs = runtime.now();
     runtime.journal.onEvent((event) => {
       if (event.type !== 'round-announced') return;
