@@ -2,8 +2,10 @@ import { mkdtempSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { rhoToEpsilon } from '@secagg/dp-noise';
-import { ConfigError } from '@secagg/host';
-import { readConfig } from './config';
+import { ConfigError, type Environment, readSettings } from '@secagg/host';
+import { configSchema } from './config';
+
+const readConfig = (environment: Environment) => readSettings(configSchema, environment).config;
 
 const directory = mkdtempSync(join(tmpdir(), 'secagg-config-'));
 const cluster = {

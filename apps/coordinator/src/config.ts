@@ -1,14 +1,5 @@
 /** The coordinator's settings. libs/host describes how they are loaded. Durations are in milliseconds. */
-import {
-  count,
-  type Environment,
-  hostNames,
-  listenHost,
-  path,
-  processFields,
-  readSettings,
-  settingName,
-} from '@secagg/host';
+import { count, hostNames, listenHost, path, processFields, settingName } from '@secagg/host';
 import { limitsSchema } from '@secagg/http';
 import { partyId } from '@secagg/schema';
 import { z } from 'zod';
@@ -138,12 +129,6 @@ export const configSchema = z
 export type Config = z.infer<typeof configSchema>;
 /** The settings as they appear in a configuration file. */
 export type CoordinatorSettings = z.input<typeof configSchema>;
-
-/**
- * Reads the configuration. Throws a {@link ConfigError} that lists every missing, unknown or invalid setting with its
- * environment variable.
- */
-export const readConfig = (environment: Environment): Config => readSettings(configSchema, environment).config;
 
 export const formatSetting = (field: keyof Config): string =>
   field === 'databaseUrl' ? settingName(field, 'DATABASE_URL') : settingName(field);

@@ -131,8 +131,7 @@ const recoverFromBackup = (log: JournalLog, role: JournalOptions['role']): Promi
     const mark = await turn.backupMark();
     let events: readonly CoordinatorEvent[] = [];
     if (mark) {
-      const read = async (after: number) => (await turn.newer(after)).entries;
-      const { memory, position } = await replayJournal(role, readPages(read, await read(0)), await turn.snapshot());
+      const { memory, position } = await replayJournal(role, readPages(turn.newer), await turn.snapshot());
       const { events: resuming } = resumeFromBackup(memory.state, mark, nowMs);
       // Contributions that were acknowledged in the dropped rounds keep their receipts.
       const lists: CoordinatorEvent[] = [];

@@ -7,6 +7,7 @@ import { type Kysely, sql } from 'kysely';
 import { kyselyOn, openPool } from '../src/replicas/connect';
 import { PostgresLog } from '../src/replicas/postgres-log';
 import { ReplicaStore, type Task } from '../src/replicas/replica-store';
+import { queueSums, queueTask, removeTasks } from '../src/replicas/tasks';
 import { type JournalEntry, type TaskChange } from '../src/store/journal-log';
 import { migrate, migrations, postgresTypes } from '../src/store/migrations';
 import { type CountRound } from '../src/store/round-store';
@@ -197,7 +198,7 @@ const LEASE_MS = 60_000;
 
   it('assigns each part of a closed round to exactly one replica', async () => {
     await contribute(Array.from({ length: 150 }, (_, i) => contribution(2 * i + 1, `r${i}`)));
-    await append([], [{ change: 'add-sums', roundKey: 'a/1' }]);
+    await append([], [queueSums('a/1')]);
     const [first, second] = await Promise.all(stores.map(claimAll));
     expect(names([...first, ...second]).sort()).toEqual(['sum a/1 0', 'sum a/1 1', 'sum a/1 2']);
     const parts = await Promise.all([...first, ...second].map((task) => all(stores[0].readTaskContributions(task))));
@@ -207,14 +208,7 @@ const LEASE_MS = 60_000;
 
   it('offers the publish task only after all sums are stored', async () => {
     await contribute([contribution(1, 'r1'), contribution(2, 'r1', 'b/1')]);
-    await append(
-      [],
-      [
-        { change: 'add-sums', roundKey: 'a/1' },
-        { change: 'add', kind: 'publish', roundKey: 'a/1' },
-        { change: 'add', kind: 'publish', roundKey: 'b/1' },
-      ],
-    );
+    await append([], [queueSums('a/1'), queueTask('publish', 'a/1'), queueTask('publish', 'b/1')]);
     const [one, two] = stores;
     expect(names(await claimAll(one))).toEqual(['publish b/1 0', 'sum a/1 0']);
     const words = bytes(60);
@@ -229,7 +223,7 @@ const LEASE_MS = 60_000;
   });
 
   it('reassigns a task only after its lease expires', async () => {
-    await append([], [{ change: 'add', kind: 'finish', roundKey: 'a/1' }]);
+    await append([], [queueTask('finish', 'a/1')]);
     const [dying, other] = stores;
     const task = (await dying.claimTask(LEASE_MS)) as Task;
     expect(await other.claimTask(LEASE_MS)).toBeUndefined();
@@ -241,19 +235,19 @@ const LEASE_MS = 60_000;
     await dying.endTask(task);
     expect(await claimAll(dying)).toEqual([]);
     await other.endTask(taken);
-    await append([], [{ change: 'add', kind: 'finish', roundKey: 'a/2' }]);
+    await append([], [queueTask('finish', 'a/2')]);
     expect(names(await claimAll(dying))).toEqual(['finish a/2 0']);
   });
 
   it('reruns a task that was requeued while running', async () => {
-    await append([], [{ change: 'add', kind: 'finish', roundKey: 'a/1' }]);
+    await append([], [queueTask('finish', 'a/1')]);
     const task = (await stores[0].claimTask(LEASE_MS)) as Task;
-    await append([], [{ change: 'add', kind: 'finish', roundKey: 'a/1' }]);
+    await append([], [queueTask('finish', 'a/1')]);
     // The same replica can claim it again while the first run is still in progress.
     const again = (await stores[0].claimTask(LEASE_MS)) as Task;
     await stores[0].endTask(task);
     expect(await db.selectFrom('tasks').select('holder').execute()).toEqual([{ holder: again.holder }]);
-    await append([], [{ change: 'remove', kinds: ['finish'], roundKey: 'a/1' }]);
+    await append([], [removeTasks(['finish'], 'a/1')]);
     await new Promise((resolve) => setTimeout(resolve, 10));
     expect(await stores[0].claimTask(LEASE_MS)).toBeUndefined();
   });

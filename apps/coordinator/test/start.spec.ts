@@ -1,12 +1,12 @@
 /** Tests startup errors. All problems must be reported together, by setting, and also by --check-config. */
 import { chmodSync, readdirSync, statSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
-import { runConfigCheck, type HostFault, toStartupFault } from '@secagg/host';
+import { type HostFault, readSettings, runConfigCheck, toStartupFault } from '@secagg/host';
 import { PASSWORD, TestPostgres } from '@secagg/testbed/postgres';
 import { random } from '@secagg/sandbox/random';
 import pg from 'pg';
 import { pino } from 'pino';
-import { readConfig } from '../src/config';
+import { configSchema } from '../src/config';
 import { checkStart } from '../src/key-files';
 import { toPermanentFault } from '../src/replicas/connect';
 import { startCoordinator } from '../src/service';
@@ -40,7 +40,7 @@ async function startedHere(
 const checkedHere = (fleet: CoordinatorFleet, config: object, environment: Environment = {}): Promise<string> =>
   runConfigCheck(async () => {
     const settings = { SECAGG_CONFIG: fleet.writeConfig(config), ...environment };
-    await checkStart(readConfig(settings), settings);
+    await checkStart(readSettings(configSchema, settings).config, settings);
   }).then(
     () => 'exit 0: the configuration is ok\n',
     (error: HostFault) => `exit ${error.exitCode}: coordinator: ${error.message}\n`,

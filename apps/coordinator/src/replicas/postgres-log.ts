@@ -10,14 +10,13 @@ import {
   type JournalEntry,
   type JournalLog,
   type Newer,
-  snapshotIn,
   type Turn,
   turnOn,
 } from '../store/journal-log';
 import { kyselyOnClient } from './connect';
 import { roundTurnOn } from './open-rounds';
 import { NOW_MS } from './replica-store';
-import { changeTask, getTaskChanges } from './tasks';
+import { getTaskChanges } from './tasks';
 
 export const JOURNAL_CHANNEL = 'secagg_journal';
 /** The number of entries per query. Most are about a kilobyte, but a member's answer can be many megabytes. */
@@ -47,16 +46,16 @@ export class PostgresLog implements JournalLog {
     });
   }
 
-  async newer(afterId: number): Promise<Newer> {
-    return parseNewer((await this.pool.query(newerThan(afterId))) as unknown as QueryResult[]);
+  newer(afterId: number): Promise<Newer> {
+    return newerIn(this.pool, afterId);
   }
 
   everything<T>(use: (entries: AsyncIterable<JournalEntry>, snapshot: Bytes | undefined) => Promise<T>): Promise<T> {
     return this.session(async (client) => {
       // Disable the idle timeout, because replaying can be slow and a read-only transaction blocks no other replica.
       await client.query(`BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY; ${NO_IDLE_LIMIT}`);
-      const read = async (after: number) => (await newerIn(client, after)).entries;
-      const result = await use(readPages(read, await read(0)), await snapshotIn(kyselyOnClient(client)));
+      const { newer, snapshot } = sharedTurn(client);
+      const result = await use(readPages(newer), await snapshot());
       await client.query('COMMIT');
       return result;
     });
@@ -89,7 +88,7 @@ const parseNewer = ([rows, clock]: readonly QueryResult[]): Newer => ({
   nowMs: (clock.rows[0] as { now_ms: number }).now_ms,
 });
 
-const newerIn = async (client: PoolClient, afterId: number): Promise<Newer> =>
+const newerIn = async (client: Pool | PoolClient, afterId: number): Promise<Newer> =>
   parseNewer((await client.query(newerThan(afterId))) as unknown as QueryResult[]);
 
 /**
@@ -142,7 +141,7 @@ function sharedTurn(client: PoolClient): Turn {
       ...roundTurnOn(client),
       tasksAfter: getTaskChanges,
       async changeTasks(changes) {
-        for (const change of changes) await changeTask(db, change);
+        for (const change of changes) await change.execute(db);
       },
     },
   };

@@ -9,29 +9,27 @@ import {
   type RoundState,
 } from '@secagg/protocol';
 import { SecaggError } from '@secagg/schema';
-import { type Kysely, type RawBuilder, sql } from 'kysely';
+import { sql } from 'kysely';
 import { type RuntimeState } from '../runtime-state';
 import { getRoundKey } from '../journal-entries';
 import { isFinal } from '../rounds/live-rounds';
 import { publish, type RoundFinisher } from '../rounds/round-driver';
-import { type TaskChange } from '../store/journal-log';
-import { type Tables } from '../store/tables';
+import { type TaskChange, type TaskKind } from '../store/journal-log';
 import { type PartialSum, type ReplicaStore, type Task } from './replica-store';
 
 /** Returns the task changes that an event causes, given the state after the event. */
 export function getTaskChanges(event: CoordinatorEvent, state: CoordinatorState): TaskChange[] {
-  if (event.type === 'round-released') return [{ change: 'add', kind: 'prune', roundKey: event.key }];
+  if (event.type === 'round-released') return [queueTask('prune', event.key)];
   const roundKey = getRoundKey(event);
   const round = roundKey === undefined ? undefined : state.rounds.get(roundKey);
   if (roundKey === undefined || !round) return [];
-  if (event.type === 'round-closed') return [{ change: 'add-sums', roundKey }];
+  if (event.type === 'round-closed') return [queueSums(roundKey)];
   if (isFinal(round.phase)) {
     // Retain the sums of an undecided round, because late votes may still decide it.
-    const over: TaskChange[] =
-      round.phase === 'undecided' ? [] : [{ change: 'remove', kinds: ['sum', 'publish'], roundKey }];
-    return [...over, { change: 'add', kind: 'finish', roundKey }];
+    const over = round.phase === 'undecided' ? [] : [removeTasks(['sum', 'publish'], roundKey)];
+    return [...over, queueTask('finish', roundKey)];
   }
-  return event.type === 'answer-received' && isOpenable(round) ? [{ change: 'add', kind: 'publish', roundKey }] : [];
+  return event.type === 'answer-received' && isOpenable(round) ? [queueTask('publish', roundKey)] : [];
 }
 
 /**
@@ -40,32 +38,22 @@ export function getTaskChanges(event: CoordinatorEvent, state: CoordinatorState)
  */
 const CONTRIBUTIONS_PER_PART = 64;
 
-export async function changeTask(db: Kysely<Tables>, task: TaskChange): Promise<void> {
-  await buildStatement(task).execute(db);
-}
+/** Queues one `sum` task for each part of the round's contributions, split in order of acceptance. */
+export const queueSums = (roundKey: string): TaskChange => sql`
+  INSERT INTO tasks (kind, round_key, part, first_id, last_id)
+  SELECT 'sum', ${roundKey}, part, min(journal_id), max(journal_id) FROM (
+    SELECT journal_id, (row_number() OVER (ORDER BY journal_id) - 1) / ${sql.lit(CONTRIBUTIONS_PER_PART)} AS part
+    FROM contributions WHERE round_key = ${roundKey}
+  ) AS numbered GROUP BY part
+  ON CONFLICT DO NOTHING`;
 
-function buildStatement(task: TaskChange): RawBuilder<unknown> {
-  const { roundKey } = task;
-  switch (task.change) {
-    case 'remove':
-      return sql`DELETE FROM tasks WHERE round_key = ${roundKey} AND kind IN (${sql.join(task.kinds)})`;
-    case 'add':
-      // Requeue the task if it already exists, because its inputs may have changed since it was leased.
-      return sql`
-        INSERT INTO tasks (kind, round_key) VALUES (${task.kind}, ${roundKey})
-        ON CONFLICT (kind, round_key, part) DO UPDATE SET holder = NULL, leased_until_ms = 0`;
-    case 'add-sums':
-      return sql`
-        INSERT INTO tasks (kind, round_key, part, first_id, last_id)
-        SELECT 'sum', ${roundKey}, part, min(journal_id), max(journal_id)
-        FROM (
-          SELECT journal_id, (row_number() OVER (ORDER BY journal_id) - 1) / ${sql.lit(CONTRIBUTIONS_PER_PART)} AS part
-          FROM contributions WHERE round_key = ${roundKey}
-        ) AS numbered
-        GROUP BY part
-        ON CONFLICT DO NOTHING`;
-  }
-}
+/** Requeues the task if it already exists, because its inputs may have changed since it was leased. */
+export const queueTask = (kind: Exclude<TaskKind, 'sum'>, roundKey: string): TaskChange => sql`
+  INSERT INTO tasks (kind, round_key) VALUES (${kind}, ${roundKey})
+  ON CONFLICT (kind, round_key, part) DO UPDATE SET holder = NULL, leased_until_ms = 0`;
+
+export const removeTasks = (kinds: readonly TaskKind[], roundKey: string): TaskChange =>
+  sql`DELETE FROM tasks WHERE round_key = ${roundKey} AND kind IN (${sql.join(kinds)})`;
 
 /** How often to poll for tasks without an event, in case a lease holder has died. */
 const POLL_MS = 500;

@@ -37,7 +37,7 @@ import {
   withPrivacyErrors,
 } from '@secagg/protocol';
 import { describeSampling, getNoiseUnits, PPM, whileCounted, windowEpsilon } from '@secagg/protocol/internal';
-import { type ClusterPolicy, type FleetPolicy, SecaggError } from '@secagg/schema';
+import { type ClusterPolicy, type FleetPolicy, SecaggError, unlessRefused } from '@secagg/schema';
 import { type ClusterPlan, type TriggeredCluster } from '../cluster-config';
 import { requireCluster } from '../fleet/routers';
 import { getSamplingPpm, withActiveInterval } from './sampling';
@@ -222,12 +222,7 @@ export function estimateNextCost(state: CoordinatorState, plan: ClusterPlan): Pl
   const known = costs.get(plan);
   if (known?.policy === policy && known.settled === settled) return known.cost;
   const units = targetUnits(plan.privacy);
-  let cost: PlannedCost | undefined;
-  try {
-    cost = units === undefined ? undefined : plannedCost(state.view, plan, units, settled);
-  } catch (error) {
-    if (!(error instanceof SecaggError)) throw error;
-  }
+  const cost = units === undefined ? undefined : unlessRefused(() => plannedCost(state.view, plan, units, settled));
   costs.set(plan, { policy, settled, cost });
   return cost;
 }

@@ -78,14 +78,11 @@ export interface Intake {
 export class JournalIntake implements Intake {
   constructor(private readonly journal: CoordinatorJournal) {}
 
-  async take({ receive }: Arrival): Promise<IntakeResult> {
-    let isNew = false;
-    const receipt = await this.journal.commit((state) => {
-      const step = receive(state);
-      isNew = step.events.length > 0;
-      return step;
+  take({ receive }: Arrival): Promise<IntakeResult> {
+    return this.journal.commit((state) => {
+      const { events, reply: receipt } = receive(state);
+      return { events, reply: { receipt, isNew: events.length > 0 } };
     });
-    return { receipt, isNew };
   }
 
   known(_key: string, { accepted }: RoundState): number {

@@ -5,7 +5,7 @@
  */
 import { type CoordinatorEvent, type CoordinatorState, type RestoredFrom } from '@secagg/protocol';
 import { type Bytes, type PartyId, type Signed } from '@secagg/schema';
-import { type Kysely, sql } from 'kysely';
+import { type Kysely, type RawBuilder, sql } from 'kysely';
 import { RETAINED_RELEASES } from '../retention-limits';
 import { type Tables } from './tables';
 
@@ -85,11 +85,8 @@ export interface SharedTurn {
  */
 export type TaskKind = 'sum' | 'publish' | 'finish' | 'prune';
 
-export type TaskChange =
-  | { readonly change: 'add'; readonly kind: Exclude<TaskKind, 'sum'>; readonly roundKey: string }
-  /** Adds one `sum` task for each part of the round's contributions, split in order of acceptance. */
-  | { readonly change: 'add-sums'; readonly roundKey: string }
-  | { readonly change: 'remove'; readonly kinds: readonly TaskKind[]; readonly roundKey: string };
+/** A statement that queues or removes tasks. */
+export type TaskChange = RawBuilder<unknown>;
 
 export interface JournalLog {
   /**
@@ -188,7 +185,9 @@ export const turnOn = (db: Kysely<Tables>): Omit<Turn, 'newer' | 'shared' | 'app
       .execute();
   },
 
-  snapshot: () => snapshotIn(db),
+  async snapshot() {
+    return (await db.selectFrom('snapshots').select('body').where('name', '=', 'released').executeTakeFirst())?.body;
+  },
 
   async backupMark() {
     const mark = await db.selectFrom('backup_mark').select(['made_at_ms', 'assumed_numbers']).executeTakeFirst();
@@ -205,16 +204,10 @@ export const turnOn = (db: Kysely<Tables>): Omit<Turn, 'newer' | 'shared' | 'app
   },
 });
 
-export async function snapshotIn(db: Kysely<Tables>): Promise<Bytes | undefined> {
-  return (await db.selectFrom('snapshots').select('body').where('name', '=', 'released').executeTakeFirst())?.body;
-}
-
 /** Yields entries in order, reading one page at a time. */
-export async function* readPages(
-  read: (afterId: number) => Promise<readonly JournalEntry[]>,
-  first: readonly JournalEntry[],
-): AsyncIterable<JournalEntry> {
-  for (let entries = first; entries.length > 0; entries = await read(entries[entries.length - 1].id)) yield* entries;
+export async function* readPages(read: Turn['newer']): AsyncIterable<JournalEntry> {
+  for (let page = await read(0); page.entries.length > 0; page = await read(page.entries.at(-1)!.id))
+    yield* page.entries;
 }
 
 /** An arbitrary advisory lock id that identifies the journal within the database. */

@@ -52,11 +52,13 @@ interface RoundStoreOptions {
 
 export class RoundStore {
   readonly summaries: SummaryStore;
+  protected readonly ask: RoundStoreOptions['ask'];
 
   constructor(
     protected readonly db: Kysely<Tables>,
     private readonly options: RoundStoreOptions,
   ) {
+    this.ask = options.ask;
     this.summaries = new SummaryStore(db, options.ask);
   }
 
@@ -225,10 +227,6 @@ export class RoundStore {
         .onConflict((conflict) => conflict.column('name').doUpdateSet({ body }))
         .execute();
     });
-  }
-
-  protected ask<T>(query: () => Promise<T>): Promise<T> {
-    return this.options.ask(query);
   }
 
   private write<T>(name: string, work: (transaction: Kysely<Tables>) => Promise<T>): Promise<T> {

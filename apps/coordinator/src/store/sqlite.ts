@@ -10,7 +10,7 @@ import {
   SqliteQueryCompiler,
   type TransactionSettings,
 } from 'kysely';
-import { readPages, type JournalEntry, type JournalLog, snapshotIn, type Turn, turnOn } from './journal-log';
+import { readPages, type JournalEntry, type JournalLog, type Turn, turnOn } from './journal-log';
 import { migrate, migrations, sqliteTypes } from './migrations';
 import { type Tables } from './tables';
 
@@ -68,6 +68,7 @@ type Opened = Pick<Awaited<ReturnType<typeof openSqlite>>, 'db' | 'database'>;
  * @param now Returns the time in milliseconds since the Unix epoch.
  */
 export function sqliteLog({ db, database }: Opened, now: () => number): JournalLog {
+  const { newer, snapshot } = createSqliteTurn(db, database, now);
   return {
     turn: (_, act) =>
       whenUnlocked(() =>
@@ -75,11 +76,7 @@ export function sqliteLog({ db, database }: Opened, now: () => number): JournalL
           .transaction()
           .execute((transaction) => act(createSqliteTurn(transaction, database, now), { entries: [], nowMs: now() })),
       ),
-    everything: async (use) =>
-      use(
-        readPages((after) => entriesAfter(db, after), await entriesAfter(db, 0)),
-        await snapshotIn(db),
-      ),
+    everything: async (use) => use(readPages(newer), await snapshot()),
   };
 }
 
