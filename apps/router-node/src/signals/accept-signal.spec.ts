@@ -138,6 +138,24 @@ it.each(['request', 'router'])('uses the waiting signal of version 0.4 with the 
   expect(contribute('c/1')).toBe(7);
 });
 
+describe.each(['request', 'router'])('when version 0.4 stored a watched pair with the unit %s', (privacyUnit) => {
+  it('retains the entry with a warning, and contributes no verdict', () => {
+    const signal = takeSignal(3, { model: '["a","b"]', task: 'secagg.watch', quality: 1 });
+    const keys = Object.keys(signal.reward_signals);
+    const database = Database.open(join(legacyDirectory(), OBSERVATIONS_FILE), observationMigrations.slice(0, 15), {});
+    database.insert('local_signal', { body: JSON.stringify(signal) });
+    database.run('UPDATE state SET signal_end_ms = ?', privacyUnit === 'request' ? nowMs : null);
+    database.close();
+    restart({ dataDir: legacyDirectory(), privacyUnit });
+    expect(contribute('c/1', {}, keys)).toBe(0);
+    release(store, 'c/1', 'published');
+    expect(describeSignals(store, { ...layout, keys }, nowMs)).toMatchObject({
+      requests: 3,
+      warnings: [{ code: 'signal_not_in_catalogue' }],
+    });
+  });
+});
+
 describe('when a round does not list a pair', () => {
   beforeEach(() => {
     put(takeSignal(5, { task: 'chat' }));

@@ -214,9 +214,8 @@ export const observationMigrations: readonly Migration[] = [
       CREATE TABLE comparison_state (id INTEGER PRIMARY KEY CHECK (id = 1), body TEXT NOT NULL);
     `,
   `
-      -- The counts of shared comparisons. Their rows are observations with a draw below -2^32, and no other row may have their keys.
+      -- The counts of shared comparisons. Their rows are observations with a draw below -2^32.
       CREATE TABLE shared_comparisons (id INTEGER PRIMARY KEY CHECK (id = 1), body TEXT NOT NULL);
-      DELETE FROM observation WHERE key GLOB '[[]*:secagg.watch';
 
       -- comparison: the observation that replaces the row of a drawn request. Such a request also has is_routed.
       -- comparisons: the verdicts in published rounds (state) or in one round (claim). claimed_until_id: the highest id that any claim has covered.

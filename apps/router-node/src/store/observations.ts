@@ -3,7 +3,9 @@ import { type Database, type SqlValue } from '@secagg/journal/sqlite';
 import { type ScoredRequest } from '@secagg/node-feature/core-types';
 import { nextId, type RowSeal, unsealed } from '@secagg/node-feature/sealed-rows';
 import { type RewardObservation, signalKey } from '@secagg/schema';
+import { isWatchKey } from '@secagg/schema/internal';
 import { createDraws } from './draws';
+import { COIN_RANGE } from './ranking-ids';
 import { type RequesterHash } from './row-seal';
 import { type UnsampledRequest, UnsampledRequests } from './unsampled-requests';
 
@@ -43,6 +45,18 @@ export interface IdRange {
 export const CHUNK = 2000;
 /** SQL condition whose argument is a JSON array of ids. */
 const HAS_ID = 'id IN (SELECT value FROM json_each(?))';
+
+/**
+ * Returns an SQL condition for the rows that a round with these keys may use. Releases before 0.5 accepted requests
+ * under the reserved keys. Such rows wait until they expire, because a round would count them as verdicts.
+ */
+function matchUsableRows(keys: readonly string[]): { sql: string; values: string[] } {
+  const hasKey = 'key IN (SELECT value FROM json_each(?))';
+  return {
+    sql: `${hasKey} AND (draw < ${-COIN_RANGE} OR NOT ${hasKey})`,
+    values: [JSON.stringify(keys), JSON.stringify(keys.filter(isWatchKey))],
+  };
+}
 
 export class ObservationTable {
   readonly unsampled: UnsampledRequests;
@@ -167,16 +181,17 @@ export class ObservationTable {
    * quota of unlisted rows.
    */
   ready(keys: readonly string[], limit = -1, afterId = 0, maxDraw = Number.MAX_SAFE_INTEGER): ReadyObservation[] {
+    const usable = matchUsableRows(keys);
     // Return a single JSON value, which is much cheaper than having the driver return one row per observation.
     const [json] = this.database.get(
       `SELECT json_group_array(json_object('id', id, 'requester', requester)) FROM (
          SELECT id, requester FROM observation INDEXED BY observation_by_key
-         WHERE taken_by IS NULL AND id > ?1 AND key IN (SELECT value FROM json_each(?2))
-           AND (draw <= ?3 OR (?3 >= 0 AND EXISTS (SELECT 1 FROM catalogue) AND key NOT IN (SELECT key FROM catalogue)))
-         ORDER BY draw LIMIT ?4
+         WHERE taken_by IS NULL AND ${usable.sql} AND id > ?3
+           AND (draw <= ?4 OR (?4 >= 0 AND EXISTS (SELECT 1 FROM catalogue) AND key NOT IN (SELECT key FROM catalogue)))
+         ORDER BY draw LIMIT ?5
        )`,
+      ...usable.values,
       afterId,
-      JSON.stringify(keys),
       maxDraw,
       limit,
     ) as [string];
@@ -214,13 +229,14 @@ export class ObservationTable {
   claimBatch(keys: string, { after, until }: IdRange, roundKey: string): number {
     const end = this.database.get('SELECT id FROM observation WHERE id > ? ORDER BY id LIMIT 1 OFFSET ?', after, CHUNK);
     const last = Math.min(until, (end?.[0] as number | undefined) ?? until);
+    const usable = matchUsableRows(JSON.parse(keys) as string[]);
     this.database.run(
       `UPDATE observation NOT INDEXED SET taken_by = ?
-       WHERE id > ? AND id <= ? AND taken_by IS NULL AND key IN (SELECT value FROM json_each(?))`,
+       WHERE id > ? AND id <= ? AND taken_by IS NULL AND ${usable.sql}`,
       roundKey,
       after,
       last,
-      keys,
+      ...usable.values,
     );
     return last;
   }

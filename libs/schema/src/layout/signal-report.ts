@@ -3,6 +3,7 @@ import { type RandomBytes } from '../ids';
 import { CONTINUOUS_MEASURES, type ContinuousMeasure } from '../signal/measures';
 import { type RequestSignal } from '../signal/request-signal';
 import { addTotals, type SignalTotals, sumPairs } from '../signal/totals';
+import { isWatchKey } from '../signal/watch-keys';
 import { encodeRequestTotals, encodeRouterTotals, findScales, fitsBound } from './encode-totals';
 import { countsLatencies, type FieldSpec } from './fields';
 import { keyIndex, type RoundLayout } from './layout';
@@ -46,9 +47,13 @@ export function formatNames(names: readonly string[]): string {
   return shown.join(', ') + (names.length > NAMES_SHOWN ? ` and ${names.length - NAMES_SHOWN} more` : '');
 }
 
+/** The key of a watched pair is never listed for a signal, whose requests would otherwise count as verdicts. */
+const listsPair = (layout: Pick<RoundLayout, 'keys'>, key: string): boolean =>
+  keyIndex(layout as RoundLayout, key) >= 0 && !isWatchKey(key);
+
 /** Returns the totals of the pairs that are, or are not, in the catalogue. */
 export const selectPairs = (totals: SignalTotals, layout: Pick<RoundLayout, 'keys'>, isListed: boolean): SignalTotals =>
-  addTotals([totals], (key) => (keyIndex(layout as RoundLayout, key) >= 0 === isListed ? key : undefined));
+  addTotals([totals], (key) => (listsPair(layout, key) === isListed ? key : undefined));
 
 const getBound = ({ bound_units: units, scale }: FieldSpec): number => Number((units / scale).toPrecision(3));
 
