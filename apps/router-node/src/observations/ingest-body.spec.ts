@@ -23,7 +23,7 @@ function sending(body: AsyncIterable<Uint8Array>, ...answers: readonly (IngestPr
   };
   const parts = { observations: { ingest }, values, reports: new Reports(metrics), onIntake: jest.fn() };
   const answer = ingestBody({ source: 'litellm', format: 'json' }, body, parts);
-  return { answer, steps, metrics };
+  return { answer, steps, metrics, onIntake: parts.onIntake };
 }
 
 function body(...pieces: (number | Error)[]) {
@@ -95,6 +95,14 @@ it('propagates a store error and closes the body', async () => {
   const { answer } = sending(stream, new Error('database or disk is full'));
   await expect(answer).rejects.toThrow('disk is full');
   expect(read).toEqual({ pieces: 1, closed: true });
+});
+
+it('notifies the features of committed rows before throwing a disk error', async () => {
+  const problem = { kind: 'other', message: 'database or disk is full', code: 'SQLITE_FULL' } as const;
+  const summaries = { sharing: 'draws' };
+  const { answer, onIntake } = sending(body(1).stream, progress({ summaries, result: { answer: nothing, problem } }));
+  await expect(answer).rejects.toMatchObject({ code: 'SQLITE_FULL' });
+  expect(onIntake).toHaveBeenCalledWith(expect.objectContaining({ summaries }));
 });
 
 it('copies only the chunks that share their buffer', async () => {

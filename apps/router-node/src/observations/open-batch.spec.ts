@@ -70,7 +70,20 @@ it('retains the rows before a syntax error', async () => {
   });
 });
 
-it('propagates a disk error', async () => {
+it('reports a disk error', async () => {
   const store = { acceptRows: () => Promise.reject(new Error('database or disk is full')) };
-  await expect(begin(store).take(bytes(scores(1)), 'whole')).rejects.toThrow('disk is full');
+  const { result } = await begin(store).take(bytes(scores(1)), 'whole');
+  expect(result).toMatchObject({ answer: { accepted: 0 }, problem: { message: 'database or disk is full' } });
+});
+
+it('passes no skipped row to the features if a write fails', async () => {
+  const session = new IngestSession(
+    createRowReader({ source: 'scores', format: 'json' }, nextTurn),
+    (value) => [{ kind: 'skip', reason: 'judge_call' }, mapScore(value)],
+    { acceptRows: () => Promise.reject(new Error('database or disk is full')) },
+    DEFAULT_BOUNDS,
+    () => ({ routing: 'a bill' }),
+  );
+  await session.take(bytes(scores(1)), 'whole');
+  expect(session.settled).toEqual([]);
 });

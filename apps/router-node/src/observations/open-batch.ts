@@ -36,7 +36,7 @@ export class OpenBatches {
     this.settings = { ...config, names, evaluations: new Evaluations(config) };
   }
 
-  /** Processes the next chunks of a body. Storage errors propagate to the caller. */
+  /** Processes the next chunks of a body. */
   async step({ id, start, pieces, end }: IngestStep): Promise<Omit<IngestProgress, 'isFullOfUnlisted'>> {
     const session = start ? this.openSession(start) : this.open.get(id);
     if (!session) throw new Error(`no open batch with id ${id}`);
@@ -82,26 +82,32 @@ export class IngestSession {
     private readonly readNotes?: (value: unknown, row: Row) => ByFeature | undefined,
   ) {}
 
-  /** Processes one chunk. A SecaggError from the reader becomes part of the result, and other errors propagate. */
+  /**
+   * Processes one chunk. Any error becomes part of the result, because the features must still learn of the rows that
+   * were committed before the error. If the gateway sends those rows again, they are only duplicates.
+   */
   async take(piece: Uint8Array, end?: IngestStep['end']): Promise<Pick<IngestProgress, 'notes' | 'result'>> {
     if (end === 'broken') return { notes: [], result: { answer: this.answer.build() } };
-    let problem: SecaggError | undefined;
+    const problem = await this.storeRows(piece, end === 'whole').then(() => undefined, serializeError);
+    const { notes } = this;
+    this.notes = [];
+    if (!end && !problem) return { notes };
+    const answer = this.answer.build();
+    return { notes, result: { answer, ...(problem && { problem }) } };
+  }
+
+  private async storeRows(piece: Uint8Array, isLast: boolean): Promise<void> {
     try {
-      for await (const rows of this.read(piece, end === 'whole')) {
+      for await (const rows of this.read(piece, isLast)) {
         for (const row of rows) this.takeRow(row);
         if (this.pending.length + this.skipped.length > MAX_BATCH) await this.commit();
       }
     } catch (error) {
-      if (!(error instanceof SecaggError)) throw error;
-      problem = error;
+      // The rows before a syntax error still count.
+      if (error instanceof SecaggError) await this.commit();
+      throw error;
     }
-    const isOver = end !== undefined || problem !== undefined;
-    if (isOver) await this.commit();
-    const { notes } = this;
-    this.notes = [];
-    if (!isOver) return { notes };
-    const answer = this.answer.build();
-    return { notes, result: { answer, ...(problem ? { problem: serializeError(problem) } : {}) } };
+    if (isLast) await this.commit();
   }
 
   private takeRow(parsed: ParsedRow): void {
@@ -121,7 +127,7 @@ export class IngestSession {
   }
 
   private async commit(): Promise<void> {
-    for (const row of this.skipped.splice(0)) this.settled.push(row);
+    const start = this.settled.length;
     while (this.pending.length > 0) {
       const rows = this.pending.splice(0, ROWS_PER_COMMIT);
       const incoming = rows.map(({ row }) => row);
@@ -131,5 +137,7 @@ export class IngestSession {
       // A round that is waiting for this thread has priority.
       if (this.pending.length > 0) await nextTurn();
     }
+    // Skipped rows settle only if every write succeeded, because the store cannot recognise them in a retry.
+    this.settled.splice(start, 0, ...this.skipped.splice(0));
   }
 }

@@ -17,12 +17,17 @@ export function openSharing(
 ): WorkerFeature<never, SharingSummary> {
   if (!shareModels) return {};
   pairDraws.resume(shareMaxPriceUsd);
+  let counts = pairDraws.describe();
   return {
     jobs: createJobs(pairDraws),
-    summarise: (rows) => ({
-      draws: rows.flatMap(({ row }) => pairDraws.find(row) ?? []),
-      counts: pairDraws.describe(),
-    }),
+    summarise(rows) {
+      try {
+        counts = pairDraws.describe();
+      } catch {
+        // The draws must reach the main thread even if the disk is unreadable. The counts are only displayed.
+      }
+      return { draws: rows.flatMap(({ row }) => pairDraws.find(row) ?? []), counts };
+    },
   };
 }
 
