@@ -174,6 +174,14 @@ describe("a proxy with both the hook and LiteLLM's log", () => {
   });
 });
 
+it('reports the calls that an imitated comparison mark excludes', async () => {
+  const fields = { litellm_call_id: `secagg-${'0'.repeat(16)}-${'0'.repeat(24)}` };
+  expect(await countStored([await node.rank(REQUEST)], (ranking) => sendPayload(ranking, fields))).toBe(0);
+  const { reports, due } = await node.status();
+  expect(reports?.unverified_marks).toBe(1);
+  expect(due).toContainEqual(expect.objectContaining({ reason: 'unverified_marks', severity: 'note' }));
+});
+
 describe('a request with a session and messages', () => {
   it.each([
     [['user'], 1],

@@ -4,12 +4,15 @@ import { join } from 'node:path';
 import { DAY_MS } from '@secagg/comparison';
 import { GatewayClient } from '@secagg/gateway-client';
 import { parseAliases } from '@secagg/gateway-formats/aliases';
+import { Database } from '@secagg/journal/sqlite';
 import { uniform } from '@secagg/sandbox/random';
 import { defaultFields, splitSignalKey } from '@secagg/schema';
 import { buildWatchKeys } from '@secagg/schema/internal';
 import { createPayload, MOCK_KEY, type MockCall, startMockGateway } from '@secagg/testbed/mock-gateway';
 import { CallMarks } from '../src/observations/call-marks';
+import { observationMigrations, OBSERVATIONS_FILE } from '../src/store/observation-migrations';
 import { RankingIds } from '../src/store/ranking-ids';
+import { SharedComparisons } from '../src/store/shared-comparisons';
 import { ORDINARY, PAIR, SharingStore } from './support/sharing-store';
 import { useTestFolder } from './support/test-directory';
 
@@ -23,6 +26,7 @@ jest.setTimeout(300_000);
 type Payload = ReturnType<typeof createPayload>;
 const WIN = { samples: 1, successes: 1, latency: 0, quality: 1, quality_samples: 1, cost: 0, cost_samples: 0 };
 const ONE_ORDINARY_ROW = { [ORDINARY]: expect.objectContaining({ samples: 1 }) };
+const IMITATED_MARK = { secagg_comparison: `secagg-${'0'.repeat(16)}-${'0'.repeat(24)}` };
 const folder = useTestFolder();
 let store: SharingStore;
 let call: Payload;
@@ -226,6 +230,83 @@ describe.each([
   ])('enters no draw or round through %s', async (_source, report) => {
     const { answer, counts } = await report();
     expect([answer.accepted, counts.eligibleToday, await store.runRound()]).toEqual([1, 0, {}]);
+    expect((await store.service.status()).unverifiedMarks).toBe(1);
+  });
+});
+
+describe.each([IMITATED_MARK, { secagg_judge: true }])('if a caller sets the mark %j', (mark) => {
+  it.each([
+    ['hook', 'log', 'log'],
+    ['log', 'hook', 'log'],
+  ])('counts one excluded call for the reports %s, %s and %s', async (...sources) => {
+    call = createPayload(1, 'usual', { spend_logs_metadata: mark });
+    for (const source of sources) await (source === 'hook' ? reportByHook() : store.report(call));
+    expect([(await store.service.status()).unverifiedMarks, await store.runRound()]).toEqual([1, {}]);
+  });
+
+  it('does not count a call that the hook routed', async () => {
+    const metadata = { spend_logs_metadata: { ...mark, secagg_ranking_id: 'reported-by-hook' } };
+    await store.report(createPayload(1, 'usual', metadata));
+    expect((await store.service.status()).unverifiedMarks).toBe(0);
+  });
+});
+
+describe('if the disk fails', () => {
+  const fail = (): never => {
+    throw new Error('disk I/O error');
+  };
+
+  /** Rolls back one commit, after `successes` others. */
+  function failCommit(successes: number): void {
+    let commits = 0;
+    jest.spyOn(Database.prototype, 'durably').mockImplementation(function (this: Database, _name, work) {
+      return this.transaction(() => {
+        const result = work();
+        return commits++ === successes ? fail() : result;
+      });
+    });
+  }
+  afterEach(() => jest.restoreAllMocks());
+
+  it('compares each draw of a partly stored batch once', async () => {
+    const calls = [call, ...createCalls(999).map((other) => ({ ...other, messages: [] })), createPayload(2)];
+    failCommit(1);
+    expect([await compare(calls), await compare(calls)]).toEqual([1, 1]);
+    expect(await store.jobs.describe()).toMatchObject({ drawn: 2, completed: 2 });
+    expect(await store.runRound()).toMatchObject({ [PAIR]: { quality: 2 }, [ORDINARY]: { samples: 999 } });
+  });
+
+  it('compares a stored draw even if the counts are unreadable', async () => {
+    jest.spyOn(SharedComparisons.prototype, 'describe').mockImplementationOnce(fail);
+    expect([await compare(), await store.runRound()]).toEqual([1, { [PAIR]: WIN }]);
+  });
+
+  it('counts a marked call once after the retry', async () => {
+    call = createPayload(1, 'usual', { spend_logs_metadata: IMITATED_MARK });
+    failCommit(0);
+    expect((await store.report(call)).problem?.message).toBe('disk I/O error');
+    await store.report(call);
+    expect((await store.service.status()).unverifiedMarks).toBe(1);
+  });
+});
+
+describe("if version 0.4 stored observations under a pair's key", () => {
+  const legacyFolder = useTestFolder();
+
+  it('retains them until they expire, and contributes only verdicts', async () => {
+    const database = Database.open(join(legacyFolder(), OBSERVATIONS_FILE), observationMigrations.slice(0, 15));
+    const body = JSON.stringify({ ...splitSignalKey(PAIR), success: true, latency_s: 1, quality: 1 });
+    // The negative draw is the lowest that a trial row can have.
+    for (const draw of [0, -(2 ** 32)])
+      database.insert('observation', { key: PAIR, body, received_at_ms: store.nowMs, draw });
+    database.close();
+    await store.restart({ dataDir: legacyFolder() });
+    expect(await store.runRound()).toEqual({});
+    await compare();
+    expect(await store.runRound()).toEqual({ [PAIR]: WIN });
+    expect((await store.service.status()).waiting).toBe(2);
+    await store.service.dropOld(store.nowMs + 8 * DAY_MS);
+    expect(await store.service.status()).toMatchObject({ waiting: 0, expired: 2 });
   });
 });
 

@@ -26,7 +26,7 @@ export function addPayloadRankingId(row: Row, value: unknown): Row {
   const { id, fallbackOf } = readHookIds(secagg);
   const spendLogs = asObject(asObject(metadata)?.spend_logs_metadata);
   const implied = findJudgeId(spendLogs) ?? findComparisonId([spendLogs?.secagg_comparison, callId]);
-  return withRankingId(row, id ?? spendLogs?.[SPEND_LOGS_FIELD] ?? implied, asText(fallbackOf));
+  return withRankingId(row, id ?? spendLogs?.[SPEND_LOGS_FIELD], implied, asText(fallbackOf));
 }
 
 export function addSpanRankingId(row: Row, span: unknown): Row {
@@ -38,7 +38,7 @@ export function addSpanRankingId(row: Row, span: unknown): Row {
   const given = ID_ATTRIBUTES.map((name) => attributes.get(name)).find((id) => id !== undefined);
   const marks = MARK_ATTRIBUTES.map((name) => attributes.get(name));
   const implied = findJudgeId(attributes.get(SPEND_LOGS_ATTRIBUTE)) ?? findComparisonId(marks);
-  return withRankingId(row, given ?? (entry ? (entry.at(1) ?? PRIVATE) : implied));
+  return withRankingId(row, given ?? (entry ? (entry.at(1) ?? PRIVATE) : undefined), implied);
 }
 
 /** Hooks of earlier releases give grading calls only this forgeable mark. Such a call counts, but not in a round. */
@@ -54,8 +54,11 @@ const findComparisonId = (marks: readonly unknown[]): string | undefined =>
 /** An unusable id still shows that the request was routed, so the request must stay out of rounds. */
 export const toId = (id: unknown): string => (typeof id === 'string' && id.length <= 256 ? id : PRIVATE);
 
-function withRankingId(row: Row, id: unknown, fallbackOf?: string): Row {
-  if (row.kind !== 'observation' || id === undefined || id === null) return row;
+/** @param implied the id that follows from the call's mark */
+function withRankingId(row: Row, given: unknown, implied: string | undefined, fallbackOf?: string): Row {
+  const id = given ?? implied;
+  if (row.kind !== 'observation' || id === undefined) return row;
   const ids = { ranking_id: toId(id), ...(fallbackOf && { fallback_of: toId(fallbackOf) }) };
-  return { ...row, observation: { ...row.observation, ...ids } };
+  const observation = { ...row.observation, ...ids };
+  return id === given ? { ...row, observation } : { ...row, observation, hasUnverifiedMark: true };
 }

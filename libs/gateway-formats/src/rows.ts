@@ -19,6 +19,8 @@ export interface ObservationRow {
   /** The values that were reported but unusable. */
   readonly dropped?: readonly OptionalValue[];
   readonly taskOrigin?: TaskOrigin;
+  /** True if only the mark of a comparison or a judge, which a caller can imitate, keeps the call out of rounds. */
+  readonly hasUnverifiedMark?: boolean;
   /** The login that made the call, and its token counts, which are 0 if unknown. Rounds use neither. */
   readonly call?: { readonly caller?: string | undefined; readonly usage?: TokenUsage | undefined };
 }

@@ -16,6 +16,7 @@ export function listProblems(status: Status, features: readonly Feature[], resto
     ...checkLastRejection(status),
     ...checkMembership(status),
     ...checkNames(status),
+    ...checkMarks(status),
     ...convertWarnings(status),
     ...(status.signals?.notes ?? []).map(({ code, ...note }) => ({ reason: code, ...note, severity: 'note' as const })),
   ];
@@ -93,6 +94,23 @@ function checkNames({ names, missing_keys: missing, observations }: Status): Pro
         (mostCommon ? ` (most often ${mostCommon[0]})` : ''),
       action: "map them to the fleet's names in `aliasesFile`",
       command: 'secagg names --help',
+    },
+  ];
+}
+
+function checkMarks({ reports }: Status): Problem[] {
+  const calls = reports?.unverified_marks;
+  if (!calls) return [];
+  return [
+    {
+      reason: 'unverified_marks',
+      detail:
+        `since it started, the node has kept ${calls} ${calls === 1 ? 'call' : 'calls'} out of rounds because of a ` +
+        "comparison's or judge's mark that it cannot verify",
+      action:
+        'this is expected if `secagg compare`, another node or a hook before version 0.5 uses this gateway; ' +
+        "otherwise, search the gateway's log for a caller that imitates the mark",
+      severity: 'note',
     },
   ];
 }

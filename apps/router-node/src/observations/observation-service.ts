@@ -121,7 +121,7 @@ export class ObservationService {
     return { ...(await this.flush(this.intake.accept(batch))), isFullOfUnlisted: this.intake.rows.isFullOfUnlisted };
   }
 
-  /** Processes the next part of a streamed body. Storage errors propagate to the caller. */
+  /** Processes the next part of a streamed body. A storage error becomes the result's `problem`. */
   async ingest(step: IngestStep): Promise<IngestProgress> {
     const progress = await this.batches.step(step);
     return { ...progress, isFullOfUnlisted: this.intake.rows.isFullOfUnlisted };
@@ -284,6 +284,7 @@ export class ObservationService {
         unlisted: known ? waiting - observations.countListed() : 0,
         isFullOfUnlisted: this.intake.rows.isFullOfUnlisted,
         unlistedSkipped: this.intake.rows.unlistedSkipped,
+        unverifiedMarks: this.intake.rows.unverifiedMarks,
         expired: this.expired,
         missingKeys: Object.fromEntries(missing.sort(([a], [b]) => (a < b ? -1 : 1))),
         claims: claims.all(),

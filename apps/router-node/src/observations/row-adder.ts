@@ -4,7 +4,7 @@
  * the latest catalogue does not list have a small separate quota, so that they cannot displace usable rows.
  */
 import { type RequestIds } from '@secagg/gateway-formats/request-ids';
-import { type IncomingRow, type RowOutcome } from '@secagg/gateway-formats/rows';
+import { type IncomingRow, type ObservationRow as ReportedRow, type RowOutcome } from '@secagg/gateway-formats/rows';
 import { type AddedRequest } from '@secagg/node-feature/worker';
 import { type RewardObservation, signalKey } from '@secagg/schema';
 import { isWatchKey } from '@secagg/schema/internal';
@@ -24,6 +24,7 @@ export type IntakeTables = Pick<
 
 export class RowAdder {
   unlistedSkipped = 0;
+  unverifiedMarks = 0;
   /** Cached numbers of waiting rows. Undefined if they have to be counted again. */
   private cachedCounts: { listed: number; unlisted: number } | undefined;
 
@@ -52,7 +53,7 @@ export class RowAdder {
     const added: AddedRequest[] = [];
     const callerHashes = new Map<string, string>();
     const sampled: ObservationRow[] = [];
-    const routedDuplicates: [RequestIds, RewardObservation][] = [];
+    const routedDuplicates: [RequestIds, ReportedRow][] = [];
     let omitted = 0;
     let unwritten: (ObservationRow | UnsampledRequest)[] = [];
     let id = observations.nextId;
@@ -76,7 +77,7 @@ export class RowAdder {
       }
       const { ids } = row;
       if (ids && reports.isAgain(ids, row.observation.quality)) {
-        if (row.observation.ranking_id !== undefined) routedDuplicates.push([ids, row.observation]);
+        if (row.observation.ranking_id !== undefined) routedDuplicates.push([ids, row]);
         return 'duplicate';
       }
       const key = signalKey(row.observation.model, row.observation.task);
@@ -89,6 +90,7 @@ export class RowAdder {
       const isRouted = observation.ranking_id !== undefined;
       const draw = isRouted ? this.admitToTrial(observation) : observations.draw();
       if (draw === undefined) {
+        if (row.hasUnverifiedMark) this.unverifiedMarks += 1;
         if (ids) {
           unwritten.push({ key, quality: observation.quality, caller, isRouted });
           reports.put(ids, id++);
@@ -112,7 +114,7 @@ export class RowAdder {
       return isListed || isStored ? 'accepted' : 'unlisted';
     });
     write();
-    for (const [{ own: name }, observation] of routedDuplicates) this.markRouted(reports.first([name]), observation);
+    for (const [{ own: name }, row] of routedDuplicates) this.markRouted(reports.first([name]), row);
     if (this.tables.pairDraws.admit(rows) > 0) this.cachedCounts = undefined;
     trial.save();
     reservoir.countOmitted(omitted);
@@ -132,9 +134,10 @@ export class RowAdder {
   }
 
   /** Applies the ranking id of a call's later report, such as a callback whose span arrived first without an id. */
-  private markRouted(id: number | undefined, observation: RewardObservation): void {
+  private markRouted(id: number | undefined, { observation, hasUnverifiedMark }: ReportedRow): void {
     const { observations, requests, routed } = this.tables;
     if (id === undefined) return;
+    if (hasUnverifiedMark && !routed.has(id)) this.unverifiedMarks += 1;
     const isCompared = routed.mark(id);
     // The score may have arrived before this report.
     const quality = observations.unsampled.find(id)?.before ?? observation.quality;

@@ -90,7 +90,7 @@ export class SharingStore {
     const pieces = [Buffer.from(JSON.stringify(body))];
     const { summaries, result } = await this.service.ingest({ id: 1, start, pieces, end: 'whole' });
     const { sharing, comparison } = summaries as { sharing: SharingSummary; comparison: LoggedCall[] };
-    return { ...sharing, calls: comparison, answer: result!.answer };
+    return { ...sharing, calls: comparison, ...result! };
   }
 
   readonly jobs = {

@@ -178,6 +178,8 @@ export const routerNodeStatusSchema = z.looseObject({
       skipped: z.record(z.string(), z.int().min(0)),
       /** Counted by error code, and by field if a specific field was invalid. */
       rejected: z.record(z.string(), z.int().min(0)),
+      /** The calls that stay out of rounds because of a comparison's or judge's mark that the node cannot verify. */
+      unverified_marks: z.int().min(0).optional(),
       /** Human-readable notes on problems that an operator should check. */
       notes: z.array(z.string()),
     })
