@@ -95,6 +95,6 @@ export type StoreEvent = Readonly<
   | { kind: 'renamed'; getNewKey: (key: string) => string }
   /** The node was restored from a backup, and has deleted its observations. */
   | { kind: 'cleared' }
-  /** These two events occur outside a transaction. After `rolledBack`, the latest reports are not stored. */
-  | { kind: 'catalogueChanged' | 'rolledBack' }
+  /** These events occur outside a transaction. `rolledBack` cancels the reports since the latest `committed`. */
+  | { kind: 'catalogueChanged' | 'committed' | 'rolledBack' }
 >;

@@ -77,6 +77,7 @@ export class Intake {
           }
         }
       });
+      this.tables.features.notify({ kind: 'committed' });
       for (const reply of replies) reply();
     } catch (error) {
       Object.assign(this.rows, { unlistedSkipped, unverifiedMarks });

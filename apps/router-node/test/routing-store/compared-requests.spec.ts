@@ -1,6 +1,7 @@
 import { idsOfLitellm, idsOfPlain, idsOfSpan, type IncomingRow, scoredRequest } from '@secagg/gateway-formats/rows';
 import { ID_LIFETIME_MS } from '@secagg/node-feature/core-types';
 import { type RewardObservation } from '@secagg/schema';
+import { Intake } from '../../src/observations/intake';
 import { RowAdder } from '../../src/observations/row-adder';
 import { RankingIds } from '../../src/store/ranking-ids';
 import { openRoutingTables, type RoutingTables } from '../support/routing-tables';
@@ -54,6 +55,17 @@ describe.each([
   it('replaces an earlier score', () => {
     add(report({ quality: 1 }));
     expect(add(score(0))).toEqual([{ comparison, quality: 0, before: 1 }]);
+  });
+
+  it('survives the rollback of a later commit', async () => {
+    const intake = new Intake(tables, { maxObservations: 100, maxUnlistedObservations: 10 }, () => NOW_MS);
+    const commit = (row: IncomingRow) => Promise.all([intake.acceptRows([row]), Promise.resolve(intake.flush())]);
+    await commit(report({ quality: 1 }));
+    jest.spyOn(tables.trial, 'save').mockImplementationOnce(() => {
+      throw new Error('disk full');
+    });
+    await expect(commit(score(0))).rejects.toThrow('disk full');
+    expect(tables.compared.drain()).toEqual([{ comparison, quality: 1 }]);
   });
 
   it('counts once if the ranking id is repeated', () => {

@@ -15,6 +15,7 @@ type Body = Pick<ComparedScore, 'comparison'> & { readonly quality?: number | un
 
 export class ComparedRequests {
   private scores: ComparedScore[] = [];
+  private committedScores = 0;
 
   constructor(
     private readonly database: Database,
@@ -52,8 +53,17 @@ export class ComparedRequests {
     this.database.run('UPDATE compared_request SET observation = ? WHERE observation = ?', to, from);
   }
 
-  /** Removes and returns the scores that were joined since the last call. Discard them after a rollback. */
+  commit(): void {
+    this.committedScores = this.scores.length;
+  }
+
+  rollBack(): void {
+    this.scores.length = this.committedScores;
+  }
+
+  /** Removes and returns the scores that were joined since the last call. */
   drain(): ComparedScore[] {
+    this.committedScores = 0;
     return this.scores.splice(0);
   }
 

@@ -43,8 +43,10 @@ export class RequestTables {
       case 'cleared':
         own.clear();
         return keyLimit.reset();
+      case 'committed':
+        return compared.commit();
       case 'rolledBack':
-        compared.drain();
+        compared.rollBack();
         return keyLimit.reset();
       case 'catalogueChanged':
         return keyLimit.reset();
