@@ -8,7 +8,7 @@ export const programs = {
   coordinator: ['apps/coordinator', 'start a coordinator'],
   'router-node': ['apps/router-node', 'start the node for one gateway'],
   parent: ['apps/parent', 'start the service that adds up the rounds of several fleets'],
-  demo: ['tools/demo', 'run a demo round with a coordinator and seven router-nodes on this machine'],
+  demo: ['tools/demo', 'run an audited round on this machine, and simulate a recommendation and a regression'],
 } as const;
 
 export type ProgramName = keyof typeof programs;
