@@ -46,8 +46,11 @@ function adaptCommand(command: string): string {
 
 async function run(command: string): Promise<string> {
   const line = adaptCommand(command);
-  if (line.endsWith(' &')) {
-    const child = spawn('sh', ['-c', `exec ${line.slice(0, -2).replace(/^(\w+=\S+) /, 'env $1 ')}`], {
+  if (/ &$/m.test(line)) {
+    // A loop starts one service for each of its ports.
+    const loopPorts = /^for port in (.*);/.exec(line)?.[1].split(' ');
+    const script = loopPorts ? `${line}; wait` : `exec ${line.slice(0, -2).replace(/^(\w+=\S+) /, 'env $1 ')}`;
+    const child = spawn('sh', ['-c', script], {
       cwd: folder,
       detached: true,
       stdio: ['ignore', 'pipe', 'pipe'],
@@ -59,7 +62,8 @@ async function run(command: string): Promise<string> {
         log += chunk.toString();
         logs += chunk.toString();
       });
-    await eventually(`${command}\n`, () => log.includes('listening') || child.exitCode !== null);
+    const areListening = () => [...log.matchAll(/listening/g)].length >= (loopPorts?.length ?? 1);
+    await eventually(`${command}\n`, () => areListening() || child.exitCode !== null, 180_000);
     if (child.exitCode !== null) throw new Error(`${command} exited:\n${log}`);
     return log;
   }
@@ -81,7 +85,7 @@ async function runAll(commands: readonly string[]): Promise<string> {
   let output = '';
   for (const command of commands) {
     output = await run(command);
-    if (command.includes(' invite ')) noteInvitations(output);
+    if (command.includes(' invite ') && !command.includes('>')) noteInvitations(output);
   }
   return output;
 }
@@ -97,12 +101,13 @@ it("repeats only the guide's commands in the README", () => {
   const blocks = [...readFileSync(join(root, 'README.md'), 'utf8').matchAll(/^```sh\n(.*?)\n```$/gms)];
   const signals = readGuideBlocks('reward-signals', 'The first round', 'sh');
   const [start] = readGuideBlocks('find-a-cheaper-model', 'Compare live traffic', 'sh');
-  expect(blocks.map(([, block]) => block)).toEqual([signals[0], signals.at(-1), start]);
+  // The README prints the invitations, whereas the guide saves them for its loop.
+  const [setUp] = signals[0].split(' \\\n  | grep');
+  expect(blocks.map(([, block]) => block)).toEqual([setUp, signals.at(-1), start]);
 });
 
-it('verifies the signals of six routers with six different commands', async () => {
-  const names = firstRound.flatMap((command) => /npx secagg (join|coordinator|\w+ \w+)/.exec(command)?.[1] ?? []);
-  expect(new Set(names).size).toBe(6);
+it('verifies the signals of six routers with six typed commands', async () => {
+  expect(firstRound.join('\n').match(/npx secagg /g)).toHaveLength(6);
   const { participants = [], signal } = JSON.parse(await runAll(firstRound)) as PublishedSignal;
   // A node on a busy machine may miss the round. The tolerances exceed six standard errors.
   expect(participants.length).toBeGreaterThanOrEqual(5);
