@@ -80,8 +80,9 @@ export async function runScenario(stage: Stage): Promise<ScenarioResult> {
     const epoch = await fetchEpoch(fixture);
     epochs.add(epoch);
     chaos.roundOver();
-    stage.measure(epoch);
+    // Measure after the pause, in which the nodes settle the round and delete its observations.
     await pause(workload.pauseMs);
+    stage.measure(epoch, backlog.countObservations());
     if (workload.isLong) forget(fixture);
   }
   chaos.calm();

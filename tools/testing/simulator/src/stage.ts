@@ -45,6 +45,8 @@ export interface Sizes {
   readonly start_kb: Readonly<Record<string, number>>;
   /** Row counts by table, summed over all parties. */
   readonly rows: Readonly<Record<string, number>>;
+  /** The number of observations that the test driver has submitted and that still await publication. */
+  readonly backlog: number;
 }
 
 const PORT = 8000;
@@ -163,7 +165,7 @@ export class Stage {
   }
 
   /** Records the resource usage at the end of a round. */
-  measure(epoch: number): void {
+  measure(epoch: number, backlog: number): void {
     globalThis.gc?.();
     const machines = [...this.machines.values()];
     const inKb = (getBytes: (machine: Machine) => number) =>
@@ -179,6 +181,7 @@ export class Stage {
       disk_kb: inKb(({ contents }) => contents.bytes),
       start_kb: inKb(({ startBytes }) => startBytes),
       rows,
+      backlog,
     });
   }
 

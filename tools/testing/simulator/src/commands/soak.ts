@@ -2,6 +2,7 @@
 import { writeJson } from '@secagg/sandbox/report';
 import { sum } from '@secagg/sandbox/statistics';
 import { formatQuarters, growth } from '@secagg/testbed/growth';
+import { median } from '@secagg/testbed/measure';
 import { type SimulatorCommand } from '../options';
 import { shortRetention } from '../platform/short-retention';
 import { runWorkers } from '../session';
@@ -12,6 +13,7 @@ const ROUNDS = 200;
 const PAUSE_MS = 60_000;
 /** A table may gain this many rows without being reported as growing. */
 const FEW_ROWS = 10;
+const OBSERVATIONS = 'router-nodes: observation';
 
 /** Fault rates are low enough that most rounds publish a result. */
 const mix = {
@@ -59,7 +61,7 @@ const sumSizes = ({ heap_mb, descriptors, disk_kb, start_kb }: Sizes) => ({
   'KB read at startup': sum(Object.values(start_kb)),
 });
 
-const findGrowth = (sizes: readonly Sizes[]): string[] => [
+export const findGrowth = (sizes: readonly Sizes[]): string[] => [
   ...growth(
     sizes.map((size) => ({
       ...sumSizes(size),
@@ -68,10 +70,21 @@ const findGrowth = (sizes: readonly Sizes[]): string[] => [
     })),
   ),
   ...growth(
-    sizes.map(({ rows }) => prefixKeys('rows in', rows)),
+    sizes.map(({ rows }) => prefixKeys('rows in', { ...rows, [OBSERVATIONS]: 0 })),
     FEW_ROWS,
   ),
+  ...findLeakedObservations(sizes),
 ];
+
+/**
+ * Compares the stored observations with the backlog instead of an earlier quarter, because the backlog varies with
+ * batch sizes, aborted rounds and absent nodes. The median ignores rounds that a fault kept a node from settling.
+ */
+function findLeakedObservations(sizes: readonly Sizes[]): string[] {
+  const lastQuarter = sizes.slice(-Math.ceil(sizes.length / 4));
+  const surplus = median(lastQuarter.map(({ rows, backlog }) => rows[OBSERVATIONS] - backlog));
+  return surplus > 0 ? [`rows in ${OBSERVATIONS} exceeded the backlog by ${surplus} in the last quarter`] : [];
+}
 
 const prefixKeys = (what: string, figures: Readonly<Record<string, number>>): Record<string, number> =>
   Object.fromEntries(Object.entries(figures).map(([name, figure]) => [`${what} ${name}`, figure]));

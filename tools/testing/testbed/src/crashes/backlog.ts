@@ -85,6 +85,11 @@ export class Backlog {
     );
   }
 
+  /** Counts the waiting observations of one node or of all nodes, excluding those in signals. */
+  countObservations(router?: string): number {
+    return this.waiting(router).reduce((sum, batch) => sum + (batch.isSignal ? 0 : batch.observations.length), 0);
+  }
+
   /**
    * Records that a node has settled all its rounds.
    * @param states the participation state that the node reports for each round

@@ -34,10 +34,7 @@ async function waitUntilSettled(fixture: Fixture): Promise<void> {
   const isOpen = ({ round, state }: RouterNodeStatus['participations'][number]): boolean =>
     state === 'prepared' || state === 'sent' || (state === 'undecided' && rounds.get(round)?.outcome === 'published');
   for (const router of fleet.routers) {
-    const held = backlog
-      .waiting(router)
-      .filter(({ isSignal }) => !isSignal)
-      .reduce((sum, { observations }) => sum + observations.length, 0);
+    const held = backlog.countObservations(router);
     const last = await retryUntil(`${router} to settle its rounds`, SETTLE_LIMIT_MS, async () => {
       const status = await fetchStatus(fixture, router);
       return status && (status.observations.taken === 0 || isUndecided(fixture)) && !status.participations.some(isOpen)
