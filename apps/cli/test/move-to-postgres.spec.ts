@@ -47,6 +47,11 @@ const plan = { minParticipantsPerGroup: 2, maxParticipants: 2, privacy: { epsilo
 
   it('skips round numbers', () => expect(round).toBeGreaterThan(4096));
 
+  it('reports the loss of the regression history', async () =>
+    expect((await client.overview()).due).toContainEqual(
+      expect.objectContaining({ reason: 'regression_history_incomplete', severity: 'note' }),
+    ));
+
   it('has no evidence against any party', async () => expect(await client.evidenceList()).toEqual([]));
 
   it('no longer serves the earlier round', () =>

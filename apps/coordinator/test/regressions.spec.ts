@@ -120,6 +120,19 @@ describe('regressions', () => {
     expect((await getReport()).rounds[0]).toBe(9);
   });
 
+  it('notes a restore until new rounds have replaced the history', async () => {
+    expect(await listProblems('regression_history_incomplete')).toEqual([]);
+    // The journal ends with round 8, so the numbering continues with round 109.
+    await restart(['INSERT INTO backup_mark (id, assumed_numbers) VALUES (1, 100)']);
+    await restart([]);
+    expect(await listProblems('regression_history_incomplete')).toEqual([expect.stringContaining('before round 109,')]);
+    await restart([
+      `UPDATE finished_rounds SET round = 168, round_key = cluster || '/168',
+        summary = replace(summary, '"round":68,', '"round":168,') WHERE round = 68`,
+    ]);
+    expect(await listProblems('regression_history_incomplete')).toEqual([]);
+  });
+
   it.each([
     [6, {}, []],
     [24, { transcriptRetentionMs: 120 * DAY_MS }, []],

@@ -108,7 +108,7 @@ async function describeCluster(
   const plan = planned?.plan;
   const next = sources.triggers.next(cluster);
   const rounds = await sources.rounds.list(cluster, Number.MAX_SAFE_INTEGER, RECENT_ROUNDS);
-  const regressions = await describeRegressions(state.view, sources, cluster);
+  const regressions = await describeRegressions(state, sources, cluster);
   const served = await sources.served.get(cluster);
   const [published] = served ? await sources.rounds.listRecords([served]) : [];
   const budget = planned && budgetReport(state, planned, listWarnings(state, planned), nowMs);

@@ -1,6 +1,6 @@
 /** Adds a cluster's regressions, and any lack of history, to the overview. */
 import { type Overview } from '@secagg/client';
-import { type FleetView } from '@secagg/protocol';
+import { type CoordinatorState } from '@secagg/protocol';
 import { getRegressionStatus, listHistoryProblems, listRegressionProblems, RETAINED_ROUNDS } from '@secagg/regressions';
 import { DAY_MS } from '../cluster-config';
 import { type Found } from '../rounds/next-round';
@@ -23,7 +23,7 @@ const RECOVERING: Found = {
 };
 
 export async function describeRegressions(
-  view: FleetView,
+  { view, numbering }: CoordinatorState,
   { regressions, clusters, config }: Sources,
   cluster: string,
 ): Promise<{ status?: Overview['clusters'][number]['regressions']; problems: Found[] }> {
@@ -38,9 +38,28 @@ export async function describeRegressions(
     problems: [
       ...listRegressionProblems(report),
       ...listHistoryProblems(report.unavailable_rounds, 'no valid transcript remained after the upgrade'),
+      ...(planned ? checkRestore(numbering.skippedTo.get(cluster) ?? numbering.skipped, report.rounds) : []),
       ...checkRetention(config, Math.max(plannedMs, regressions.getIntervalMs(cluster))),
     ],
   };
+}
+
+/**
+ * A coordinator cannot list the rounds that it lost in a move, a restore or a rollback, but it skips their numbers.
+ * @param skippedTo the highest skipped round number, or 0 if none was skipped
+ */
+function checkRestore(skippedTo: number, rounds: readonly number[]): Found[] {
+  if (skippedTo === 0 || (rounds.at(-1) ?? 0) >= skippedTo + RETAINED_ROUNDS) return [];
+  return [
+    {
+      reason: 'regression_history_incomplete',
+      detail:
+        `the regression report may lack rounds and baselines from before round ${skippedTo + 1}, ` +
+        "because the coordinator's database was replaced or restored",
+      action: "check a node's report for regressions that began before that round",
+      severity: 'note',
+    },
+  ];
 }
 
 const checkRetention = (config: Sources['config'], intervalMs: number): Found[] =>
