@@ -175,6 +175,32 @@ describe('status', () => {
     );
   });
 
+  describe('with both a fleet directory and SECAGG_CONFIG', () => {
+    const WARNING = 'SECAGG_CONFIG is ignored';
+    const setCoordinator = (url: string) => json('fleet', 'coordinator', url, '--dir', fleet.at('fleet'));
+
+    beforeEach(async () => {
+      await setCoordinator(fleet.origin);
+      process.env = { ...before, SECAGG_FLEET_DIR: fleet.at('fleet'), SECAGG_CONFIG: fleet.at('router-node.json') };
+    });
+    afterAll(() => setCoordinator(fleet.origin));
+
+    it('checks the fleet and warns about the variable', async () => {
+      const { out, err } = await secagg('status', '--json');
+      expect(JSON.parse(out)).toMatchObject({ fleet: 'trial' });
+      expect(err).toContain(WARNING);
+    });
+
+    it('includes the warning in the JSON of a failure', async () => {
+      await setCoordinator(`http://127.0.0.1:${other}`);
+      const { status, err } = await secagg('status', '--json');
+      expect(JSON.parse(err)).toMatchObject({ message: expect.stringContaining(WARNING) });
+      expect(status).toBe(1);
+    });
+
+    it('does not warn if a URL is passed', async () => expect((await secagg('status', fleet.origin)).err).toBe(''));
+  });
+
   it('exits with 0 once the committee is seated and nothing expires', async () => {
     // A round needs five routers, and a revoked one does not count.
     await json('fleet', 'issue', 'r5', '--roles', 'router', '--dir', fleet.at('fleet'));

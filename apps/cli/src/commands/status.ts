@@ -19,6 +19,9 @@ import { getServiceUrl, isNode, readOwnToken, type SetUp } from '../service-set-
 import { readToken, tokenFile, withClient } from '../services';
 
 const DEGRADED = 2;
+const CONFIG_IGNORED =
+  'SECAGG_CONFIG is ignored because the fleet directory has precedence; ' +
+  'to check the configured service, pass its URL or run secagg doctor';
 
 export const statusCommand = () =>
   command(
@@ -28,15 +31,20 @@ export const statusCommand = () =>
   )
     .argument('[url]', "URL of the service (default: the fleet's coordinator, or else the local node)", serviceUrl)
     .addOption(tokenFile())
-    .action((url, { tokenFile: file }) => {
+    .action(async (url, { tokenFile: file }, output) => {
       const token = file === undefined ? undefined : readToken(file);
       const hasFleet = url !== undefined || getDefaultFleet().findRecord() !== undefined;
       const local = hasFleet ? undefined : readLocalSetUp();
       const report =
         local && isNode(local) ? fetchLocalNodeReport(local, token) : fetchReport(coordinatorUrl(url), token);
-      return report.catch((error: unknown) => {
+      const ignoresConfig = url === undefined && hasFleet && Boolean(process.env.SECAGG_CONFIG);
+      const result = await report.catch((error: unknown) => {
+        // A failure must remain a single line, because scripts parse it.
+        if (ignoresConfig && error instanceof Error) error.message += ` (${CONFIG_IGNORED})`;
         throw new ExitWithStatus(1, error);
       });
+      if (ignoresConfig) output.err(`warning: ${CONFIG_IGNORED}`);
+      return result;
     });
 
 async function fetchLocalNodeReport(setUp: SetUp, token?: string): Promise<CommandResult> {
