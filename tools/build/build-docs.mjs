@@ -2,11 +2,10 @@
 import { spawnSync } from 'node:child_process';
 import { cpSync, existsSync, mkdirSync, readdirSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
+import { root } from './declarations.mjs';
 import { libraries } from './packages/src/library.mjs';
 import { listPublicExports } from './site/public-api.cjs';
 
-const root = fileURLToPath(new URL('../..', import.meta.url));
 const site = join(root, 'tools/build/site');
 const run = (program, ...args) => {
   const { status } = spawnSync(program, args, { cwd: site, stdio: 'inherit' });

@@ -3,20 +3,13 @@
  * file: node bundle-library.mjs DIRECTORY
  */
 import { readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { createRequire } from 'node:module';
 import { join, resolve } from 'node:path';
 import { build } from 'esbuild';
 import ts from 'typescript';
+import { root } from './declarations.mjs';
+import { importSource, NODE_BUNDLE } from './node-bundle.mjs';
 
-const root = join(import.meta.dirname, '../..');
 const directory = resolve(process.argv[2]);
-const common = {
-  absWorkingDir: root,
-  bundle: true,
-  platform: 'node',
-  target: 'node20',
-  tsconfig: 'tsconfig.base.json',
-};
 const ENTRY = 'apps/library/src/index.ts';
 /** These files may import only each other's types and the types that schema-types.ts generates. */
 const DECLARED_FILES = [
@@ -44,19 +37,11 @@ function declareFile(file) {
   return outputText.replace(/^import [^;]*;\n/gm, '');
 }
 
-async function declareSchemas() {
-  const outfile = join(directory, 'schema-types.cjs');
-  const entryPoints = ['apps/library/src/schema-types.ts'];
-  await build({ ...common, entryPoints, outfile, format: 'cjs', packages: 'external', logLevel: 'error' });
-  const { declareSchemaTypes } = createRequire(import.meta.url)(outfile);
-  rmSync(outfile);
-  return declareSchemaTypes();
-}
-
+const { declareSchemaTypes } = await importSource('apps/library/src/schema-types.ts');
 rmSync(directory, { recursive: true, force: true });
-const declarations = [...DECLARED_FILES.map(declareFile), await declareSchemas()].join('\n');
+const declarations = [...DECLARED_FILES.map(declareFile), declareSchemaTypes()].join('\n');
 for (const [format, prefix] of Object.entries({ esm: 'm', cjs: 'c' })) {
   const outfile = join(directory, `index.${prefix}js`);
-  await build({ ...common, entryPoints: [ENTRY], outfile, format, plugins: [builtServices] });
+  await build({ ...NODE_BUNDLE, entryPoints: [ENTRY], outfile, format, plugins: [builtServices] });
   writeFileSync(join(directory, `index.d.${prefix}ts`), declarations);
 }

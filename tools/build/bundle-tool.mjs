@@ -8,18 +8,9 @@
 import { rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { build } from 'esbuild';
+import { NODE_BUNDLE } from './node-bundle.mjs';
 
 const [entryPoint, outdir] = process.argv.slice(2);
 rmSync(outdir, { recursive: true, force: true });
-await build({
-  entryPoints: [entryPoint],
-  outdir,
-  bundle: true,
-  packages: 'external',
-  platform: 'node',
-  target: 'node20',
-  format: 'esm',
-  sourcemap: true,
-  tsconfig: 'tsconfig.base.json',
-});
+await build({ ...NODE_BUNDLE, entryPoints: [entryPoint], outdir, packages: 'external', sourcemap: true });
 writeFileSync(join(outdir, 'package.json'), '{ "type": "module" }\n');

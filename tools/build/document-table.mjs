@@ -2,32 +2,10 @@
  * Updates a generated section of a document. The section lies between two marker comments, and the rest is left
  * unchanged.
  */
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { pathToFileURL } from 'node:url';
-import { build } from 'esbuild';
 import { scriptCommand } from './command.mjs';
 import { root } from './declarations.mjs';
-
-/** Bundles and imports a TypeScript module. The bundle is written inside the workspace so that its imports resolve. */
-export async function importSource(path) {
-  const directory = mkdtempSync(join(root, 'node_modules/.secagg-source-'));
-  const outfile = join(directory, 'bundle.mjs');
-  try {
-    await build({
-      entryPoints: [join(root, path)],
-      outfile,
-      bundle: true,
-      platform: 'node',
-      format: 'esm',
-      packages: 'external',
-      tsconfig: join(root, 'tsconfig.base.json'),
-    });
-    return await import(pathToFileURL(outfile).href);
-  } finally {
-    rmSync(directory, { recursive: true, force: true });
-  }
-}
 
 /** Groups entries by their `of` field and renders each non-empty group under its title, in the order of `titles`. */
 export const sections = (titles, entries, render) =>

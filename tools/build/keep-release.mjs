@@ -7,22 +7,21 @@
 import { execFileSync } from 'node:child_process';
 import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { basename, dirname, join } from 'node:path';
-import { fileURLToPath } from 'node:url';
+import { basename, join } from 'node:path';
 import { brotliCompressSync, constants } from 'node:zlib';
 import { build } from 'esbuild';
+import { root } from './declarations.mjs';
 import { exportedNames } from './exported-names.mjs';
+import { NODE_BUNDLE } from './node-bundle.mjs';
 
-const here = dirname(fileURLToPath(import.meta.url));
-const workspace = join(here, '../..');
-const git = (...args) => execFileSync('git', args, { cwd: workspace, maxBuffer: 2 ** 30 });
+const git = (...args) => execFileSync('git', args, { cwd: root, maxBuffer: 2 ** 30 });
 
 const commit = git('rev-parse', process.argv[2] ?? 'HEAD')
   .toString()
   .trim();
 const directory = mkdtempSync(join(tmpdir(), 'secagg-release-'));
 execFileSync('tar', ['-x', '-C', directory], { input: git('archive', commit) });
-symlinkSync(join(workspace, 'node_modules'), join(directory, 'node_modules'));
+symlinkSync(join(root, 'node_modules'), join(directory, 'node_modules'));
 // Earlier releases have a different directory layout.
 const findPath = (...paths) => paths.find((path) => existsSync(join(directory, path)));
 const buildKernels = findPath('tools/build/build-kernels.mjs', 'tools/build-kernels.mjs');
@@ -32,10 +31,8 @@ const files = {};
 const outdir = join(directory, 'out');
 async function addBundle(name, options) {
   const { outputFiles } = await build({
+    ...NODE_BUNDLE,
     outdir,
-    bundle: true,
-    platform: 'node',
-    target: 'node20',
     packages: 'external',
     minifyWhitespace: true,
     minifySyntax: true,
@@ -51,7 +48,7 @@ for (const project of ['apps/coordinator', 'apps/router-node', 'apps/parent', fi
   const entryPoints = readdirSync(source)
     .filter((name) => name === 'main.ts' || name.endsWith('-worker.ts'))
     .map((name) => join(source, name));
-  await addBundle(basename(project), { entryPoints, format: 'esm', splitting: true });
+  await addBundle(basename(project), { entryPoints, splitting: true });
 }
 await addBundle('client', {
   entryPoints: [join(directory, 'libs/client/src/index.ts')],
@@ -61,7 +58,7 @@ await addBundle('client', {
 const exported = exportedNames(directory);
 rmSync(directory, { recursive: true });
 
-const kept = join(here, `../testing/testbed/releases/${commit.slice(0, 8)}.json.br`);
+const kept = join(root, `tools/testing/testbed/releases/${commit.slice(0, 8)}.json.br`);
 const content = Buffer.from(JSON.stringify({ commit, files, exported }));
 const params = { [constants.BROTLI_PARAM_LGWIN]: 24, [constants.BROTLI_PARAM_SIZE_HINT]: content.length };
 writeFileSync(kept, brotliCompressSync(content, { params }));

@@ -2,7 +2,8 @@
  * Generates the list of metrics in docs/reference/monitoring.md from the metrics library. Run it with `npm run
  * metrics`.
  */
-import { importSource, sections, writeParts } from './document-table.mjs';
+import { sections, writeParts } from './document-table.mjs';
+import { importSource } from './node-bundle.mjs';
 
 const TITLES = {
   'coordinator, router-node, parent': 'All services',

@@ -5,7 +5,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { root } from './declarations.mjs';
-import { importSource, writeParts } from './document-table.mjs';
+import { writeParts } from './document-table.mjs';
+import { importSource } from './node-bundle.mjs';
 
 /** Uses the first clause of a description, because `--help` and the OpenAPI document have the rest. */
 function formatItem(name, description) {

@@ -7,12 +7,13 @@ import { copyFileSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'no
 import { join } from 'node:path';
 import { build, transform } from 'esbuild';
 import { copyLicences } from '../../bundled-licences.cjs';
-import { root } from '../../declarations.mjs';
+import { declare, root } from '../../declarations.mjs';
+import { NODE_BUNDLE } from '../../node-bundle.mjs';
 import { listPublicExports } from '../../site/public-api.cjs';
 import { markInternal } from './mark-internal.cjs';
 import { buildBrowserModules } from './browser.mjs';
 import portableLibraries from './portable-libraries.cjs';
-import { rollUpTypes } from './types.mjs';
+import { asPackages, rollUpTypes } from './types.mjs';
 import { hasSharedInternals, resolveImport } from './internals.mjs';
 import { listImports, libraryManifest, readJson } from './manifest.mjs';
 
@@ -53,15 +54,11 @@ const external = {
 /** Bundles the exports of the given modules of a library. */
 const bundle = (name, modules, options) =>
   build({
-    absWorkingDir: root,
+    ...NODE_BUNDLE,
     stdin: {
       contents: modules.map((module) => `export * from './${module}';`).join('\n'),
       resolveDir: join(root, 'libs', name, 'src'),
     },
-    tsconfig: 'tsconfig.base.json',
-    bundle: true,
-    platform: 'node',
-    target: 'node20',
     plugins: [external],
     metafile: true,
     logLevel: 'warning',
@@ -113,4 +110,13 @@ export async function buildLibrary(name, directory, declarations) {
   copyFileSync(join(root, `libs/${name}/README.md`), join(directory, 'README.md'));
   copyFileSync(join(root, 'LICENSE'), join(directory, 'LICENSE'));
   copyLicences(metafile, directory);
+}
+
+/** Builds libraries into dist/packages, with their type declarations. */
+export async function buildWithTypes(names) {
+  const types = join(root, `tmp/types-${names.join('-')}`);
+  const declarations = declare(types, [...libraries, 'journal']);
+  asPackages(types, libraries, declarations);
+  for (const name of names) await buildLibrary(name, join(root, 'dist/packages', name), declarations);
+  rmSync(types, { recursive: true, force: true });
 }

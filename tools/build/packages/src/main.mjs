@@ -1,28 +1,21 @@
 /** Builds a tarball for every published package. Run it with `npm run pack -- --out DIR`. */
 import { execFileSync } from 'node:child_process';
-import { mkdirSync, rmSync } from 'node:fs';
+import { mkdirSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { scriptCommand } from '../../command.mjs';
-import { declare, root } from '../../declarations.mjs';
+import { root } from '../../declarations.mjs';
 import { checkTarball } from './check.mjs';
-import { buildLibrary, libraries } from './library.mjs';
-import { asPackages } from './types.mjs';
+import { buildWithTypes, libraries } from './library.mjs';
 
 const { out } = scriptCommand('pack', 'Writes one tarball for each published package.')
   .option('--out <dir>', 'output directory', 'dist/tarballs')
   .parse()
   .opts();
 
-const built = join(root, 'dist/packages');
-const types = join(root, 'tmp/types');
-const declarations = declare(types, [...libraries, 'journal']);
-asPackages(types, libraries, declarations);
-for (const name of libraries) await buildLibrary(name, join(built, name), declarations);
-rmSync(types, { recursive: true, force: true });
-
+await buildWithTypes(libraries);
 mkdirSync(out, { recursive: true });
 // `npm run pack` has already built the programs of the root package.
-const directories = [root, ...libraries.map((name) => join(built, name))];
+const directories = [root, ...libraries.map((name) => join(root, 'dist/packages', name))];
 const args = ['pack', ...directories, '--silent', '--ignore-scripts', '--pack-destination', resolve(out)];
 const names = execFileSync('npm', args, { cwd: root, encoding: 'utf8' }).trim().split('\n');
 for (const name of names) {

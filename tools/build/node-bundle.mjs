@@ -1,0 +1,27 @@
+/** Bundles the workspace's TypeScript for Node.js. */
+import { mkdtempSync, rmSync } from 'node:fs';
+import { join } from 'node:path';
+import { pathToFileURL } from 'node:url';
+import { build } from 'esbuild';
+import { root } from './declarations.mjs';
+
+export const NODE_BUNDLE = {
+  absWorkingDir: root,
+  tsconfig: 'tsconfig.base.json',
+  bundle: true,
+  platform: 'node',
+  target: 'node20',
+  format: 'esm',
+};
+
+/** Bundles and imports a TypeScript module. The bundle is written inside the workspace so that its imports resolve. */
+export async function importSource(path) {
+  const directory = mkdtempSync(join(root, 'node_modules/.secagg-source-'));
+  const outfile = join(directory, 'bundle.mjs');
+  try {
+    await build({ ...NODE_BUNDLE, entryPoints: [path], outfile, packages: 'external' });
+    return await import(pathToFileURL(outfile).href);
+  } finally {
+    rmSync(directory, { recursive: true, force: true });
+  }
+}
