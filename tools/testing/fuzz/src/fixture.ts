@@ -31,6 +31,7 @@ import {
   type Bytes,
   closingMessage,
   type ClusterPolicy,
+  type Contribution,
   contributionMessage,
   decisionMessage,
   decisionProofMessage,
@@ -109,14 +110,9 @@ function gate(
   const beyond = (key: string, phase: Reach) => ORDER.indexOf(reach.get(key) ?? 'published') > ORDER.indexOf(phase);
   const front = Object.create(coordinator) as LocalCoordinator;
   const own: Partial<LocalCoordinator> = {
-    work: (member, nowMs) => {
-      const bytes = coordinator.work(member, nowMs);
-      record.add('work', bytes);
-      return bytes;
-    },
+    work: (member, nowMs) => record.add('work', coordinator.work(member, nowMs)),
     views: (key, member) => {
-      const bytes = coordinator.views(key, member);
-      record.add('member-views', bytes);
+      const bytes = record.add('member-views', coordinator.views(key, member));
       const { closing } = memberViewsMessage.decode(bytes);
       if (closing) record.signed(closingMessage.type, closing);
       return bytes;
@@ -162,18 +158,23 @@ export const plan = {
   sendDelayMs: 0,
 };
 
+/** Encodes the header of a changed contribution, with digests that match its new contents. */
+export const recomputeHeader = ({ header, ciphertext, commitments, boxes }: Contribution): Bytes =>
+  headerMessage.encode({
+    ...headerMessage.decode(header.body),
+    ciphertext_digest: domainHash('ciphertext-digest', ciphertext),
+    commitments_digest: domainHash('commitments-digest', commitments),
+    box_digests: boxes.map((box) => domainHash('box-digest', box.encapsulation, box.ciphertext)),
+  });
+
 /** Corrupts one member's box, so that other members have to transfer the seeds. */
 function withBadBox(bytes: Bytes, secretKey: Bytes, member: number, fleet: string): Bytes {
   const contribution = contributionMessage.decode(bytes);
   const boxes = contribution.boxes.map((box, i) =>
     i === member ? { ...box, ciphertext: new Uint8Array(box.ciphertext.length) } : box,
   );
-  const header = {
-    ...headerMessage.decode(contribution.header.body),
-    box_digests: boxes.map((box) => domainHash('box-digest', box.encapsulation, box.ciphertext)),
-  };
-  const signed = signDocument(headerMessage, fleet, header, secretKey);
-  return contributionMessage.encode({ ...contribution, boxes, header: signed });
+  const header = envelope(headerMessage.type, fleet, recomputeHeader({ ...contribution, boxes }), secretKey);
+  return contributionMessage.encode({ ...contribution, boxes, header });
 }
 
 /** The parts of a fixture that depend on the cluster's policy. `index` identifies a router. */
@@ -249,11 +250,9 @@ export function createFixture(seed: string, { cluster, buildVector, forge }: Var
     record.signed('proposal', roundAt(key).proposal?.signed as Signed);
   record.signed(abortRequestMessage.type, roundAt(rounds.aborting).abortRequest as Signed);
   for (const { body } of roundAt(rounds.published).answers.values()) record.signed('answer', body.answer);
-  const transcripts = [rounds.published, rounds.aborted].map((key) => {
-    const bytes = coordinator.publish(key);
-    record.add('transcript', bytes);
-    return transcriptMessage.decode(bytes);
-  });
+  const transcripts = [rounds.published, rounds.aborted].map((key) =>
+    transcriptMessage.decode(record.add('transcript', coordinator.publish(key))),
+  );
   proofs(record, fleet, transcripts, receipts[0]);
 
   // Start one epoch that lacks two signatures, and then one that lacks a seat.
@@ -306,8 +305,7 @@ function proofs(record: Recorder, fleet: LocalFleet, transcripts: readonly Trans
   const list = listOfTranscript(published);
   const key = roundKey(list.cluster, list.round);
   for (const member of members) member.attest(coordinator, key);
-  const attested = coordinator.outcome(key);
-  record.add(attestedOutcomeMessage.type, attested);
+  const attested = record.add(attestedOutcomeMessage.type, coordinator.outcome(key));
   for (const { body } of attestedOutcomeMessage.decode(attested).outcomes) record.add(outcomeMessage.type, body);
   recordTotal(record, fleet, key);
   const [included, absent] = ['router-1', 'router-1a'].map((router) => inclusionProof(list, router as PartyId));

@@ -44,10 +44,11 @@ import { unsafeSeededRandom } from '@secagg/sandbox/random';
 export class Recorder {
   readonly messages = new Map<string, Bytes[]>();
 
-  add(type: string, bytes: Bytes): void {
+  add(type: string, bytes: Bytes): Bytes {
     const held = this.messages.get(type) ?? [];
     this.messages.set(type, held);
     if (held.length < 40) held.push(bytes);
+    return bytes;
   }
 
   signed(type: string, signed: Signed): void {

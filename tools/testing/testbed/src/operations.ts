@@ -1,10 +1,20 @@
-/** Lists the operations in an OpenAPI document in the form used by the docs, such as `GET /v1/fleet`. */
+/** Lists a service's operations, from its OpenAPI document or from the docs. */
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 
-export const listOperations = ({ paths }: { readonly paths: Readonly<Record<string, object>> }): string[] =>
-  Object.entries(paths)
-    .flatMap(([path, methods]) => Object.keys(methods).map((method) => `${method.toUpperCase()} ${path}`))
+export interface OpenApiDocument<Operation = object> {
+  readonly paths: Readonly<Record<string, Readonly<Record<string, Operation>>>>;
+}
+
+export const listRoutes = <Operation>({ paths }: OpenApiDocument<Operation>) =>
+  Object.entries(paths).flatMap(([path, methods]) =>
+    Object.entries(methods).map(([method, operation]) => ({ ...operation, method: method.toUpperCase(), path })),
+  );
+
+/** Uses the same form as the docs, such as `GET /v1/fleet`. */
+export const listOperations = (document: OpenApiDocument): string[] =>
+  listRoutes(document)
+    .map(({ method, path }) => `${method} ${path}`)
     .sort();
 
 const PAGES = { Coordinator: 'design/protocol.md', 'Router-node': 'reference/api.md' } as const;

@@ -19,9 +19,10 @@ import { CoordinatorClient } from '@secagg/client';
 import { buildContribution, clusterTerms, verifyAnnouncement, verifyEpoch } from '@secagg/protocol';
 import { TrialFleetDirectory } from '@secagg/sandbox/fleet';
 import { eventually } from '@secagg/sandbox/wait';
+import { listRoutes, type OpenApiDocument } from '@secagg/testbed/operations';
 import { type Finding, type Result, TargetReport } from '../fuzz';
 import { type Fixture, getMessages } from '../fixture';
-import { type Description, listRoutes, makeRequest, type RawRequest, type Subjects } from './requests';
+import { makeRequest, type RawRequest, type Route, type Subjects } from './requests';
 
 const CONNECTIONS = 8;
 /** Memory limit per service. A service needs about 150 MB, and the limit leaves headroom for buffering 33 MB bodies. */
@@ -65,7 +66,9 @@ async function fuzzService(
   const port = await service.port;
   const headers = { authorization: `Bearer ${subjects.token}` };
   const description = await fetch(`${await service.url}/openapi.json`, { headers });
-  const routes = listRoutes((await description.json()) as Description);
+  const served = listRoutes((await description.json()) as OpenApiDocument<Pick<Route, 'parameters'>>);
+  // Skip the event stream, which never finishes.
+  const routes = served.filter(({ path }) => path !== '/v1/priors/events');
   const report = new TargetReport(name);
   let finding: Finding | undefined;
   let next = from;

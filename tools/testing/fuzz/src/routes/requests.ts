@@ -8,28 +8,8 @@ export interface Route {
   readonly method: string;
   /** The path template, with parameters in braces. */
   readonly path: string;
-  /** The names of the query parameters. */
-  readonly query: readonly string[];
+  readonly parameters: readonly { readonly name: string; readonly in: string }[];
 }
-
-/** The part of a service's OpenAPI document that the fuzzer uses. */
-export interface Description {
-  readonly paths: Readonly<
-    Record<string, Readonly<Record<string, { parameters: readonly { readonly name: string; readonly in: string }[] }>>>
-  >;
-}
-
-/** Lists all operations of a service except the event stream, which never finishes. */
-export const listRoutes = ({ paths }: Description): Route[] =>
-  Object.entries(paths)
-    .filter(([path]) => path !== '/v1/priors/events')
-    .flatMap(([path, operations]) =>
-      Object.entries(operations).map(([method, { parameters }]) => ({
-        method: method.toUpperCase(),
-        path,
-        query: parameters.filter((parameter) => parameter.in === 'query').map(({ name }) => name),
-      })),
-    );
 
 /** Plausible parameter values. Parameters that are not listed in `USUAL` are numeric. */
 const NUMBERS = ['0', '1', '10'];
@@ -44,7 +24,6 @@ const USUAL: Readonly<Record<string, readonly string[]>> = {
   task: ['t'],
   format: ['float32', 'float64'],
   values: ['sum', 'none'],
-  wait_ms: ['0'],
 };
 
 /** Maps the last path segment to the message types, or `JSON_BODIES` entries, that bodies are derived from. */
@@ -214,8 +193,9 @@ function generateTarget(route: Route, { cluster, round }: Subjects, draw: Unsafe
       '#x',
       '\\',
     ]);
+  const parameters = route.parameters.filter((parameter) => parameter.in === 'query');
   // Disable long polling, which has its own tests.
-  const query = route.query.flatMap((name) =>
+  const query = parameters.flatMap(({ name }) =>
     name === 'wait_ms' ? 'wait_ms=0' : draw.chance(0.85) ? `${name}=${value(name, 0.25)}` : [],
   );
   if (draw.chance(0.05))

@@ -1,7 +1,8 @@
 /** Targets for every decoder in libs/schema. Any accepted input must re-encode to the same bytes. */
+import { sameBytes } from '@secagg/protocol';
 import * as schema from '@secagg/schema';
 import * as internal from '@secagg/schema/internal';
-import { type Bytes, type Message } from '@secagg/schema';
+import { type Message } from '@secagg/schema';
 import { mutateMessage } from '../mutate/message';
 import { getMessages, type Fixture } from '../fixture';
 import { type Target, Violation } from './target';
@@ -12,8 +13,6 @@ const isMessage = (value: unknown): value is Message<unknown> =>
 /** Discovers all message types that libs/schema exports, so that new ones are fuzzed automatically. */
 export const allMessages = (): Message<unknown>[] =>
   Object.values<unknown>({ ...schema, ...internal }).filter(isMessage);
-
-export const sameBytes = (a: Bytes, b: Bytes): boolean => Buffer.compare(a, b) === 0;
 
 export function decoderTargets(fixture: Fixture): Target[] {
   const everything = [...fixture.messages.values()].flat().filter((bytes) => bytes.length < 4096);

@@ -1,19 +1,18 @@
 /** Generates inputs that pass signature checks, by mutating a message and re-signing it with the sender's real key. */
-import { domainHash } from '@secagg/crypto';
+import { sameBytes } from '@secagg/protocol';
 import {
   type Bytes,
   contributionMessage,
-  headerMessage,
   type Message,
   type Signed,
   signedMessage,
   unlessRefused,
 } from '@secagg/schema';
 import { type UnsafeDraw } from '@secagg/sandbox/random';
-import { envelope, type Fixture, getMessages } from '../fixture';
+import { envelope, type Fixture, getMessages, recomputeHeader } from '../fixture';
 import { decodeCached, encodeTree, mutateMessage } from '../mutate/message';
 import { listPlaces, type Tree } from '../mutate/values';
-import { allMessages, sameBytes } from './decoders';
+import { allMessages } from './decoders';
 import { type Inputs, type Make } from './target';
 
 /**
@@ -97,12 +96,7 @@ export function contributions(fixture: Fixture): Make {
     if (draw.chance(0.3)) return changed;
     try {
       const contribution = contributionMessage.decode(changed);
-      const fitting = headerMessage.encode({
-        ...headerMessage.decode(contribution.header.body),
-        ciphertext_digest: domainHash('ciphertext-digest', contribution.ciphertext),
-        commitments_digest: domainHash('commitments-digest', contribution.commitments),
-        box_digests: contribution.boxes.map((box) => domainHash('box-digest', box.encapsulation, box.ciphertext)),
-      });
+      const fitting = recomputeHeader(contribution);
       const body = changed === seed ? mutateMessage(fitting, draw, seeds, CRUDE) : fitting;
       const header = signHeader(fixture, contributionMessage.decode(seed).header, body);
       return contributionMessage.encode({ ...contribution, header });

@@ -23,7 +23,7 @@ import {
   signedMessage,
   unlessRefused,
 } from '@secagg/schema';
-import { envelope, type Fixture, getMessages } from '../fixture';
+import { envelope, type Fixture, getMessages, recomputeHeader } from '../fixture';
 import { mutateMessage } from '../mutate/message';
 import { GUILTY } from '../verified-fixture';
 import { CRUDE, plain, signHeader } from './inputs';
@@ -69,11 +69,7 @@ function changedCiphertexts(fixture: Fixture): Make {
     const start = WORD_BYTES * draw.below(ciphertext.length / WORD_BYTES);
     if (draw.chance(0.2)) ciphertext.fill(255, start, start + WORD_BYTES);
     else ciphertext[start + draw.below(WORD_BYTES)] ^= 1 << draw.below(8);
-    const body = headerMessage.encode({
-      ...headerMessage.decode(contribution.header.body),
-      ciphertext_digest: domainHash('ciphertext-digest', ciphertext),
-    });
-    const header = signHeader(fixture, contribution.header, body);
+    const header = signHeader(fixture, contribution.header, recomputeHeader({ ...contribution, ciphertext }));
     return contributionMessage.encode({ ...contribution, ciphertext, header });
   };
 }

@@ -1,11 +1,11 @@
 /** Checks that a running service conforms to its own OpenAPI document. */
 import { decodeCanonical, encodeCanonical } from '@secagg/schema';
-import Ajv, { type ValidateFunction } from 'ajv/dist/2020';
+import Ajv from 'ajv/dist/2020';
 import fc from 'fast-check';
 import { Pool } from 'undici';
+import { listRoutes, type OpenApiDocument } from '../operations';
 
-interface Document {
-  readonly paths: Readonly<Record<string, Readonly<Record<string, Operation>>>>;
+interface Document extends OpenApiDocument<Operation> {
   readonly components: { readonly schemas: Schemas };
 }
 
@@ -41,7 +41,8 @@ export class Conformance {
     const pool = new Pool(subject.origin, { connections: 1 });
     const { authorization } = subject;
     const { body } = await pool.request({ method: 'GET', path: '/openapi.json', headers: { authorization } });
-    const document = (await body.json()) as Document;
+    // Make the references absolute, so that each schema in the document can be compiled on its own.
+    const document = JSON.parse((await body.text()).replaceAll('"#/components', `"${ROOT}#/components`)) as Document;
     const ajv = new Ajv({ strict: false, validateFormats: false, logger: false });
     ajv.addSchema(document, ROOT);
     return new Conformance(subject, pool, document, ajv);
@@ -59,39 +60,38 @@ export class Conformance {
   async check(methods: readonly string[]): Promise<Map<string, Set<number>>> {
     const statuses = new Map<string, Set<number>>();
     const violations: string[] = [];
-    for (const [path, operations] of Object.entries(this.document.paths))
-      for (const [method, operation] of Object.entries(operations)) {
-        if (!methods.includes(method)) continue;
-        const seen = new Set<number>();
-        statuses.set(operation.operationId, seen);
-        const calls = generateCalls(path, operation, this.document.components.schemas, this.subject.known);
-        const isAsDescribed = fc.asyncProperty(calls, async (call) => {
-          const answer = await this.send(method, call);
-          seen.add(answer.status);
-          const violation = this.checkResponse(operation, call, answer);
-          if (violation !== undefined) throw new Error(`${violation}: ${answer.body.toString('utf8').slice(0, 300)}`);
-        });
-        const { failed, counterexample, errorInstance } = await fc.check(isAsDescribed, { numRuns: CALLS, seed: SEED });
-        if (failed)
-          violations.push(
-            `${operation.operationId} ${(errorInstance as Error).message}\n  ${fc.stringify(counterexample)}`,
-          );
-      }
+    for (const { path, method, ...operation } of listRoutes(this.document)) {
+      if (!methods.includes(method.toLowerCase())) continue;
+      const seen = new Set<number>();
+      statuses.set(operation.operationId, seen);
+      const calls = generateCalls(operation, this.document.components.schemas, this.subject.known);
+      const isAsDescribed = fc.asyncProperty(calls, async (call) => {
+        const answer = await this.send(method, path, call);
+        seen.add(answer.status);
+        const violation = this.checkResponse(operation, call, answer);
+        if (violation !== undefined) throw new Error(`${violation}: ${answer.body.toString('utf8').slice(0, 300)}`);
+      });
+      const { failed, counterexample, errorInstance } = await fc.check(isAsDescribed, { numRuns: CALLS, seed: SEED });
+      if (failed)
+        violations.push(
+          `${operation.operationId} ${(errorInstance as Error).message}\n  ${fc.stringify(counterexample)}`,
+        );
+    }
     if (violations.length > 0) throw new Error(violations.join('\n'));
     return statuses;
   }
 
-  private async send(method: string, { path, parameters, unknown, headers, body }: Call): Promise<Answer> {
+  private async send(method: string, path: string, { parameters, unknown, headers, sent }: Call): Promise<Answer> {
     const query = new URLSearchParams();
     for (const [name, value] of Object.entries(parameters))
       if (value !== undefined && !path.includes(`{${name}}`)) query.set(name, value);
     if (unknown !== undefined) query.set('nonsense', unknown);
     const filled = path.replace(/\{(\w+)\}/g, (_, name: string) => encodeURIComponent(parameters[name] as string));
     const answer = await this.pool.request({
-      method: method.toUpperCase(),
+      method,
       path: query.size > 0 ? `${filled}?${query.toString()}` : filled,
-      headers: { authorization: this.subject.authorization, ...headers },
-      ...(body ? { body } : {}),
+      headers: { authorization: this.subject.authorization, 'content-type': sent?.type, ...headers },
+      body: sent?.body,
     });
     const type = String(answer.headers['content-type'] ?? '').split(';')[0];
     const status = answer.statusCode;
@@ -113,7 +113,7 @@ export class Conformance {
     if (violation !== undefined) return `responded with status ${status} and ${violation}`;
     const invalid = this.findInvalidParameter(operation, call);
     if (invalid !== undefined && status < 400) return `accepted ${invalid}, which its schema does not allow`;
-    if (invalid === undefined && call.body === undefined && status === 422)
+    if (invalid === undefined && call.sent === undefined && status === 422)
       return 'rejected a request that its schema allows';
     return undefined;
   }
@@ -124,10 +124,8 @@ export class Conformance {
     const { schema } = described[type];
     if (schema === undefined || type === 'text/event-stream') return undefined;
     const value: unknown = type === 'application/cbor' ? withTexts(decodeCanonical(body)) : parseBody(type, body);
-    const validate = this.validator(schema);
-    return validate(value)
-      ? undefined
-      : `a body that does not match the schema: ${this.ajv.errorsText(validate.errors)}`;
+    if (this.ajv.validate(schema, value)) return undefined;
+    return `a body that does not match the schema: ${this.ajv.errorsText()}`;
   }
 
   /** Returns the first parameter that violates its schema, if any. */
@@ -135,22 +133,8 @@ export class Conformance {
     if (call.unknown !== undefined) return 'an unknown parameter';
     return parameters.find(({ name, schema }) => {
       const text = call.parameters[name];
-      return text !== undefined && !readings(text).some((value) => this.validator(schema)(value));
+      return text !== undefined && !readings(text).some((value) => this.ajv.validate(schema, value));
     })?.name;
-  }
-
-  private readonly validators = new Map<object, ValidateFunction>();
-
-  private validator(schema: object): ValidateFunction {
-    let known = this.validators.get(schema);
-    if (!known) {
-      // Resolve references against the whole document.
-      known = this.ajv.compile(
-        JSON.parse(JSON.stringify(schema).replaceAll('"#/components', `"${ROOT}#/components`)) as object,
-      );
-      this.validators.set(schema, known);
-    }
-    return known;
   }
 }
 
@@ -172,7 +156,6 @@ function withTexts(value: unknown): unknown {
   return Object.fromEntries(Object.entries(value).map(([name, item]) => [name, withTexts(item)]));
 }
 
-/** Generates valid and invalid calls for an operation. */
 interface Media {
   readonly schema?: Schema & { readonly allOf?: readonly [Schema, { readonly properties: { readonly body: Sealed } }] };
 }
@@ -185,7 +168,6 @@ interface Operation {
   readonly operationId: string;
   readonly parameters: readonly {
     readonly name: string;
-    readonly in: 'path' | 'query';
     readonly required: boolean;
     readonly schema: Schema;
   }[];
@@ -194,13 +176,12 @@ interface Operation {
 }
 
 interface Call {
-  readonly path: string;
   /** Parameter values by name. Undefined values are omitted. */
   readonly parameters: Readonly<Record<string, string | undefined>>;
   /** If set, this value is sent as an undocumented query parameter. */
   readonly unknown?: string;
   readonly headers: Readonly<Record<string, string>>;
-  readonly body?: Uint8Array;
+  readonly sent?: Sent;
 }
 
 const HOSTILE = [
@@ -234,12 +215,11 @@ const headers = fc.record(
 /** The long-poll parameter. It is always set to 0 so that calls never block. */
 const WAIT = 'wait_ms';
 
-/** @param known values that refer to existing resources, by parameter name */
+/** Generates valid and invalid calls for an operation. */
 function generateCalls(
-  path: string,
   { parameters, requestBody }: Operation,
   schemas: Schemas,
-  known: Readonly<Record<string, readonly string[]>>,
+  known: Subject['known'],
 ): fc.Arbitrary<Call> {
   const values = parameters.map(({ name, schema, required }) => {
     const allowed = generateValues(schema, schemas).map(String);
@@ -252,19 +232,12 @@ function generateCalls(
     );
     return [name, required ? value : fc.option(value, { nil: undefined })] as const;
   });
-  return fc
-    .record({
-      parameters: fc.record(Object.fromEntries(values)),
-      unknown: fc.oneof({ weight: 15, arbitrary: fc.constant(undefined) }, { weight: 1, arbitrary: fc.constant('x') }),
-      headers,
-      sent: requestBody ? generateBodies(requestBody.content, schemas) : fc.constant(undefined),
-    })
-    .map(({ sent, headers: plain, ...rest }) => ({
-      path,
-      ...rest,
-      headers: { ...plain, ...(sent ? { 'content-type': sent.type } : {}) },
-      ...(sent ? { body: sent.body } : {}),
-    }));
+  return fc.record({
+    parameters: fc.record(Object.fromEntries(values)),
+    unknown: fc.oneof({ weight: 15, arbitrary: fc.constant(undefined) }, { weight: 1, arbitrary: fc.constant('x') }),
+    headers,
+    sent: requestBody ? generateBodies(requestBody.content, schemas) : fc.constant(undefined),
+  });
 }
 
 interface Sent {

@@ -5,6 +5,7 @@ import { request } from 'undici';
 import { askToEnrol, encodeEvidence, invite, issueCertificate, signDocument } from '@secagg/protocol';
 import { enrolmentRequestMessage, type PartyId, receiptMessage } from '@secagg/schema';
 import { generateIdentityKey } from '@secagg/crypto';
+import { type OpenApiDocument, listRoutes } from '../operations';
 import { type Fixture } from './fixture';
 import { random } from '@secagg/sandbox/random';
 import { type CrashFleet } from './crash-fleet';
@@ -23,74 +24,46 @@ const NODE_PATHS = [
 ];
 
 export async function probe(fixture: Fixture): Promise<void> {
-  const { fleet, subjects } = fixture;
-  const fetchAll = async (name: string, paths: readonly string[]) => {
-    for (const path of paths) {
-      const url = subjects.get(name)?.url;
-      if (url !== undefined) await send(`${url}${path}`);
-    }
+  const probeNode = async (id: string) => {
+    for (const path of NODE_PATHS) await send(fixture, id, path);
   };
-  const coordinator = async () => {
-    const url = subjects.get('coordinator')?.url;
-    if (url !== undefined) {
-      await accuse(url, fleet);
-      await requestCertificate(url, fleet);
-      // Send invalid bodies, because this coordinator is never rolled back and there is no signed login.
-      for (const path of ['/v1/announcements', '/v1/session/signed'])
-        await send(`${url}${path}`, { body: Buffer.of(0) });
-      // No logins are configured, so these requests are rejected.
-      for (const method of ['POST', 'DELETE'] as const)
-        await send(`${url}/v1/session`, { body: '{"token":"none"}', type: 'application/json', method });
-    }
-    await fetchAll('coordinator', await coordinatorPaths(fixture));
-  };
-  await Promise.all([coordinator(), ...fleet.routers.map((id) => fetchAll(id, NODE_PATHS))]);
+  await Promise.all([probeCoordinator(fixture), ...fixture.fleet.routers.map(probeNode)]);
 }
 
-/** Lists all GET paths in the coordinator's OpenAPI document. Unknown path parameters get a placeholder value. */
-async function coordinatorPaths({ fleet, subjects, rounds }: Fixture): Promise<string[]> {
-  const url = subjects.get('coordinator')?.url;
-  const document = url === undefined ? undefined : await send(`${url}/openapi.json`);
-  if (document === undefined) return [];
-  const { paths } = JSON.parse(document) as { paths: Record<string, Record<string, unknown>> };
-  const round = Math.max(1, ...rounds.keys());
-  return Object.entries(paths)
-    .filter(([, methods]) => 'get' in methods)
-    .map(
-      ([path]) =>
-        `${path
-          .replace('{cluster}', fleet.cluster)
-          .replace('{round}', String(round))
-          .replace(/\{\w+\}/g, 'none')}?wait_ms=0`,
-    );
-}
+async function probeCoordinator(fixture: Fixture): Promise<void> {
+  const { fleet, rounds } = fixture;
+  const write = (path: string, body: Uint8Array | string, type = 'application/cbor', method = 'POST') =>
+    send(fixture, 'coordinator', path, { method, body, headers: { 'content-type': type } });
+  await write('/v1/evidence', createEvidence(fleet));
+  await write('/v1/enrolments', createEnrolment(fleet));
+  // Send invalid bodies, because this coordinator is never rolled back and there is no signed login.
+  for (const path of ['/v1/announcements', '/v1/session/signed']) await write(path, Buffer.of(0));
+  // No logins are configured, so these requests are rejected.
+  for (const method of ['POST', 'DELETE']) await write('/v1/session', '{"token":"none"}', 'application/json', method);
 
-interface Sent {
-  readonly body: Uint8Array | string;
-  readonly type?: string;
-  readonly method?: 'POST' | 'DELETE';
-}
-
-/** Returns the response body, or undefined on an error or timeout. */
-async function send(url: string, sent?: Sent): Promise<string | undefined> {
-  const { body, type = 'application/cbor', method = 'POST' } = sent ?? {};
-  const limits = { headersTimeout: TIMEOUT_MS, bodyTimeout: TIMEOUT_MS };
-  try {
-    const reply = await request(url, {
-      ...limits,
-      ...(sent ? { method, body, headers: { 'content-type': type } } : {}),
-    });
-    return await reply.body.text();
-  } catch {
-    return undefined;
+  const document = await send(fixture, 'coordinator', '/openapi.json');
+  if (document === undefined) return;
+  const known: Record<string, string> = { cluster: fleet.cluster, round: String(Math.max(1, ...rounds.keys())) };
+  for (const { method, path } of listRoutes(JSON.parse(document) as OpenApiDocument)) {
+    const filled = path.replace(/\{(\w+)\}/g, (_, name: string) => known[name] ?? 'none');
+    if (method === 'GET') await send(fixture, 'coordinator', `${filled}?wait_ms=0`);
   }
+}
+
+/** Returns the response body, or undefined if the process is down or does not respond in time. */
+async function send({ subjects }: Fixture, name: string, path: string, options = {}): Promise<string | undefined> {
+  const url = subjects.get(name)?.url;
+  if (url === undefined) return undefined;
+  return request(`${url}${path}`, { headersTimeout: TIMEOUT_MS, bodyTimeout: TIMEOUT_MS, ...options })
+    .then(({ body }) => body.text())
+    .catch(() => undefined);
 }
 
 const INVITED_MS = 60_000;
 let invited = 0;
 
-/** Submits an enrolment request as an invited node would. The request is never approved. */
-async function requestCertificate(url: string, { authority, cluster, operator }: CrashFleet): Promise<void> {
+/** Creates an enrolment request as an invited node would. The request is never approved. */
+function createEnrolment({ authority, cluster, operator }: CrashFleet): Uint8Array {
   invited += 1;
   const issuedAtMs = Date.now();
   const terms = {
@@ -103,14 +76,13 @@ async function requestCertificate(url: string, { authority, cluster, operator }:
     issuedAtMs,
     notAfterMs: issuedAtMs + INVITED_MS,
   };
-  const body = enrolmentRequestMessage.encode(askToEnrol(invite(operator, terms, random), random(32)));
-  await send(`${url}/v1/enrolments`, { body });
+  return enrolmentRequestMessage.encode(askToEnrol(invite(operator, terms, random), random(32)));
 }
 
 let culprits = 0;
 
-/** Submits new evidence of misbehaviour, against a party that is certified only for this purpose. */
-async function accuse(url: string, { authority, cluster }: CrashFleet): Promise<void> {
+/** Creates new evidence of misbehaviour, against a party that is certified only for this purpose. */
+function createEvidence({ authority, cluster }: CrashFleet): Uint8Array {
   culprits += 1;
   const id = `culprit-${culprits}` as PartyId;
   const { publicKey, secretKey } = generateIdentityKey(random);
@@ -140,12 +112,11 @@ async function accuse(url: string, { authority, cluster }: CrashFleet): Promise<
       },
       secretKey,
     );
-  const body = encodeEvidence({
+  return encodeEvidence({
     kind: 'two-receipts',
     fleet: authority.fleet,
     party: id,
     certificates: [certificate],
     statements: [receipt(), receipt()],
   });
-  await send(`${url}/v1/evidence`, { body });
 }
