@@ -38,7 +38,7 @@ export async function createFixture(
   const traceFile = fleet.at('points.txt');
   const proxy = await TestProxy.start(async (proxied) => {
     fixture.witness.onRequest(proxied);
-    const origin = fixture.coordinatorUrl();
+    const origin = fixture.subjects.get('coordinator')?.url;
     if (origin === undefined) return undefined;
     const answer = await forwardRequest(proxied, origin);
     fixture.witness.onResponse(proxied, answer);

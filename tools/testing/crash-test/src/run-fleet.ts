@@ -7,12 +7,12 @@ import { cleanUpOnExit } from '@secagg/sandbox/launcher';
 import { UnsafeDraw } from '@secagg/sandbox/random';
 import { count, formatStack } from '@secagg/sandbox/report';
 import { pollUntil } from '@secagg/sandbox/wait';
-import { finalChecks } from '@secagg/testbed/crashes/final-checks';
+import { finalChecks, isUndecided } from '@secagg/testbed/crashes/final-checks';
 import { CrashFleet } from '@secagg/testbed/crashes/crash-fleet';
 import { type FleetKind } from '@secagg/testbed/crashes/terms';
-import { runRound, type RoundKind } from '@secagg/testbed/crashes/run-round';
-import { retryUntil, subject, type Fixture } from '@secagg/testbed/crashes/fixture';
-import { renewEpoch, renewFleet } from '@secagg/testbed/crashes/operator';
+import { drainBacklog, runRound, type RoundKind } from '@secagg/testbed/crashes/run-round';
+import { subject, type Fixture } from '@secagg/testbed/crashes/fixture';
+import { fetchEpoch, renewEpoch, renewFleet } from '@secagg/testbed/crashes/operator';
 import { probe } from '@secagg/testbed/crashes/probe';
 import { type KillOrder, type Orders } from './kills/order';
 import { type CrashTestCommand } from './options';
@@ -49,8 +49,6 @@ export interface RunPlan {
 }
 
 const EPOCH_LIMIT_MS = 90_000;
-/** Maximum number of kill-free rounds needed to publish all acknowledged observations. */
-const DRAIN_ROUNDS = 8;
 
 export async function runFleet(run: FleetRun): Promise<void> {
   const { kind, seed, folder, scripts, report, logProgress, plan } = run;
@@ -62,11 +60,10 @@ export async function runFleet(run: FleetRun): Promise<void> {
   try {
     await firstStarts(fixture, run);
     killer = new Killer(fixture, run);
-    await retryUntil('an epoch', EPOCH_LIMIT_MS, () => fixture.coordinator.currentEpoch());
+    await fetchEpoch(fixture, EPOCH_LIMIT_MS);
     await (plan ? plan.run(fixture) : driveRounds(fixture, killer));
     await killer.end();
-    for (let left = DRAIN_ROUNDS; left > 0 && problems.length === 0 && isWaiting(fixture); left--)
-      await runRound(fixture, 'drain');
+    if (!isUndecided(fixture)) await drainBacklog(fixture);
     if (problems.length === 0) {
       await finalChecks(fixture);
       await auditByCommand(fixture);
@@ -82,7 +79,7 @@ export async function runFleet(run: FleetRun): Promise<void> {
   }
   if (problems.length === 0 && !run.command.keep) rmSync(folder, { recursive: true, force: true });
   for (const { outcome } of rounds.values()) count(report.outcomes, outcome);
-  for (const { size } of witness.contributions.values()) report.contributions += size;
+  report.contributions += witness.contributions.size;
   report.rounds += rounds.size;
   report.receipts += witness.receipts.size;
   report.batches += backlog.batches.length;
@@ -91,9 +88,6 @@ export async function runFleet(run: FleetRun): Promise<void> {
     `fleet ${report.fleets++} (${kind}): ${rounds.size} rounds, ${problems.length} failures, ${report.kills} kills so far`,
   );
 }
-
-const isWaiting = ({ backlog, rounds }: Fixture): boolean =>
-  backlog.waiting().length > 0 && ![...rounds.values()].some(({ outcome }) => outcome === 'undecided');
 
 /** Starts the fleet. Beforehand, one process of the matching role is killed at each first-start crash point. */
 async function firstStarts(fixture: CrashFixture, { births = [], command, report, onKill }: FleetRun): Promise<void> {
@@ -126,14 +120,8 @@ async function auditByCommand({ scripts, fleet, proxy, rounds }: CrashFixture): 
   await promisify(execFile)(process.execPath, [scripts.cli, 'audit', proxy.origin, ...flags]);
 }
 
-/** The kind of round that triggers each type of crash point. */
-const roundFor: Partial<Record<Need, RoundKind>> = {
-  abort: 'abort',
-  transfer: 'transfer',
-  observe: 'observe',
-  signal: 'signal',
-  undecided: 'undecided',
-};
+/** A crash point with one of these needs is reached in the kind of round that has the same name. */
+const SPECIAL_ROUNDS = ['abort', 'transfer', 'observe', 'signal', 'undecided'] as const;
 /** Probability of running a special round even though no pending crash point needs one. */
 const VARIETY = 0.15;
 
@@ -148,7 +136,7 @@ async function driveRounds(fixture: Fixture, killer: Killer): Promise<void> {
 }
 
 function chooseRound({ fleet, draw }: Fixture, wanted: ReadonlySet<Need>): RoundKind {
-  const kinds = [...wanted].flatMap((need) => roundFor[need] ?? []);
+  const kinds = SPECIAL_ROUNDS.filter((kind) => wanted.has(kind));
   if (kinds.length > 0 && (draw.chance(0.7) || !wanted.has('round'))) return draw.pick(kinds);
   // Prefer ordinary rounds, because a crash in an aborted round puts less data at risk.
   if (wanted.has('round') || !draw.chance(VARIETY)) return 'ordinary';

@@ -4,9 +4,8 @@
  */
 import { readdirSync, statSync } from 'node:fs';
 import { join } from 'node:path';
-import { epochMessage } from '@secagg/schema';
 import { count, type Counts, formatStack } from '@secagg/sandbox/report';
-import { retryUntil } from '@secagg/testbed/crashes/fixture';
+import { fetchEpoch } from '@secagg/testbed/crashes/operator';
 import { FleetChurn } from '@secagg/testbed/crashes/fleet-churn';
 import { runRound } from '@secagg/testbed/crashes/run-round';
 import { formatQuarters, growth } from '@secagg/testbed/growth';
@@ -46,7 +45,7 @@ export const soak = (minutes: number): RunPlan => ({
     while ((Date.now() < endMs || changing !== undefined) && problems.length === 0) {
       if (Date.now() < endMs) changing ??= change();
       await runRound(fixture, draw.chance(0.9) ? 'ordinary' : draw.pick(['abort', 'transfer', 'signal']));
-      epochs.add(await fetchEpoch(fixture));
+      epochs.add(await fetchEpoch(fixture, EPOCH_LIMIT_MS));
       samples.push(...(await measure(fixture)));
       if (rounds.size % 25 === 0) logProgress(`${rounds.size} rounds, ${epochs.size} epochs, ${changes} changes`);
     }
@@ -60,9 +59,6 @@ export const soak = (minutes: number): RunPlan => ({
     for (const line of formatQuarters(samples)) logProgress(line);
   },
 });
-
-const fetchEpoch = async ({ coordinator }: CrashFixture): Promise<number> =>
-  epochMessage.decode((await retryUntil('the epoch', EPOCH_LIMIT_MS, () => coordinator.currentEpoch())).body).epoch;
 
 /** Samples the fleet's resource usage. Returns no sample if a process is restarting. */
 async function measure({ fleet, subjects }: CrashFixture): Promise<Counts[]> {

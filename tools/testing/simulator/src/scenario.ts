@@ -4,13 +4,13 @@
  */
 import { setTimeout as pause } from 'node:timers/promises';
 import { count } from '@secagg/sandbox/report';
-import { epochMessage, type PartyId } from '@secagg/schema';
+import { type PartyId } from '@secagg/schema';
 import { writeCoordinatorConfig, writeNodeConfig } from '@secagg/testbed/crashes/configs';
 import { CrashFleet } from '@secagg/testbed/crashes/crash-fleet';
 import { finalChecks } from '@secagg/testbed/crashes/final-checks';
 import { FleetChurn } from '@secagg/testbed/crashes/fleet-churn';
-import { renewEpoch, renewFleet } from '@secagg/testbed/crashes/operator';
-import { runRound, type RoundKind } from '@secagg/testbed/crashes/run-round';
+import { fetchEpoch, renewEpoch, renewFleet } from '@secagg/testbed/crashes/operator';
+import { drainBacklog, runRound, type RoundKind } from '@secagg/testbed/crashes/run-round';
 import { type FleetKind, fleetTerms, isVerified } from '@secagg/testbed/crashes/terms';
 import { createEmptyFixture, retryUntil, fetchStatus, subject, type Fixture } from '@secagg/testbed/crashes/fixture';
 import { UnsafeDraw } from '@secagg/sandbox/random';
@@ -18,7 +18,6 @@ import { InputAttacks } from './input-attacks';
 import { scenes } from './scenes';
 import { type Stage } from './stage';
 
-const EPOCH_LIMIT_MS = 300_000;
 /**
  * Time within which every node must settle its earlier rounds after the faults stop. A node retries delivery for one
  * minute past the deadline, regardless of the coordinator's responses, and backs off for at most 30 seconds.
@@ -41,9 +40,6 @@ const SOAK_SETTINGS = {
 };
 const MAX_ROUNDS_ABSENT = 10;
 const NODE = { pollWaitMs: 10_000, retryMaxMs: 5000, epochGraceMs: 600_000 };
-
-/** Maximum number of fault-free rounds needed to publish all acknowledged observations. */
-const DRAIN_ROUNDS = 8;
 
 /** Every seventh seed runs a scene, in rotation, so that 100 seeds cover all scenes. */
 const SCENE_EVERY = 7;
@@ -107,8 +103,7 @@ export async function runScenario(stage: Stage): Promise<ScenarioResult> {
       }),
     ),
   );
-  for (let left = DRAIN_ROUNDS; left > 0 && problems.length === 0 && backlog.waiting().length > 0; left--)
-    await runRound(fixture, 'drain');
+  await drainBacklog(fixture);
   life.check();
   if (problems.length === 0) await finalChecks(fixture);
   const outcomes: Record<string, number> = {};
@@ -141,11 +136,6 @@ function selectScene({ seed, workload }: Stage): string | undefined {
   const turn = Number(seed) / SCENE_EVERY;
   return workload.scene ?? (Number.isInteger(turn) ? names[(turn - 1) % names.length] : undefined);
 }
-
-const fetchEpoch = async ({ coordinator }: Fixture): Promise<number> => {
-  const current = await retryUntil('the current epoch', EPOCH_LIMIT_MS, () => coordinator.currentEpoch());
-  return epochMessage.decode(current.body).epoch;
-};
 
 /** Checks that the committee can complete a round, including any unfinished work, while one member is down. */
 async function withoutMember(fixture: Fixture, absent: PartyId): Promise<void> {

@@ -9,7 +9,7 @@ import { type RoundPhase } from '@secagg/schema';
 import { requestEpoch, renewFleet } from '@secagg/testbed/crashes/operator';
 import { runRound } from '@secagg/testbed/crashes/run-round';
 import { postBatches } from '@secagg/testbed/crashes/post';
-import { retryUntil, fetchStatus, subject, type Fixture } from '@secagg/testbed/crashes/fixture';
+import { retryUntil, fetchStatus, isSettled, subject, type Fixture } from '@secagg/testbed/crashes/fixture';
 import { type Stage } from './stage';
 
 type Scene = (fixture: Fixture, stage: Stage) => Promise<void>;
@@ -253,8 +253,7 @@ const waitUntilSettled = (fixture: Fixture, routers: readonly string[]): Promise
     routers.map((router) =>
       retryUntil(`${router} to settle its rounds`, 4 * HOUR_MS, async () => {
         const status = await fetchStatus(fixture, router);
-        const isOver = status?.participations.every(({ state }) => state !== 'prepared' && state !== 'sent');
-        return (isOver && status?.observations.taken === 0) || undefined;
+        return isSettled(status) || undefined;
       }),
     ),
   );

@@ -117,8 +117,8 @@ export class Chaos {
     ].filter(() => draw.chance(0.7));
     for (const [from, to] of ways) {
       log.add(from, `is cut off from ${to}`);
-      networkFaults.close(from, to);
-      scheduler.after(draw.below(MAX_FAULT_MS), scheduler.outside, () => networkFaults.open(from, to));
+      const reopen = networkFaults.close(from, to);
+      scheduler.after(draw.below(MAX_FAULT_MS), scheduler.outside, reopen);
     }
   }
 

@@ -71,12 +71,9 @@ export class NetworkFaults implements Conditions {
     return this.isCalm || !this.closed.has(`${from} ${to}`);
   }
 
-  /** Blocks traffic in one direction until `open` is called. */
-  close(from: string, to: string): void {
+  /** Blocks traffic in one direction until the returned function is called. */
+  close(from: string, to: string): () => void {
     this.closed.add(`${from} ${to}`);
-  }
-
-  open(from: string, to: string): void {
-    this.closed.delete(`${from} ${to}`);
+    return () => void this.closed.delete(`${from} ${to}`);
   }
 }

@@ -10,11 +10,6 @@ const MAX_EVENTS = 4000;
 const EXPECTED: ReadonlySet<unknown> = new Set(['stale_documents']);
 
 type Fields = Readonly<Record<string, unknown>>;
-type ServiceLogger = Readonly<Record<(typeof LEVELS)[number], (...given: unknown[]) => void>> & {
-  readonly child: () => ServiceLogger;
-  /** Marks the logger as pino-compatible, so that the services call it directly. */
-  readonly bindings: () => object;
-};
 
 export class EventLog {
   private readonly hash = createHash('sha256');
@@ -49,7 +44,7 @@ export class EventLog {
   }
 
   /** Creates the logger that a simulated service uses instead of pino. */
-  createLogger(party: Party): ServiceLogger {
+  createLogger(party: Party): object {
     const createLogMethod = (level: string) => (first: unknown, second?: unknown) => {
       if (!party.isAlive) return;
       const text = typeof first === 'string' ? first : `${String(second)} ${formatFields(first as Fields)}`;
@@ -57,12 +52,10 @@ export class EventLog {
       if ((level === 'error' && !EXPECTED.has((first as Fields).code)) || level === 'fatal')
         this.onError(party.name, `${text}${getStack(first)}`);
     };
-    const levels = Object.fromEntries(LEVELS.map((level) => [level, createLogMethod(level)])) as Omit<
-      ServiceLogger,
-      'child' | 'bindings'
-    >;
+    const levels = Object.fromEntries(LEVELS.map((level) => [level, createLogMethod(level)]));
+    // `bindings` marks the logger as pino-compatible, so that the services call it directly.
     // Child loggers only improve readability, for example by replacing hashes with names, so reuse the parent.
-    const logger: ServiceLogger = { ...levels, child: () => logger, bindings: () => ({}) };
+    const logger: object = { ...levels, child: () => logger, bindings: () => ({}) };
     return logger;
   }
 }

@@ -61,19 +61,11 @@ export function clientModule(scheduler: Scheduler, network: Network): unknown {
       });
     }
   }
-  const request = (url: string, options: Partial<Options> = {}): Promise<unknown> => {
-    const { origin, pathname, search } = new URL(url);
-    return new Pool(origin, { connections: 1 }).request({ method: 'GET', ...options, path: pathname + search });
-  };
-  return { Pool, EnvHttpProxyAgent: Pool, request };
+  return { Pool, EnvHttpProxyAgent: Pool };
 }
 
 /** Builds an undici-style response, whose body may be truncated. */
 function createResponse({ status, headers, body, isCut }: NetworkReply) {
-  const whole = (): Buffer => {
-    if (isCut) throw failure('UND_ERR_SOCKET');
-    return body;
-  };
   return {
     statusCode: status,
     headers,
@@ -82,9 +74,6 @@ function createResponse({ status, headers, body, isCut }: NetworkReply) {
         return this;
       },
       destroy: () => undefined,
-      text: async () => whole().toString(),
-      json: async () => JSON.parse(whole().toString()) as unknown,
-      dump: async () => void whole(),
       async *[Symbol.asyncIterator]() {
         if (body.length > 0) yield isCut ? body.subarray(0, body.length >> 1) : body;
         if (isCut) throw failure('UND_ERR_SOCKET');

@@ -7,7 +7,7 @@ import { IncomingMessage, type Server, ServerResponse } from 'node:http';
 import { type Socket } from 'node:net';
 import { Duplex } from 'node:stream';
 import { BEGINNING_MS } from './globals';
-import { type Network, type NetworkReply, type NetworkRequest, type Server as NetworkServer } from './network';
+import { type Network, type NetworkReply, type NetworkRequest } from './network';
 import { type Party } from './party';
 import { type Scheduler } from './scheduler';
 
@@ -17,27 +17,23 @@ export function serverModule(scheduler: Scheduler, network: Network): unknown {
   class SimulatedServer extends EventEmitter {
     maxConnections = Infinity;
     private readonly sockets = new Set<Connection>();
-    private listening: { readonly port: number; readonly server: NetworkServer } | undefined;
+    private readonly party = scheduler.running;
+    private port = 0;
+    private stopListening?: () => void;
 
     listen({ port }: { port: number }, done: () => void): void {
-      const party = scheduler.running;
-      const server: NetworkServer = {
-        party,
-        accept: (from, request, reply) => this.accept(from, request, reply),
-      };
-      this.listening = { port, server };
-      network.listen(`${party.address}:${port}`, server);
-      scheduler.after(0, party, done);
+      this.port = port;
+      this.stopListening = network.listen(port, { party: this.party, accept: this.accept.bind(this) });
+      scheduler.after(0, this.party, done);
     }
 
     address(): { port: number } {
-      return { port: this.listening?.port ?? 0 };
+      return { port: this.port };
     }
 
     close(done: () => void): void {
-      const { party } = this.listening?.server ?? {};
-      if (this.listening && party) network.close(`${party.address}:${this.listening.port}`, this.listening.server);
-      const poll = () => (this.sockets.size === 0 ? done() : void (party && scheduler.after(10, party, poll)));
+      this.stopListening?.();
+      const poll = () => (this.sockets.size === 0 ? done() : void scheduler.after(10, this.party, poll));
       poll();
     }
 
@@ -54,6 +50,8 @@ export function serverModule(scheduler: Scheduler, network: Network): unknown {
       this.emit('connection', socket);
       const incoming = createRequest(socket, request);
       const response = new ServerResponse(incoming);
+      // The simulated network delivers a body in one piece, so the body needs no framing.
+      response.useChunkedEncodingByDefault = false;
       // The default Date header would use the real clock.
       response.sendDate = false;
       response.setHeader('date', new Date(BEGINNING_MS + scheduler.nowMs + scheduler.running.clockMs()).toUTCString());
@@ -133,21 +131,6 @@ class Connection extends Duplex {
     const bytes = Buffer.concat(this.written);
     const body = bytes.subarray(bytes.indexOf('\r\n\r\n') + 4);
     const headers = response.getHeaders() as Record<string, string>;
-    const isChunked =
-      response.hasHeader('transfer-encoding') ||
-      /\r\ntransfer-encoding: chunked\r\n/i.test(bytes.toString('latin1', 0, bytes.length - body.length));
-    return { status: response.statusCode, headers, body: isChunked ? decodeChunked(body) : body };
-  }
-}
-
-/** Decodes a body that uses chunked transfer encoding. */
-function decodeChunked(body: Buffer): Buffer {
-  const pieces: Buffer[] = [];
-  for (let at = 0; ;) {
-    const end = body.indexOf('\r\n', at);
-    const length = parseInt(body.toString('latin1', at, end), 16);
-    if (!(length > 0)) return Buffer.concat(pieces);
-    pieces.push(body.subarray(end + 2, end + 2 + length));
-    at = end + 2 + length + 2;
+    return { status: response.statusCode, headers, body };
   }
 }

@@ -56,7 +56,7 @@ export interface NetworkListener {
 /** Receives the response, or the operating system's error code, such as `ECONNRESET`. */
 type Caller = (result: NetworkReply | string) => void;
 
-export interface Server {
+interface Server {
   readonly party: Party;
   /** @returns a function to call if the client disconnects before the response */
   accept(from: Party, request: NetworkRequest, reply: (reply: NetworkReply) => void): () => void;
@@ -98,24 +98,17 @@ export class Network {
   }
 
   /** @returns a function to call when the connection closes */
-  beginUnread({ name, onDeath }: Party): () => void {
-    const connection = { name, sinceMs: this.scheduler.nowMs };
-    const over = (): void => {
-      this.unread.delete(connection);
-      onDeath.delete(over);
-    };
+  beginUnread(party: Party): () => void {
+    const connection = { name: party.name, sinceMs: this.scheduler.nowMs };
     this.unread.add(connection);
-    onDeath.add(over);
-    return over;
+    return party.hold(() => this.unread.delete(connection));
   }
 
-  listen(address: string, server: Server): void {
+  /** @returns a function that stops listening */
+  listen(port: number, server: Server): () => void {
+    const address = `${server.party.address}:${port}`;
     this.servers.set(address, server);
-    server.party.onDeath.add(() => this.close(address, server));
-  }
-
-  close(address: string, server: Server): void {
-    if (this.servers.get(address) === server) this.servers.delete(address);
+    return server.party.hold(() => this.servers.get(address) === server && this.servers.delete(address));
   }
 
   /** @returns a function that closes the connection from the client's side */
@@ -141,12 +134,8 @@ export class Network {
 
   /** @returns a function to call when the client stops waiting */
   private lose(from: Party): () => void {
-    const over = (): void => {
-      this.lost.delete(over);
-      from.onDeath.delete(over);
-    };
+    const over: () => void = from.hold(() => this.lost.delete(over));
     this.lost.add(over);
-    from.onDeath.add(over);
     return over;
   }
 

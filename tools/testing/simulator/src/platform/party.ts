@@ -43,6 +43,12 @@ export class Party {
     return value;
   }
 
+  /** Runs `release` when the party exits or the returned function is called, whichever happens first. */
+  hold(release: () => void): () => void {
+    this.onDeath.add(release);
+    return () => void (this.onDeath.delete(release) && release());
+  }
+
   die(): void {
     if (!this.isAlive) return;
     this.isAlive = false;

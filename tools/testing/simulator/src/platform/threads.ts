@@ -8,7 +8,6 @@ export type ThreadProgram = (port: EventEmitter, data: unknown) => unknown;
 export function threadsModule(scheduler: Scheduler, program: () => ThreadProgram): unknown {
   class Port extends EventEmitter {
     other!: Port;
-    onClose: () => void = () => undefined;
 
     postMessage(message: unknown, transfer: readonly ArrayBuffer[] = []): void {
       const copy = structuredClone(message, { transfer: [...transfer] });
@@ -16,7 +15,7 @@ export function threadsModule(scheduler: Scheduler, program: () => ThreadProgram
     }
 
     close(): void {
-      this.onClose();
+      scheduler.after(0, scheduler.running, () => this.other.emit('exit', 0));
     }
   }
 
@@ -26,10 +25,8 @@ export function threadsModule(scheduler: Scheduler, program: () => ThreadProgram
       const inside = new Port();
       inside.other = this;
       this.other = inside;
-      const party = scheduler.running;
-      inside.onClose = () => void scheduler.after(0, party, () => this.emit('exit', 0));
       const data = structuredClone(workerData);
-      scheduler.after(0, party, () => void program()(inside, data));
+      scheduler.after(0, scheduler.running, () => void program()(inside, data));
     }
 
     async terminate(): Promise<void> {

@@ -20,7 +20,6 @@ describe('attributing batches to a published round', () => {
   beforeEach(() => {
     backlog = new Backlog();
     batches = routers.map((router) => backlog.draw(new UnsafeDraw(router), router, [10, 10]) as Batch);
-    for (const batch of batches) batch.acknowledged = true;
   });
   const both = { 'router-0:s0': 10, 'router-1:s0': 10 };
   const judge = (result: PublishedResult, round = 1, due = batches) =>

@@ -13,7 +13,6 @@ export interface Batch {
   readonly observations: readonly RewardObservation[];
   /** Whether the batch is an uploaded signal, which is contributed on its own and before any observations. */
   readonly isSignal: boolean;
-  acknowledged: boolean;
   /** Whether the node may have contributed the batch to an earlier round that it has not settled yet. */
   mayBeHeld: boolean;
   publishedIn?: number;
@@ -51,7 +50,6 @@ export class Backlog {
       slot,
       observations,
       isSignal,
-      acknowledged: false,
       mayBeHeld: false,
       undecidedIn: [],
       isGivenUp: false,

@@ -3,7 +3,6 @@ import { isDeepStrictEqual } from 'node:util';
 import { type RouterNodeStatus } from '@secagg/client';
 import { DAY_MS, unitsToRho } from '@secagg/dp-noise';
 import { roundCost, withNoise, worstCaseUnits } from '@secagg/protocol';
-import { request } from 'undici';
 import { type FinishedRound, retryUntil, fetchStatus, type Fixture } from './fixture';
 import { readRound } from './read-round';
 
@@ -14,14 +13,14 @@ export async function finalChecks(fixture: Fixture): Promise<void> {
   await waitUntilSettled(fixture);
   checkBatches(fixture);
   checkParticipations(fixture);
-  await checkRouterLedgers(fixture);
+  await Promise.all(fixture.fleet.routers.map((router) => checkRouterLedger(fixture, router)));
   await checkCoordinatorLedger(fixture);
   checkReceipts(fixture);
   await checkUnchanged(fixture);
   await checkRouterResults(fixture);
 }
 
-const isUndecided = ({ rounds }: Fixture): boolean =>
+export const isUndecided = ({ rounds }: Fixture): boolean =>
   [...rounds.values()].some(({ outcome }) => outcome === 'undecided');
 
 /**
@@ -170,16 +169,10 @@ function getExpectedEntries(
 /**
  * Checks that each round was charged at most once, at its worst-case cost, and settled once according to the decision.
  */
-async function checkRouterLedgers(fixture: Fixture): Promise<void> {
-  await Promise.all(fixture.fleet.routers.map((router) => checkRouterLedger(fixture, router)));
-}
-
 async function checkRouterLedger(fixture: Fixture, router: string): Promise<void> {
   const { rounds, fail } = fixture;
-  const history = await retryUntil(
-    `the ledger of ${router}`,
-    LIMIT_MS,
-    () => fixture.node(router)?.budgetHistory({ limit: PAGE }) ?? Promise.resolve(undefined),
+  const history = await retryUntil(`the ledger of ${router}`, LIMIT_MS, async () =>
+    fixture.node(router)?.budgetHistory({ limit: PAGE }),
   );
   const byRound = new Map<number, Record<string, number | null>>();
   const costs = new Map<number, Cost>();
@@ -198,7 +191,7 @@ async function checkRouterLedger(fixture: Fixture, router: string): Promise<void
     // A node that was down has no entries. A participant must have been charged, but old entries may have been pruned.
     if (!entries && !(!round.isReleased && round.participants.includes(router) && Object.keys(wanted).length > 0))
       continue;
-    if (JSON.stringify(Object.entries(entries ?? {}).sort()) !== JSON.stringify(Object.entries(wanted).sort())) {
+    if (!isDeepStrictEqual(entries ?? {}, wanted)) {
       fail(
         `ledger of ${router}, round ${round.round} (${round.outcome}): ` +
           `expected ${JSON.stringify(wanted)}, got ${JSON.stringify(entries ?? {})}`,
@@ -215,14 +208,8 @@ async function checkRouterLedger(fixture: Fixture, router: string): Promise<void
  * Checks that the coordinator charges the worst case on announcement, corrects it to the decided set, and refunds it on
  * abort.
  */
-async function checkCoordinatorLedger(fixture: Fixture): Promise<void> {
-  const { rounds, coordinatorUrl, fleet, fail } = fixture;
-  const figures = await retryUntil("the coordinator's ledger", LIMIT_MS, async () => {
-    const url = coordinatorUrl();
-    if (url === undefined) return undefined;
-    const reply = await request(`${url}/v1/clusters/${fleet.cluster}/budget`);
-    return (await reply.body.json()) as { rho: { spent: number }; rounds: number };
-  });
+async function checkCoordinatorLedger({ rounds, coordinator, fleet, fail }: Fixture): Promise<void> {
+  const figures = await retryUntil("the coordinator's ledger", LIMIT_MS, () => coordinator.budget(fleet.cluster));
   const costs = [...rounds.values()].flatMap(({ outcome, config, sizes }) => {
     if (!config || !withNoise(config) || outcome === 'aborted') return [];
     const units = sizes.length > 0 ? roundCost(config, sizes).units : worstCaseUnits(config);

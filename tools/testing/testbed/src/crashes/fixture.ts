@@ -77,8 +77,6 @@ export function createEmptyFixture<S extends Subject>(
     rounds: new Map<number, FinishedRound>(),
     /** The participation state that each node last reported for each round. */
     participations: new Map<string, Map<number, string>>(),
-    /** Returns undefined while the coordinator is down. */
-    coordinatorUrl: () => subjects.get('coordinator')?.url,
     node: (id: string): RouterNodeClient | undefined => {
       const at = subjects.get(id)?.url;
       if (at === undefined) return undefined;
@@ -108,6 +106,10 @@ export async function fetchStatus(fixture: Fixture, router: string): Promise<Rou
   for (const { round, state } of status.participations) known.set(round, state);
   return status;
 }
+
+/** Returns whether a node has no open round and no reserved observations. */
+export const isSettled = (status: RouterNodeStatus | undefined): boolean =>
+  status?.observations.taken === 0 && !status.participations.some(({ state }) => ['prepared', 'sent'].includes(state));
 
 /** Returns whether an error is temporary, for example because the process is down or overloaded. */
 const isTemporary = (error: unknown): boolean =>

@@ -8,7 +8,7 @@ import { generateIdentityKey } from '@secagg/crypto';
 import { type PartyId } from '@secagg/schema';
 import { random } from '@secagg/sandbox/random';
 import { changeKeys } from './configs';
-import { renewEpoch } from './operator';
+import { fetchLatestRound, publishDocuments, renewEpoch } from './operator';
 import { retryUntil, fetchStatus, subject, type Fixture } from './fixture';
 
 /** Each operation succeeds once the injected faults have passed, which can take minutes. */
@@ -20,22 +20,6 @@ const LATEST_MS = 5000;
 
 /** Every roster carries all earlier hand-overs, up to 64. A real fleet has only a few over several years. */
 const MAX_HAND_OVERS = 4;
-
-type Change = (life: FleetChurn) => Promise<unknown>;
-
-const CHANGES: readonly Change[] = [
-  (life) => life.leave(),
-  (life) => life.rejoin(),
-  (life) => life.changeKey(life.pickNode()),
-  (life) => life.changeKey('coordinator'),
-  (life) => life.publish(),
-  (life) => life.newEpoch(),
-  (life) => life.handOver(),
-  (life) => life.changeStoreKey(life.pickNode()),
-  (life) => life.changeOperatorKey(),
-  (life) => life.changeOnlineKey(),
-  (life) => life.changeModels(),
-];
 
 export class FleetChurn {
   /** The certificate serials to revoke in the next roster. */
@@ -49,6 +33,19 @@ export class FleetChurn {
   }[] = [];
   private version = 1;
   private handOvers = 0;
+  private readonly changes = [
+    () => this.leave(),
+    () => this.rejoin(),
+    () => this.changeKey(this.pickNode()),
+    () => this.changeKey('coordinator'),
+    () => this.publish(),
+    () => renewEpoch(this.fixture),
+    () => this.handOver(),
+    () => this.changeStoreKey(this.pickNode()),
+    () => this.changeOperatorKey(),
+    () => this.changeOnlineKey(),
+    () => this.changeModels(),
+  ];
 
   constructor(private readonly fixture: Fixture) {}
 
@@ -56,10 +53,10 @@ export class FleetChurn {
   async change(): Promise<void> {
     const { draw } = this.fixture;
     await pause(draw.below(LATEST_MS));
-    await draw.pick(CHANGES)(this);
+    await draw.pick(this.changes)();
   }
 
-  pickNode(): PartyId {
+  private pickNode(): PartyId {
     const { fleet, draw } = this.fixture;
     return draw.pick(fleet.routers.filter((id) => !this.away.has(id)));
   }
@@ -99,7 +96,7 @@ export class FleetChurn {
   /**
    * Rotates an identity key as an operator would: stage the next key, restart, and publish a roster that contains it.
    */
-  async changeKey(id: string): Promise<void> {
+  private async changeKey(id: string): Promise<void> {
     const { fleet } = this.fixture;
     const file = fleet.keyFile(id);
     const { publicKey, secretKey } = generateIdentityKey(random);
@@ -111,7 +108,7 @@ export class FleetChurn {
     await this.publish(`${id} rotated its key`);
   }
 
-  async changeOperatorKey(): Promise<void> {
+  private async changeOperatorKey(): Promise<void> {
     const { fleet } = this.fixture;
     const { id } = fleet.operator;
     const { publicKey, secretKey } = generateIdentityKey(random);
@@ -121,14 +118,14 @@ export class FleetChurn {
   }
 
   /** Replaces the key that signs freshness statements, and revokes the previous one. */
-  async changeOnlineKey(): Promise<void> {
+  private async changeOnlineKey(): Promise<void> {
     const before = this.fixture.fleet.lendKey();
     if (before !== undefined) this.revoked.add(before);
     await this.publish('the freshness key was rotated');
   }
 
   /** Rotates the authority key. */
-  async handOver(): Promise<void> {
+  private async handOver(): Promise<void> {
     if (this.handOvers >= MAX_HAND_OVERS) return this.publish();
     this.handOvers += 1;
     this.fixture.fleet.handOver();
@@ -136,7 +133,7 @@ export class FleetChurn {
   }
 
   /** Adds one model–task pair per node to the catalogue and retires another. */
-  async changeModels(): Promise<void> {
+  private async changeModels(): Promise<void> {
     const { fleet, backlog, logProgress } = this.fixture;
     const coordinator = subject(this.fixture, 'coordinator');
     const { slots, done } = backlog.replaceSlot(fleet.routers);
@@ -148,7 +145,7 @@ export class FleetChurn {
   }
 
   /** Rotates a store key in the same way as `secagg identity change-store-key`, and restarts the node. */
-  async changeStoreKey(id: PartyId): Promise<void> {
+  private async changeStoreKey(id: PartyId): Promise<void> {
     const { fleet, logProgress } = this.fixture;
     const file = fleet.storeKeyFile(id);
     // A node that responds has started since the last rotation, so none of its data still uses the previous key.
@@ -163,23 +160,15 @@ export class FleetChurn {
 
   /** Publishes the next policy and roster to the coordinator, and directly to a random half of the nodes. */
   async publish(why = 'a new policy'): Promise<void> {
-    const { fleet, coordinator, draw, logProgress } = this.fixture;
-    const documents = fleet.nextDocuments([...this.revoked].sort((a, b) => a - b));
-    const statement = fleet.statement();
+    const { fleet, draw, logProgress } = this.fixture;
+    const revoked = [...this.revoked].sort((a, b) => a - b);
     this.version += 1;
     const { version } = this;
     const away = new Set(this.away);
     logProgress(`publishing version ${version}: ${why}`);
-    await retryUntil('the coordinator to accept new fleet documents', LIMIT_MS, () =>
-      coordinator.putFleet(documents).then(() => true),
-    );
-    await retryUntil('the coordinator to accept a freshness statement', LIMIT_MS, () =>
-      coordinator.putFreshness(statement).then(() => true),
-    );
-    const latest = await retryUntil('the latest round', LIMIT_MS, async () => ({
-      round: (await coordinator.latestRound(fleet.cluster))?.round ?? 0,
-    }));
-    this.history.push({ after: latest.round, version, away });
+    const { documents } = await publishDocuments(this.fixture, revoked, LIMIT_MS);
+    const after = await retryUntil('the latest round', LIMIT_MS, () => fetchLatestRound(this.fixture));
+    this.history.push({ after, version, away });
     for (const id of fleet.routers)
       if (draw.chance(0.5))
         await this.fixture
@@ -187,8 +176,6 @@ export class FleetChurn {
           ?.putFleet(documents)
           .catch(() => undefined);
   }
-
-  newEpoch = (): Promise<void> => renewEpoch(this.fixture);
 
   /** Checks that no round announced after a roster update uses an older roster or includes a revoked node. */
   check(): void {

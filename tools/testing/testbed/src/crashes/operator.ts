@@ -1,7 +1,6 @@
 /** Operator requests to the coordinator, retried while the coordinator is being killed. */
-import { type FleetDocuments } from '@secagg/client';
 import {
-  type FreshnessProof,
+  epochMessage,
   type RoundConfig,
   type RoundOverrides,
   roundConfigMessage,
@@ -34,14 +33,20 @@ export interface StartedRound {
   readonly config?: RoundConfig;
 }
 
+export const fetchLatestRound = async ({ coordinator, fleet }: Fixture): Promise<number> =>
+  (await coordinator.latestRound(fleet.cluster))?.round ?? 0;
+
+/** Waits until an epoch is active, and returns its number. */
+export const fetchEpoch = async ({ coordinator }: Fixture, limitMs = START_LIMIT_MS): Promise<number> =>
+  epochMessage.decode((await retryUntil('an epoch', limitMs, () => coordinator.currentEpoch())).body).epoch;
+
 /** Starts the next round. If a response is lost but the request took effect, returns that round. */
 export async function startRound(fixture: Fixture, overrides?: RoundOverrides): Promise<StartedRound> {
   const { coordinator, fleet } = fixture;
   const request = { action: 'start-round' as const, cluster: fleet.cluster, ...(overrides ? { overrides } : {}) };
-  const latest = async (): Promise<number> => (await coordinator.latestRound(fleet.cluster))?.round ?? 0;
-  const before = await retryUntil('the latest round', START_LIMIT_MS, latest);
+  const before = await retryUntil('the latest round', START_LIMIT_MS, () => fetchLatestRound(fixture));
   return retryUntil('a round to start', START_LIMIT_MS, async () => {
-    const now = await latest();
+    const now = await fetchLatestRound(fixture);
     if (now > before) return { round: now };
     try {
       const open = await coordinator.startRound(fleet.cluster, fleet.request(fleet.operator, request));
@@ -65,17 +70,24 @@ export const renewEpoch = (fixture: Fixture): Promise<void> => withNextEpoch(fix
 /** Sends the next policy, roster and freshness statement to every process, and waits for an epoch that uses them. */
 export const renewFleet = (fixture: Fixture): Promise<void> =>
   withNextEpoch(fixture, async () => {
-    const { coordinator, fleet } = fixture;
-    const documents = fleet.nextDocuments();
-    await retryUntil('the coordinator to accept new fleet documents', START_LIMIT_MS, () =>
-      coordinator.putFleet(documents).then(() => true),
-    );
-    const statement = fleet.statement();
-    await retryUntil('the coordinator to accept a freshness statement', START_LIMIT_MS, () =>
-      coordinator.putFreshness(statement).then(() => true),
-    );
-    await Promise.all(fleet.routers.map((id) => sendDocuments(fixture, id, documents, statement)));
+    const { documents, statement } = await publishDocuments(fixture, [], START_LIMIT_MS);
+    const send = (id: string) =>
+      retryUntil(`${id} to accept new fleet documents`, START_LIMIT_MS, async () => {
+        const client = fixture.node(id);
+        await client?.putFleet(documents);
+        return client?.putFreshness(statement).then(() => true);
+      });
+    await Promise.all(fixture.fleet.routers.map(send));
   });
+
+/** Signs the next policy, roster and freshness statement, and sends them to the coordinator. */
+export async function publishDocuments({ coordinator, fleet }: Fixture, revokedSerials: number[], limitMs: number) {
+  const documents = fleet.nextDocuments(revokedSerials);
+  const statement = fleet.statement();
+  for (const put of [() => coordinator.putFleet(documents), () => coordinator.putFreshness(statement)])
+    await retryUntil('the coordinator to accept new fleet documents', limitMs, () => put().then(() => true));
+  return { documents, statement };
+}
 
 /** Applies a change and waits until a different epoch is active. */
 async function withNextEpoch({ coordinator }: Fixture, change: () => Promise<unknown>): Promise<void> {
@@ -84,18 +96,3 @@ async function withNextEpoch({ coordinator }: Fixture, change: () => Promise<unk
   await change();
   await retryUntil('a new epoch', START_LIMIT_MS, async () => !before.equals((await current()).body) || undefined);
 }
-
-/** Sends documents directly to a node, retrying if the node is down or is killed during the request. */
-const sendDocuments = (
-  { node }: Fixture,
-  id: string,
-  documents: FleetDocuments,
-  statement: FreshnessProof,
-): Promise<boolean> =>
-  retryUntil(`${id} to accept new fleet documents`, START_LIMIT_MS, async () => {
-    const client = node(id);
-    if (!client) return undefined;
-    await client.putFleet(documents);
-    await client.putFreshness(statement);
-    return true;
-  });

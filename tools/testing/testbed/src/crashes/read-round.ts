@@ -1,6 +1,6 @@
 /** Verifies a finished round as a third party would, using only its transcript and the authority's key. */
 import { domainHash } from '@secagg/crypto';
-import { auditFiles, auditTranscript, publishedResult, splitTranscript } from '@secagg/protocol';
+import { auditFiles, auditTranscript, hex, publishedResult, splitTranscript } from '@secagg/protocol';
 import {
   encodeCanonical,
   type RoundConfig,
@@ -13,7 +13,6 @@ import { QUORUM } from './crash-fleet';
 import { type FinishedRound, retryUntil, type Fixture } from './fixture';
 
 const TRANSCRIPT_LIMIT_MS = 60_000;
-const hex = (bytes: Uint8Array): string => Buffer.from(bytes).toString('hex');
 
 /**
  * Fetches a round's transcript and audits it, both as a message and as files. The audit is skipped if the transcript is
@@ -25,7 +24,7 @@ export async function readRound(
   config?: RoundConfig,
 ): Promise<FinishedRound> {
   const { fleet, coordinator, fail } = fixture;
-  const base = { round, participants: [], sizes: [], listed: new Set<string>(), ...(config ? { config } : {}) };
+  const base = { round, participants: [], sizes: [], listed: new Set<string>(), config };
   if (phase === 'undecided') return { ...base, outcome: 'undecided', sizes: await decidedSizes(fixture, round) };
   const transcript = await retryUntil(`the transcript of round ${round}`, TRANSCRIPT_LIMIT_MS, () =>
     coordinator.transcript(fleet.cluster, round),
@@ -80,6 +79,6 @@ function verifyRound(
     sizes: opened?.set.groups.map(({ members }) => members.length) ?? [],
     listed: new Set(opened ? transcript.contributions.map(({ header }) => hex(opened.hashOf(header))) : []),
     decision: hex(transcript.decision.body),
-    ...(result ? { result } : {}),
+    result,
   };
 }

@@ -11,7 +11,7 @@ import {
 import { buildContribution, type PublishedResult } from '@secagg/protocol';
 import { sealingSuite } from '@secagg/crypto';
 import { submit, verifyOpenRound } from './inject';
-import { awaitSettled, postBatches, putSignals } from './post';
+import { awaitSettled, postBatches } from './post';
 import { type StartedRound, startRound } from './operator';
 import { readRound } from './read-round';
 import { type FleetKind, fleetTerms, getSlotKey, LATENCY_BOUND_S, UNITS_PER_REQUEST } from './terms';
@@ -22,6 +22,7 @@ import { type Backlog, type Batch } from './backlog';
 export type RoundKind = 'ordinary' | 'abort' | 'transfer' | 'observe' | 'signal' | 'undecided' | 'drain' | 'attack';
 
 const ROUND_LIMIT_MS = 150_000;
+const MAX_DRAIN_ROUNDS = 8;
 
 const getOverrides = ({ fleet }: Fixture, kind: RoundKind) => {
   const { leastParticipants } = fleetTerms(fleet.kind);
@@ -50,9 +51,8 @@ export async function runRound(
 ): Promise<void> {
   const { fleet, backlog, rounds, fail } = fixture;
   const late = await awaitSettled(fixture);
-  if (kind === 'signal') await putSignals(fixture);
-  else if (kind !== 'drain') await postBatches(fixture);
-  const due = backlog.waiting().filter(({ acknowledged }) => acknowledged);
+  if (kind !== 'drain') await postBatches(fixture, kind === 'signal');
+  const due = backlog.waiting();
   for (const batch of due) if (late.has(batch.router)) batch.mayBeHeld = true;
   const started = await startRound(fixture, getOverrides(fixture, kind));
   const { round } = started;
@@ -64,16 +64,10 @@ export async function runRound(
   rounds.set(round, finished);
   if (finished.result) {
     const { included, problems } = attribute(fleet.kind, backlog, fleet.routers, round, finished.result, due);
+    const observations = included.flatMap((batch) => batch.observations);
     const { timestamp } = finished.result.signal;
-    const truth = signalFromObservations(
-      included.flatMap(({ observations }) => observations),
-      {
-        aggregation_round: round,
-        cluster_hash: fleet.cluster,
-        timestamp,
-        participant_count: finished.participants.length,
-      },
-    );
+    const header = { aggregation_round: round, cluster_hash: fleet.cluster, timestamp };
+    const truth = signalFromObservations(observations, header);
     for (const problem of [...problems, ...differences(finished.result, truth, finished.config?.layout.fields)])
       fail(`round ${round}: ${problem}`);
   }
@@ -81,6 +75,12 @@ export async function runRound(
     for (const batch of due) if (batch.isSignal || !hasSignal(due, batch)) batch.undecidedIn.push(round);
   // A node may have reserved the batch for this round, and will hold it back until it has settled the round.
   for (const batch of due) if (batch.publishedIn === undefined) batch.mayBeHeld = true;
+}
+
+/** Runs fault-free rounds until every acknowledged observation is published. */
+export async function drainBacklog(fixture: Fixture): Promise<void> {
+  for (let left = MAX_DRAIN_ROUNDS; left > 0 && fixture.problems.length === 0; left--)
+    if (fixture.backlog.waiting().length > 0) await runRound(fixture, 'drain');
 }
 
 const FINAL: readonly string[] = ['published', 'aborted', 'undecided'];

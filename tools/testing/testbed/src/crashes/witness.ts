@@ -3,6 +3,7 @@
  * equivocation, and remembers acknowledgements so that the test can check that nothing was lost.
  */
 import { createHash } from 'node:crypto';
+import { hex } from '@secagg/protocol';
 import {
   answerBodyMessage,
   answerMessage,
@@ -21,7 +22,6 @@ import {
 import { type ProxiedAnswer, type ProxiedRequest } from '../proxy';
 
 const sha256 = (bytes: Uint8Array): string => createHash('sha256').update(bytes).digest('hex');
-const hex = (bytes: Uint8Array): string => Buffer.from(bytes).toString('hex');
 
 export type Exchange = Pick<ProxiedRequest, 'method' | 'path' | 'body'>;
 
@@ -32,15 +32,16 @@ export interface WitnessedReceipt {
   readonly headerHash: string;
 }
 
-const roundPath = /^\/v1\/clusters\/[0-9a-f]+\/rounds\/(\d+)\/(\w+)/;
+/** Captures the round, if there is one, and the kind of message. */
+const PATH = /^\/v1\/(?:committee|clusters\/[0-9a-f]+\/rounds\/(\d+))\/([\w-]+)/;
 
 export class Witness {
   /** Round configurations as delivered to the nodes. */
   readonly configs = new Map<number, RoundConfig>();
   /** Receipts by round and router. */
   readonly receipts = new Map<string, WitnessedReceipt>();
-  /** The rounds to which each router has sent a contribution. */
-  readonly contributions = new Map<string, Set<number>>();
+  /** The round and router of every contribution that was sent. */
+  readonly contributions = new Set<string>();
   private readonly statements = new Map<string, string>();
 
   /** @param onContradiction called when a party sends a message that conflicts with an earlier one */
@@ -48,31 +49,24 @@ export class Witness {
 
   onRequest({ method, path, body }: Exchange): void {
     if (method !== 'POST') return;
-    const [, round, kind] = roundPath.exec(path) ?? [];
-    if (path === '/v1/committee/seats') this.seat(body);
-    else if (path === '/v1/committee/epoch-signatures') this.epochSignature(body);
-    else if (round !== undefined) this.inRound(Number(round), kind, body);
-  }
-
-  onResponse({ method, path }: Exchange, { status, body }: ProxiedAnswer): void {
-    if (method === 'GET' && status === 200 && /\/rounds\/open(\?|$)/.test(path)) this.announcement(body);
-    const [, , kind] = roundPath.exec(path) ?? [];
-    if (method === 'POST' && kind === 'contributions' && (status === 200 || status === 201)) this.receipt(body);
-  }
-
-  private inRound(round: number, kind: string, body: Buffer): void {
+    const [, round, kind] = PATH.exec(path) ?? [];
     switch (kind) {
+      case 'seats': {
+        const { epoch, member } = seatMessage.decode(signedMessage.decode(body).body);
+        return this.record(`seat of ${member} in epoch ${epoch}`, sha256(body));
+      }
+      case 'epoch-signatures': {
+        const { epoch, member } = epochSignatureMessage.decode(body);
+        return this.record(`signature of ${member} under epoch ${epoch}`, sha256(body));
+      }
       case 'contributions': {
         const { router } = headerMessage.decode(contributionMessage.decode(body).header.body);
-        this.contributions.set(router, (this.contributions.get(router) ?? new Set()).add(round));
+        this.contributions.add(`${round}/${router}`);
         return this.record(`contribution of ${router} to round ${round}`, sha256(body));
       }
       case 'reports': {
-        const signed = signedMessage.decode(body);
-        return this.record(
-          `report of member ${reportMessage.decode(signed.body).member} on round ${round}`,
-          sha256(body),
-        );
+        const { member } = reportMessage.decode(signedMessage.decode(body).body);
+        return this.record(`report of member ${member} on round ${round}`, sha256(body));
       }
       case 'votes': {
         const vote = voteMessage.decode(body);
@@ -87,15 +81,10 @@ export class Witness {
     }
   }
 
-  private seat(body: Buffer): void {
-    const signed = signedMessage.decode(body);
-    const { epoch, member } = seatMessage.decode(signed.body);
-    this.record(`seat of ${member} in epoch ${epoch}`, sha256(body));
-  }
-
-  private epochSignature(body: Buffer): void {
-    const { epoch, member } = epochSignatureMessage.decode(body);
-    this.record(`signature of ${member} under epoch ${epoch}`, sha256(body));
+  onResponse({ method, path }: Exchange, { status, body }: ProxiedAnswer): void {
+    if (method === 'GET' && status === 200 && /\/rounds\/open(\?|$)/.test(path)) this.announcement(body);
+    const [, , kind] = PATH.exec(path) ?? [];
+    if (method === 'POST' && kind === 'contributions' && (status === 200 || status === 201)) this.receipt(body);
   }
 
   private announcement(body: Buffer): void {
