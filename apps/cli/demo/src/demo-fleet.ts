@@ -1,24 +1,17 @@
 /** A temporary fleet for one demo run: its documents, keys and configuration files, and one process per party. */
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
-import { CoordinatorClient, RouterNodeClient } from '@secagg/client';
+import { mkdtempSync, writeFileSync } from 'node:fs';
 import { atRest, sealIdentityKey } from '@secagg/crypto';
 import { rhoToBudgetUnits } from '@secagg/dp-noise';
 import { clusterTerms, type Identity } from '@secagg/protocol';
-import { forEachConcurrently, pollUntil } from '@secagg/sandbox/wait';
+import { forEachConcurrently } from '@secagg/sandbox/wait';
 import { type PartyId, type Role } from '@secagg/schema';
-import { DAY_MS, TrialFleetDirectory } from '@secagg/sandbox/fleet';
-import { cleanUpOnExit, Launcher } from '@secagg/sandbox/launcher';
+import { DAY_MS } from '@secagg/sandbox/fleet';
+import { cleanUpOnExit } from '@secagg/sandbox/launcher';
 import { type Litellm, type LitellmOptions, startLitellm } from '@secagg/sandbox/litellm';
+import { ProcessFleet, type Scripts } from '@secagg/sandbox/process-fleet';
 import { random } from '@secagg/sandbox/random';
 import { type DemoOptions } from './options';
 import { type DemoPlan } from './plan';
-
-export interface Scripts {
-  readonly coordinator: string;
-  readonly routerNode: string;
-}
 
 /** The minimum number of rounds that each router's budget covers. */
 const BUDGETED_ROUNDS = 30;
@@ -26,7 +19,7 @@ const BUDGETED_ROUNDS = 30;
 const MAX_CONCURRENT_STARTS = 4;
 const QUARANTINE_ROUNDS = 10;
 
-export class DemoFleet extends TrialFleetDirectory {
+export class DemoFleet extends ProcessFleet {
   readonly routers: readonly PartyId[];
   readonly members: readonly PartyId[];
   /** Certified routers that do not run a router-node. */
@@ -36,8 +29,6 @@ export class DemoFleet extends TrialFleetDirectory {
   readonly operator: Identity;
   /** The dashboard login token. */
   readonly token: string;
-  /** Has one process for each party. The coordinator is first. */
-  readonly launcher = new Launcher();
   private readonly proxies: Litellm[] = [];
   private readonly removeExitHandlers = cleanUpOnExit((wasInterrupted) => {
     this.launcher.signalAll('SIGKILL');
@@ -45,17 +36,15 @@ export class DemoFleet extends TrialFleetDirectory {
     for (const { process } of this.proxies) process.signal('SIGTERM');
     if (wasInterrupted) this.removeFiles();
   });
-  coordinator!: CoordinatorClient;
-  private readonly clients = new Map<string, RouterNodeClient>();
   /** The time it took to start all processes. */
   startedInMs = 0;
 
   constructor(
     readonly options: DemoOptions & { readonly verifiedInputs?: boolean },
     readonly plan: DemoPlan,
-    private readonly scripts: Scripts,
+    scripts: Scripts,
   ) {
-    super({ name: 'demo', folder: mkdtempSync(join(tmpdir(), 'secagg-demo-')) });
+    super('demo', scripts);
     this.routers = Array.from({ length: options.routers }, (_, i) => `router-${i}` as PartyId);
     this.members = this.routers.slice(0, options.committee);
     this.budgetRho = plan.rho * Math.max(BUDGETED_ROUNDS, options.rounds);
@@ -102,10 +91,7 @@ export class DemoFleet extends TrialFleetDirectory {
   /** @param crashing see {@link startRouters} */
   async start(crashing: readonly string[]): Promise<void> {
     const began = Date.now();
-    this.configureCoordinator(this.coordinatorSettings());
-    const url = await this.startProcess('coordinator', this.scripts.coordinator);
-    this.coordinator = new CoordinatorClient({ url });
-    for (const id of this.routers) this.configureRouter(id, url, this.routerSettings());
+    await this.startCoordinator(this.coordinatorSettings());
     await this.startRouters(this.routers, crashing);
     this.startedInMs = Date.now() - began;
   }
@@ -114,17 +100,8 @@ export class DemoFleet extends TrialFleetDirectory {
   async startRouters(ids: readonly string[], crashing: readonly string[] = []): Promise<void> {
     await forEachConcurrently(ids, MAX_CONCURRENT_STARTS, async (id) => {
       const crash = crashing.includes(id) ? { SECAGG_UNSAFE_CRASH_AT: 'after-send:vote' } : undefined;
-      const url = await this.startProcess(id, this.scripts.routerNode, crash);
-      // A restarted node listens on a different port.
-      void this.clients.get(id)?.close();
-      this.clients.set(id, new RouterNodeClient({ url, connections: 2 }));
+      await this.startNode(id, this.routerSettings(), crash);
     });
-  }
-
-  /** Starts a process and resolves to its URL. If the process exits instead, rejects with the end of its log. */
-  private startProcess(name: string, script: string, environment?: Readonly<Record<string, string>>): Promise<string> {
-    const options = { environment, logFile: this.at(`${name}.log`), outlives: this.options.keep };
-    return this.launcher.start(name, script, this.at(`${name}.json`), options).url;
   }
 
   /** Starts a LiteLLM proxy whose hook uses the given router's node. */
@@ -137,23 +114,7 @@ export class DemoFleet extends TrialFleetDirectory {
     return proxy;
   }
 
-  router(id: string): RouterNodeClient {
-    const client = this.clients.get(id);
-    if (!client) throw new Error(`${id} was not started`);
-    return client;
-  }
-
   isRunning = (id: string): boolean => this.launcher.get(id).isRunning;
-
-  /**
-   * Polls until `read` returns a value.
-   * @throws Error with the end of the party's log, after `limitMs`
-   */
-  async waitFor<T>(what: string, party: string, limitMs: number, read: () => Promise<T | undefined>): Promise<T> {
-    let value: T | undefined;
-    if (await pollUntil(async () => (value = await read()) !== undefined, limitMs)) return value as T;
-    throw new Error(`timed out waiting for ${what}\n${this.launcher.get(party).lastWords(12)}`);
-  }
 
   /** Lets the demo exit while the processes continue to run. */
   async detach(): Promise<void> {
@@ -162,19 +123,14 @@ export class DemoFleet extends TrialFleetDirectory {
     for (const process of this.launcher.processes.values()) process.release();
   }
 
-  async stop(): Promise<void> {
-    await this.closeClients();
+  override async stop(): Promise<void> {
     await Promise.all(this.proxies.map(({ process }) => process.stop()));
-    await this.launcher.killAll();
+    await super.stop();
     this.removeExitHandlers();
   }
 
-  removeFiles(): void {
-    rmSync(this.folder, { recursive: true, force: true, maxRetries: 5 });
-  }
-
-  private async closeClients(): Promise<void> {
-    await Promise.all([this.coordinator?.close(), ...[...this.clients.values()].map((client) => client.close())]);
+  protected getProcessOptions(name: string) {
+    return { logFile: this.at(`${name}.log`), outlives: this.options.keep };
   }
 
   private coordinatorSettings() {

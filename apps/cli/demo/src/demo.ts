@@ -3,12 +3,13 @@ import { existsSync, mkdirSync, readdirSync, rmSync, writeFileSync } from 'node:
 import { dirname, join } from 'node:path';
 import { getErrorMessage, shellQuote } from '@secagg/host';
 import { hex } from '@secagg/protocol';
+import { type Scripts } from '@secagg/sandbox/process-fleet';
 import { generateWorkload } from '@secagg/sandbox/quality/generated-workload';
 import { uniform } from '@secagg/sandbox/random';
 import { createProgressPrinter, writeJson } from '@secagg/sandbox/report';
 import { type RewardObservation } from '@secagg/schema';
 import { OBSERVATION_COLUMNS, parseRow, readRows } from '@secagg/sandbox/rows-file';
-import { DemoFleet, type Scripts } from './demo-fleet';
+import { DemoFleet } from './demo-fleet';
 import { generateTraffic } from './input/generate-traffic';
 import { type DemoOptions } from './options';
 import { makePlan } from './plan';
@@ -21,7 +22,6 @@ import { chooseDropouts, type Demo, postObservations, type RoundReport, runRound
 import { Backlog, ServedSignal, splitRows } from './truth';
 
 const GENERATED_ROWS = 40_000;
-const EPOCH_TIMEOUT_MS = 90_000;
 
 export interface ToolContext {
   readonly scripts: Scripts;
@@ -103,11 +103,9 @@ export async function startFleet(
   const { options, routers, members } = fleet;
   await fleet.start(crashing);
   timings.processes_started_ms = fleet.startedInMs;
-  logProgress(
-    `started a coordinator at ${await fleet.launcher.get('coordinator').url} and ${routers.length} router-nodes`,
-  );
+  logProgress(`started a coordinator at ${await fleet.coordinator.url} and ${routers.length} router-nodes`);
   const began = Date.now();
-  await fleet.waitFor('the first epoch', 'coordinator', EPOCH_TIMEOUT_MS, () => fleet.coordinator.currentEpoch());
+  await fleet.waitForEpoch();
   timings.epoch_set_up_ms = Date.now() - began;
   logProgress(`committee formed: ${members.join(', ')} (threshold ${options.threshold})`);
 }

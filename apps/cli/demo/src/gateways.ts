@@ -11,7 +11,7 @@ import { type ToolContext } from './demo';
 import { DemoFleet } from './demo-fleet';
 import { parseOptions } from './options';
 import { makePlan } from './plan';
-import { waitForOutcome, startRound } from './run-round';
+import { startRound } from './run-round';
 
 const FLEET = ['--routers', '3', '--committee', '3', '--threshold', '2', '--min-participants', '3'];
 /** The number of calls per task and model at each of the two training gateways. */
@@ -94,8 +94,8 @@ export async function runGateways(callback: string, { scripts, print }: ToolCont
     }
     print(`${teachers.length} gateways reported ${trainingCalls.length} calls each, none tagged with a task`);
 
-    await eventually('an epoch', async () => (await fleet.coordinator.currentEpoch()) !== undefined);
-    const { phase } = await waitForOutcome(fleet, await startRound(fleet));
+    await fleet.waitForEpoch();
+    const phase = await fleet.waitForOutcome(await startRound(fleet));
     if (phase !== 'published') throw new Error(`the round was not published: ${phase}`);
     const learner = fleet.router(fleet.routers[teachers.length]);
     await eventually(

@@ -1,9 +1,10 @@
 /** One gateway for the LiteLLM demos: a real node and real LiteLLM proxies in front of a mock provider. */
 import { type RouterNodeClient } from '@secagg/client';
 import { deployment, HOOK_CALLBACK, type Litellm } from '@secagg/sandbox/litellm';
+import { type Scripts } from '@secagg/sandbox/process-fleet';
 import { type Behaviour, type Provider, startProvider } from '@secagg/sandbox/provider';
 import { eventually } from '@secagg/sandbox/wait';
-import { DemoFleet, type Scripts } from './demo-fleet';
+import { DemoFleet } from './demo-fleet';
 import { parseOptions } from './options';
 import { makePlan } from './plan';
 

@@ -5,7 +5,6 @@ import { auditFiles, auditTranscript, type PublishedResult, publishedResult, spl
 import {
   type FederatedRewardSignal,
   type RewardObservation,
-  roundConfigMessage,
   type RoundPhase,
   SecaggError,
   type Transcript,
@@ -46,7 +45,6 @@ export interface RoundReport {
 
 const POST_BATCH_SIZE = 5000;
 const SETTLE_TIMEOUT_MS = 30_000;
-const FINAL: readonly RoundPhase[] = ['published', 'aborted', 'undecided'];
 
 /** The routers that the demo kills in a round. */
 export interface Dropouts {
@@ -123,7 +121,7 @@ export async function runRound(
   const { contributions } = await waitForClose(fleet, round);
   const closedAt = Date.now();
   logProgress(`round ${round} closed with ${contributions} contributions`);
-  const { phase: outcome } = await waitForOutcome(fleet, round);
+  const outcome = await fleet.waitForOutcome(round);
   const finishedAt = Date.now();
   for (const id of dropouts.beforeAnswer) {
     await Promise.race([fleet.launcher.get(id).ended, pause(2000)]);
@@ -144,7 +142,7 @@ export async function runRound(
   };
   if (outcome === 'undecided')
     return { ...base, problems: ['too few committee members answered: the round is undecided'] };
-  const transcript = await fleet.coordinator.transcript(fleet.cluster, round);
+  const transcript = await fleet.api.transcript(fleet.cluster, round);
   const { files, result, problems } = auditPublished(fleet.authority.publicKey, transcript);
   if (outcome === 'aborted' || !result) {
     const body = voteBodyMessage.decode(transcript.decision.body);
@@ -181,14 +179,12 @@ export async function runRound(
  * slot skips the round. The round is therefore extended if the processes were slow to start.
  */
 export async function startRound(fleet: DemoFleet): Promise<number> {
-  const { cluster, plan } = fleet;
+  const { plan } = fleet;
   const longerMs = Math.max(0, Math.ceil(fleet.startedInMs / 2) - plan.sendDelayMs);
   // Malicious routers start only after the announcement.
   const durationMs = plan.durationMs + longerMs + (fleet.attackers.length > 0 ? fleet.startedInMs : 0);
   const overrides = { send_delay_ms: plan.sendDelayMs + longerMs, duration_ms: durationMs };
-  const request = fleet.request(fleet.operator, { action: 'start-round', cluster, overrides });
-  const { announcement } = await fleet.coordinator.startRound(cluster, request);
-  return roundConfigMessage.decode(announcement.body).round;
+  return (await fleet.startRound({ overrides })).round;
 }
 
 /** Kills routers shortly after the announcement. They have sent nothing yet, because their send slot is much later. */
@@ -203,20 +199,13 @@ async function killAfterAnnouncement({ fleet, logProgress }: Demo, { afterAnnoun
 function waitForClose(fleet: DemoFleet, round: number) {
   const limitMs = fleet.plan.durationMs + 2 * fleet.startedInMs + 60_000;
   return fleet.waitFor(`round ${round} to close`, 'coordinator', limitMs, async () => {
-    const status = await fleet.coordinator.roundStatus(fleet.cluster, round, { waitMs: 10_000, phase: 'collecting' });
+    const status = await fleet.api.roundStatus(fleet.cluster, round, { waitMs: 10_000, phase: 'collecting' });
     return status?.phase === 'collecting' ? undefined : status;
   });
 }
 
-/** Waits for a round to finish, and returns its status. */
-export const waitForOutcome = (fleet: DemoFleet, round: number) =>
-  fleet.waitFor(`round ${round} to finish`, 'coordinator', 120_000, async () => {
-    const status = await fleet.coordinator.roundStatus(fleet.cluster, round, { waitMs: 10_000 });
-    return status && FINAL.includes(status.phase) ? status : undefined;
-  });
-
 async function checkCoordinatorSignal(fleet: DemoFleet, served: FederatedRewardSignal): Promise<string[]> {
-  const stated = await fleet.coordinator.signal(fleet.cluster);
+  const stated = await fleet.api.signal(fleet.cluster);
   return isDeepStrictEqual(stated?.signal, served)
     ? []
     : ["the coordinator's signal differs from the result in its transcript"];

@@ -1,13 +1,14 @@
 /** Helpers for baselines, which measure HTTP or a database without Secagg. */
-import { ServiceProcess } from '@secagg/sandbox/processes';
+import { type Launcher } from '@secagg/sandbox/launcher';
+import { type ServiceProcess } from '@secagg/sandbox/processes';
 
 /** Starts a bare Node.js server. `handler` is the source text of a function body that has `request` and `response`. */
-export function startBareServer(handler: string): ServiceProcess {
+export function startBareServer(launcher: Launcher, handler: string): ServiceProcess {
   const source = `
     const server = require('node:http').createServer((request, response) => { ${handler} });
     server.listen(0, '127.0.0.1', () => console.log(JSON.stringify({ msg: 'listening', ...server.address() })));`;
   const wrap = () => [process.execPath, '-e', source];
-  return new ServiceProcess({ name: 'bare', script: process.execPath, environment: {}, wrap });
+  return launcher.spawn({ name: 'bare', script: process.execPath, environment: {}, wrap });
 }
 
 /** Repeats `step` in concurrent loops, and returns the number of steps per second. */

@@ -1,12 +1,14 @@
 /** Runs the measurements. Benchmarks that need the same simulation share a single run. */
+import { type RoundConfig } from '@secagg/schema';
 import { median } from '@secagg/testbed/measure';
 import { TestPostgres } from '@secagg/testbed/postgres';
 import { HttpCluster } from './http/cluster';
-import { BenchFleet } from './http/fleet';
 import { replicaRatio } from './postgres/replicas';
 import { getProfilingOptions } from './profile';
-import { type RecordMetric, type Scripts, withCluster } from './services';
-import { runSimulator, type SimulatorFigures } from './subprocess';
+import { type RecordMetric, type Scripts } from './services';
+import { measureInSubprocess, type SimulatorFigures } from './subprocess';
+import { VectorCluster } from './vector/cluster';
+import { measureVectorRounds } from './vector/rounds';
 
 export interface Note {
   readonly name: string;
@@ -30,10 +32,15 @@ export class Bench {
 
   simulate(args: readonly string[]): SimulatorFigures {
     const name = args.join(' ');
-    const figures =
-      this.simulations.get(name) ??
-      runSimulator(this.scripts.simulate, args, getProfilingOptions(this.scripts.profiles, name));
-    this.simulations.set(name, figures);
+    let figures = this.simulations.get(name);
+    if (!figures) {
+      const [startedMs, nodeOptions] = [performance.now(), getProfilingOptions(this.scripts.profiles, name)];
+      figures = measureInSubprocess<SimulatorFigures>(this.scripts.simulate, args, nodeOptions);
+      if (figures.checked !== true) throw new Error(`simulate ${name} did not verify its sums`);
+      // Include process startup and fleet creation in the wall time.
+      figures = { ...figures, wall_s: (performance.now() - startedMs) / 1000 };
+      this.simulations.set(name, figures);
+    }
     this.verifyMs = figures.reference_verify_ms;
     return figures;
   }
@@ -46,7 +53,7 @@ export class Bench {
 
   /** Measures the median time, in seconds, from closing a round of `n` routers to its published result, over HTTP. */
   closeToResult(n: number): Promise<number> {
-    return this.withCluster(n, async (cluster) => {
+    return new HttpCluster(n, this.scripts).use(async (cluster) => {
       for (let i = 0; i < CLOSE_WARM_UP; i++) await cluster.run(n);
       const times: number[] = [];
       for (let i = 0; i < CLOSE_REPETITIONS; i++) times.push((await cluster.run(n)).closeToResultSeconds);
@@ -59,7 +66,7 @@ export class Bench {
    * several rounds, after one warm-up round.
    */
   ingest(n: number): Promise<number> {
-    return this.withCluster(n, async (cluster) => {
+    return new HttpCluster(n, this.scripts).use(async (cluster) => {
       await cluster.run(n);
       const rates: number[] = [];
       for (let i = 0; i < INGEST_REPETITIONS; i++)
@@ -74,11 +81,10 @@ export class Bench {
    */
   async memoryGrowth(fewRouters: number, manyRouters: number): Promise<number> {
     const measure = (n: number) =>
-      this.withCluster(
-        manyRouters,
-        async (cluster) => ({ needed: (await cluster.run(n)).neededMemoryMb, peak: cluster.memoryMb('VmHWM') }),
-        true,
-      );
+      new HttpCluster(manyRouters, this.scripts, true).use(async (cluster) => ({
+        needed: (await cluster.run(n)).neededMemoryMb,
+        peak: cluster.memoryMb('VmHWM'),
+      }));
     const small = await measure(fewRouters);
     const large = await measure(manyRouters);
     this.note(`memory_peak_growth_n${fewRouters}_n${manyRouters}_mb`, large.peak - small.peak);
@@ -90,10 +96,8 @@ export class Bench {
     const server = TestPostgres.start('on-disk');
     if (!server) throw new Error('PostgreSQL is not installed');
     try {
-      return await withCluster(
-        (directory) => new HttpCluster(new BenchFleet(directory, n), this.scripts, false, server.createDatabase()),
-        (cluster) => replicaRatio(server, cluster, this.note),
-      );
+      const cluster = new HttpCluster(n, this.scripts, false, server.createDatabase());
+      return await cluster.use(() => replicaRatio(server, cluster, this.note));
     } finally {
       server.stop();
     }
@@ -101,13 +105,11 @@ export class Bench {
 
   /** Runs a measurement on one real node, with a real coordinator and committee. The other routers are simulated. */
   onNode(measure: (cluster: HttpCluster, note: RecordMetric) => Promise<number>): Promise<number> {
-    return this.withCluster(4, (cluster) => measure(cluster, this.note));
+    return new HttpCluster(4, this.scripts).use((cluster) => measure(cluster, this.note));
   }
 
-  private withCluster<T>(routers: number, use: (cluster: HttpCluster) => Promise<T>, inspected = false): Promise<T> {
-    return withCluster(
-      (directory) => new HttpCluster(new BenchFleet(directory, routers), this.scripts, inspected),
-      use,
-    );
+  timeVectorRounds(suite: RoundConfig['suite'], label: string): Promise<number> {
+    const note: RecordMetric = (name, value) => this.note(`vector_${label}_d100000_${name}`, value);
+    return new VectorCluster(this.scripts, suite).use((cluster) => measureVectorRounds(cluster, note));
   }
 }

@@ -9,7 +9,6 @@ import { rankCpuRatio } from './http/paced-ranking';
 import { rankP99Ms } from './http/ranking';
 import { batchCpuMs } from './http/reports';
 import { type Targets } from './targets';
-import { vectorFigures } from './vector/figures';
 import { verifiedInputBenchmarks } from './verified-inputs';
 import { type Benchmark, isolated, simulated, timesFloor } from './benchmark';
 
@@ -44,6 +43,8 @@ const accumulationTargets: Targets = { target: 0.6, stretch: 0.3, floor: ({ copy
  * Unless the replicas and the database each have a core, replicas can add little throughput (docs/design/scaling.md).
  */
 const replicaTargets = { target: availableParallelism() >= 4 ? 1.2 : 1, stretch: 1.5, rising: true } as const;
+/** By default, a node waits five to six seconds before it sends a vector of this length. */
+const vectorTargets: Targets = { target: 9, stretch: 6.5 };
 
 export const figures: readonly Benchmark[] = [
   simulated('router_contribution_d1024_ms', n300, 'build_cpu_ms', routerTargets),
@@ -57,7 +58,8 @@ export const figures: readonly Benchmark[] = [
   simulated('committee_member_cpu_n300_s', n300, 'committee_cpu_ms', memberTargets),
   simulated('committee_member_cpu_n300_d100000_s', long300, 'committee_cpu_ms', longMemberTargets),
   isolated('close_to_result_n300_s', { target: 1.2, stretch: 0.5 }, (bench) => bench.closeToResult(300)),
-  ...vectorFigures,
+  isolated('vector_pad_d100000_round_s', vectorTargets, (bench) => bench.timeVectorRounds('pad', 'pad')),
+  isolated('vector_rlwe_d100000_round_s', vectorTargets, (bench) => bench.timeVectorRounds('rlwe-4096', 'rlwe')),
   simulated('upload_d1024_bytes', n300, 'upload_bytes', { target: 10_000, stretch: 10_000 }),
   simulated('upload_d100000_bytes', long100, 'upload_bytes', { target: 450_000, stretch: 450_000 }),
   simulated('router_contribution_rlwe_d100000_ms', long300, 'build_cpu_ms', {

@@ -7,9 +7,10 @@ import { writeJson } from '@secagg/sandbox/report';
 import { machine, machineLine } from '@secagg/testbed/measure';
 import { measureVerifyMs } from '@secagg/testbed/pace';
 import { Bench, type Note } from './bench';
+import { type Benchmark } from './benchmark';
 import { figures } from './figures';
 import { getFloors } from './floors';
-import { loadCommand } from './load/command';
+import { load, parseLoadOptions } from './load/command';
 import { measureInSubprocess } from './subprocess';
 import { describeProfiles } from './profile';
 import { cells, header, isWorse, line, noteLine } from './table';
@@ -23,12 +24,18 @@ const scripts = {
   routerNode: join(dist, 'apps', 'router-node', 'main.js'),
 };
 
-interface Options {
-  readonly json?: string;
-  readonly only?: string;
-  readonly compare?: string;
-  readonly profile?: string;
-}
+const parseOptions = (args: string[]) =>
+  toolCommand('bench', 'Runs every benchmark cited in the documentation and prints each result next to its target.')
+    .option('--json <file>', 'write the results as JSON', outputFile)
+    .option('--only <name>', 'run a single benchmark, or all benchmarks with a prefix if the name ends with *')
+    .option('--compare <file>', 'compare with the JSON of an earlier run; exit with status 1 on a 30% regression')
+    .option(
+      '--profile <folder>',
+      'write a CPU profile of each process to this directory and print a summary; ' +
+        'open the profiles in Chrome or speedscope for flame graphs',
+    )
+    .parse(args, { from: 'user' })
+    .opts();
 
 /** Loads the results of an earlier run by benchmark name. Throws if the file cannot be read or parsed. */
 function readPreviousResults(file: string | undefined): ReadonlyMap<string, number> {
@@ -37,12 +44,16 @@ function readPreviousResults(file: string | undefined): ReadonlyMap<string, numb
   return new Map(results.map(({ name, value }) => [name, value]));
 }
 
-interface Measured {
-  readonly results: readonly Result[];
-  readonly notes: readonly Note[];
+async function measure(bench: Bench, figure: Benchmark, only: string | undefined): Promise<Result> {
+  if (only === figure.name || !figure.alone)
+    return createResult(figure, await figure.measure(bench), () => getFloors(bench.verifyMs ?? measureVerifyMs()));
+  const args = ['--only', figure.name, ...(bench.scripts.profiles ? ['--profile', bench.scripts.profiles] : [])];
+  const { results, notes } = measureInSubprocess<{ results: Result[]; notes: Note[] }>(self, args);
+  bench.notes.push(...notes);
+  return results[0];
 }
 
-async function run({ json, only, compare, profile }: Options): Promise<number> {
+async function run({ json, only, compare, profile }: ReturnType<typeof parseOptions>): Promise<number> {
   const before = readPreviousResults(compare);
   const pattern = only ?? '*';
   const chosen = figures.filter(({ name }) =>
@@ -61,20 +72,10 @@ async function run({ json, only, compare, profile }: Options): Promise<number> {
   for (const figure of chosen) {
     const { name, rising } = figure;
     try {
-      const isHere = only === name || !figure.alone;
-      const measured: Measured = isHere
-        ? {
-            results: [
-              createResult(figure, await figure.measure(bench), () => getFloors(bench.verifyMs ?? measureVerifyMs())),
-            ],
-            notes: [],
-          }
-        : measureInSubprocess(self, ['--only', name, ...(profile === undefined ? [] : ['--profile', profile])]);
-      const [result] = measured.results;
+      const result = await measure(bench, figure, only);
       const { value } = result;
       results.push(result);
       if (judge(result, rising) !== 'MISSED') met++;
-      bench.notes.push(...measured.notes);
       const then = before.get(name);
       console.log(line(result, rising, then));
       if (then !== undefined && isWorse(value, then, rising))
@@ -97,21 +98,7 @@ async function run({ json, only, compare, profile }: Options): Promise<number> {
   return problems.length > 0 ? 1 : 0;
 }
 
-const [command, ...rest] = process.argv.slice(2);
-if (command === 'load') process.exitCode = await loadCommand(rest, scripts);
-else
-  process.exitCode = await runTool(
-    () =>
-      toolCommand('bench', 'Runs every benchmark cited in the documentation and prints each result next to its target.')
-        .option('--json <file>', 'write the results as JSON', outputFile)
-        .option('--only <name>', 'run a single benchmark, or all benchmarks with a prefix if the name ends with *')
-        .option('--compare <file>', 'compare with the JSON of an earlier run; exit with status 1 on a 30% regression')
-        .option(
-          '--profile <folder>',
-          'write a CPU profile of each process to this directory and print a summary; ' +
-            'open the profiles in Chrome or speedscope for flame graphs',
-        )
-        .parse(process.argv.slice(2), { from: 'user' })
-        .opts<Options>(),
-    run,
-  );
+const args = process.argv.slice(2);
+const parseLoad = () => parseLoadOptions(args.slice(1));
+if (args[0] === 'load') process.exitCode = await runTool(parseLoad, (options) => load(options, scripts));
+else process.exitCode = await runTool(() => parseOptions(args), run);

@@ -38,15 +38,3 @@ export interface SimulatorFigures {
   readonly reference_verify_ms: number;
   readonly wall_s: number;
 }
-
-export function runSimulator(
-  script: string,
-  args: readonly string[],
-  nodeOptions: readonly string[],
-): SimulatorFigures {
-  const startedMs = performance.now();
-  const figures = measureInSubprocess<SimulatorFigures>(script, args, nodeOptions);
-  if (figures.checked !== true) throw new Error(`simulate ${args.join(' ')} did not verify its sums`);
-  // Include process startup and fleet creation in the wall time.
-  return { ...figures, wall_s: (performance.now() - startedMs) / 1000 };
-}

@@ -114,7 +114,7 @@ async function sendAll(
   round: number,
   choose: (index: number) => Pick<Attack, 'erasedSuccesses' | 'forgery'>,
 ): Promise<string[]> {
-  const coordinatorUrl = await fleet.launcher.get('coordinator').url;
+  const coordinatorUrl = await fleet.coordinator.url;
   const common = { coordinatorUrl, authority: hex(fleet.authority.publicKey), cluster: fleet.cluster, round };
   return Promise.all(
     fleet.attackers.map((router, index) =>
@@ -124,7 +124,7 @@ async function sendAll(
 }
 
 /** Downloads the coordinator's evidence, verifies it with the authority's key, and returns the accused parties. */
-async function listNamedRouters({ coordinator, authority }: DemoFleet): Promise<string[]> {
-  const items = await Promise.all((await coordinator.evidenceList()).map(({ id }) => coordinator.evidence(id)));
+async function listNamedRouters({ api, authority }: DemoFleet): Promise<string[]> {
+  const items = await Promise.all((await api.evidenceList()).map(({ id }) => api.evidence(id)));
   return items.map((evidence) => verifyEvidence(authority.publicKey, evidence).party).sort();
 }

@@ -1,4 +1,5 @@
 /** Selects what the demo's malicious routers attack: the most successful model of each task. */
+import { groupBy } from '@secagg/priors/internal';
 import { type RewardObservation, signalKey } from '@secagg/schema';
 
 export interface Target {
@@ -11,21 +12,13 @@ export interface Target {
 
 const MAX_TARGETS = 10;
 
-/** Counts the requests and successes of each model–task pair. */
-function countSuccesses(rows: readonly RewardObservation[]): Target[] {
-  const pairs = new Map<string, Target>();
-  for (const { model, task, success } of rows) {
-    const key = signalKey(model, task);
-    const { requests = 0, successes = 0 } = pairs.get(key) ?? {};
-    pairs.set(key, { key, task, model, requests: requests + 1, successes: successes + Number(success) });
-  }
-  return [...pairs.values()];
-}
-
 /** Returns the model with the highest success rate for each task, starting with the busiest of these pairs. */
 export function chooseTargets(rows: readonly RewardObservation[]): Target[] {
-  const bestByTask = new Map<string, Target>();
-  for (const pair of countSuccesses(rows).sort((a, b) => a.successes / a.requests - b.successes / b.requests))
-    bestByTask.set(pair.task, pair);
+  const pairs = [...groupBy(rows, ({ model, task }) => signalKey(model, task))].map(([key, own]): Target => {
+    const [{ task, model }] = own;
+    return { key, task, model, requests: own.length, successes: own.filter(({ success }) => success).length };
+  });
+  pairs.sort((a, b) => a.successes / a.requests - b.successes / b.requests);
+  const bestByTask = new Map(pairs.map((pair) => [pair.task, pair]));
   return [...bestByTask.values()].sort((a, b) => b.requests - a.requests).slice(0, MAX_TARGETS);
 }

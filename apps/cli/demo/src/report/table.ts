@@ -1,5 +1,5 @@
 /** Formats a round's result for the demo's output. */
-import { type KeyDetails, type Measure, type RewardSignal } from '@secagg/schema';
+import { type Measure } from '@secagg/schema';
 import { type DemoPlan } from '../plan';
 import { type RoundReport } from '../run-round';
 
@@ -21,16 +21,12 @@ type Finished = RoundReport & Required<Pick<RoundReport, 'result' | 'truth' | 'c
 const number = (value: number | undefined, { digits, factor }: Column): string =>
   value === undefined ? '-' : (value * factor).toFixed(digits);
 
-function cell(
-  column: Column,
-  entry: RewardSignal | undefined,
-  truth: RewardSignal | undefined,
-  details: KeyDetails | undefined,
-): string {
-  if (!entry) return `withheld (${number(truth?.[column.measure], column)})`;
+function cell(column: Column, key: string, { result, truth: exact }: Finished): string {
+  const [entry, details, truth] = [result.signal.reward_signals[key], result.details[key], exact.reward_signals[key]];
+  if (!entry) return `withheld (${number(truth[column.measure], column)})`;
   const error = details?.standard_errors[column.measure] ?? 0;
   const spread = error > 0 ? ` ±${number(error, column)}` : '';
-  return `${number(entry[column.measure], column)}${spread} (${number(truth?.[column.measure], column)})`;
+  return `${number(entry[column.measure], column)}${spread} (${number(truth[column.measure], column)})`;
 }
 
 export function layOut(rows: readonly (readonly string[])[]): string[] {
@@ -44,7 +40,8 @@ export function layOut(rows: readonly (readonly string[])[]): string[] {
  * Formats each aggregate with the standard error of its noise and the true value. The busiest model–task pairs come
  * first.
  */
-export function table({ result, truth }: Finished): string[] {
+export function table(report: Finished): string[] {
+  const { truth } = report;
   const present = columns.filter(({ measure }) =>
     Object.values(truth.reward_signals).some((entry) => entry[measure] !== undefined),
   );
@@ -54,12 +51,7 @@ export function table({ result, truth }: Finished): string[] {
   const shown = keys.slice(0, MAX_ROWS);
   const lines = layOut([
     ['model:task', ...present.map(({ title }) => title)],
-    ...shown.map((key) => [
-      key,
-      ...present.map((column) =>
-        cell(column, result.signal.reward_signals[key], truth.reward_signals[key], result.details[key]),
-      ),
-    ]),
+    ...shown.map((key) => [key, ...present.map((column) => cell(column, key, report))]),
   ]);
   const rest = keys.length - shown.length;
   return [

@@ -1,11 +1,10 @@
 /** Runs a coordinator and committee members as separate processes, and drives rounds through their HTTP API. */
 import { once } from 'node:events';
-import { type OpenRound, roundConfigMessage } from '@secagg/schema';
-import { type ServiceProcess } from '@secagg/sandbox/processes';
+import { clusterTerms, type Identity } from '@secagg/protocol';
+import { type ProcessSpec, type ServiceProcess } from '@secagg/sandbox/processes';
 import { WebSocket } from 'undici';
-import { type Scripts, Services } from '../services';
+import { BenchFleet, type Scripts, UNLIMITED_BUDGET } from '../services';
 import { prepareContributions, type Prepared } from './contributions';
-import { type BenchFleet } from './fleet';
 import { Sender } from './sender';
 
 export interface RoundOptions {
@@ -36,9 +35,11 @@ export interface HttpRound {
 export const keys = Array.from({ length: 205 }, (_, i) => `model:task-${String(i).padStart(3, '0')}`);
 /** Rounds close as soon as they are full, so only a failed round reaches this deadline. */
 const DURATION_MS = 600_000;
+const COMMITTEE = { size: 7, threshold: 3 } as const;
 
-export class HttpCluster extends Services<BenchFleet> {
-  readonly coordinator: ServiceProcess;
+export class HttpCluster extends BenchFleet {
+  /** This process simulates the routers. The first has a key file, so it can also run as a real node. */
+  readonly routers: readonly Identity[];
   members: readonly ServiceProcess[] = [];
   /** Coordinators that have been warmed up. */
   private readonly warm = new Set<ServiceProcess>();
@@ -50,30 +51,43 @@ export class HttpCluster extends Services<BenchFleet> {
    * @param databaseUrl a PostgreSQL database that several coordinators can share; defaults to a local file
    */
   constructor(
-    fleet: BenchFleet,
+    routers: number,
     scripts: Scripts,
     private readonly inspected = false,
     private readonly databaseUrl?: string,
   ) {
-    super(fleet, scripts);
-    this.coordinator = this.startCoordinator('coordinator');
+    super(scripts);
+    const [first, ...others] = Array.from({ length: routers }, (_, i) => `router-${i}`);
+    this.routers = [this.enrol(first, ['router']), ...others.map((id) => this.certify(id, ['router']))];
+  }
+
+  protected async startProcesses(): Promise<void> {
+    // Committee members are dedicated parties that do not contribute.
+    const candidates = Array.from({ length: COMMITTEE.size }, (_, i) => this.enrol(`member-${i}`, ['committee']).id);
+    for (const id of candidates) this.writeStoreKey(id);
+    const members = this.routers.map(({ id }) => id).sort();
+    const terms = clusterTerms(this.cluster, { members, min_participants_per_group: 2, ...UNLIMITED_BUDGET });
+    this.signDocuments({ clusters: [terms], committee: { candidates, ...COMMITTEE } });
+    this.writeDocuments();
+    await this.startReplica('coordinator');
+    this.members = await Promise.all(candidates.map((id) => this.startNode(id)));
   }
 
   /** Starts a coordinator. Call it again to add a replica on the same database. */
-  startCoordinator(name: string): ServiceProcess {
-    const { fleet, databaseUrl } = this;
+  startReplica(name: string): Promise<ServiceProcess> {
+    const { databaseUrl } = this;
     const settings = {
       id: 'coordinator',
       ...(databaseUrl === undefined ? {} : { databaseUrl, dataDir: undefined }),
-      identityKeyFile: fleet.keyFile('coordinator'),
+      identityKeyFile: this.keyFile('coordinator'),
       clusters: [
         {
-          cluster: fleet.cluster,
+          cluster: this.cluster,
           keys,
           fields: { cost: true },
           maxRequestsPerRouter: 1000,
           minParticipantsPerGroup: 2,
-          maxParticipants: fleet.routers.length,
+          maxParticipants: this.routers.length,
           privacy: { unit: 'request', rho: 0.1 },
           sendDelayMs: 0,
           durationMs: DURATION_MS,
@@ -87,31 +101,34 @@ export class HttpCluster extends Services<BenchFleet> {
         undecidedTimeoutMs: 300_000,
       },
     };
-    return this.start(name, this.scripts.coordinator, fleet.configureCoordinator(settings, name), {
-      nodeOptions: this.inspected ? ['--inspect=127.0.0.1:0'] : [],
-      onLine: (line) => {
-        this.inspector ??= /Debugger listening on (ws:\S+)/.exec(line)?.[1];
-      },
-    });
+    return this.startCoordinator(settings, name);
   }
 
-  async begin(): Promise<void> {
-    this.members = await this.startNodes(this.fleet.members.map(({ id }) => id));
+  protected override getProcessOptions(name: string): Partial<ProcessSpec> {
+    const { nodeOptions = [] } = super.getProcessOptions(name);
+    if (!this.inspected || name !== 'coordinator') return { nodeOptions };
+    return {
+      nodeOptions: [...nodeOptions, '--inspect=127.0.0.1:0'],
+      onLine: (line) => (this.inspector ??= /Debugger listening on (ws:\S+)/.exec(line)?.[1]),
+    };
+  }
+
+  /** Runs the first router as a real node, which accepts observations and serves rankings. */
+  async startRouter(settings: object = {}) {
+    const service = await this.startNode(this.routers[0].id, { minHonestPerGroup: 1, ...settings });
+    return { service, client: this.router(service.name), url: await service.url };
   }
 
   /** Announces a round that closes after `n` contributions, even if other rounds are open. */
-  announce(n: number): Promise<OpenRound> {
-    const { fleet } = this;
+  announce(n: number): ReturnType<BenchFleet['startRound']> {
     const overrides = { max_participants: n, min_participants_per_group: Math.floor(n / 2) };
-    const request = { action: 'start-round' as const, cluster: fleet.cluster, force: true as const, overrides };
-    return this.api.startRound(fleet.cluster, fleet.request(fleet.operator, request));
+    return this.startRound({ force: true, overrides });
   }
 
   /** Announces a round and builds the contributions of the first `count` routers. */
   async prepare(n: number, count = n): Promise<Prepared & { readonly round: number }> {
     const open = await this.announce(n);
-    const { round } = roundConfigMessage.decode(open.announcement.body);
-    return { round, ...prepareContributions(this.fleet.view, open, this.fleet.routers.slice(0, count)) };
+    return { round: open.round, ...prepareContributions(this.view, open, this.routers.slice(0, count)) };
   }
 
   /**
@@ -121,7 +138,7 @@ export class HttpCluster extends Services<BenchFleet> {
   async run(n: number, options: RoundOptions = {}): Promise<HttpRound> {
     const { through = [this.coordinator], idle = [], cpuSeconds = () => [] } = options;
     const { round, ...prepared } = await this.prepare(n);
-    const path = `/v1/clusters/${this.fleet.cluster}/rounds/${round}/contributions`;
+    const path = `/v1/clusters/${this.cluster}/rounds/${round}/contributions`;
     const sender = await Sender.to(await Promise.all(through.map(({ url }) => url)), path);
     try {
       // The last contribution closes the round, so it is sent after the timed section.

@@ -7,14 +7,12 @@ import { setPriority } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
 import { type RouterNodeClient } from '@secagg/client';
-import { roundConfigMessage } from '@secagg/schema';
 import { median } from '@secagg/testbed/measure';
 import { eventually } from '@secagg/sandbox/wait';
 import Libsql from 'libsql';
 import { request } from 'undici';
 import { type HttpCluster, keys } from './cluster';
 import { prepareContributions } from './contributions';
-import { startNode, useNode } from './ranking';
 import { postCalls } from './reports';
 
 const STORED = 1_000_000;
@@ -36,22 +34,21 @@ const observation = { model, task, success: true, latency_s: 1 };
  * round.
  */
 export async function longestBlockMs(cluster: HttpCluster): Promise<number> {
-  const start = () => startNode(cluster, { maxRoundRho: 1000, budgetRho: 4000, maxObservations: 2 * STORED });
+  const start = () => cluster.startRouter({ maxRoundRho: 1000, budgetRho: 4000, maxObservations: 2 * STORED });
   // Start the node once so that it creates its database.
-  await useNode(await start(), () => Promise.resolve());
-  fill(join(cluster.fleet.dataDir(cluster.fleet.routers[0].id), 'observations.db'));
-  return useNode(await start(), async (client, url) => {
-    deprioritiseOthers(cluster);
-    // Run a warm-up round first.
+  await (await start()).service.stop();
+  fill(join(cluster.dataDir(cluster.routers[0].id), 'observations.db'));
+  const { client, url } = await start();
+  deprioritiseOthers(cluster);
+  // Run a warm-up round first.
+  await runRound(cluster, client, url);
+  const longestMs: number[] = [];
+  for (let round = 1; round <= ROUNDS; round++) {
+    await lagMs(url);
     await runRound(cluster, client, url);
-    const longestMs: number[] = [];
-    for (let round = 1; round <= ROUNDS; round++) {
-      await lagMs(url);
-      await runRound(cluster, client, url);
-      longestMs.push(await lagMs(url));
-    }
-    return Math.max(0, median(longestMs) - RESOLUTION_MS);
-  });
+    longestMs.push(await lagMs(url));
+  }
+  return Math.max(0, median(longestMs) - RESOLUTION_MS);
 }
 
 /**
@@ -76,10 +73,9 @@ function fill(file: string): void {
 }
 
 async function runRound(cluster: HttpCluster, client: RouterNodeClient, url: string): Promise<void> {
-  const { api, fleet } = cluster;
   const before = (await client.status()).participations.length;
-  const open = await cluster.announce(fleet.routers.length);
-  const { round } = roundConfigMessage.decode(open.announcement.body);
+  const open = await cluster.announce(cluster.routers.length);
+  const { round } = open;
   const isAt = async (state: string): Promise<boolean> => {
     // Poll slowly, so that polling does not dominate the measurement.
     await pause(200);
@@ -89,8 +85,8 @@ async function runRound(cluster: HttpCluster, client: RouterNodeClient, url: str
   const batch = Array.from({ length: 10_000 }, () => observation);
   await Promise.all([postCalls(url, buildCalls(round)), client.postObservations(batch)]);
   await eventually('the node to send its contribution', () => isAt('sent'), LIMIT_MS);
-  const { bodies } = prepareContributions(fleet.view, open, fleet.routers.slice(1));
-  for (const body of bodies) await api.contribute(fleet.cluster, round, body);
+  const { bodies } = prepareContributions(cluster.view, open, cluster.routers.slice(1));
+  for (const body of bodies) await cluster.api.contribute(cluster.cluster, round, body);
   await cluster.untilPublished(round);
   await eventually('the node to be included in the result', () => isAt('included'), LIMIT_MS);
   const { participations, observations } = await client.status();

@@ -8,7 +8,7 @@ import { type ServiceProcess } from '@secagg/sandbox/processes';
 import { median } from '@secagg/testbed/measure';
 import { type RecordMetric } from '../services';
 import { type HttpCluster } from './cluster';
-import { models, postJson, reportModels, startNode, tasks, useNode } from './ranking';
+import { models, postJson, reportModels, tasks } from './ranking';
 import { startBareServer } from '../baselines';
 
 const WARM_UP = 200;
@@ -40,30 +40,24 @@ const buildHookRequest = (i: number) => ({
 
 /** Returns the median CPU time of a request to the node, divided by that of the same request to a bare server. */
 export async function rankCpuRatio(cluster: HttpCluster, note: RecordMetric): Promise<number> {
-  const node = await startNode(cluster);
-  return useNode(node, async (client) => {
-    await reportModels(client);
-    const bare = startBareServer(BARE_HANDLER);
-    const servers = [node, bare].map((server) => ({ server, cpu: [] as number[], roundTrip: [] as number[] }));
-    try {
-      for (let i = 0; i < WARM_UP + PAIRS; i++)
-        // Alternate the order, so that neither server always runs first.
-        for (const { server, cpu, roundTrip } of i % 2 ? servers : [...servers].reverse()) {
-          const { cpuMs, roundTripMs } = await sample(server, i);
-          if (i < WARM_UP) continue;
-          cpu.push(cpuMs);
-          roundTrip.push(roundTripMs);
-        }
-    } finally {
-      await bare.stop();
+  const { service: node, client } = await cluster.startRouter();
+  await reportModels(client);
+  const bare = startBareServer(cluster.launcher, BARE_HANDLER);
+  const servers = [node, bare].map((server) => ({ server, cpu: [] as number[], roundTrip: [] as number[] }));
+  for (let i = 0; i < WARM_UP + PAIRS; i++)
+    // Alternate the order, so that neither server always runs first.
+    for (const { server, cpu, roundTrip } of i % 2 ? servers : [...servers].reverse()) {
+      const { cpuMs, roundTripMs } = await sample(server, i);
+      if (i < WARM_UP) continue;
+      cpu.push(cpuMs);
+      roundTrip.push(roundTripMs);
     }
-    for (const { server, cpu, roundTrip } of servers) {
-      const name = server === node ? 'rank_paced' : 'bare_server';
-      note(`${name}_cpu_ms`, median(cpu));
-      note(`${name}_round_trip_ms`, median(roundTrip));
-    }
-    return median(servers[0].cpu) / median(servers[1].cpu);
-  });
+  for (const { server, cpu, roundTrip } of servers) {
+    const name = server === node ? 'rank_paced' : 'bare_server';
+    note(`${name}_cpu_ms`, median(cpu));
+    note(`${name}_round_trip_ms`, median(roundTrip));
+  }
+  return median(servers[0].cpu) / median(servers[1].cpu);
 }
 
 /** @throws Error on an invalid response */

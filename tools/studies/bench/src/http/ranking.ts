@@ -1,7 +1,6 @@
 /** Measures the server-side time that a node needs to rank twenty models. */
-import { RouterNodeClient } from '@secagg/client';
+import { type RouterNodeClient } from '@secagg/client';
 import { median, quantile } from '@secagg/testbed/measure';
-import { type ServiceProcess } from '@secagg/sandbox/processes';
 import { eventually } from '@secagg/sandbox/wait';
 import { request } from 'undici';
 import { type RecordMetric } from '../services';
@@ -24,44 +23,25 @@ const buildRankRequest = (task: string) => ({
 
 /** Returns the 99th percentile of the ranking time. Throws on an invalid response. */
 export async function rankP99Ms(cluster: HttpCluster, note: RecordMetric): Promise<number> {
-  return useNode(await startNode(cluster), async (client, url) => {
-    await reportModels(client);
-    const server: number[] = [];
-    const roundTrip: number[] = [];
-    for (let i = 0; i < WARM_UP + REQUESTS; i++) {
-      const beganMs = performance.now();
-      const serverMs = await rankOnce(url, i);
-      if (i < WARM_UP) continue;
-      server.push(serverMs);
-      roundTrip.push(performance.now() - beganMs);
-    }
-    note('rank_median_ms', median(server));
-    // The latency seen by a client that sends sequential requests over loopback.
-    note('rank_round_trip_p99_ms', quantile(roundTrip, 0.99));
-    return quantile(server, 0.99);
-  });
+  const { client, url } = await cluster.startRouter();
+  await reportModels(client);
+  const server: number[] = [];
+  const roundTrip: number[] = [];
+  for (let i = 0; i < WARM_UP + REQUESTS; i++) {
+    const beganMs = performance.now();
+    const serverMs = await rankOnce(url, i);
+    if (i < WARM_UP) continue;
+    server.push(serverMs);
+    roundTrip.push(performance.now() - beganMs);
+  }
+  note('rank_median_ms', median(server));
+  // The latency seen by a client that sends sequential requests over loopback.
+  note('rank_round_trip_p99_ms', quantile(roundTrip, 0.99));
+  return quantile(server, 0.99);
 }
 
 export const postJson = (url: string, body: string) =>
   request(url, { method: 'POST', headers: { 'content-type': 'application/json' }, body });
-
-/** Starts a node that accepts observations and serves rankings. */
-export const startNode = (cluster: HttpCluster, settings: object = {}): Promise<ServiceProcess> =>
-  cluster.startRouter(cluster.fleet.routers[0].id, { minHonestPerGroup: 1, ...settings });
-
-/** Runs `use` against a node and always stops the node afterwards, because a leftover process would block exit. */
-export async function useNode<T>(
-  service: ServiceProcess,
-  use: (client: RouterNodeClient, url: string) => Promise<T>,
-): Promise<T> {
-  try {
-    const url = await service.url;
-    const client = new RouterNodeClient({ url });
-    return await use(client, url).finally(() => client.close());
-  } finally {
-    await service.stop();
-  }
-}
 
 /** Submits observations in which the last model performs best, and waits until the node ranks it first. */
 export async function reportModels(client: RouterNodeClient): Promise<void> {

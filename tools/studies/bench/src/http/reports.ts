@@ -4,7 +4,7 @@ import { quantile } from '@secagg/testbed/measure';
 import { getCpuSeconds } from '@secagg/sandbox/processes';
 import { type RecordMetric } from '../services';
 import { type HttpCluster } from './cluster';
-import { postJson, rankOnce, reportModels, startNode, useNode } from './ranking';
+import { postJson, rankOnce, reportModels } from './ranking';
 
 const ROWS = 100;
 /** Warm-up batches. Before the code is optimised, the JIT compiler adds up to 20% to the cost of a batch. */
@@ -15,32 +15,30 @@ const EVERY_MS = 100;
 
 /** Returns the CPU time per batch across all threads of the node. Throws if a row is rejected or ranking fails. */
 export async function batchCpuMs(cluster: HttpCluster, note: RecordMetric): Promise<number> {
-  const service = await startNode(cluster);
-  return useNode(service, async (client, url) => {
-    await reportModels(client);
-    let sent = 0;
-    const send = async (batches: number) => {
-      for (let left = batches; left > 0; left--)
-        await postCalls(
-          url,
-          Array.from({ length: ROWS }, () => payload(`call-${(sent += 1)}`)),
-        );
-    };
-    await send(WARM_UP);
-    const before = getCpuSeconds(service.pid);
-    await send(BATCHES);
-    const cpuMs = (1000 * (getCpuSeconds(service.pid) - before)) / BATCHES;
+  const { service, client, url } = await cluster.startRouter();
+  await reportModels(client);
+  let sent = 0;
+  const send = async (batches: number) => {
+    for (let left = batches; left > 0; left--)
+      await postCalls(
+        url,
+        Array.from({ length: ROWS }, () => payload(`call-${(sent += 1)}`)),
+      );
+  };
+  await send(WARM_UP);
+  const before = getCpuSeconds(service.pid);
+  await send(BATCHES);
+  const cpuMs = (1000 * (getCpuSeconds(service.pid) - before)) / BATCHES;
 
-    const times: number[] = [];
-    let isPosting = true;
-    const posting = (async () => {
-      for (let i = 0; i < BATCHES; i++) await Promise.all([send(1), pause(EVERY_MS)]);
-    })().finally(() => (isPosting = false));
-    while (isPosting) times.push(await rankOnce(url, times.length));
-    await posting;
-    note('rank_p99_during_batches_ms', quantile(times, 0.99));
-    return cpuMs;
-  });
+  const times: number[] = [];
+  let isPosting = true;
+  const posting = (async () => {
+    for (let i = 0; i < BATCHES; i++) await Promise.all([send(1), pause(EVERY_MS)]);
+  })().finally(() => (isPosting = false));
+  while (isPosting) times.push(await rankOnce(url, times.length));
+  await posting;
+  note('rank_p99_during_batches_ms', quantile(times, 0.99));
+  return cpuMs;
 }
 
 /** Posts LiteLLM calls, and throws unless the node accepts all of them. */

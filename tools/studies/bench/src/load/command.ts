@@ -10,31 +10,22 @@
  */
 import { closeSync, openSync, readSync, writeSync } from 'node:fs';
 import { setTimeout as pause } from 'node:timers/promises';
-import { outputFile, runTool, toolCommand, wholeNumber } from '@secagg/sandbox/command-line';
-import { writeJson } from '@secagg/sandbox/report';
+import { outputFile, toolCommand, wholeNumber } from '@secagg/sandbox/command-line';
+import { formatCounts, writeJson } from '@secagg/sandbox/report';
 import { forEachConcurrently } from '@secagg/sandbox/wait';
 import { machine, machineLine, quantile } from '@secagg/testbed/measure';
 import { shuffle } from '@secagg/sandbox/random';
 import { CoordinatorClient } from '@secagg/client';
-import { type OpenRound, roundConfigMessage } from '@secagg/schema';
-import { type FleetView, type Identity } from '@secagg/protocol';
 import { HttpCluster } from '../http/cluster';
-import { type Scripts, withCluster } from '../services';
+import { type Scripts } from '../services';
 import { diskFloor, httpFloor } from './floor';
 import { prepareContributions } from '../http/contributions';
-import { BenchFleet } from '../http/fleet';
 import { contributeUntilAccepted, emptyTally, type Tally } from './simulated-router';
 
 type Figures = Record<string, number>;
 
 /** @returns the exit status, which is 0 if no acknowledged contribution was lost and every request got a response */
-export const loadCommand = (args: readonly string[], scripts: Scripts): Promise<number> =>
-  runTool(
-    () => loadOptions(args),
-    (options) => load(options, scripts),
-  );
-
-async function load(options: LoadOptions, scripts: Scripts): Promise<number> {
+export async function load(options: LoadOptions, scripts: Scripts): Promise<number> {
   const measuredOn = machine();
   console.log(machineLine(measuredOn));
   try {
@@ -65,8 +56,7 @@ function runLoad(options: LoadOptions, scripts: Scripts): Promise<Figures> {
   const peakContributions = Math.min(MAX_PEAK_CONTRIBUTIONS, 20 * routers);
   const floorSeconds = Math.min(MAX_FLOOR_SECONDS, seconds / 2);
   const size = Math.max(routers, peakContributions, Math.min(ROUND_SIZE, total));
-  const create = (directory: string) => new HttpCluster(new BenchFleet(directory, size), scripts, true);
-  return withCluster(create, async (cluster) => {
+  return new HttpCluster(size, scripts, true).use(async (cluster) => {
     const client = new CoordinatorClient({ url: await cluster.coordinator.url, connections: MAX_SOCKETS });
     try {
       const steady = await steadyPhase(cluster, client, options);
@@ -76,7 +66,7 @@ function runLoad(options: LoadOptions, scripts: Scripts): Promise<Figures> {
         ...steady,
         peak_per_s: peak,
         ...overload,
-        ...(await floorPhase(cluster.fleet.at('floor.db'), steady.body_bytes, peak, floorSeconds)),
+        ...(await floorPhase(cluster, steady.body_bytes, peak, floorSeconds)),
       };
     } finally {
       await client.close();
@@ -95,10 +85,10 @@ async function steadyPhase(
   cluster.signalMembers('SIGSTOP');
   const startedMs = performance.now();
   const untilMs = startedMs + 1000 * (seconds + 120);
-  const all = await Promise.all(
+  await Promise.all(
     prepared.bodies.map(async (body) => {
       await pause(Math.random() * 1000 * seconds);
-      return contributeUntilAccepted(client, cluster.fleet.cluster, round, () => body, untilMs, tally);
+      return contributeUntilAccepted(client, cluster.cluster, round, () => body, untilMs, tally);
     }),
   );
   const figures = {
@@ -116,7 +106,7 @@ async function steadyPhase(
   await cluster.check(round, prepared, routers);
   await pause(TRANSCRIPT_KEPT_MS);
   const growth = (await cluster.neededMemoryMb()) - before;
-  assertNoLosses(all, tally);
+  assertNoLosses(routers, tally);
   console.log(
     `steady: ${routers} routers within ${seconds} s: ${tally.accepted} accepted after ` +
       `${figures.steady_seconds.toFixed(1)} s, ${tally.toldToRetry} Retry-After responses, sum verified`,
@@ -131,18 +121,17 @@ async function steadyPhase(
 
 /** @returns acknowledged contributions per second */
 async function peakPhase(cluster: HttpCluster, contributions: number): Promise<number> {
-  const { fleet } = cluster;
   // Leave at least one place free, so that the round does not close and start the committee's work during the
   // measurement.
   const { round, bodies } = await cluster.prepare(
-    fleet.routers.length,
-    Math.min(contributions, fleet.routers.length - 1),
+    cluster.routers.length,
+    Math.min(contributions, cluster.routers.length - 1),
   );
   const tally = emptyTally();
   cluster.signalMembers('SIGSTOP');
   const startedMs = performance.now();
   await forEachConcurrently(bodies, PEAK_CONNECTIONS, async (body) => {
-    await contributeUntilAccepted(cluster.api, fleet.cluster, round, () => body, Infinity, tally);
+    await contributeUntilAccepted(cluster.api, cluster.cluster, round, () => body, Infinity, tally);
   });
   const perSecond = bodies.length / ((performance.now() - startedMs) / 1000);
   await checkCounts(cluster, new Map([[round, bodies.length]]));
@@ -157,14 +146,12 @@ async function overloadPhase(
   total: number,
   peak: number,
 ): Promise<Figures> {
-  const { fleet } = cluster;
   cluster.signalMembers('SIGCONT');
-  const bodies = new StoredBodies(fleet.at('bodies'));
+  const bodies = new StoredBodies(cluster.at('bodies'));
   console.log(`overload: preparing ${total} contributions ...`);
   for (let left = total; left > 0; left -= ROUND_SIZE) {
-    // Announce one extra place, so that no round closes during the measurement.
-    const size = Math.min(left, ROUND_SIZE - 1, fleet.routers.length - 1);
-    await bodies.add(fleet.view, await cluster.announce(size + 1), fleet.routers.slice(0, size));
+    const size = Math.min(left, ROUND_SIZE - 1, cluster.routers.length - 1);
+    await bodies.add(cluster, size);
   }
   cluster.signalMembers('SIGSTOP');
   const order = shuffle([...bodies.list], Math.random);
@@ -177,7 +164,7 @@ async function overloadPhase(
     order.map(async (body, i) => {
       await pause((1000 * overloadSeconds * i) / order.length);
       const read = () => bodies.read(body);
-      if (await contributeUntilAccepted(client, fleet.cluster, body.round, read, untilMs, tally))
+      if (await contributeUntilAccepted(client, cluster.cluster, body.round, read, untilMs, tally))
         acceptedByRound.set(body.round, (acceptedByRound.get(body.round) ?? 0) + 1);
     }),
   );
@@ -190,12 +177,12 @@ async function overloadPhase(
   // A fast machine may not be overloaded at all, in which case the offered rate is the limit.
   const share = perSecond / Math.min(peak, offered);
   const peakMb = Math.max(...memory);
-  const failed = [...tally.failed.values()].reduce((sum, n) => sum + n, 0);
+  const failed = Object.values(tally.failed).reduce((sum, n) => sum + n, 0);
   console.log(
     `  ${offered.toFixed(0)} routers per second for ${overloadSeconds} s: ${tally.sent} requests, ` +
       `${within} accepted, ${tally.toldToRetry} Retry-After responses, ${failed} failed`,
   );
-  for (const [what, n] of tally.failed) console.log(`    ${n} x ${what}`);
+  for (const [what, n] of Object.entries(tally.failed)) console.log(`    ${n} x ${what}`);
   console.log(
     `  ${perSecond.toFixed(0)} contributions per second, ${(100 * share).toFixed(0)}% of the ` +
       `${offered < peak ? 'offered load' : 'peak'}; maximum memory ${peakMb.toFixed(0)} MB`,
@@ -212,10 +199,10 @@ async function overloadPhase(
   };
 }
 
-async function floorPhase(database: string, bytes: number, peak: number, seconds: number): Promise<Figures> {
-  const http = await httpFloor(bytes, PEAK_CONNECTIONS, seconds);
-  const disk = await diskFloor(database, bytes, PEAK_CONNECTIONS, seconds);
-  const alone = await diskFloor(database, bytes, 1, seconds);
+async function floorPhase(cluster: HttpCluster, bytes: number, peak: number, seconds: number): Promise<Figures> {
+  const http = await httpFloor(cluster.launcher, bytes, PEAK_CONNECTIONS, seconds);
+  const disk = await diskFloor(cluster.at('floor.db'), bytes, PEAK_CONNECTIONS, seconds);
+  const alone = await diskFloor(cluster.at('floor.db'), bytes, 1, seconds);
   console.log(
     `floor, ${bytes} bytes each: ${http.toFixed(0)} requests per second to an empty handler, ` +
       `${disk.toFixed(0)} durable inserts per second in groups of ${PEAK_CONNECTIONS} (${alone.toFixed(0)} ungrouped)`,
@@ -233,13 +220,9 @@ async function floorPhase(database: string, bytes: number, peak: number, seconds
 }
 
 /** Throws unless every router got a receipt and every rejection included a retry delay. */
-function assertNoLosses(all: readonly boolean[], { failed }: Tally): void {
-  const lost = all.filter((accepted) => !accepted).length;
-  if (lost > 0) throw new Error(`${lost} routers did not get a receipt`);
-  if (failed.size > 0)
-    throw new Error(
-      `requests failed without Retry-After: ${[...failed].map(([what, n]) => `${n} x ${what}`).join(', ')}`,
-    );
+function assertNoLosses(routers: number, { accepted, failed }: Tally): void {
+  if (accepted < routers) throw new Error(`${routers - accepted} routers did not get a receipt`);
+  if (Object.keys(failed).length > 0) throw new Error(`requests failed without Retry-After: ${formatCounts(failed)}`);
 }
 
 /**
@@ -254,7 +237,7 @@ async function checkCounts(
   let held = 0;
   for (const [round, count] of acknowledged) {
     // Use a long timeout, because the coordinator may still be processing the last requests.
-    const status = await cluster.api.roundStatus(cluster.fleet.cluster, round, { waitMs: 0 }, { timeoutMs: 120_000 });
+    const status = await cluster.api.roundStatus(cluster.cluster, round, { waitMs: 0 }, { timeoutMs: 120_000 });
     if (!status || status.contributions < count || (sent === undefined && status.contributions !== count)) {
       throw new Error(
         `round ${round} holds ${status?.contributions ?? 'no'} contributions, and ${count} were acknowledged`,
@@ -286,13 +269,15 @@ class StoredBodies {
     this.file = openSync(path, 'w+', 0o600);
   }
 
-  /** Builds the routers' contributions to a round, yielding regularly so that connections stay alive. */
-  async add(view: FleetView, open: OpenRound, routers: readonly Identity[]): Promise<void> {
-    const { round } = roundConfigMessage.decode(open.announcement.body);
+  /** Announces a round and builds its contributions, yielding regularly so that connections stay alive. */
+  async add(cluster: HttpCluster, size: number): Promise<void> {
+    // Announce one extra place, so that no round closes during the measurement.
+    const open = await cluster.announce(size + 1);
+    const routers = cluster.routers.slice(0, size);
     for (let from = 0; from < routers.length; from += CHUNK) {
-      for (const body of prepareContributions(view, open, routers.slice(from, from + CHUNK)).bodies) {
+      for (const body of prepareContributions(cluster.view, open, routers.slice(from, from + CHUNK)).bodies) {
         writeSync(this.file, body, 0, body.length, this.end);
-        this.list.push({ round, offset: this.end, length: body.length });
+        this.list.push({ round: open.round, offset: this.end, length: body.length });
         this.end += body.length;
       }
       await new Promise((resolve) => setImmediate(resolve));
@@ -311,7 +296,7 @@ class StoredBodies {
 }
 
 /** @throws CommanderError after printing the usage error */
-const loadOptions = (args: readonly string[]) =>
+export const parseLoadOptions = (args: readonly string[]) =>
   toolCommand('load', 'Measures one coordinator process under steady load, peak load and overload.')
     .option('--routers <n>', 'number of routers that contribute within --seconds', wholeNumber(4, 20_000), 1000)
     .option('--seconds <s>', 'duration over which the contributions are spread', wholeNumber(1, 600), 10)
@@ -320,4 +305,4 @@ const loadOptions = (args: readonly string[]) =>
     .option('--json <file>', 'write the results as JSON', outputFile)
     .parse([...args], { from: 'user' })
     .opts();
-type LoadOptions = ReturnType<typeof loadOptions>;
+type LoadOptions = ReturnType<typeof parseLoadOptions>;

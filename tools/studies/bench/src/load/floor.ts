@@ -1,5 +1,6 @@
 /** Measures the unavoidable HTTP and disk cost of a contribution, as a lower bound for the coordinator. */
 import { rmSync } from 'node:fs';
+import { type Launcher } from '@secagg/sandbox/launcher';
 import Database from 'libsql';
 import { Pool } from 'undici';
 import { measureRate, startBareServer } from '../baselines';
@@ -10,16 +11,12 @@ const EMPTY_HANDLER = `
   request.resume().on('end', () => response.writeHead(201, headers).end(Buffer.alloc(300)));`;
 
 /** Measures the requests per second that an empty handler serves for the given body size and connection count. */
-export async function httpFloor(bytes: number, connections: number, seconds: number): Promise<number> {
-  const server = startBareServer(EMPTY_HANDLER);
-  try {
-    const pool = new Pool(await server.url, { connections, pipelining: 1 });
-    const body = new Uint8Array(bytes);
-    const send = async () => (await pool.request({ method: 'POST', path: '/', body })).body.arrayBuffer();
-    return await measureRate(send, seconds, connections).finally(() => pool.destroy());
-  } finally {
-    await server.kill();
-  }
+export async function httpFloor(launcher: Launcher, bytes: number, connections: number, seconds: number) {
+  const server = startBareServer(launcher, EMPTY_HANDLER);
+  const pool = new Pool(await server.url, { connections, pipelining: 1 });
+  const body = new Uint8Array(bytes);
+  const send = async () => (await pool.request({ method: 'POST', path: '/', body })).body.arrayBuffer();
+  return measureRate(send, seconds, connections).finally(() => pool.destroy());
 }
 
 /** Measures durable inserts per second for the given row size, with `group` rows per transaction. */

@@ -4,6 +4,7 @@
  */
 import { setTimeout as pause } from 'node:timers/promises';
 import { backoffDelay, type CoordinatorClient, waitAfter } from '@secagg/client';
+import { count, type Counts } from '@secagg/sandbox/report';
 import { SecaggError } from '@secagg/schema';
 
 export const emptyTally = () => ({
@@ -12,7 +13,7 @@ export const emptyTally = () => ({
   /** Rejections that included a retry delay. */
   toldToRetry: 0,
   /** Counts of all other failures, by problem code or error message. */
-  failed: new Map<string, number>(),
+  failed: {} as Counts,
   /** Time from the first attempt to the receipt, in milliseconds. */
   latenciesMs: [] as number[],
   /** The `performance.now()` timestamp of each receipt. */
@@ -46,12 +47,10 @@ export async function contributeUntilAccepted(
     } catch (error) {
       if (!(error instanceof SecaggError)) throw error;
       if (typeof error.details.retryAfterMs === 'number') tally.toldToRetry += 1;
-      else tally.failed.set(describe(error), (tally.failed.get(describe(error)) ?? 0) + 1);
+      else count(tally.failed, error.details.unreachable === true ? error.message : error.code);
       delayMs = waitAfter(error, delayMs, Math.random());
     }
     await pause(Math.min(delayMs, Math.max(0, untilMs - performance.now())));
   }
   return false;
 }
-
-const describe = (error: SecaggError): string => (error.details.unreachable === true ? error.message : error.code);

@@ -24,10 +24,10 @@ const SECONDS = 5;
  * time per contribution of each party, and the range of the ratios.
  */
 export async function replicaRatio(server: TestPostgres, cluster: HttpCluster, note: RecordMetric): Promise<number> {
-  const others = Array.from({ length: MAX_REPLICAS - 1 }, (_, i) => cluster.startCoordinator(`replica-${i}`));
-  const replicas = [cluster.coordinator, ...others];
+  const others = Array.from({ length: MAX_REPLICAS - 1 }, (_, i) => cluster.startReplica(`replica-${i}`));
+  const replicas = [cluster.coordinator, ...(await Promise.all(others))];
   const take = (through: readonly ServiceProcess[]): Promise<HttpRound> =>
-    cluster.run(cluster.fleet.routers.length, {
+    cluster.run(cluster.routers.length, {
       through,
       idle: [...replicas.filter((replica) => !through.includes(replica)), ...cluster.members],
       cpuSeconds: () => [sumCpuSeconds(through), server.cpuSeconds(), getCpuSeconds(process.pid)],

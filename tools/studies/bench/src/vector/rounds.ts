@@ -1,5 +1,5 @@
 /** Measures rounds of 100,000 elements over HTTP, from the start of a round until every caller has the sum. */
-import { RouterNodeClient, type VectorRound } from '@secagg/client';
+import { type RouterNodeClient, type VectorRound } from '@secagg/client';
 import { MAX_VECTOR_LENGTH } from '@secagg/schema';
 import { median } from '@secagg/testbed/measure';
 import { getCpuSeconds } from '@secagg/sandbox/processes';
@@ -17,15 +17,12 @@ type Result = VectorRound & { readonly sum: ArrayLike<number> };
 interface Caller {
   submit(vector: Float64Array, after: number): Promise<unknown>;
   fetchResult(after: number): Promise<Result | undefined>;
-  close(): Promise<void>;
 }
 
-function createBinaryCaller(url: string): Caller {
-  const client = new RouterNodeClient({ url });
+function createBinaryCaller(client: RouterNodeClient): Caller {
   return {
     submit: (vector, after) => client.submitVector(vector, { after }),
     fetchResult: (after) => client.vectorResult({ after, waitMs: RESULT_WAIT_MS }),
-    close: () => client.close(),
   };
 }
 
@@ -39,7 +36,6 @@ function createJsonCaller(url: string): Caller {
   return {
     submit: (vector, after) => send(`?after=${after}`, { method: 'PUT', headers, body: JSON.stringify([...vector]) }),
     fetchResult: async (after) => (await send(`/result?after=${after}&values=sum&wait_ms=${RESULT_WAIT_MS}`)) as Result,
-    close: () => Promise.resolve(),
   };
 }
 
@@ -53,17 +49,13 @@ const createVector = (): Float64Array =>
  */
 export async function measureVectorRounds(cluster: VectorCluster, record: RecordMetric): Promise<number> {
   const callers: Caller[] = [];
-  try {
-    for (const [i, node] of cluster.nodes.entries())
-      callers.push((i % 2 === 0 ? createBinaryCaller : createJsonCaller)(await node.url));
-    const rounds: MeasuredRound[] = [];
-    while (rounds.length < ROUNDS) rounds.push(await measureRound(cluster, callers, rounds.at(-1)?.round ?? 0));
-    record('coordinator_cpu_s', median(rounds.map(({ cpuSeconds: [coordinator] }) => coordinator)));
-    record('node_cpu_s', median(rounds.flatMap(({ cpuSeconds }) => cpuSeconds.slice(1))));
-    return median(rounds.map(({ seconds }) => seconds));
-  } finally {
-    await Promise.all(callers.map((caller) => caller.close()));
-  }
+  for (const [i, node] of cluster.nodes.entries())
+    callers.push(i % 2 === 0 ? createBinaryCaller(cluster.router(node.name)) : createJsonCaller(await node.url));
+  const rounds: MeasuredRound[] = [];
+  while (rounds.length < ROUNDS) rounds.push(await measureRound(cluster, callers, rounds.at(-1)?.round ?? 0));
+  record('coordinator_cpu_s', median(rounds.map(({ cpuSeconds: [coordinator] }) => coordinator)));
+  record('node_cpu_s', median(rounds.flatMap(({ cpuSeconds }) => cpuSeconds.slice(1))));
+  return median(rounds.map(({ seconds }) => seconds));
 }
 
 interface MeasuredRound {
@@ -79,7 +71,8 @@ async function measureRound(cluster: VectorCluster, callers: readonly Caller[], 
   const before = readCpuSeconds();
   await Promise.all(callers.map((caller, i) => caller.submit(vectors[i], after)));
   const startedMs = performance.now();
-  const round = await cluster.runRound();
+  const { round } = await cluster.startRound();
+  await cluster.untilPublished(round);
   const results = await Promise.all(callers.map((caller) => caller.fetchResult(after)));
   const seconds = (performance.now() - startedMs) / 1000;
   const cpuSeconds = readCpuSeconds().map((spent, i) => spent - before[i]);
