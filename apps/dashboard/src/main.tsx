@@ -1,6 +1,6 @@
 /** Dashboard entry point. Handles login, then shows the coordinator page or the node page. */
 import { type Session } from '@secagg/http';
-import { render } from 'preact';
+import { type ComponentChildren, render } from 'preact';
 import { useCallback, useEffect, useState } from 'preact/hooks';
 import { type ApiResult, type Problem, request } from './api/request';
 import { CoordinatorPage } from './coordinator/coordinator-page';
@@ -17,7 +17,7 @@ const RETRY_MS = 3000;
 
 function App() {
   const [result, setResult] = useState<ApiResult<Session>>();
-  const [isLinkRefused, setIsLinkRejected] = useState(false);
+  const [isLinkRejected, setIsLinkRejected] = useState(false);
   const loadSession = useCallback(async () => {
     setIsLinkRejected((await followLink()) === false);
     setResult(await request<Session>('/v1/session'));
@@ -35,10 +35,18 @@ function App() {
     return () => clearTimeout(timer);
   }, [result, isUnreachable, loadSession]);
   if (!result) return <p class="loading">Loading …</p>;
-  if ('problem' in result) return <LoginPage session={undefined} problem={result.problem} onLogin={() => undefined} />;
+  if ('problem' in result)
+    return <Notice text={result.problem.code === 'unreachable' ? UNREACHABLE_TEXT : result.problem.detail} />;
   const session = result.data;
-  if (session.needs_login && !session.login)
-    return <LoginPage session={session} isLinkRefused={isLinkRefused} onLogin={(data) => setResult({ data })} />;
+  if (session.needs_login && !session.login) {
+    const help = isLinkRejected ? LINK_REJECTED_TEXT : (session.advice ?? getLoginHelp(session));
+    if (session.advice !== null) return <Notice id={session.id} text={help} />;
+    return (
+      <LoginPage id={session.id}>
+        <LoginForm help={help} onLogin={(data) => setResult({ data })} />
+      </LoginPage>
+    );
+  }
   const logOut = async () => {
     // Unmount the page first so that it stops polling before the session ends.
     setResult(undefined);
@@ -71,46 +79,25 @@ async function followLink(): Promise<boolean | undefined> {
   return 'data' in (await request('/v1/session/signed', 'POST', bytes));
 }
 
-interface LoginProps {
-  readonly session: Session | undefined;
-  /** The error that prevented the session from loading. */
-  readonly problem?: Problem;
-  /** True if the user followed a login link that is no longer valid. */
-  readonly isLinkRefused?: boolean;
-  readonly onLogin: (session: Session) => void;
-}
-
-const LoginPage = ({ session, problem, isLinkRefused = false, onLogin }: LoginProps) => (
+const LoginPage = ({ id, children }: { id: string | undefined; children: ComponentChildren }) => (
   <main class="login">
     <div class="panel">
       <h1>
-        Secagg <span>{session?.id}</span>
+        Secagg <span>{id}</span>
       </h1>
-      {session && session.advice === null ? (
-        <LoginForm
-          help={
-            isLinkRefused
-              ? LINK_REJECTED_TEXT
-              : session.service === 'coordinator'
-                ? COORDINATOR_LOGIN_HELP
-                : NODE_LOGIN_HELP
-          }
-          onLogin={onLogin}
-        />
-      ) : (
-        <p class="message" role="status">
-          <Sign tone="due" />
-          <span>
-            {renderInlineCode(
-              isLinkRefused
-                ? LINK_REJECTED_TEXT
-                : (session?.advice ?? (problem?.code === 'unreachable' ? UNREACHABLE_TEXT : problem?.detail) ?? ''),
-            )}
-          </span>
-        </p>
-      )}
+      {children}
     </div>
   </main>
+);
+
+/** Explains why it is not possible to log in. */
+const Notice = ({ id, text }: { id?: string; text: string }) => (
+  <LoginPage id={id}>
+    <p class="message" role="status">
+      <Sign tone="due" />
+      <span>{renderInlineCode(text)}</span>
+    </p>
+  </LoginPage>
 );
 
 const UNREACHABLE_TEXT = 'The service is not responding. Retrying every few seconds.';
@@ -120,8 +107,9 @@ const COORDINATOR_LOGIN_HELP =
   'Ask the administrator of this service to create a token with `secagg login add NAME`. ' +
   'Fleet operators can run `secagg login link` instead to get a login link.';
 const NODE_LOGIN_HELP = "The token is in the file specified by this node's tokenFile setting (SECAGG_TOKEN_FILE).";
+const getLoginHelp = ({ service }: Session) => (service === 'coordinator' ? COORDINATOR_LOGIN_HELP : NODE_LOGIN_HELP);
 
-function LoginForm({ help, onLogin }: { help: string } & Pick<LoginProps, 'onLogin'>) {
+function LoginForm({ help, onLogin }: { help: string; onLogin: (session: Session) => void }) {
   const [token, setToken] = useState('');
   const [loginError, setLoginError] = useState<Problem>();
   const [isSending, setIsSending] = useState(false);

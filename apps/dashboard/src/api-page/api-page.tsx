@@ -1,5 +1,6 @@
 /** API reference page, generated from the OpenAPI document of the service that serves it. */
 import { useEffect, useState } from 'preact/hooks';
+import { type z } from 'zod';
 import { type ApiResult, request } from '../api/request';
 import { Command, Empty } from '../parts/panel';
 import { renderInlineCode } from '../parts/verdict';
@@ -145,7 +146,8 @@ const SchemaText = ({ schema }: { schema: Schema }) => (
 type SchemaToken = string | { readonly ref: string };
 
 /** @param indent Indentation for every line except the first. */
-function renderSchema(schema: Schema, indent = ''): SchemaToken[] {
+function renderSchema(schema: Schema | boolean, indent = ''): SchemaToken[] {
+  if (typeof schema === 'boolean') return [schema ? 'any' : 'never'];
   const { $ref, allOf, anyOf = schema.oneOf, properties, prefixItems, items, additionalProperties: others } = schema;
   if ($ref !== undefined) return [{ ref: $ref.slice($ref.lastIndexOf('/') + 1) }];
   if (schema.const !== undefined) return [JSON.stringify(schema.const)];
@@ -156,12 +158,12 @@ function renderSchema(schema: Schema, indent = ''): SchemaToken[] {
     return renderFields(schema, indent);
   if (typeof others === 'object') return ['{ [name]: ', ...renderSchema(others, indent), ' }'];
   if (prefixItems) return ['[', ...renderJoined(prefixItems, ', ', indent), ']'];
-  if (items) return renderArray(items, indent);
+  if (items) return renderArray(items as Schema, indent);
   if (schema.contentSchema) return ['bytes of ', ...renderSchema(schema.contentSchema, indent)];
-  return [schema.format === 'binary' ? 'bytes' : (schema.type ?? 'any')];
+  return [schema.format === 'binary' ? 'bytes' : [schema.type ?? 'any'].flat().join(' | ')];
 }
 
-const renderJoined = (schemas: readonly Schema[], by: string, indent: string): SchemaToken[] =>
+const renderJoined = (schemas: readonly (Schema | boolean)[], by: string, indent: string): SchemaToken[] =>
   schemas.flatMap((member, i) => [...(i === 0 ? [] : [by]), ...renderSchema(member, indent)]);
 
 function renderArray(items: Schema, indent: string): SchemaToken[] {
@@ -173,7 +175,7 @@ function renderArray(items: Schema, indent: string): SchemaToken[] {
 function renderFields({ properties = {}, required = [] }: Schema, indent: string): SchemaToken[] {
   const inner = `${indent}  `;
   const fields = Object.entries(properties).flatMap(([name, schema]): SchemaToken[] => {
-    const note = describeSchema(schema);
+    const note = typeof schema === 'boolean' ? '' : describeSchema(schema);
     const key = `${inner}${name}${required.includes(name) ? '' : '?'}: `;
     return [key, ...renderSchema(schema, inner), note === '' ? '\n' : `  // ${note}\n`];
   });
@@ -209,33 +211,7 @@ function formatRange(min: number | undefined, max: number | undefined, unit: str
 
 /** The types below cover the parts of the OpenAPI document that this page shows. See libs/http/src/openapi.ts. */
 
-/** JSON Schema 2020-12. */
-interface Schema {
-  readonly $ref?: string;
-  readonly description?: string;
-  readonly type?: string;
-  readonly const?: unknown;
-  readonly enum?: readonly unknown[];
-  readonly anyOf?: readonly Schema[];
-  readonly oneOf?: readonly Schema[];
-  readonly allOf?: readonly Schema[];
-  readonly properties?: Readonly<Record<string, Schema>>;
-  readonly required?: readonly string[];
-  readonly additionalProperties?: Schema | boolean;
-  readonly items?: Schema;
-  readonly prefixItems?: readonly Schema[];
-  readonly format?: string;
-  readonly pattern?: string;
-  readonly default?: unknown;
-  readonly minimum?: number;
-  readonly maximum?: number;
-  readonly minLength?: number;
-  readonly maxLength?: number;
-  readonly minItems?: number;
-  readonly maxItems?: number;
-  /** The schema of the message encoded in a byte string. */
-  readonly contentSchema?: Schema;
-}
+type Schema = z.core.JSONSchema.JSONSchema;
 
 type Bodies = Readonly<Record<string, { readonly schema?: Schema }>>;
 

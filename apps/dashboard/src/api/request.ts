@@ -1,5 +1,5 @@
 /** Helpers to request and poll data from the service that serves the page, and to follow its clock. */
-import { useEffect, useRef, useState } from 'preact/hooks';
+import { useEffect, useState } from 'preact/hooks';
 
 export interface Problem {
   /** The service's error code, or `unreachable` if there was no response. */
@@ -50,16 +50,15 @@ export interface Polled<T> {
  */
 export function usePolled<T>(path: string | undefined, everyMs: number, after?: unknown): Polled<T> {
   const [polled, setPolled] = useState<Polled<T> & { path?: string }>({});
-  const latest = useRef(0);
   useEffect(() => {
     if (path === undefined) return undefined;
     let timer: ReturnType<typeof setTimeout> | undefined;
-    let isStopped = false;
+    let latest = 0;
     const poll = async (): Promise<void> => {
       clearTimeout(timer);
-      const sequence = (latest.current += 1);
+      const sequence = (latest += 1);
       const result = document.hidden ? undefined : await request<T>(path);
-      if (isStopped || sequence !== latest.current) return;
+      if (sequence !== latest) return;
       if (result)
         setPolled((before) =>
           'data' in result ? { ...result, path } : { ...(before.path === path ? before : {}), ...result, path },
@@ -70,7 +69,7 @@ export function usePolled<T>(path: string | undefined, everyMs: number, after?: 
     void poll();
     document.addEventListener('visibilitychange', pollIfVisible);
     return () => {
-      isStopped = true;
+      latest += 1; // Discards the response that is in flight.
       clearTimeout(timer);
       document.removeEventListener('visibilitychange', pollIfVisible);
     };

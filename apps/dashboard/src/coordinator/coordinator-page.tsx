@@ -17,10 +17,9 @@ import { PageHeader, type PageProps } from '../parts/page-header';
 import { Select } from '../parts/select';
 import { type DueItem, Verdict } from '../parts/verdict';
 import { Aggregate } from '../parts/aggregate';
-import { hasQuality } from '../parts/signal-rows';
 import { BudgetPanel } from './budget-panel';
 import { EstimatesPanel } from './estimates-panel';
-import { isRunning, describeOutcome, RoundPanel } from './round-panel';
+import { isRunning, renderOutcome, RoundPanel } from './round-panel';
 import { RoutersPanel } from './routers-panel';
 import { TrendsPanel } from './trends-panel';
 import { formatDate, formatNumber, formatRelativeTime, truncateId } from '../parts/format';
@@ -96,11 +95,7 @@ export function CoordinatorPage({ session, onLogOut, onExpired }: PageProps) {
         {isFailing ? null : headline}
         <Details title="Results by task">
           {path && published && signal.data ? (
-            <EstimatesPanel
-              path={path}
-              latest={published.round}
-              defaultMeasure={hasQuality(signal.data) ? 'quality_score' : 'success_rate'}
-            />
+            <EstimatesPanel path={path} latest={published.round} published={signal.data} />
           ) : null}
           <Aggregate signal={signal} isEmpty={rounds.data !== undefined && !published} />
           <TrendsPanel path={path} latest={published?.round} />
@@ -184,13 +179,7 @@ const Rounds = ({ rounds, now }: { rounds: readonly ListedRound[]; now: number }
     noteOf={({ advice }) => advice?.detail}
     columns={[
       { title: 'Round', kind: 'number', cell: ({ round }) => round },
-      {
-        title: 'Outcome',
-        cell: (round) => {
-          const { tone, word } = describeOutcome(round);
-          return <Status tone={tone}>{word}</Status>;
-        },
-      },
+      { title: 'Outcome', cell: renderOutcome },
       {
         title: 'Routers',
         kind: 'number',

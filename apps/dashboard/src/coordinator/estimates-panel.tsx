@@ -1,12 +1,11 @@
 /** Shows each model's results by task, combined over the published rounds. */
-import { type TrendMeasure, type Trends } from '@secagg/client';
+import { type PublishedSignal, type TrendMeasure, type Trends } from '@secagg/client';
 import { useState } from 'preact/hooks';
 import { usePolled } from '../api/request';
 import { type HeatCell, HeatMap } from '../parts/heat-map';
-import { combineEstimates, MEASURE_LABELS, toEstimate } from '../parts/measures';
+import { combineEstimates, listSeries, MEASURE_LABELS } from '../parts/measures';
 import { Loaded, Panel } from '../parts/panel';
 import { Select } from '../parts/select';
-import { splitPair } from '../parts/signal-rows';
 
 /** The coordinator reads every round for this request, and the result changes only when a round is published. */
 const POLL_MS = 600_000;
@@ -17,12 +16,13 @@ interface Props {
   readonly path: string;
   /** The latest published round. The estimates are fetched again when it changes. */
   readonly latest: number;
-  readonly defaultMeasure: TrendMeasure;
+  readonly published: PublishedSignal;
 }
 
-export function EstimatesPanel({ path, latest, defaultMeasure }: Props) {
+export function EstimatesPanel({ path, latest, published }: Props) {
   const [chosen, setChosen] = useState<TrendMeasure>();
-  const measure = chosen ?? defaultMeasure;
+  const hasQuality = Object.values(published.signal.reward_signals).some((entry) => entry.quality_score !== undefined);
+  const measure = chosen ?? (hasQuality ? 'quality_score' : 'success_rate');
   const trends = usePolled<Trends>(`${path}/trends?rounds=${MAX_ROUNDS}&measure=${measure}`, POLL_MS, latest);
   const count = trends.data?.rounds.length;
   return (
@@ -36,17 +36,13 @@ export function EstimatesPanel({ path, latest, defaultMeasure }: Props) {
         </>
       }
     >
-      <Loaded from={trends}>
-        {(known) => <HeatMap panel="estimates" measure={measure} cells={listCells(known)} />}
-      </Loaded>
+      <Loaded from={trends}>{(known) => <HeatMap measure={measure} cells={listCells(known)} />}</Loaded>
     </Panel>
   );
 }
 
-const listCells = ({ measure, keys, requests }: Trends): HeatCell[] =>
-  Object.entries(keys).flatMap(([key, series]) => {
-    const estimate = combineEstimates(
-      series.flatMap((point, i) => (point ? [toEstimate(measure, point, requests?.[key]?.[i] ?? null)] : [])),
-    );
-    return estimate ? [{ ...splitPair(key), estimate }] : [];
+const listCells = (trends: Trends): HeatCell[] =>
+  listSeries(trends).flatMap(({ model, task, series }) => {
+    const estimate = combineEstimates(series.filter((point) => point !== null));
+    return estimate ? [{ model, task, estimate }] : [];
   });

@@ -1,5 +1,6 @@
 /** Shows the steps of the latest round: which are complete, which parties are pending, and what failed. */
 import { type ListedRound, type Overview, type RoundProgress, type RoundStep } from '@secagg/client';
+import { type VNode } from 'preact';
 import { type Polled } from '../api/request';
 import { Command, Empty, Loaded, Panel, Sign, Status, type Tone } from '../parts/panel';
 import { formatTime, formatCountdown, formatDuration } from '../parts/format';
@@ -36,14 +37,13 @@ export function RoundPanel({ progress, newest, cluster, now }: Props) {
         <StartRound cluster={cluster} />
       </Panel>
     );
-  const { tone, word } = describePhase(newest.phase);
   const nothing = (
     <Empty title={`Round ${newest.round} has finished`}>
       Step details are only kept for a few minutes. See the history for the outcome.
     </Empty>
   );
   return (
-    <Panel id="round" title={`Round ${newest.round}`} aside={<Status tone={tone}>{word}</Status>}>
+    <Panel id="round" title={`Round ${newest.round}`} aside={renderPhase(newest.phase)}>
       {newest.has_progress ? (
         <Loaded from={progress}>{(round) => <Timeline round={round} now={now} />}</Loaded>
       ) : (
@@ -110,25 +110,19 @@ function Step({ step, state, count, needed, started_at, ended_at, parties, more 
   );
 }
 
-const partyLabels = {
-  waiting: 'waiting for',
-  missing: 'no response from',
-  wrong: 'signed false data:',
-  done: '',
-} as const;
+const partyLabels = { wrong: 'signed false data:', missing: 'no response from', waiting: 'waiting for' };
 
 function Parties({ parties, more }: Pick<RoundStep, 'parties' | 'more'>) {
-  const states = ['wrong', 'missing', 'waiting'] as const;
   return (
     <ul class="parties">
-      {states.flatMap((state) => {
+      {Object.entries(partyLabels).flatMap(([state, label]) => {
         const names = parties.filter((party) => party.state === state).map(({ party }) => party);
         if (names.length === 0) return [];
         const shown = names.slice(0, 8);
         const others = names.length - shown.length + more;
         return [
           <li key={state} class={state}>
-            {partyLabels[state]} {shown.join(', ')}
+            {label} {shown.join(', ')}
             {others > 0 ? ` and ${others} more` : ''}
           </li>,
         ];
@@ -137,29 +131,23 @@ function Parties({ parties, more }: Pick<RoundStep, 'parties' | 'more'>) {
   );
 }
 
-/** A display label and colour for a round's phase or outcome. */
-interface StatusLabel {
-  readonly tone: Tone;
-  readonly word: string;
-}
-
-const phases: Readonly<Record<string, StatusLabel>> = {
-  collecting: { tone: 'busy', word: 'Collecting' },
-  checking: { tone: 'busy', word: 'Checking' },
-  voting: { tone: 'busy', word: 'Voting' },
-  aborting: { tone: 'due', word: 'Aborting' },
-  answering: { tone: 'busy', word: 'Decrypting the sum' },
-  published: { tone: 'good', word: 'Published' },
-  aborted: { tone: 'due', word: 'Aborted' },
-  undecided: { tone: 'bad', word: 'Undecided' },
+const phases: Readonly<Record<string, VNode>> = {
+  collecting: <Status tone="busy">Collecting</Status>,
+  checking: <Status tone="busy">Checking</Status>,
+  voting: <Status tone="busy">Voting</Status>,
+  aborting: <Status tone="due">Aborting</Status>,
+  answering: <Status tone="busy">Decrypting the sum</Status>,
+  published: <Status tone="good">Published</Status>,
+  aborted: <Status tone="due">Aborted</Status>,
+  undecided: <Status tone="bad">Undecided</Status>,
 };
 
 export const isRunning = (phase: string): boolean => !['published', 'aborted', 'undecided'].includes(phase);
 
-export const describePhase = (phase: string): StatusLabel => phases[phase] ?? { tone: 'quiet', word: phase };
+const renderPhase = (phase: string): VNode => phases[phase] ?? <Status tone="quiet">{phase}</Status>;
 
-export function describeOutcome({ phase, result }: Pick<ListedRound, 'phase' | 'result'>): StatusLabel {
-  if (result?.implausible) return { tone: 'bad', word: 'Implausible' };
-  if (result?.keys === 0) return { tone: 'due', word: 'All withheld' };
-  return describePhase(phase);
+export function renderOutcome({ phase, result }: Pick<ListedRound, 'phase' | 'result'>): VNode {
+  if (result?.implausible) return <Status tone="bad">Implausible</Status>;
+  if (result?.keys === 0) return <Status tone="due">All withheld</Status>;
+  return renderPhase(phase);
 }

@@ -2,21 +2,11 @@
 import { type TrendMeasure, type Trends } from '@secagg/client';
 import { useState } from 'preact/hooks';
 import { usePolled } from '../api/request';
-import { Chart, type ChartLine } from '../parts/chart';
-import {
-  type Estimate,
-  formatDate,
-  formatEstimate,
-  formatHour,
-  formatNumber,
-  formatTime,
-  isKnown,
-  RATE_LIMIT,
-} from '../parts/format';
-import { isRate, MEASURE_LABELS, toEstimate } from '../parts/measures';
+import { Chart } from '../parts/chart';
+import { formatDate, formatEstimate, formatHour, formatNumber, formatTime, isKnown } from '../parts/format';
+import { getBounds, listSeries, MEASURE_LABELS, splitPair } from '../parts/measures';
 import { Empty, Loaded, Panel } from '../parts/panel';
 import { Select } from '../parts/select';
-import { getErrorLimit, splitPair } from '../parts/signal-rows';
 
 const SLOW_POLL_MS = 60_000;
 /** Maximum number of lines, limited by the distinguishable colours in the style sheet. */
@@ -77,23 +67,12 @@ export function TrendsPanel({ path, latest }: { path: string | undefined; latest
   );
 }
 
-interface Model extends ChartLine {
-  readonly model: string;
-  readonly last: Estimate;
-}
-
-function Lines({ trends: { measure, rounds, keys, requests }, task }: { trends: Trends; task: string | undefined }) {
-  const found = Object.entries(keys)
-    .filter(([key]) => splitPair(key).task === task)
-    .map(([key, published]) => ({
-      model: splitPair(key).model,
-      series: published.map((at, i) => at && toEstimate(measure, at, requests?.[key]?.[i] ?? null)),
-    }));
-  const max = isRate(measure) ? 1 : Infinity;
-  const limit = isRate(measure)
-    ? RATE_LIMIT
-    : getErrorLimit(found.flatMap(({ series }) => series.map((at) => at ?? undefined)));
-  const models = found.flatMap(({ model, series }): Omit<Model, 'colour'>[] => {
+function Lines({ trends, task }: { trends: Trends; task: string | undefined }) {
+  const { measure, rounds } = trends;
+  const found = listSeries(trends).filter((pair) => pair.task === task);
+  const points = found.flatMap(({ series }) => series);
+  const { limit, max } = getBounds(measure, points);
+  const models = found.flatMap(({ model, series }) => {
     const last = series.findLast((point) => point !== null);
     const shown = series.map((at) => (at && isKnown(at, limit) ? at : null));
     return last
@@ -105,7 +84,7 @@ function Lines({ trends: { measure, rounds, keys, requests }, task }: { trends: 
   const coloured = models
     .sort((a, b) => (a.model < b.model ? -1 : 1))
     .slice(0, MAX_LINES)
-    .map((entry, i): Model => ({ ...entry, colour: i + 1 }));
+    .map((entry, i) => ({ ...entry, colour: i + 1 }));
   const [first, lastRound] = [rounds[0], rounds[rounds.length - 1]];
   return (
     <>

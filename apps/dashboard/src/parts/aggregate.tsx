@@ -1,11 +1,10 @@
 /** Shows the fleet's aggregated results for each model and task, with their uncertainty. */
-import { type PublishedSignal, type TrendMeasure } from '@secagg/client';
+import { type PublishedSignal } from '@secagg/client';
 import { type Polled } from '../api/request';
 import { type Estimate, formatEstimate, isKnown, RATE_LIMIT } from './format';
-import { isRate, MEASURE_LABELS, toEstimate } from './measures';
+import { getBounds, MEASURE_LABELS, type Quantity, splitPair, toEstimate } from './measures';
 import { Empty, Loaded, Panel } from './panel';
 import { type Column, Table } from './table';
-import { getErrorLimit, toSignalRows, type SignalRow } from './signal-rows';
 
 export const Aggregate = ({ signal, isEmpty }: { signal: Polled<PublishedSignal>; isEmpty: boolean }) => (
   <Panel
@@ -23,30 +22,37 @@ const emptyState = (
   </Empty>
 );
 
+type Row = ReturnType<typeof listRows>[number];
+
+/** Groups the pairs by task, and sorts them by descending success rate. Unknown rates are last. */
+function listRows({ signal, details, robust }: PublishedSignal) {
+  const rows = Object.entries(signal.reward_signals).map(([key, entry]) => {
+    const read = (measure: Quantity): Estimate | undefined => {
+      const [value, error = 0] = [entry[measure], details[key]?.standard_errors[measure]];
+      // With robust aggregation, the variation between groups already includes both noise and sampling error.
+      return value === undefined ? undefined : toEstimate(measure, [value, error], robust ? null : entry.total_samples);
+    };
+    const success = read('success_rate') as Estimate;
+    return { ...splitPair(key), read, success, rank: isKnown(success, RATE_LIMIT) ? success.value : -Infinity };
+  });
+  return rows.sort((a, b) => (a.task === b.task ? b.rank - a.rank : a.task < b.task ? -1 : 1));
+}
+
 /** Quality and cost are optional, so a column without data is omitted. */
-function buildColumn(
-  rows: readonly SignalRow[],
-  title: string,
-  read: (row: SignalRow) => Estimate | undefined,
-  isBounded = false,
-): Column<SignalRow>[] {
-  const [limit, max] = isBounded ? [RATE_LIMIT, 1] : [getErrorLimit(rows.map(read)), Infinity];
-  const cell = (row: SignalRow): string => {
-    const estimate = read(row);
+function buildColumn(rows: readonly Row[], measure: Quantity, title: string): Column<Row>[] {
+  const estimates = rows.map(({ read }) => read(measure));
+  const { limit, max } = getBounds(measure, estimates);
+  const cell = ({ read }: Row): string => {
+    const estimate = read(measure);
     return estimate ? formatEstimate(estimate, limit, max) : '–';
   };
-  return rows.some(read) ? [{ title, kind: 'number', cell }] : [];
+  return estimates.some(Boolean) ? [{ title, kind: 'number', cell }] : [];
 }
 
-const OTHER_MEASURES = (Object.keys(MEASURE_LABELS) as TrendMeasure[]).filter((name) => name !== 'success_rate');
-
-function readMean({ means, errors }: SignalRow, measure: TrendMeasure): Estimate | undefined {
-  const value = means[measure];
-  return value === undefined ? undefined : toEstimate(measure, [value, errors?.[measure] ?? 0], null);
-}
+const OTHER_MEASURES = Object.entries(MEASURE_LABELS).filter(([name]) => name !== 'success_rate');
 
 function Models({ signal }: { signal: PublishedSignal }) {
-  const rows = toSignalRows(signal);
+  const rows = listRows(signal);
   if (rows.length === 0)
     return (
       <Empty title="Every model–task pair was withheld">
@@ -73,10 +79,8 @@ function Models({ signal }: { signal: PublishedSignal }) {
         columns={[
           { title: 'Model', kind: 'head', cell: ({ model }) => model },
           { title: 'Success', under: axis, kind: 'lead', cell: ({ success }) => <ErrorBar {...success} {...scale} /> },
-          ...OTHER_MEASURES.flatMap((name) =>
-            buildColumn(rows, MEASURE_LABELS[name], (row) => readMean(row, name), isRate(name)),
-          ),
-          ...buildColumn(rows, 'Requests', ({ requests }) => requests),
+          ...OTHER_MEASURES.flatMap(([name, title]) => buildColumn(rows, name as Quantity, title)),
+          ...buildColumn(rows, 'total_samples', 'Requests'),
         ]}
       />
       <p class="note">

@@ -1,5 +1,5 @@
 /** A line chart drawn on a canvas. Screen readers cannot read a canvas, so pages also state its key facts in text. */
-import { useEffect, useRef, useState } from 'preact/hooks';
+import { useEffect, useRef } from 'preact/hooks';
 import UPlot from 'uplot';
 import 'uplot/dist/uPlot.min.css';
 
@@ -33,7 +33,6 @@ const DEFAULT_STEPS = [1, 2, 5, 10, 20, 50, 100];
 
 export function Chart(props: Props) {
   const container = useRef<HTMLDivElement>(null);
-  const isDark = useDarkMode();
   // Compare by content so that polling does not redraw an unchanged chart.
   const content = JSON.stringify([props.positions, props.lines, props.from, props.to]);
   useEffect(() => {
@@ -41,23 +40,15 @@ export function Chart(props: Props) {
     const plot = new UPlot(buildOptions(props, element), buildData(props), element);
     const observer = new ResizeObserver(() => plot.setSize({ width: element.clientWidth, height: HEIGHT }));
     observer.observe(element);
+    const scheme = matchMedia('(prefers-color-scheme: dark)');
+    scheme.onchange = () => plot.redraw(true, true);
     return () => {
+      scheme.onchange = null;
       observer.disconnect();
       plot.destroy();
     };
-  }, [content, isDark]);
+  }, [content]);
   return <div class="chart" ref={container} role="img" aria-label={props.label} />;
-}
-
-function useDarkMode(): boolean {
-  const [query] = useState(() => matchMedia('(prefers-color-scheme: dark)'));
-  const [isDark, setIsDark] = useState(query.matches);
-  useEffect(() => {
-    const update = () => setIsDark(query.matches);
-    query.addEventListener('change', update);
-    return () => query.removeEventListener('change', update);
-  }, [query]);
-  return isDark;
 }
 
 /** Converts each line to three uPlot series: the values, and the upper and lower edges of the error band. */
@@ -77,7 +68,11 @@ function buildOptions(
   element: HTMLElement,
 ): UPlot.Options {
   const style = getComputedStyle(element);
-  const colour = (name: string): string => style.getPropertyValue(`--${name}`).trim();
+  // uPlot reads the colours whenever it draws, so that they follow the colour scheme.
+  const colour =
+    (name: string, alpha = '') =>
+    () =>
+      style.getPropertyValue(`--${name}`).trim() + alpha;
   const axis: UPlot.Axis = {
     stroke: colour('soft'),
     font: `12px ${style.fontFamily}`,
@@ -117,7 +112,7 @@ function buildOptions(
     ],
     bands: lines.map(({ colour: number }, i) => ({
       series: [3 * i + 2, 3 * i + 3],
-      fill: `${colour(`series-${number}`)}22`,
+      fill: colour(`series-${number}`, '22'),
     })),
   };
 }

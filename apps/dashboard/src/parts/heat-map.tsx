@@ -1,22 +1,13 @@
 /** A table of one measure by model and task. Each cell shows its value, so colour is never the only cue. */
 import { type TrendMeasure } from '@secagg/client';
-import { type Estimate, formatCount, formatEstimate, isKnown, RATE_LIMIT } from './format';
-import { isRate, MEASURE_LABELS } from './measures';
+import { type Estimate, formatCount, formatEstimate, isKnown } from './format';
+import { getBounds, isRate, MEASURE_LABELS } from './measures';
 import { Empty } from './panel';
-import { getErrorLimit } from './signal-rows';
 
 export interface HeatCell {
   readonly model: string;
   readonly task: string;
   readonly estimate: Estimate;
-}
-
-interface Props {
-  /** Id of the enclosing panel, whose title labels the table. */
-  readonly panel: string;
-  readonly measure: TrendMeasure;
-  /** Only the model–task pairs that have data. */
-  readonly cells: readonly HeatCell[];
 }
 
 /** The number of shades in the style sheet. */
@@ -26,7 +17,8 @@ const MAX_TASKS = 24;
 
 const listNames = (names: readonly string[]): string[] => [...new Set(names)].sort((a, b) => a.localeCompare(b));
 
-export function HeatMap({ panel, measure, cells }: Props) {
+/** @param cells Only the model–task pairs that have data. */
+export function HeatMap({ measure, cells }: { measure: TrendMeasure; cells: readonly HeatCell[] }) {
   if (cells.length === 0)
     return measure === 'quality_score' ? (
       <Empty title="No quality estimates yet">They appear once gateways have scored enough answers.</Empty>
@@ -35,12 +27,12 @@ export function HeatMap({ panel, measure, cells }: Props) {
     );
   const [models, tasks] = [listNames(cells.map(({ model }) => model)), listNames(cells.map(({ task }) => task))];
   const byPair = new Map(cells.map(({ model, task, estimate }) => [`${model}:${task}`, estimate]));
-  const limit = isRate(measure) ? RATE_LIMIT : getErrorLimit(cells.map(({ estimate }) => estimate));
+  const { limit, max } = getBounds(measure, [...byPair.values()]);
   const known = cells.filter(({ estimate }) => isKnown(estimate, limit));
   const shaders = new Map(tasks.slice(0, MAX_TASKS).map((task) => [task, createShader(known, task, measure)]));
   return (
     <>
-      <div class="heat-map" tabIndex={0} role="group" aria-labelledby={`${panel}-title`}>
+      <div class="heat-map" tabIndex={0} role="group" aria-labelledby="estimates-title">
         <table>
           <thead>
             <tr>
@@ -60,7 +52,7 @@ export function HeatMap({ panel, measure, cells }: Props) {
                   const estimate = byPair.get(`${model}:${task}`);
                   return (
                     <td key={task} class={estimate && isKnown(estimate, limit) ? getShade(estimate) : 'unknown'}>
-                      {estimate ? formatEstimate(estimate, limit, isRate(measure) ? 1 : Infinity) : 'no data'}
+                      {estimate ? formatEstimate(estimate, limit, max) : 'no data'}
                     </td>
                   );
                 })}

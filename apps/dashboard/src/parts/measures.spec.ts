@@ -1,4 +1,4 @@
-import { combineEstimates } from './measures';
+import { combineEstimates, rateError } from './measures';
 
 describe('combineEstimates', () => {
   it('halves the error with four rounds that agree', () => {
@@ -25,5 +25,39 @@ describe('combineEstimates', () => {
 
   it('returns nothing without rounds', () => {
     expect(combineEstimates([])).toBeUndefined();
+  });
+});
+
+describe('rateError', () => {
+  /** Returns the probability of each number of successes, starting at 0. */
+  function binomial(requests: number, rate: number): number[] {
+    let log = requests * Math.log(1 - rate);
+    return Array.from({ length: requests + 1 }, (_, successes) => {
+      if (successes > 0) log += Math.log(((requests - successes + 1) / successes) * (rate / (1 - rate)));
+      return Math.exp(log);
+    });
+  }
+
+  /** Evenly spaced z-scores. With `weights`, they approximate a standard normal distribution. */
+  const deviations = Array.from({ length: 41 }, (_, i) => (i - 20) / 5);
+  const weights = deviations.map((z) => Math.exp((-z * z) / 2));
+  const all = weights.reduce((sum, weight) => sum + weight, 0);
+
+  it.each([
+    [20, 0.9],
+    [330, 0.94],
+    [5000, 0.94],
+  ])('covers the true rate for %i requests with probability above %p', (requests, least) => {
+    for (const truth of [0.01, 0.5, 0.742, 0.99])
+      for (const noise of [0, 0.02]) {
+        const held = binomial(requests, truth).reduce((sum, likely, successes) => {
+          const within = deviations.reduce((part, z, i) => {
+            const rate = Math.min(1, Math.max(0, successes / requests + noise * z));
+            return Math.abs(rate - truth) <= 2 * rateError(rate, noise, requests) ? part + weights[i] / all : part;
+          }, 0);
+          return sum + likely * within;
+        }, 0);
+        expect(held).toBeGreaterThan(least);
+      }
   });
 });

@@ -1,7 +1,8 @@
-/** The measures that charts and heat maps can show. */
-import { type TrendMeasure } from '@secagg/client';
-import { type Estimate } from './format';
-import { rateError } from './signal-rows';
+/** Converts published measures to the estimates that tables, charts and heat maps show. */
+import { type TrendMeasure, type Trends } from '@secagg/client';
+import { type Estimate, isKnown, RATE_LIMIT } from './format';
+
+export type Quantity = TrendMeasure | 'total_samples';
 
 export const MEASURE_LABELS: Readonly<Record<TrendMeasure, string>> = {
   quality_score: 'Quality',
@@ -11,13 +12,47 @@ export const MEASURE_LABELS: Readonly<Record<TrendMeasure, string>> = {
 };
 
 /** Returns whether a measure lies between 0 and 1. For these measures, a higher value is better. */
-export const isRate = (measure: TrendMeasure): boolean => measure === 'success_rate' || measure === 'quality_score';
+export const isRate = (measure: Quantity): boolean => measure === 'success_rate' || measure === 'quality_score';
 
-/** Converts a published value and its error to match the fleet results table. */
+/** Splits at the last colon, because model names may contain colons but task names may not. */
+export function splitPair(key: string): { model: string; task: string } {
+  const at = key.lastIndexOf(':');
+  return { model: key.slice(0, at), task: key.slice(at + 1) };
+}
+
+/**
+ * Returns the largest possible value, and the widest margin that is displayed. For an unbounded quantity, that margin
+ * is the largest value that is at least twice its own standard error.
+ */
+export function getBounds(measure: Quantity, estimates: readonly (Estimate | null | undefined)[]) {
+  if (isRate(measure)) return { max: 1, limit: RATE_LIMIT };
+  const known = estimates.map((item) => (item && isKnown(item, item.value) ? item.value : 0));
+  return { max: Infinity, limit: Math.max(0, ...known) };
+}
+
+/**
+ * Returns the standard error of a success rate, combining noise and sampling error. The sampling error is computed
+ * after adding two successes and two failures (Agresti and Coull, 1998), because it would otherwise be 0 for a rate of
+ * 0 or 1.
+ */
+export function rateError(rate: number, noiseError: number, requests: number): number {
+  const count = Math.max(1, requests);
+  const adjusted = (rate * count + 2) / (count + 4);
+  return Math.sqrt(noiseError ** 2 + (adjusted * (1 - adjusted)) / count);
+}
+
+/** Lists each model–task pair with its estimate in every round, or null if the round has none. */
+export const listSeries = ({ measure, keys, requests }: Trends) =>
+  Object.entries(keys).map(([key, points]) => ({
+    ...splitPair(key),
+    series: points.map((point, i) => point && toEstimate(measure, point, requests?.[key]?.[i])),
+  }));
+
+/** Converts a value and its error to the displayed unit. With `requests`, a success rate includes sampling error. */
 export function toEstimate(
-  measure: TrendMeasure,
+  measure: Quantity,
   [value, error]: readonly [number, number],
-  requests: number | null,
+  requests: number | null = null,
 ): Estimate {
   if (measure === 'success_rate')
     return { value, error: requests === null ? error : rateError(value, error, requests) };

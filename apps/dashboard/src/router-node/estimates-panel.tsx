@@ -4,7 +4,7 @@ import { useState } from 'preact/hooks';
 import { usePolled } from '../api/request';
 import { type Estimate } from '../parts/format';
 import { type HeatCell, HeatMap } from '../parts/heat-map';
-import { MEASURE_LABELS } from '../parts/measures';
+import { MEASURE_LABELS, toEstimate } from '../parts/measures';
 import { Loaded, Panel } from '../parts/panel';
 import { Select } from '../parts/select';
 
@@ -28,9 +28,7 @@ export function EstimatesPanel({ latest, isStandalone }: { latest: number | unde
         </>
       }
     >
-      <Loaded from={pack}>
-        {({ priors }) => <HeatMap panel="estimates" measure={measure} cells={listCells(priors, measure)} />}
-      </Loaded>
+      <Loaded from={pack}>{({ priors }) => <HeatMap measure={measure} cells={listCells(priors, measure)} />}</Loaded>
     </Panel>
   );
 }
@@ -54,6 +52,5 @@ function readEstimate(prior: Prior, measure: TrendMeasure): Estimate | undefined
     avg_latency: prior.latency_s,
     cost_efficiency: prior.cost_usd_per_token,
   }[measure];
-  const scale = measure === 'cost_efficiency' ? 1e6 : 1;
-  return moments ? { value: scale * moments.mean, error: scale * moments.standard_deviation } : undefined;
+  return moments ? toEstimate(measure, [moments.mean, moments.standard_deviation]) : undefined;
 }
