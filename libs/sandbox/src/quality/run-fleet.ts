@@ -108,11 +108,11 @@ class Fleet {
       shares[model] += 1 / (periods.length * test.length);
     };
     if (maxCostRatio === undefined) {
-      const routers = periods.map((period) => this.createRouter(period));
+      const routers = periods.map((period) => new StudyRouter(period, this.random, this.settings.fleetAdvice));
       for (const router of routers)
         router.routeUnscored(test).forEach((model, i) => add(test[i], model, 1 - scoredShare));
       test.forEach((prompt, i) =>
-        tally.add(prompt, this.findModel(this.routeScored(routers[i % routers.length], prompt).model), scoredShare),
+        tally.add(prompt, this.findModel(routers[i % routers.length].route(prompt, true).model), scoredShare),
       );
     } else
       for (const [id, period] of periods.entries()) {
@@ -154,10 +154,6 @@ class Fleet {
     return this.knowledge.map((knowledge) => ({ request, priors: knowledge.computePriors(this.nowMs), published }));
   }
 
-  private createRouter({ request, priors }: Period): StudyRouter {
-    return new StudyRouter(request, priors, this.random, this.settings.fleetAdvice);
-  }
-
   private useBilled(id: number): BilledRouter {
     return (this.billed[id] ??= new BilledRouter(this.settings, (name) => this.findModel(name), this.random));
   }
@@ -166,16 +162,12 @@ class Fleet {
     const { traffic } = this.workload;
     if (this.settings.maxCostRatio !== undefined)
       return (id, index) => this.useBilled(id).serve(traffic[index], period, this.nowMs);
-    const router = this.createRouter(period);
+    const router = new StudyRouter(period, this.random, this.settings.fleetAdvice);
     const choices = router.routeUnscored(traffic);
     return (_id, index) =>
       this.random() < this.settings.scoredShare
-        ? { ...this.routeScored(router, traffic[index]), isScored: true }
+        ? router.route(traffic[index], true)
         : { model: choices[index], isScored: false };
-  }
-
-  private routeScored(router: StudyRouter, prompt: Prompt): { model: string; trialCoin?: number | undefined } {
-    return this.published ? router.decide(prompt, this.published) : { model: router.route(prompt, true) };
   }
 
   private serveRequests(id: number, route: RouteTraffic, tally: Tally): RequestBatch {
@@ -209,7 +201,7 @@ class Fleet {
       for (let i = 0; i < settings.requests; i++) {
         if (random() >= scoredShare) continue;
         const prompt = workload.traffic[Math.floor(random() * workload.traffic.length)];
-        // This is the same draw as in `StudyRouter.decide`. It depends only on published rounds, and needs no priors.
+        // This is the same draw as in `StudyRouter.route`. It depends only on published rounds, and needs no priors.
         const trialCoin = random();
         if (trialCoin >= TRIAL_FRACTION) continue;
         const table =

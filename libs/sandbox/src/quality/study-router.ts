@@ -11,11 +11,12 @@ import {
   type RoundEvidence,
   statisticsOf,
 } from '@secagg/priors';
-import { groupBy, type PublishedPriors } from '@secagg/priors/internal';
-import { type ParsedRequest, type Priors, RoutingPipeline } from '@secagg/routing';
+import { groupBy } from '@secagg/priors/internal';
+import { type Priors, RoutingPipeline } from '@secagg/routing';
 import { type FleetAdvice } from '@secagg/routing/internal';
 import { joinKey } from '@secagg/schema';
 import { type Uniform } from '../random';
+import { type Period, type Routed } from './billed-router';
 import { type RequestBatch } from './request-batch';
 import { type Prompt } from './workload';
 
@@ -76,29 +77,20 @@ export class StudyRouter {
   /** The caller decides which requests are scored, so this pipeline scores every request that allows it. */
   private readonly pipeline: RoutingPipeline;
 
-  /** @param request the fields that all requests share */
   constructor(
-    private readonly request: ParsedRequest,
-    private readonly priors: Priors,
+    private readonly period: Period,
     private readonly random: Uniform,
     fleetAdvice?: FleetAdvice,
   ) {
     this.pipeline = new RoutingPipeline({ hash: (text) => text, scoredShare: 1, fleetAdvice });
   }
 
-  /** Routes a scored request of a fleet member. The coin of a trial request is uniform over the scored requests. */
-  decide({ task, inputTokens }: Prompt, published: PublishedPriors): { model: string; trialCoin: number | undefined } {
-    const request = Object.assign(this.request, { task, input_tokens: inputTokens, can_score: true });
-    const context = { priors: this.priors, nowMs: 0, random: this.random };
-    const { answer, trialCoin } = this.pipeline.decide(request, context, published);
-    return { model: answer.best, trialCoin };
-  }
-
-  /** Returns the name of the model for one request. */
-  route({ task, inputTokens }: Prompt, isScored: boolean): string {
+  route({ task, inputTokens }: Prompt, isScored: boolean): Routed {
+    const { request: shared, priors, published } = this.period;
     // Reusing the object is several times faster than copying it.
-    const request = Object.assign(this.request, { task, input_tokens: inputTokens, can_score: isScored });
-    return this.pipeline.route(request, { priors: this.priors, nowMs: 0, random: this.random }).best;
+    const request = Object.assign(shared, { task, input_tokens: inputTokens, can_score: isScored });
+    const { answer, trialCoin } = this.pipeline.decide(request, { priors, nowMs: 0, random: this.random }, published);
+    return { model: answer.best, isScored, trialCoin };
   }
 
   /**
@@ -111,7 +103,7 @@ export class StudyRouter {
   routeUnscored(prompts: readonly Prompt[]): string[] {
     const chosen = new Array<string>(prompts.length);
     for (const indices of sortByTaskAndSize(prompts)) {
-      const choose = (at: number): string => (chosen[indices[at]] ??= this.route(prompts[indices[at]], false));
+      const choose = (at: number): string => (chosen[indices[at]] ??= this.route(prompts[indices[at]], false).model);
       const fill = (low: number, high: number): void => {
         if (choose(low) === choose(high)) for (let at = low + 1; at < high; at++) chosen[indices[at]] = choose(low);
         else if (high - low > 1) {

@@ -8,6 +8,7 @@ import {
   LocalFleet,
   type LocalFleetOptions,
   type LocalRouter,
+  noiseVariance,
   type RoundPlan,
   runCommittee,
 } from '@secagg/protocol';
@@ -34,6 +35,8 @@ export interface Announced {
 }
 
 export type OpenedRound = Extract<AuditedRound, { kind: 'opened' }>;
+
+type Encoder = (layout: RoundConfig['layout'], router: number) => Float64Array;
 
 export interface RoundParts {
   /** Returns a router's vector before noise is added, or undefined if the router is absent. */
@@ -114,6 +117,17 @@ export class CheckedFleet {
     if (audited.kind !== 'opened') throw new Error('the round was aborted');
     expected.check(audited);
     return audited;
+  }
+
+  /** Runs a round in which every router takes part, and calibrates the noise for that. */
+  sumAll(plan: Pick<Plan, 'keys' | 'fields' | 'maxRequestsPerRouter' | 'privacy'>, encode: Encoder) {
+    const { length } = this.fleet.routers;
+    const announced = this.announce({ ...plan, minParticipantsPerGroup: length, maxParticipants: length, groups: 1 });
+    const { key, config } = announced;
+    const vectors = this.fleet.routers.map((_, i) => encode(config.layout, i));
+    const opened = this.runRound(announced, { vectorOf: (i) => vectors[i].slice() });
+    this.forget(key);
+    return { opened, config, vectors, sums: opened.sums[0].values, noiseVariance: noiseVariance(config, length) };
   }
 
   forget(key: string): void {

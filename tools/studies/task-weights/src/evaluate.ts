@@ -1,4 +1,5 @@
 /** Measures the committed weights on labelled prompts, through `findTask` with its default tasks. */
+import { groupBy } from '@secagg/priors/internal';
 import { findTask, SAFE_TASKS } from '@secagg/tasks';
 import { type TestPrompt } from './prompt-files';
 
@@ -6,21 +7,14 @@ const TIMING_PASSES = 20;
 
 /** Returns one report line for each combination of source and language, and a line with the CPU time. */
 export function evaluate(prompts: readonly TestPrompt[]): string[] {
-  const groups = new Map<string, { total: number; detectable: number; detected: number; correct: number }>();
-  for (const { text, tasks, source, lang } of prompts) {
-    const name = lang === undefined ? source : `${source} (${lang})`;
-    const counts = groups.get(name) ?? { total: 0, detectable: 0, detected: 0, correct: 0 };
-    groups.set(name, counts);
-    const task = findTask(text);
-    counts.total += 1;
-    if (SAFE_TASKS.some((defaultTask) => tasks.includes(defaultTask))) counts.detectable += 1;
-    if (task !== undefined) counts.detected += 1;
-    if (task !== undefined && tasks.includes(task)) counts.correct += 1;
-  }
-  const lines = [...groups].map(
-    ([name, { total, detectable, detected, correct }]) =>
-      `${name}: ${total} prompts, recall ${formatRatio(correct, detectable)}, precision ${formatRatio(correct, detected)}`,
-  );
+  const groups = groupBy(prompts, ({ source, lang }) => (lang === undefined ? source : `${source} (${lang})`));
+  const lines = [...groups].map(([name, group]) => {
+    const found = group.map(({ text }) => findTask(text));
+    const detectable = group.filter(({ tasks }) => SAFE_TASKS.some((task) => tasks.includes(task))).length;
+    const correct = group.filter(({ tasks }, i) => tasks.some((task) => task === found[i])).length;
+    const [recall, precision] = [formatRatio(correct, detectable), formatRatio(correct, found.filter(Boolean).length)];
+    return `${name}: ${group.length} prompts, recall ${recall}, precision ${precision}`;
+  });
   return [...lines, `CPU time per prompt: ${measureCpuMicroseconds(prompts).toFixed(0)} µs`];
 }
 

@@ -1,5 +1,5 @@
 import { type RewardObservation } from '@secagg/schema';
-import { AccuracyFleet } from './fleet';
+import { createAccuracyRounds } from './fleet';
 
 const requests = Array.from({ length: 5 }, (_, r) =>
   Array.from({ length: 40 }, (_, i): RewardObservation => ({
@@ -13,7 +13,7 @@ const requests = Array.from({ length: 5 }, (_, r) =>
 );
 
 it.each(['request', 'router'] as const)('achieves the requested epsilon and noise with privacy unit %s', (unit) => {
-  const fleet = new AccuracyFleet({
+  const runRound = createAccuracyRounds({
     unit,
     requests,
     copies: 2,
@@ -21,8 +21,7 @@ it.each(['request', 'router'] as const)('achieves the requested epsilon and nois
     expectedRequests: 40,
     seed: 'spec',
   });
-  const rounds = [fleet.run(0.5), fleet.run(4)];
-  expect(fleet.routers).toBe(10);
+  const rounds = [runRound(0.5), runRound(4)];
   expect(rounds.map((round) => round.result.participants?.length)).toEqual([10, 10]);
   expect(rounds.map((round) => round.result.privacy.epsilon)).toEqual([expect.closeTo(0.5, 6), expect.closeTo(4, 6)]);
   // Allow 6 standard deviations of the mean of 40 chi-square variables, one per coordinate.
@@ -32,7 +31,7 @@ it.each(['request', 'router'] as const)('achieves the requested epsilon and nois
 });
 
 it('clips routers that send more requests than planned', () => {
-  const fleet = new AccuracyFleet({
+  const runRound = createAccuracyRounds({
     unit: 'router',
     requests,
     copies: 1,
@@ -40,5 +39,5 @@ it('clips routers that send more requests than planned', () => {
     expectedRequests: 4,
     seed: 'spec',
   });
-  expect(fleet.run(1).clippedRouters).toBe(5);
+  expect(runRound(1).clippedRouters).toBe(5);
 });

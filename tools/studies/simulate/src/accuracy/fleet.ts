@@ -3,7 +3,7 @@
  * published result.
  */
 import { clipToL2Ball, epsilonToRho } from '@secagg/dp-noise';
-import { noiseVariance, type PublishedResult, publishedResult } from '@secagg/protocol';
+import { type PublishedResult, publishedResult } from '@secagg/protocol';
 import {
   accumulate,
   defaultFields,
@@ -14,7 +14,7 @@ import {
   type RoundConfig,
   signalKey,
 } from '@secagg/schema';
-import { CheckedFleet, DELTA_INVERSE, type Plan } from '../checked-fleet';
+import { CheckedFleet, DELTA_INVERSE } from '../checked-fleet';
 
 /** Maximum requests per router per round. The actual number is unknown when the layout is chosen. */
 export const MAX_REQUESTS = 4096;
@@ -41,76 +41,45 @@ export interface AccuracyRound {
   readonly clippedRouters: number;
 }
 
-export class AccuracyFleet {
-  readonly routers: number;
-  private readonly checked: CheckedFleet;
-  private readonly plan: Omit<Plan, 'privacy'>;
-  private readonly clipNorm: number;
-  /** Cached vectors for one copy of the fleet. They can be reused because the fields never change between rounds. */
-  private vectors: readonly Float64Array[] | undefined;
-
-  constructor(private readonly options: AccuracyFleetOptions) {
-    const { unit, requests, copies, seed } = options;
-    this.routers = requests.length * copies;
-    this.checked = new CheckedFleet(seed, {
-      routers: this.routers,
-      committee: { size: 4, threshold: 2 },
-      limits: { privacyUnit: unit },
-    });
-    const keys = [...new Set(requests.flat().map(({ model, task }) => signalKey(model, task)))].sort();
-    const fields = defaultFields({ ...options.fields, cost: true });
-    this.clipNorm = routerClipNorm(fields, keys.length, options.expectedRequests);
-    this.plan = {
-      keys,
-      fields,
-      maxRequestsPerRouter: MAX_REQUESTS,
-      minParticipantsPerGroup: this.routers,
-      maxParticipants: this.routers,
-      groups: 1,
-    };
-  }
-
-  /**
-   * Runs one round that costs `epsilon` at delta = 10^-6.
-   * @throws Error if the decrypted sums differ from the inputs
-   */
-  run(epsilon: number): AccuracyRound {
-    const { checked, plan, options } = this;
-    const privacy: Plan['privacy'] = {
-      unit: options.unit,
-      rho: epsilonToRho(epsilon, 1 / DELTA_INVERSE),
-      deltaInverse: DELTA_INVERSE,
-      ...(options.unit === 'router' ? { routerClipNorm: this.clipNorm } : {}),
-    };
-    const announced = checked.announce({ ...plan, privacy });
-    const { key, config } = announced;
-    const { keys, fields } = config.layout;
-    const vectors = (this.vectors ??= options.requests.map(
-      (observations) => accumulate(config.layout, observations).vector,
-    ));
-    const clean = new Float64Array(keys.length * fields.length);
+/**
+ * Returns a function that runs one round that costs `epsilon` at delta = 10^-6. It throws an error if the decrypted
+ * sums differ from the inputs.
+ */
+export function createAccuracyRounds(options: AccuracyFleetOptions): (epsilon: number) => AccuracyRound {
+  const { unit, requests, copies, seed } = options;
+  const checked = new CheckedFleet(seed, {
+    routers: requests.length * copies,
+    committee: { size: 4, threshold: 2 },
+    limits: { privacyUnit: unit },
+  });
+  const keys = [...new Set(requests.flat().map(({ model, task }) => signalKey(model, task)))].sort();
+  const fields = defaultFields({ ...options.fields, cost: true });
+  const clip = unit === 'router' && { routerClipNorm: routerClipNorm(fields, keys.length, options.expectedRequests) };
+  // The vectors of one copy of the fleet can be reused, because the fields never change between rounds.
+  const cached: Float64Array[] = [];
+  return (epsilon) => {
+    const privacy = { unit, rho: epsilonToRho(epsilon, 1 / DELTA_INVERSE), deltaInverse: DELTA_INVERSE, ...clip };
+    const { opened, config, vectors, sums, noiseVariance } = checked.sumAll(
+      { keys, fields, maxRequestsPerRouter: MAX_REQUESTS, privacy },
+      (layout, i) => (cached[i % requests.length] ??= accumulate(layout, requests[i % requests.length]).vector),
+    );
+    const noise = sums.slice();
     let clippedRouters = 0;
-    const opened = checked.runRound(announced, {
-      vectorOf: (i) => {
-        const vector = vectors[i % vectors.length];
-        const sent = vector.slice();
-        if (options.unit === 'router' && clipToL2Ball(sent, config.privacy.clip_norm)) clippedRouters++;
-        for (let j = 0; j < clean.length; j++) clean[j] += sent[j];
-        return vector.slice();
-      },
-    });
-    checked.forget(key);
-    const [{ values }] = opened.sums;
-    const samples = fields.findIndex((field) => field.name === 'samples');
-    const square = values.reduce((sum, value, i) => sum + (value - clean[i]) ** 2, 0) / values.length;
+    for (const vector of vectors) {
+      const sent = vector.slice();
+      if (clip && clipToL2Ball(sent, config.privacy.clip_norm)) clippedRouters++;
+      sent.forEach((units, i) => (noise[i] -= units));
+    }
+    const announced = config.layout.fields;
+    const samples = announced.findIndex((field) => field.name === 'samples');
     return {
       config,
       result: publishedResult(opened),
-      counts: new Map(keys.map((name, k) => [name, values[k * fields.length + samples] / fields[samples].scale])),
-      noiseRatio: square / noiseVariance(config, this.routers),
+      counts: new Map(keys.map((name, k) => [name, sums[k * announced.length + samples] / announced[samples].scale])),
+      noiseRatio: noise.reduce((sum, units) => sum + units ** 2, 0) / noise.length / noiseVariance,
       clippedRouters,
     };
-  }
+  };
 }
 
 /** Safety factor for traffic that is unevenly distributed over the catalogue. */

@@ -3,7 +3,7 @@ import { getMean } from '@secagg/sandbox/statistics';
 import { type RewardObservation, signalFromObservations } from '@secagg/schema';
 import { computeFigures } from './figures';
 import { DELTA_INVERSE } from '../checked-fleet';
-import { AccuracyFleet, type AccuracyFleetOptions } from './fleet';
+import { type AccuracyFleetOptions, createAccuracyRounds } from './fleet';
 import { type AccuracyOptions } from './options';
 import { mapRules, RoutingJudge, type Signals } from './routing';
 
@@ -58,18 +58,19 @@ function listCases({ routers, copies }: AccuracyOptions): Case[] {
 function reportFleet(options: AccuracyFleetOptions & Required<Case>, truth: Signals, judge: RoutingJudge) {
   const { title, unit, copies, repetitions, seed } = options;
   console.error(`${title} ...`);
-  const fleet = new AccuracyFleet({ ...options, seed: seed === undefined ? undefined : `${seed}/${title}` });
+  const routers = options.requests.length * copies;
+  const runRound = createAccuracyRounds({ ...options, seed: seed === undefined ? undefined : `${seed}/${title}` });
   const scaled = Object.fromEntries(
     Object.entries(truth).map(([key, value]) => [key, { ...value, total_samples: value.total_samples * copies }]),
   );
-  const perEpsilon = EPSILONS.map((epsilon) => Array.from({ length: repetitions }, () => fleet.run(epsilon)));
+  const perEpsilon = EPSILONS.map((epsilon) => Array.from({ length: repetitions }, () => runRound(epsilon)));
   const all = perEpsilon.flat();
   const [{ config }] = all;
   const { scale } = config.layout.fields[0];
   return {
     title,
     unit,
-    routers: fleet.routers,
+    routers,
     /** Number of routers that see the same requests. */
     copies,
     /** Whether latency and cost use `TIGHT_BOUNDS` instead of the default bounds. */
@@ -79,7 +80,7 @@ function reportFleet(options: AccuracyFleetOptions & Required<Case>, truth: Sign
     clip_norm: config.privacy.clip_norm,
     clip_norm_requests: config.privacy.clip_norm / scale,
     /** Fraction of contributions that exceeded the clipping norm. */
-    clipped: unit === 'request' ? null : getMean(all.map((round) => round.clippedRouters)) / fleet.routers,
+    clipped: unit === 'request' ? null : getMean(all.map((round) => round.clippedRouters)) / routers,
     rows: perEpsilon.map((rounds) => ({
       // The audit of the rounds computes these values. They are never null, because every round adds noise.
       epsilon: rounds[0].result.privacy.epsilon as number,

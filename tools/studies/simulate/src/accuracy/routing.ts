@@ -1,4 +1,5 @@
 /** Checks, for each task, whether a signal selects the same model as the true values would. */
+import { groupBy } from '@secagg/priors/internal';
 import { getMean } from '@secagg/sandbox/statistics';
 import { type FederatedRewardSignal, splitSignalKey } from '@secagg/schema';
 
@@ -36,13 +37,9 @@ export class RoutingJudge {
 
   constructor(truth: Signals) {
     this.truth = byTask(truth);
-    const prices = new Map<string, number[]>();
-    for (const [key, { cost_efficiency: cost }] of Object.entries(truth)) {
-      const { model } = splitSignalKey(key);
-      prices.set(model, [...(prices.get(model) ?? []), cost ?? 0]);
-    }
-    const price = (model: string): number => getMean(prices.get(model) ?? []);
-    this.models = [...prices.keys()].sort((a, b) => price(a) - price(b));
+    const byModel = groupBy(Object.keys(truth), (key) => splitSignalKey(key).model);
+    const price = (model: string) => getMean((byModel.get(model) ?? []).map((key) => truth[key].cost_efficiency ?? 0));
+    this.models = [...byModel.keys()].sort((a, b) => price(a) - price(b));
   }
 
   judge(rule: Rule, signal: Signals): Choices {

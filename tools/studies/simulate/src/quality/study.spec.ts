@@ -58,12 +58,13 @@ describe('the shortcuts of a study router', () => {
     prices,
     default_model: 'small',
   });
-  const createRouter = () => new StudyRouter({ ...request }, knowledge.computePriors(0), uniform(4));
+  const createRouter = () =>
+    new StudyRouter({ request: { ...request }, priors: knowledge.computePriors(0), published: undefined }, uniform(4));
   const prompts = workload.test.map((prompt) => ({ ...prompt, inputTokens: 10 * prompt.inputTokens - 490 }));
 
   it('route unscored prompts exactly as the pipeline does', () => {
     const router = createRouter();
-    const expected = prompts.map((prompt) => router.route(prompt, false));
+    const expected = prompts.map((prompt) => router.route(prompt, false).model);
     expect(new Set(expected).size).toBe(2);
     expect(router.routeUnscored(prompts)).toEqual(expected);
   });

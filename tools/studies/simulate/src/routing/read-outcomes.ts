@@ -110,22 +110,13 @@ function observedRow(row: FileRow): Row {
 
 /** Returns the answers to each prompt, in the order of the models. */
 function groupByPrompt(rows: readonly Row[], models: readonly string[]): Row[][] {
-  const prompts = new Map<string, Map<string, Row>>();
-  for (const row of rows) {
-    const name = row.prompt as string;
-    const answers = prompts.get(name) ?? new Map<string, Row>();
-    prompts.set(name, answers);
-    const [other] = answers.values();
-    if (answers.has(row.model))
-      throw new Error(`${row.place}: duplicate row for prompt ${name} and model ${row.model}`);
-    if (other && other.task !== row.task)
-      throw new Error(`${row.place}: prompt ${name} has a different task in ${other.place}`);
-    answers.set(row.model, row);
-  }
-  return [...prompts].map(([name, answers]) => {
-    const [first] = answers.values();
+  return [...groupBy(rows, ({ prompt }) => prompt as string)].map(([name, answers]) => {
+    const [first] = answers;
+    const stray = answers.find(({ task }) => task !== first.task);
+    if (stray) throw new Error(`${stray.place}: prompt ${name} has a different task in ${first.place}`);
     return models.map((model) => {
-      const answer = answers.get(model);
+      const [answer, duplicate] = answers.filter((row) => row.model === model);
+      if (duplicate) throw new Error(`${duplicate.place}: duplicate row for prompt ${name} and model ${model}`);
       if (!answer) throw new Error(`${first.place}: prompt ${name} has no row for model ${model}`);
       return answer;
     });

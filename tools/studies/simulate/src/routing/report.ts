@@ -88,10 +88,10 @@ function reportInput(input: ReplayInput, options: ReplayOptions) {
     ...policy,
     ...summariseRuns(runs, local),
   });
-  const fix = (choose: Choice): Run[] => new Array<Run>(worlds).fill(runFixedPolicy(workload, options, choose));
+  const fix = (model?: number): Run[] => new Array<Run>(worlds).fill(runFixedPolicy(workload, options, model));
   const policies = [
-    summarise({ knows: 'oracle' }, fix(chooseBest)),
-    ...measured.map(({ name }, i) => summarise({ knows: 'always', model: name }, fix(chooseAlways(i)))),
+    summarise({ knows: 'oracle' }, fix()),
+    ...measured.map(({ name }, i) => summarise({ knows: 'always', model: name }, fix(i))),
     summarise({ knows: 'local' }, local),
     ...EPSILONS.map((epsilon) => {
       const runs = learn(epsilon);
@@ -109,16 +109,10 @@ function reportInput(input: ReplayInput, options: ReplayOptions) {
   return { ...about, models, keys, requestsPerKey: (routers * rounds * requests) / keys, newModel, policies };
 }
 
-/** Chooses a model, given the true regret of each model for the task. */
-type Choice = (regrets: readonly number[]) => number;
-
-const chooseBest: Choice = (regrets) => regrets.indexOf(0);
-const chooseAlways = (model: number) => () => model;
-
-/** Measures a baseline that does not learn, so that its regret is the same for every router and round. */
-function runFixedPolicy(workload: Workload, { successWorthUsd }: TrialOptions, choose: Choice): Run {
+/** Measures a baseline that does not learn: the given model, or else the best model for each task. */
+function runFixedPolicy(workload: Workload, { successWorthUsd }: TrialOptions, model?: number): Run {
   const meter = new RegretMeter(workload, successWorthUsd, 0);
-  const route = ({ task }: Prompt): number => choose(meter.byTask.get(task) as number[]);
+  const route = ({ task }: Prompt): number => model ?? (meter.byTask.get(task) as number[]).indexOf(0);
   for (const prompt of workload.traffic) meter.add(prompt, route(prompt), 0, 0);
   return { steady: meter.summarise(), newModel: meter.summarise() };
 }
