@@ -85,7 +85,7 @@ export class RoutingPipeline {
     this.scoredShare = options.scoredShare ?? SCORED_SHARE;
     this.ceiling = maxCostRatio === undefined ? undefined : new SpendingCeiling(maxCostRatio);
     this.state = {
-      affinity: new AffinityTable(hash, { ttlMs: affinityTtlHours * 3_600_000, maxEntries: affinityEntries }),
+      affinity: new AffinityTable(hash, affinityTtlHours * 3_600_000, affinityEntries),
       health: new HealthTracker(hash, options.onOutageFailures ?? (() => undefined), retries),
       retries,
       ceiling: this.ceiling,

@@ -17,13 +17,6 @@ export interface AnsweredTurn extends Pick<Conversation, 'session' | 'opening'> 
   readonly endedAtMs: number;
 }
 
-export interface AffinityLimits {
-  /** A conversation is forgotten if it is idle for this long. */
-  readonly ttlMs: number;
-  /** The maximum number of entries. Half of them are for conversations and half for response ids. */
-  readonly maxEntries: number;
-}
-
 /**
  * Conversations from one caller that open with the same messages share an entry, so ranking a new first turn could move
  * an earlier conversation. A first turn therefore uses the entry's model for this long after the entry was created
@@ -74,12 +67,14 @@ export class AffinityTable {
   private readonly conversations: FairMap<Binding>;
   private readonly responses: FairMap<Binding>;
 
+  /** @param ttlMs a conversation is forgotten if it is idle for this long */
   constructor(
     private readonly hash: KeyedHash,
-    private readonly limits: AffinityLimits,
+    private readonly ttlMs: number,
+    maxEntries: number,
   ) {
-    this.conversations = new FairMap(limits.maxEntries / 2);
-    this.responses = new FairMap(limits.maxEntries / 2);
+    this.conversations = new FairMap(maxEntries / 2);
+    this.responses = new FairMap(maxEntries / 2);
   }
 
   get size(): number {
@@ -186,7 +181,7 @@ export class AffinityTable {
 
   private read(table: FairMap<Binding>, key: string, nowMs: number): Binding | undefined {
     const binding = table.get(key);
-    if (!binding || nowMs - binding.usedAtMs < this.limits.ttlMs) return binding;
+    if (!binding || nowMs - binding.usedAtMs < this.ttlMs) return binding;
     table.delete(key);
     return undefined;
   }

@@ -1,6 +1,6 @@
 import { type Choice } from '../decide/decide';
 import { type WritableSnapshot } from '../decide/snapshot';
-import { type RouteReason, type RoutingDecision } from '../schemas';
+import { routeReasonSchema, type RoutingDecision } from '../schemas';
 
 /** The number of decisions that are retained. */
 export const MAX_DECISIONS = 200;
@@ -31,14 +31,7 @@ function describe({ request, rows, defaultRow, ongoing, lookup, isShadow }: Writ
 
 /** Counts routing decisions and retains the latest in a ring buffer. */
 export class DecisionLog {
-  readonly byReason: Record<RouteReason, number> = {
-    ranked: 0,
-    default: 0,
-    explore: 0,
-    affinity: 0,
-    probe: 0,
-    least_bad: 0,
-  };
+  readonly byReason = Object.fromEntries(routeReasonSchema.options.map((reason) => [reason, 0]));
   conversationSwitches = 0;
   private readonly ring: { readonly id: number; readonly timeMs: number; readonly details: Details }[] = [];
   private total = 0;
