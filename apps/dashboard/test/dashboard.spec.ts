@@ -4,6 +4,7 @@
  */
 import { type Browser, type BrowserContext, type Page } from 'playwright-core';
 import { DAY_MS } from '@secagg/sandbox/fleet';
+import { eventually } from '@secagg/sandbox/wait';
 import { stubResponses, troubledCoordinator } from './support/responses';
 import { findPageProblems, findChromium, launchBrowser, type OpenedPage, openPage } from './support/browser';
 import { DashboardFleet, ROUND_MS } from './support/fleet';
@@ -209,6 +210,16 @@ withBrowser('the dashboard', () => {
       'Collecting a baseline',
     );
     expect(await findPageProblems(router.page, 'router')).toEqual([]);
+  });
+
+  it('repaints the chart when the colour scheme changes', async () => {
+    const { page } = coordinator;
+    const pixels = "document.querySelector('canvas').toDataURL()";
+    await page.locator('canvas').first().waitFor();
+    const isDark = await page.evaluate("matchMedia('(prefers-color-scheme: dark)').matches");
+    const before = await page.evaluate(pixels);
+    await page.emulateMedia({ colorScheme: isDark ? 'light' : 'dark' });
+    await eventually('the chart has new colours', async () => (await page.evaluate(pixels)) !== before);
   });
 
   it('leads both pages with a model that became worse', async () => {

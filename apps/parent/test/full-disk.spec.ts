@@ -70,4 +70,5 @@ it('serves totals while the disk is full, and loses no round', async () => {
   const later = await start();
   await eventually('all rounds are in a total', async () => (await rounds(later)).length === published);
   expect(new Set(await rounds(later)).size).toBe(published);
+  expect(await parent?.stop()).toMatchObject({ code: 0 });
 });

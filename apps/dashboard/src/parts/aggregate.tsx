@@ -27,6 +27,7 @@ type Row = ReturnType<typeof listRows>[number];
 /** Groups the pairs by task, and sorts them by descending success rate. Unknown rates are last. */
 function listRows({ signal, details, robust }: PublishedSignal) {
   const rows = Object.entries(signal.reward_signals).map(([key, entry]) => {
+    /** Only the error of the success rate includes sampling error. The other errors include only noise. */
     const read = (measure: Quantity): Estimate | undefined => {
       const [value, error = 0] = [entry[measure], details[key]?.standard_errors[measure]];
       // With robust aggregation, the variation between groups already includes both noise and sampling error.

@@ -67,7 +67,10 @@ export class AffinityTable {
   private readonly conversations: FairMap<Binding>;
   private readonly responses: FairMap<Binding>;
 
-  /** @param ttlMs a conversation is forgotten if it is idle for this long */
+  /**
+   * @param ttlMs a conversation is forgotten if it is idle for this long
+   * @param maxEntries half of the entries are for conversations, and half for response ids
+   */
   constructor(
     private readonly hash: KeyedHash,
     private readonly ttlMs: number,

@@ -85,6 +85,7 @@ export class StudyRouter {
     this.pipeline = new RoutingPipeline({ hash: (text) => text, scoredShare: 1, fleetAdvice });
   }
 
+  /** Routes one request. The coin of a trial request is uniform over the scored requests. */
   route({ task, inputTokens }: Prompt, isScored: boolean): Routed {
     const { request: shared, priors, published } = this.period;
     // Reusing the object is several times faster than copying it.

@@ -34,7 +34,8 @@ export class Bench {
     const name = args.join(' ');
     let figures = this.simulations.get(name);
     if (!figures) {
-      const [startedMs, nodeOptions] = [performance.now(), getProfilingOptions(this.scripts.profiles, name)];
+      const nodeOptions = getProfilingOptions(this.scripts.profiles, name);
+      const startedMs = performance.now();
       figures = measureInSubprocess<SimulatorFigures>(this.scripts.simulate, args, nodeOptions);
       if (figures.checked !== true) throw new Error(`simulate ${name} did not verify its sums`);
       // Include process startup and fleet creation in the wall time.

@@ -18,9 +18,16 @@ function serialise(value: object, seen: Map<object, string>): string {
   const hashItem = (item: unknown) => fingerprint(item, seen);
   if (value instanceof WordSum) return `sum ${Buffer.from(value.toPacked()).toString('base64')}`;
   if (value instanceof Uint8Array) return `bytes ${Buffer.from(value).toString('base64')}`;
+  if (value instanceof Map)
+    return `map ${[...value]
+      .map(([key, item]) => `${hashItem(key)}=${hashItem(item)}`)
+      .sort()
+      .join()}`;
+  if (value instanceof Set) return `set ${[...value].map(hashItem).sort().join()}`;
   if (Array.isArray(value)) return `array ${value.map(hashItem).join()}`;
-  if (value instanceof Map || value instanceof Set) return `unordered ${[...value].map(hashItem).sort().join()}`;
   const entries = Object.entries(value).filter(([, item]) => typeof item !== 'function' && item !== undefined);
-  const fields = entries.map(([key, item]) => `${key}=${hashItem(item)}`);
-  return `object ${fields.sort().join()}`;
+  return `object ${entries
+    .map(([key, item]) => `${key}=${hashItem(item)}`)
+    .sort()
+    .join()}`;
 }

@@ -22,9 +22,10 @@ const number = (value: number | undefined, { digits, factor }: Column): string =
   value === undefined ? '-' : (value * factor).toFixed(digits);
 
 function cell(column: Column, key: string, { result, truth: exact }: Finished): string {
-  const [entry, details, truth] = [result.signal.reward_signals[key], result.details[key], exact.reward_signals[key]];
+  const entry = result.signal.reward_signals[key];
+  const truth = exact.reward_signals[key];
   if (!entry) return `withheld (${number(truth[column.measure], column)})`;
-  const error = details?.standard_errors[column.measure] ?? 0;
+  const error = result.details[key]?.standard_errors[column.measure] ?? 0;
   const spread = error > 0 ? ` ±${number(error, column)}` : '';
   return `${number(entry[column.measure], column)}${spread} (${number(truth[column.measure], column)})`;
 }

@@ -16,7 +16,7 @@ export async function httpFloor(launcher: Launcher, bytes: number, connections: 
   const pool = new Pool(await server.url, { connections, pipelining: 1 });
   const body = new Uint8Array(bytes);
   const send = async () => (await pool.request({ method: 'POST', path: '/', body })).body.arrayBuffer();
-  return measureRate(send, seconds, connections).finally(() => pool.destroy());
+  return measureRate(send, seconds, connections).finally(() => pool.destroy().then(() => server.kill()));
 }
 
 /** Measures durable inserts per second for the given row size, with `group` rows per transaction. */

@@ -85,7 +85,7 @@ export async function publishDocuments({ coordinator, fleet }: Fixture, revokedS
   const documents = fleet.nextDocuments(revokedSerials);
   const statement = fleet.statement();
   for (const put of [() => coordinator.putFleet(documents), () => coordinator.putFreshness(statement)])
-    await retryUntil('the coordinator to accept new fleet documents', limitMs, () => put().then(() => true));
+    await retryUntil('the coordinator to accept documents and their freshness', limitMs, () => put().then(() => true));
   return { documents, statement };
 }
 
