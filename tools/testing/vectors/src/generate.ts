@@ -1,29 +1,5 @@
 import { createHash } from 'node:crypto';
-import {
-  assignPieces,
-  boxPlaintext,
-  commitmentList,
-  domainHash,
-  domainMessage,
-  drawSeeds,
-  encryptVector,
-  type HashPart,
-  lengthPrefixed,
-  merkleTree,
-  pack,
-  padContext,
-  type PadRound,
-  pieces,
-  piecesHeldBy,
-  quorum,
-  rlweElement,
-  sealingSuite,
-  tolerance,
-  unsafeReplayRandom,
-  usableThreshold,
-  vectorCipher,
-  WordSum,
-} from '@secagg/crypto';
+import { assignPieces, boxPlaintext, commitmentList, domainHash, domainMessage, drawSeeds, encryptVector, type HashPart, lengthPrefixed, merkleTree, pack, padContext, type PadRound, pieces, piecesHeldBy, quorum, rlweElement, sealingSuite, tolerance, unsafeReplayRandom, usableThreshold, vectorCipher, WordSum } from '@secagg/crypto';
 import { type MemberIndex, SecaggError, type SubsetMask } from '@secagg/schema';
 import { verifiedInputVectors } from './verified-inputs';
 
@@ -33,9 +9,7 @@ import { verifiedInputVectors } from './verified-inputs';
  * The result is SHA-256("secagg test vectors/" || name || "/0") || SHA-256(.. "/1") || .., truncated to `length`.
  */
 function unsafeBytes(name: string, length: number): Uint8Array {
-  const blocks = Array.from({ length: Math.ceil(length / 32) }, (_, i) =>
-    createHash('sha256').update(`secagg test vectors/${name}/${i}`).digest(),
-  );
+  const blocks = Array.from({ length: Math.ceil(length / 32) }, (_, i) => createHash('sha256').update(`secagg test vectors/${name}/${i}`).digest());
   return new Uint8Array(Buffer.concat(blocks).subarray(0, length));
 }
 
@@ -78,8 +52,7 @@ function format(value: unknown, indent = ''): string {
   return `{\n${entries.join(',\n')}\n${indent}}`;
 }
 
-const describe = (part: HashPart) =>
-  typeof part === 'string' ? { text: part } : typeof part === 'number' ? { number: part } : { hex: hex(part) };
+const describe = (part: HashPart) => (typeof part === 'string' ? { text: part } : typeof part === 'number' ? { number: part } : { hex: hex(part) });
 
 function hashingVectors() {
   const inputs: [string, HashPart[]][] = [
@@ -114,11 +87,7 @@ function merkleVectors() {
     leaves: leaves.map(hex),
     trees: Array.from({ length: leaves.length + 1 }, (_, size) => {
       const tree = merkleTree(leaves.slice(0, size));
-      return {
-        size,
-        root: hex(tree.root),
-        paths: Array.from({ length: size }, (_unused, index) => tree.proof(index).map(hex)),
-      };
+      return { size, root: hex(tree.root), paths: Array.from({ length: size }, (_unused, index) => tree.proof(index).map(hex)) };
     }),
   };
 }
@@ -134,11 +103,7 @@ function messageHashVectors() {
     ['epoch_hash', 'epoch', [body('epoch')]],
     ['header_hash', 'contribution-header', [body('header')]],
     ['decision_hash', 'decision', [body('decision')]],
-    [
-      'reports_hash',
-      'reports',
-      [body('report/0'), body('report/0/signature', 64), body('report/1'), body('report/1/signature', 64)],
-    ],
+    ['reports_hash', 'reports', [body('report/0'), body('report/0/signature', 64), body('report/1'), body('report/1/signature', 64)]],
     ['ciphertext_digest', 'ciphertext-digest', [body('ciphertext', 6144)]],
     ['commitments_digest', 'commitments-digest', [body('commitments', 4 * 32)]],
     ['box_digest', 'box-digest', [body('encapsulation', 32), body('box', 96 + 16)]],
@@ -147,26 +112,11 @@ function messageHashVectors() {
     about:
       'digest = domainHash(label, parts), see hashing.json; group = first 6 bytes of domainHash("group", epoch_hash, cluster, round, router), ' +
       'big-endian, mod groups',
-    hashes: hashes.map(([name, label, parts]) => ({
-      name,
-      label,
-      parts: parts.map((part) => hex(part as Uint8Array)),
-      digest: hex(domainHash(label, ...parts)),
-    })),
+    hashes: hashes.map(([name, label, parts]) => ({ name, label, parts: parts.map((part) => hex(part as Uint8Array)), digest: hex(domainHash(label, ...parts)) })),
     groups: Array.from({ length: 12 }, (_, i) => {
-      const place = {
-        epoch_hash: body('epoch', 32),
-        cluster: '0123456789abcdef',
-        round: 1 + (i % 3),
-        router: `router-${i}`,
-        groups: 1 + (i % 5),
-      };
+      const place = { epoch_hash: body('epoch', 32), cluster: '0123456789abcdef', round: 1 + (i % 3), router: `router-${i}`, groups: 1 + (i % 5) };
       const digest = domainHash('group', place.epoch_hash, place.cluster, place.round, place.router);
-      return {
-        ...place,
-        epoch_hash: hex(place.epoch_hash),
-        group: Buffer.from(digest).readUIntBE(0, 6) % place.groups,
-      };
+      return { ...place, epoch_hash: hex(place.epoch_hash), group: Buffer.from(digest).readUIntBE(0, 6) % place.groups };
     }),
   };
 }
@@ -188,10 +138,7 @@ function sealingVectors() {
       'HPKE (RFC 9180) base mode, single shot: DHKEM(X25519, HKDF-SHA256) 0x0020, HKDF-SHA256 0x0001, AES-256-GCM 0x0002; ' +
       'info = lp("secagg/1/sealed-seeds") || lp(fleet); aad = lp("secagg/1/box") || lp(epoch_hash) || lp(config_hash) || lp(router) || lp(member, 8 bytes); ' +
       'the ephemeral secret key is the raw scalar, clamped by X25519',
-    fleet,
-    router,
-    epoch_hash: hex(epochHash),
-    config_hash: hex(configHash),
+    fleet, router, epoch_hash: hex(epochHash), config_hash: hex(configHash),
     cases: [0, 1, 2, 3].map((member) => {
       const secretKey = unsafeBytes(`sealing/member/${member}`, 32);
       const ephemeral = unsafeBytes(`sealing/ephemeral/${member}`, 32);
@@ -201,16 +148,8 @@ function sealingVectors() {
       const plaintext = boxPlaintext(all, member as MemberIndex, seeds);
       const sealed = suite.seal(suite.recipient(publicKey), info, aad, plaintext, unsafeReplayRandom(ephemeral));
       return {
-        suite: suite.id,
-        member,
-        secret_key: hex(secretKey),
-        public_key: hex(publicKey),
-        ephemeral_secret_key: hex(ephemeral),
-        info: hex(info),
-        aad: hex(aad),
-        plaintext: hex(plaintext),
-        encapsulation: hex(sealed.encapsulation),
-        ciphertext: hex(sealed.ciphertext),
+        suite: suite.id, member, secret_key: hex(secretKey), public_key: hex(publicKey), ephemeral_secret_key: hex(ephemeral),
+        info: hex(info), aad: hex(aad), plaintext: hex(plaintext), encapsulation: hex(sealed.encapsulation), ciphertext: hex(sealed.ciphertext),
       };
     }),
   };
@@ -231,27 +170,9 @@ function encryptionVectors() {
   };
 }
 
-function encryptionCase({
-  m,
-  t,
-  bits,
-  dimension,
-  routers,
-}: {
-  m: number;
-  t: number;
-  bits: number;
-  dimension: number;
-  routers: number;
-}) {
+function encryptionCase({ m, t, bits, dimension, routers }: { m: number; t: number; bits: number; dimension: number; routers: number }) {
   const name = `encryption/${m}-${t}`;
-  const context = {
-    suite: 'pad',
-    fleet: 'fleet-1',
-    cluster: 'c0ffee00c0ffee00',
-    round: 7,
-    configHash: unsafeBytes(`${name}/config`, 32),
-  };
+  const context = { suite: 'pad', fleet: 'fleet-1', cluster: 'c0ffee00c0ffee00', round: 7, configHash: unsafeBytes(`${name}/config`, 32) };
   const pads = padContext(context);
   const all = pieces(m, t);
   const limit = Math.floor(2 ** (bits - 1) / routers) - 1;
@@ -260,10 +181,7 @@ function encryptionCase({
 
   const contributions = Array.from({ length: routers }, (_, i) => {
     const router = `router-${i}`;
-    const values = Array.from(
-      { length: dimension },
-      (_unused, k) => unsafeInteger(`${name}/${router}/${k}`, 2 * limit + 1) - limit,
-    );
+    const values = Array.from({ length: dimension }, (_unused, k) => unsafeInteger(`${name}/${router}/${k}`, 2 * limit + 1) - limit);
     const seeds = drawSeeds(all, (length) => unsafeBytes(`${name}/${router}/seeds`, length));
     const ciphertext = encryptVector(pads(router), bits, Float64Array.from(values), seeds);
     total.addPacked(ciphertext);
@@ -274,15 +192,8 @@ function encryptionCase({
   const ciphertextSum = hex(total.toPacked());
   for (const sum of pieceSums.values()) total.subtract(sum);
   return {
-    m,
-    t,
-    bits,
-    dimension,
-    suite: context.suite,
-    fleet: context.fleet,
-    cluster: context.cluster,
-    round: context.round,
-    config_hash: hex(context.configHash),
+    m, t, bits, dimension,
+    suite: context.suite, fleet: context.fleet, cluster: context.cluster, round: context.round, config_hash: hex(context.configHash),
     contributions,
     ciphertext_sum: ciphertextSum,
     piece_sums: [...pieceSums].map(([piece, sum]) => ({ piece, sum: hex(sum.toPacked()) })),
@@ -293,15 +204,7 @@ function encryptionCase({
 const members = (m: number) => Array.from({ length: m }, (_, j) => j as MemberIndex);
 
 function committeeVectors() {
-  const shapes: [m: number, t: number][] = [
-    [1, 1],
-    [3, 1],
-    [3, 2],
-    [4, 2],
-    [5, 3],
-    [7, 3],
-    [10, 4],
-  ];
+  const shapes: [m: number, t: number][] = [[1, 1], [3, 1], [3, 2], [4, 2], [5, 3], [7, 3], [10, 4]];
   return {
     about:
       'pieces: the subsets of t-1 members as bit masks in increasing order; held: per member, the pieces it is not in; assignments: with the ' +
@@ -311,35 +214,15 @@ function committeeVectors() {
       const { absent, lying, colluding } = tolerance(m, t);
       const everybody = 2 ** m - 1;
       return {
-        m,
-        t,
-        quorum: quorum(m, t),
-        usable_threshold: usableThreshold(m, t),
-        absent,
-        lying,
-        colluding,
-        pieces: all,
+        m, t, quorum: quorum(m, t), usable_threshold: usableThreshold(m, t), absent, lying, colluding, pieces: all,
         held: members(m).map((j) => piecesHeldBy(j, all)),
-        assignments: [
-          everybody,
-          everybody & ~1,
-          everybody & ~(2 ** absent - 1),
-          everybody >>> 1,
-          everybody & ~(2 ** (m - t + 1) - 1),
-        ].map((live) => ({
+        assignments: [everybody, everybody & ~1, everybody & ~(2 ** absent - 1), everybody >>> 1, everybody & ~(2 ** (m - t + 1) - 1)].map((live) => ({
           live,
           members: assignment(all, live as SubsetMask),
         })),
       };
     }),
-    refused: [
-      [0, 1],
-      [2, 2],
-      [4, 3],
-      [11, 5],
-      [30, 3],
-      [31, 1],
-    ].map(([m, t]) => ({ m, t })),
+    refused: [[0, 1], [2, 2], [4, 3], [11, 5], [30, 3], [31, 1]].map(([m, t]) => ({ m, t })),
   };
 }
 
@@ -353,11 +236,7 @@ function assignment(all: readonly SubsetMask[], live: SubsetMask): number[] | nu
 }
 
 function commitmentVectors() {
-  const shapes: [m: number, t: number, routerId: string][] = [
-    [1, 1, 'router-1'],
-    [4, 2, 'router-1'],
-    [5, 3, 'site.b_2'],
-  ];
+  const shapes: [m: number, t: number, routerId: string][] = [[1, 1, 'router-1'], [4, 2, 'router-1'], [5, 3, 'site.b_2']];
   return {
     about:
       'c_S = domainHash("pad/commitment", config_hash, router, S, k_S), S as a number; the list is c_S in increasing order of S; the plaintext of ' +
@@ -367,10 +246,7 @@ function commitmentVectors() {
       const configHash = unsafeBytes(`commitments/config/${m}`, 32);
       const seeds = drawSeeds(all, (length) => unsafeBytes(`commitments/seeds/${m}`, length));
       return {
-        m,
-        t,
-        config_hash: hex(configHash),
-        router: routerId,
+        m, t, config_hash: hex(configHash), router: routerId,
         seeds: all.map((piece) => ({ piece, seed: hex(seeds.get(piece) as Uint8Array) })),
         commitments: hex(commitmentList({ pieces: all, configHash, routerId }, seeds)),
         box_plaintexts: members(m).map((j) => hex(boxPlaintext(all, j, seeds))),
@@ -429,20 +305,12 @@ function latticeCase({ suite, bits, dimension, routers, spoiled }: Shape) {
   });
   const pieceSum = hex(keystreams.toPacked());
   return {
-    suite,
-    bits,
-    dimension,
-    fleet: context.fleet,
-    cluster: context.cluster,
-    round: context.round,
-    epoch_hash: hex(epochHash),
-    config_hash: hex(configHash),
-    elements: [0, 1].map((l) =>
-      rlweElement({ suite, epochHash, configHash }, l).map((values) => ({
-        first: [...values.subarray(0, 4)],
-        sha256: createHash('sha256').update(new Uint8Array(values.buffer)).digest('hex'),
-      })),
-    ),
+    suite, bits, dimension,
+    fleet: context.fleet, cluster: context.cluster, round: context.round, epoch_hash: hex(epochHash), config_hash: hex(configHash),
+    elements: [0, 1].map((l) => rlweElement({ suite, epochHash, configHash }, l).map((values) => ({
+      first: [...values.subarray(0, 4)],
+      sha256: createHash('sha256').update(new Uint8Array(values.buffer)).digest('hex'),
+    }))),
     contributions,
     piece_sum: pieceSum,
     opened: spoiled ? null : opened,
@@ -452,19 +320,7 @@ function latticeCase({ suite, bits, dimension, routers, spoiled }: Shape) {
 
 function packingVectors() {
   const shapes: [bits: number, dimension: number][] = [
-    [1, 11],
-    [7, 9],
-    [8, 3],
-    [13, 5],
-    [16, 3],
-    [17, 8],
-    [31, 3],
-    [32, 2],
-    [33, 7],
-    [40, 5],
-    [42, 4],
-    [47, 5],
-    [48, 3],
+    [1, 11], [7, 9], [8, 3], [13, 5], [16, 3], [17, 8], [31, 3], [32, 2], [33, 7], [40, 5], [42, 4], [47, 5], [48, 3],
   ];
   const cases = shapes.map(([bits, dimension]) => {
     const words = Array.from({ length: dimension }, (_, i) => unsafeInteger(`packing/${bits}/${i}`, 2 ** bits));
@@ -487,38 +343,16 @@ function packingVectors() {
 }
 
 const rounds: (PadRound & { name: string })[] = [
+  { name: 'plain', suite: 'pad', fleet: 'fleet-1', cluster: '0123456789abcdef', round: 1, configHash: unsafeBytes('keystream/config/1', 32) },
   {
-    name: 'plain',
-    suite: 'pad',
-    fleet: 'fleet-1',
-    cluster: '0123456789abcdef',
-    round: 1,
-    configHash: unsafeBytes('keystream/config/1', 32),
-  },
-  {
-    name: 'long',
-    suite: 'pad',
-    fleet: 'flotte-é',
-    cluster: hex(unsafeBytes('keystream/cluster', 32)),
-    round: 2 ** 40 + 3,
+    name: 'long', suite: 'pad', fleet: 'flotte-é', cluster: hex(unsafeBytes('keystream/cluster', 32)), round: 2 ** 40 + 3,
     configHash: unsafeBytes('keystream/config/2', 32),
   },
-  {
-    name: 'key of another suite',
-    suite: 'rlwe-4096',
-    fleet: 'fleet-1',
-    cluster: '0123456789abcdef',
-    round: 1,
-    configHash: unsafeBytes('keystream/config/1', 32),
-  },
+  { name: 'key of another suite', suite: 'rlwe-4096', fleet: 'fleet-1', cluster: '0123456789abcdef', round: 1, configHash: unsafeBytes('keystream/config/1', 32) },
 ];
 
 function keystreamVectors() {
-  const streams: [router: string, piece: number, bits: number][] = [
-    ['router-1', 0, 48],
-    ['router-1', 0b011, 42],
-    ['router-2', 2 ** 29 + 1, 17],
-  ];
+  const streams: [router: string, piece: number, bits: number][] = [['router-1', 0, 48], ['router-1', 0b011, 42], ['router-2', 2 ** 29 + 1, 17]];
   const cases = rounds.flatMap((round) =>
     streams.map(([router, piece, bits]) => {
       const seed = unsafeBytes(`keystream/seed/${router}/${piece}`, 32);
@@ -526,17 +360,8 @@ function keystreamVectors() {
       const sum = new WordSum(12, bits);
       sum.addKeystream(key);
       return {
-        suite: round.suite,
-        fleet: round.fleet,
-        cluster: round.cluster,
-        round: round.round,
-        config_hash: hex(round.configHash),
-        router,
-        piece,
-        seed: hex(seed),
-        info: hex(keystreamInfo(round, router, piece)),
-        key: hex(key),
-        bits,
+        suite: round.suite, fleet: round.fleet, cluster: round.cluster, round: round.round, config_hash: hex(round.configHash),
+        router, piece, seed: hex(seed), info: hex(keystreamInfo(round, router, piece)), key: hex(key), bits,
         words: [...sum.toSigned()].map((word) => (word < 0 ? word + 2 ** bits : word)),
       };
     }),
