@@ -24,7 +24,7 @@ import { openSqlite, sqliteLog } from './store/sqlite';
 
 export type LoadedState = Awaited<ReturnType<typeof loadState>>;
 
-/** Throws if the files, configuration or database are unusable. The service then closes what was opened. */
+/** Throws if the files, configuration or database are unusable. The service then closes the database. */
 export async function loadState({ config, logger, onFailure, now, environment, start }: ServiceContext<Config>) {
   const files = await readStartFiles(config, environment, (problem) => logger.warn(problem));
   const { storeKey, authorityKey, documents, freshness } = files;

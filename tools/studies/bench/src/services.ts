@@ -1,4 +1,4 @@
-/** What the fleets of all benchmarks share: profiling, checking a round and cleaning up. */
+/** The base class of benchmark fleets. It profiles their processes, checks their rounds and cleans up. */
 import { type AuditedRound, auditTranscript } from '@secagg/protocol';
 import { ProcessFleet, type Scripts as FleetScripts } from '@secagg/sandbox/process-fleet';
 import { type ProcessSpec } from '@secagg/sandbox/processes';
