@@ -79,8 +79,10 @@ export function openEpoch(documents, bytes, roundTime) {
   const terms = policy.committee;
   const checkPolicy = createCheck('policy', 'epoch');
   checkPolicy(epoch.fleet === policy.fleet, 'belongs to a different fleet');
+  const emptySeats = terms.size - epoch.members.length;
+  const mayLeaveSeatEmpty = terms.threshold > 1 && terms.size === 3 * (terms.threshold - 1) + 1;
   checkPolicy(
-    epoch.members.length === terms.size && epoch.threshold === terms.threshold,
+    (emptySeats === 0 || (emptySeats === 1 && mayLeaveSeatEmpty)) && epoch.threshold === terms.threshold,
     'committee size or threshold does not match the policy',
   );
   checkPolicy((policy.protocol_versions ?? [1]).includes(epoch.v), 'protocol version is not allowed by the policy');

@@ -64,6 +64,14 @@ const isSuiteAllowed = ({ policy }: FleetView, { policy_version, sealing_suite }
     : policy.sealing_suites.includes(sealing_suite);
 
 /**
+ * Returns the fewest members that an epoch may have. A committee of m = 3t-2 may leave one seat empty, because m and
+ * m-1 members both have the quorum 2t-1. Any two quorums among the m candidates therefore still share t members, even
+ * in different epochs (Malkhi and Reiter, "Byzantine Quorum Systems", 1998: dissemination quorums with f = t-1).
+ */
+export const minCommitteeSize = ({ size, threshold }: Pick<VerifiedEpoch, 'size' | 'threshold'>): number =>
+  threshold >= 2 && size === 3 * threshold - 2 ? size - 1 : size;
+
+/**
  * Checks an epoch body against the policy, as a member does before signing it.
  * @throws SecaggError `policy`, or a certificate error such as `wrong_role`.
  */
@@ -74,7 +82,8 @@ export function checkEpochTerms(view: FleetView, epoch: Epoch, atMs: number): vo
     ensure(check, allowed, 'policy', `epoch ${epoch.epoch}: ${what}`, { epoch: epoch.epoch });
   allow('epoch.committee', epoch.fleet === view.fleet, 'belongs to a different fleet');
   allow('epoch.committee', allowsVersion(view, epoch.v), `protocol version ${epoch.v} is not allowed`);
-  const asPolicy = members.length === committee.size && threshold === committee.threshold;
+  const isSizeAllowed = members.length >= minCommitteeSize(committee) && members.length <= committee.size;
+  const asPolicy = isSizeAllowed && threshold === committee.threshold;
   allow('epoch.committee', asPolicy, 'the committee size or threshold does not match the policy');
   allow('epoch.committee', isSuiteAllowed(view, epoch), 'the sealing suite does not match the policy');
   const isShort = epoch.not_after_ms <= atMs + committee.max_epoch_ms + clock_tolerance_ms;
