@@ -19,7 +19,7 @@ import { ServiceProcess } from '@secagg/sandbox/processes';
 import { callLitellm, deployment, type Litellm, litellmProgram, startLitellm } from '@secagg/sandbox/litellm';
 import { freePort, listen } from '@secagg/sandbox/ports';
 import { eventually, forEachConcurrently } from '@secagg/sandbox/wait';
-import { lastRelease } from '@secagg/testbed/last-release';
+import { extractRelease } from '@secagg/testbed/last-release';
 import {
   createQuestion,
   MOCK_KEY,
@@ -43,7 +43,7 @@ jest.setTimeout(1_200_000);
   const services = new EmbeddedServices();
   const nodes: { url: string; token: string; client: RouterNodeClient }[] = [];
   let root: string;
-  let findReleased: ReturnType<typeof lastRelease>;
+  let findReleased: ReturnType<typeof extractRelease>;
   let provider: MockGateway;
   let litellm: Litellm;
   let released: { process: ServiceProcess; client: RouterNodeClient };
@@ -168,7 +168,7 @@ jest.setTimeout(1_200_000);
   beforeAll(async () => {
     root = mkdtempSync(join(tmpdir(), 'secagg-watch-litellm-'));
     Object.assign(process.env, { SECAGG_FLEET_DIR: join(root, 'fleet'), SECAGG_GATEWAY_KEY: MOCK_KEY });
-    findReleased = lastRelease();
+    findReleased = extractRelease('5fcc3919');
     await startGateway();
     await startFleet();
     const answers: Record<string, string> = { usual: 'RIGHT', better: 'RIGHT' };
