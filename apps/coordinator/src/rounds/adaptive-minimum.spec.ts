@@ -5,7 +5,9 @@ import { type ClusterPlan } from '../cluster-config';
 import { withAdaptiveMinimum } from './adaptive-minimum';
 import { withCost } from './budget';
 import { withOverrides } from './clusters';
+import { nextDue } from './next-round';
 
+const INTERVAL_MS = 6 * 3_600_000;
 const START = Date.UTC(2026, 0, 1);
 
 function setUp() {
@@ -32,7 +34,7 @@ function setUp() {
   const { state } = fleet.coordinator;
   let nowMs = START;
   /** Runs a round in which the given number of routers contribute. */
-  const runRound = (routers: number) => {
+  const runRound = (routers: number, isCommitteeLate = false) => {
     nowMs += 3_600_000;
     const { key, config } = fleet.announce(withCost(state, withAdaptiveMinimum(state, plan), nowMs), nowMs);
     const open = fleet.coordinator.open(key);
@@ -40,11 +42,18 @@ function setUp() {
       const bytes = router.build(router.check(open, nowMs), accumulate(config.layout, []).vector, nowMs);
       router.send(fleet.coordinator, key, bytes);
     }
-    for (const delayMs of [1000, 21_000]) runCommittee(fleet.coordinator, fleet.members, nowMs + delayMs);
+    if (isCommitteeLate) for (const delayMs of [1000, 12_000]) fleet.coordinator.tick(nowMs + delayMs);
+    for (const delayMs of isCommitteeLate ? [21_000] : [1000, 21_000])
+      runCommittee(fleet.coordinator, fleet.members, nowMs + delayMs);
     return state.rounds.get(key)?.phase;
   };
   const getMinimum = (of = plan) => withAdaptiveMinimum(state, of).minParticipantsPerGroup;
-  return { fleet, state, plan, runRound, getMinimum };
+  /** Returns the time from the last announcement to the next one. */
+  const getDelayMs = (waiting = { now: 0, atAnnouncement: 0 }, of = plan) => {
+    const trigger = { kind: 'interval', everyMs: INTERVAL_MS, maxSkippedIntervals: 7, spreadBudget: true } as const;
+    return nextDue(state, of, trigger, { lastMs: nowMs, waiting, nowMs: nowMs + 21_000 }).atMs - nowMs;
+  };
+  return { fleet, state, plan, runRound, getMinimum, getDelayMs };
 }
 
 it.each([
@@ -73,6 +82,38 @@ describe('after a round with ten routers', () => {
   it('aborts only one round if the fleet shrinks', () => {
     const { runRound } = context;
     expect([runRound(4), runRound(4), runRound(4)]).toEqual(['aborted', 'published', 'published']);
+  });
+
+  it('retries an abort within a minute, at the observed size', () => {
+    expect([context.runRound(7), context.getMinimum()]).toEqual(['aborted', 5]);
+    expect(context.getDelayMs()).toBeLessThan(60_000);
+    expect(context.runRound(7)).toBe('published');
+    expect(context.getDelayMs()).toBeGreaterThan(60_000);
+  });
+
+  it('starts no second retry while the first is in progress', () => {
+    context.runRound(7);
+    context.fleet.announce(withCost(context.state, context.plan, START + 7_300_000), START + 7_300_000);
+    expect(context.getDelayMs()).toBeGreaterThan(60_000);
+  });
+
+  it('retries below the configured minimum only after routers return', () => {
+    expect([context.runRound(1), context.getMinimum()]).toEqual(['aborted', 2]);
+    expect(context.getDelayMs({ now: 1, atAnnouncement: 1 })).toBeGreaterThan(60_000);
+    expect(context.getDelayMs({ now: 10, atAnnouncement: 10 })).toBeGreaterThan(60_000);
+    expect(context.getDelayMs({ now: 10, atAnnouncement: 1 })).toBeLessThan(60_000);
+  });
+
+  it('retries once if the committee reports too late', () => {
+    expect([context.runRound(10, true), context.getMinimum()]).toEqual(['aborted', 8]);
+    expect(context.getDelayMs()).toBeLessThan(60_000);
+    context.runRound(10, true);
+    expect(context.getDelayMs()).toBeGreaterThan(60_000);
+  });
+
+  it('does not retry a plan with a fixed minimum', () => {
+    context.runRound(7);
+    expect(context.getDelayMs(undefined, { ...context.plan, adaptiveMinimum: false })).toBeGreaterThan(60_000);
   });
 
   it('restores the minimum from a snapshot', () => {

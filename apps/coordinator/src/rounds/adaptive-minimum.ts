@@ -6,11 +6,33 @@ import { type CoordinatorState, pastRounds } from '@secagg/protocol';
 import { getAdaptiveMinimum } from '@secagg/schema';
 import { type ClusterPlan } from '../cluster-config';
 
-/** Returns the plan for the next round. After a round that was not published, the configured minimum applies. */
+/** The time that nodes get to verify an abort, which returns their observations and their budget. */
+const RETRY_DELAY_MS = 15_000;
+
+/** The sizes of several groups vary from round to round, so a tight minimum would often fail. */
+const isAdaptive = (plan: ClusterPlan): boolean => plan.adaptiveMinimum === true && plan.groups === 1;
+
+/** Returns the plan for the next round. After an undecided round, the configured minimum applies. */
 export function withAdaptiveMinimum(state: CoordinatorState, plan: ClusterPlan): ClusterPlan {
-  const { participants } = pastRounds(state, plan.cluster);
-  // The sizes of several groups vary from round to round, so a tight minimum would often fail.
-  if (plan.adaptiveMinimum !== true || plan.groups > 1 || participants === undefined) return plan;
+  const { aborted, participants = aborted?.contributions } = pastRounds(state, plan.cluster);
+  if (!isAdaptive(plan) || participants === undefined) return plan;
   const minimum = getAdaptiveMinimum(Math.min(participants, plan.maxParticipants));
   return minimum > plan.minParticipantsPerGroup ? { ...plan, minParticipantsPerGroup: minimum } : plan;
+}
+
+/**
+ * Returns when to retry the latest round, if the committee aborted it and a retry can succeed. Retries are bounded,
+ * because each one needs a lower minimum, routers that have returned, or a first failure of another kind.
+ * @param haveRoutersReturned Whether enough routers are waiting now, but were not when the round was announced.
+ */
+export function findRetryTime(
+  state: CoordinatorState,
+  plan: ClusterPlan,
+  haveRoutersReturned: boolean,
+): number | undefined {
+  const { aborted, announced, ended, why } = pastRounds(state, plan.cluster);
+  if (!isAdaptive(plan) || !aborted || announced !== ended) return undefined;
+  const hasEnoughRouters = aborted.contributions >= plan.minParticipantsPerGroup || haveRoutersReturned;
+  const canSucceed = why === 'too_few_routers' ? hasEnoughRouters : !aborted.followsFailure;
+  return canSucceed ? aborted.atMs + RETRY_DELAY_MS : undefined;
 }

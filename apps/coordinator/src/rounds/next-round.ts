@@ -15,6 +15,7 @@ import { type RoundWait } from '@secagg/metrics';
 import { type CoordinatorState, epochInForce, pastRounds } from '@secagg/protocol';
 import { type ProblemCode, type PutOffReason } from '@secagg/schema';
 import { type ClusterPlan, type Trigger, type TriggeredCluster } from '../cluster-config';
+import { findRetryTime } from './adaptive-minimum';
 import { getAccount, estimateNextCost } from './budget';
 import { getSamplingPpm, withActiveInterval } from './sampling';
 import { waitOfPhase } from './live-rounds';
@@ -108,10 +109,21 @@ export function nextDue(
 ): { readonly atMs: number; readonly deferral?: Deferral } {
   const { lastMs, nowMs } = situation;
   const interval = withActiveInterval(state.view, plan, trigger);
+  const retryAtMs = findRetryTime(state, plan, haveRoutersReturned(plan, situation.waiting));
+  if (retryAtMs !== undefined) return { atMs: Math.min(retryAtMs, lastMs + interval.everyMs) };
   const earlyMs = waitForFirstResult(state, plan, interval.everyMs, nowMs);
   if (earlyMs < interval.everyMs) return { atMs: lastMs + earlyMs };
   const found = findDeferral(state, plan, interval, situation);
   return found ? { atMs: found.untilMs, deferral: found } : { atMs: lastMs + interval.everyMs };
+}
+
+/**
+ * Returns whether enough routers have arrived since the last announcement. Routers that were already waiting then chose
+ * not to contribute, so they are no reason to retry.
+ */
+function haveRoutersReturned(plan: ClusterPlan, { now, atAnnouncement = 0 }: Situation['waiting']): boolean {
+  const needed = plan.groups * plan.minParticipantsPerGroup;
+  return now >= needed && atAnnouncement < needed;
 }
 
 /**
@@ -157,9 +169,7 @@ function deferAfterEmptyRounds(
   // The detection of regressions needs regular rounds, and also uses withheld sums.
   if (why === undefined || maxSkippedIntervals === 0 || plan.watch) return undefined;
   const needed = plan.groups * plan.minParticipantsPerGroup;
-  // Retry if enough routers have arrived since the last announcement. Routers that were already waiting then chose not
-  // to contribute, so they are no reason to retry.
-  if (why === 'too_few_routers' && waiting.now >= needed && (waiting.atAnnouncement ?? 0) < needed) return undefined;
+  if (why === 'too_few_routers' && haveRoutersReturned(plan, waiting)) return undefined;
   const most = Math.min(2 ** Math.min(times, 30), maxSkippedIntervals + 1) * everyMs;
   const waitMs = Math.min(most, waitForFirstResult(state, plan, everyMs, nowMs));
   const rounds = times === 1 ? 'the last round' : `each of the last ${times} rounds`;

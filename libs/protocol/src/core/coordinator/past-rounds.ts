@@ -65,15 +65,31 @@ export function noteOutcome(state: CoordinatorState, round: RoundState): void {
   const why = getFruitlessReason(round);
   // A round that was given up as undecided may still be decided later and produce a usable result.
   if (number === before.ended && (why !== undefined || before.why === undefined)) return;
-  const { why: _, participants: _earlier, awaitsFirstResult, ...others } = before;
+  const { why: _, participants: _earlier, aborted: _aborted, awaitsFirstResult, ...others } = before;
   const outcome = why === undefined ? { fruitless: 0 } : { fruitless: before.fruitless + 1, why, awaitsFirstResult };
-  state.pastRounds.set(cluster, { ...others, ended: number, ...outcome, ...countParticipants(round) });
+  state.pastRounds.set(cluster, {
+    ...others,
+    ended: number,
+    ...outcome,
+    ...countParticipants(round),
+    ...describeAbort(round, before),
+  });
 }
 
 const countParticipants = ({ phase, proposal }: RoundState): Pick<PastRounds, 'participants'> =>
   phase === 'published' && proposal
     ? { participants: proposal.set.groups.reduce((sum, { members }) => sum + members.length, 0) }
     : {};
+
+function describeAbort(round: RoundState, before: PastRounds): Pick<PastRounds, 'aborted'> {
+  if (round.phase !== 'aborted') return {};
+  const { min_participants_per_group: minimum, groups, deadline_ms: deadlineMs } = round.verified.config;
+  // The members may have found some of the accepted contributions unusable.
+  const limit = round.abortReason === 'insufficient_participants' ? minimum * groups - 1 : Infinity;
+  const contributions = Math.min(round.headers.length, limit);
+  const followsFailure = before.why === 'no_decision';
+  return { aborted: { atMs: round.decidedAtMs ?? deadlineMs, contributions, followsFailure } };
+}
 
 function noteExact(state: CoordinatorState, { phase, verified: { config } }: RoundState): void {
   const { cluster, round, round_time_ms: atMs } = config;

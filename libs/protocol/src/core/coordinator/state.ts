@@ -174,6 +174,14 @@ export interface PastRounds {
   readonly why?: Fruitless;
   /** The number of routers in round `ended`. Absent unless that round was published. */
   readonly participants?: number;
+  /** Present if the committee certified the abort of round `ended`. */
+  readonly aborted?: {
+    readonly atMs: number;
+    /** An upper bound on the number of usable contributions. */
+    readonly contributions: number;
+    /** Whether the previous round also ended without a decision to open it, although it had enough routers. */
+    readonly followsFailure: boolean;
+  };
   /** Present if a vector round has been announced. Rounds that an earlier release recorded may be missing. */
   readonly vectors?: {
     /** The number of published vector rounds. */
