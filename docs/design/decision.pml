@@ -9,13 +9,19 @@
  *
  * With -DLIVE, the model checks liveness. The coordinator is honest, and one member is silent or malicious. Messages
  * can be delayed or fail, but are eventually delivered.
+ *
+ * With -DEMPTY_SEAT, an epoch may leave one seat empty, and computes its quorum from the remaining members. For safety,
+ * the coordinator omits any honest candidate, or none, separately in each epoch. Omitting a corrupt candidate would
+ * only cost it a vote. For liveness, the omitted candidate is one of the faulty ones.
  */
 #ifndef MEMBERS
 #define MEMBERS 4
 #define CORRUPT 1
 #endif
-#ifndef QUORUM
-#define QUORUM 3
+#ifdef QUORUM                    /* Injected bug: the quorum has a different value. */
+#define QUORUM_OF(members) QUORUM
+#else
+#define QUORUM_OF(members) (((members) + CORRUPT) / 2 + 1)
 #endif
 #ifndef SPARE
 #define SPARE 0                  /* Number of candidates in excess of the committee size. */
@@ -35,10 +41,12 @@ byte answered[HONEST];
 bool erased[HONEST];             /* The member has erased the first epoch's secrets, votes and answers. */
 bool spoke[HONEST];              /* The member voted in the round. This record survives erasure. */
 bool opened[3];
+byte omitted[3] = HONEST;        /* The candidate without a seat in each epoch, or HONEST if the committee is full. */
 
 #define EPOCH(set) (twoEpochs && set == 2 -> 2 : 1)
-#define SEATED(i, epoch) (epoch == 1 -> i < MEMBERS - CORRUPT && !erased[i] : i >= SPARE)
-#define DECIDED(v) (votes[v] + CORRUPT >= QUORUM)
+#define SEATED(i, epoch) (i != omitted[epoch] && (epoch == 1 -> i < MEMBERS - CORRUPT && !erased[i] : i >= SPARE))
+#define REACHES(v, epoch) (votes[v] + CORRUPT >= QUORUM_OF(MEMBERS - (omitted[epoch] < HONEST)))
+#define DECIDED(v) (REACHES(v, EPOCH(v)) || v == ABORT && REACHES(v, EPOCH(2)))
 
 #ifdef SECOND_VOTE               /* Injected bug: a member that voted `ready` can still vote `abort`. */
 #define MAY_ABORT(i) (vote[i] != ABORT)
@@ -49,6 +57,9 @@ bool opened[3];
 init {
   byte i, set;
   if :: twoEpochs = false :: twoEpochs = true fi;
+#ifdef EMPTY_SEAT
+  atomic { select(i : 0 .. HONEST); omitted[1] = i; select(i : 0 .. HONEST); omitted[2] = i; i = 0 };
+#endif
   do
   :: atomic {
        select(i : 0 .. HONEST - 1);
@@ -85,8 +96,13 @@ init {
 #define FOR_ABORT 2
 bool proposed, wantsAbort, gaveUp;
 
-#define DECIDED (votes[READY] >= QUORUM || votes[ABORT] >= QUORUM)
-#define CAN_ABORT (votes[READY] <= MEMBERS - QUORUM)
+#ifdef EMPTY_SEAT
+#define SIZE (MEMBERS - 1)
+#else
+#define SIZE MEMBERS
+#endif
+#define DECIDED (votes[READY] >= QUORUM_OF(SIZE) || votes[ABORT] >= QUORUM_OF(SIZE))
+#define CAN_ABORT (votes[READY] <= SIZE - QUORUM_OF(SIZE))
 #ifdef STOPS_ASKING              /* Injected bug: the coordinator stops requesting votes after giving up. */
 #define ASKS (!DECIDED && !gaveUp)
 #else
@@ -127,11 +143,13 @@ end:
   votes[own]++
 }
 
-active [CORRUPT] proctype liar() {
+#if SIZE > HONEST
+active [SIZE - HONEST] proctype liar() {
   if
   :: atomic { proposed -> votes[READY]++ }
   :: atomic { wantsAbort -> votes[ABORT]++ }
   :: skip
   fi
 }
+#endif
 #endif

@@ -71,8 +71,11 @@ export const configSchema = z
       .optional(),
     epochSetupTimeoutMs: count(100, DAY_MS)
       .default(15_000)
-      .describe('Timeout for setting up an epoch. Doubles with each retry, up to 16 times this value.'),
-    autoEpochs: z.boolean().default(true).describe('Whether to start epochs automatically.'),
+      .describe('Timeout for each step of setting up an epoch. Doubles with each retry, up to 16 times this value.'),
+    autoEpochs: z
+      .boolean()
+      .default(true)
+      .describe("Whether to start epochs automatically, and to leave an absent candidate's seat empty."),
     clusters: z.array(cluster).default([]).describe('Clusters to run rounds for. Their settings are described below.'),
     timings: z
       .strictObject({

@@ -226,7 +226,6 @@ function wire(
     renewBeforeMs: config.epochRenewBeforeMs ?? renewBefore(config),
     setupTimeoutMs: config.epochSetupTimeoutMs,
   };
-  const isLost = memberLiveness.isCommitteeLost.bind(memberLiveness);
   const cleanUp = retention(runtime, config, unexpected);
   const methods: Methods = {
     async reload(next = activeSettings) {
@@ -249,7 +248,7 @@ function wire(
     driver,
     every(1000, checkFreshness, true),
     readiness,
-    config.autoEpochs ? new AutoEpochs(runtime, epochs, observer.epochStarted, unexpected, isLost) : undefined,
+    config.autoEpochs ? new AutoEpochs(runtime, epochs, observer.epochStarted, unexpected, memberLiveness) : undefined,
     triggers,
     cleanUp,
   ];

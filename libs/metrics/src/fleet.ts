@@ -39,7 +39,7 @@ export function fleetMetrics(instruments: Instruments) {
   );
   const seats = instruments.gauge(
     'federation_committee_seats',
-    'Committee members in the active epoch; 0 if there is no epoch',
+    'Committee seats, including an empty one; 0 if there is no epoch',
   );
   const answering = instruments.gauge(
     'federation_committee_answering',

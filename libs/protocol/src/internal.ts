@@ -1,5 +1,6 @@
 /** Exports for Secagg's own projects. They are not public, and may change in any release. */
 export { canBeAccidental } from './accountability/evidence/verify-evidence';
+export { listEligibleCandidates, proposeWithEmptySeat } from './core/coordinator/epochs';
 export { minCommitteeSize } from './core/epoch/verified-epoch';
 export { whileCounted } from './core/round/budget';
 export { isCheaperThanPad } from './core/round/choose-suite';

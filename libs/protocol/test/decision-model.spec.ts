@@ -36,11 +36,22 @@ const [twice, stuck] = ['assertion violated', 'invalid end state'];
   it.each([
     ['decides only once despite a malicious coordinator and t-1 members', []],
     ['always decides with an honest coordinator despite t-1 malicious members', ['-DLIVE']],
-    ['always decides with a 3-of-7 committee', ['-DLIVE', '-DMEMBERS=7', '-DCORRUPT=2', '-DQUORUM=5']],
+    ['always decides with a 3-of-7 committee', ['-DLIVE', '-DMEMBERS=7', '-DCORRUPT=2']],
+    ['decides only once if epochs leave different seats empty', ['-DEMPTY_SEAT']],
+    ['always decides with an empty seat', ['-DLIVE', '-DEMPTY_SEAT']],
+    [
+      'always decides with six of seven seats and one malicious member',
+      ['-DLIVE', '-DEMPTY_SEAT', '-DMEMBERS=7', '-DCORRUPT=2'],
+    ],
   ])('%s', (_what, options) => expect(check(options)).toBe('nothing'));
 
   it.each([
     ['a quorum that is too small', ['-DQUORUM=2'], twice],
+    [
+      'an empty seat in a 2-of-5 committee, whose quorum would shrink',
+      ['-DEMPTY_SEAT', '-DMEMBERS=5', '-DCORRUPT=1'],
+      twice,
+    ],
     ['a second vote', ['-DSECOND_VOTE'], twice],
     ['votes forgotten with their epoch', ['-DFORGETS'], twice],
     ['votes sent before they are durable', ['-DVOLATILE'], twice],

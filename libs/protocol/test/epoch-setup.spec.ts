@@ -53,7 +53,7 @@ it('does not sign an epoch in which its own key was replaced', () => {
 });
 
 it.each<[string, (epoch: Epoch) => Epoch, string]>([
-  ['too few members', (epoch) => ({ ...epoch, members: epoch.members.slice(0, 3) }), 'policy'],
+  ['too few members', (epoch) => ({ ...epoch, members: epoch.members.slice(0, 2) }), 'policy'],
   ['a lower threshold', (epoch) => ({ ...epoch, threshold: 1 }), 'policy'],
   ['a longer lifetime than the policy allows', (epoch) => ({ ...epoch, not_after_ms: now + 8 * 86_400_000 }), 'policy'],
   ['a longer lifetime than the seat', (epoch) => ({ ...epoch, not_after_ms: epoch.not_after_ms + 1 }), 'no_seat'],
@@ -70,6 +70,19 @@ it.each<[string, (epoch: Epoch) => Epoch, string]>([
 ])('does not sign an epoch with %s', (_name, change, code) => {
   const { fleet, epoch } = proposed();
   expect(signs(fleet.members[0], change(epoch))).toBe(code);
+});
+
+it.each([
+  [4, 2, 3, undefined],
+  [7, 3, 6, undefined],
+  [7, 3, 5, 'policy'],
+  [3, 2, 2, 'policy'],
+  [5, 2, 4, 'policy'],
+  [6, 3, 5, 'policy'],
+  [2, 1, 1, 'policy'],
+])('checks %i seats with threshold %i and %i members: %s', (size, threshold, members, code) => {
+  const { fleet, epoch } = proposed(size, threshold);
+  expect(signs(fleet.members[0], { ...epoch, members: epoch.members.slice(0, members) })).toBe(code);
 });
 
 it('signs one list per epoch and rejects seats in lower epochs', () => {

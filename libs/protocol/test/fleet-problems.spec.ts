@@ -43,3 +43,13 @@ it('reports parties that do not match the roster, except revoked ones', () => {
   const revoked = { ...view, revoked: new Set([view.certificates.get(identity.id)?.serial as number]) };
   expect(reasons(nameProblems(revoked, members(identity.id), NOW))).toEqual(['too_few_candidates']);
 });
+
+it('reports missing candidates only if no committee can form', () => {
+  const check = (...others: string[]) => {
+    const candidates = ['router-0', 'router-1', ...others] as PartyId[];
+    const policy = { ...view.policy, committee: { ...view.policy.committee, size: 4, candidates } };
+    return reasons(nameProblems({ ...view, policy }, members(), NOW));
+  };
+  expect(check('router-2', 'absent')).toEqual([]);
+  expect(check('gone', 'absent')).toEqual(['members_unknown', 'too_few_candidates']);
+});

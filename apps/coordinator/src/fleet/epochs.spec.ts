@@ -14,6 +14,7 @@ import { certificateMessage, policyMessage, rosterMessage, type Signed } from '@
 import { memoryJournal } from '../../test/support/memory-journal';
 import { type RuntimeState } from '../runtime-state';
 import { AutoEpochs, epochNeeded } from './epochs';
+import { MemberLiveness } from './member-liveness';
 
 const start = Date.UTC(2026, 0, 1);
 const year = 365 * 86_400_000;
@@ -36,6 +37,7 @@ function setUp() {
     (error) => {
       throw error;
     },
+    new MemberLiveness(start),
   );
   const check = async (atMs: number) => {
     clock.now = start + atMs;

@@ -1,8 +1,24 @@
-/** Maintains an active epoch: starts a new one when needed, and retries if its setup times out. */
+/**
+ * Maintains an active epoch: starts a new one when needed, and retries if its setup times out. If one candidate is
+ * absent, its seat stays empty until it returns (docs/design/protocol.md, "An empty seat").
+ */
 import { Watch } from '@secagg/host';
-import { certificateOf, type CoordinatorState, isOfNow, newestEpoch, startEpoch, verifyEpoch } from '@secagg/protocol';
+import {
+  certificateOf,
+  type CoordinatorState,
+  type EpochState,
+  isOfNow,
+  newestEpoch,
+  startEpoch,
+  verifyEpoch,
+} from '@secagg/protocol';
+import { proposeWithEmptySeat } from '@secagg/protocol/internal';
 import { SecaggError } from '@secagg/schema';
 import { type RuntimeState } from '../runtime-state';
+import { type MemberLiveness } from './member-liveness';
+
+/** The minimum time between attempts to fill an empty seat, because the polls that prompt them are unauthenticated. */
+const REFILL_INTERVAL_MS = 600_000;
 
 interface EpochSettings {
   /** The lifetime of an epoch. The policy may impose a shorter one. */
@@ -45,37 +61,51 @@ export function epochNeeded(
   }
 }
 
+interface SetupProgress {
+  readonly epoch: number;
+  /** What the setup is waiting for. Each step has its own timeout. */
+  readonly step: 'seats' | 'last-seat' | 'signatures';
+  /** When this process first saw the step, which another replica may have started. */
+  readonly sinceMs: number;
+}
+
 export class AutoEpochs extends Watch {
-  /** The latest epoch, and when this process first saw it. */
-  private newest: { epoch: number; sinceMs: number } | undefined;
+  private setup: SetupProgress | undefined;
+  /** The last attempt to fill an empty seat, which another replica may have started. */
+  private lastRefill: { rosterVersion: number; atMs: number } | undefined;
 
   constructor(
     private readonly runtime: RuntimeState,
     private readonly settings: EpochSettings,
     private readonly onStarted: (epoch: number, why: string) => void,
     private readonly onError: (error: unknown) => void,
-    /** Returns whether members have become unresponsive and other candidates could replace them. */
-    private readonly isCommitteeLost: (state: CoordinatorState, nowMs: number) => boolean = () => false,
+    private readonly liveness: MemberLiveness,
   ) {
     super(250);
   }
 
-  /** Starts an epoch if one is needed and no setup is in progress. */
+  /** Completes a setup whose last seat has timed out, or starts an epoch if one is needed and none is in progress. */
   async check(): Promise<void> {
     const { journal, now } = this.runtime;
     let started: { epoch: number; why: string } | undefined;
     try {
       await journal.recordIfDue((state) => {
         started = undefined;
-        const lost = this.isCommitteeLost(state, now()) ? 'too many committee members are unresponsive' : undefined;
-        const why = epochNeeded(state, this.settings, now()) ?? lost;
-        if (why === undefined || this.isSetupInProgress(state)) return [];
+        const why = this.findReason(state);
+        const pending = findPendingSetup(state, now());
+        if (pending) {
+          const proposal = proposeWithEmptySeat(state, pending);
+          const step = pending.body ? 'signatures' : proposal.length > 0 ? 'last-seat' : 'seats';
+          if (!this.hasTimedOut(state, this.observe(state, pending.terms.epoch, step))) return [];
+          if (proposal.length > 0) return proposal;
+        }
+        if (why === undefined) return [];
         const { events, reply } = startEpoch(state, this.settings.lifetimeMs, now());
         started = { epoch: reply.epoch, why };
         return events;
       });
       if (started) {
-        this.newest = { epoch: started.epoch, sinceMs: now() };
+        this.observe(journal.state, started.epoch, 'seats');
         this.onStarted(started.epoch, started.why);
       }
     } catch (error) {
@@ -85,22 +115,50 @@ export class AutoEpochs extends Watch {
     }
   }
 
-  private isSetupInProgress(state: CoordinatorState): boolean {
-    const { now } = this.runtime;
-    const newest = newestEpoch(state);
-    const pending = state.epochs.get(newest);
-    if (!pending || pending.verified) return false;
-    const { policy, roster } = state.view;
-    // Members accept seats only under the latest documents, so a setup under older documents cannot complete.
-    if (pending.terms.policy_version !== policy.version || pending.terms.roster_version !== roster.version)
-      return false;
-    if (!isOfNow(state.view, pending.terms, now())) return false;
-    // If another process started the epoch, measure the timeout from when this process first saw it.
-    if (this.newest?.epoch !== newest) this.newest = { epoch: newest, sinceMs: now() };
+  private findReason(state: CoordinatorState): string | undefined {
+    const nowMs = this.runtime.now();
+    const lost = this.liveness.isCommitteeLost(state, nowMs)
+      ? 'too many committee members are unresponsive'
+      : undefined;
+    const refill = this.isRefillDue(state, nowMs) ? 'a candidate can fill the empty seat' : undefined;
+    return epochNeeded(state, this.settings, nowMs) ?? lost ?? refill;
+  }
+
+  private isRefillDue(state: CoordinatorState, nowMs: number): boolean {
+    const { lastRefill, setup } = this;
+    // A new roster cancels the attempt in progress, and may have admitted the missing candidate.
+    const isTooSoon =
+      lastRefill?.rosterVersion === state.view.roster.version && Math.abs(nowMs - lastRefill.atMs) < REFILL_INTERVAL_MS;
+    return hasEmptySeat(state) && !isTooSoon && this.liveness.canFillEmptySeat(state, setup?.sinceMs ?? 0, nowMs);
+  }
+
+  private observe(state: CoordinatorState, epoch: number, step: SetupProgress['step']): SetupProgress {
+    const nowMs = this.runtime.now();
+    if (this.setup?.epoch !== epoch && hasEmptySeat(state) && !epochNeeded(state, this.settings, nowMs))
+      this.lastRefill = { rosterVersion: state.view.roster.version, atMs: nowMs };
+    if (this.setup?.epoch !== epoch || this.setup.step !== step) this.setup = { epoch, step, sinceMs: nowMs };
+    return this.setup;
+  }
+
+  private hasTimedOut(state: CoordinatorState, { step, sinceMs }: SetupProgress): boolean {
     const activeEpoch = state.epoch?.body.epoch ?? 0;
     const failed = [...state.epochs.keys()].filter((number) => number > activeEpoch).length - 1;
-    const timeoutMs = this.settings.setupTimeoutMs * Math.min(16, 2 ** Math.max(0, failed));
-    const waitedMs = now() - this.newest.sinceMs;
-    return waitedMs >= 0 && waitedMs < timeoutMs;
+    // Earlier failures are no reason to wait longer for a seat that may stay empty.
+    const factor = step === 'last-seat' ? 1 : Math.min(16, 2 ** Math.max(0, failed));
+    const waitedMs = this.runtime.now() - sinceMs;
+    return waitedMs < 0 || waitedMs >= this.settings.setupTimeoutMs * factor;
   }
+}
+
+const hasEmptySeat = ({ epoch, view }: CoordinatorState): boolean =>
+  epoch !== undefined && epoch.size < view.policy.committee.size;
+
+/** Returns the latest setup if it is incomplete and can still complete. */
+function findPendingSetup(state: CoordinatorState, nowMs: number): EpochState | undefined {
+  const pending = state.epochs.get(newestEpoch(state));
+  if (!pending || pending.verified) return undefined;
+  const { policy, roster } = state.view;
+  // Members accept seats only under the latest documents.
+  const isLatest = pending.terms.policy_version === policy.version && pending.terms.roster_version === roster.version;
+  return isLatest && isOfNow(state.view, pending.terms, nowMs) ? pending : undefined;
 }

@@ -51,7 +51,8 @@ it('marks a committee without spare members as lost if replacements exist', () =
   const state = createState(6);
   expect(isLost(state, [0, 1, 2, 3, 4, 5])).toBe(false);
   expect(isLost(state, [0, 1, 2, 4, 5])).toBe(true);
-  expect(isLost(state, [0, 4, 5])).toBe(false);
+  expect(isLost(state, [0, 4, 5])).toBe(true);
+  expect(isLost(state, [0, 5])).toBe(false);
   expect(isLost(createState(4), [0, 1, 2])).toBe(false);
 });
 

@@ -1,6 +1,7 @@
 /** Tracks when each committee member last polled for work. Polls are unauthenticated, so this is only a hint. */
 import { type CommitteeFigures } from '@secagg/metrics';
 import { type CoordinatorState, epochInForce, serveTogether } from '@secagg/protocol';
+import { listEligibleCandidates, minCommitteeSize } from '@secagg/protocol/internal';
 import { type MemberIndex } from '@secagg/schema';
 import { waitOfPhase } from '../rounds/live-rounds';
 
@@ -67,23 +68,38 @@ export class MemberLiveness {
    * given a new seat once, because that fixes lost secrets. Always false during the first observation window.
    */
   isCommitteeLost(state: CoordinatorState, nowMs: number): boolean {
-    const { seats, answering, quorum } = this.getStatistics(state, nowMs);
-    if (!this.hasObservedFullWindow(nowMs) || seats === 0 || answering >= Math.min(seats, quorum + 1)) return false;
-    const { candidates, size } = state.view.policy.committee;
-    const present = candidates.filter(
+    const { answering, quorum } = this.getStatistics(state, nowMs);
+    const members = epochInForce(state, nowMs)?.size ?? 0;
+    if (!this.hasObservedFullWindow(nowMs) || answering >= Math.min(members, quorum + 1)) return false;
+    const { committee } = state.view.policy;
+    const present = committee.candidates.filter(
       (candidate) => this.isAnswering(candidate, nowMs) && (this.idle.get(candidate)?.epochs ?? 0) < 2,
     );
-    return serveTogether(state.view, present).length >= size;
+    // A committee with an empty seat is an improvement only if rounds have stopped.
+    const needed = answering < quorum ? minCommitteeSize(committee) : committee.size;
+    return serveTogether(state.view, present).length >= needed;
+  }
+
+  /**
+   * Returns whether enough eligible candidates are polling for a full committee.
+   * @param sinceMs Earlier polls of a candidate without a seat are ignored, because it may have failed after them.
+   */
+  canFillEmptySeat(state: CoordinatorState, sinceMs: number, nowMs: number): boolean {
+    const seated = new Set(state.epoch?.body.members.map(({ id }) => id));
+    const present = listEligibleCandidates(state, nowMs).filter(
+      (id) => this.isAnswering(id, nowMs) && (seated.has(id) || (this.lastMs.get(id) ?? 0) > sinceMs),
+    );
+    return serveTogether(state.view, present).length >= state.view.policy.committee.size;
   }
 
   getStatistics(state: CoordinatorState, nowMs: number): CommitteeFigures {
     const epoch = epochInForce(state, nowMs);
     if (!epoch) return { seats: 0, answering: 0, quorum: 0 };
-    const { body, size, quorum } = epoch;
+    const { body, quorum } = epoch;
     this.epoch = body.epoch;
     this.detectIdleMembers(state, body.epoch, nowMs);
     const serving = body.members.filter(({ id }) => this.isAnswering(id, nowMs) && !this.isIdle(id));
-    return { seats: size, answering: serving.length, quorum };
+    return { seats: state.view.policy.committee.size, answering: serving.length, quorum };
   }
 
   /** Returns whether a member is idle in the active epoch. It may recover when it gets a new seat. */

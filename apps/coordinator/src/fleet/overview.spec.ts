@@ -1,7 +1,8 @@
 import { randomBytes } from 'node:crypto';
 import { type ListedRound } from '@secagg/client';
 import { LocalFleet } from '@secagg/protocol';
-import { type ClusterFacts, listClusterActions, listFleetActions, type FleetFacts } from './overview';
+import { type FleetFacts, listFleetActions } from './fleet-actions';
+import { type ClusterFacts, listClusterActions } from './overview';
 
 const DAY_MS = 86_400_000;
 const nowMs = Date.UTC(2026, 0, 1);
@@ -14,6 +15,7 @@ const fleet = (changes: Partial<FleetFacts> = {}): FleetFacts => ({
   epoch: { epoch: 1, not_after: '', members: ['a', 'b', 'c', 'd'].map((id) => member(id, true)) },
   committee: { seats: 4, to_decide: 3, to_open: 2 },
   approvals: [],
+  freshness: { state: 'not_required' },
   nowMs,
   ...changes,
 });
@@ -34,6 +36,26 @@ it('distinguishes a degraded committee from a broken one', () => {
   expect(found({ epoch: createEpoch(true, true, true, false) })).toEqual([['members_silent', 'due']]);
   expect(found({ epoch: createEpoch(true, true, false, false) })).toEqual([['members_silent', 'broken']]);
   expect(found({ epoch: null })).toEqual([['no_epoch', 'broken']]);
+});
+
+it('names the candidate whose seat is empty', () => {
+  const members = ['router-0', 'router-1', 'router-3'].map((id) => member(id, true));
+  expect(listFleetActions(fleet({ epoch: { epoch: 1, not_after: '', members } }), false)).toMatchObject([
+    { reason: 'seat_empty', severity: 'due', detail: expect.stringContaining('(missing: router-2)') },
+  ]);
+});
+
+describe.each([7 * DAY_MS, 3_600_000])('with a freshness statement that lasts %i ms', (lifetimeMs) => {
+  const findAtAge = (sevenths: number) => {
+    const issuedAtMs = nowMs - (lifetimeMs * sevenths) / 7;
+    const freshUntilMs = issuedAtMs + lifetimeMs;
+    return found({ freshness: { state: 'fresh', issuedAtMs, freshUntilMs, stopsAtMs: freshUntilMs + lifetimeMs / 7 } });
+  };
+
+  it('warns from four sevenths of its lifetime until rounds stop', () => {
+    const warning = [['freshness_ends', 'due']];
+    expect([0, 3.9, 4.1, 7.5, 8.1].map(findAtAge)).toEqual([[], [], warning, warning, []]);
+  });
 });
 
 it('distinguishes idle members from unresponsive ones', () => {

@@ -1,14 +1,7 @@
 /** Builds the overview of the fleet that the dashboard and `secagg status` display. */
 import { type ClusterBudget, type Due, type ListedRound, type Overview } from '@secagg/client';
 import { quorum } from '@secagg/crypto';
-import {
-  type CoordinatorState,
-  documentsReport,
-  epochInForce,
-  type FleetView,
-  isRenewalDue,
-  waitingEnrolments,
-} from '@secagg/protocol';
+import { type CoordinatorState, documentsReport, epochInForce, freshnessOf, waitingEnrolments } from '@secagg/protocol';
 import { type ClusterPolicy } from '@secagg/schema';
 import { MIN_ROUTERS_WITHOUT_SAMPLING } from '@secagg/schema/internal';
 import { describeRegressions } from '../regressions/regression-overview';
@@ -18,7 +11,9 @@ import { type Found, type NextFacts, obstacles } from '../rounds/next-round';
 import { listWarnings } from '../rounds/plan-problems';
 import { isTooSmallForRouting } from '../rounds/sampling';
 import { type RouteParts } from '../routes/route';
+import { formatNames, toDue } from './due';
 import { listFirstSteps } from './first-steps';
+import { listFleetActions } from './fleet-actions';
 import { listInvalidSenders } from './invalid-inputs';
 import { eligibleRouters, listRosterRouters } from './routers';
 import { quarantineRounds, suspicionReport } from './scores';
@@ -42,13 +37,14 @@ export async function buildOverview(
   const { size, threshold } = view.policy.committee;
   const committee = { seats: size, to_decide: quorum(size, threshold), to_open: threshold };
   const approvals = waitingEnrolments(state, nowMs).map(({ enrolment }) => enrolment.id);
+  const freshness = freshnessOf(state, nowMs);
   const notReady = sources.readiness.problems();
   const clusters = await Promise.all(
     view.policy.clusters.map((policy) => describeCluster(state, sources, policy, withParties, nowMs)),
   );
   const routers = listRosterRouters(view).length;
   const due = [
-    ...listFleetActions({ notReady, view, epoch, committee, approvals, nowMs }, withParties),
+    ...listFleetActions({ notReady, view, epoch, committee, approvals, freshness, nowMs }, withParties),
     ...clusters.flatMap((cluster) => cluster.due),
   ];
   return {
@@ -142,117 +138,9 @@ async function describeCluster(
     },
     due: [
       ...listClusterActions({ cluster, isPlanned: !!plan, rounds, budget, ...findings, next, waiting, needed }),
-      ...regressions.problems.map((problem) => listed({ ...problem, cluster })),
+      ...regressions.problems.map((problem) => toDue({ ...problem, cluster })),
     ],
   };
-}
-
-/** Fills in the defaults for an entry in the list of action items that the dashboard and `secagg status` show. */
-const listed = (found: Found): Due => ({ severity: 'due', command: null, cluster: null, ...found });
-
-const date = (ms: number): string => new Date(ms).toISOString().slice(0, 10);
-
-/** Formats a list of names, truncated after the first three. */
-const names = (all: readonly string[]): string =>
-  all.length > 3 ? `${all.slice(0, 3).join(', ')} and ${all.length - 3} more` : all.join(', ');
-
-export interface FleetFacts {
-  readonly notReady: readonly Pick<Due, 'reason' | 'detail' | 'action'>[];
-  readonly view: FleetView;
-  readonly epoch: Overview['epoch'];
-  readonly committee: Overview['committee'];
-  /** The parties that are waiting for approval. */
-  readonly approvals: readonly string[];
-  readonly nowMs: number;
-}
-
-/** @param withNames Whether the caller may see which members are missing. */
-export function listFleetActions(facts: FleetFacts, withNames: boolean): Due[] {
-  const { notReady, view, approvals, nowMs } = facts;
-  const found: Found[] = [
-    ...notReady.map(({ reason, detail, action }) => ({ reason, detail, action, severity: 'broken' as const })),
-    ...committee(facts, withNames),
-    ...renewals(view, nowMs),
-  ];
-  if (approvals.length > 0)
-    found.push({
-      reason: 'approval',
-      detail:
-        `${approvals.length === 1 ? '1 party is' : `${approvals.length} parties are`} waiting for approval: ` +
-        `${names(approvals)}`,
-      action: "confirm the party's key with its owner, then approve it",
-      command: 'secagg routers list',
-    });
-  return found.map(listed);
-}
-
-function committee({ epoch, committee: { to_decide: quorum } }: FleetFacts, withNames: boolean): Found[] {
-  if (!epoch)
-    return [
-      {
-        reason: 'no_epoch',
-        detail: 'there is no committee, so no round can start',
-        action:
-          'start the nodes that the policy lists as committee candidates, each with a store key; ' +
-          'an epoch begins once all seats are filled',
-        severity: 'broken',
-      },
-    ];
-  const silent = epoch.members.filter(({ answers }) => answers === false).map(({ party }) => party);
-  const idle = epoch.members.filter((member) => member.idle).map(({ party }) => party);
-  const isEnough = epoch.members.length - silent.length - idle.length >= quorum;
-  const severity = isEnough ? 'due' : 'broken';
-  const these = (parties: readonly string[]) => (withNames ? `: ${names(parties)}` : '');
-  const found: Found[] = [];
-  if (silent.length > 0)
-    found.push({
-      reason: 'members_silent',
-      detail: `${silent.length} of ${epoch.members.length} committee members are not responding${these(silent)}`,
-      action: isEnough
-        ? 'restart them; rounds continue, but fewer additional failures can be tolerated'
-        : 'restart them or check their logs; too few members remain to decide a round',
-      severity,
-    });
-  if (idle.length > 0)
-    found.push({
-      reason: 'members_idle',
-      detail:
-        `${idle.length} of ${epoch.members.length} committee members are online ` +
-        `but not reporting on rounds${these(idle)}`,
-      action:
-        'start a new epoch if they have lost their seat data; if they reject the round, their logs give the reason',
-      command: 'secagg epoch start',
-      severity,
-    });
-  return found;
-}
-
-/** Lists documents and certificates that are due for renewal. Expired documents are reported by the readiness check. */
-function renewals({ policy, roster, certificates, revoked }: FleetView, nowMs: number): Found[] {
-  const isDue = (fromMs: number, endsMs: number): boolean => endsMs > nowMs && isRenewalDue(fromMs, endsMs, nowMs);
-  const found: Found[] = [];
-  for (const [what, { issued_at_ms: fromMs, not_after_ms: endsMs }] of Object.entries({ policy, roster }))
-    if (isDue(fromMs, endsMs))
-      found.push({
-        reason: 'ends_soon',
-        detail: `the ${what} expires on ${date(endsMs)}`,
-        action: 'sign and publish the next version',
-        command: `secagg fleet ${what} --help`,
-      });
-  const ending = [...certificates.values()].filter(
-    ({ serial, not_before_ms: fromMs, not_after_ms: endsMs }) =>
-      !revoked.has(serial) && isRenewalDue(fromMs, endsMs, nowMs),
-  );
-  if (ending.length > 0)
-    found.push({
-      reason: 'certificate_ends',
-      detail:
-        'certificates have expired or will expire soon: ' +
-        `${names(ending.map(({ id, not_after_ms: endsMs }) => `${id} on ${date(endsMs)}`))}`,
-      action: 'renew all certificates that are due, or revoke those of parties that have left',
-      command: 'secagg fleet renew',
-    });
-  return found;
 }
 
 export interface ClusterFacts extends Omit<NextFacts, 'isInProgress'> {
@@ -305,7 +193,7 @@ export function listClusterActions(facts: ClusterFacts): Due[] {
       reason: 'invalid_inputs',
       detail:
         `${invalidSenders.length === 1 ? '1 router' : `${invalidSenders.length} routers`} sent an invalid input, ` +
-        `which was excluded from the result: ${names(invalidSenders)}`,
+        `which was excluded from the result: ${formatNames(invalidSenders)}`,
       action: "contact the router's operator, because its software was modified or its key was stolen",
       command: 'secagg evidence list --help',
     });
@@ -314,7 +202,7 @@ export function listClusterActions(facts: ClusterFacts): Due[] {
       reason: 'suspects',
       detail:
         `${suspects.length === 1 ? '1 router was' : `${suspects.length} routers were`} flagged ` +
-        `in too many rounds: ${names(suspects)}`,
+        `in too many rounds: ${formatNames(suspects)}`,
       action: 'check the scores and ask the operator what the gateway reports; it may be faulty or malicious',
       command: `secagg suspicion --cluster ${cluster}`,
     });
@@ -335,5 +223,5 @@ export function listClusterActions(facts: ClusterFacts): Due[] {
       severity: 'note',
     });
   const isInProgress = rounds.some(({ finished_at: at }) => at === null);
-  return [...found, ...obstacles({ ...facts, isInProgress })].map((each) => listed({ ...each, cluster }));
+  return [...found, ...obstacles({ ...facts, isInProgress })].map((each) => toDue({ ...each, cluster }));
 }

@@ -125,7 +125,7 @@ const CommitteePanel = ({ overview, now }: { overview: Overview | undefined; now
         <>
           <p class="fact">
             <strong>
-              {epoch.members.filter(({ answers }) => answers).length} of {epoch.members.length}
+              {epoch.members.filter(({ answers }) => answers).length} of {overview.committee.seats}
             </strong>{' '}
             members are online. A round needs {overview.committee.to_decide}.
           </p>

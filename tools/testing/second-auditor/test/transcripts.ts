@@ -9,8 +9,10 @@ import {
   roundOf,
   type RoundState,
   runCommittee,
+  startEpoch,
   splitTranscript,
 } from '@secagg/protocol';
+import { proposeWithEmptySeat } from '@secagg/protocol/internal';
 import { defaultFields, contributionMessage, headerMessage, type PartyId } from '@secagg/schema';
 import { decodeCbor } from '../cbor.mjs';
 import { domainHash, domainMessage } from '../crypto.mjs';
@@ -29,6 +31,8 @@ export interface Scenario {
   readonly dropped?: number;
   /** Number of members, counted from the end, that never answer. */
   readonly absent?: number;
+  /** Whether the epoch has no seat for the first candidate. */
+  readonly emptySeat?: boolean;
   /** Number of boxes that the first router corrupts. */
   readonly spoiled?: number;
   readonly quality?: boolean;
@@ -151,6 +155,7 @@ export const scenarios: readonly Scenario[] = [
     restored: true,
   },
   { name: 'withheld latencies', routers: 6, committee: { size: 4, threshold: 2 }, rho: 0.05, latencySamples: true },
+  { name: 'empty seat', routers: 6, committee: { size: 4, threshold: 2 }, rho: 0.5, emptySeat: true },
 ];
 
 const now = Date.UTC(2026, 0, 1);
@@ -165,6 +170,15 @@ function createSeededRandom(name: string): (length: number) => Uint8Array {
         .digest()
         .subarray(0, length),
     );
+}
+
+function startEpochWithEmptySeat({ coordinator, members }: LocalFleet): void {
+  const { state } = coordinator;
+  coordinator.commit(startEpoch(state, 86_400_000, now));
+  runCommittee(coordinator, members.slice(1), now);
+  const [setup] = state.epochs.values();
+  coordinator.commit({ events: proposeWithEmptySeat(state, setup), reply: undefined });
+  runCommittee(coordinator, members.slice(1), now);
 }
 
 /** @param asBefore whether to include the ciphertexts of excluded contributions, as earlier releases did */
@@ -192,7 +206,8 @@ export function generateTranscript(scenario: Scenario, asBefore = false): Map<st
       },
     }),
   });
-  fleet.startEpoch(now);
+  if (scenario.emptySeat) startEpochWithEmptySeat(fleet);
+  else fleet.startEpoch(now);
   const keys = Array.from({ length: scenario.keys ?? 2 }, (_, k) =>
     k === 0 ? ':odd:name:chat' : `model-${k < 10 ? k : `x${1000 + k}`}:8b:chat`,
   );

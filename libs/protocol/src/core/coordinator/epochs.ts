@@ -9,10 +9,11 @@ import {
   seatMessage,
   SecaggError,
   type Signed,
+  unlessRefused,
 } from '@secagg/schema';
 import { refuseSecond } from '../../accountability/evidence/verify-evidence';
 import { ensure } from '../checks/check';
-import { isCurrent, serveTogether, type VerifiedEpoch } from '../epoch/verified-epoch';
+import { isCurrent, minCommitteeSize, serveTogether, type VerifiedEpoch } from '../epoch/verified-epoch';
 import { certificateOf } from '../fleet/fleet-view';
 import { checkFresh } from '../fleet/freshness';
 import { type Step } from '../role';
@@ -42,7 +43,7 @@ export function startEpoch(
     threshold: policy.committee.threshold,
     sealing_suite: policy.sealing_suites[0],
     not_after_ms: nowMs + Math.min(lifetimeMs, policy.committee.max_epoch_ms),
-    candidates: selectCandidates(state),
+    candidates: omitLastNonSigner(state, selectCandidates(state)),
   };
   return { events: [{ type: 'epoch-started', terms }], reply: terms };
 }
@@ -62,6 +63,18 @@ function selectCandidates(state: CoordinatorState): readonly PartyId[] {
     if (serveTogether(state.view, promising).length >= size) return promising;
   }
   return candidates;
+}
+
+/**
+ * Leaves a seat empty rather than offering it to a member that did not sign the previous attempt. The attempt after
+ * this one asks that member again, so a member that was slow once can still replace another that has failed.
+ */
+function omitLastNonSigner(state: CoordinatorState, candidates: readonly PartyId[]): readonly PartyId[] {
+  const { committee } = state.view.policy;
+  const previous = state.epochs.get(newestEpoch(state));
+  if (previous?.members.length !== committee.size || minCommitteeSize(committee) === committee.size) return candidates;
+  const others = candidates.filter((id) => !previous.members.includes(id) || previous.signatures.has(id));
+  return serveTogether(state.view, others).length >= minCommitteeSize(committee) ? others : candidates;
 }
 
 /** Counts how often each candidate took a seat but failed to sign since the last complete epoch. */
@@ -107,17 +120,35 @@ export function receiveSeat(state: CoordinatorState, signed: Signed, nowMs: numb
     const problem = `${party} has already taken a different seat in this epoch`;
     refuseSecond('epoch.one_list', state.view, accusation, 'duplicate', problem, at);
   }
-  // The committee is already full.
+  // The member list has already been proposed.
   if (epoch.body) return noChange;
   const events: CoordinatorEvent[] = [{ type: 'seat-taken', seat: signed }];
-  const seats = new Map([...epoch.seats, [party, { signed, seat }]]);
-  const seated = new Set(serveTogether(state.view, [...seats.keys()]));
-  if (seated.size === state.view.policy.committee.size) {
-    const members = [...seats.values()].flatMap(({ seat: taken }) => (seated.has(taken.member) ? [taken] : []));
+  const members = selectSeats(state, new Map([...epoch.seats, [party, { signed, seat }]]));
+  if (members.length === state.view.policy.committee.size)
     events.push({ type: 'epoch-proposed', ...at, body: proposedBody(state.view.fleet, epoch.terms, members) });
-  }
   return { events, reply: undefined };
 }
+
+function selectSeats({ view }: CoordinatorState, seats: EpochState['seats']): Seat[] {
+  const seated = new Set(serveTogether(view, [...seats.keys()]));
+  return [...seats.values()].flatMap(({ seat }) => (seated.has(seat.member) ? [seat] : []));
+}
+
+/**
+ * Proposes the member list of a setup without waiting for its last seat. Returns no event if a list has already been
+ * proposed, or if the policy does not allow a committee of the members that have taken a seat.
+ */
+export function proposeWithEmptySeat(state: CoordinatorState, { terms, seats, body }: EpochState): CoordinatorEvent[] {
+  const members = selectSeats(state, seats);
+  if (body || members.length !== minCommitteeSize(state.view.policy.committee)) return [];
+  return [{ type: 'epoch-proposed', epoch: terms.epoch, body: proposedBody(state.view.fleet, terms, members) }];
+}
+
+/** Returns the candidates that have a valid committee certificate and have not been excluded for misbehaviour. */
+export const listEligibleCandidates = (state: CoordinatorState, nowMs: number): PartyId[] =>
+  state.view.policy.committee.candidates.filter(
+    (id) => unlessRefused(() => certificateOf(state.view, id, 'committee', nowMs)) && !isExcluded(state, id),
+  );
 
 function checkTerms(terms: EpochTerms, seat: Seat): void {
   const same =

@@ -2,7 +2,7 @@
 import { identityPublicKey } from '@secagg/crypto';
 import { type ClusterPolicy, type NotReady, type Role, SecaggError, unlessRefused } from '@secagg/schema';
 import { type Identity, sameBytes } from '../wire/documents';
-import { serveTogether } from '../epoch/verified-epoch';
+import { minCommitteeSize, serveTogether } from '../epoch/verified-epoch';
 import { certificateOf, type FleetView, ownKey } from './fleet-view';
 import { freshnessProblem, type FreshnessStatus } from './freshness';
 
@@ -79,8 +79,8 @@ export function documentProblems(
       reason: 'documents_stale',
       detail: stale,
       action:
-        'publish the latest policy and roster with a new freshness statement (secagg fleet freshness sign, ' +
-        'secagg fleet publish)',
+        'publish the latest policy and roster with a new freshness statement (secagg fleet maintain, or ' +
+        'secagg fleet freshness sign and secagg fleet publish)',
     });
   return problems;
 }
@@ -95,17 +95,19 @@ export const clusterUnknown = (view: FleetView, cluster: string, setting: string
 
 /**
  * Reports parties that the policy names but the roster lacks, and whether too few candidates remain to form a
- * committee.
+ * committee. A missing candidate is not reported if the others can form a committee.
  */
 export function nameProblems(
   view: FleetView,
   cluster: Pick<ClusterPolicy, 'members'>,
   nowMs: number,
 ): NotReady<'members_unknown' | 'too_few_candidates'>[] {
-  const { candidates, size, max_per_organisation: most } = view.policy.committee;
-  const unknown = [...new Set([...cluster.members, ...candidates])].filter((id) => !view.certificates.has(id));
+  const { candidates, max_per_organisation: most } = view.policy.committee;
+  const needed = minCommitteeSize(view.policy.committee);
   const certified = candidates.filter((id) => unlessRefused(() => certificateOf(view, id, 'committee', nowMs)));
   const eligible = serveTogether(view, certified);
+  const required = new Set([...cluster.members, ...(eligible.length < needed ? candidates : [])]);
+  const unknown = [...required].filter((id) => !view.certificates.has(id));
   const problems: ReturnType<typeof nameProblems> = [];
   if (unknown.length > 0)
     problems.push({
@@ -113,13 +115,13 @@ export function nameProblems(
       detail: `the policy names parties that are not on the roster: ${formatIds(unknown)}`,
       action: 'issue their certificates and publish a roster, or publish a policy that does not name them',
     });
-  if (eligible.length < size)
+  if (eligible.length < needed)
     problems.push({
       reason: 'too_few_candidates',
       detail:
-        `the committee needs ${size} members, but only ${eligible.length} candidates in the policy have a valid ` +
+        `the committee needs ${needed} members, but only ${eligible.length} candidates in the policy have a valid ` +
         `committee certificate${most === undefined ? '' : ' and fit within the per-organisation limit'}`,
-      action: 'issue committee certificates to the candidates or name other candidates, then publish the documents',
+      action: 'admit the missing candidates, or name others (secagg fleet policy --candidates, secagg fleet publish)',
     });
   return problems;
 }
