@@ -15,8 +15,11 @@ function createChecks(members: number, size: number, threshold: number) {
   if (!certificate) throw new Error('the epoch is incomplete');
   const { policy } = fleet.view;
   const view = { ...fleet.view, policy: { ...policy, committee: { ...policy.committee, size } } };
+  const parties = new Map(
+    [...view.certificates].map(([id, party]) => [id, { ...party, public_key: Buffer.from(party.public_key) }]),
+  );
   const bytes = Buffer.from(epochCertificateMessage.encode(certificate));
-  return [() => verifyEpoch(view, certificate, NOW), () => openEpoch(view, bytes, NOW)];
+  return [() => verifyEpoch(view, certificate, NOW), () => openEpoch({ ...view, parties }, bytes, NOW)];
 }
 
 it.each([
