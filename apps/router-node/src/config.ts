@@ -6,6 +6,7 @@ import { limitsSchema } from '@secagg/http';
 import { SCORED_SHARE } from '@secagg/priors/internal';
 import { clusterHash, partyId } from '@secagg/schema';
 import { signalDeclarationFields } from '@secagg/schema/internal';
+import { DEFAULT_NODE_LIMITS } from '@secagg/protocol/internal';
 import { z } from 'zod';
 import { checkFeatureSettings, featureSettings } from './features/settings';
 
@@ -79,14 +80,13 @@ const settings = z.strictObject({
     .number()
     .positive()
     .max(1000)
-    .default(0.1)
+    .default(DEFAULT_NODE_LIMITS.maxRoundRho)
     .describe('Maximum worst-case privacy cost of one round, as zCDP rho.'),
   budgetRho: z
     .number()
     .positive()
     .max(4000)
-    // Slightly above the usual policy budget (epsilon 8 at delta 10^-6), so that the policy is the binding limit.
-    .default(1.06)
+    .default(DEFAULT_NODE_LIMITS.budgetRho)
     .describe("Privacy budget for this node's data across all clusters, as zCDP rho per budgetWindowDays."),
   budgetProtects: z
     .enum(['window', 'event'])
@@ -96,7 +96,7 @@ const settings = z.strictObject({
         '(`event`, which the fleet policy must also select).',
     ),
   budgetWindowDays: count(0, 36_500)
-    .default(30)
+    .default(DEFAULT_NODE_LIMITS.budgetWindowDays)
     .describe('Length in days of the window that budgetRho applies to. Use 0 for a lifetime budget.'),
   budgetDelta: z
     .number()

@@ -2,7 +2,7 @@
 export { canBeAccidental } from './accountability/evidence/verify-evidence';
 export { listEligibleCandidates, proposeWithEmptySeat } from './core/coordinator/epochs';
 export { minCommitteeSize } from './core/epoch/verified-epoch';
-export { whileCounted } from './core/round/budget';
+export { DEFAULT_NODE_LIMITS, whileCounted } from './core/round/budget';
 export { isCheaperThanPad } from './core/round/choose-suite';
 export { isSameDecision } from './core/round/decision';
 export { getSampling, PPM } from './core/round/privacy';

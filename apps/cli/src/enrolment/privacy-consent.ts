@@ -1,7 +1,7 @@
 /** States the privacy guarantee of the fleet that a node joins, and records what the node's owner accepts. */
 import { rhoToEpsilon, unitsToRho } from '@secagg/dp-noise';
 import { clusterBudget, type FleetView, protectionStatement } from '@secagg/protocol';
-import { getDrawnEpsilonLimit } from '@secagg/protocol/internal';
+import { DEFAULT_NODE_LIMITS, getDrawnEpsilonLimit } from '@secagg/protocol/internal';
 import { type ClusterPolicy } from '@secagg/schema';
 import { type PrivacyUnit } from '@secagg/schema/internal';
 import { positive } from '../parse';
@@ -29,11 +29,23 @@ function readTerms(view: FleetView, policy: ClusterPolicy, settings: NodeSetting
   };
 }
 
-/** Adds the current policy's limit to a new member's settings, so that a later policy cannot exceed it unnoticed. */
+/**
+ * Adds the current policy's limits to a new member's settings, so that a later policy cannot exceed them unnoticed. It
+ * never relaxes a default, and retains the owner's own settings.
+ */
 export function recordConsent(view: FleetView, policy: ClusterPolicy, settings: NodeSettings): NodeSettings {
   const { unit, drawn, toEpsilon } = readTerms(view, policy, settings);
-  if (unit !== 'request') return settings;
-  return { ...settings, maxDrawnEpsilon: settings.maxDrawnEpsilon ?? drawn ?? toEpsilon(policy.max_round_rho_units) };
+  const { max_round_rho_units: round, budget_rho_units: budget, budget_window_days: days } = policy;
+  // The settings must be positive, but a policy for rounds without noise may have limits of zero.
+  const toRho = (units: number, max: number): number => Math.min(unitsToRho(Math.max(1, units)), max);
+  const limits = {
+    maxRoundRho: toRho(round, DEFAULT_NODE_LIMITS.maxRoundRho),
+    budgetRho: toRho(budget, DEFAULT_NODE_LIMITS.budgetRho),
+    budgetWindowDays: days === 0 ? 0 : Math.max(days, DEFAULT_NODE_LIMITS.budgetWindowDays),
+    ...(unit === 'request' && { maxDrawnEpsilon: drawn ?? toEpsilon(round) }),
+  };
+  const missing = Object.entries(limits).filter(([name]) => settings[name] === undefined);
+  return { ...settings, ...Object.fromEntries(missing) };
 }
 
 export function describeGuarantee(view: FleetView, policy: ClusterPolicy, settings: NodeSettings): string[] {
@@ -43,7 +55,8 @@ export function describeGuarantee(view: FleetView, policy: ClusterPolicy, settin
   const lines = [
     protectionStatement(budget, unit),
     `The policy allows epsilon ${toEpsilon(round)} per round and a budget of epsilon ${toEpsilon(budget.units)}, at ` +
-      `delta ${delta}. A later policy can raise these values only up to your settings maxRoundRho and budgetRho.`,
+      `delta ${delta}. A later policy cannot exceed your settings maxRoundRho, budgetRho and budgetWindowDays, ` +
+      'in which a new node records these limits unless its defaults are stricter.',
     `Epsilon compares one ${unit}'s data with its absence. Between two different values of that data, an ordinary ` +
       `round has an epsilon of at most ${toEpsilon(MAX_CHANGED_FACTOR * round)}.`,
   ];

@@ -221,3 +221,9 @@ export const restoredLedger = ({ open, settled, latestRounds, latestDay }: Store
     { open: new Map(open), settled: new Map(settled), latestRounds: new Map(latestRounds), latestDay },
     LONGEST_CHARGE_DAYS,
   );
+
+/**
+ * The limits of a node whose settings name none. The budget is slightly above the usual policy's (epsilon 8 at delta
+ * 10^-6), so that the policy is the binding limit.
+ */
+export const DEFAULT_NODE_LIMITS = { maxRoundRho: 0.1, budgetRho: 1.06, budgetWindowDays: 30 } as const;
