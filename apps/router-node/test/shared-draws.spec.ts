@@ -31,7 +31,12 @@ const folder = useTestFolder();
 let store: SharingStore;
 let call: Payload;
 
-const createCalls = (count: number): Payload[] => Array.from({ length: count }, (_, i) => createPayload(i));
+const withKey = (payload: Payload, key: string) => ({
+  ...payload,
+  metadata: { ...payload.metadata, user_api_key_hash: key },
+});
+const createCalls = (count: number): Payload[] =>
+  Array.from({ length: count }, (_, i) => withKey(createPayload(i), `key-${i}`));
 const reportByHook = (secagg = {}) => store.report({ ...call, metadata: {}, secagg });
 
 /** Level 0 is the innermost span, and only that span knows the response. */
@@ -194,12 +199,12 @@ it('counts a batch in which a caller sent an object as n', async () => {
   expect(await store.runRound()).toEqual({ [PAIR]: WIN, ...ONE_ORDINARY_ROW });
 });
 
-it("counts the gateway's failed attempt and its retry as two requests", async () => {
+it("does not draw the gateway's retry of a failed attempt", async () => {
   mockRandom = () => 0.9;
   await compare({ ...call, id: 'call', litellm_call_id: 'call', status: 'failure', startTime: call.startTime - 1 });
   mockRandom = () => 0;
   await compare({ ...call, litellm_call_id: 'call' });
-  expect(await store.runRound()).toEqual({ [PAIR]: WIN, ...ONE_ORDINARY_ROW });
+  expect(await store.runRound()).toEqual(ONE_ORDINARY_ROW);
 });
 
 describe.each([
@@ -362,7 +367,7 @@ it('retains every comparison among 40,000 requests in a full store and round', a
 
 it("counts comparisons first towards a requester's limit", async () => {
   await store.restart({ requestsPerRequester: 1 });
-  await compare([{ ...call, messages: [] }, ...createCalls(3)]);
+  await compare([{ ...call, messages: [] }, createPayload(1), createPayload(2)]);
   expect(await store.runRound()).toEqual({ [PAIR]: WIN });
 });
 

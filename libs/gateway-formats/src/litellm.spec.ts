@@ -66,6 +66,7 @@ it('maps a payload to an observation without the prompt or response', () => {
   const row = map();
   expect(row).toEqual({
     kind: 'observation',
+    keyHash: 'hash',
     observation,
     dropped: [],
     taskOrigin: 'given',

@@ -47,15 +47,17 @@ export function mapPayload(value: unknown, { names, countRateLimits, hasOwnMark 
   const callId = toRequestId(payload.litellm_call_id) ?? toRequestId(payload.call_id);
   const id = toRequestId(payload.id) ?? callId;
   const times = readTimes(payload);
-  return callRow({
+  const keyHash = toRequesterId(metadata?.user_api_key_hash);
+  const row = callRow({
     name: readName(payload, names),
     success,
     times,
-    requester: toRequesterId(payload.end_user) ?? toRequesterId(metadata?.user_api_key_hash),
+    requester: toRequesterId(payload.end_user) ?? keyHash,
     // LiteLLM reports no meaningful cost for a failed call.
     given: { cost_usd: isAnswered ? readCost(payload, tokens) : undefined, tokens },
     ids: id === undefined ? undefined : idsOfLitellm(id, times, callId, readReturnedIds(hook)),
   });
+  return { ...row, keyHash, attempt: callId === undefined ? undefined : { callId, ...times } };
 }
 
 /** Returns the model and the task under which a call counts. */

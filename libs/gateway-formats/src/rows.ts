@@ -16,6 +16,10 @@ export interface ObservationRow {
   readonly observation: RewardObservation;
   /** Identifies the request. Without ids, the node cannot detect duplicates. */
   readonly ids?: RequestIds;
+  /** LiteLLM gives the retries and fallbacks of a call the same call id, which the caller can choose. */
+  readonly attempt?: CallTimes & { readonly callId: string };
+  /** Identifies the gateway key that authenticated the call. */
+  readonly keyHash?: string;
   /** The values that were reported but unusable. */
   readonly dropped?: readonly OptionalValue[];
   readonly taskOrigin?: TaskOrigin;

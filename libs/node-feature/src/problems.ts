@@ -17,6 +17,7 @@ export function listProblems(status: Status, features: readonly Feature[], resto
     ...checkMembership(status),
     ...checkNames(status),
     ...checkMarks(status),
+    ...checkAttempts(status),
     ...convertWarnings(status),
     ...(status.signals?.notes ?? []).map(({ code, ...note }) => ({ reason: code, ...note, severity: 'note' as const })),
   ];
@@ -94,6 +95,21 @@ function checkNames({ names, missing_keys: missing, observations }: Status): Pro
         (mostCommon ? ` (most often ${mostCommon[0]})` : ''),
       action: "map them to the fleet's names in `aliasesFile`",
       command: 'secagg names --help',
+    },
+  ];
+}
+
+function checkAttempts({ reports }: Status): Problem[] {
+  const attempts = reports?.later_attempts;
+  if (!attempts) return [];
+  return [
+    {
+      reason: 'later_attempts',
+      detail:
+        `since it started, the node has kept ${attempts} ${attempts === 1 ? 'attempt' : 'attempts'} out of rounds, ` +
+        'because each call counts once',
+      action: 'this is expected for retries and fallbacks; otherwise, check that no caller reuses an x-litellm-call-id',
+      severity: 'note',
     },
   ];
 }

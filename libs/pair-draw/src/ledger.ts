@@ -25,6 +25,10 @@ interface DrawConditions {
   /** Days since the Unix epoch. */
   day: number;
   eligibleToday: number;
+  /** Today's eligible requests that were within both limits, by caller. */
+  admittedByCaller?: Record<string, number>;
+  /** Today's eligible requests above their caller's limit. They do not count towards the node's limit. */
+  aboveCallerLimit?: number;
 }
 
 export interface Ledger extends DrawConditions {
@@ -63,7 +67,8 @@ export function startDay(ledger: Ledger, nowMs: number): Ledger {
   const day = Math.floor(nowMs / DAY_MS);
   if (day === ledger.day || day === ledger.day - 1) return ledger;
   const yesterday = day === ledger.day + 1 ? ledger.eligibleToday : 0;
-  return { ...ledger, day, eligibleToday: 0, eligibleYesterday: day - 1 > ledger.startedDay ? yesterday : null };
+  const today = { day, eligibleToday: 0, admittedByCaller: {}, aboveCallerLimit: 0 };
+  return { ...ledger, ...today, eligibleYesterday: day - 1 > ledger.startedDay ? yesterday : null };
 }
 
 /** Prompts are never stored, so a restart fails the pending comparisons. Their unknown cost counts as `maxUsd` each. */
@@ -76,27 +81,36 @@ export function resumeLedger(ledger: Ledger, maxUsd: number): void {
 export const findWatchedPair = ({ round }: DrawConditions, { names }: Pair): string | undefined =>
   round?.pairs.find(({ first, second }) => first === names[0] && second === names[1])?.key;
 
+const isBelowDailyLimit = ({ eligibleToday, aboveCallerLimit = 0 }: DrawConditions, rules: DrawRules): boolean =>
+  eligibleToday - aboveCallerLimit < DAILY_LIMIT_FACTOR * rules.dailyRequests;
+
 /** Returns `drawing`, or the reason why the next eligible request cannot be drawn. */
 export function getDrawState(conditions: DrawConditions, rules: DrawRules, nowMs: number): DrawState {
-  const { round, eligibleToday } = conditions;
+  const { round } = conditions;
   // Without rounds, the owner would pay for rows that expire.
   if (!round || nowMs - round.atMs > rules.retentionMs) return 'no_round';
   if (!rules.pairs.some((pair) => findWatchedPair(conditions, pair))) return 'no_pair';
-  return round.obstacle ?? (eligibleToday < DAILY_LIMIT_FACTOR * rules.dailyRequests ? 'drawing' : 'daily_limit');
+  return round.obstacle ?? (isBelowDailyLimit(conditions, rules) ? 'drawing' : 'daily_limit');
 }
 
 /**
- * Counts an eligible request, whatever its coin.
- * @param pair the drawn pair, if the coin selected the request
+ * Counts an eligible request, whatever its coin. One caller may supply the whole configured traffic, so the limit does
+ * not affect a gateway with a single key on a usual day.
+ * @param request its caller, and the drawn pair if the coin selected it
  * @returns the key of the comparison's row, if the draw is carried out
  */
 export function countEligible(
   conditions: DrawConditions,
   rules: DrawRules,
-  pair: Pair | undefined,
+  request: { readonly caller: string; readonly pair: Pair | undefined },
   nowMs: number,
 ): string | undefined {
-  const isDrawn = pair !== undefined && getDrawState(conditions, rules, nowMs) === 'drawing';
+  const { caller, pair } = request;
+  const admitted = (conditions.admittedByCaller ??= {});
+  const isBelowCallerLimit = (admitted[caller] ?? 0) < rules.dailyRequests;
+  const isDrawn = pair !== undefined && isBelowCallerLimit && getDrawState(conditions, rules, nowMs) === 'drawing';
+  if (!isBelowCallerLimit) conditions.aboveCallerLimit = (conditions.aboveCallerLimit ?? 0) + 1;
+  else if (isBelowDailyLimit(conditions, rules)) admitted[caller] = (admitted[caller] ?? 0) + 1;
   conditions.eligibleToday += 1;
   return isDrawn ? findWatchedPair(conditions, pair) : undefined;
 }

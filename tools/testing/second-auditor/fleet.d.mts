@@ -4,3 +4,5 @@ export function openFleet(
   trustedKey: Buffer,
   files: { readonly policy: Buffer; readonly roster: Buffer },
 ): { readonly policy: object; readonly roster: object };
+
+export function openEpoch(documents: object, bytes: Buffer, roundTime: number): object;

@@ -60,7 +60,7 @@ export class Intake {
   flush(): boolean {
     const group: Pending[] = [];
     const replies: (() => void)[] = [];
-    const { unlistedSkipped, unverifiedMarks } = this.rows;
+    const { unlistedSkipped, unverifiedMarks, laterAttempts } = this.rows;
     try {
       this.tables.durably('observations-accepted', () => {
         for (let bytes = 0; bytes < BYTES_PER_COMMIT;) {
@@ -80,7 +80,7 @@ export class Intake {
       this.tables.features.notify({ kind: 'committed' });
       for (const reply of replies) reply();
     } catch (error) {
-      Object.assign(this.rows, { unlistedSkipped, unverifiedMarks });
+      Object.assign(this.rows, { unlistedSkipped, unverifiedMarks, laterAttempts });
       this.rows.recount();
       this.tables.features.notify({ kind: 'rolledBack' });
       // If the transaction could not begin, reject everything pending. Otherwise the caller would retry forever.

@@ -43,6 +43,8 @@ export interface StoreStatus {
   readonly unlistedSkipped: number;
   /** The number of calls that an unverified mark has kept out of rounds since startup. */
   readonly unverifiedMarks: number;
+  /** The number of retries and fallbacks that have stayed out of rounds since startup. */
+  readonly laterAttempts: number;
   /** The number of observations that expired before a round used them, counted from startup. */
   readonly expired: number;
   /** The unlisted model–task pairs with the most waiting observations. Empty until a catalogue is known. */

@@ -285,6 +285,7 @@ export class ObservationService {
         isFullOfUnlisted: this.intake.rows.isFullOfUnlisted,
         unlistedSkipped: this.intake.rows.unlistedSkipped,
         unverifiedMarks: this.intake.rows.unverifiedMarks,
+        laterAttempts: this.intake.rows.laterAttempts,
         expired: this.expired,
         missingKeys: Object.fromEntries(missing.sort(([a], [b]) => (a < b ? -1 : 1))),
         claims: claims.all(),

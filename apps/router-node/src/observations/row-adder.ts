@@ -8,6 +8,7 @@ import { type IncomingRow, type ObservationRow as ReportedRow, type RowOutcome }
 import { type AddedRequest } from '@secagg/node-feature/worker';
 import { type RewardObservation, signalKey } from '@secagg/schema';
 import { isWatchKey } from '@secagg/schema/internal';
+import { excludeLaterAttempts } from '../store/call-attempts';
 import { type ObservationTables } from '../store/observation-tables';
 import { type ObservationRow } from '../store/observations';
 import { type UnsampledRequest } from '../store/unsampled-requests';
@@ -25,6 +26,7 @@ export type IntakeTables = Pick<
 export class RowAdder {
   unlistedSkipped = 0;
   unverifiedMarks = 0;
+  laterAttempts = 0;
   /** Cached numbers of waiting rows. Undefined if they have to be counted again. */
   private cachedCounts: { listed: number; unlisted: number } | undefined;
 
@@ -115,7 +117,9 @@ export class RowAdder {
     });
     write();
     for (const [{ own: name }, row] of routedDuplicates) this.markRouted(reports.first([name]), row);
-    if (this.tables.pairDraws.admit(rows) > 0) this.cachedCounts = undefined;
+    const { later, removed } = excludeLaterAttempts(this.tables, rows, nowMs);
+    this.laterAttempts += removed;
+    if (this.tables.pairDraws.admit(rows, later) > 0) this.cachedCounts = undefined;
     trial.save();
     reservoir.countOmitted(omitted);
     waiting.listed += sampled.length;

@@ -116,7 +116,8 @@ export class ReportedRequests {
     this.hasOld = this.database.get('SELECT 1 FROM reported_request WHERE request < ? LIMIT 1', MARK) !== undefined;
   }
 
-  private known(names: readonly string[]): Reports {
+  /** Looks up names with one statement. */
+  known(names: readonly string[]): Reports {
     return new Reports(this.database, this.hash, this.hasOld, names, (duplicate) => this.absorb(duplicate));
   }
 

@@ -1,4 +1,4 @@
-/** Keeps the ordinary row of a call out of rounds if another report shows that the call was routed, or draws it. */
+/** Keeps the ordinary row of a request out of rounds if the request was routed, was drawn, or is a later attempt. */
 import { type Database } from '@secagg/journal/sqlite';
 import { type ObservationTable } from './observations';
 

@@ -14,6 +14,11 @@ import { COIN_RANGE } from './ranking-ids';
 import { type ReportedRequests } from './reported-requests';
 import { type RoutedRequests } from './routed-requests';
 
+type IdentifiedRow = ObservationRow & Required<Pick<ObservationRow, 'ids'>>;
+
+/** Gateway keys share 4,096 counters by a secret hash, so that the ledger stays small with any number of keys. */
+const CALLER_HASH_LENGTH = 2;
+
 export class SharedComparisons implements PairDraws {
   /** The eligible reports in progress, with the draw of those that the coin selected. */
   private readonly eligible = new WeakMap<Row, draws.Draw | undefined>();
@@ -36,17 +41,22 @@ export class SharedComparisons implements PairDraws {
     if (draw !== 'ineligible') this.eligible.set(row, draw === 'not_drawn' ? undefined : draw);
   }
 
-  /** Carries out the draws of reports that were just added, in the same transaction. @returns their number */
-  admit(added: readonly Row[]): number {
+  /**
+   * Carries out the draws of reports that were just added, in the same transaction, and returns their number.
+   * @param laterAttempts reports whose coin is discarded, because their call has had one
+   */
+  admit(added: readonly Row[], laterAttempts: ReadonlySet<Row>): number {
     const { rules } = this;
-    const rows = rules ? added.filter((row): row is Required<ObservationRow> => this.eligible.has(row)) : [];
+    const rows = rules ? added.filter((row): row is IdentifiedRow => this.eligible.has(row)) : [];
     if (!rules || rows.length === 0) return 0;
     const { observations, requests, routed } = this.tables;
     const [ledger, nowMs] = [this.load(), this.now()];
     const before = ledger.drawn;
     for (const [row, request] of requests.selectOnce(rows, 'eligible', nowMs)) {
+      if (laterAttempts.has(row)) continue;
       const draw = this.eligible.get(row);
-      const key = draws.countEligible(ledger, rules, draw?.pair, nowMs);
+      const caller = observations.hash(`gateway key ${row.keyHash ?? ''}`).slice(0, CALLER_HASH_LENGTH);
+      const key = draws.countEligible(ledger, rules, { caller, pair: draw?.pair }, nowMs);
       if (!draw || key === undefined || !routed.replace(request, observations.nextId)) continue;
       const empty = { ...splitSignalKey(key), success: true, latency_s: 0, requester: row.observation.requester };
       // The draw is below those of trial rows, so a full store or round takes the row first.

@@ -180,6 +180,8 @@ export const routerNodeStatusSchema = z.looseObject({
       rejected: z.record(z.string(), z.int().min(0)),
       /** The calls that stay out of rounds because of a comparison's or judge's mark that the node cannot verify. */
       unverified_marks: z.int().min(0).optional(),
+      /** The retries and fallbacks that stay out of rounds, because another attempt of their call counts. */
+      later_attempts: z.int().min(0).optional(),
       /** Human-readable notes on problems that an operator should check. */
       notes: z.array(z.string()),
     })

@@ -46,6 +46,9 @@ export function describeSharing({ counts, rules, judge, nowMs }: SharingFacts): 
     summary:
       `Shared comparisons: ${drawn} drawn, ${completed} completed, ${contributed} contributed and ${failures} failed` +
       `${failures > 0 ? ` (${reasons.join(', ')})` : ''}, for ${formatDollars(spentUsd)}.` +
+      (counts.aboveCallerLimit
+        ? ` Requests above their key's daily limit, which are not drawn: ${counts.aboveCallerLimit}.`
+        : '') +
       (state === 'drawing' ? '' : ` Drawing is paused, because ${PAUSES[state]}.`),
     pairs: pairs.map(({ names }) => [...names]),
     judge,

@@ -1,0 +1,76 @@
+/** Checks that a call enters rounds once, however many attempts LiteLLM logs. */
+import { createPayload } from '@secagg/testbed/mock-gateway';
+import { ORDINARY, SharingStore } from './support/sharing-store';
+import { useTestFolder } from './support/test-directory';
+
+const NO_SHARING = { shareModels: undefined };
+const folder = useTestFolder();
+let store: SharingStore;
+beforeEach(async () => {
+  store = new SharingStore(folder());
+  await store.open(NO_SHARING);
+  await store.runRound();
+});
+afterEach(() => store.service.close());
+
+/** The attempts at seconds 0 and 2 are in different five-minute intervals. */
+function attempt(second: number, status: number, change: object = {}) {
+  const startTime = 1_800_000_298 + second;
+  const failure = status !== 200 && { status: 'failure', error_information: { error_code: String(status) } };
+  const own = { id: `response-${second}`, litellm_call_id: 'call', startTime, endTime: startTime + 1 };
+  return { ...createPayload(0), ...own, ...failure, ...change };
+}
+const [failure, retry, success] = [attempt(0, 500), attempt(2, 500), attempt(4, 200)];
+
+async function count(...batches: object[][]) {
+  for (const batch of batches) await store.report(batch);
+  const { samples = 0, successes = 0 } = (await store.runRound())[ORDINARY] ?? {};
+  return { samples, successes };
+}
+
+it.each([
+  ['in one batch', [[failure, retry, success]]],
+  ['in reverse order', [[success, retry, failure]]],
+  ['separately', [[failure], [retry], [success]]],
+  ['after the success', [[success], [failure], [retry]]],
+  ['twice', [[success], [failure], [success, failure, retry], [retry, failure]]],
+])('counts one failure if the attempts arrive %s', async (_, batches) => {
+  expect(await count(...batches)).toEqual({ samples: 1, successes: 0 });
+  expect((await store.service.status()).laterAttempts).toBe(2);
+});
+
+it.each([
+  ['failure', failure, success],
+  ['success', success, failure],
+])('adds nothing after a restart if a round used the %s', async (_, first, second) => {
+  await count([first]);
+  await store.restart(NO_SHARING);
+  expect((await count([second])).samples).toBe(0);
+});
+
+it('links a retry that runs for an hour', async () => {
+  expect((await count([failure], [{ ...success, endTime: success.endTime + 3600 }])).samples).toBe(1);
+});
+
+it('counts the next attempt if the first is skipped', async () => {
+  expect(await count([attempt(0, 400), success])).toEqual({ samples: 1, successes: 1 });
+});
+
+it.each([
+  ['another key', attempt(4, 200, { metadata: { user_api_key_hash: 'other' } })],
+  ['a call ten minutes later', attempt(601, 200)],
+])('counts the same call id of %s separately', async (_, other) => {
+  expect(await count([failure], [other])).toEqual({ samples: 2, successes: 1 });
+});
+
+it('gives a call one draw for shared comparisons', async () => {
+  await store.restart({ shareDailyRequests: 50 });
+  expect((await count([failure], [success])).samples).toBe(0);
+  expect(await store.jobs.describe()).toMatchObject({ eligibleToday: 1, drawn: 1 });
+});
+
+it('limits the draws of a key whatever end users it names', async () => {
+  await store.restart({ shareDailyRequests: 50 });
+  await store.report(Array.from({ length: 120 }, (_, i) => ({ ...createPayload(i), end_user: `user-${i}` })));
+  expect(await store.jobs.describe()).toMatchObject({ drawn: 50, aboveCallerLimit: 70 });
+});
