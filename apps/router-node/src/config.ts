@@ -132,6 +132,13 @@ const settings = z.strictObject({
     .default(false)
     .describe('Join rounds that add no noise. Use this only for trials with data that needs no protection.'),
   ...signalDeclarationFields,
+  severalSenders: z
+    .boolean()
+    .describe(
+      'Set to true if several workers or replicas send precomputed signals, and no request is in two signals. ' +
+        'A retry must repeat the body or the Idempotency-Key header.',
+    )
+    .optional(),
 
   limits: limitsSchema({
     // The gateway is the only client, so the rate limits are generous.

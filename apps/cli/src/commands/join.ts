@@ -40,6 +40,7 @@ import {
   disjointPeriodsOption,
   pickDeclarations,
   rateDecimalsOption,
+  severalSendersOption,
 } from '../enrolment/signal-declarations';
 import { runNode } from '../programs';
 import { ignoreSecretsInGit, makeDirectory, replaceFile, withFileLock } from '../files';
@@ -76,6 +77,7 @@ const createCommand = () =>
     .option(...maxDrawnEpsilonOption)
     .option(...clusterHashOption)
     .option(...disjointPeriodsOption)
+    .option(...severalSendersOption)
     .option(...rateDecimalsOption)
     .option('--start', 'start the node after joining')
     .option(

@@ -3,6 +3,12 @@ import { ROUTED_REQUESTS_NOTE, signalDeclarationFields, type SignalDeclarations 
 import { count, rejectValue } from '../parse';
 import { type NodeSettings } from './node-directory';
 
+type NodeDeclarations = SignalDeclarations & { readonly severalSenders?: boolean | undefined };
+
+const RETRY_TERMS =
+  'the node recognises a retry by its Idempotency-Key header, or else by an identical body; a retry with a rebuilt ' +
+  'body must have the key of the first attempt, or its requests count twice and have less privacy';
+
 const { signalClusterHash, signalRateDecimals } = signalDeclarationFields;
 
 export const clusterHashOption = [
@@ -16,6 +22,12 @@ export const disjointPeriodsOption = [
   "declare that no request is in two of your router's reward signals",
 ] as const;
 
+export const severalSendersOption = [
+  '--several-senders',
+  'declare that several workers or replicas send reward signals, and that no request is in two signals; a retry ' +
+    'must repeat the body or the Idempotency-Key header',
+] as const;
+
 export const rateDecimalsOption = [
   '--signal-rate-decimals <n>',
   'declare that your router rounds the rates in its reward signals to this many decimal places',
@@ -23,12 +35,15 @@ export const rateDecimalsOption = [
 ] as const;
 
 /** Returns the declarations that were given, as settings of the node. */
-export const pickDeclarations = (options: SignalDeclarations): SignalDeclarations =>
-  Object.fromEntries(Object.entries(options).filter(([name]) => name in signalDeclarationFields));
+export const pickDeclarations = (options: NodeDeclarations): NodeDeclarations =>
+  Object.fromEntries(
+    Object.entries(options).filter(([name]) => name in signalDeclarationFields || name === 'severalSenders'),
+  );
 
-/** States the terms on which a node with the privacy unit `request` accepts signals. */
+/** States the terms on which a node accepts signals. */
 export function describeSignalTerms(settings: NodeSettings): string[] | undefined {
-  if ((settings.privacyUnit ?? 'request') !== 'request') return undefined;
+  const retries = settings.severalSenders ? [RETRY_TERMS] : undefined;
+  if ((settings.privacyUnit ?? 'request') !== 'request') return retries;
   const condition = `in precomputed signals, ${ROUTED_REQUESTS_NOTE.detail}; ${ROUTED_REQUESTS_NOTE.action}`;
   if (Object.keys(pickDeclarations(settings)).length === 0) return [condition];
   const fields =
@@ -37,5 +52,5 @@ export function describeSignalTerms(settings: NodeSettings): string[] | undefine
         'quality_samples and cost_samples in each signal'
       : 'rounded signals contribute only counts and success rates, and large counts are scaled down; the other ' +
         'fields need unrounded values, request_bounds, quality_samples and cost_samples';
-  return [fields, condition];
+  return [fields, condition, ...(retries ?? [])];
 }

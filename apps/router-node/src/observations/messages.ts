@@ -75,6 +75,7 @@ const SETTINGS = [
   'privacyUnit',
   'requestsPerRequester',
   'requestWindowHours',
+  'severalSenders',
   'shareDailyComparisons',
   'shareDailyRequests',
   'shareMaxPriceUsd',
