@@ -11,7 +11,13 @@ import {
   storedFreshness,
   verifyFleet,
 } from '@secagg/protocol';
-import { freshnessMessage, type FreshnessProof, freshnessProofMessage, rosterMessage } from '@secagg/schema';
+import {
+  type Certificate,
+  freshnessMessage,
+  type FreshnessProof,
+  freshnessProofMessage,
+  rosterMessage,
+} from '@secagg/schema';
 import { type FleetDirectory, normaliseSerials } from './fleet-directory';
 import { CommandError } from './output';
 
@@ -47,9 +53,23 @@ export function certify(
   return { serial: record.next_serial, path };
 }
 
+/** Issues a certificate with the same terms and lifetime, valid from now. */
+export function renewCertificate(directory: FleetDirectory, certificate: Certificate): void {
+  const { id, roles, organisation, public_key: publicKey, not_before_ms: fromMs, not_after_ms: endMs } = certificate;
+  // No command issues a certificate for less than a day, but a merge may have reissued one just before its expiry.
+  const days = Math.max(1, (endMs - fromMs - BACKDATED_MS) / DAY_MS);
+  certify(directory, directory.authority(), { id, roles, organisation, publicKey }, days);
+}
+
+export function listUnrevoked(directory: FleetDirectory): Certificate[] {
+  const revoked = new Set(directory.record().revoked_serials);
+  const issued = directory.certificates().map(({ certificate }) => certificate);
+  return issued.filter(({ serial }) => !revoked.has(serial));
+}
+
 /**
  * Signs the next roster and its freshness statement. The roster contains all certificates issued so far and revokes
- * those of the parties in `revoke`.
+ * those of the parties in `revoke`, whose invitations are also cancelled.
  * @throws CommandError if a party would be dropped from the roster without being revoked
  */
 export function signNextRoster(directory: FleetDirectory, revoke: readonly string[] = [], days = 365) {
@@ -57,9 +77,11 @@ export function signNextRoster(directory: FleetDirectory, revoke: readonly strin
   const before = directory.document('roster');
   const onRoster = directory.onRoster();
   const rosterIds = onRoster.map(({ id }) => id);
+  const invited = new Set(Object.values(directory.record().invitations ?? {}).map(({ id }) => id));
   const revoked = revoke.flatMap((id) => {
     const found = [...issued.map(({ certificate }) => certificate), ...onRoster].filter((each) => each.id === id);
-    if (found.length === 0) throw new CommandError(`${id} has no certificate${formatSuggestion(id, rosterIds)}`);
+    if (found.length === 0 && !invited.has(id))
+      throw new CommandError(`${id} has no certificate${formatSuggestion(id, rosterIds)}`);
     return found.map(({ serial }) => serial);
   });
   const ended = new Set([...directory.record().revoked_serials, ...revoked]);
@@ -78,12 +100,13 @@ export function signNextRoster(directory: FleetDirectory, revoke: readonly strin
   const roster = signRoster(directory.authority(), {
     version,
     issuedAtMs: now,
-    notAfterMs: now + days * DAY_MS,
+    notAfterMs: Math.round(now + days * DAY_MS),
     certificates: issued.map(({ signed }) => signed),
     revokedSerials: serials,
     handOvers: directory.handOvers(),
   });
   // Persist the revocations first, so that a crash cannot lose them.
+  directory.cancelInvitations(revoke);
   directory.revoke(serials);
   const file = directory.writeDocument('roster', roster);
   return {
@@ -95,10 +118,21 @@ export function signNextRoster(directory: FleetDirectory, revoke: readonly strin
   };
 }
 
+/** Returns when the policy's lifetime began. Signing it again with the same expiry does not shorten that lifetime. */
+export function getPolicyStart(directory: FleetDirectory): number {
+  const { issued_at_ms: issuedAtMs, not_after_ms: endMs } = directory.policy();
+  const validity = directory.record().policy_validity;
+  return validity?.until_ms === endMs ? validity.from_ms : issuedAtMs;
+}
+
 /** Applies the changes to the current policy and signs the result as the next version. */
 export function changePolicy(directory: FleetDirectory, authority: Authority, changes: Partial<PolicyTerms>): void {
   const { v: _v, fleet: _fleet, ...before } = directory.policy();
   const next = { ...before, version: before.version + 1, issued_at_ms: Date.now(), ...changes };
+  if (next.not_after_ms === before.not_after_ms) {
+    const validity = { from_ms: getPolicyStart(directory), until_ms: next.not_after_ms };
+    directory.writeRecord({ ...directory.record(), policy_validity: validity });
+  }
   directory.writeDocument('policy', signPolicy(authority, next));
 }
 

@@ -94,11 +94,16 @@ export function copyOwner(path: string, like: string): void {
 const UNTRACKED = ['# Private keys and service data', '*.key', '*.key.*', '*.new', '.lock', 'data/'];
 
 /** Adds .gitignore entries so that `git add .` skips the secrets in a directory. */
-export function ignoreSecretsInGit(directory: string): void {
+export function ignoreSecretsInGit(directory: string, otherSecrets: readonly string[] = []): void {
   const path = join(directory, '.gitignore');
   const before = existsSync(path) ? readFileSync(path, 'utf8') : '';
-  if (before.split('\n').includes('*.key')) return;
-  replaceFile(path, Buffer.from(`${before === '' ? '' : `${before.trimEnd()}\n`}${UNTRACKED.join('\n')}\n`));
+  const lines = before.split(/\r?\n/);
+  const added = [
+    ...(lines.includes('*.key') ? [] : UNTRACKED),
+    ...otherSecrets.filter((name) => !lines.includes(name)),
+  ];
+  if (added.length === 0) return;
+  replaceFile(path, Buffer.from(`${before === '' ? '' : `${before.trimEnd()}\n`}${added.join('\n')}\n`));
 }
 
 const LOCK_TIMEOUT_MS = 60_000;

@@ -1,9 +1,10 @@
 /**
- * The fleet directory, which stays offline on the authority's machine. It contains:
+ * The fleet directory, which stays on the authority's machine. It contains:
  * - authority.key: the authority's private key, with mode 0600
  * - authority.pub: its public key in hexadecimal, for configuring new parties. Former keys are authority-1.pub and so
  *   on.
  * - fleet.json: the fleet's name, next serial number, revoked serial numbers, and cluster ids with their salts
+ * - invitations.txt: the preapproved invitations, with mode 0600
  * - policy.cbor, roster.cbor: the latest signed documents
  * - .lock: an empty file that a command locks while it changes the directory
  * - freshness.cbor: the latest freshness statement
@@ -11,7 +12,7 @@
  * - parties/<id>/: files to give to the party: certificate.cbor, authority.pub, and identity.key unless the party
  *   generated its own
  */
-import { existsSync, readdirSync, readFileSync, renameSync } from 'node:fs';
+import { existsSync, readdirSync, readFileSync, renameSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { generateIdentityKey, identityPublicKey } from '@secagg/crypto';
 import { systemRandom } from '@secagg/host';
@@ -32,6 +33,7 @@ import {
   signedMessage,
 } from '@secagg/schema';
 import { z } from 'zod';
+import { INVITATION_FILE } from './enrolment/invitation-file';
 import {
   isWritten,
   jsonText,
@@ -44,6 +46,17 @@ import {
   writeSecret,
 } from './files';
 import { CommandError } from './output';
+
+const invitationSchema = z.strictObject({
+  id: z.string(),
+  roles: z.array(z.string()),
+  not_after_ms: z.int(),
+  /** The hash of the invitation's body. */
+  sha256: z.string(),
+  /** The maintainer approves only `preapproved` invitations, and no command approves `cancelled` ones. */
+  state: z.enum(['issued', 'preapproved', 'cancelled']),
+});
+export type InvitationRecord = z.infer<typeof invitationSchema>;
 
 const recordSchema = z.strictObject({
   fleet: z.string(),
@@ -60,6 +73,12 @@ const recordSchema = z.strictObject({
   coordinator: z.string().optional(),
   /** Maps the key of each used invitation to the key that it certified, in hexadecimal. */
   used_invitations: z.record(z.string(), z.string()).optional(),
+  /** The invitations that this directory issued, by their public keys in hexadecimal. */
+  invitations: z.record(z.string(), invitationSchema).optional(),
+  /** The options of the `fleet up` or `fleet init --nodes` that created the fleet. */
+  init_options: z.record(z.string(), z.string()).optional(),
+  /** The policy's original period of validity, if it has been signed again with the same expiry. */
+  policy_validity: z.strictObject({ from_ms: z.int(), until_ms: z.int() }).optional(),
   /** The chain of hand-overs from the first authority key to the current one, in hexadecimal. */
   hand_overs: z.array(z.string()).optional(),
 });
@@ -82,14 +101,34 @@ export class FleetDirectory {
     return withFileLock(this.path, change);
   }
 
-  create(authority: Authority): void {
-    // A key that has signed nothing was left by an interrupted `fleet init` and can be replaced.
-    if (existsSync(this.at('authority.key')) && (this.document('policy') || this.certificates().length > 0))
+  /** Returns false if the directory is new, or has only what an interrupted `fleet init` left. */
+  isInitialised(): boolean {
+    return (this.document('policy') !== undefined || this.certificates().length > 0) && !this.isUnfinished();
+  }
+
+  /** A fleet with recorded options is complete once its invitations are recorded. No node can have joined before. */
+  private isUnfinished(): boolean {
+    const record = this.findRecord();
+    if (!record?.init_options || record.invitations) return false;
+    return this.certificates().every(({ certificate: { id } }) => id === 'coordinator' || id === 'operator');
+  }
+
+  create(authority: Authority, options?: FleetRecord['init_options']): void {
+    if (existsSync(this.at('authority.key')) && this.isInitialised())
       throw new CommandError(`${this.path} already contains a fleet authority`);
+    if (this.isUnfinished())
+      for (const name of ['parties', 'policy.cbor', 'roster.cbor', 'freshness.cbor', INVITATION_FILE])
+        rmSync(this.at(name), { recursive: true, force: true });
     ignoreSecretsInGit(this.path);
     replaceSecret(this.at('authority.key'), authority.secretKey);
     this.writeAuthorityKey(authority.publicKey);
-    this.writeRecord({ fleet: authority.fleet, next_serial: 1, revoked_serials: [], clusters: {} });
+    this.writeRecord({
+      fleet: authority.fleet,
+      next_serial: 1,
+      revoked_serials: [],
+      clusters: {},
+      init_options: options,
+    });
   }
 
   authority(): Authority {
@@ -177,6 +216,14 @@ export class FleetDirectory {
   revoke(serials: readonly number[]): void {
     const record = this.record();
     this.writeRecord({ ...record, revoked_serials: normaliseSerials([...record.revoked_serials, ...serials]) });
+  }
+
+  /** Cancels every invitation that this directory has issued to these parties so far. */
+  cancelInvitations(ids: readonly string[]): void {
+    const record = this.record();
+    const cancelled = Object.values(record.invitations ?? {}).filter(({ id }) => ids.includes(id));
+    for (const invitation of cancelled) invitation.state = 'cancelled';
+    if (cancelled.length > 0) this.writeRecord(record);
   }
 
   /**

@@ -24,6 +24,8 @@ async function setUpAndRunNode(args: readonly string[]): Promise<void> {
   // Hide an invitation from the process list.
   process.title = `secagg ${args[0]}`;
   const child = fork(process.argv[1], [SET_UP_FOR_PARENT, ...args]);
+  // The variable only selects an invitation. It must not rename a node that has already joined.
+  if (args[0] === 'join') delete process.env.SECAGG_ID;
   let node: Parameters<typeof runNode> | undefined;
   child.on('message', (message) => {
     // Node.js and preloaded modules may send messages of their own.

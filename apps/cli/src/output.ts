@@ -28,6 +28,14 @@ export class CommandResult {
   ) {}
 }
 
+export interface WithWarnings {
+  readonly warnings?: string[];
+}
+
+/** Appends to the `warnings` of a JSON result, and omits the field if there are none. */
+export const addWarnings = (result: object, warnings: readonly string[]): WithWarnings =>
+  warnings.length === 0 ? result : { ...result, warnings: [...((result as WithWarnings).warnings ?? []), ...warnings] };
+
 /** An error that the user can fix. It is shown without a stack trace. */
 export class CommandError extends Error {
   override readonly name: string = 'CommandError';

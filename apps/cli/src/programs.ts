@@ -60,3 +60,15 @@ export async function runNode(config: string, notice = ''): Promise<void> {
   process.once('router-node:listening', () => process.stderr.write(notice));
   await runProgram('router-node');
 }
+
+/**
+ * Runs a coordinator in this process, and resolves to its local URL once it is listening. The coordinator ends the
+ * process if it fails or receives a signal.
+ */
+export async function runCoordinator(config: string): Promise<string> {
+  process.env.SECAGG_CONFIG = config;
+  delete process.env.SECAGG_FLEET_DIR;
+  const listening = new Promise<string>((resolve) => process.once('coordinator:listening', resolve));
+  await runProgram('coordinator');
+  return listening;
+}

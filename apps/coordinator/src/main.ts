@@ -37,6 +37,8 @@ async function main(): Promise<void> {
             );
           });
         if (isReloadPending) reload();
+        // `secagg fleet up` waits for this event.
+        (process as NodeJS.EventEmitter).emit('coordinator:listening', coordinator.url);
         return {
           close: () => {
             reload = () => undefined;

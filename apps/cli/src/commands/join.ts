@@ -1,8 +1,7 @@
 /** The `join` command, which turns an invitation into a node configuration on the invited router's machine. */
 import { existsSync } from 'node:fs';
-import { join as pathOf, resolve } from 'node:path';
-import { text as readAll } from 'node:stream/consumers';
-import { type CoordinatorClient, parseServiceUrl } from '@secagg/client';
+import { join as pathOf } from 'node:path';
+import { type CoordinatorClient, parseServiceUrl, pause } from '@secagg/client';
 import { shellQuote } from '@secagg/host';
 import { askToEnrol, type FleetView, hex, sameBytes, verifyFleet } from '@secagg/protocol';
 import {
@@ -11,13 +10,13 @@ import {
   enrolmentRequestMessage,
   invitationMessage,
   type InvitationToken,
-  type PartyId,
   SecaggError,
 } from '@secagg/schema';
 import { parseWatchKeys, type SignalDeclarations } from '@secagg/schema/internal';
 import { command } from '../command';
 import { collectModels } from '../compare/options';
 import { isCertified } from '../enrolment/approve';
+import { chooseDirectory, findJoinSource, hasUsed, type JoinSource } from '../enrolment/join-source';
 import {
   describeCeiling,
   getConfigPath,
@@ -31,9 +30,8 @@ import {
   STANDALONE_DIRECTORY,
   writeNodeSettings,
 } from '../enrolment/node-directory';
-import { partyKey } from '../enrolment/party-key';
 import { describeGuarantee, maxDrawnEpsilonOption, recordConsent } from '../enrolment/privacy-consent';
-import { parseAnyInvitation } from '../enrolment/short-invitation';
+import { checkNameIsFree, chooseEnrolmentKey } from '../enrolment/rejoin';
 import {
   clusterHashOption,
   describeSignalTerms,
@@ -42,6 +40,7 @@ import {
   rateDecimalsOption,
   severalSendersOption,
 } from '../enrolment/signal-declarations';
+import { isOutcomeUnknown } from '../failure';
 import { runNode } from '../programs';
 import { ignoreSecretsInGit, makeDirectory, replaceFile, withFileLock } from '../files';
 import { readAuthorityKey } from '../fleet-directory';
@@ -49,8 +48,10 @@ import { CommandError } from '../output';
 import { listenPort, oneOf, serviceUrl } from '../parse';
 import { withCoordinator } from '../services';
 import { describeSharing } from '../watch/describe-sharing';
-import { addSharingOptions, planOptIn, type SharingOptions } from '../watch/opt-in';
+import { addSharingOptions, listSharingOptions, planOptIn, type SharingOptions } from '../watch/opt-in';
 import { warnAboutRefill } from './policy-options';
+
+const RETRY_INTERVAL_MS = 2000;
 
 const createCommand = () =>
   command(
@@ -61,7 +62,8 @@ const createCommand = () =>
     .argument('<url>', 'URL of the coordinator', serviceUrl)
     .argument(
       '<invitation>',
-      'invitation from `secagg routers invite`, or - to read it from standard input',
+      'invitation from `secagg routers invite`, - to read it from standard input, or @FILE to select it from a ' +
+        'file by the node in --dir, SECAGG_ID, the name of --dir or the host name',
       (text: string) => text,
     )
     .option(
@@ -79,7 +81,7 @@ const createCommand = () =>
     .option(...disjointPeriodsOption)
     .option(...severalSendersOption)
     .option(...rateDecimalsOption)
-    .option('--start', 'start the node after joining')
+    .option('--start', 'start the node; a new node waits for the coordinator, and a joined node starts without it')
     .option(
       '--watch <models>',
       'compare these watched models for the fleet, at your cost and with the options below',
@@ -90,11 +92,9 @@ export const joinCommand = () =>
   addSharingOptions(createCommand()).action(async (url, invitation, { start, ...options }, output) => {
     // Hide the invitation from the process list.
     process.title = 'secagg join';
-    const token = parseAnyInvitation(invitation === '-' ? await readAll(process.stdin) : invitation);
-    // Only one of several concurrent commands may take over a standalone node.
-    const mayTakeOver = options.dir === undefined && isStandalone(readNodeSettings(STANDALONE_DIRECTORY));
-    const run = () => join(url, token, options);
-    const joined = await (mayTakeOver ? withFileLock(STANDALONE_DIRECTORY, run) : run());
+    const warn = (text: string): void => output.err(text);
+    const source = await findJoinSource(invitation, options, warn);
+    const joined = await (start ? joinToStart(url, source, options, warn) : joinOnce(url, source, options));
     if (!start) return { ...joined, start: formatStartCommand(joined.config) };
     output.out(JSON.stringify(joined, null, 2));
     output.err('starting the router-node; it will join rounds once its certificate is on the roster');
@@ -110,11 +110,75 @@ interface JoinOptions extends SignalDeclarations, SharingOptions {
   readonly unit?: 'example';
 }
 
+type Joined = { readonly config: string };
+
+async function joinOnce(url: string, source: JoinSource, options: JoinOptions): Promise<Joined> {
+  if (!source.token) return updateMember(url, source.joined, options);
+  // Only one of several concurrent commands may take over a standalone node.
+  const mayTakeOver = options.dir === undefined && isStandalone(readNodeSettings(STANDALONE_DIRECTORY));
+  const run = () => join(url, source.token, options);
+  return mayTakeOver ? withFileLock(STANDALONE_DIRECTORY, run) : run();
+}
+
+/** A new node waits for the coordinator. A joined node contacts it only for a new invitation or a new consent. */
+async function joinToStart(
+  url: string,
+  source: JoinSource,
+  options: JoinOptions,
+  warn: (text: string) => void,
+): Promise<Joined> {
+  const { token, joined } = source;
+  if (joined && token && hasUsed(joined, token) && !needsFleet(options)) return updateMember(url, joined, options);
+  for (let reported: string | undefined; ; await pause(RETRY_INTERVAL_MS)) {
+    try {
+      return await joinOnce(url, source, options);
+    } catch (error) {
+      if (!(error instanceof SecaggError) || !isOutcomeUnknown(error.code)) throw error;
+      if (joined) {
+        warn(`starting without the invitation; repeat the command when the coordinator is back: ${error.message}`);
+        return updateMember(url, joined, options);
+      }
+      if (error.message !== reported) warn(`waiting for the coordinator: ${error.message}`);
+      reported = error.message;
+    }
+  }
+}
+
+/** Returns true if an option has to be checked against the fleet's policy or catalogue. */
+const needsFleet = (options: JoinOptions): boolean =>
+  options.unit !== undefined || listSharingOptions(options).length > 0;
+
+const pickLocalSettings = (url: string, { port, maxDrawnEpsilon, ...options }: JoinOptions): NodeSettings => ({
+  coordinatorUrl: url,
+  ...(port !== undefined && { port }),
+  ...(maxDrawnEpsilon !== undefined && { maxDrawnEpsilon }),
+  ...pickDeclarations(options),
+});
+
+/** Applies the options to a node that has already joined, without contacting the coordinator. */
+function updateMember(url: string, directory: string, options: JoinOptions) {
+  const before = readNodeSettings(directory);
+  const settings = { ...before, ...pickLocalSettings(url, options) };
+  if (JSON.stringify(settings) !== JSON.stringify(before)) writeNodeSettings(directory, settings);
+  const config = getConfigPath(directory);
+  const warning =
+    '--unit, --watch and its options need the invitation and the coordinator, so their settings are unchanged';
+  return {
+    id: settings.id,
+    folder: directory,
+    config,
+    signals: describeSignalTerms(settings),
+    spending_ceiling: describeCeiling(config),
+    ...(needsFleet(options) && { warnings: [warning] }),
+  };
+}
+
 const join = (url: string, token: InvitationToken, options: JoinOptions) =>
   withCoordinator(url, async (client) => {
-    const { dir, port, maxDrawnEpsilon, unit: accepted } = options;
-    const { id, fleet, cluster } = invitationMessage.decode(token.invitation.body);
-    const directory = resolve(dir ?? chooseDirectory(id, port));
+    const { unit: accepted } = options;
+    const invitation = invitationMessage.decode(token.invitation.body);
+    const { id, fleet, cluster } = invitation;
+    const directory = chooseDirectory(id, options);
     const at = (name: string) => pathOf(directory, name);
     const present = await fetchVerifiedFleet(client, url, token.authority);
     const hasAuthorityKey = existsSync(at('authority.pub'));
@@ -138,10 +202,11 @@ const join = (url: string, token: InvitationToken, options: JoinOptions) =>
     makeDirectory(directory);
     ignoreSecretsInGit(directory);
     const standaloneKey = wasStandalone ? readStandaloneKey(directory, id) : undefined;
-    const request = askToEnrol(token, standaloneKey?.secretKey ?? (await partyKey(directory, id)));
+    const request = askToEnrol(token, standaloneKey?.secretKey ?? (await chooseEnrolmentKey(directory, id, present)));
     const enrolment = enrolmentMessage.decode(request.body);
     // An admitted router skips enrolment, so it can change its port or coordinator even after its invitation expires.
     const isAdmitted = isCertified(present, enrolment);
+    if (!isAdmitted) checkNameIsFree(present, invitation);
     // The coordinator verifies the invitation, so the configuration must not change until it has accepted the request.
     if (!isAdmitted) await client.enrol(request);
     standaloneKey?.reseal();
@@ -150,11 +215,8 @@ const join = (url: string, token: InvitationToken, options: JoinOptions) =>
     // Record a lifetime budget as the node's own limit, so that a later policy cannot make it refill.
     const isLifetime = accepted && policy?.budget_window_days === 0 && before?.budgetWindowDays === undefined;
     const changes = {
-      coordinatorUrl: url,
-      ...(port !== undefined && { port }),
-      ...(maxDrawnEpsilon !== undefined && { maxDrawnEpsilon }),
+      ...pickLocalSettings(url, options),
       ...unit,
-      ...pickDeclarations(options),
       ...optIn?.save(),
       ...(isLifetime && { budgetWindowDays: 0 }),
     };
@@ -166,9 +228,17 @@ const join = (url: string, token: InvitationToken, options: JoinOptions) =>
     if (optIn) warnings.push(...optIn.warnings);
     if (policy && accepted) warnings.push(...warnAboutRefill(policy));
     if (needsRestart) warnings.push('the standalone node is still running; restart it to connect it to the fleet');
+    if (
+      before &&
+      !wasStandalone &&
+      !isAdmitted &&
+      present.certificates.has(id) &&
+      isNodeRunning(readLocalSetUp(directory))
+    )
+      warnings.push('the node is still running; restart it to use its new key');
     const next = isAdmitted
       ? 'start or restart the router-node; it is already on the roster'
-      : 'ask the fleet authority to run secagg routers approve';
+      : 'unless the invitation is preapproved, ask the fleet authority to run secagg routers approve';
     return {
       id,
       fleet,
@@ -222,16 +292,6 @@ async function fetchVerifiedFleet(client: CoordinatorClient, url: string, known:
     const { shown } = parseServiceUrl(url);
     throw new CommandError(`the coordinator at ${shown} does not belong to the invitation's fleet: ${error.message}`);
   }
-}
-
-/**
- * Continues with the node that `secagg start` set up in the working directory, unless that node is another router or
- * its gateway expects it on another port.
- */
-function chooseDirectory(id: PartyId, port: number | undefined): string {
-  const settings = existsSync(id) ? undefined : readNodeSettings(STANDALONE_DIRECTORY);
-  const isSamePort = port === undefined || port === Number(settings?.port ?? NEW_NODE_SETTINGS.port);
-  return (isStandalone(settings) && isSamePort) || settings?.id === id ? STANDALONE_DIRECTORY : id;
 }
 
 /**

@@ -1,15 +1,18 @@
 /** The `routers` commands, which invite, approve and revoke parties by name. */
-import { shellQuote, systemRandom } from '@secagg/host';
-import { invitationText, invite, LONGEST_INVITATION_MS } from '@secagg/protocol';
-import { partyId } from '@secagg/schema';
-import { HOUR_MS, signNextRoster } from '../authority';
+import { shellQuote } from '@secagg/host';
+import { invitationText, LONGEST_INVITATION_MS } from '@secagg/protocol';
+import { type PartyId } from '@secagg/schema';
+import { HOUR_MS, listUnrevoked, signNextRoster } from '../authority';
 import { command, group } from '../command';
 import { classifyRequests } from '../enrolment/approve';
-import { approve, describeRequest, fetchRequests, formatProblem } from '../enrolment/approve-command';
+import { approve, describeRequest, fetchRequests, formatProblem, warnAboutForeign } from '../enrolment/approve-command';
+import { INVITATION_FILE } from '../enrolment/invitation-file';
+import { DEFAULT_INVITATION_HOURS, type Invitee, issueInvitations, parsePartyName } from '../enrolment/invitations';
+import { warnAboutMembership } from '../enrolment/membership';
 import { formatShortInvitation } from '../enrolment/short-invitation';
+import { type FleetDirectory } from '../fleet-directory';
 import {
   cluster,
-  clusterName,
   coordinatorOption,
   coordinatorUrl,
   fleetDir,
@@ -17,9 +20,10 @@ import {
   findOperatorDirectory,
   WITH_OR_WITHOUT_KEY,
 } from '../fleet-lookup';
-import { CommandResult, UsageError } from '../output';
+import { addWarnings, CommandResult, UsageError } from '../output';
 import { list, oneOf, positive, positiveCount, parseText } from '../parse';
 import { signAndPublish } from '../publish';
+import { checkAuthority } from './fleet-maintain';
 import { fleetOverview, formatCertificate } from './fleet-show';
 import { asOperator } from './operator';
 
@@ -39,16 +43,18 @@ export const routersCommand = () =>
           ...describeRequest(each),
           kind: each.invitation ? 'join' : 'renew',
         }));
+        const warnings = warnAboutForeign(directory, found.waiting);
         const lines = [
           ...waiting.map(({ id, kind, invited_by, roles, public_key }) => {
             const why = kind === 'renew' ? 'requests a renewal' : `invited by ${invited_by} as ${roles?.join(' and ')}`;
             return `waiting      ${id}: ${why}, key ${public_key}`;
           }),
           ...found.refused.map((each) => `rejected     ${formatProblem(each)}`),
+          ...warnings.map((warning) => `warning      ${warning}`),
           ...routers.map(formatCertificate),
           ...(waiting.length > 0 ? ['to admit them, run secagg routers approve <names...>'] : []),
         ];
-        return new CommandResult({ waiting, refused: found.refused, routers }, lines.join('\n'));
+        return new CommandResult(addWarnings({ waiting, refused: found.refused, routers }, warnings), lines.join('\n'));
       }),
     command(
       'approve',
@@ -62,14 +68,14 @@ export const routersCommand = () =>
       .option(...coordinatorOption)
       .addOption(fleetDir(WITH_OR_WITHOUT_KEY))
       .action((names, { coordinator, ...options }) => approve({ ...options, names }, coordinator)),
-    command('revoke', 'revoke certificates, then sign and publish the roster')
+    command('revoke', 'revoke certificates and unused invitations, then sign and publish the roster')
       .argument('<names...>')
       .option(...coordinatorOption)
       .addOption(fleetDir())
       .action((names, { dir: directory, coordinator }) => {
         return signAndPublish(directory, coordinator, () => {
           signNextRoster(directory, names);
-          return { revoked: names };
+          return addWarnings({ revoked: names }, warnAboutMembership(directory));
         });
       }),
   );
@@ -85,7 +91,11 @@ const inviteCommand = () =>
       (text) => list(text).map(oneOf('router', 'committee')),
     )
     .option('--organisation <name>', 'organisation that runs the routers (default: the fleet name)')
-    .option('--hours <n>', 'hours until the invitations expire', positive, 72)
+    .option('--hours <n>', 'hours until the invitations expire', positive, DEFAULT_INVITATION_HOURS)
+    .option(
+      '--preapprove',
+      `let \`fleet maintain\` admit the routers, and add or replace their lines in ${INVITATION_FILE}`,
+    )
     .option('--operator <name>', 'operator that signs the invitations (default: the only operator with a local key)')
     .option(...coordinatorOption)
     .addOption(fleetDir())
@@ -93,38 +103,52 @@ const inviteCommand = () =>
       const { dir: directory } = options;
       const url = coordinatorUrl(options.coordinator, directory);
       const { cluster = onlyCluster(directory) } = options;
-      const name = clusterName(cluster, directory);
-      const called = name === cluster ? {} : { cluster_name: name };
-      const { candidates } = directory.policy().committee;
-      const issuedAtMs = Date.now();
-      const notAfterMs = issuedAtMs + Math.round(options.hours * HOUR_MS);
-      if (notAfterMs - issuedAtMs > LONGEST_INVITATION_MS)
+      if (Math.round(options.hours * HOUR_MS) > LONGEST_INVITATION_MS)
         throw new UsageError(`--hours must be at most ${LONGEST_INVITATION_MS / HOUR_MS}`);
-      const invited = await asOperator(findOperatorDirectory(options.operator, directory), (operator, fleet) =>
-        names.map((given) => {
-          const { success, data: id } = partyId.safeParse(given);
-          if (!success)
-            throw new UsageError(`${given} is not a valid party name; use 1 to 64 characters from a-z 0-9 . _ -`);
-          const byRole = candidates.includes(id) ? (['committee', 'router'] as const) : (['router'] as const);
-          const roles = [...new Set(options.roles ?? byRole)].sort();
-          const { organisation = fleet } = options;
-          const authorityKey = directory.publicKey();
-          const terms = { fleet, authorityKey, id, roles, organisation, cluster, issuedAtMs, notAfterMs };
-          return { id, roles, token: { ...invite(operator, terms, systemRandom), ...called } };
-        }),
+      if (options.preapprove) checkAuthority(directory);
+      const ids = [...new Set(names)].map(parsePartyName);
+      const { invited, expires } = await directory.withLock(() =>
+        asOperator(findOperatorDirectory(options.operator, directory), (operator) =>
+          issueInvitations(directory, operator, assignRoles(directory, ids, options.roles), { ...options, cluster }),
+        ),
       );
-      const [join, expires] = [`secagg join ${shellQuote(url)}`, new Date(notAfterMs).toISOString()];
+      const join = `secagg join ${shellQuote(url)}`;
+      const file = options.preapprove && directory.at(INVITATION_FILE);
       // The JSON has the long form, which every release accepts.
       const invitations = invited.map(({ token, ...party }) => ({
         ...party,
         join: `${join} ${invitationText(token)}`,
       }));
-      const result = { ends_at: expires, invitations };
+      const warnings = [...warnAboutCertified(directory, ids), ...warnAboutMembership(directory)];
+      const result = addWarnings({ ends_at: expires, invitations, file }, warnings);
       const paragraphs = [
         `Send each operator their command, as you would send a password. The invitations expire at ${expires}.`,
         ...invited.map(({ id, token }) => `${id}:\nnpx ${join} ${formatShortInvitation(token)} --start`),
-        'When they have run it, admit them with: npx secagg routers approve --all',
+        file
+          ? `The invitations are also in ${file}, and secagg fleet maintain admits the routers.`
+          : 'When they have run it, admit them with: npx secagg routers approve --all',
+        ...warnings.map((warning) => `Warning: ${warning}.`),
       ];
       // Scripts read the JSON without passing --json, so only a terminal gets the text.
       return process.stdout.isTTY ? new CommandResult(result, paragraphs.join('\n\n')) : result;
     });
+
+/** A candidate that was last invited only for the committee does not become a router unless `given` says so. */
+function assignRoles(directory: FleetDirectory, ids: readonly PartyId[], given?: Invitee['roles']): Invitee[] {
+  const { candidates } = directory.policy().committee;
+  const earlier = new Map(Object.values(directory.findRecord()?.invitations ?? {}).map(({ id, roles }) => [id, roles]));
+  return ids.map((id): Invitee => {
+    if (given) return { id, roles: [...new Set(given)].sort() };
+    if (!candidates.includes(id)) return { id, roles: ['router'] };
+    return { id, roles: earlier.get(id)?.includes('router') === false ? ['committee'] : ['committee', 'router'] };
+  });
+}
+
+function warnAboutCertified(directory: FleetDirectory, ids: readonly PartyId[]): string[] {
+  return (directory.findRecord() ? listUnrevoked(directory) : [])
+    .filter(({ id, not_after_ms: endMs }) => ids.includes(id) && Date.now() <= endMs)
+    .map(
+      ({ id }) =>
+        `${id} already has a certificate; to replace the node, run secagg routers revoke ${id} and then invite it again`,
+    );
+}

@@ -5,7 +5,7 @@ import { hex } from '@secagg/protocol';
 import { signNextRoster } from '../authority';
 import { type FleetDirectory } from '../fleet-directory';
 import { coordinatorUrl } from '../fleet-lookup';
-import { CommandError, UsageError } from '../output';
+import { addWarnings, CommandError, UsageError } from '../output';
 import { catchUp, signAndPublish } from '../publish';
 import { withCoordinator } from '../services';
 import {
@@ -17,6 +17,8 @@ import {
   type ClassifiedRequests,
   type PendingEnrolment,
 } from './approve';
+import { getInvitationState } from './invitations';
+import { warnAboutMembership } from './membership';
 import { decodeRequest, readRequests, writeRequests, writeSigned } from './offline-transfer';
 
 interface ApprovalOptions {
@@ -49,7 +51,7 @@ export async function approve(options: ApprovalOptions, coordinator: string | un
     const wanted = requests.filter(({ id }) => waiting.some((each) => each.id === id));
     writeRequests(options.out, wanted);
     return {
-      ...describeApproval(waiting, found),
+      ...addWarnings(describeApproval(waiting, found), warnAboutForeign(directory, waiting)),
       file: options.out,
       next: `secagg fleet sign ${shellQuote(options.out)}`,
     };
@@ -79,7 +81,19 @@ function issueSelected(
     issueAll(directory, lacking, options.days);
     signNextRoster(directory);
   }
-  return describeApproval(waiting, found);
+  const warnings = [...warnAboutForeign(directory, waiting), ...warnAboutMembership(directory)];
+  return addWarnings(describeApproval(waiting, found), warnings);
+}
+
+/** Any copy of an operator's key can sign a valid invitation, including a copy on the coordinator's machine. */
+export function warnAboutForeign(directory: FleetDirectory, requests: readonly PendingEnrolment[]): string[] {
+  const record = directory.record();
+  return requests.flatMap(({ id, invitation }) =>
+    invitation && getInvitationState(record, invitation) === undefined
+      ? `${id}: this directory did not issue its invitation, or has no record of it; if you do not expect ${id}, the ` +
+        `key of ${invitation.operator} is compromised, so remove both with secagg routers revoke`
+      : [],
+  );
 }
 
 /** @param isUnpublished selects the parties that are on the local roster but still need to be published */

@@ -13,6 +13,7 @@ import {
   verifyFleet,
 } from '@secagg/protocol';
 import {
+  type Certificate,
   type Enrolment,
   enrolmentMessage,
   type EnrolmentRequest,
@@ -23,6 +24,7 @@ import {
 import { BACKDATED_MS, certify, changePolicy } from '../authority';
 import { type FleetDirectory } from '../fleet-directory';
 import { CommandError } from '../output';
+import { getInvitationState } from './invitations';
 
 export interface PendingEnrolment extends VerifiedEnrolment {
   readonly id: PartyId;
@@ -60,6 +62,8 @@ export function classifyRequests(directory: FleetDirectory, requests: readonly R
       }
       const verified = verifyEnrolment(view, request, Date.now());
       checkUnused(directory, verified);
+      if (verified.invitation && getInvitationState(directory.record(), verified.invitation) === 'cancelled')
+        throw new SecaggError('revoked', 'its invitation was cancelled or replaced');
       waiting.push({ ...verified, id: verified.enrolment.id });
     } catch (error) {
       if (!(error instanceof SecaggError)) throw error;
@@ -78,6 +82,9 @@ export function classifyRequests(directory: FleetDirectory, requests: readonly R
 export const isCertified = (view: FleetView, enrolment: Enrolment): boolean =>
   isEnrolled(view, enrolment) && !view.revoked.has(view.certificates.get(enrolment.id)?.serial ?? 0);
 
+export const predates = (invitation: Invitation, certificate: Certificate): boolean =>
+  invitation.issued_at_ms < certificate.not_before_ms + BACKDATED_MS;
+
 /** Rejects a used invitation, because a coordinator could replay the request of a party that has since been revoked. */
 function checkUnused(directory: FleetDirectory, { enrolment, invitation }: VerifiedEnrolment): void {
   const { used_invitations: used = {}, revoked_serials: revoked } = directory.record();
@@ -85,7 +92,7 @@ function checkUnused(directory: FleetDirectory, { enrolment, invitation }: Verif
   const issued = directory.certificates().find(({ certificate }) => certificate.id === enrolment.id)?.certificate;
   // If the certificate was issued from another copy of the fleet directory, only the invitation's age shows that it was
   // used.
-  const isOlder = issued && invitation.issued_at_ms < issued.not_before_ms + BACKDATED_MS;
+  const isOlder = issued && predates(invitation, issued);
   const isUsed = Object.hasOwn(used, hex(invitation.public_key));
   if (!isUsed && !(isOlder && revoked.includes(issued.serial))) return;
   // Allow a certificate that was issued but not added to a roster, for example because of a crash.
@@ -129,10 +136,18 @@ export function issueAll(directory: FleetDirectory, waiting: readonly PendingEnr
     const before = () => directory.certificates().find(({ certificate }) => certificate.id === id)?.certificate;
     const terms = invitation ?? before();
     if (!terms) throw new CommandError(`${directory.path} has no certificate of ${id} to renew`);
-    const { roles, organisation } = terms;
+    const { organisation } = terms;
+    const roles = invitation && isPromoted(directory, invitation) ? (['committee', 'router'] as const) : terms.roles;
     certify(directory, authority, { id, roles, organisation, publicKey: enrolment.public_key }, days);
     if (invitation) markInvitationUsed(directory, invitation, enrolment.public_key);
   }
+}
+
+/** Returns true if `fleet policy --candidates` named a router after it was invited. */
+function isPromoted(directory: FleetDirectory, invitation: Invitation): boolean {
+  const record = directory.record();
+  const roles = getInvitationState(record, invitation) && record.invitations?.[hex(invitation.public_key)].roles;
+  return !invitation.roles.includes('committee') && roles?.includes('committee') === true;
 }
 
 /** Signs a new policy if an invited router must be added to a cluster's explicit member list. */
@@ -141,7 +156,8 @@ function joinClusters(directory: FleetDirectory, authority: Authority, waiting: 
   let isChanged = false;
   const clusters = terms.clusters.map((entry) => {
     const joining = waiting.filter(
-      ({ id, invitation }) => invitation?.cluster === entry.cluster && !entry.members.includes(id),
+      ({ id, invitation }) =>
+        invitation?.cluster === entry.cluster && invitation.roles.includes('router') && !entry.members.includes(id),
     );
     if (entry.members.length === 0 || joining.length === 0) return entry;
     isChanged = true;

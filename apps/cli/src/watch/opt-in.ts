@@ -51,6 +51,9 @@ const REQUIRED_OPTIONS = ['gateway', 'judge', 'traffic', 'dailyRequests'] as con
 
 const toFlag = (option: Option): string => `--${option.replace(/[A-Z]/g, '-$&').toLowerCase()}`;
 
+export const listSharingOptions = (options: SharingOptions): Option[] =>
+  (Object.keys(SETTING_BY_OPTION) as Option[]).filter((option) => options[option] !== undefined);
+
 interface OptIn {
   readonly warnings: readonly string[];
   /** Writes the gateway key and the token, and returns the settings to change. */
@@ -63,7 +66,7 @@ interface OptIn {
  */
 export function planOptIn(directory: string, options: SharingOptions, fleet: WatchList): OptIn | undefined {
   const { watch: models, prices } = options;
-  const given = (Object.keys(SETTING_BY_OPTION) as Option[]).filter((option) => options[option] !== undefined);
+  const given = listSharingOptions(options);
   if (!models && given.length > 0) throw new UsageError(`${toFlag(given[0])} requires --watch`);
   if (!models) return undefined;
   const configFile = getConfigPath(directory);

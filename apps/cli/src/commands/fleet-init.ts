@@ -1,0 +1,163 @@
+/** The `fleet init` command, which creates a fleet directory. */
+import { type OptionsOf, systemRandom } from '@secagg/host';
+import { createAuthority, type PolicyTerms } from '@secagg/protocol';
+import { DEFAULT_TASKS, type PartyId, partyId } from '@secagg/schema';
+import { type Command, command } from '../command';
+import { collectModels, groupedCount } from '../compare/options';
+import { addCoordinator } from '../enrolment/first-coordinator';
+import { type RoundCost, warnAboutInterval } from '../enrolment/first-plan';
+import { INVITATION_FILE } from '../enrolment/invitation-file';
+import { issueInvitations } from '../enrolment/invitations';
+import { chooseNodeDefaults, listInvitees, parseNodeNames, warnAboutSize } from '../enrolment/node-defaults';
+import { makeDirectory, readSecret } from '../files';
+import { type FleetDirectory } from '../fleet-directory';
+import { fleetDir } from '../fleet-lookup';
+import { addWarnings, UsageError, type WithWarnings } from '../output';
+import { list, serviceUrl } from '../parse';
+import { describeDetectableLoss } from '../watch/detection-advice';
+import { chooseFirstWatch, describeWatch, fleetJudgeOption } from '../watch/fleet-watch';
+import { checkDecay, describeDecay, parseDecay } from './decay-option';
+import { describePolicy, preparePolicy, savePolicy } from './fleet-policy';
+import { addPolicyOptions } from './policy-options';
+import {
+  addVectorOptions,
+  checkMaxParticipants,
+  chooseFirstContent,
+  type SignalSettings,
+  type VectorSettings,
+} from './vector-options';
+import { addVectorPlan } from './vector-plan';
+
+/** The defaults of `fleet up`, and of `fleet init` with `--nodes`. */
+export const LOCAL_DEFAULTS = { cluster: 'default', coordinator: 'http://127.0.0.1:8400' };
+
+export const addInitOptions = (base: Command) =>
+  addPolicyOptions(
+    addVectorOptions(
+      base
+        .argument('<name>', 'a-z 0-9 . _ -')
+        .option(
+          '--nodes <names>',
+          `nodes to preapprove and invite in ${INVITATION_FILE}; also sizes the committee and the minimum of a round`,
+          parseNodeNames,
+        )
+        .option('--dev', 'record that the fleet is for development; its privacy and schedule are the same')
+        .option(
+          '--coordinator <url>',
+          'also create an operator and a configured coordinator for this URL, so that you can invite routers',
+          serviceUrl,
+        )
+        .option(
+          '--models <names>',
+          'models to aggregate signals for (default: the watched ones); requires --coordinator',
+          list,
+        )
+        .option(
+          '--watch <models>',
+          'compare these models in daily rounds to detect regressions; recommended for LiteLLM fleets',
+          collectModels,
+        )
+        .option(...fleetJudgeOption)
+        .option('--routers <n>', 'expected number of gateways, used only to estimate the detectable loss', groupedCount)
+        .option('--tasks <names>', `tasks to aggregate for each model (default: ${DEFAULT_TASKS.join(', ')})`, list)
+        .option(
+          '--sampled',
+          'use sampled rounds, which contain only requests that nodes route; for LiteLLM fleets, prefer --watch',
+        )
+        .option(
+          '--decay <fraction>',
+          'spend this fraction of the remaining budget per round, such as 2%, so that the noise adapts',
+          parseDecay,
+        )
+        .addOption(fleetDir()),
+    ),
+    'first',
+  );
+export type InitOptions = OptionsOf<typeof addInitOptions>;
+
+export const fleetInitCommand = () =>
+  addInitOptions(command('init', 'create a fleet authority and sign its first policy')).action((name, options) =>
+    initFleet(name, options, options.nodes !== undefined),
+  );
+
+/** Returns the options that define the fleet, by flag. */
+export function listGivenOptions({ dir: _dir, json: _json, ...options }: InitOptions): Record<string, string> {
+  return Object.fromEntries(
+    Object.entries(options).map(([name, value]: [string, unknown]) => [
+      `--${name.replace(/[A-Z]/g, '-$&').toLowerCase()}`,
+      typeof value === 'string' ? value : JSON.stringify(value),
+    ]),
+  );
+}
+
+/** @param isMaintained whether to apply {@link LOCAL_DEFAULTS} and to write the invitation file */
+export async function initFleet(name: string, given: InitOptions, isMaintained: boolean): Promise<WithWarnings> {
+  if (given.dev && !isMaintained) throw new UsageError('--dev requires --nodes');
+  if (isMaintained && (given.models ?? given.watch ?? given.vectorLength) === undefined)
+    throw new UsageError('a new fleet needs --models, or --vector-length for vectors');
+  const stated = isMaintained ? { ...LOCAL_DEFAULTS, ...given } : given;
+  const options = { ...stated, ...(given.nodes && chooseNodeDefaults(given.nodes, given)) };
+  const { coordinator: url, dir: directory, decay, nodes } = options;
+  checkDecay(options);
+  const content = chooseFirstContent(options, chooseFirstWatch(options));
+  const unit = options.unit ?? ('vector' in content ? 'router' : undefined);
+  const authority = createAuthority(name, systemRandom);
+  // Validate the policy first, so that nothing is written if it is rejected.
+  const next = preparePolicy(authority, {}, undefined, { ...options, unit });
+  checkMaxParticipants(options, next.terms.clusters[0].min_participants_per_group);
+  // With --rounds, the policy's limit per round applies, and it never exceeds the budget.
+  const cost = { epsilon: (options.rounds === undefined ? options.epsilon : (options.budgetEpsilon ?? 8)) ?? 1, decay };
+  const advice = addAdvice(describePolicy(next), next.terms, content, cost, options);
+  const summary = addWarnings(advice, nodes ? warnAboutSize(nodes, next.terms) : []);
+  if (options.dryRun) return summary;
+  makeDirectory(directory.path);
+  return directory.withLock(() => {
+    directory.create(authority, isMaintained ? listGivenOptions(stated) : undefined);
+    const saved = { ...savePolicy(directory, next), ...summary };
+    if (url === undefined) return saved;
+    const coordinator = addCoordinator(directory, authority, next.terms, url, content, cost);
+    return { ...saved, coordinator, ...(isMaintained && inviteNodes(directory, next.terms, nodes)) };
+  });
+}
+
+function addAdvice(
+  summary: object,
+  terms: PolicyTerms,
+  content: SignalSettings | VectorSettings,
+  cost: RoundCost,
+  options: InitOptions,
+): object {
+  const [policy] = terms.clusters;
+  const { epsilon, decay } = cost;
+  const hasEstimate =
+    'models' in content &&
+    options.coordinator !== undefined &&
+    !options.sampled &&
+    policy.privacy_units.includes('request');
+  if (!hasEstimate && options.routers !== undefined)
+    throw new UsageError('--routers requires --coordinator, and ordinary rounds with --unit request');
+  const detection = hasEstimate && {
+    ...(content.watch && { routing: undefined, watch: describeWatch(content.watch) }),
+    detection: describeDetectableLoss(policy, content, cost, options.routers),
+  };
+  const description = {
+    ...summary,
+    ...detection,
+    ...(decay && { decay: describeDecay(policy, decay, options.delta) }),
+  };
+  if ('vector' in content) return addVectorPlan(description as WithWarnings, terms, content, options);
+  if (!content.trigger || decay) return description;
+  return addWarnings(description, warnAboutInterval(policy, epsilon, content.trigger.everyMs / 1000));
+}
+
+/** This step comes last, because recording the invitations marks the directory as initialised. */
+function inviteNodes(directory: FleetDirectory, terms: PolicyTerms, nodes: readonly PartyId[] | undefined): object {
+  const operator = {
+    id: partyId.parse('operator'),
+    secretKey: readSecret(directory.at('parties', 'operator', 'identity.key')),
+  };
+  const invitees = nodes ? listInvitees(nodes, terms.committee.candidates) : [];
+  const [{ cluster }] = terms.clusters;
+  const { expires } = issueInvitations(directory, operator, invitees, { cluster, preapprove: true });
+  return { invitations: directory.at(INVITATION_FILE), invitations_end_at: expires };
+}

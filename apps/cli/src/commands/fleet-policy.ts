@@ -1,0 +1,120 @@
+/** The `fleet policy` command, and the steps that it shares with `fleet init`. */
+import { randomBytes } from 'node:crypto';
+import { tolerance } from '@secagg/crypto';
+import { lookAlike } from '@secagg/host';
+import { type Authority, type PolicyTerms, signPolicy } from '@secagg/protocol';
+import { type ClusterHash, createClusterHash, policyMessage } from '@secagg/schema';
+import { refreshStatement } from '../authority';
+import { command } from '../command';
+import { addCommitteeRoles, warnAboutMembership } from '../enrolment/membership';
+import { type FleetDirectory, type FleetRecord } from '../fleet-directory';
+import { fleetDir } from '../fleet-lookup';
+import { completeRoster } from '../maintenance/renewals';
+import { addWarnings, CommandError } from '../output';
+import { describeColluders } from './colluders';
+import { checkSampledDelta, chooseVersions, describeRoutingGain, describeSampledRounds } from './fleet-sampling';
+import { addPolicyOptions, nextPolicy, type PolicyOptions, policyWarnings } from './policy-options';
+
+export const fleetPolicyCommand = () =>
+  addPolicyOptions(
+    command('policy', 'sign the next version of the policy; settings that you omit stay unchanged')
+      .option('--new', 'add --cluster as a new cluster even if it may duplicate an existing one')
+      .addOption(fleetDir()),
+    'next',
+  ).action((options) => (options.dryRun ? applyOptions(options) : options.dir.withLock(() => applyOptions(options))));
+
+function applyOptions(options: PolicyOptions & { readonly dir: FleetDirectory; readonly new?: true }): object {
+  const { dir: directory, candidates, committee, threshold, members, minParticipants } = options;
+  const signed = directory.document('policy');
+  const before = signed && policyMessage.decode(signed.body);
+  const next = preparePolicy(directory.authority(), directory.record().clusters, before, options);
+  const hasRoster = directory.document('roster') !== undefined;
+  const affectsMembership = (candidates ?? committee ?? threshold ?? members ?? minParticipants) !== undefined;
+  const warnings = hasRoster && affectsMembership ? warnAboutMembership(directory, next.terms, candidates) : [];
+  if (options.dryRun) return addWarnings(describePolicy(next), warnings);
+  // Certify first, so that an interruption never leaves a policy whose candidates cannot serve.
+  const promoted = candidates ? addCommitteeRoles(directory, candidates) : [];
+  if (candidates && hasRoster) completeRoster(directory);
+  const saved = savePolicy(directory, next);
+  return addWarnings({ ...saved, ...(promoted.length > 0 && { committee_role_added: promoted }) }, warnings);
+}
+
+export function preparePolicy(
+  authority: Authority,
+  known: FleetRecord['clusters'],
+  before: PolicyTerms | undefined,
+  options: PolicyOptions & { readonly new?: true; readonly sampled?: true },
+) {
+  const { cluster: id, salt } = options;
+  if (id !== undefined && !options.new) rejectAmbiguousCluster(known, before, id, salt);
+  // The cluster that the options apply to.
+  const cluster = id === undefined ? undefined : { id, ...resolveCluster(known, id, salt) };
+  if (options.sampled) checkSampledDelta(options.delta);
+  const next = nextPolicy(before, cluster?.hash, options, Date.now());
+  const terms = options.sampled ? { ...next, protocol_versions: chooseVersions(next, true) } : next;
+  return { policy: signPolicy(authority, terms), terms, cluster };
+}
+export type NextPolicy = ReturnType<typeof preparePolicy>;
+
+/** @throws CommandError if a new cluster name may refer to an existing cluster */
+function rejectAmbiguousCluster(
+  known: FleetRecord['clusters'],
+  before: PolicyTerms | undefined,
+  id: string,
+  salt: string | undefined,
+): void {
+  if (Object.hasOwn(known, id)) return;
+  const alike = lookAlike(id, Object.keys(known));
+  if (alike !== undefined)
+    throw new CommandError(`a cluster named ${alike} already exists; pass --new to add ${id} as a separate cluster`);
+  const named = new Set<string>(Object.values(known).map(({ hash }) => hash));
+  const nameless = (before?.clusters ?? []).filter(({ cluster }) => !named.has(cluster));
+  const isNamed = salt !== undefined && nameless.some(({ cluster }) => cluster === createClusterHash(id, salt));
+  if (nameless.length > 0 && !isNamed)
+    throw new CommandError(
+      `the policy has a cluster whose name is not known here. If it is ${id}, pass the --salt from its ` +
+        'original fleet.json; otherwise pass --new to add a separate cluster',
+    );
+}
+
+/** Summarises the policy's fault tolerance and collusion assumptions. */
+export function describePolicy({ terms, cluster }: NextPolicy): object {
+  const { size, threshold } = terms.committee;
+  const warnings = policyWarnings(terms, cluster?.hash);
+  const meant = terms.clusters.find((entry) => entry.cluster === cluster?.hash);
+  return {
+    version: terms.version,
+    cluster: cluster?.hash,
+    committee: tolerance(size, threshold).statement,
+    colluders: meant && describeColluders(terms.committee, meant),
+    routers: meant && describeMinimum(meant.min_participants_per_group),
+    sampling: meant && describeSampledRounds(terms, meant),
+    routing: meant?.privacy_units.includes('request') ? describeRoutingGain(terms, meant) : undefined,
+    warnings: warnings.length > 0 ? warnings : undefined,
+  };
+}
+
+const describeMinimum = (minimum: number): string =>
+  `a round aborts with fewer than ${minimum} routers, so a fleet of exactly ${minimum} has no result while one node is down; run at least ${minimum + 1} (--min-participants sets the minimum)`;
+
+export function savePolicy(directory: FleetDirectory, next: NextPolicy): object {
+  const { policy, cluster } = next;
+  const record = directory.record();
+  if (cluster) {
+    const { id, hash, salt } = cluster;
+    directory.writeRecord({ ...record, clusters: { ...record.clusters, [id]: { hash, salt } } });
+  }
+  const file = directory.writeDocument('policy', policy);
+  return { file, ...describePolicy(next), statement: refreshStatement(directory) };
+}
+
+function resolveCluster(
+  clusters: FleetRecord['clusters'],
+  id: string,
+  salt?: string,
+): { hash: ClusterHash; salt: string } {
+  const known = Object.hasOwn(clusters, id) ? clusters[id] : undefined;
+  const chosen = salt ?? known?.salt ?? randomBytes(16).toString('hex');
+  if (known && known.salt !== chosen) throw new CommandError(`the cluster ${id} already has a different salt`);
+  return { hash: createClusterHash(id, chosen), salt: chosen };
+}

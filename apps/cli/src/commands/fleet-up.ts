@@ -1,0 +1,70 @@
+/** The `fleet up` command, which creates a fleet if necessary, and runs its coordinator and its maintainer. */
+import { resolve } from 'node:path';
+import { parseServiceUrl } from '@secagg/client';
+import { shellQuote } from '@secagg/host';
+import { type Command } from 'commander';
+import { command } from '../command';
+import { INVITATION_FILE } from '../enrolment/invitation-file';
+import { listOpenInvitations } from '../enrolment/invitations';
+import { coordinatorUrl } from '../fleet-lookup';
+import { CommandError } from '../output';
+import { runCoordinator } from '../programs';
+import { addInitOptions, initFleet, type InitOptions, listGivenOptions, LOCAL_DEFAULTS } from './fleet-init';
+import { checkAuthority, createEventOutput, maintainForever } from './fleet-maintain';
+
+const COMMON_OPTIONS = ['nodes', 'tasks', 'dev', 'dir', 'epsilon'];
+/** The common options whose help in `fleet init` does not fit this command. */
+const OWN_HELP: Readonly<Record<string, string | undefined>> = {
+  coordinator: `URL at which nodes reach the coordinator (default: ${LOCAL_DEFAULTS.coordinator})`,
+  models: 'models to aggregate signals for',
+  candidates: 'nodes eligible for the committee (default: the first four of --nodes)',
+  'every-s': 'seconds between rounds (default: 6 hours)',
+};
+
+export function fleetUpCommand(): Command {
+  const up = addInitOptions(
+    command('up', 'create a fleet unless the directory has one, and run its coordinator and `fleet maintain`'),
+  ).action(async (name, options, terminal) => {
+    const { dir: directory } = options;
+    const output = createEventOutput(terminal, options.json);
+    if (options.dryRun) return initFleet(name, options, true);
+    if (directory.isInitialised()) checkSameOptions(name, options);
+    else for (const warning of (await initFleet(name, options, true)).warnings ?? []) output.err(warning);
+    checkAuthority(directory);
+    const { shown } = parseServiceUrl(coordinatorUrl(undefined, directory));
+    output.err(
+      "this machine holds the authority's key, so an attacker who controls it controls the fleet; in production, run " +
+        'secagg fleet maintain apart from the coordinator',
+    );
+    const localUrl = await runCoordinator(resolve(directory.at('parties', 'coordinator', 'coordinator.json')));
+    output.out(`fleet ${name} is up at ${shown}`);
+    if (listOpenInvitations(directory.record()).some(({ state }) => state === 'preapproved')) {
+      const file = shellQuote(`@${directory.at(INVITATION_FILE)}`);
+      output.out(`start each node with: SECAGG_ID=NAME secagg join ${shellQuote(shown)} ${file} --start`);
+    }
+    return maintainForever(directory, localUrl, output);
+  });
+  for (const option of up.options) {
+    const help = OWN_HELP[option.name()];
+    if (help !== undefined) option.description = help;
+    else if (!COMMON_OPTIONS.includes(option.name())) option.hideHelp();
+  }
+  return up.addHelpText('after', '\nThis command also accepts every other option of `secagg fleet init --help`.');
+}
+
+/** A restart passes either the options that created the fleet, or none, because it would ignore any others. */
+function checkSameOptions(name: string, options: InitOptions): void {
+  const { path } = options.dir;
+  const { fleet, init_options: recorded } = options.dir.record();
+  if (fleet !== name)
+    throw new CommandError(`${path} contains the fleet ${fleet}; pass another --dir to create ${name}`);
+  if (Object.keys(listGivenOptions(options)).length === 0) return;
+  if (!recorded) throw new CommandError(`${path} already contains ${fleet}; omit the options to start it as it is`);
+  const given = listGivenOptions({ ...LOCAL_DEFAULTS, ...options });
+  const changed = Object.keys({ ...recorded, ...given }).filter((flag) => recorded[flag] !== given[flag]);
+  if (changed.length > 0)
+    throw new CommandError(
+      `the fleet in ${path} was created with different options (${changed.join(', ')}); repeat the original options ` +
+        'or omit them all, and change the fleet with secagg fleet policy, secagg cluster or secagg routers',
+    );
+}

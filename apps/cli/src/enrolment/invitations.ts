@@ -1,0 +1,102 @@
+/** Issues invitations, and records them in the fleet directory so that it can later recognise its own. */
+import { createHash } from 'node:crypto';
+import { systemRandom } from '@secagg/host';
+import { hex, type Identity, invite } from '@secagg/protocol';
+import {
+  type ClusterHash,
+  type Invitation,
+  invitationMessage,
+  type InvitationToken,
+  type PartyId,
+  partyId,
+} from '@secagg/schema';
+import { HOUR_MS } from '../authority';
+import { ignoreSecretsInGit } from '../files';
+import { type FleetDirectory, type FleetRecord, type InvitationRecord } from '../fleet-directory';
+import { clusterName } from '../fleet-lookup';
+import { UsageError } from '../output';
+import { INVITATION_FILE, updateInvitationFile } from './invitation-file';
+
+export const DEFAULT_INVITATION_HOURS = 72;
+
+export type Invitee = Pick<Invitation, 'id' | 'roles'>;
+
+interface InvitationOptions {
+  readonly cluster: ClusterHash;
+  readonly hours?: number;
+  readonly organisation?: string;
+  /** Adds the invitations to the invitation file, and lets the maintainer approve them. */
+  readonly preapprove?: true;
+}
+
+export function parsePartyName(name: string): PartyId {
+  const { success, data: id } = partyId.safeParse(name);
+  if (!success) throw new UsageError(`${name} is not a valid party name; use 1 to 64 characters from a-z 0-9 . _ -`);
+  return id;
+}
+
+const hashInvitation = (invitation: Invitation): string =>
+  createHash('sha256').update(invitationMessage.encode(invitation)).digest('hex');
+
+/** The caller must hold the directory's lock. */
+export function issueInvitations(
+  directory: FleetDirectory,
+  operator: Identity,
+  invitees: readonly Invitee[],
+  options: InvitationOptions,
+): { expires: string; invited: (Invitee & { token: InvitationToken })[] } {
+  const { fleet } = directory.policy();
+  const { cluster, hours = DEFAULT_INVITATION_HOURS, organisation = fleet, preapprove } = options;
+  const name = clusterName(cluster, directory);
+  const issuedAtMs = Date.now();
+  const notAfterMs = issuedAtMs + Math.round(hours * HOUR_MS);
+  const terms = { fleet, authorityKey: directory.publicKey(), organisation, cluster, issuedAtMs, notAfterMs };
+  const invited = invitees.map((invitee) => ({
+    ...invitee,
+    token: {
+      ...invite(operator, { ...terms, ...invitee }, systemRandom),
+      ...(name !== cluster && { cluster_name: name }),
+    },
+  }));
+  const tokens = invited.map(({ token }) => token);
+  if (preapprove) {
+    ignoreSecretsInGit(directory.path, [INVITATION_FILE]);
+    updateInvitationFile(directory.at(INVITATION_FILE), tokens);
+    directory.cancelInvitations(invitees.map(({ id }) => id));
+  }
+  recordInvitations(directory, tokens, preapprove ? 'preapproved' : 'issued');
+  return { expires: new Date(notAfterMs).toISOString(), invited };
+}
+
+function recordInvitations(
+  directory: FleetDirectory,
+  tokens: readonly InvitationToken[],
+  state: InvitationRecord['state'],
+): void {
+  const record = directory.findRecord();
+  // An operator can also invite from a copy that has only the signed documents.
+  if (!record) return;
+  const invitations = { ...record.invitations };
+  for (const token of tokens) {
+    const invitation = invitationMessage.decode(token.invitation.body);
+    const { id, roles, not_after_ms, public_key: key } = invitation;
+    invitations[hex(key)] = { id, roles: [...roles], not_after_ms, sha256: hashInvitation(invitation), state };
+  }
+  directory.writeRecord({ ...record, invitations });
+}
+
+/**
+ * Returns undefined unless this directory issued exactly this invitation. The public key alone is not enough, because
+ * an attacker with the operator's key could sign other terms for it.
+ */
+export function getInvitationState(record: FleetRecord, invitation: Invitation): InvitationRecord['state'] | undefined {
+  const recorded = record.invitations?.[hex(invitation.public_key)];
+  return recorded?.sha256 === hashInvitation(invitation) ? recorded.state : undefined;
+}
+
+/** Lists the invitations that can still lead to a certificate. */
+export const listOpenInvitations = (record: FleetRecord | undefined): InvitationRecord[] =>
+  Object.entries(record?.invitations ?? {})
+    .filter(([key]) => record?.used_invitations?.[key] === undefined)
+    .map(([, invitation]) => invitation)
+    .filter(({ state, not_after_ms: endMs }) => state !== 'cancelled' && Date.now() <= endMs);
