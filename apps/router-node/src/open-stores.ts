@@ -17,12 +17,13 @@ import { type Participation } from '@secagg/protocol';
 import { SecaggError } from '@secagg/schema';
 import { named } from './config';
 import { type StartFiles } from './key-files';
+import { detectLostLedger, maintainLedgerMarker } from './lost-ledger';
 import { type Node } from './node';
 import { type ObservationStore } from './observations/observation-service';
 import { observationSettings, type ObservationStoreOptions } from './observations/messages';
 import { DataReleases } from './store/data-releases';
 import { type CommitteeStore, openCommitteeStore, removeCommitteeStore } from './store/committee-store';
-import { openRouterStore, type RouterStore } from './store/router-store';
+import { type BackupMark, openRouterStore, type RouterStore } from './store/router-store';
 
 export interface WorkerOptions {
   /** The bundle of observations-worker.ts. By default, it is next to this module. */
@@ -63,11 +64,13 @@ export async function openStores(
     const observations = await openObservations(node, { storeKey, aliases }, worker, host);
     closers.unshift(() => observations.close());
     endStoreKeyChange(storeKey, config, (text) => log.warn(text));
-    if (store.mark && seats && storeKey) {
+    const mark = store.mark ?? detectLostLedger(node, store);
+    if (mark && seats && storeKey) {
       dropSeats(node, seats);
       seats = await openSeats(node, authorityKey, storeKey, onFailure);
     }
-    await recoverFromBackup(node, store, observations);
+    if (mark) await recoverFromBackup(node, mark, store, observations);
+    maintainLedgerMarker(node, store);
     const releases = new DataReleases(store.releases, observations, log);
     await recoverClaims(store, observations, releases);
     return { store, observations, releases, seats, close };
@@ -142,14 +145,17 @@ function dropSeats({ config, fleet, log }: Node, seats: CommitteeStore): void {
   log.warn('restored from a backup: this node has lost its seats until a later epoch');
 }
 
-async function recoverFromBackup({ context, log, now }: Node, store: RouterStore, observations: ObservationStore) {
-  const { mark } = store;
-  if (!mark) return;
+async function recoverFromBackup(
+  { context, log, now }: Node,
+  mark: BackupMark,
+  store: RouterStore,
+  observations: ObservationStore,
+) {
   // Clear the observations before removing the backup mark, so that an interrupted recovery is repeated.
   await observations.clear();
   const assumedUnits = store.compensateForRestore(mark, context.limits.budget.units, now());
   log.warn(
-    { made: new Date(mark.madeAtMs).toISOString(), assumed_spent_rho: unitsToRho(assumedUnits) },
+    { made: mark.madeAtMs && new Date(mark.madeAtMs).toISOString(), assumed_spent_rho: unitsToRho(assumedUnits) },
     'restored from a backup: this node skips the rounds announced so far, treats the budget it may have used as ' +
       'spent, and has deleted its observations',
   );

@@ -46,6 +46,7 @@ export {
   writeNextIdentity,
 } from './identity-file';
 export { createDataDirectory, ensurePrivateDatabase, HEX_KEY, readKeyFile, readTokenFile, syncPath } from './key-file';
+export { getLedgerMarkerPath, readLedgerMarker, writeLedgerMarker } from './ledger-marker';
 export { failureFields, FreshnessLog, logRejection, ReadinessLog } from './logs';
 export {
   checkStoredAuthority,

@@ -5,6 +5,10 @@ import { type Problem } from './warning';
 
 const SEVERITIES: readonly Due['severity'][] = ['broken', 'due', 'note'];
 
+export const LOST_LEDGER_REMEDY =
+  'To recover from a lost ledger, stop the node and reattach its original data directory. Alternatively, stop it, ' +
+  'empty `dataDir`, and write the most rho that it can have spent into the .ledger file next to its identity key';
+
 /**
  * Lists the problems, most urgent first.
  * @param restoredAtMs when the node was last restored from a backup
@@ -37,8 +41,9 @@ function checkBudget({ privacy, warnings = [] }: Status, restoredAtMs: number | 
   const restore =
     restoredAtMs === undefined
       ? ''
-      : `. The node was restored from a backup on ${new Date(restoredAtMs).toISOString().slice(0, 10)}, and a ` +
-        'restore charges the whole budget unless you pass `--assume-spent-rho`';
+      : `. The node was restored from a backup, or started without its ledger, on ` +
+        `${new Date(restoredAtMs).toISOString().slice(0, 10)}. That charges the whole budget unless you pass ` +
+        `\`--assume-spent-rho\`. ${LOST_LEDGER_REMEDY}`;
   return [{ reason, detail: "this node's privacy budget is exhausted, so it skips rounds", action: remedy + restore }];
 }
 

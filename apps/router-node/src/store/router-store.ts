@@ -44,6 +44,8 @@ const createStore = (database: Database, journal: RouterJournal) => ({
   budgetHistory: journal.history,
   /** Set if this store was restored from a backup. Handle it before doing anything else. */
   mark: backupMark(database),
+  /** The ledger begins with the first fleet documents, or with a charge that is deferred until they arrive. */
+  hasLedger: () => journal.hasBegun || database.get('SELECT 1 FROM restored') !== undefined,
   /** @returns the number of ledger units that are assumed to be spent */
   compensateForRestore: (mark: BackupMark, budgetUnits: number, nowMs: number) =>
     compensateForRestore(database, journal, mark, budgetUnits, nowMs),
@@ -61,7 +63,8 @@ const createStore = (database: Database, journal: RouterJournal) => ({
  * it does anything else (docs/design/protocol.md, "Epochs" and "Privacy cost and ledger").
  */
 export interface BackupMark {
-  readonly madeAtMs: number;
+  /** Undefined if the ledger was lost, and there is no backup. */
+  readonly madeAtMs?: number;
   /** The operator's upper bound on spending since the backup. If undefined, the whole budget is assumed to be spent. */
   readonly assumedUnits?: number;
 }
@@ -96,10 +99,13 @@ function compensateForRestore(
 /** The router's journal. It also records the budget history, and applies deferred restore charges in its first step. */
 export class RouterJournal extends StoredJournal<RouterState, RouterEvent> {
   readonly history = new BudgetHistory(this.database);
+  /** Called after the first step is durable. */
+  onBegun?: () => void;
 
   override append(events: readonly RouterEvent[], also?: () => void): void {
     if (events.length === 0) return super.append(events, also);
-    const waiting = this.hasBegun
+    const { hasBegun } = this;
+    const waiting = hasBegun
       ? []
       : this.database.rows<{ atMs: number; units: number }>('SELECT at_ms AS atMs, units FROM restored ORDER BY id');
     super.append([...events, ...waiting.map((restore) => ({ type: 'restored', ...restore }) as const)], () => {
@@ -107,5 +113,6 @@ export class RouterJournal extends StoredJournal<RouterState, RouterEvent> {
       this.history.record(events);
       also?.();
     });
+    if (!hasBegun) this.onBegun?.();
   }
 }
