@@ -59,7 +59,7 @@ export function createNode(
     connections: 32,
     onDate: (atMs) => contact.recordResponseDate(atMs),
     ca,
-    environment,
+    environment: config.standalone ? {} : environment,
   });
   const fleet = new FleetTracker(authorityKey, client, contact, log, now);
   warnings.watch(() => checkSamplingConsent(config, fleet.view));

@@ -93,8 +93,8 @@ it('bypasses the proxy for hosts in NO_PROXY', async () => {
 });
 
 it('rejects an invalid proxy URL without revealing it', () => {
-  const here = parseServiceUrl('http://coordinator.invalid');
-  const act = () => createDispatcher(here, { connections: 1 }, { HTTPS_PROXY: 'user:secret@proxy' });
+  const here = parseServiceUrl('https://coordinator.invalid');
+  const act = () => createDispatcher(here, { connections: 1 }, { HTTPS_PROXY: 'socks5://user:secret@proxy' });
   expect(act).toThrow('HTTPS_PROXY');
   expect(act).not.toThrow('secret');
 });

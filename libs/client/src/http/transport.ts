@@ -3,11 +3,12 @@
  * every request and converts error responses to coded errors.
  */
 import { SecaggError } from '@secagg/schema';
-import { type Dispatcher, EnvHttpProxyAgent, Pool } from 'undici';
+import { type Dispatcher, Pool, ProxyAgent } from 'undici';
 import { version } from '../../package.json';
 import { type Backoff, backoffDelay, defaultBackoff, MAX_TIMER_MS, pause, parseRetryAfter, waitAfter } from './backoff';
 import { problemToError } from './error-response';
 import { planTimeouts, sendHedged, type Timeouts } from './hedging';
+import { type Environment, findProxy } from './proxy';
 import { parseServiceUrl, type ServiceUrl } from './service-url';
 
 export interface TransportOptions {
@@ -325,14 +326,12 @@ export async function readBody({ body, headers }: Dispatcher.ResponseData, maxBy
   return chunks.length === 1 ? chunks[0] : Buffer.concat(chunks, length);
 }
 
-type Environment = Readonly<Record<string, string | undefined>>;
-
 /**
  * Creates a connection pool for one service. It connects directly, over a Unix socket, or through the proxy set in the
  * environment.
  * @param ca PEM-encoded CA certificates to use instead of the system's.
  * @param environment Supplies HTTPS_PROXY, HTTP_PROXY and NO_PROXY, in upper or lower case.
- * @throws SecaggError `invalid` if a proxy variable is not a URL.
+ * @throws SecaggError `invalid` if the proxy variable that applies to this service is invalid.
  */
 export function createDispatcher(
   { origin, socketPath }: ServiceUrl,
@@ -343,25 +342,8 @@ export function createDispatcher(
   // Close idle connections before the service or a proxy does, to avoid reusing a connection that is being closed.
   const common = { connections, pipelining: 1, keepAliveMaxTimeout: 50_000 };
   const connect = { timeout: 5000, ...tls, socketPath };
-  const proxies = readProxies(environment);
-  if (socketPath !== undefined || !proxies) return new Pool(origin, { ...common, connect });
+  const uri = socketPath === undefined ? findProxy(origin, environment) : undefined;
+  if (uri === undefined) return new Pool(origin, { ...common, connect });
   // Only tunnel TLS traffic, because proxies commonly reject CONNECT requests to other ports.
-  return new EnvHttpProxyAgent({ ...common, ...proxies, connect, requestTls: tls, proxyTunnel: false });
-}
-
-function readProxies(environment: Environment) {
-  const [http, https, none] = ['http_proxy', 'https_proxy', 'no_proxy'].map(
-    (name) => environment[name] ?? environment[name.toUpperCase()],
-  );
-  if (!http && !https) return undefined;
-  for (const proxy of [http, https])
-    if (proxy && !/^https?:\/\/./.test(proxy))
-      throw new SecaggError('invalid', 'HTTP_PROXY and HTTPS_PROXY must be http:// or https:// URLs');
-  return {
-    // Pass an empty string for an unset proxy. Given undefined, the agent would read the environment itself.
-    httpProxy: http ?? '',
-    httpsProxy: https ?? '',
-    // Never proxy loopback traffic, because that would send observations off this machine.
-    noProxy: none?.trim() === '*' ? '*' : [none ?? '', 'localhost', '127.0.0.1', '[::1]'].join(','),
-  };
+  return new ProxyAgent({ ...common, uri, connect, requestTls: tls, proxyTunnel: false });
 }
