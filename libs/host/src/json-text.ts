@@ -6,6 +6,11 @@ import { type z } from 'zod';
 
 /** The maximum size of an object or list that is validated entry by entry. */
 const MAX_ENTRIES = 1000;
+/**
+ * A value of three bytes can need a hundred bytes of memory, so a body's size is not a sufficient limit. The largest
+ * signal has about half this number of values.
+ */
+const MAX_VALUES = 1_000_000;
 
 const utf8 = new TextDecoder('utf-8', { fatal: true });
 
@@ -19,11 +24,11 @@ export function decodeText(body: Uint8Array): string {
 }
 
 /**
- * @throws SecaggError `malformed` for a syntax error, `too_large` for deep nesting, `invalid` for a duplicate key or an
- * object with more than `maxKeys` keys
+ * @throws SecaggError `malformed` for a syntax error, `too_large` for deep nesting or too many values, `invalid` for a
+ * duplicate key or an object with more than `maxKeys` keys
  */
 export function parseJson(text: string, what: string, maxKeys = MAX_ENTRIES): unknown {
-  checkJsonStructure(text, what, { uniqueKeys: true, maxKeys });
+  checkJsonStructure(text, what, { uniqueKeys: true, maxKeys, maxValues: MAX_VALUES });
   try {
     return JSON.parse(text);
   } catch (error) {

@@ -1,4 +1,4 @@
-/** Enforces rules that `JSON.parse` does not: a nesting limit, unique keys and a limit on their number. */
+/** Enforces rules that `JSON.parse` does not: a nesting limit, unique keys and limits on keys and values. */
 import { SecaggError } from './problems';
 
 /** The maximum number of nested arrays and objects in JSON that a service parses. */
@@ -11,20 +11,28 @@ const MAX_COUNTED_DEPTH = 3;
 /**
  * Checks JSON text before it is parsed, in linear time. Syntax errors are left to the parser.
  * @param what names the text in error messages, such as `the body`
- * @throws SecaggError `too_large` if the text is nested deeper than {@link MAX_JSON_DEPTH}, or `invalid` if
- * `uniqueKeys` is set and an object has the same key twice, or more than `maxKeys` keys in the first three levels
+ * @throws SecaggError `too_large` if the text is nested deeper than {@link MAX_JSON_DEPTH} or has more than
+ * `maxValues` values, of which an empty array or object counts as two
+ * @throws SecaggError `invalid` if `uniqueKeys` is set and an object has the same key twice, or more than `maxKeys`
+ * keys in the first three levels
  */
 export function checkJsonStructure(
   text: string,
   what: string,
-  options: { readonly uniqueKeys?: boolean; readonly maxKeys?: number } = {},
+  options: { readonly uniqueKeys?: boolean; readonly maxKeys?: number; readonly maxValues?: number } = {},
 ): void {
   if (!/^\s*[[{]/.test(text)) return;
   // One entry for each open array or object: the keys seen so far.
   const open: (Set<string> | undefined)[] = [];
   let [stringStart, stringEnd] = [0, 0];
+  const { maxValues = Infinity } = options;
+  let values = 1;
   for (let at = 0; at < text.length; at++) {
     const character = text[at];
+    if ((character === ',' || character === '[' || character === '{') && ++values > maxValues)
+      throw new SecaggError('too_large', `${what} has too many values (limit: ${maxValues}); omit unused fields`, {
+        limit: maxValues,
+      });
     if (character === '"') {
       stringStart = at;
       stringEnd = at = findClosingQuote(text, at);
@@ -39,7 +47,7 @@ export function checkJsonStructure(
     } else if (character === ':' && options.uniqueKeys === true) {
       const key = decodeString(text.slice(stringStart, stringEnd + 1));
       // A colon without a valid key is a syntax error, which the parser reports. Check only the nesting in that case.
-      if (key === undefined) return checkJsonStructure(text, what);
+      if (key === undefined) return checkJsonStructure(text, what, { maxValues });
       const keys = (open[open.length - 1] ??= new Set());
       if (keys.has(key)) {
         const path = key.slice(0, MAX_KEY_SHOWN);
