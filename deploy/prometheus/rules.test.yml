@@ -327,6 +327,30 @@ tests:
           - exp_labels: { severity: page }
             exp_annotations: { summary: No coordinator is responding. Rounds have stopped but nodes keep their data. }
 
+  - name: raises tickets for rejected signals and false bounds, across a restart
+    interval: 1m
+    input_series:
+      - { series: 'router_signal_warnings{instance="r", code="signal_fields_withheld"}', values: '1x40' }
+      - series: 'router_signal_warnings{instance="r", code="signal_rejected"}'
+        values: '_x5 1x5 stale _x2 1x10 stale'
+      - series: 'router_signal_warnings{instance="r", code="signal_bound_exceeded"}'
+        values: '_x5 1x5 stale _x2 1x10 stale'
+    alert_rule_test:
+      - { alertname: SecaggSignalsRejected, eval_time: 4m, exp_alerts: [] }
+      - alertname: SecaggSignalsRejected
+        eval_time: 12m
+        exp_alerts:
+          - exp_labels: { severity: ticket, instance: r, code: signal_rejected }
+            exp_annotations: { summary: r has rejected reward signals in the last day. }
+      - { alertname: SecaggSignalsRejected, eval_time: 36m, exp_alerts: [] }
+      - { alertname: SecaggSignalBoundExceeded, eval_time: 4m, exp_alerts: [] }
+      - alertname: SecaggSignalBoundExceeded
+        eval_time: 12m
+        exp_alerts:
+          - exp_labels: { severity: ticket, instance: r, code: signal_bound_exceeded }
+            exp_annotations: { summary: r received latencies or costs that epsilon does not cover. }
+      - { alertname: SecaggSignalBoundExceeded, eval_time: 36m, exp_alerts: [] }
+
   - name: raises a ticket when a model stays unhealthy
     interval: 1m
     input_series:

@@ -169,6 +169,19 @@ groups:
         annotations:
           summary: '{{ $labels.instance }} is dropping observations that no round has used.'
 
+      # The node stores these two warnings. The range bridges its restarts.
+      - alert: SecaggSignalsRejected
+        expr: max_over_time(router_signal_warnings{code="signal_rejected"}[10m]) == 1
+        labels: { severity: ticket }
+        annotations:
+          summary: '{{ $labels.instance }} has rejected reward signals in the last day.'
+
+      - alert: SecaggSignalBoundExceeded
+        expr: max_over_time(router_signal_warnings{code="signal_bound_exceeded"}[10m]) == 1
+        labels: { severity: ticket }
+        annotations:
+          summary: '{{ $labels.instance }} received latencies or costs that epsilon does not cover.'
+
       # The range bridges short recoveries, so that a model that keeps relapsing also fires the alert.
       - alert: SecaggModelUnhealthy
         expr: sum by (instance, model) (max_over_time(router_models_unhealthy[1m])) > 0

@@ -17,8 +17,11 @@ export const createDirectCalls = (caller: DirectCaller, vectors: NodeVectors): D
   score: (scores) => caller.callJson('post-scores', { json: scores }),
   rank: (request) => rank(caller, request),
   reportLitellm: (payloads) => caller.callJson('post-litellm', { json: payloads }),
-  submitSignal: (signal) =>
-    caller.callJson('put-signal', { json: signal, headers: { prefer: 'return=representation' } }),
+  submitSignal: (signal, { idempotencyKey } = {}) =>
+    caller.callJson('put-signal', {
+      json: signal,
+      headers: { prefer: 'return=representation', 'idempotency-key': idempotencyKey },
+    }),
   signal: () => caller.callJson<PublishedSignal>('get-signal').catch(ignoreNotFound),
   status: () => caller.callJson('get-status'),
   // These bypass the routes, which would encode every vector and limit the wait.

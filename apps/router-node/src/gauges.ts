@@ -15,7 +15,7 @@ export class Gauges {
     if (known) metrics.expiresIn(secondsLeft(known, context.identity.id, now()));
     if (!config.standalone) metrics.coordinatorContact(contact.reachable, contact.clockOffsetSeconds);
     this.showSignal();
-    await this.showObservations();
+    await Promise.all([this.showObservations(), this.router.signals.refresh()]);
   }
 
   private showSignal(): void {

@@ -126,8 +126,11 @@ export interface RouterNode extends ServiceHandle {
   rank(request: RequestRank): Promise<Ranking>;
   /** Reports calls in LiteLLM's `StandardLoggingPayload` format (`POST /v1/ingest/litellm`). */
   reportLitellm(payloads: object | readonly object[]): Promise<IngestAnswer>;
-  /** Stores a precomputed signal durably, and reports what the next round will do with it (`PUT /v1/signal`). */
-  submitSignal(signal: RequestSignal): Promise<SignalReceipt>;
+  /**
+   * Stores a precomputed signal durably, and reports what the next round will do with it (`PUT /v1/signal`).
+   * @param options With `severalSenders`, a retry must have the same `idempotencyKey`, or else an identical signal.
+   */
+  submitSignal(signal: RequestSignal, options?: { readonly idempotencyKey?: string }): Promise<SignalReceipt>;
   /** Returns the fleet's latest verified result, or undefined if there is none yet (`GET /v1/signal`). */
   signal(): Promise<PublishedSignal | undefined>;
   /** Returns the state of the node's observations, rounds and privacy budget (`GET /v1/status`). */

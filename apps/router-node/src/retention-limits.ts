@@ -16,5 +16,8 @@ export const MAX_DECIDED_ROUNDS = 1000;
 /** The number of rounds for which the node stores what happened to its precomputed signals. */
 export const MAX_SIGNAL_REPORTS = 20;
 
+/** The number of accepted signals whose retries the node recognises. */
+export const MAX_REMEMBERED_SIGNALS = 100_000;
+
 /** The number of most recent evidence entries to retain. Each proves the same misbehaviour by the coordinator. */
 export const MAX_EVIDENCE = 1000;

@@ -342,7 +342,7 @@ describe("a pair's key", () => {
   });
 });
 
-async function putSignal(keys: string[]): Promise<number> {
+async function putSignal(keys: string[]): Promise<number | 'retry'> {
   await store.restart({ signalClusterHash: 'ab'.repeat(8), signalPeriodsDisjoint: true });
   const entries = keys.map((key) => [key, { success_rate: 1, avg_latency: 1, total_samples: 10 }]);
   const signal = {
@@ -353,7 +353,7 @@ async function putSignal(keys: string[]): Promise<number> {
     timestamp: new Date(store.nowMs).toISOString(),
     reward_signals: Object.fromEntries(entries),
   };
-  return store.service.putSignal(Buffer.from(JSON.stringify(signal)));
+  return store.service.putSignal({ body: Buffer.from(JSON.stringify(signal)) });
 }
 
 it('retains every comparison among 40,000 requests in a full store and round', async () => {

@@ -47,7 +47,7 @@ export function describe(title: string, operations: readonly Operation[]): objec
 }
 
 function describeOne(
-  { id, summary, params, query, request, replies, role, errorBody }: Operation,
+  { id, summary, params, query, headers, request, replies, role, errorBody }: Operation,
   schemas: Components,
 ): Json {
   const answers = role === undefined ? replies : { 401: 'A login is required', ...replies };
@@ -55,7 +55,7 @@ function describeOne(
     operationId: id,
     summary,
     ...(role === undefined ? {} : { security: [{ login: [] }] }),
-    parameters: [...parameters(params, 'path'), ...parameters(query, 'query')],
+    parameters: [...parameters(params, 'path'), ...parameters(query, 'query'), ...parameters(headers, 'header')],
     ...(request ? { requestBody: { required: true, content: describeContent(request, schemas, 'input') } } : {}),
     responses: {
       ...Object.fromEntries(
@@ -75,7 +75,7 @@ function describeOne(
   };
 }
 
-const parameters = (schemas: Parameters = {}, where: 'path' | 'query'): Json[] =>
+const parameters = (schemas: Parameters = {}, where: 'path' | 'query' | 'header'): Json[] =>
   Object.entries(schemas).map(([name, schema]) => {
     const { description, ...described } = toJsonSchema(schema);
     return {

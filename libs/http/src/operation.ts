@@ -56,6 +56,8 @@ export interface OperationOf<Path extends Parameters, Query extends Parameters> 
   readonly summary: string;
   readonly params?: Path;
   readonly query?: Query;
+  /** The request headers for the OpenAPI document. The handler validates them. */
+  readonly headers?: Parameters;
   /** The accepted body types. */
   readonly request?: readonly Content[];
   readonly replies: Readonly<Record<number, ReplyContent>>;

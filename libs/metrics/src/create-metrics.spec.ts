@@ -48,6 +48,8 @@ const ROUTER_ONLY = {
   router_ingest_rows_total: 'counter',
   router_observations_waiting: 'gauge',
   router_observations_taken: 'gauge',
+  router_signals_total: 'counter',
+  router_signal_warnings: 'gauge',
   router_observations_dropped_total: 'counter',
   secure_agg_coordinator_reachable: 'gauge',
   secure_agg_clock_offset_seconds: 'gauge',

@@ -53,7 +53,23 @@ export function ingestMetrics(instruments: Instruments) {
     'Unusable observed values, by field and model-task pair',
     ['field', 'key'],
   );
+  const signals = instruments.counter(
+    'router_signals_total',
+    'Precomputed signals by outcome (accepted, retry or rejected), with the error code of a rejection',
+    ['outcome', 'reason'],
+  );
+  const signalWarnings = instruments.gauge(
+    'router_signal_warnings',
+    "1 for each warning about precomputed signals in the node's status",
+    ['code'],
+  );
   return {
+    signalReceived: (outcome: 'accepted' | 'retry' | 'rejected', reason: string = '') =>
+      signals.inc({ outcome, reason }),
+    signalWarnings: (codes: readonly string[]) => {
+      signalWarnings.reset();
+      for (const code of codes) signalWarnings.set({ code }, 1);
+    },
     /** @param reason the reason for a skip, the problem code of a rejection, or empty for accepted rows */
     rowsTaken: (source: IngestSource, outcome: 'accepted' | 'skipped' | 'rejected', reason: string, count: number) =>
       rows.inc({ source, outcome, reason }, count),

@@ -3,6 +3,8 @@ export {
   checkCluster,
   checkEntries,
   checkPeriod,
+  clampMeans,
+  MAX_SIGNAL_SKEW_MS,
   parseDeclarations,
   type PreviousSignal,
   ROUTED_REQUESTS_NOTE,

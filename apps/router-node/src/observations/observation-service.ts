@@ -15,6 +15,7 @@ import { deriveEpoch, prepareContribution, readAnnouncement, roundKey } from '@s
 import { type SignalLayout, type SignalReport } from '@secagg/schema/internal';
 import { acceptSignal } from '../signals/accept-signal';
 import { describeSignals } from '../signals/describe-signals';
+import { type SignalSubmission } from '../store/accepted-signals';
 import { type Release } from '../store/claims';
 import { dropSomeExpired } from '../store/expiry';
 import { type LocalVector, type StoredVectorStatus } from '../store/local-vector';
@@ -158,9 +159,14 @@ export class ObservationService {
   }
 
   /** Stores a precomputed signal to use instead of observations. Returns and throws like {@link acceptSignal}. */
-  putSignal(body: Uint8Array): Promise<number> {
+  putSignal(submission: SignalSubmission): Promise<number | 'retry'> {
     const rules = { ...this.options.config, aliases: this.aliases };
-    return this.once('other', () => acceptSignal(this.tables, body, rules, this.now()));
+    return this.once('other', () => acceptSignal(this.tables, submission, rules, this.now()));
+  }
+
+  recordRejectedSignal(message: string): Promise<void> {
+    const { localSignal, transaction } = this.tables;
+    return this.once('other', () => transaction(() => localSignal.records.addRejection(message, this.now())));
   }
 
   describeSignals(layout?: SignalLayout): Promise<SignalStatus | undefined> {

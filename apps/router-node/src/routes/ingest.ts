@@ -10,13 +10,13 @@ import {
   jsonReply,
   type Operation,
 } from '@secagg/http';
-import { RewardObservation, SecaggError } from '@secagg/schema';
+import { RewardObservation } from '@secagg/schema';
 import { z } from 'zod';
 import { ingestBody, ownBytes } from '../observations/ingest-body';
 import { type Router } from '../rounds/router';
+import { describeIdempotencyKey, parseIdempotencyKey } from './idempotency-key';
 
 const MAX_BODY_BYTES = 16 * 1024 * 1024;
-const MAX_KEY_LENGTH = 255;
 
 /** The limit is high because a batch has up to 512 payloads, each with a full prompt and response. */
 export const MAX_PAYLOADS_BYTES = 512 * 1024 * 1024;
@@ -30,6 +30,7 @@ export const ingestRoutes = (router: Router): Operation[] => [
     path: '/v1/observations',
     summary: 'Accepts one observation, an array, or one per line. Responds once the valid observations are on disk',
     query: { atomic: flagParameter.describe('if true, reject the whole batch if any row is invalid') },
+    headers: describeIdempotencyKey('identifies the batch, so that a retry counts once'),
     request: [
       json(z.union([RewardObservation, z.array(RewardObservation).max(MAX_BATCH)])),
       jsonLines(RewardObservation),
@@ -81,13 +82,3 @@ export const ingestRoutes = (router: Router): Operation[] => [
     },
   }),
 ];
-
-function parseIdempotencyKey(header: string | string[] | undefined): string | undefined {
-  if (header === undefined) return undefined;
-  const key = String(header);
-  if (key === '' || key.length > MAX_KEY_LENGTH)
-    throw new SecaggError('invalid', `an idempotency key must have 1 to ${MAX_KEY_LENGTH} characters`, {
-      path: 'Idempotency-Key',
-    });
-  return key;
-}

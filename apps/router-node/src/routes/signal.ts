@@ -6,6 +6,7 @@ import { MAX_LAYOUT_KEYS, SecaggError, withholdNoisyValues } from '@secagg/schem
 import { createRequestSignalSchema } from '@secagg/schema/internal';
 import { routerPrivacy } from '../rounds/budget';
 import { type Router } from '../rounds/router';
+import { describeIdempotencyKey, parseIdempotencyKey } from './idempotency-key';
 
 const MAX_SIGNAL_BYTES = 32 * 1024 * 1024;
 const signal = json(createRequestSignalSchema(MAX_LAYOUT_KEYS));
@@ -46,15 +47,22 @@ export const signalRoutes = (router: Router): Operation[] => [
     method: 'put',
     path: '/v1/signal',
     summary: 'Accepts a precomputed local signal instead of observations',
+    headers: describeIdempotencyKey('with severalSenders, identifies the signal, so that a rebuilt retry counts once'),
     request: [signal],
     replies: {
       200: describeReply(json(signalReceiptSchema), 'Stored, if the request has `Prefer: return=representation`'),
       204: 'stored; the header `Secagg-Warnings` has the codes of the reasons why a part does not count',
+      409: 'the signal could count a request twice, or its key was used for different `reward_signals`',
     },
     async handle(call) {
       if (router.config.privacyUnit === 'example')
         throw new SecaggError('policy', 'this node has the privacy unit example, so it accepts only vectors');
-      const receipt = await router.signals.submit(new Uint8Array(await call.body(MAX_SIGNAL_BYTES)));
+      const key = call.headers['idempotency-key'];
+      const receipt = await router.signals.submit(async () => ({
+        // The key of a single sender is only recorded, so it may have any form.
+        idempotencyKey: router.config.severalSenders ? parseIdempotencyKey(key) : key?.toString(),
+        body: new Uint8Array(await call.body(MAX_SIGNAL_BYTES)),
+      }));
       const codes = receipt.warnings.map(({ code }) => code).join(', ');
       // Existing routers expect status 204, so a client must request the receipt (RFC 7240).
       const wantsReceipt = /\breturn\s*=\s*"?representation\b/i.test(String(call.headers.prefer));

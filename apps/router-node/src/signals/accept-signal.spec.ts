@@ -47,7 +47,7 @@ const createPlainSignal = (aggregation_round: number, entry = {}) => ({
 });
 const RULES = { aliases: createAliases(NO_ALIASES), maxUnlistedObservations: 10_000 };
 const put = (signal: object, rules = {}) =>
-  acceptSignal(store, Buffer.from(JSON.stringify(signal)), { ...RULES, ...rules }, nowMs);
+  acceptSignal(store, { body: Buffer.from(JSON.stringify(signal)) }, { ...RULES, ...rules }, nowMs);
 
 const fields = defaultFields({ ...QUALITY_FIELD_OPTIONS, latencySamples: true });
 const layout = { keys: ['m:t'], fields, max_requests_per_router: 1000 };
@@ -249,6 +249,61 @@ describe('with an unmodified GAP-371 router', () => {
     put({ ...createPlainSignal(1, { p99: 3, cost_efficiency: 0.01 }), region: 'eu' });
     expect(explain('signal_fields_ignored')).toContain('"region", "p99"');
     expect(explain('signal_field_not_collected')).toContain('cost_efficiency');
+  });
+});
+
+describe.each([
+  ['avg_latency', 'latency', 'latency_s', 60],
+  ['cost_efficiency', 'cost', 'cost_usd_per_token', 0.5],
+])('when %s exceeds its declared bound', (mean, sum, name, bound) => {
+  beforeEach(() => {
+    put({ ...createPlainSignal(1, { [mean]: bound + 0.02, cost_samples: 10 }), request_bounds: { [name]: bound } });
+  });
+
+  it('retains the counts and clamps the mean', () => {
+    expect(store.localSignal.sumWaiting().pairs['m:t']).toMatchObject({ samples: 10, successes: 9, [sum]: 10 * bound });
+  });
+
+  it('warns for 30 days, despite valid signals and a restart', () => {
+    put(createPlainSignal(2), { signalPeriodsDisjoint: true });
+    contribute('c/1');
+    restart();
+    nowMs += 29 * DAY_MS;
+    expect(explain('signal_bound_exceeded')).toContain(name);
+    nowMs += 2 * DAY_MS;
+    expect(getStatus()).toBeUndefined();
+  });
+});
+
+it('ignores a retry after a round has published the original', () => {
+  const signal = takeSignal(3);
+  put(signal, { severalSenders: true });
+  contribute('c/1');
+  release(store, 'c/1', 'published');
+  store.localSignal.dropExpired((nowMs += 400 * DAY_MS));
+  put(signal, { severalSenders: true });
+  expect(contribute('c/2')).toBe(0);
+  expect(explain('signal_repeated')).toContain('3 requests');
+});
+
+describe('when a clock that was a year ahead is corrected', () => {
+  beforeEach(() => {
+    nowMs += 365 * DAY_MS;
+    put(takeSignal(1));
+    store.localSignal.records.addRejection('an error', nowMs);
+    nowMs -= 365 * DAY_MS;
+  });
+
+  it('accepts the signals of a running accumulator again', () => {
+    expect(() => put(takeSignal(2))).toThrow('could count a request twice');
+    expect(put(takeSignal(4))).toBe(4);
+  });
+
+  it('clears a warning after a day', () => {
+    store.localSignal.dropExpired(nowMs);
+    expect(explain('signal_rejected')).toBeDefined();
+    nowMs += DAY_MS + 1;
+    expect(explain('signal_rejected')).toBeUndefined();
   });
 });
 

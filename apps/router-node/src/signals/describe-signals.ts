@@ -4,7 +4,7 @@ import { type Warning } from '@secagg/node-feature/warning';
 import { defaultFields, QUALITY_FIELD_OPTIONS } from '@secagg/schema';
 import { formatNames, reportTotals, ROUTED_REQUESTS_NOTE, type SignalLayout } from '@secagg/schema/internal';
 import { type ObservationTables } from '../store/observation-tables';
-import { RECENT_MS } from '../store/signal-records';
+import { FALSE_BOUND_MS, RECENT_MS, type SignalRecords } from '../store/signal-records';
 
 type Tables = Pick<ObservationTables, 'localSignal' | 'features' | 'observations'>;
 
@@ -27,7 +27,8 @@ export function describeSignals(
   const keys = Object.keys(totals.pairs).sort();
   const [latest, discarded] = [records.get('latest', sinceMs), records.get('discarded', sinceMs)];
   const lastRound = records.getLatestRound(sinceMs);
-  if (keys.length === 0 && !latest && !discarded && !lastRound) return undefined;
+  const errors = describeRouterErrors(records, nowMs);
+  if (keys.length === 0 && errors.length === 0 && !latest && !discarded && !lastRound) return undefined;
 
   const report = reportTotals(layout ?? { keys, fields: ALL_FIELDS, max_requests_per_router: Infinity }, totals);
   const { warnings, notes } = report;
@@ -36,9 +37,12 @@ export function describeSignals(
   for (const kind of ['warnings', 'notes'] as const)
     for (const entry of lastRound?.[kind] ?? [])
       if (!covered.has(entry.code)) report[kind].push({ ...entry, detail: `in the last round, ${entry.detail}` });
+  warnings.push(...errors);
   if (discarded) warnings.push(describeDiscarded(discarded));
   const replaced = records.get('replaced', sinceMs);
   if (replaced) notes.push(describeReplaced(replaced));
+  const repeated = records.get('repeated', sinceMs);
+  if (repeated) notes.push(describeRepeated(repeated));
   if (latest) {
     warnings.push(...checkObservations(tables, latest.startMs));
     notes.push(...latest.notes);
@@ -46,6 +50,36 @@ export function describeSignals(
   if (scope.isPerRequest) notes.push(ROUTED_REQUESTS_NOTE);
   return { ...report, counted: layout ? report.counted : null };
 }
+
+/** An existing router may not check the response, so its owner must also find these errors in the status. */
+function describeRouterErrors(records: SignalRecords, nowMs: number): Warning[] {
+  const warnings: Warning[] = [];
+  const rejected = records.get('rejected', nowMs - RECENT_MS);
+  if (rejected)
+    warnings.push({
+      code: 'signal_rejected',
+      detail: `the node rejected ${rejected.signals === 1 ? '1 signal' : `${rejected.signals} signals; the latest error`}: ${rejected.message}`,
+      action:
+        "correct the signals or the node's settings, because rejected signals can bias the fleet's result; several " +
+        'workers or replicas need secagg join --several-senders; this warning lasts a day',
+    });
+  const bounds = records.get('falseBounds', nowMs - FALSE_BOUND_MS)?.map((name) => `request_bounds.${name}`);
+  if (bounds)
+    warnings.push({
+      code: 'signal_bound_exceeded',
+      detail:
+        `a mean exceeded ${bounds.join(' and ')}, so the declaration is false and epsilon does not cover these ` +
+        "values of this router's requests; the node clamped the mean and retained the counts",
+      action: 'make the router clamp each request before averaging, including timeouts; this warning lasts 30 days',
+    });
+  return warnings;
+}
+
+const describeRepeated = (requests: number): Warning => ({
+  code: 'signal_repeated',
+  detail: `signals with ${requests} requests were ignored as retries, because an earlier signal had an identical body`,
+  action: 'if two senders can produce identical bodies, give each signal its own Idempotency-Key header',
+});
 
 const describeDiscarded = (requests: number): Warning => ({
   code: 'signal_discarded',
@@ -58,7 +92,7 @@ const describeDiscarded = (requests: number): Warning => ({
 const describeReplaced = (requests: number): Warning => ({
   code: 'signal_replaced',
   detail: `later signals replaced ${requests} waiting requests, because they may include them`,
-  action: 'if no request is in two of your signals, set signalPeriodsDisjoint',
+  action: 'if no request is in two of your signals, set signalPeriodsDisjoint, or severalSenders for several workers',
 });
 
 /** Only warns, because rejecting either source would let one request decide whether the others count. */

@@ -8,34 +8,40 @@ import { SecaggError } from '@secagg/schema';
 import { type Node } from '../node';
 import { type ObservationStore } from '../observations/observation-service';
 import { type ValueLog } from '../observations/values';
-import { RECENT_MS } from '../store/signal-records';
+import { type SignalSubmission } from '../store/accepted-signals';
 
 export class SignalService {
   private warnings: readonly Warning[] = [];
-  private rejection: (Warning & { readonly atMs: number }) | undefined;
 
   constructor(
-    private readonly node: Pick<Node, 'config' | 'fleet' | 'log' | 'now' | 'warnings'>,
-    private readonly observations: Pick<ObservationStore, 'putSignal' | 'describeSignals'>,
+    private readonly node: Pick<Node, 'config' | 'fleet' | 'log' | 'metrics' | 'warnings'>,
+    private readonly observations: Pick<ObservationStore, 'putSignal' | 'recordRejectedSignal' | 'describeSignals'>,
     private readonly values: Pick<ValueLog, 'layout'>,
   ) {
     node.warnings.watch(() => this.warnings);
-    node.warnings.watch(() => (this.rejection && node.now() - this.rejection.atMs < RECENT_MS ? [this.rejection] : []));
   }
 
-  /** Resolves when the signal is durable. Throws like `acceptSignal`. */
-  async submit(body: Uint8Array): Promise<SignalReceipt> {
-    const accepted = await this.observations.putSignal(body).catch((error: unknown) => {
-      if (error instanceof SecaggError && error.details.reason !== 'retry') this.recordRejection(error);
+  /**
+   * Resolves when the signal is durable. Throws like `acceptSignal`.
+   * @param read reads the request. Its errors also count as rejections.
+   */
+  async submit(read: () => Promise<SignalSubmission>): Promise<SignalReceipt> {
+    let outcome: number | 'retry';
+    try {
+      outcome = await this.observations.putSignal(await read());
+    } catch (error) {
+      if (error instanceof SecaggError) await this.recordRejection(error);
       throw error;
-    });
-    this.rejection = undefined;
-    return { accepted, ...((await this.refresh()) as SignalStatus) };
+    }
+    this.node.metrics.signalReceived(outcome === 'retry' ? 'retry' : 'accepted');
+    // After a late retry, the store may have nothing to report.
+    const status = (await this.refresh()) ?? { requests: 0, counted: 0, withheld: [], warnings: [], notes: [] };
+    return { accepted: outcome === 'retry' ? 0 : outcome, ...status };
   }
 
   /** Reads the state from the store, and updates the node's warnings. */
   async refresh(): Promise<SignalStatus | undefined> {
-    const { config, fleet, log } = this.node;
+    const { config, fleet, log, metrics } = this.node;
     const status = await this.observations.describeSignals(this.values.layout);
     const obstacle = status && findObstacle(config, fleet.known?.view);
     if (obstacle) {
@@ -45,20 +51,24 @@ export class SignalService {
     }
     const logged = new Set(this.warnings.map(({ code }) => code));
     this.warnings = status?.warnings ?? [];
+    metrics.signalWarnings(this.warnings.map(({ code }) => code));
     // The details can name unlisted pairs, which must stay out of the log.
     for (const { code, action } of this.warnings)
       if (!logged.has(code)) log.warn({ code }, `a signal does not count in full (see secagg status); ${action}`);
     return status;
   }
 
-  /** An existing router may not check the response, so its owner must also find the error in the status. */
-  private recordRejection({ message }: SecaggError): void {
-    this.rejection = {
-      code: 'signal_rejected',
-      detail: `the node rejected the latest signal: ${message}`,
-      action: "correct the signal or the node's settings, and send the signal again",
-      atMs: this.node.now(),
-    };
+  private async recordRejection({ code, message, details }: SecaggError): Promise<void> {
+    const { metrics, log } = this.node;
+    if (details.reason === 'retry') return metrics.signalReceived('retry');
+    metrics.signalReceived('rejected', code);
+    try {
+      await this.observations.recordRejectedSignal(message);
+      await this.refresh();
+    } catch {
+      // The caller must receive the original error, even if the disk is full.
+      log.warn({ code }, 'the node rejected a signal, and could not store the warning');
+    }
   }
 }
 

@@ -17,6 +17,7 @@ import {
   sumRequestSignal,
   sumRouterSignal,
 } from '@secagg/schema/internal';
+import { AcceptedSignals } from './accepted-signals';
 import { SignalRecords } from './signal-records';
 
 /** The totals of one or more consecutive signals. */
@@ -67,6 +68,7 @@ function parseBody(text: string, isPerRequest: boolean): SignalBatch & Pick<Row,
 /** All methods that write run in the caller's transaction. */
 export class LocalSignalTable {
   readonly records: SignalRecords;
+  readonly accepted: AcceptedSignals;
 
   constructor(
     private readonly database: Database,
@@ -74,6 +76,7 @@ export class LocalSignalTable {
     readonly scope: SignalScope,
   ) {
     this.records = new SignalRecords(database, sealed);
+    this.accepted = new AcceptedSignals(database, sealed, this.records);
   }
 
   get previous(): PreviousSignal | undefined {
@@ -173,6 +176,7 @@ export class LocalSignalTable {
       (row) => !this.isInScope(row) || (row.sinceMs ?? Infinity) < nowMs - this.scope.retentionMs,
     );
     this.delete(expired);
+    this.records.correctFutureTimes(nowMs);
     this.records.count('discarded', countRequests(expired), nowMs);
   }
 
@@ -181,6 +185,7 @@ export class LocalSignalTable {
     this.records.count('discarded', countRequests(this.read()), nowMs);
     this.database.run('DELETE FROM local_signal');
     this.previous = { endMs: nowMs };
+    this.accepted.horizonMs = Math.max(this.accepted.horizonMs, nowMs);
   }
 
   /** With the privacy unit `router`, a signal that may overlap an earlier one is assumed to include it. */

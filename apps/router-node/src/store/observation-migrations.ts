@@ -229,4 +229,16 @@ export const observationMigrations: readonly Migration[] = [
       CREATE TABLE round_summary (cluster TEXT NOT NULL, round INTEGER NOT NULL, body TEXT NOT NULL, PRIMARY KEY (cluster, round));
       CREATE TABLE regression_checkpoint (cluster TEXT PRIMARY KEY, body TEXT NOT NULL);
     `,
+  `
+      -- Keyed digests of the latest accepted signals: of the Idempotency-Key, the whole body and reward_signals. end_ms: the timestamp.
+      CREATE TABLE accepted_signal (
+        id INTEGER PRIMARY KEY AUTOINCREMENT, key_digest BLOB, body_digest BLOB NOT NULL, entries_digest BLOB NOT NULL, end_ms INTEGER NOT NULL
+      );
+      CREATE INDEX accepted_signal_by_key ON accepted_signal (key_digest) WHERE key_digest IS NOT NULL;
+      CREATE INDEX accepted_signal_by_body ON accepted_signal (body_digest);
+
+      -- The time up to which the node may have accepted signals that are not in accepted_signal.
+      ALTER TABLE state ADD COLUMN signal_horizon_ms INTEGER;
+      UPDATE state SET signal_horizon_ms = signal_end_ms;
+    `,
 ].map((sql, before) => ({ number: before + 1, sql }));

@@ -123,6 +123,16 @@ function keyDigests(database: Database, seal: RowSeal): void {
       key,
     );
   }
+  for (const [id, ...digests] of database.all(
+    'SELECT id, key_digest, body_digest, entries_digest FROM accepted_signal',
+  )) {
+    const keyed = digests.map((digest) => digest && seal.keyedDigest(digest as Uint8Array));
+    database.run(
+      'UPDATE accepted_signal SET key_digest = ?, body_digest = ?, entries_digest = ? WHERE id = ?',
+      ...keyed,
+      id,
+    );
+  }
 }
 
 const INFO = new TextEncoder().encode('secagg/v1/requester-id');

@@ -13,10 +13,19 @@ interface Records {
   replaced: number;
   /** The end of the latest signal that a round has claimed and not returned. */
   claimedUntilMs: number;
+  /** The number of rejected signals, and the error message of the latest one. */
+  rejected: { readonly signals: number; readonly message: string };
+  /** The number of requests in the signals that counted as retries only because of an identical body. */
+  repeated: number;
+  /** The names in `request_bounds` that a mean has exceeded. */
+  falseBounds: readonly string[];
+  deferredHorizonsMs: readonly number[];
 }
 
 /** The status reports an event for this long. */
 export const RECENT_MS = 86_400_000;
+/** A mean rarely reveals that a bound is false, so a quiet day does not show that the router was fixed. */
+export const FALSE_BOUND_MS = 30 * RECENT_MS;
 const ROUNDS = "FROM signal_record WHERE name LIKE '%/%' ORDER BY id DESC";
 
 /** All methods that write run in the caller's transaction. */
@@ -36,8 +45,24 @@ export class SignalRecords {
   }
 
   /** Adds requests to a count, which restarts if it has not changed recently. */
-  count(name: 'discarded' | 'replaced', requests: number, nowMs: number): void {
+  count(name: 'discarded' | 'replaced' | 'repeated', requests: number, nowMs: number): void {
     if (requests > 0) this.put(name, requests + (this.get(name, nowMs - RECENT_MS) ?? 0), nowMs);
+  }
+
+  addRejection(message: string, nowMs: number): void {
+    const signals = 1 + (this.get('rejected', nowMs - RECENT_MS)?.signals ?? 0);
+    this.put('rejected', { signals, message }, nowMs);
+  }
+
+  addFalseBounds(names: readonly string[], nowMs: number): void {
+    if (names.length === 0) return;
+    const known = this.get('falseBounds', nowMs - FALSE_BOUND_MS) ?? [];
+    this.put('falseBounds', [...new Set([...known, ...names])], nowMs);
+  }
+
+  /** Lets a warning expire on time although it was recorded while the clock was ahead. */
+  correctFutureTimes(nowMs: number): void {
+    this.database.run('UPDATE signal_record SET at_ms = ? WHERE at_ms > ?', nowMs, nowMs);
   }
 
   getRound(roundKey: string): SignalReport | undefined {

@@ -55,6 +55,9 @@ import {
 const VECTOR_POLL_MS = 25_000;
 const VECTOR_RETRY_MS = 1000;
 
+const createHeaders = (idempotencyKey: string | undefined): Record<string, string> =>
+  idempotencyKey === undefined ? json : { ...json, 'idempotency-key': idempotencyKey };
+
 export type RouterNodeClientOptions = Omit<TransportOptions, 'name'>;
 
 /**
@@ -96,7 +99,7 @@ export class RouterNodeClient extends PartyClient {
     const { idempotencyKey, atomic = false, ...call } = options;
     const body = await this.sendJson('/v1/observations', observations, call, {
       query: atomic ? { atomic: 'true' } : {},
-      headers: idempotencyKey === undefined ? json : { ...json, 'idempotency-key': idempotencyKey },
+      headers: createHeaders(idempotencyKey),
       idempotent: idempotencyKey !== undefined,
     });
     return parseJson(ingestAnswerSchema, body);
@@ -126,7 +129,9 @@ export class RouterNodeClient extends PartyClient {
 
   /**
    * Submits a precomputed signal for the next round. `SignalAccumulator` from `@secagg/schema` builds suitable signals.
-   * @throws SecaggError `duplicate` if the privacy unit is `request` and the signal may overlap an earlier one.
+   * @param options If the node has `severalSenders`, give each signal a unique `idempotencyKey`, and repeat the key in
+   * a retry. Without a key, the node recognises only an identical signal as a retry.
+   * @throws SecaggError `duplicate` if the signal could count a request twice, or its key belongs to another signal.
    * @example
    * ```ts
    * import { RouterNodeClient, type SignalReceipt } from '@secagg/client';
@@ -137,8 +142,13 @@ export class RouterNodeClient extends PartyClient {
    * const { counted, warnings }: SignalReceipt = await node.submitSignal(signal);
    * ```
    */
-  async submitSignal(signal: RequestSignal, call?: CallOptions): Promise<SignalReceipt> {
-    const headers = { ...json, prefer: 'return=representation' };
+  async submitSignal(
+    signal: RequestSignal,
+    options: CallOptions & { idempotencyKey?: string } = {},
+  ): Promise<SignalReceipt> {
+    // A generated key would make the signal count twice if the caller repeated this call.
+    const { idempotencyKey, ...call } = options;
+    const headers = { ...createHeaders(idempotencyKey), prefer: 'return=representation' };
     return parseJson(signalReceiptSchema, await this.sendJson('/v1/signal', signal, call, { method: 'PUT', headers }));
   }
 

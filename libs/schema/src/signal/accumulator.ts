@@ -1,5 +1,6 @@
 /** Builds signals whose declarations are true by construction. */
 import { SecaggError } from '../problems';
+import { MAX_SIGNAL_SKEW_MS } from './declarations';
 import { signalKey } from './key';
 import { StatisticsByKey } from './key-statistics';
 import { BOUNDED_MEASURES, readMeasure, toRecord } from './measures';
@@ -73,10 +74,13 @@ export class SignalAccumulator {
 
   /** Returns the signal of the requests since the previous call, without a cluster hash, and starts a new period. */
   take(): Omit<RequestSignal, 'cluster_hash'> {
-    const { statistics, startMs, routed } = this;
+    const { statistics, routed } = this;
+    const nowMs = Math.floor(this.clock());
+    // If the clock was set back this far, a node would reject every period that follows the previous one.
+    const startMs = this.startMs > nowMs + MAX_SIGNAL_SKEW_MS ? nowMs - 1 : this.startMs;
     this.routed = 0;
     this.statistics = new StatisticsByKey();
-    this.startMs = Math.max(Math.floor(this.clock()), startMs + 1);
+    this.startMs = Math.max(nowMs, startMs + 1);
     const entries = Object.entries(statistics.signals()).map(
       ([key, entry]) => [key, { ...entry, ...statistics.of(key).getOptionalCounts() }] as const,
     );

@@ -55,7 +55,9 @@ export interface PreviousSignal {
 const SUCCESS_TOLERANCE = 0.01;
 const BOUND_TOLERANCE = 1 + 1e-9;
 /** A later timestamp would block all following signals until that time. */
-const MAX_CLOCK_SKEW_MS = 300_000;
+export const MAX_SIGNAL_SKEW_MS = 300_000;
+
+const exceedsBound = (mean = 0, bound = Infinity): boolean => mean > bound * BOUND_TOLERANCE;
 
 const invalid = (path: string, problem: string): SecaggError =>
   new SecaggError('invalid', `signal ${path}: ${problem}`, { path });
@@ -88,7 +90,7 @@ export function checkPeriod(
 ): void {
   const endMs = Date.parse(signal.timestamp);
   const startMs = signal.period_start === undefined ? undefined : Date.parse(signal.period_start);
-  if (endMs > nowMs + MAX_CLOCK_SKEW_MS) throw invalid('timestamp', 'is in the future; check its time zone');
+  if (endMs > nowMs + MAX_SIGNAL_SKEW_MS) throw invalid('timestamp', 'is in the future; check its time zone');
   if (startMs !== undefined && startMs >= endMs) throw invalid('period_start', 'must be earlier than timestamp');
   if (!previous) return;
 
@@ -140,6 +142,22 @@ function checkEntry(path: string, entry: SignalEntry, bounds: RequestSignal['req
   for (const { count } of OPTIONAL_MEASURES)
     if ((entry[count] ?? 0) > entry.total_samples) throw invalid(`${path}.${count}`, 'must not exceed total_samples');
   for (const { mean, bound } of BOUNDED_MEASURES)
-    if ((entry[mean] ?? 0) > (bounds[bound.declared] ?? Infinity) * BOUND_TOLERANCE)
+    if (exceedsBound(entry[mean], bounds[bound.declared]))
       throw invalid(`${path}.${mean}`, `exceeds request_bounds.${bound.declared}; clamp each request before averaging`);
+}
+
+/**
+ * Lowers each mean that exceeds its declared bound, in place. This does not limit the effect of one request.
+ * @returns the names of the bounds that the signal has shown to be false
+ */
+export function clampMeans({ reward_signals: entries, request_bounds: bounds = {} }: RequestSignal): string[] {
+  const exceeded = new Set<string>();
+  for (const entry of Object.values(entries))
+    for (const { mean, bound } of BOUNDED_MEASURES) {
+      const limit = bounds[bound.declared];
+      if (limit === undefined || !exceedsBound(entry[mean], limit)) continue;
+      entry[mean] = limit;
+      exceeded.add(bound.declared);
+    }
+  return [...exceeded];
 }
