@@ -25,7 +25,7 @@ const partOfUndici = {
       contents: `
         import api from 'undici/lib/api/index.js';
         import Dispatcher from 'undici/lib/dispatcher/dispatcher.js';
-        export { default as EnvHttpProxyAgent } from 'undici/lib/dispatcher/env-http-proxy-agent.js';
+        export { default as ProxyAgent } from 'undici/lib/dispatcher/proxy-agent.js';
         export { default as Pool } from 'undici/lib/dispatcher/pool.js';
         // Install the request methods, as undici's main entry point does.
         Object.assign(Dispatcher.prototype, api);`,

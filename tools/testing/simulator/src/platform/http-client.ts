@@ -61,7 +61,7 @@ export function clientModule(scheduler: Scheduler, network: Network): unknown {
       });
     }
   }
-  return { Pool, EnvHttpProxyAgent: Pool };
+  return { Pool, ProxyAgent: Pool };
 }
 
 /** Builds an undici-style response, whose body may be truncated. */
