@@ -172,7 +172,9 @@ describe.each([true, false])('when an earlier release accepted a signal, and sev
 
   it('survives a clock that goes back and forward again', () => {
     nowMs -= DAY_MS;
-    expect(() => put(createSignal())).toThrow(OVERLAP);
+    const beforeCorrection = createSignal();
+    tick();
+    expect(() => put(beforeCorrection)).toThrow(OVERLAP);
     expect(put(createSignal())).toBe(1);
     nowMs += DAY_MS;
     expect(() => put(original)).toThrow(OVERLAP);

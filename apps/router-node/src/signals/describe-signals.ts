@@ -27,8 +27,9 @@ export function describeSignals(
   const keys = Object.keys(totals.pairs).sort();
   const [latest, discarded] = [records.get('latest', sinceMs), records.get('discarded', sinceMs)];
   const lastRound = records.getLatestRound(sinceMs);
+  const repeated = records.get('repeated', sinceMs);
   const errors = describeRouterErrors(records, nowMs);
-  if (keys.length === 0 && errors.length === 0 && !latest && !discarded && !lastRound) return undefined;
+  if (keys.length === 0 && errors.length === 0 && !latest && !discarded && !repeated && !lastRound) return undefined;
 
   const report = reportTotals(layout ?? { keys, fields: ALL_FIELDS, max_requests_per_router: Infinity }, totals);
   const { warnings, notes } = report;
@@ -41,7 +42,6 @@ export function describeSignals(
   if (discarded) warnings.push(describeDiscarded(discarded));
   const replaced = records.get('replaced', sinceMs);
   if (replaced) notes.push(describeReplaced(replaced));
-  const repeated = records.get('repeated', sinceMs);
   if (repeated) notes.push(describeRepeated(repeated));
   if (latest) {
     warnings.push(...checkObservations(tables, latest.startMs));
