@@ -15,7 +15,6 @@ const firstRound = readGuideCommands('reward-signals', 'The first round');
 
 let folder: string;
 const ports = new Map<string, number>();
-const invitations = new Map<string, string>();
 const running: ChildProcess[] = [];
 /** The combined log of all services. */
 let logs = '';
@@ -33,22 +32,18 @@ afterAll(async () => {
   rmSync(folder, { recursive: true, force: true });
 });
 
-/** Adapts a command to use free ports and the printed invitations, and to skip the startup time of npx. */
+/** Adapts a command to use free ports, and to skip the startup time of npx. */
 function adaptCommand(command: string): string {
-  const free = command.replace(/\b8[45]\d\d\b/g, (port) => String(ports.get(port)));
-  const invited = free.replace(/INVITATION-OF-([A-Z]+-\d)/, (_, name: string) => {
-    const found = invitations.get(name.toLowerCase());
-    if (found === undefined) throw new Error(`${name} was not invited`);
-    return found;
-  });
-  return invited.replace(/\bnpx secagg /, `node ${folder}/node_modules/secagg/dist/tools/cli/main.js `);
+  const explicit = command.replace('fleet up demo', '$& --coordinator http://127.0.0.1:8400');
+  const free = explicit.replace(/\b8[45]\d\d\b/g, (port) => String(ports.get(port)));
+  return free.replace(/\bnpx secagg /, `node ${folder}/node_modules/secagg/dist/tools/cli/main.js `);
 }
 
 async function run(command: string): Promise<string> {
   const line = adaptCommand(command);
   if (/ &$/m.test(line)) {
     // A loop starts one service for each of its ports.
-    const loopPorts = /^for port in (.*);/.exec(line)?.[1].split(' ');
+    const loopPorts = /^for node in (.*);/.exec(line)?.[1].split(' ');
     const script = loopPorts ? `${line}; wait` : `exec ${line.slice(0, -2).replace(/^(\w+=\S+) /, 'env $1 ')}`;
     const child = spawn('sh', ['-c', script], {
       cwd: folder,
@@ -75,17 +70,11 @@ async function run(command: string): Promise<string> {
   });
 }
 
-function noteInvitations(answer: string): void {
-  const { invitations: found } = JSON.parse(answer) as { invitations: { id: string; join: string }[] };
-  for (const { id, join: command } of found) invitations.set(id, command.split(' ').at(-1) as string);
-}
-
 /** Runs commands in order, and returns the output of the last one. */
 async function runAll(commands: readonly string[]): Promise<string> {
   let output = '';
   for (const command of commands) {
     output = await run(command);
-    if (command.includes(' invite ') && !command.includes('>')) noteInvitations(output);
   }
   return output;
 }
@@ -101,13 +90,11 @@ it("repeats only the guide's commands in the README", () => {
   const blocks = [...readFileSync(join(root, 'README.md'), 'utf8').matchAll(/^```sh\n(.*?)\n```$/gms)];
   const signals = readGuideBlocks('reward-signals', 'The first round', 'sh');
   const [start] = readGuideBlocks('find-a-cheaper-model', 'Compare live traffic', 'sh');
-  // The README prints the invitations, whereas the guide saves them for its loop.
-  const [setUp] = signals[0].split(' \\\n  | grep');
-  expect(blocks.map(([, block]) => block)).toEqual([setUp, signals.at(-1), start]);
+  const joinCommand = /npx secagg join .* --start/.exec(signals[1])?.[0];
+  expect(blocks.map(([, block]) => block)).toEqual([signals[0].replace(/ &$/, ''), joinCommand, start]);
 });
 
-it('verifies the signals of six routers with six typed commands', async () => {
-  expect(firstRound.join('\n').match(/npx secagg /g)).toHaveLength(6);
+it('verifies the signals of six routers that two commands set up', async () => {
   const { participants = [], signal } = JSON.parse(await runAll(firstRound)) as PublishedSignal;
   // A node on a busy machine may miss the round. The tolerances exceed six standard errors.
   expect(participants.length).toBeGreaterThanOrEqual(5);
@@ -149,18 +136,18 @@ it('adds a router and maintains the fleet', async () => {
   const result = await run('npx secagg round result');
   const additions = readGuideCommands('run-a-fleet', 'Add a router');
   const [asMember] = readGuideCommands('join-a-fleet', 'Start the node');
-  expect(additions[1].replace(/http\S+ \S+/, 'https://secagg.example INVITATION')).toContain(asMember);
+  expect(additions[1].replace(/http\S+ @fleet\//, 'https://secagg.example @')).toContain(asMember);
   await runAll(additions);
   await eventually('the new router is ready', async () => (await fetchReadinessReasons('8506')).length === 0);
-  await runAll(readGuideCommands('run-a-fleet', 'Renew the fleet every week'));
+  await run(`${readGuideCommands('run-a-fleet', 'Start the maintainer')[0]} --once`);
 
-  const [revoke, renew, epoch, model, handOver, ...rest] = readGuideCommands('run-a-fleet', 'Maintain the fleet');
+  const [revoke, epoch, model, handOver, ...rest] = readGuideCommands('run-a-fleet', 'Change the fleet');
   expect(rest).toEqual([]);
   await run(revoke);
   await eventually('it reports the revocation', async () =>
     (await fetchReadinessReasons('8506')).includes('certificate_revoked'),
   );
-  expect(JSON.parse(await run(renew))).toMatchObject({
+  expect(JSON.parse(await run('npx secagg fleet renew'))).toMatchObject({
     renewed: ['coordinator', 'operator', 'router-0', 'router-1', 'router-2', 'router-3', 'router-4', 'router-5'],
   });
   expect(JSON.parse(await run(epoch))).toMatchObject({ members: ['router-0', 'router-1', 'router-2', 'router-3'] });
@@ -176,7 +163,8 @@ it('adds a router and maintains the fleet', async () => {
   // Restart the coordinator, whose startup files are still signed by the former authority key.
   running[0].kill('SIGTERM');
   await eventually('the coordinator has stopped', () => running[0].exitCode !== null);
-  await run(firstRound[1]);
+  expect(running[0].exitCode).toBe(0);
+  await run(firstRound[0]);
   // Parties that were set up with the former key must be able to form a new committee.
   await eventually('an epoch under the new authority', () =>
     run(epoch).then(
@@ -202,21 +190,21 @@ const configuration = () => join(folder, 'fleet/parties/coordinator/coordinator.
 async function catalogued(): Promise<string[]> {
   const client = new CoordinatorClient({ url: `http://127.0.0.1:${ports.get('8400')}` });
   const { clusters } = new FleetDirectory(join(folder, 'fleet')).record();
-  const found = await client.catalogue(clusters.eu.hash);
+  const found = await client.catalogue(clusters.default.hash);
   await client.close();
   return [...new Set(found?.keys.map((key) => key.slice(0, key.lastIndexOf(':'))))];
 }
 
 /** Checks that status output, logs and errors show the cluster's name. */
 async function clustersHaveNames(): Promise<void> {
-  const { hash } = new FleetDirectory(join(folder, 'fleet')).record().clusters.eu;
+  const { hash } = new FleetDirectory(join(folder, 'fleet')).record().clusters.default;
   const router = new RouterNodeClient({ url: `http://127.0.0.1:${ports.get('8500')}` });
-  expect(await router.status()).toMatchObject({ cluster: hash, cluster_name: 'eu' });
+  expect(await router.status()).toMatchObject({ cluster: hash, cluster_name: 'default' });
   await router.close();
-  expect(await run('npx secagg status || true')).toMatch(/^cluster {4}eu {2}round 1 published/m);
-  expect(logs).toContain('"cluster":"eu"');
+  expect(await run('npx secagg status || true')).toMatch(/^cluster {4}default {2}round 2 published/m);
+  expect(logs).toContain('"cluster":"default"');
   expect(logs).not.toContain(hash);
-  await expect(run('npx secagg round status --round 99')).rejects.toThrow('cluster eu has no round 99');
+  await expect(run('npx secagg round status --round 99')).rejects.toThrow('cluster default has no round 99');
 }
 
 /** Checks that a plan rejected by the policy changes nothing, and that SIGHUP reloads an edited file. */
