@@ -1,6 +1,6 @@
 /** Runs `secagg join --start` as a real process, which has to become the node. */
 import { once } from 'node:events';
-import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { type AddressInfo, createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
@@ -77,4 +77,39 @@ it('stops a set-up in progress on SIGTERM', async () => {
   expect(await node.stop()).toEqual({ code: null, signal: 'SIGTERM' });
   // The server closes only after the child process has dropped its connection.
   await once(silent.close(), 'close');
+});
+
+it('waits for fleet up, and later restarts without it or the file', async () => {
+  const address = `http://127.0.0.1:${await freePort()}`;
+  const options = [
+    'acme',
+    '--dir',
+    join(directory, 'acme'),
+    '--coordinator',
+    address,
+    '--models',
+    'm',
+    '--nodes',
+    'a,b,c',
+  ];
+  await json('fleet', 'init', ...options);
+  const args = [
+    'join',
+    address,
+    '@acme/invitations.txt',
+    '--start',
+    '--dir',
+    'node',
+    '--port',
+    String(await freePort()),
+  ];
+  const node = spawnCli(args, { SECAGG_ID: 'b' });
+  await eventually('the node waits', () => node.lastWords().includes('waiting for the coordinator'));
+  const up = spawnCli(['fleet', 'up', ...options]);
+  await node.url;
+  await eventually('the approval', () => existsSync(join(directory, 'acme/parties/b/certificate.cbor')));
+  expect(await up.stop()).toEqual({ code: 0, signal: null });
+  await node.stop();
+  rmSync(join(directory, 'acme/invitations.txt'));
+  await expect(spawnCli(args, { SECAGG_ID: 'renamed' }).url).resolves.toBe(await node.url);
 });

@@ -17,6 +17,7 @@ import { command } from '../command';
 import { collectModels } from '../compare/options';
 import { isCertified } from '../enrolment/approve';
 import { chooseDirectory, findJoinSource, hasUsed, type JoinSource } from '../enrolment/join-source';
+import { assumeSpentOption, markLostLedger } from '../enrolment/lost-ledger';
 import {
   describeCeiling,
   getConfigPath,
@@ -44,7 +45,7 @@ import { isOutcomeUnknown } from '../failure';
 import { runNode } from '../programs';
 import { ignoreSecretsInGit, makeDirectory, replaceFile, withFileLock } from '../files';
 import { readAuthorityKey } from '../fleet-directory';
-import { CommandError } from '../output';
+import { addWarnings, CommandError } from '../output';
 import { listenPort, oneOf, serviceUrl } from '../parse';
 import { withCoordinator } from '../services';
 import { describeSharing } from '../watch/describe-sharing';
@@ -76,6 +77,7 @@ const createCommand = () =>
       "pass 'example' to accept a fleet whose privacy relies on your trainer's clipping",
       oneOf('example'),
     )
+    .option(...assumeSpentOption)
     .option(...maxDrawnEpsilonOption)
     .option(...clusterHashOption)
     .option(...disjointPeriodsOption)
@@ -107,6 +109,7 @@ interface JoinOptions extends SignalDeclarations, SharingOptions {
   readonly dir?: string;
   readonly port?: number;
   readonly maxDrawnEpsilon?: number;
+  readonly assumeSpentRho?: number;
   readonly unit?: 'example';
 }
 
@@ -120,7 +123,7 @@ async function joinOnce(url: string, source: JoinSource, options: JoinOptions): 
   return mayTakeOver ? withFileLock(STANDALONE_DIRECTORY, run) : run();
 }
 
-/** A new node waits for the coordinator. A joined node contacts it only for a new invitation or a new consent. */
+/** A new node waits for the coordinator, whereas a joined node starts without it. */
 async function joinToStart(
   url: string,
   source: JoinSource,
@@ -128,14 +131,18 @@ async function joinToStart(
   warn: (text: string) => void,
 ): Promise<Joined> {
   const { token, joined } = source;
-  if (joined && token && hasUsed(joined, token) && !needsFleet(options)) return updateMember(url, joined, options);
+  // With a single invitation, the command also prints the fleet's current guarantee if the coordinator responds.
+  if (source.isFromFile && joined && token && hasUsed(joined, token) && !needsFleet(options))
+    return updateMember(url, joined, options);
   for (let reported: string | undefined; ; await pause(RETRY_INTERVAL_MS)) {
     try {
       return await joinOnce(url, source, options);
     } catch (error) {
       if (!(error instanceof SecaggError) || !isOutcomeUnknown(error.code)) throw error;
       if (joined) {
-        warn(`starting without the invitation; repeat the command when the coordinator is back: ${error.message}`);
+        warn(
+          `starting with the existing membership; to use a new invitation, repeat the command later: ${error.message}`,
+        );
         return updateMember(url, joined, options);
       }
       if (error.message !== reported) warn(`waiting for the coordinator: ${error.message}`);
@@ -169,7 +176,10 @@ function updateMember(url: string, directory: string, options: JoinOptions) {
     config,
     signals: describeSignalTerms(settings),
     spending_ceiling: describeCeiling(config),
-    ...(needsFleet(options) && { warnings: [warning] }),
+    ...addWarnings({}, [
+      ...markLostLedger(directory, false, options.assumeSpentRho),
+      ...(needsFleet(options) ? [warning] : []),
+    ]),
   };
 }
 
@@ -207,6 +217,10 @@ const join = (url: string, token: InvitationToken, options: JoinOptions) =>
     // An admitted router skips enrolment, so it can change its port or coordinator even after its invitation expires.
     const isAdmitted = isCertified(present, enrolment);
     if (!isAdmitted) checkNameIsFree(present, invitation);
+    const hasPredecessor = !isAdmitted && present.certificates.has(id);
+    const isMember = before !== undefined && !wasStandalone;
+    // Mark the ledger first, because the roster no longer shows the predecessor once the request is approved.
+    const warnings = markLostLedger(directory, hasPredecessor && !isMember, options.assumeSpentRho);
     // The coordinator verifies the invitation, so the configuration must not change until it has accepted the request.
     if (!isAdmitted) await client.enrol(request);
     standaloneKey?.reseal();
@@ -224,17 +238,11 @@ const join = (url: string, token: InvitationToken, options: JoinOptions) =>
     const settings = policy && (!before || wasStandalone) ? recordConsent(present, policy, built) : built;
     writeNodeSettings(directory, settings);
     const config = getConfigPath(directory);
-    const warnings = policy ? listRequiredConsent(policy) : [];
+    if (policy) warnings.push(...listRequiredConsent(policy));
     if (optIn) warnings.push(...optIn.warnings);
     if (policy && accepted) warnings.push(...warnAboutRefill(policy));
     if (needsRestart) warnings.push('the standalone node is still running; restart it to connect it to the fleet');
-    if (
-      before &&
-      !wasStandalone &&
-      !isAdmitted &&
-      present.certificates.has(id) &&
-      isNodeRunning(readLocalSetUp(directory))
-    )
+    if (isMember && hasPredecessor && isNodeRunning(readLocalSetUp(directory)))
       warnings.push('the node is still running; restart it to use its new key');
     const next = isAdmitted
       ? 'start or restart the router-node; it is already on the roster'

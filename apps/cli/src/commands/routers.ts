@@ -1,6 +1,6 @@
 /** The `routers` commands, which invite, approve and revoke parties by name. */
 import { shellQuote } from '@secagg/host';
-import { invitationText, LONGEST_INVITATION_MS } from '@secagg/protocol';
+import { invitationText, isClusterMember, LONGEST_INVITATION_MS } from '@secagg/protocol';
 import { type PartyId } from '@secagg/schema';
 import { HOUR_MS, listUnrevoked, signNextRoster } from '../authority';
 import { command, group } from '../command';
@@ -109,7 +109,10 @@ const inviteCommand = () =>
       const ids = [...new Set(names)].map(parsePartyName);
       const { invited, expires } = await directory.withLock(() =>
         asOperator(findOperatorDirectory(options.operator, directory), (operator) =>
-          issueInvitations(directory, operator, assignRoles(directory, ids, options.roles), { ...options, cluster }),
+          issueInvitations(directory, operator, assignRoles(directory, ids, cluster, options.roles), {
+            ...options,
+            cluster,
+          }),
         ),
       );
       const join = `secagg join ${shellQuote(url)}`;
@@ -133,14 +136,21 @@ const inviteCommand = () =>
       return process.stdout.isTTY ? new CommandResult(result, paragraphs.join('\n\n')) : result;
     });
 
-/** A candidate that was last invited only for the committee does not become a router unless `given` says so. */
-function assignRoles(directory: FleetDirectory, ids: readonly PartyId[], given?: Invitee['roles']): Invitee[] {
-  const { candidates } = directory.policy().committee;
-  const earlier = new Map(Object.values(directory.findRecord()?.invitations ?? {}).map(({ id, roles }) => [id, roles]));
+/** In a fleet that was created with `--nodes`, a candidate outside the cluster's members serves only on the committee. */
+function assignRoles(
+  directory: FleetDirectory,
+  ids: readonly PartyId[],
+  hash: string,
+  given?: Invitee['roles'],
+): Invitee[] {
+  const { committee, clusters } = directory.policy();
+  const hasNamedNodes = directory.findRecord()?.init_options?.['--nodes'] !== undefined;
+  const terms = clusters.find((entry) => entry.cluster === hash);
   return ids.map((id): Invitee => {
     if (given) return { id, roles: [...new Set(given)].sort() };
-    if (!candidates.includes(id)) return { id, roles: ['router'] };
-    return { id, roles: earlier.get(id)?.includes('router') === false ? ['committee'] : ['committee', 'router'] };
+    if (!committee.candidates.includes(id)) return { id, roles: ['router'] };
+    const isOutside = hasNamedNodes && terms && !isClusterMember(terms, id);
+    return { id, roles: isOutside ? ['committee'] : ['committee', 'router'] };
   });
 }
 

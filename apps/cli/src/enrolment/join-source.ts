@@ -17,9 +17,10 @@ interface NodeLocation {
 }
 
 /** `joined` is the directory of a node that has already joined. Such a node needs no invitation. */
-export type JoinSource =
+export type JoinSource = { readonly isFromFile?: true } & (
   | { readonly token: InvitationToken; readonly joined?: string }
-  | { readonly token?: undefined; readonly joined: string };
+  | { readonly token?: undefined; readonly joined: string }
+);
 
 /** @param argument an invitation, `-` for standard input, or `@FILE` */
 export async function findJoinSource(
@@ -28,7 +29,8 @@ export async function findJoinSource(
   warn: (text: string) => void,
 ): Promise<JoinSource> {
   if (argument === '@') throw new UsageError('@ must be followed by the path of an invitation file');
-  if (argument.startsWith('@')) return findInFile(expandHome(argument.slice(1)), location, warn);
+  if (argument.startsWith('@'))
+    return { ...findInFile(expandHome(argument.slice(1)), location, warn), isFromFile: true };
   const token = parseAnyInvitation(argument === '-' ? await readAll(process.stdin) : argument);
   const directory = chooseDirectory(getInvitedId(token), location);
   return { token, ...(readMemberId(directory) && hasUsed(directory, token) && { joined: directory }) };

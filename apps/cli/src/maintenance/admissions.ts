@@ -1,6 +1,6 @@
 /** Decides which certificate requests the maintainer approves. The caller must hold the directory's lock. */
 import { renewsAt } from '@secagg/protocol';
-import { type Certificate } from '@secagg/schema';
+import { type Certificate, SecaggError } from '@secagg/schema';
 import { listUnrevoked, renewCertificate } from '../authority';
 import { classifyRequests, issueAll, type RelayedRequest } from '../enrolment/approve';
 import { getInvitationState } from '../enrolment/invitations';
@@ -15,17 +15,24 @@ export function approveRequests(
 ): { approved: string[]; renewed: string[]; warnings: string[] } {
   const { waiting, refused } = classifyRequests(directory, requests);
   const record = directory.record();
-  const admitted = waiting.filter(
-    ({ invitation }) => invitation && getInvitationState(record, invitation) === 'preapproved',
-  );
-  if (admitted.length > 0) issueAll(directory, admitted, CERTIFICATE_DAYS);
+  const approved: string[] = [];
   const certificates = new Map(listUnrevoked(directory).map((certificate) => [certificate.id, certificate]));
   const latestMs = Date.now() + directory.policy().clock_tolerance_ms;
   const renewed: string[] = [];
   const warnings = refused.map(({ id, problem }) => `rejected the request of ${id}: ${problem}`);
-  for (const { id, enrolment, invitation } of waiting.filter((request) => !admitted.includes(request))) {
+  for (const request of waiting) {
+    const { id, enrolment, invitation } = request;
     const certificate = certificates.get(id);
-    if (!invitation && certificate && isRoutineRenewal(certificate, latestMs)) {
+    if (invitation && getInvitationState(record, invitation) === 'preapproved') {
+      try {
+        issueAll(directory, [request], CERTIFICATE_DAYS);
+        approved.push(id);
+      } catch (error) {
+        // A node that the policy cannot include must not block other nodes or the renewals.
+        if (!(error instanceof SecaggError)) throw error;
+        warnings.push(`cannot approve ${id}: ${error.message}`);
+      }
+    } else if (!invitation && certificate && isRoutineRenewal(certificate, latestMs)) {
       renewCertificate(directory, { ...certificate, public_key: enrolment.public_key });
       renewed.push(id);
     } else {
@@ -33,7 +40,7 @@ export function approveRequests(
       warnings.push(`${id} is waiting for manual approval, because ${reason}; see secagg routers list`);
     }
   }
-  return { approved: admitted.map(({ id }) => id), renewed, warnings };
+  return { approved, renewed, warnings };
 }
 
 /**
