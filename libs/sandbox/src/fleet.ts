@@ -247,8 +247,8 @@ export class TrialFleetDirectory {
     this.write('roster.cbor', signedMessage.encode(this.documents.roster));
   }
 
-  writeStatement(): void {
-    this.write('freshness.cbor', freshnessProofMessage.encode(this.statement()));
+  writeStatement(lifetimeMs?: number): void {
+    this.write('freshness.cbor', freshnessProofMessage.encode(this.statement(this.documents, lifetimeMs)));
   }
 
   /**

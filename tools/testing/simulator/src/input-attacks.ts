@@ -131,6 +131,7 @@ export class InputAttacks {
     for (const id of Object.values(FORGERS))
       if (participants.includes(id)) fail(`round ${round} includes the invalid contribution from ${id}`);
 
+    // In an epoch with an empty seat, no member has the malicious member's index, so all of them are honest.
     const reports = transcript.reports.map(({ body }) => reportMessage.decode(body));
     const forged = routers.indexOf(FORGERS['false-share']);
     for (const { member, disputes = [], usable } of reports) {

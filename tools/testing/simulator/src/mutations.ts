@@ -53,6 +53,12 @@ export const mutations: readonly Mutation[] = [
     replace: 'quorum: quorum(size, epoch.threshold) + 1,',
   },
   {
+    name: 'an epoch needs every candidate',
+    file: 'apps/coordinator/src/fleet/epochs.ts',
+    find: 'if (proposal.length > 0) return proposal;',
+    replace: '',
+  },
+  {
     name: 'a client request has no timeout',
     formerName: 'a client waits for an answer for ever',
     file: 'libs/client/src/http/transport.ts',

@@ -9,11 +9,12 @@ import { writeCoordinatorConfig, writeNodeConfig } from '@secagg/testbed/crashes
 import { CrashFleet } from '@secagg/testbed/crashes/crash-fleet';
 import { finalChecks } from '@secagg/testbed/crashes/final-checks';
 import { FleetChurn } from '@secagg/testbed/crashes/fleet-churn';
-import { fetchEpoch, renewEpoch, renewFleet } from '@secagg/testbed/crashes/operator';
+import { fetchEpoch, fillCommittee, renewEpoch, renewFleet } from '@secagg/testbed/crashes/operator';
 import { drainBacklog, runRound, type RoundKind } from '@secagg/testbed/crashes/run-round';
 import { type FleetKind, fleetTerms, isVerified } from '@secagg/testbed/crashes/terms';
 import { createEmptyFixture, retryUntil, fetchStatus, subject, type Fixture } from '@secagg/testbed/crashes/fixture';
 import { UnsafeDraw } from '@secagg/sandbox/random';
+import { runDeadNode } from './dead-node';
 import { InputAttacks } from './input-attacks';
 import { scenes } from './scenes';
 import { type Stage } from './stage';
@@ -43,6 +44,8 @@ const NODE = { pollWaitMs: 10_000, retryMaxMs: 5000, epochGraceMs: 600_000 };
 
 /** Every seventh seed runs a scene, in rotation, so that 100 seeds cover all scenes. */
 const SCENE_EVERY = 7;
+/** This scene needs its own fleet, so it replaces the whole scenario. */
+const DEAD_NODE = 'dead-node';
 /** Time within which clients give up on requests that were lost before the faults stopped. */
 const CLIENT_TIMEOUT_MS = 35_000;
 /** Time within which a client retries a request that timed out or was rejected. */
@@ -57,6 +60,8 @@ export interface ScenarioResult {
 
 export async function runScenario(stage: Stage): Promise<ScenarioResult> {
   const { workload, chaos, platform } = stage;
+  const scene = selectScene(stage);
+  if (scene === DEAD_NODE) return { rounds: { published: await runDeadNode(stage) }, epochChanges: 0 };
   const fixture = createFixture(stage);
   const { subjects, problems, rounds, backlog, draw, fleet } = fixture;
   await Promise.all([...subjects.values()].map((service) => service.start()));
@@ -86,11 +91,11 @@ export async function runScenario(stage: Stage): Promise<ScenarioResult> {
   // A node that is still waiting for a lost response would miss the next round.
   for (let ms = 0; ms < CLIENT_TIMEOUT_MS && platform.network.isAwaited; ms += 1000) await pause(1000);
   await pause(QUIET_MS);
+  await fillCommittee(fixture);
   const absent = draw.chance(0.15) ? draw.pick(fleet.members) : undefined;
   if (absent && problems.length === 0) await withoutMember(fixture, absent);
   await Promise.all([...subjects.values()].map((service) => service.start()));
   if (attacks && problems.length === 0) await checkAttacks(attacks);
-  const scene = selectScene(stage);
   if (scene !== undefined && problems.length === 0) {
     stage.logProgress(`running scene ${scene}`);
     await scenes[scene](fixture, stage);
@@ -132,7 +137,7 @@ function forget({ rounds }: Fixture): void {
 }
 
 function selectScene({ seed, workload }: Stage): string | undefined {
-  const names = Object.keys(scenes);
+  const names = [...Object.keys(scenes), ...(workload.isLong || workload.changes > 0 ? [] : [DEAD_NODE])];
   const turn = Number(seed) / SCENE_EVERY;
   return workload.scene ?? (Number.isInteger(turn) ? names[(turn - 1) % names.length] : undefined);
 }

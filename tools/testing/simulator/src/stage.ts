@@ -11,6 +11,7 @@ import { Chaos } from './faults/chaos';
 import { type Mix } from './faults/mix';
 import { type Loss, NetworkFaults } from './faults/network-faults';
 import { type ReportFilter } from './input-attacks';
+import { type NewFleet, readNewFleet } from './new-fleet';
 import { markAsBackup } from './platform/databases';
 import { EventLog } from './platform/event-log';
 import { BEGINNING_MS } from './platform/globals';
@@ -27,7 +28,7 @@ export interface Workload {
   readonly pauseMs: number;
   /** Whether this is a soak test, in which the fleet changes in every round and old data expires. */
   readonly isLong: boolean;
-  /** A key of `scenes`. By default, the seed determines whether a scene runs, and which one. */
+  /** A key of `scenes`, or `dead-node`. By default, the seed determines whether a scene runs, and which one. */
   readonly scene?: string | undefined;
   /** Whether the fleet verifies inputs and is attacked. By default, the seed determines this. */
   readonly verified?: boolean | undefined;
@@ -115,6 +116,8 @@ export class Stage {
   };
 
   readonly logProgress = (text: string): void => this.log.add(STAGE, text);
+
+  readonly readNewFleet = (nodes: readonly string[]): NewFleet => readNewFleet(this.folder, nodes);
 
   /** Blocks matching messages until the returned function is called. */
   readonly lose = (loss: Loss): (() => void) => this.networkFaults.lose(loss);

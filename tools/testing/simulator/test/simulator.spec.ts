@@ -56,6 +56,10 @@ describe('the simulator', () => {
     expect(await run('--seed', '110', '--scene', 'days-off')).toMatchObject({ failures: 0, output: '' });
   }, 600_000);
 
+  it('keeps a default fleet publishing after a candidate dies for good', async () => {
+    expect(await run('--seed', '1', '--scene', 'dead-node')).toMatchObject({ failures: 0, output: '' });
+  }, 600_000);
+
   it('passes when the fleet changes in every round', async () => {
     expect(await run('--seed', '3', '--changes', '4')).toMatchObject({ failures: 0, output: '' });
   }, 600_000);

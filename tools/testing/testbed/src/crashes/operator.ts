@@ -9,7 +9,7 @@ import {
 } from '@secagg/schema';
 import { retryUntil, type Fixture } from './fixture';
 
-/** Setting up an epoch needs every member, and members can crash or be unreachable repeatedly. */
+/** Setting up an epoch needs three members, which can crash or be unreachable repeatedly. */
 const START_LIMIT_MS = 300_000;
 /**
  * Problem codes that are temporary when starting a round or an epoch:
@@ -66,6 +66,12 @@ export const requestEpoch = ({ coordinator, fleet }: Fixture): Promise<unknown> 
 
 /** Starts a new epoch and waits until it is active. */
 export const renewEpoch = (fixture: Fixture): Promise<void> => withNextEpoch(fixture, () => requestEpoch(fixture));
+
+/** Starts a new epoch if faults have left a seat empty, because the coordinator may wait ten minutes to fill it. */
+export async function fillCommittee(fixture: Fixture): Promise<void> {
+  const { body } = await retryUntil('an epoch', START_LIMIT_MS, () => fixture.coordinator.currentEpoch());
+  if (epochMessage.decode(body).members.length < fixture.fleet.members.length) await renewEpoch(fixture);
+}
 
 /** Sends the next policy, roster and freshness statement to every process, and waits for an epoch that uses them. */
 export const renewFleet = (fixture: Fixture): Promise<void> =>

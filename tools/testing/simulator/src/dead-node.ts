@@ -1,0 +1,75 @@
+/**
+ * A committee candidate dies and never returns, in a fleet with the policy and the plan that `secagg fleet init`
+ * generates. No operator intervenes, and the scheduled rounds must continue through several daily epochs.
+ */
+import { setTimeout as pause } from 'node:timers/promises';
+import { CoordinatorClient, RouterNodeClient } from '@secagg/client';
+import { DAY_MS, TrialFleetDirectory } from '@secagg/sandbox/fleet';
+import { UnsafeDraw } from '@secagg/sandbox/random';
+import { epochMessage, type PartyId } from '@secagg/schema';
+import { retryUntil } from '@secagg/testbed/crashes/fixture';
+import { type Stage } from './stage';
+
+const NODES = ['eu-0', 'eu-1', 'us-0', 'us-1', 'asia-0', 'asia-1'] as PartyId[];
+const DAYS = 4;
+/** Far below the interval, so a round that is deferred fails the test. */
+const ROUND_LIMIT_MS = 1_200_000;
+/** How long random faults disturb the first epoch before the node dies. */
+const FAULTS_MS = 45_000;
+const REQUESTS_PER_DAY = 300;
+
+/** Returns the number of days, each of which had a new epoch and a published round. */
+export async function runDeadNode(stage: Stage): Promise<number> {
+  const { machines, chaos, fail } = stage;
+  const { candidates } = createFleet(stage).view.policy.committee;
+  const dead = new UnsafeDraw(`${stage.seed}/dead`).pick(candidates);
+  const nodes = NODES.filter((id) => id !== dead).map((id) => new RouterNodeClient({ url: stage.urlOf(id) }));
+  const coordinator = new CoordinatorClient({ url: stage.urlOf('coordinator') });
+  await Promise.all([...machines.values()].map((machine) => machine.start()));
+  await pause(FAULTS_MS);
+  chaos.calm();
+  await machines.get(dead)?.kill();
+  machines.delete(dead);
+  await Promise.all([...machines.values()].map((machine) => machine.start()));
+  await pause(200_000);
+
+  const observation = { model: 'a', task: 'chat', success: true, latency_s: 1 };
+  const observations = Array.from({ length: REQUESTS_PER_DAY }, () => observation);
+  for (let day = 1; day <= DAYS; day++) {
+    const { round: before = 0 } = (await coordinator.overview()).clusters[0].latest ?? {};
+    for (const node of nodes) await node.postObservations(observations);
+    // Skip the idle hours, whose polls would take minutes to simulate.
+    for (const name of machines.keys()) chaos.setClock(name, day * DAY_MS);
+    const { signal, details } = await retryUntil(`a verified round on day ${day}`, ROUND_LIMIT_MS, async () => {
+      const result = await nodes[0].signal();
+      return result && result.signal.aggregation_round > before ? result : undefined;
+    });
+    const [count, expected] = [signal.reward_signals['a:chat']?.total_samples ?? 0, nodes.length * REQUESTS_PER_DAY];
+    if (Math.abs(count - expected) > 8 * (details['a:chat']?.standard_errors.total_samples ?? 0))
+      fail(`expected about ${expected} requests on day ${day}, got ${count}`);
+    const { body } = await retryUntil('the epoch', ROUND_LIMIT_MS, () => coordinator.currentEpoch());
+    if (epochMessage.decode(body).members.some(({ id }) => id === dead)) fail(`${dead} still has a seat on day ${day}`);
+    await pause(30_000);
+  }
+  return DAYS;
+}
+
+/** Signs the generated policy again with keys from the seed, so that the run is reproducible. */
+function createFleet(stage: Stage): TrialFleetDirectory {
+  const { policy, plan } = stage.readNewFleet(NODES);
+  const { v: _v, fleet: name, not_after_ms: _notAfterMs, ...terms } = policy;
+  const fleet = new TrialFleetDirectory({ name, folder: stage.folder, lifetimeMs: 365 * DAY_MS });
+  const { cluster } = fleet;
+  fleet.enrol('coordinator', ['coordinator']);
+  for (const id of NODES) {
+    fleet.enrol(id, policy.committee.candidates.includes(id) ? ['router', 'committee'] : ['router']);
+    fleet.writeStoreKey(id);
+    stage.add(id, 'router-node', fleet.configureRouter(id, stage.urlOf('coordinator'), {}));
+  }
+  fleet.signDocuments({ ...terms, clusters: [{ ...policy.clusters[0], cluster }] });
+  fleet.writeDocuments();
+  fleet.writeStatement(policy.freshness?.max_age_ms);
+  const settings = { freshnessFile: fleet.at('freshness.cbor'), clusters: [{ ...plan, cluster }] };
+  stage.add('coordinator', 'coordinator', fleet.configureCoordinator(settings));
+  return fleet;
+}

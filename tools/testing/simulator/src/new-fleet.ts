@@ -1,0 +1,25 @@
+/** Runs the real `secagg fleet init` outside the simulation, so that a scenario can use a new fleet's settings. */
+import { execFileSync } from 'node:child_process';
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { fileURLToPath } from 'node:url';
+import { type FleetPolicy, policyMessage, signedMessage } from '@secagg/schema';
+
+export interface NewFleet {
+  readonly policy: FleetPolicy;
+  /** The cluster's entry in the coordinator's configuration. */
+  readonly plan: object;
+}
+
+/** The fleet's catalogue has one model–task pair, `a:chat`. */
+export function readNewFleet(directory: string, nodes: readonly string[]): NewFleet {
+  const cli = fileURLToPath(new URL('../cli/main.js', import.meta.url));
+  const command = 'fleet init new --cluster default --coordinator http://127.0.0.1:8400 --models a --tasks chat';
+  execFileSync(process.execPath, [cli, ...command.split(' '), '--nodes', nodes.join()], {
+    cwd: directory,
+    stdio: 'pipe',
+  });
+  const read = (name: string): Buffer => readFileSync(join(directory, 'fleet/parties/coordinator', name));
+  const { clusters } = JSON.parse(read('coordinator.json').toString()) as { clusters: object[] };
+  return { policy: policyMessage.decode(signedMessage.decode(read('policy.cbor')).body), plan: clusters[0] };
+}
