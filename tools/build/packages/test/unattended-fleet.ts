@@ -1,0 +1,72 @@
+/** A fleet that the installed package starts with `fleet up` and `join --start`, on a clock that the test can shift. */
+import { execFile } from 'node:child_process';
+import { renameSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { type Overview } from '@secagg/client';
+import { freePort } from '@secagg/sandbox/ports';
+import { ServiceProcess } from '@secagg/sandbox/processes';
+
+export class UnattendedFleet {
+  readonly nodes = new Map<string, ServiceProcess>();
+  coordinator!: ServiceProcess;
+  private shiftMs = 0;
+  private readonly script: string;
+  private readonly environment: Record<string, string>;
+
+  constructor(private readonly project: string) {
+    this.script = join(project, 'node_modules/.bin/secagg');
+    this.environment = {
+      CLOCK_SHIFT_FILE: join(project, 'clock'),
+      NODE_OPTIONS: `--require ${JSON.stringify(require.resolve('../../../testing/testbed/src/shifted-clock.cjs'))}`,
+    };
+    this.advance(0);
+  }
+
+  get nowMs(): number {
+    return Date.now() + this.shiftMs;
+  }
+
+  advance(ms: number): void {
+    const file = this.environment.CLOCK_SHIFT_FILE;
+    writeFileSync(`${file}.next`, String((this.shiftMs += ms)));
+    renameSync(`${file}.next`, file);
+  }
+
+  async start(names: readonly string[], upOptions: string, joinOptions: string): Promise<void> {
+    const url = `http://127.0.0.1:${await freePort()}`;
+    this.coordinator = this.spawn(`fleet up acme --nodes ${names.join()} --coordinator ${url} ${upOptions}`);
+    await this.coordinator.url;
+    for (const name of names) {
+      const line = `join ${url} @fleet/invitations.txt --start --port ${await freePort()} ${joinOptions}`;
+      this.nodes.set(name, this.spawn(line, { SECAGG_ID: name, SECAGG_LOG_LEVEL: 'info' }));
+    }
+    await Promise.all([...this.nodes.values()].map((node) => node.url));
+  }
+
+  run(line: string): Promise<{ status: unknown; output: string }> {
+    const options = { cwd: this.project, env: this.environment };
+    return new Promise((resolve) => {
+      execFile(process.execPath, [this.script, ...line.split(' ')], options, (error, stdout, stderr) =>
+        resolve({ status: error ? error.code : 0, output: stdout + stderr }),
+      );
+    });
+  }
+
+  async overview(): Promise<Overview> {
+    return (await fetch(`${await this.coordinator.url}/v1/overview`)).json() as Promise<Overview>;
+  }
+
+  async stop(): Promise<void> {
+    await Promise.all([this.coordinator, ...this.nodes.values()].map((service) => service?.kill()));
+  }
+
+  private spawn(line: string, environment: Record<string, string> = {}): ServiceProcess {
+    return new ServiceProcess({
+      name: line,
+      script: this.script,
+      cwd: this.project,
+      environment: { ...this.environment, ...environment },
+      wrap: (command) => [...command, ...line.split(' ')],
+    });
+  }
+}
