@@ -1,6 +1,6 @@
 /** Counts the reported values that a round will clip, and those that were dropped as unusable. */
 import { joinKey, type RewardObservation, type RoundLayout } from '@secagg/schema';
-import { BOUNDED_MEASURES, readMeasure, toRecord } from '@secagg/schema/internal';
+import { BOUNDED_MEASURES, findMeasureBound, readMeasure, toRecord } from '@secagg/schema/internal';
 import { type OptionalValue } from './rows';
 
 /** How the report of clipped values names each bounded measure, and the usual cause of values above the bound. */
@@ -23,10 +23,7 @@ export type ValueBounds = Readonly<Record<BoundedField, number | undefined> & { 
 export const DEFAULT_BOUNDS: ValueBounds = toRecord(BOUNDED_VALUES, ({ field, bound }) => [field, bound.default]);
 
 export function getBounds({ fields }: Pick<RoundLayout, 'fields'>): ValueBounds {
-  const bounds = toRecord(BOUNDED_VALUES, ({ name, field }) => {
-    const found = fields.find((candidate) => candidate.name === name);
-    return [field, found && found.bound_units / found.scale];
-  });
+  const bounds = toRecord(BOUNDED_VALUES, ({ name, field }) => [field, findMeasureBound(fields, name)]);
   return { ...bounds, latency_s: bounds.latency_s ?? Infinity };
 }
 

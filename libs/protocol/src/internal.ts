@@ -14,3 +14,4 @@ export {
   getNoiseUnits,
   windowEpsilon,
 } from './core/round/sampling';
+export { applySignedLayout } from './core/round/signed-layout';

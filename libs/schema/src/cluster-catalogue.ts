@@ -10,6 +10,7 @@ export const clusterCatalogueSchema = z.looseObject({
   cluster: clusterHash,
   keys: roundLayoutSchema.shape.keys,
   fields: roundLayoutSchema.shape.fields,
+  input: roundLayoutSchema.shape.input,
   /** Absent for a vector cluster, and before version 0.5. Verified inputs can have a lower limit. */
   max_requests_per_router: roundLayoutSchema.shape.max_requests_per_router.optional(),
   /** Present only for a vector cluster, which has no keys and no fields. */

@@ -39,7 +39,23 @@ export { type PrivacyUnit } from './messages/fields';
 export { SAMPLED_ROUND_VERSION } from './messages/round';
 export { getChangedRequestFactor } from './layout/request-distance';
 export { isPlaceholder } from './layout/decode';
-export { countsLatencies, getDenominator, LAYOUT_FIELD_NAMES, omitLatencyCount } from './layout/fields';
+export {
+  countsLatencies,
+  findMeasureBound,
+  getDenominator,
+  getKeyFields,
+  LAYOUT_FIELD_NAMES,
+  omitLatencyCount,
+  separatesComparisons,
+} from './layout/fields';
+export { decodeHistogram, findHistogram, type Histogram, KNOTS, readKnotCounts, selectKnots } from './layout/histogram';
+export {
+  buildSignedFields,
+  createSignedLayout,
+  getSignedBounds,
+  SIGNED_MEASURES,
+  type SignedLayout,
+} from './layout/signed-layout';
 export { buildWatchKeys, isWatchKey, parseWatchKeys, type WatchedPair, type WatchList } from './signal/watch-keys';
 export { omitWatchKeys } from './layout/omit-watch-keys';
 export { type Regression, type RegressionReport, regressionReportSchema } from './regression-report';

@@ -40,7 +40,7 @@ import { describeSampling, getNoiseUnits, PPM, whileCounted, windowEpsilon } fro
 import { type ClusterPolicy, type FleetPolicy, SecaggError, unlessRefused } from '@secagg/schema';
 import { type ClusterPlan, type TriggeredCluster } from '../cluster-config';
 import { requireCluster } from '../fleet/routers';
-import { getSamplingPpm, withActiveInterval } from './sampling';
+import { getSamplingPpm, withActiveFields, withActiveInterval } from './sampling';
 
 /** @param warnings Warnings about configured rounds that do not fit the policy. */
 export function budgetReport(
@@ -160,7 +160,12 @@ export function plannedCost(
   const { privacy, minParticipantsPerGroup: least, maxParticipants: most } = plan;
   const colluders =
     privacy.assumedColluders ?? leastColluders(view.policy.committee, clusterPolicy(view, plan.cluster));
-  const { chargeUnits, amplify, ...noise } = planRoundNoise(plan, units, colluders, getSamplingPpm(view, plan));
+  const { chargeUnits, amplify, ...noise } = planRoundNoise(
+    withActiveFields(view, plan),
+    units,
+    colluders,
+    getSamplingPpm(view, plan),
+  );
   const costWith = (participants: number): number =>
     withPrivacyErrors(() => amplify(costOfRound(noise, [Math.max(least, participants)], colluders).units));
   const last = [...settled].sort(([a], [b]) => b - a).slice(0, USUAL_DAYS);

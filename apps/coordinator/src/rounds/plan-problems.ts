@@ -22,7 +22,7 @@ import { type ClusterPolicy, type FleetPolicy, requiredWordBits, SecaggError } f
 import { type ClusterPlan, type Trigger, type TriggeredCluster } from '../cluster-config';
 import { eligibleRouters } from '../fleet/routers';
 import { planRoundNoise, plannedCost, targetUnits } from './budget';
-import { getSamplingPpm, listSamplingWarnings, withActiveInterval } from './sampling';
+import { getSamplingPpm, listSamplingWarnings, withActiveFields, withActiveInterval } from './sampling';
 
 interface PlanProblem {
   /** The field's path, relative to the cluster's entry in the configuration. */
@@ -57,6 +57,18 @@ export function planProblems({ policy: fleet }: Pick<FleetView, 'policy'>, plan:
   ask(deltaInverse >= delta, 'policy.delta', 'privacy.deltaInverse', deltaInverse, `${atLeast} ${delta}`);
   const lifetime = `${asks} limits epochs to ${epochMs} ms, and a round must fit in one epoch`;
   ask(durationMs <= epochMs, 'epoch.lifetime', 'durationMs', durationMs, lifetime);
+  if (policy.layout) {
+    const { combination = 'sum', watch } = plan;
+    ask(
+      combination === 'sum',
+      'policy.layout',
+      'combination',
+      combination,
+      `${asks} signs a layout, which requires sum`,
+    );
+    const canCompare = !watch || policy.layout.measures.includes('quality');
+    ask(canCompare, 'policy.layout', 'watch', watch?.models, `requires the measure quality, which ${asks} omits`);
+  }
   const mayBeExact = isNoisy || policy.unsafe_no_noise;
   ask(mayBeExact, 'policy.noise', 'privacy.rho', 'unsafe-none', `${asks} does not allow rounds without noise`);
   const colluders = isNoisy ? leastColluders(fleet.committee, policy) : policy.min_assumed_colluders;
@@ -82,7 +94,7 @@ function noiseProblems(
   const field = `privacy.${privacy.givenAs ?? 'rho'}`;
   try {
     const inputs = planInputs(fleet, policy, requested);
-    const plan = { ...requested, ...inputs?.changes };
+    const plan = withActiveFields({ policy: fleet }, { ...requested, ...inputs?.changes });
     const units = targetUnits(privacy);
     const samplingPpm = getSamplingPpm({ policy: fleet }, plan);
     const noise = units === undefined ? undefined : planRoundNoise(plan, units, assumed, samplingPpm, inputs?.clipNorm);

@@ -1,6 +1,6 @@
 /** Decides whether a cluster's rounds are sampled. This follows the active policy, so it can change without a reload. */
 import { type FleetView } from '@secagg/protocol';
-import { allowsSampledRounds, findSamplingObstacle } from '@secagg/protocol/internal';
+import { allowsSampledRounds, applySignedLayout, findSamplingObstacle } from '@secagg/protocol/internal';
 import { MIN_ROUTERS_WITHOUT_SAMPLING, SAMPLED_ROUND_INTERVAL_MS, TRIAL_SAMPLING_PPM } from '@secagg/schema/internal';
 import { type ClusterPlan, type Trigger } from '../cluster-config';
 
@@ -21,6 +21,12 @@ function findObstacle({ policy: fleet }: View, { cluster, privacy, watch }: Clus
 export const getSamplingPpm = (view: View, plan: ClusterPlan): number | undefined =>
   wantsSampling(view, plan) && findObstacle(view, plan) === undefined ? TRIAL_SAMPLING_PPM : undefined;
 
+/** Returns the plan with the fields of its next round. A signed layout has different fields in sampled rounds. */
+export function withActiveFields(view: View, plan: ClusterPlan): ClusterPlan {
+  const policy = view.policy.clusters.find(({ cluster }) => cluster === plan.cluster);
+  return applySignedLayout(policy, plan, getSamplingPpm(view, plan) !== undefined);
+}
+
 /** Warns if the policy enables sampled rounds, but the cluster has to run ordinary rounds. */
 export function listSamplingWarnings(view: View, plan: ClusterPlan): string[] {
   const obstacle = wantsSampling(view, plan) ? findObstacle(view, plan) : undefined;
@@ -39,5 +45,5 @@ export const isTooSmallForRouting = (view: View, plan: ClusterPlan, routers: num
   plan.sampled !== false &&
   !plan.watch &&
   plan.privacy.rho !== 'unsafe-none' &&
-  plan.fields.some(({ name }) => name === 'quality') &&
+  withActiveFields(view, plan).fields.some(({ name }) => name === 'quality') &&
   getSamplingPpm(view, plan) === undefined;

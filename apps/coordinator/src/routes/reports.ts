@@ -30,6 +30,7 @@ import { documentsReport, epochInForce, isRenewalDue, planLayout, roundKey } fro
 import { clusterCatalogueSchema, suspicionReportSchema } from '@secagg/schema';
 import { isPlaceholder, omitLatencyCount } from '@secagg/schema/internal';
 import { z } from 'zod';
+import { withActiveFields } from '../rounds/sampling';
 import { type RuntimeState } from '../runtime-state';
 import { listInvalidSenders } from '../fleet/invalid-inputs';
 import { buildOverview } from '../fleet/overview';
@@ -188,12 +189,13 @@ export function reportRoutes(runtime: RuntimeState, parts: RouteParts): Operatio
       },
       async handle(call) {
         const { plan } = plannedCluster(clusters, call.params.cluster);
-        const { keys, fields, vector } = planLayout(plan).shape;
+        const { keys, fields, input, vector } = planLayout(withActiveFields(journal.state.view, plan)).shape;
         const policy = journal.state.view.policy.clusters.find(({ cluster }) => cluster === plan.cluster);
         return jsonReply({
           cluster: plan.cluster,
           keys,
           fields: policy?.verified_inputs && !vector ? coarsenFields(omitLatencyCount(fields)) : fields,
+          input,
           ...(!vector && { max_requests_per_router: plan.maxRequestsPerRouter }),
           vector,
         });

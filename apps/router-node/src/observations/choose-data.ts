@@ -59,8 +59,8 @@ export function chooseData(
 ): ChosenData {
   const { layout, privacy } = config;
   if (layout.vector) return chooseVector(tables, layout.vector, config.round, rules);
-  // A sampled round takes only requests that the node drew, and verified inputs need each request's own values.
-  const takesSignals = privacy.sampling_ppm === undefined && !config.verified_inputs;
+  // A sampled round takes only requests that the node drew, and proofs and histograms need each request's own values.
+  const takesSignals = privacy.sampling_ppm === undefined && !config.verified_inputs && layout.input !== 'requests';
   const isSameUnit = tables.localSignal.scope.isPerRequest === (privacy.unit === 'request');
   if (takesSignals && isSameUnit && tables.localSignal.hasData(layout))
     return chooseSignals(tables, config, rules.nowMs);

@@ -1,7 +1,16 @@
 import { SecaggError } from '../problems';
 import { MEASURES } from '../signal/measures';
 import { type FederatedRewardSignal, type RewardSignal } from '../signal/signal';
-import { type FieldName, type FieldSpec, getDenominator } from './fields';
+import { isWatchKey } from '../signal/watch-keys';
+import { type FieldName, type FieldSpec, getDenominator, separatesComparisons } from './fields';
+import {
+  decodeHistogram,
+  estimateQuantile,
+  findHistogram,
+  type HistogramEstimate,
+  KNOTS,
+  readKnotCounts,
+} from './histogram';
 import { layoutDimension, type RoundLayout } from './layout';
 
 /** By default, a count is published only if it is at least this many times its standard error. */
@@ -20,6 +29,12 @@ export interface KeyDetails {
   readonly clamped: readonly Mean[];
   /** Present if `avg_latency` was not measured. Its value and standard error are then the latency bound. */
   readonly latency_withheld?: true;
+  /** The estimated median latency in seconds. Present if the latency was decoded from a histogram. */
+  readonly latency_p50?: number;
+  /** The estimated 95th percentile of the latency in seconds. Present together with `latency_p50`. */
+  readonly latency_p95?: number;
+  /** For each mean that was decoded from a histogram, the value above which it omits rare requests. */
+  readonly highest_knots?: Readonly<Partial<Record<Mean, number>>>;
 }
 
 /**
@@ -93,6 +108,14 @@ function checkInput(layout: RoundLayout, sums: Float64Array, noiseVariance: numb
   if (!(withholdBelow >= 0 && withholdBelow < Infinity)) reject('withholdBelow', 'must be finite and not negative');
 }
 
+/** Supplies the placeholder of a layout without a linear latency field, which is the last knot. */
+const WIDEST_LATENCY: FieldSpec = {
+  name: 'latency',
+  scale: 1,
+  bound_units: Math.max(...KNOTS.latency),
+  centre_units: 0,
+};
+
 /** Builds a signal entry and its statistics, one mean at a time. */
 export class EntryBuilder {
   readonly entry: RewardSignal;
@@ -100,6 +123,8 @@ export class EntryBuilder {
   private readonly standardErrors: RewardSignal;
   private readonly clamped: Mean[] = [];
   private isLatencyWithheld = false;
+  private percentiles: Pick<KeyDetails, 'latency_p50' | 'latency_p95'> = {};
+  private highestKnots: KeyDetails['highest_knots'];
 
   /** @param samples The unrounded sample count. */
   constructor(samples: number, standardError: number) {
@@ -117,16 +142,32 @@ export class EntryBuilder {
     this.standardErrors[measure] = standardError;
   }
 
+  addHistogram(measure: Mean, { mean, standardError, highestKnot, shares }: HistogramEstimate): void {
+    this.entry[measure] = mean;
+    this.unclamped[measure] = mean;
+    this.standardErrors[measure] = standardError;
+    this.highestKnots = { ...this.highestKnots, [measure]: highestKnot };
+    if (measure !== 'avg_latency') return;
+    const [median, tail] = [0.5, 0.95].map((fraction) => estimateQuantile(KNOTS.latency, shares, fraction));
+    this.percentiles = { latency_p50: median, latency_p95: tail };
+  }
+
   /** Uses the bound as a placeholder, so that a router that ignores `withheld` does not prefer an unmeasured model. */
-  withholdLatency(field: FieldSpec): void {
+  withholdLatency(field: FieldSpec = WIDEST_LATENCY): void {
     const bound = field.bound_units / field.scale;
     this.add('avg_latency', field, bound, bound);
     this.isLatencyWithheld = true;
   }
 
   get details(): KeyDetails {
-    const details = { standard_errors: this.standardErrors, unclamped: this.unclamped, clamped: this.clamped };
-    return this.isLatencyWithheld ? { ...details, latency_withheld: true } : details;
+    return {
+      standard_errors: this.standardErrors,
+      unclamped: this.unclamped,
+      clamped: this.clamped,
+      ...(this.isLatencyWithheld && { latency_withheld: true }),
+      ...this.percentiles,
+      ...(this.highestKnots && { highest_knots: this.highestKnots }),
+    };
   }
 }
 
@@ -136,14 +177,20 @@ interface DecodedKey {
   readonly published?: EntryBuilder;
 }
 
-/** @param getSum Returns this key's sum for a field, or undefined if the layout does not have the field. */
+/** @param sums This key's coordinates. */
 function decodeKey(
   key: string,
   fields: readonly FieldSpec[],
-  getSum: (name: FieldName) => { readonly field: FieldSpec; readonly sum: number } | undefined,
+  sums: Float64Array,
   noise: number,
   withholdBelow: number,
 ): DecodedKey {
+  // Such a key has only verdicts, which the format of a signal cannot express.
+  if (isWatchKey(key) && separatesComparisons(fields)) return { withheld: [] };
+  const getSum = (name: FieldName) => {
+    const offset = fields.findIndex((field) => field.name === name);
+    return offset < 0 ? undefined : { field: fields[offset], sum: sums[offset] };
+  };
   const getCount = (name: FieldName): Count | undefined => {
     const found = getSum(name);
     return (
@@ -158,15 +205,20 @@ function decodeKey(
   for (const { name, mean: measure } of MEASURES) {
     const found = getSum(name);
     const count = getCount(getDenominator(name, fields));
-    if (found === undefined || count === undefined) continue;
-    const why = unusable(count, withholdBelow);
-    if (why !== undefined) {
-      if (measure !== 'success_rate') withheld.push({ key, measure, reason: why });
-      if (measure === 'avg_latency') published.withholdLatency(found.field);
-      continue;
-    }
-    const { value, standardError } = ratio(found.field, found.sum, count, noise);
-    published.add(measure, found.field, value, standardError);
+    const histogram = findHistogram(fields, name);
+    let why: Withheld['reason'] | undefined;
+    if (histogram) {
+      const estimate = decodeHistogram(histogram.knots, readKnotCounts(histogram, sums, 0), noise / histogram.scale);
+      if (estimate) published.addHistogram(measure, estimate);
+      else why = noise > 0 ? 'noise' : 'no_samples';
+    } else if (found && count) {
+      const { value, standardError } = ratio(found.field, found.sum, count, noise);
+      why = unusable(count, withholdBelow);
+      if (why === undefined) published.add(measure, found.field, value, standardError);
+    } else if (measure === 'avg_latency') why = 'no_samples';
+    if (why === undefined || measure === 'success_rate') continue;
+    withheld.push({ key, measure, reason: why });
+    if (measure === 'avg_latency') published.withholdLatency(found?.field);
   }
   return { withheld, published };
 }
@@ -190,14 +242,9 @@ export function decodeSums(layout: RoundLayout, sums: Float64Array, options: Dec
   checkInput(layout, sums, noiseVariance, withholdBelow);
   const noise = Math.sqrt(noiseVariance);
   const width = layout.fields.length;
-  const fields = new Map(layout.fields.map((field, offset) => [field.name, { field, offset }]));
-  const decoded = layout.keys.map((key, k) => {
-    const getSum = (name: FieldName) => {
-      const found = fields.get(name);
-      return found && { field: found.field, sum: sums[k * width + found.offset] };
-    };
-    return decodeKey(key, layout.fields, getSum, noise, withholdBelow);
-  });
+  const decoded = layout.keys.map((key, k) =>
+    decodeKey(key, layout.fields, sums.subarray(k * width, (k + 1) * width), noise, withholdBelow),
+  );
   const published = decoded.flatMap(({ published }, k) =>
     published === undefined ? [] : [{ key: layout.keys[k], entry: published.entry, details: published.details }],
   );

@@ -5,6 +5,7 @@ import { type RewardSignal } from '../signal/signal';
 import { type PairTotals, type SignalTotals, sumPairs } from '../signal/totals';
 import { encodeSignal, requestNorm } from './encode';
 import { countsLatencies, fieldMagnitude, type FieldName, type FieldSpec, getDenominator } from './fields';
+import { getKnots } from './histogram';
 import { keyIndex, layoutDimension, type RoundLayout } from './layout';
 
 /** The number of requests that have a field, the sum of their values, and the declared bound of one value. */
@@ -25,8 +26,8 @@ export function fitsBound(
 
 /** Returns the largest effect of one request of a rounded signal on the coordinates other than `successes`. */
 function getCountNorm(fields: readonly FieldSpec[]): number {
-  const [samples, , latency] = fields;
-  return Math.hypot(samples.scale, countsLatencies(fields) ? 0 : latency.centre_units);
+  const latency = fields.find(({ name }) => name === 'latency');
+  return Math.hypot(fields[0].scale, !latency || countsLatencies(fields) ? 0 : latency.centre_units);
 }
 
 /** Returns the number of successes that the sensitivity covers if a request sends no other measure. */
@@ -93,6 +94,7 @@ export function encodeRequestTotals(
     // One request changes the scale of every key. Rounding to the nearest integer could then change them all together.
     const offsets = random && limit < 1 ? drawOffsets(fields.length, random) : undefined;
     fields.forEach((field, f) => {
+      if (getKnots(field.name)) return;
       const units = toUnits(field, totals[field.name]) * scale;
       // Adding 0 turns -0 into 0.
       vector[start + f] = (offsets ? Math.floor(units + offsets[f]) : Math.round(units)) + 0;

@@ -3,13 +3,17 @@ import { joinKey } from '../signal/key';
 import { findMeasure, type MeasureSpec, readMeasure } from '../signal/measures';
 import { type RewardObservation } from '../signal/observation';
 import { type FederatedRewardSignal, type RewardSignal } from '../signal/signal';
-import { fieldMagnitude, type FieldSpec } from './fields';
+import { isWatchKey } from '../signal/watch-keys';
+import { fieldMagnitude, type FieldSpec, listRowKinds, separatesComparisons, toComparisonField } from './fields';
+import { encodeKnots, getKnots } from './histogram';
 import { keyIndex, layoutDimension, type RoundLayout } from './layout';
 
 /** The measure that a field sums or counts. A count is 1 for each request that has a value for its measure. */
 function findSource({ name: field }: FieldSpec) {
-  const { name, mean } = findMeasure(field === 'samples' ? 'successes' : field.replace(/_samples$/, '')) as MeasureSpec;
-  return { field, name, mean, isCount: name !== field };
+  const { name, mean } = findMeasure(
+    field === 'samples' ? 'successes' : field.replace(/_(samples|knot)$/, ''),
+  ) as MeasureSpec;
+  return { field, name, mean, isCount: name !== field, knots: getKnots(field) };
 }
 
 /** The latest source at each position. Consecutive calls nearly always have the same layout. */
@@ -22,21 +26,36 @@ export const encodeValue = (field: FieldSpec, value: number): number =>
   Math.min(Math.round(value * field.scale), field.bound_units) - field.centre_units;
 
 /**
- * Encodes a valid observation into `out`, which has one element per field. Each element is an integer of magnitude at
- * most `fieldMagnitude`, or 0 if the observation lacks the field.
+ * Encodes a valid observation into `out`, which has one element per field. The elements are integers with a norm of at
+ * most `requestNorm`. An element is 0 if the observation lacks the field.
  * @returns The index of the observation's key, or -1 if the key is not in the catalogue, in which case `out` is
  * unchanged.
  */
 export function encodeObservation(layout: RoundLayout, observation: RewardObservation, out: Float64Array): number {
   const index = keyIndex(layout, joinKey(observation.model, observation.task));
   if (index < 0) return -1;
-  for (let f = 0; f < layout.fields.length; f++) {
-    const field = layout.fields[f];
-    const { name, isCount } = getSource(field, f);
-    const value = readMeasure(name, observation);
-    out[f] = value === undefined ? 0 : encodeValue(field, isCount ? 1 : value);
-  }
+  const { fields } = layout;
+  if (isWatchKey(layout.keys[index]) && separatesComparisons(fields))
+    encodeComparison(fields, observation.quality, out);
+  else encodeRequest(fields, observation, out);
   return index;
+}
+
+function encodeRequest(fields: readonly FieldSpec[], observation: RewardObservation, out: Float64Array): void {
+  for (let f = 0; f < fields.length;) {
+    const field = fields[f];
+    const { name, isCount, knots } = getSource(field, f);
+    const value = readMeasure(name, observation);
+    if (knots) encodeKnots({ offset: f, scale: field.scale, knots }, value, out);
+    else out[f] = value === undefined ? 0 : encodeValue(field, isCount ? 1 : value);
+    f += knots?.length ?? 1;
+  }
+}
+
+function encodeComparison(fields: readonly FieldSpec[], verdict: number | undefined, out: Float64Array): void {
+  fields.map(toComparisonField).forEach((field, f) => {
+    out[f] = field && verdict !== undefined ? encodeValue(field, field.name === 'quality' ? verdict : 1) : 0;
+  });
 }
 
 export interface EncodedSignal {
@@ -59,7 +78,7 @@ function encodeSum(field: FieldSpec, value: number, samples: number): number {
  * Encodes a valid local signal (see `parseSignal`) for the privacy unit `router`. Each key gets the sums that requests
  * with its averages would produce. Means are clamped to the field's bound, and an optional mean is weighted by all of
  * the entry's samples. If the signal has more requests than a router may send, its counts are scaled down and its means
- * are preserved.
+ * are preserved. A mean does not determine a distribution, so histograms remain empty.
  */
 export function encodeSignal(
   layout: RoundLayout,
@@ -82,9 +101,9 @@ export function encodeSignal(
   const scaledBy = total > layout.max_requests_per_router ? layout.max_requests_per_router / total : 1;
   for (const { start, entry } of known) {
     layout.fields.forEach((field, f) => {
-      const { mean, isCount } = getSource(field, f);
+      const { mean, isCount, knots } = getSource(field, f);
       const value = entry[mean];
-      if (value !== undefined)
+      if (value !== undefined && !knots)
         vector[start + f] = encodeSum(field, isCount ? 1 : value, entry.total_samples * scaledBy);
     });
   }
@@ -138,9 +157,11 @@ function ceilSqrt(n: bigint): bigint {
 }
 
 /**
- * Returns the maximum L2 norm of one request's vector, in units and rounded up. This is the sensitivity Delta_2 for the
+ * Returns the maximum L2 norm of any kind of row, in units and rounded up. This is the sensitivity Delta_2 for the
  * privacy unit `request`. It is computed exactly, because the squares exceed 2^53.
  */
 export function requestNorm(layout: { readonly fields: readonly FieldSpec[] }): number {
-  return Number(ceilSqrt(layout.fields.reduce((sum, field) => sum + BigInt(fieldMagnitude(field)) ** 2n, 0n)));
+  const getNorm = (fields: readonly FieldSpec[]): number =>
+    Number(ceilSqrt(fields.reduce((sum, field) => sum + BigInt(fieldMagnitude(field)) ** 2n, 0n)));
+  return Math.max(...Object.values(listRowKinds(layout.fields)).map(getNorm));
 }

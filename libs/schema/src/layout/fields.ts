@@ -1,5 +1,7 @@
 import { z } from 'zod';
 import { findMeasure, MEASURES, type MeasureSpec, OPTIONAL_MEASURES, toRecord } from '../signal/measures';
+import { isWatchKey } from '../signal/watch-keys';
+import { getKnots, KNOT_FIELD_NAMES, KNOTS } from './histogram';
 
 /** The fields of the first layouts, in coordinate order. This released export does not grow with new measures. */
 export const FIELD_NAMES = [
@@ -11,11 +13,13 @@ export const FIELD_NAMES = [
   'cost',
   'cost_samples',
 ] as const;
-export type FieldName = MeasureSpec['name' | 'count'] | 'latency_samples';
-/** All fields that a layout can have, in coordinate order. */
+export type FieldName = MeasureSpec['name' | 'count'] | 'latency_samples' | (typeof KNOT_FIELD_NAMES)[number];
+/** All linear fields that a layout can have, in coordinate order. Histograms follow them. */
 export const LAYOUT_FIELD_NAMES: readonly FieldName[] = [
   ...new Set<FieldName>([...FIELD_NAMES, 'latency_samples', ...MEASURES.flatMap(({ name, count }) => [name, count])]),
 ];
+
+export const MAX_FIELDS = LAYOUT_FIELD_NAMES.length + KNOTS.latency.length + KNOTS.cost.length;
 
 /** Maps each field to the count that is the denominator of its mean, in a layout without `latency_samples`. */
 export const DENOMINATOR = toRecord(MEASURES, ({ name, count }) => [name, count]) as {
@@ -46,13 +50,15 @@ export const MAX_UNITS = 2 ** 44;
  */
 export const fieldSpecSchema = z
   .strictObject({
-    name: z.enum(LAYOUT_FIELD_NAMES),
+    name: z.enum([...LAYOUT_FIELD_NAMES, ...KNOT_FIELD_NAMES]),
     /** Integer units per 1.0 of the field (a request, a second, a quality of 1, or 1 USD per token), from 1 to 2^44. */
     scale: z.int().min(1).max(MAX_UNITS),
     /** The largest value of one request in units, from 1 to 2^44. Equals `scale` except for latency and cost. */
     bound_units: z.int().min(1).max(MAX_UNITS),
     /** The offset subtracted from each request's value, from 0 to `bound_units`. Always 0 for counts. */
     centre_units: z.int().min(0).max(MAX_UNITS),
+    /** Replaces `scale` for a shared comparison. Only the two quality fields of a signed layout have it. */
+    comparison_scale: z.int().min(2).max(MAX_UNITS).optional(),
   })
   .refine((field) => field.centre_units <= field.bound_units, {
     error: 'must not exceed bound_units',
@@ -72,15 +78,52 @@ export type FieldSpec = z.infer<typeof fieldSpecSchema>;
 export const fieldMagnitude = (field: FieldSpec): number =>
   Math.max(field.centre_units, field.bound_units - field.centre_units);
 
+/** Returns true if shared comparisons are their own kind of row, which has only the two quality fields. */
+export const separatesComparisons = (fields: readonly FieldSpec[]): boolean =>
+  fields.some((field) => field.comparison_scale !== undefined);
+
+/** Returns the field with which a shared comparison is encoded, or undefined if it has no comparison scale. */
+export const toComparisonField = ({ name, comparison_scale: scale }: FieldSpec): FieldSpec | undefined =>
+  scale === undefined
+    ? undefined
+    : { name, scale, bound_units: scale, centre_units: name === 'quality' ? Math.floor(scale / 2) : 0 };
+
+/** Returns the fields in the units of a key's coordinates, which can differ for a watched pair. */
+export const getKeyFields = (fields: readonly FieldSpec[], key: string): readonly FieldSpec[] =>
+  isWatchKey(key) ? fields.map((field) => toComparisonField(field) ?? field) : fields;
+
+/** Returns the fields that bound the norm of each kind of row. A histogram counts once, because its knots share a scale. */
+export const listRowKinds = (fields: readonly FieldSpec[]): Record<'request' | 'comparison', FieldSpec[]> => ({
+  request: fields.filter(({ name }, f) => !getKnots(name) || fields[f - 1]?.name !== name),
+  comparison: fields.flatMap((field) => toComparisonField(field) ?? []),
+});
+
+/** Returns the largest value of a measure that a layout represents, or undefined if it lacks the measure. */
+export function findMeasureBound(fields: readonly FieldSpec[], measure: string): number | undefined {
+  const field = fields.find(({ name }) => name === measure || name === `${measure}_knot`);
+  return field && (getKnots(field.name)?.at(-1) ?? field.bound_units / field.scale);
+}
+
+function findListProblem(names: readonly FieldName[], canonical: readonly FieldName[]): string | undefined {
+  if (names.join() !== canonical.filter((name) => names.includes(name)).join())
+    return `fields must be unique and in the order ${[...new Set(canonical)].join(', ')}`;
+  const incomplete = OPTIONAL_MEASURES.find(({ name, count }) => names.includes(name) !== names.includes(count));
+  return incomplete && `${incomplete.name} and ${incomplete.count} must be used together`;
+}
+
 /** Describes why a field list is invalid (wrong order, missing field or incomplete pair), or returns undefined. */
 export function fieldListProblem(names: readonly FieldName[]): string | undefined {
-  const has = new Set(names);
-  const canonical = LAYOUT_FIELD_NAMES.filter((name) => has.has(name));
-  if (canonical.length !== names.length || canonical.some((name, index) => name !== names[index])) {
-    return `fields must be unique and in the order ${LAYOUT_FIELD_NAMES.join(', ')}`;
-  }
-  if (!has.has('samples') || !has.has('successes') || !has.has('latency'))
+  if (!names.includes('samples') || !names.includes('successes') || !names.includes('latency'))
     return 'samples, successes and latency are required';
-  const incomplete = OPTIONAL_MEASURES.find(({ name, count }) => has.has(name) !== has.has(count));
-  return incomplete && `${incomplete.name} and ${incomplete.count} must be used together`;
+  return findListProblem(names, LAYOUT_FIELD_NAMES);
+}
+
+/** Like `fieldListProblem`, for a signed layout, which may have histograms and may omit latency. */
+export function findSignedFieldsProblem(fields: readonly FieldSpec[]): string | undefined {
+  const names = fields.map(({ name }) => name);
+  if (!names.includes('samples') || !names.includes('successes')) return 'samples and successes are required';
+  if (fields.some(({ name, scale }, f) => name === names[f - 1] && scale !== fields[f - 1].scale))
+    return 'the knots of a histogram must have the same scale';
+  const knots = KNOT_FIELD_NAMES.flatMap((name) => getKnots(name)?.map(() => name) ?? []);
+  return findListProblem(names, [...LAYOUT_FIELD_NAMES, ...knots]);
 }

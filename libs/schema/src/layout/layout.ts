@@ -1,7 +1,17 @@
 import { z } from 'zod';
 import { SecaggError } from '../problems';
 import { compareKeys, signalKeySchema } from '../signal/key';
-import { LAYOUT_FIELD_NAMES, fieldListProblem, fieldMagnitude, type FieldSpec, fieldSpecSchema } from './fields';
+import {
+  fieldListProblem,
+  fieldMagnitude,
+  type FieldSpec,
+  fieldSpecSchema,
+  findSignedFieldsProblem,
+  listRowKinds,
+  MAX_FIELDS,
+  separatesComparisons,
+} from './fields';
+import { clusterInputSchema } from './signed-layout';
 import { type VectorLayout, vectorLayoutSchema } from './vector';
 
 /** The maximum width of a word (a vector element). It needs six bytes of keystream, and sums stay exact in float64. */
@@ -24,8 +34,10 @@ export const roundLayoutSchema = z
       .array(signalKeySchema)
       .max(MAX_LAYOUT_KEYS)
       .refine(isStrictlyIncreasing, { error: 'keys must be strictly increasing' }),
-    /** The fields, in the order of `LAYOUT_FIELD_NAMES`. Only the first three are required. */
-    fields: z.array(fieldSpecSchema).max(LAYOUT_FIELD_NAMES.length),
+    /** The fields, in the order of `LAYOUT_FIELD_NAMES`. Without `input`, the first three are required. */
+    fields: z.array(fieldSpecSchema).max(MAX_FIELDS),
+    /** Present exactly if the policy signs the cluster's layout. */
+    input: clusterInputSchema.optional(),
     /** Present only if the round sums arbitrary vectors. */
     vector: vectorLayoutSchema.optional(),
     /** The maximum number of requests that a router reports per round across all keys, from 1 to 2^30. */
@@ -55,6 +67,7 @@ export const roundLayoutSchema = z
 function findShapeProblem(layout: {
   readonly keys: readonly string[];
   readonly fields: readonly FieldSpec[];
+  readonly input?: string;
   readonly vector?: VectorLayout;
   readonly max_requests_per_router: number;
 }): { readonly path: string; readonly message: string } | undefined {
@@ -64,7 +77,9 @@ function findShapeProblem(layout: {
       ? undefined
       : { path: 'vector', message: 'requires empty keys and fields, and a max_requests_per_router of 1' };
   if (keys.length === 0) return { path: 'keys', message: 'must contain at least one key' };
-  const message = fieldListProblem(fields.map((field) => field.name));
+  if (!layout.input && separatesComparisons(fields))
+    return { path: 'fields', message: 'comparison_scale requires input' };
+  const message = layout.input ? findSignedFieldsProblem(fields) : fieldListProblem(fields.map((field) => field.name));
   return message === undefined ? undefined : { path: 'fields', message };
 }
 
@@ -111,7 +126,8 @@ export interface WordBitsInput {
  * layout.
  */
 export function wordBitsFor(input: WordBitsInput): number {
-  const magnitude = input.vector?.bound_units ?? Math.max(...input.fields.map(fieldMagnitude));
+  const magnitude =
+    input.vector?.bound_units ?? Math.max(...Object.values(listRowKinds(input.fields)).flat().map(fieldMagnitude));
   const terms = input.vector?.max_examples ?? input.max_requests_per_router;
   const signal = BigInt(input.max_participants) * BigInt(terms) * BigInt(magnitude);
   const largest = signal + BigInt(NOISE_TAIL_STD_DEVS) * BigInt(input.noiseStdDevUnits);

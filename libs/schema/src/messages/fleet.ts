@@ -3,6 +3,7 @@
  * (docs/design/protocol.md, "Fleet documents" and "Epochs").
  */
 import { z } from 'zod';
+import { signedLayoutSchema } from '../layout/signed-layout';
 import { defineMessage } from './define';
 import {
   bytesOf,
@@ -78,6 +79,8 @@ const clusterPolicySchema = z
     /** The cluster's routers. An empty list admits every router on the roster. */
     members: sortedIds(20000),
     privacy_units: z.array(privacyUnit).min(1).max(2),
+    /** Determines the fields of every round. If absent, the coordinator chooses linear fields. */
+    layout: signedLayoutSchema.optional(),
     min_participants_per_group: integer(1, 1000000),
     /** The number of routers in each group that are assumed to collude with the coordinator or omit their noise. */
     min_assumed_colluders: integer(0, 1000000),
@@ -119,6 +122,11 @@ const clusterPolicySchema = z
         'must not be `event` with unit `router`: a router is in every round, so a per-round guarantee ' +
         'gives it no lasting protection',
     },
+  )
+  .refine(
+    ({ layout, verified_inputs, privacy_units }) =>
+      !layout || (!verified_inputs && privacy_units.every((unit) => unit === 'request')),
+    { path: ['layout'], error: 'must be absent with verified inputs, and with the unit `router` or `example`' },
   );
 export type ClusterPolicy = z.infer<typeof clusterPolicySchema>;
 

@@ -3,7 +3,7 @@
  * "Totals of cohorts").
  */
 import { z } from 'zod';
-import { LAYOUT_FIELD_NAMES, fieldListProblem, MAX_LAYOUT_KEYS, roundLayoutSchema } from '../layout';
+import { findSignedFieldsProblem, MAX_FIELDS, MAX_LAYOUT_KEYS, roundLayoutSchema } from '../layout';
 import { defineMessage } from './define';
 import { clusterHash, digest, fleetId, integer, partyId, roundNumber, signedSchema, timeMs, version } from './fields';
 import { attestedOutcomeSchema } from './transcript';
@@ -26,11 +26,8 @@ export type CountedRound = z.infer<typeof countedRoundSchema>;
 const cohortSumsShape = {
   keys: keys.min(1),
   fields: fields
-    .min(3)
-    .refine(
-      (list) => fieldListProblem(list.map(({ name }) => name)) === undefined,
-      'must be a valid field list in canonical order',
-    ),
+    .min(2)
+    .refine((list) => findSignedFieldsProblem(list) === undefined, 'must be a valid field list in canonical order'),
   /** The included rounds, sorted by fleet, cluster and round. */
   rounds: z.array(countedRoundSchema).min(1).max(10_000),
   /**
@@ -42,7 +39,7 @@ const cohortSumsShape = {
       (value) => Array.isArray(value) && value.every((sum) => Number.isSafeInteger(sum)),
       'must be integers',
     )
-    .meta({ type: 'array', items: { type: 'integer' }, maxItems: MAX_LAYOUT_KEYS * LAYOUT_FIELD_NAMES.length }),
+    .meta({ type: 'array', items: { type: 'integer' }, maxItems: MAX_LAYOUT_KEYS * MAX_FIELDS }),
 };
 const hasAllSums = (value: { keys: unknown[]; fields: unknown[]; sums: unknown[] }): boolean =>
   value.sums.length === value.keys.length * value.fields.length;

@@ -7,7 +7,7 @@ import {
   NOISE_TAIL_STD_DEVS,
   type RoundConfig,
 } from '@secagg/schema';
-import { getDenominator } from '@secagg/schema/internal';
+import { findHistogram, getDenominator, getKeyFields, isWatchKey, separatesComparisons } from '@secagg/schema/internal';
 import { noiseVariance } from '../../core/round/privacy';
 import { provenDeviation } from '../../core/verified-inputs/terms';
 
@@ -73,27 +73,59 @@ export function implausibility(config: RoundConfig, { size, values }: GroupSums)
   // With unit `router`, the whole signal is encoded and clipped, and both steps round. With unit `request`, each
   // request is encoded separately and stays exactly within its range.
   const rounding = privacy.unit === 'router' ? 2 * size : 0;
-  const range = rangeCheck(config, size, noise + rounding);
-  const consistent = consistencyCheck(layout.fields, noise, rounding);
-  let requests = 0;
+  const createChecks = (fields: readonly FieldSpec[], rowCount: FieldName) => {
+    const rows = fields.findIndex(({ name }) => name === rowCount);
+    return {
+      range: rangeCheck(config, fields, size, noise + rounding),
+      consistent: consistencyCheck(fields, rowCount, noise, rounding),
+      histograms: histogramCheck(fields, noise),
+      rows,
+      toSamples: fields[samples].scale / fields[rows].scale,
+    };
+  };
   const samples = layout.fields.findIndex((field) => field.name === 'samples');
-  for (let k = 0; k < layout.keys.length; k++) {
-    const outside = range(values, k * width);
-    if (outside !== undefined) return { reason: 'out_of_range', key: layout.keys[k], field: outside };
-    const wrong = consistent(values, k * width);
-    if (wrong !== undefined) return { reason: 'inconsistent', key: layout.keys[k], field: wrong };
-    requests += values[k * width + samples];
+  const requestChecks = createChecks(layout.fields, 'samples');
+  let requests = 0;
+  let variances = 0;
+  for (const [k, key] of layout.keys.entries()) {
+    const isComparison = isWatchKey(key) && separatesComparisons(layout.fields);
+    const checks = isComparison ? createChecks(getKeyFields(layout.fields, key), 'quality_samples') : requestChecks;
+    const outside = checks.range(values, k * width);
+    if (outside !== undefined) return { reason: 'out_of_range', key, field: outside };
+    const wrong = checks.consistent(values, k * width) ?? checks.histograms(values, k * width);
+    if (wrong !== undefined) return { reason: 'inconsistent', key, field: wrong };
+    requests += values[k * width + checks.rows] * checks.toSamples;
+    variances += checks.toSamples * checks.toSamples;
   }
   const limit = size * layout.max_requests_per_router * layout.fields[samples].scale;
-  return requests > limit + rounding * layout.keys.length + noise * Math.sqrt(layout.keys.length)
+  // Converting comparisons to the units of `samples` is inexact.
+  return Math.round(requests) > limit + rounding * layout.keys.length + noise * Math.sqrt(variances)
     ? { reason: 'too_many_requests' }
     : undefined;
 }
 
-function rangeCheck({ layout, privacy }: RoundConfig, size: number, margin: number): Check {
+/** Builds a check that no histogram counts more requests than `samples`. */
+function histogramCheck(fields: readonly FieldSpec[], noise: number): Check {
+  const histograms = ['latency', 'cost'].flatMap((measure) => findHistogram(fields, measure) ?? []);
+  return (values, start) => {
+    const excessive = histograms.find(({ offset, scale, knots }) => {
+      const factor = scale / fields[0].scale;
+      const total = knots.reduce((sum, _, i) => sum + values[start + offset + i], 0);
+      return total - factor * values[start] > noise * Math.sqrt(knots.length + factor * factor) + 1;
+    });
+    return excessive && fields[excessive.offset].name;
+  };
+}
+
+function rangeCheck(
+  { layout, privacy }: RoundConfig,
+  fields: readonly FieldSpec[],
+  size: number,
+  margin: number,
+): Check {
   const limit = (units: number): number =>
     size * Math.min(layout.max_requests_per_router * units, privacy.unit === 'router' ? privacy.clip_norm : Infinity);
-  const ranges = layout.fields.map((field) => ({
+  const ranges = fields.map((field) => ({
     name: field.name,
     low: -limit(field.centre_units) - margin,
     high: limit(field.bound_units - field.centre_units) + margin,
@@ -114,16 +146,16 @@ interface Comparison {
 /**
  * Builds a check that, for a count of n requests, each field's sum is between -centre·n and (bound-centre)·n, and that
  * no count exceeds the sample count.
+ * @param rowCount The field that counts the key's rows, which the sample count does not limit.
  * @param rounding The maximum rounding error of a coordinate, in units. The check allows one more unit because `factor`
  * may not be exactly representable as a double.
  */
-function consistencyCheck(fields: readonly FieldSpec[], noise: number, rounding: number): Check {
+function consistencyCheck(fields: readonly FieldSpec[], rowCount: FieldName, noise: number, rounding: number): Check {
   const offset = new Map(fields.map((field, f) => [field.name, f]));
   const getScale = (name: FieldName): number => fields[offset.get(name) as number].scale;
-  const comparisons = fields.flatMap((field): Comparison[] => {
-    const f = offset.get(field.name) as number;
+  const comparisons = fields.flatMap((field, f): Comparison[] => {
     if (!isCounted(field.name)) {
-      if (field.name === 'samples') return [];
+      if (field.name === 'samples' || field.name === rowCount) return [];
       // count / scale <= samples / scale
       const samples = offset.get('samples') as number;
       return [{ name: field.name, left: f, right: samples, factor: field.scale / getScale('samples'), sign: 1 }];

@@ -43,6 +43,7 @@ export const checks = {
     'corrupt routers, and leaves at least one honest router',
   'policy.capacity': "the round's participant limits are consistent with each other",
   'policy.word_width': 'sums cannot wrap around',
+  'policy.layout': 'the round has the input, measures and bounds that the policy signs',
   'policy.clip_norm': 'the declared clip norm covers the most that one router or request can send',
   'policy.noise': 'the round adds noise',
   'policy.noise_floor': 'the privacy cost of the round is within the policy limit',

@@ -18,6 +18,7 @@ import { chooseSuite } from '../round/choose-suite';
 import { type LayoutPlan, planLayout } from '../round/planned-layout';
 import { noiseStdDevUnits, withPrivacyErrors } from '../round/privacy';
 import { getNoiseUnits } from '../round/sampling';
+import { applySignedLayout } from '../round/signed-layout';
 import { type VerifiedRound, verifyAnnouncement } from '../round/verified-round';
 import { planInputs } from '../verified-inputs/terms';
 import { type Identity, signDocument } from '../wire/documents';
@@ -121,8 +122,9 @@ export function planRound(
 ): VerifiedRound {
   const policy = clusterPolicy(view, requested.cluster);
   const inputs = planInputs(view.policy, policy, requested);
-  const fields = requested.privacy.samplingPpm === undefined ? requested.fields : omitLatencyCount(requested.fields);
-  const plan = { ...requested, fields, ...inputs?.changes };
+  const isSampled = requested.privacy.samplingPpm !== undefined;
+  const fields = isSampled ? omitLatencyCount(requested.fields) : requested.fields;
+  const plan = applySignedLayout(policy, { ...requested, fields, ...inputs?.changes }, isSampled);
   const { shape, dimension, clipNorm: requestClipNorm } = planLayout(plan);
   const clipNorm = inputs?.clipNorm ?? requestClipNorm;
   const { unit, rho, samplingPpm, deltaInverse } = plan.privacy;

@@ -15,6 +15,8 @@ export interface LayoutPlan {
   readonly keys: readonly string[];
   /** Empty for a vector round. */
   readonly fields: readonly FieldSpec[];
+  /** Set from the policy, if it signs the cluster's layout. */
+  readonly input?: RoundLayout['input'];
   /** Makes the round sum arbitrary vectors. Requires the privacy unit `router` or `example`, and one group. */
   readonly vector?: VectorShape;
   /** Ignored in a vector round. */
@@ -48,6 +50,7 @@ export function planLayout(plan: LayoutPlan & { readonly privacy: PlannedPrivacy
   const shape = {
     keys: [...plan.keys],
     fields: [...plan.fields],
+    ...(plan.input && { input: plan.input }),
     ...(vector && { vector }),
     max_requests_per_router: vector ? 1 : plan.maxRequestsPerRouter,
     max_participants: plan.maxParticipants,

@@ -39,6 +39,7 @@ import { createPad } from '../wire/bindings';
 import { sameBytes } from '../wire/documents';
 import { allowIn, checkClipNorm, noiseStdDevUnits, withNoise, worstCaseRho } from './privacy';
 import { checkSampling } from './sampling';
+import { checkSignedLayout } from './signed-layout';
 
 /** The round parameters that can be derived from an announcement and its epoch alone. */
 export interface AnnouncedRound {
@@ -226,6 +227,7 @@ function checkPolicy(view: FleetView, policy: ClusterPolicy, config: RoundConfig
     fitsSuite,
     `suite ${config.suite} does not support this word size or number of participants`,
   );
+  checkSignedLayout(policy, config);
   checkClipNorm(config);
   checkSampling(policy, config);
   checkInputTerms(policy, config);

@@ -1,0 +1,116 @@
+/** Encodes and decodes latency and cost as histograms on fixed knots (docs/design/protocol.md, "Signed layouts"). */
+
+const listKnots = (first: number, count: number): number[] => [
+  0,
+  ...Array.from({ length: count }, (_, i) => first * (1 << i)),
+];
+
+/** The values at which a histogram counts requests, in seconds and in USD per token. */
+export const KNOTS = { latency: listKnots(1 / 16, 17), cost: listKnots(1e-6 / 64, 16) } as const;
+
+/** A layout repeats such a field once for each knot, so every field is still one coordinate. */
+export const KNOT_FIELD_NAMES = ['latency_knot', 'cost_knot'] as const;
+
+export interface Histogram {
+  /** The position of the first knot among the fields. */
+  readonly offset: number;
+  /** The units that one request divides between two knots. */
+  readonly scale: number;
+  readonly knots: readonly number[];
+}
+
+/** Returns the knots of a field, or undefined if the field is not part of a histogram. */
+export const getKnots = (field: string): readonly number[] | undefined =>
+  field === 'latency_knot' ? KNOTS.latency : field === 'cost_knot' ? KNOTS.cost : undefined;
+
+/** Returns a measure's histogram, or undefined if the layout lacks the measure or has a linear field for it. */
+export function findHistogram(
+  fields: readonly { readonly name: string; readonly scale: number }[],
+  measure: string,
+): Histogram | undefined {
+  const field = `${measure}_knot`;
+  const knots = getKnots(field);
+  const offset = fields.findIndex(({ name }) => name === field);
+  return knots && offset >= 0 ? { offset, scale: fields[offset].scale, knots } : undefined;
+}
+
+/**
+ * Divides `scale` units between the two knots around a value, which preserves both the count and the sum. The parts are
+ * non-negative integers that add up to `scale`, so their L2 norm is at most `scale`.
+ */
+export function encodeKnots({ offset, scale, knots }: Histogram, value: number | undefined, out: Float64Array): void {
+  out.fill(0, offset, offset + knots.length);
+  if (value === undefined) return;
+  let upper = 1;
+  while (upper < knots.length - 1 && knots[upper] < value) upper++;
+  const units = Math.round(scale * Math.min(1, (value - knots[upper - 1]) / (knots[upper] - knots[upper - 1])));
+  out[offset + upper - 1] = scale - units;
+  out[offset + upper] = units;
+}
+
+/** Returns the noisy number of requests at each knot of the pair whose coordinates begin at `start`. */
+export const readKnotCounts = ({ offset, scale, knots }: Histogram, sums: ArrayLike<number>, start: number): number[] =>
+  knots.map((_, i) => sums[start + offset + i] / scale);
+
+const PEAK_ERRORS = 5;
+const NEIGHBOUR_ERRORS = 2;
+
+/**
+ * Selects the knots whose counts stand out from the noise. The noise of empty high knots would swamp a mean.
+ * @param error the standard error of each count
+ */
+export function selectKnots(counts: readonly number[], error: number): boolean[] {
+  const reaches = (i: number, errors: number): boolean => counts[i] > 0 && counts[i] >= errors * error;
+  const selected = counts.map((_, i) => reaches(i, PEAK_ERRORS));
+  for (let i = 1; i < counts.length; i++) selected[i] ||= selected[i - 1] && reaches(i, NEIGHBOUR_ERRORS);
+  for (let i = counts.length - 2; i >= 0; i--) selected[i] ||= selected[i + 1] && reaches(i, NEIGHBOUR_ERRORS);
+  return selected;
+}
+
+export interface HistogramEstimate {
+  /** The number of requests at the selected knots. */
+  readonly count: number;
+  readonly mean: number;
+  readonly standardError: number;
+  /** The highest selected knot. The estimates omit rare requests above it. */
+  readonly highestKnot: number;
+  /** The fraction of `count` at each knot, which is 0 unless the knot is selected. */
+  readonly shares: readonly number[];
+}
+
+// Published results are compared byte for byte, so the code below avoids `**`, whose rounding is engine-specific.
+const square = (value: number): number => value * value;
+
+/** Estimates the mean from the selected knots, or returns undefined if there are none. */
+export function decodeHistogram(
+  knots: readonly number[],
+  counts: readonly number[],
+  error: number,
+): HistogramEstimate | undefined {
+  const selected = selectKnots(counts, error);
+  if (!selected.includes(true)) return undefined;
+  const addSelected = (term: (i: number) => number): number =>
+    selected.reduce((sum, isSelected, i) => (isSelected ? sum + term(i) : sum), 0);
+  const count = addSelected((i) => counts[i]);
+  const mean = addSelected((i) => counts[i] * knots[i]) / count;
+  const highestKnot = knots[selected.lastIndexOf(true)];
+  // The next knot can hide up to two standard errors without being selected.
+  const hidden = NEIGHBOUR_ERRORS * (2 * Math.max(highestKnot, knots[1]) - mean);
+  const standardError = (error / count) * Math.sqrt(addSelected((i) => square(knots[i] - mean)) + square(hidden));
+  const shares = counts.map((value, i) => (selected[i] ? value / count : 0));
+  return { count, mean, standardError, highestKnot, shares };
+}
+
+/** Estimates the value below which `fraction` of the requests lie, for a fraction strictly between 0 and 1. */
+export function estimateQuantile(knots: readonly number[], shares: readonly number[], fraction: number): number {
+  const centre = shares.reduce((sum, share, i) => sum + share * i, 0);
+  const variance = shares.reduce((sum, share, i) => sum + share * square(i - centre), 0);
+  let [index, below] = [0, 0];
+  while (below + shares[index] < fraction) below += shares[index++];
+  const interpolated = index - 0.5 + (fraction - below) / shares[index];
+  // Splitting adds 1/6 to the variance of the index, and interpolating adds 1/12. Remove both.
+  const narrowing = Math.sqrt(Math.max(0, variance - 1 / 6) / (variance + 1 / 12));
+  const position = Math.min(Math.max(centre + (interpolated - centre) * narrowing, 0), knots.length - 1);
+  const lower = Math.min(Math.floor(position), knots.length - 2);
+  return knots[lower] + (position - lower) * (knots[lower + 1] - knots[lower]);
+}

@@ -1,0 +1,135 @@
+/** Derives a round's fields from the terms that the policy signs (docs/design/protocol.md, "Signed layouts"). */
+import { z } from 'zod';
+import { SecaggError } from '../problems';
+import { type FieldName, type FieldSpec, fieldMagnitude, LAYOUT_FIELD_NAMES } from './fields';
+import { getKnots } from './histogram';
+
+/** What a cluster's routers report: individual requests, or precomputed signals. */
+export const clusterInputSchema = z.enum(['requests', 'signals']);
+
+export const SIGNED_MEASURES = ['success', 'latency', 'quality', 'cost'] as const;
+type SignedMeasure = (typeof SIGNED_MEASURES)[number];
+
+/** Every weight of an ordinary round is a whole number of these units, and no coordinate exceeds 2^15. */
+const DEFAULT_UNITS = 12_800;
+const DEFAULT_MAX_LATENCY_MS = 60_000;
+const DEFAULT_MAX_COST_NANO_USD = 100_000;
+const MAX_LATENCY_MS = 14_400_000;
+const NANO = 1e9;
+
+const sortMeasures = (measures: readonly string[]): SignedMeasure[] =>
+  SIGNED_MEASURES.filter((measure) => measures.includes(measure));
+
+export const signedLayoutSchema = z.strictObject({
+  input: clusterInputSchema,
+  measures: z
+    .array(z.enum(SIGNED_MEASURES))
+    .max(SIGNED_MEASURES.length)
+    .refine((measures) => measures[0] === 'success' && measures.join() === sortMeasures(measures).join(), {
+      error: `must include success, and be unique and in the order ${SIGNED_MEASURES.join(', ')}`,
+    }),
+  /** The bound of a linear latency field, which signals and sampled rounds have. Defaults to 60 s. */
+  max_latency_ms: z.int().min(1).max(MAX_LATENCY_MS).optional(),
+  /** The bound of a linear cost field. Defaults to 100 USD per million tokens, but sampled rounds then omit cost. */
+  max_cost_nano_usd_per_token: z.int().min(1).max(NANO).optional(),
+  /** The integer units of a field with weight 1. Fewer units shorten the words. Defaults to 12,800. */
+  units_per_request: z.int().min(100).max(DEFAULT_UNITS).optional(),
+});
+/** The input, measures and bounds of a cluster, which determine the fields of its rounds. */
+export type SignedLayout = z.infer<typeof signedLayoutSchema>;
+
+interface SignedLayoutOptions {
+  /** Defaults to `requests`. */
+  readonly input?: SignedLayout['input'];
+  /** In any order. Defaults to all four measures. */
+  readonly measures?: readonly string[];
+  readonly latencyBoundSeconds?: number;
+  readonly costBoundUsdPerToken?: number;
+  /** The cipher suites that the policy allows. If `rlwe-2048` is the only one, the units fit its 36-bit words. */
+  readonly suites?: readonly string[];
+}
+
+const NARROW_WORD_UNITS = 400;
+
+function toWholeUnits(value: number, perOne: number, max: number, name: string, unit: string): number {
+  const units = Math.round(value * perOne);
+  if (units >= 1 && units <= max && Math.abs(units - value * perOne) < 1e-6) return units;
+  const expected = `a positive multiple of ${1 / perOne} ${unit}, up to ${max / perOne}`;
+  throw new SecaggError('invalid', `invalid ${name} bound: expected ${expected}, got ${value}`, { path: name });
+}
+
+/**
+ * Returns the `layout` of a cluster's policy. Without options, these are the settings of a new fleet.
+ * @throws `invalid` if a measure is unknown, if success is missing, or if a bound is out of range.
+ */
+export function createSignedLayout(options: SignedLayoutOptions = {}): SignedLayout {
+  const { input = 'requests', latencyBoundSeconds: latency, costBoundUsdPerToken: cost } = options;
+  const requested = options.measures ?? SIGNED_MEASURES;
+  const layout: SignedLayout = { input, measures: sortMeasures(requested) };
+  if (layout.measures[0] !== 'success' || layout.measures.length !== new Set(requested).size) {
+    const problem = `expected success and any of latency, quality and cost, got ${JSON.stringify(requested.join())}`;
+    throw new SecaggError('invalid', `invalid measures: ${problem}`, { path: 'measures' });
+  }
+  if (latency !== undefined) layout.max_latency_ms = toWholeUnits(latency, 1000, MAX_LATENCY_MS, 'latency', 's');
+  if (cost !== undefined) layout.max_cost_nano_usd_per_token = toWholeUnits(cost, NANO, NANO, 'cost', 'USD per token');
+  if (options.suites?.every((suite) => suite === 'rlwe-2048')) layout.units_per_request = NARROW_WORD_UNITS;
+  return layout;
+}
+
+/** Returns the bounds of the linear fields, in seconds and in USD per token. */
+export const getSignedBounds = (layout: SignedLayout): { latency: number; cost: number } => ({
+  latency: (layout.max_latency_ms ?? DEFAULT_MAX_LATENCY_MS) / 1000,
+  cost: (layout.max_cost_nano_usd_per_token ?? DEFAULT_MAX_COST_NANO_USD) / NANO,
+});
+
+const SHARED_WEIGHTS = { samples: 1, successes: 1, quality: 1, quality_samples: 0.75 };
+const KNOT_WEIGHTS = { latency: 1.5, cost: 0.75 };
+const LINEAR_WEIGHTS: Record<SignedLayout['input'] | 'sampled', Partial<Record<FieldName, number>>> = {
+  requests: SHARED_WEIGHTS,
+  signals: { ...SHARED_WEIGHTS, latency: 1.06, latency_samples: 1.06, cost: 0.53, cost_samples: 0.53 },
+  sampled: { ...SHARED_WEIGHTS, samples: 0.5, successes: 0.375, latency: 0.25, cost: 0.25, cost_samples: 0.25 },
+};
+
+const createCount = (name: FieldSpec['name'], scale: number): FieldSpec => ({
+  name,
+  scale,
+  bound_units: scale,
+  centre_units: 0,
+});
+
+function createSum(name: FieldName, range: number, bound = 1): FieldSpec {
+  const scale = Math.max(1, Math.round((2 * range) / bound));
+  const boundUnits = Math.round(bound * scale);
+  return { name, scale, bound_units: boundUnits, centre_units: Math.floor(boundUnits / 2) };
+}
+
+/** A comparison sends only a verdict and its count, so they divide the whole norm of a request in the ratio 5 to 2. */
+function addComparisonScales(fields: readonly FieldSpec[]): FieldSpec[] {
+  const squaredNorm = fields.reduce((sum, field) => sum + fieldMagnitude(field) * fieldMagnitude(field), 0);
+  const step = Math.floor(Math.sqrt(squaredNorm / 29));
+  return fields.map((field) => {
+    if (field.name === 'quality') return { ...field, comparison_scale: 10 * step };
+    return field.name === 'quality_samples' ? { ...field, comparison_scale: 2 * step } : field;
+  });
+}
+
+/** Returns the only fields that a round may announce under these terms. */
+export function buildSignedFields(layout: SignedLayout, isSampled = false): FieldSpec[] {
+  const { input, measures, units_per_request: units = DEFAULT_UNITS } = layout;
+  const omitted = SIGNED_MEASURES.filter((measure) => !measures.includes(measure));
+  if (isSampled && layout.max_cost_nano_usd_per_token === undefined) omitted.push('cost');
+  const bounds: Partial<Record<FieldName, number>> = getSignedBounds(layout);
+  const linear = LAYOUT_FIELD_NAMES.flatMap((name) => {
+    const weight = LINEAR_WEIGHTS[isSampled ? 'sampled' : input][name];
+    if (weight === undefined || omitted.some((measure) => name.startsWith(measure))) return [];
+    const range = Math.round(units * weight);
+    return name.endsWith('samples') ? createCount(name, range) : createSum(name, range, bounds[name]);
+  });
+  if (isSampled) return linear;
+  const histograms = (['latency', 'cost'] as const)
+    .filter((measure) => input === 'requests' && measures.includes(measure))
+    .map((measure) => createCount(`${measure}_knot`, Math.round(units * KNOT_WEIGHTS[measure])));
+  return addComparisonScales([...linear, ...histograms]).flatMap(
+    (field) => getKnots(field.name)?.map(() => ({ ...field })) ?? field,
+  );
+}
