@@ -1,5 +1,6 @@
 /** Combines round results and the router's own requests into the prior for one model–task pair. */
 import { splitSignalKey } from '@secagg/schema';
+import { findHistogram, findMeasureBound, KNOTS } from '@secagg/schema/internal';
 import { type Catalogue } from './catalogue';
 import {
   type CellEvidence,
@@ -12,6 +13,7 @@ import {
   TOTALS,
 } from './evidence';
 import { mixQualities } from './fleet-weight';
+import { resolveHistograms } from './histogram-evidence';
 import { type Moments, computeMoments } from './special';
 import { type Beta, type Prior, type PriorOptions, type PriorState, selectEstimates } from './prior';
 import {
@@ -210,8 +212,9 @@ function estimatePositiveMean(
   measure: 'latency' | 'cost',
   { variation }: PriorOptions,
 ): Prior['latency_s'] {
-  const rounds = poolRatios(used, measure);
-  if (own[measure].count === 0 && (rounds.length === 0 || (measure === 'latency' && isLatencyWithheld(used))))
+  const cells = resolveHistograms(used, measure);
+  const rounds = poolRatios(cells, measure);
+  if (own[measure].count === 0 && (rounds.length === 0 || (measure === 'latency' && isLatencyWithheld(cells))))
     return null;
   const bounds = used.map(({ round }) => getBound(round, measure)).filter((bound) => bound !== undefined);
   const squared = squaredVariation(own[measure], variation);
@@ -224,15 +227,17 @@ function estimatePositiveMean(
     const exact = count > 0 ? -(count / squared) * (log + sum / (count * mean)) : 0;
     return exact + logNoise(mean, squared * mean * mean);
   };
-  const moments = computeMoments(logDensity, Math.log(high * 1e-4), Math.log(high), Math.exp);
+  const hasKnots = used.some(
+    ({ round: { source } }) => source.kind === 'sums' && findHistogram(source.layout.fields, measure),
+  );
+  const low = hasKnots ? KNOTS[measure][1] / 16 : high * 1e-4;
+  const moments = computeMoments(logDensity, Math.log(low), Math.log(high), Math.exp);
   const { mean, variance } = moments;
   return { ...summarise(moments), shape: (mean * mean) / variance, rate: mean / variance };
 }
 
 function getBound({ source }: RoundEvidence, measure: 'latency' | 'cost'): number | undefined {
-  if (source.kind !== 'sums') return undefined;
-  const field = source.layout.fields.find(({ name }) => name === measure);
-  return field && field.bound_units / field.scale;
+  return source.kind === 'sums' ? findMeasureBound(source.layout.fields, measure) : undefined;
 }
 
 /**

@@ -25,6 +25,8 @@ export interface MeasuredCell {
   readonly kind: 'measured';
   readonly samples: { readonly value: number; readonly variance: number };
   readonly ratios: Partial<Readonly<Record<Measure, NoisyRatio>>>;
+  /** The pair's first coordinate, if the round has histograms. Their ratios depend on the other rounds. */
+  readonly histogramStart?: number;
   /** True if the count is too small relative to its noise to be published on its own. */
   readonly isWithheld: boolean;
 }

@@ -157,7 +157,11 @@ export function readCellFromSums(round: SummedRound, key: string): MeasuredCell 
   const at = layout.fields.findIndex(({ name }) => name === 'samples');
   const published = sums[index * layout.fields.length + at] / layout.fields[at].scale;
   const isWithheld = Math.round(published) < 1 || published < DEFAULT_WITHHOLD_BELOW * Math.sqrt(variance);
-  return { kind: 'measured', samples: { value, variance }, ratios, isWithheld };
+  const cell: MeasuredCell = { kind: 'measured', samples: { value, variance }, ratios, isWithheld };
+  // Histograms are the last fields of a layout.
+  return layout.fields.at(-1)?.name.endsWith('_knot')
+    ? { ...cell, histogramStart: index * layout.fields.length }
+    : cell;
 }
 
 const NAME = {

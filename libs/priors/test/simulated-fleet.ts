@@ -1,5 +1,5 @@
 /** A simulated fleet with known true values, for the coverage tests. */
-import { defaultFields, type RoundLayout } from '@secagg/schema';
+import { defaultFields, type FieldName, type RoundLayout } from '@secagg/schema';
 import { gaussianFrom } from '@secagg/sandbox/random';
 import { noOwnStatistics, type OwnStatistics, type RoundEvidence } from '../src';
 
@@ -97,7 +97,7 @@ function encodeVector({ count, successes, latency, quality, cost }: OwnStatistic
     cost_samples: [cost.count, cost.count],
   } as const;
   return fields.map(({ name, scale, centre_units }) =>
-    Math.round(sums[name][0] * scale - centre_units * sums[name][1]),
+    Math.round(sums[name as FieldName][0] * scale - centre_units * sums[name as FieldName][1]),
   );
 }
 

@@ -1,5 +1,6 @@
 /** Estimates the smallest loss that the rule detects within a week in about 80% of cases. */
 import { type FieldSpec } from '@secagg/schema';
+import { toComparisonField } from '@secagg/schema/internal';
 import {
   BASELINE_ROUNDS,
   fitBaseline,
@@ -87,7 +88,8 @@ function estimatePoints(plan: FleetPlan, measure: DetectionEstimate['measure']):
           daily: ASSUMED.requestsPerDay / models,
           scale: 1,
         };
-  const [sums, counts] = names.map((name) => plan.fields.find((field) => field.name === name));
+  const fields = plan.fields.map((field) => toComparisonField(field) ?? field);
+  const [sums, counts] = names.map((name) => fields.find((field) => field.name === name));
   if (!sums || !counts) return null;
   const noise = plan.noiseVariance * (sums.scale ** -2 + ((mean - sums.centre_units / sums.scale) / counts.scale) ** 2);
   const count = (plan.routers * daily * plan.intervalMs) / DAY_MS;

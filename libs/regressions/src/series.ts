@@ -1,7 +1,8 @@
 /** Arranges recent rounds into one time series for each model and measure. */
 import { isWatchKey, parseWatchKeys } from '@secagg/schema/internal';
+import { readKnotPoints } from './knot-points';
 import { getThreshold, type Stratum } from './score';
-import { type Column, type RoundSummary } from './summary';
+import { type Column, type KnotColumn, type RoundSummary } from './summary';
 import { type Measure, type Totals } from './totals';
 
 const MEASURES: readonly Measure[] = ['comparison', 'quality', 'success', 'latency'];
@@ -64,6 +65,21 @@ function readPoint(column: Column, index: number, isReversed = false): Totals | 
   };
 }
 
+function findColumn({ columns, latencyKnots }: RoundSummary, measure: Measure): Column | KnotColumn | undefined {
+  if (measure === 'latency') return latencyKnots ?? columns.latency;
+  return measure === 'comparison' ? (columns.comparison ?? columns.quality) : columns[measure];
+}
+
+/** @param rows rounds with equal settings, whose columns are therefore of one kind */
+function readPoints(
+  rows: readonly { column: Column | KnotColumn; positions: number[] }[],
+  { index, isReversed }: Cell,
+): Stratum['points'] {
+  return 'knotCounts' in rows[0].column
+    ? readKnotPoints(rows.map(({ column, positions }) => ({ column: column as KnotColumn, index: positions[index] })))
+    : rows.map(({ column, positions }) => readPoint(column as Column, positions[index], isReversed));
+}
+
 const areEqual = (a: readonly string[], b: readonly string[]): boolean =>
   a === b || (a.length === b.length && a.every((key, index) => key === b[index]));
 
@@ -83,7 +99,7 @@ export function buildTables(summaries: readonly RoundSummary[]): Table[] {
     const isComparison = measure === 'comparison';
     const cells = isComparison ? rivals : tasks;
     const rows = usable.flatMap((summary, i) => {
-      const column = summary.columns[isComparison ? 'quality' : measure];
+      const column = findColumn(summary, measure);
       if (!column) return [];
       const { judge = '', positions } = catalogues[i];
       return { summary, column, positions, settings: isComparison ? `${column.settings},${judge}` : column.settings };
@@ -91,10 +107,7 @@ export function buildTables(summaries: readonly RoundSummary[]): Table[] {
     const last = rows.at(-1);
     if (last?.summary !== latest || cells.size === 0) return [];
     const matching = rows.filter(({ settings }) => settings === last.settings);
-    const readStratum = ({ name, index, isReversed }: Cell): Stratum => ({
-      name,
-      points: matching.map(({ column, positions }) => readPoint(column, positions[index], isReversed)),
-    });
+    const readStratum = (cell: Cell): Stratum => ({ name: cell.name, points: readPoints(matching, cell) });
     return [
       {
         measure,

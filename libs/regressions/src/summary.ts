@@ -1,6 +1,14 @@
 /** Reduces a published round to the plain JSON that the rule needs, independent of the layout's fixed-point units. */
 import { type FieldSpec, type KeyDetails, type RoundLayout } from '@secagg/schema';
-import { getDenominator, isPlaceholder } from '@secagg/schema/internal';
+import {
+  findHistogram,
+  getDenominator,
+  isPlaceholder,
+  isWatchKey,
+  readKnotCounts,
+  separatesComparisons,
+  toComparisonField,
+} from '@secagg/schema/internal';
 
 const SOURCES = [
   { measure: 'success', name: 'successes', mean: 'success_rate' },
@@ -24,6 +32,11 @@ export interface Column {
 }
 type Values = Pick<Column, 'sums' | 'counts' | 'sumVariance' | 'countVariance'>;
 
+/** The latency histogram of every key. Its knots are selected later, because that depends on the other rounds. */
+export interface KnotColumn extends Pick<Column, 'settings' | 'bound' | 'countVariance'> {
+  readonly knotCounts: readonly (readonly number[])[];
+}
+
 export interface RoundTime {
   readonly round: number;
   readonly timeMs: number;
@@ -33,7 +46,9 @@ export interface RoundSummary extends RoundTime {
   readonly participants: number;
   readonly unused?: 'too_large';
   readonly keys: readonly string[];
-  readonly columns: Partial<Record<Source['measure'], Column>>;
+  /** `comparison` is present only if comparisons have other units than `quality`. */
+  readonly columns: Partial<Record<Source['measure'] | 'comparison', Column>>;
+  readonly latencyKnots?: KnotColumn;
 }
 
 type Layout = Pick<RoundLayout, 'keys' | 'fields'>;
@@ -82,24 +97,44 @@ function readResult({ keys }: Layout, { details }: Result, field: FieldSpec, { m
   };
 }
 
+function readColumn({ layout, source: data, drawnEpsilon }: Evidence, source: Source): Column | undefined {
+  const field = layout.fields.find(({ name }) => name === source.name);
+  if (!field) return undefined;
+  const population = drawnEpsilon === undefined ? 'all' : 'sampled';
+  const bound = field.bound_units / field.scale;
+  return {
+    // A change of resolution moves the bound slightly, which must not restart the baseline.
+    settings: [data.kind, population, getDenominator(source.name, layout.fields), bound.toPrecision(3)].join(),
+    bound,
+    centre: field.centre_units / field.bound_units,
+    ...(data.kind === 'sums' ? readSums(layout, data, field, source) : readResult(layout, data, field, source)),
+  };
+}
+
+function readLatencyKnots({ layout: { keys, fields }, source }: Evidence): KnotColumn | undefined {
+  const histogram = findHistogram(fields, 'latency');
+  if (!histogram || source.kind !== 'sums') return undefined;
+  return {
+    settings: 'knots',
+    bound: Math.max(...histogram.knots),
+    countVariance: source.noiseVariance / histogram.scale ** 2,
+    knotCounts: keys.map((_, k) => readKnotCounts(histogram, source.sums, k * fields.length).map(shorten)),
+  };
+}
+
 /** Summarises a verified round. A plain sum includes the values that the round's signal withholds. */
 export function summariseRound(evidence: Evidence): RoundSummary {
-  const { round, timeMs, participants, layout, source: data } = evidence;
-  const population = evidence.drawnEpsilon === undefined ? 'all' : 'sampled';
+  const { round, timeMs, participants, layout } = evidence;
   const columns: RoundSummary['columns'] = {};
   for (const source of SOURCES) {
-    const field = layout.fields.find(({ name }) => name === source.name);
-    if (!field) continue;
-    const bound = field.bound_units / field.scale;
-    columns[source.measure] = {
-      // A change of resolution moves the bound slightly, which must not restart the baseline.
-      settings: [data.kind, population, getDenominator(source.name, layout.fields), bound.toPrecision(3)].join(),
-      bound,
-      centre: field.centre_units / field.bound_units,
-      ...(data.kind === 'sums' ? readSums(layout, data, field, source) : readResult(layout, data, field, source)),
-    };
+    const column = readColumn(evidence, source);
+    if (column) columns[source.measure] = column;
+    if (source.measure !== 'quality' || !separatesComparisons(layout.fields) || !layout.keys.some(isWatchKey)) continue;
+    const fields = layout.fields.map((field) => toComparisonField(field) ?? field);
+    columns.comparison = readColumn({ ...evidence, layout: { ...layout, fields } }, source);
   }
-  return { round, timeMs, participants, keys: layout.keys, columns };
+  const latencyKnots = readLatencyKnots(evidence);
+  return { round, timeMs, participants, keys: layout.keys, columns, ...(latencyKnots && { latencyKnots }) };
 }
 
 /** Records a round that is not tested, so that the report can list it. */

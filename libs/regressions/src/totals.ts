@@ -47,6 +47,8 @@ export const clamp = (value: number, low: number, high: number): number => Math.
  */
 export function getRequestVariance(measure: Measure, mean: number, other = mean): number {
   if (measure === 'comparison') return 1 / 16;
-  const worst = clamp(clamp(0.5, Math.min(mean, other), Math.max(mean, other)), 1e-4, 1 - 1e-4);
+  // A fast model's latency is a tiny fraction of a histogram's last knot.
+  const floor = measure === 'latency' ? 1e-6 : 1e-4;
+  const worst = clamp(clamp(0.5, Math.min(mean, other), Math.max(mean, other)), floor, 1 - 1e-4);
   return worst * Math.min(1 - worst, measure === 'latency' ? worst : 1);
 }

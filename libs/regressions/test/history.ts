@@ -1,12 +1,24 @@
 import { unsafeSeededRandom } from '@secagg/sandbox/random';
-import { createLayout, planShareVariance, type Rows, sumRows } from '@secagg/sandbox/regressions/noisy-round';
+import {
+  createLayout,
+  createSignedRoundLayout,
+  planShareVariance,
+  type Rows,
+  sumRows,
+} from '@secagg/sandbox/regressions/noisy-round';
 import { decodeSums, type FieldOptions, joinKey, splitSignalKey } from '@secagg/schema';
-import { buildWatchKeys, type RegressionReport, regressionReportSchema } from '@secagg/schema/internal';
+import {
+  buildWatchKeys,
+  type RegressionReport,
+  regressionReportSchema,
+  type SignedLayout,
+} from '@secagg/schema/internal';
 import { buildRegressionReport, RETAINED_ROUNDS, type RoundSummary, summariseRound, trackRegressions } from '../src';
 
 interface RoundOptions {
   readonly extraKeys?: readonly string[];
   readonly fields?: FieldOptions;
+  readonly signed?: SignedLayout;
   readonly isExact?: boolean;
   /** Passes on only the published values, as a robust round does. */
   readonly isRobust?: boolean;
@@ -43,7 +55,9 @@ export class History {
   add(count: number, rows: Rows, options: RoundOptions = {}): this {
     const { extraKeys = [], fields, isExact, isRobust, drawnEpsilon, hours = 24 } = options;
     const keys = new Set([...extraKeys, ...rows.map(([{ model, task }]) => joinKey(model, task))]);
-    const layout = createLayout([...keys], fields);
+    const layout = options.signed
+      ? createSignedRoundLayout([...keys], options.signed)
+      : createLayout([...keys], fields);
     const noiseVariance = isExact ? 0 : 6 * planShareVariance(layout, 5);
     for (let i = 0; i < count; i++) {
       const round = this.rounds.length + 1;

@@ -47,8 +47,18 @@ export {
   LAYOUT_FIELD_NAMES,
   omitLatencyCount,
   separatesComparisons,
+  toComparisonField,
 } from './layout/fields';
-export { decodeHistogram, findHistogram, type Histogram, KNOTS, readKnotCounts, selectKnots } from './layout/histogram';
+export {
+  decodeHistogram,
+  estimateQuantile,
+  findHistogram,
+  type Histogram,
+  KNOTS,
+  readKnotCounts,
+  selectKnots,
+  sumKnots,
+} from './layout/histogram';
 export {
   buildSignedFields,
   createSignedLayout,

@@ -8,6 +8,7 @@ import { parseSigned } from './messages.mjs';
 import { worstCaseUnits } from './privacy.mjs';
 import { fitsSuite } from './rlwe.mjs';
 import { checkSampledRound, computeCharge, getChargeTolerance } from './sampling.mjs';
+import { checkSignedLayout, rescaleForComparison } from './signed-layout.mjs';
 import { checkVerifiedInputs, getMagnitude, max, sumSquares } from './verified-inputs/parameters.mjs';
 
 // Runs the checks that come before the epoch certificate is verified: the signer and the signature.
@@ -67,6 +68,7 @@ export function checkAnnouncement(documents, epoch, config) {
     'max_participants differs from layout.max_participants',
   );
   checkPolicy(config.max_participants >= config.groups * config.min_participants_per_group, 'max_participants');
+  checkSignedLayout(rules, config);
   checkPolicy(layout.word_bits >= minWordBits(config), 'word_bits');
   checkPolicy(
     fitsSuite(config.suite, layout.word_bits, config.max_participants),
@@ -112,12 +114,16 @@ const matchesVector = ({ unit, clip_norm }, { length, bound_units, max_examples 
     : unit === 'example' && clip_norm === bound_units + Math.ceil(Math.sqrt(length)) + 1;
 
 // The request norm is the square root of this value, rounded up. Comparing squares keeps the check in exact integers.
-const squaredRequestNorm = (layout) => sumSquares(layout.fields.map(getMagnitude));
+// The knots of a histogram share one name and count once. The derived norm of a comparison is never larger.
+const squaredRequestNorm = ({ fields }) =>
+  sumSquares([...new Map(fields.map((spec) => [spec.name, getMagnitude(spec)])).values()]);
 
 function minWordBits(config) {
   const { layout, privacy } = config;
   const participants = BigInt(layout.max_participants);
-  const largestValue = layout.vector?.bound_units ?? max(...layout.fields.map(getMagnitude));
+  const largestValue =
+    layout.vector?.bound_units ??
+    max(...[...layout.fields, ...layout.fields.map(rescaleForComparison)].map(getMagnitude));
   const values =
     participants * BigInt(layout.vector?.max_examples ?? layout.max_requests_per_router) * BigInt(largestValue);
   const numerator = participants * BigInt(privacy.noise_variance_numerator);

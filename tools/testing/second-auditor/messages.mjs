@@ -41,10 +41,22 @@ const roster = message(16 * MIB, {
 
 const scoredLimit = { max_scored_per_router: f.uint(0, 2 ** 30) };
 
+const input = f.oneOf('requests', 'signals');
+const MEASURES = ['success', 'latency', 'quality', 'cost'];
+
+const signedTerms = f.map({
+  input,
+  measures: f.array(1, 4, f.oneOf(...MEASURES), (name) => MEASURES.indexOf(name)),
+  max_latency_ms: f.optional(f.uint(1, 14_400_000)),
+  max_cost_nano_usd_per_token: f.optional(f.uint(1, 1e9)),
+  units_per_request: f.optional(f.uint(100, 12_800)),
+});
+
 const clusterPolicyFields = f.map({
   cluster: f.cluster,
   members: f.sorted(0, 20_000, f.name),
   privacy_units: f.array(1, 2, f.unit),
+  layout: f.optional(signedTerms),
   min_participants_per_group: f.uint(1, MILLION),
   min_assumed_colluders: f.uint(0, MILLION),
   max_groups: f.uint(1, 1024),
@@ -60,6 +72,14 @@ const clusterPolicyFields = f.map({
 
 const clusterPolicy = (value, path) => {
   clusterPolicyFields(value, path);
+  check(
+    !value.layout ||
+      (value.layout.measures[0] === 'success' &&
+        !value.verified_inputs &&
+        value.privacy_units.every((unit) => unit === 'request')),
+    'invalid',
+    `${path}.layout: requires the measure success and the privacy unit request, without verified inputs`,
+  );
   check(
     value.budget_protects !== 'event' || value.privacy_units.every((unit) => unit === 'request'),
     'invalid',
@@ -123,12 +143,12 @@ const FIELD_NAMES = [
   'latency_samples',
 ];
 
-const fieldSpec = f.map({
-  name: f.oneOf(...FIELD_NAMES),
+const fieldUnits = {
   scale: f.uint(1, 2 ** 44),
   bound_units: f.uint(1, 2 ** 44),
   centre_units: f.uint(0, 2 ** 44),
-});
+};
+const fieldSpec = f.map({ name: f.oneOf(...FIELD_NAMES), ...fieldUnits });
 
 function layoutFields(value, path) {
   f.array(3, 8, fieldSpec, (spec) => FIELD_NAMES.indexOf(spec.name))(value, path);
@@ -154,6 +174,21 @@ const layoutLimits = { max_participants: f.uint(1, MILLION), word_bits: f.uint(4
 const catalogueLayout = f.map({
   keys: f.sorted(1, 65_536, layoutKey),
   fields: layoutFields,
+  max_requests_per_router: f.uint(1, 2 ** 30),
+  ...layoutLimits,
+});
+
+const signedField = f.map({
+  name: f.oneOf(...FIELD_NAMES, 'latency_knot', 'cost_knot'),
+  ...fieldUnits,
+  comparison_scale: f.optional(f.uint(2, 2 ** 44)),
+});
+
+// The fields need no further rules here, because they must equal those that the policy determines.
+const signedLayout = f.map({
+  keys: f.sorted(1, 65_536, layoutKey),
+  input,
+  fields: f.array(2, 43, signedField),
   max_requests_per_router: f.uint(1, 2 ** 30),
   ...layoutLimits,
 });
@@ -185,7 +220,7 @@ const announcement = message(2 * MIB, {
   policy_version: f.counter,
   roster_version: f.counter,
   suite: f.suite,
-  layout: (value, path) => (value?.vector === undefined ? catalogueLayout : vectorLayout)(value, path),
+  layout: (value, path) => (value?.vector ? vectorLayout : value?.input ? signedLayout : catalogueLayout)(value, path),
   privacy: f.map({
     unit: f.unit,
     clip_norm: f.uint(1, 2 ** 47),

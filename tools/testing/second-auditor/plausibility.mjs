@@ -1,4 +1,5 @@
 // Detects groups whose sums could not have come from honest routers (docs/design/protocol.md, "The signal").
+import { isComparisonKey, KNOTS, rescaleForComparison } from './signed-layout.mjs';
 import { deriveBounds } from './verified-inputs/parameters.mjs';
 
 const COUNT_OF = { successes: 'samples', latency: 'samples' };
@@ -33,27 +34,41 @@ function findViolation(config, size, values) {
   };
   const margin = noise + rounding;
   let requests = 0;
+  let squares = 0;
   for (const [k, key] of keys.entries()) {
-    const sums = Object.fromEntries(
-      fields.map((spec, f) => [spec.name, { ...spec, sum: values[k * fields.length + f] }]),
+    const isComparison = isComparisonKey(key, fields);
+    const specs = isComparison ? fields.map(rescaleForComparison) : fields;
+    const coordinates = specs.map((spec, f) => ({ ...spec, sum: values[k * fields.length + f] }));
+    const sums = Object.fromEntries(coordinates.map((field) => [field.name, field]));
+    const rows = isComparison ? sums.quality_samples : sums.samples;
+    const outside = coordinates.find(
+      ({ sum, centre_units: centre, bound_units: bound }) =>
+        sum < -maxSum(centre) - margin || sum > maxSum(bound - centre) + margin,
     );
-    const outside = fields.find(({ name, centre_units: centre, bound_units: bound }) => {
-      const { sum } = sums[name];
-      return sum < -maxSum(centre) - margin || sum > maxSum(bound - centre) + margin;
-    });
     if (outside) return { reason: 'out_of_range', key, field: outside.name };
-    const wrong = fields.find(({ name }) => !fits(sums, name, noise, rounding));
-    if (wrong) return { reason: 'inconsistent', key, field: wrong.name };
-    requests += sums.samples.sum;
+    const wrong =
+      coordinates.find((field) => field !== rows && !fits(sums, field, noise, rounding))?.name ??
+      Object.keys(KNOTS).find((name) => sums[name] && !fitsHistogram(coordinates, name, noise));
+    if (wrong) return { reason: 'inconsistent', key, field: wrong };
+    const factor = sums.samples.scale / rows.scale;
+    requests += rows.sum * factor;
+    squares += factor * factor;
   }
   const allowed = size * layout.max_requests_per_router * fields.find(({ name }) => name === 'samples').scale;
-  return requests > allowed + rounding * keys.length + noise * Math.sqrt(keys.length)
+  return Math.round(requests) > allowed + rounding * keys.length + noise * Math.sqrt(squares)
     ? { reason: 'too_many_requests' }
     : undefined;
 }
 
-function fits(sums, name, noise, rounding) {
-  const field = sums[name];
+function fitsHistogram([samples, ...others], name, noise) {
+  const knots = others.filter((field) => field.name === name);
+  const factor = knots[0].scale / samples.scale;
+  const excess = knots.reduce((total, { sum }) => total + sum, 0) - factor * samples.sum;
+  return excess <= noise * Math.sqrt(knots.length + factor * factor) + 1;
+}
+
+function fits(sums, field, noise, rounding) {
+  const { name } = field;
   const below = (difference, factor) =>
     difference <= noise * Math.sqrt(1 + factor * factor) + rounding * (1 + factor) + 1;
   const count = sums[`${name}_samples`] ?? sums[COUNT_OF[name]];

@@ -4,6 +4,7 @@ import { centred } from './packing.mjs';
 import { computeNorm, implausibleGroups } from './plausibility.mjs';
 import { rhoToEpsilon } from './privacy.mjs';
 import { getChargeTolerance } from './sampling.mjs';
+import { decodeKnots, isComparisonKey } from './signed-layout.mjs';
 
 const TOLERANCE = 1e-13;
 const DELTA_TOLERANCE = 1e-12;
@@ -74,35 +75,47 @@ function decodeKeys(config, totals, sigma) {
   const { keys, fields } = config.layout;
   const decoded = { signals: {}, details: {}, withheld: [] };
   keys.forEach((key, k) => {
-    const sums = new Map(fields.map((spec, f) => [spec.name, { ...spec, sum: totals[k * fields.length + f] }]));
-    decodeKey(decoded, key, sums, sigma);
+    const coordinates = fields.map((spec, f) => ({ ...spec, sum: totals[k * fields.length + f] }));
+    if (!isComparisonKey(key, fields)) decodeKey(decoded, key, coordinates, sigma);
   });
   return decoded;
 }
 
-function decodeKey(decoded, key, sums, sigma) {
+// Returns the estimate of a measure, the reason why it is unusable, or undefined if the layout lacks the measure.
+function decodeMeasure(name, coordinates, sigma) {
+  const knots = coordinates.filter((field) => field.name === `${name}_knot`);
+  if (knots.length > 0) return decodeKnots(knots, sigma) ?? { unusable: sigma > 0 ? 'noise' : 'no_samples' };
+  const [field, counted = coordinates[0]] = [name, `${name}_samples`].map((wanted) =>
+    coordinates.find((spec) => spec.name === wanted),
+  );
+  if (!field) return undefined;
+  const count = decodeCount(counted, sigma);
+  return count.unusable ? count : decodeMean(field, count, sigma);
+}
+
+function decodeKey(decoded, key, coordinates, sigma) {
+  const sums = new Map(coordinates.map((field) => [field.name, field]));
   const samples = decodeCount(sums.get('samples'), sigma);
   if (samples.unusable) {
     decoded.withheld.push({ key, reason: samples.unusable });
     return;
   }
   const latency = sums.get('latency');
-  const timed = decodeCount(sums.get('latency_samples') ?? sums.get('samples'), sigma);
+  const timed = decodeMeasure('latency', coordinates, sigma) ?? { unusable: 'no_samples' };
   if (timed.unusable) decoded.withheld.push({ key, measure: 'avg_latency', reason: timed.unusable });
-  const bound = latency.bound_units / latency.scale;
+  const bound = latency ? latency.bound_units / latency.scale : 4096;
   const measures = {
     success_rate: decodeMean(sums.get('successes'), samples, sigma),
-    avg_latency: timed.unusable ? { value: bound, unclamped: bound, error: bound } : decodeMean(latency, timed, sigma),
+    avg_latency: timed.unusable ? { value: bound, unclamped: bound, error: bound } : timed,
     total_samples: { value: Math.round(samples.value), unclamped: samples.value, error: samples.error },
   };
   for (const [measure, field] of [
     ['quality_score', 'quality'],
     ['cost_efficiency', 'cost'],
   ]) {
-    if (!sums.has(field)) continue;
-    const count = decodeCount(sums.get(`${field}_samples`), sigma);
-    if (count.unusable) decoded.withheld.push({ key, measure, reason: count.unusable });
-    else measures[measure] = decodeMean(sums.get(field), count, sigma);
+    const estimate = decodeMeasure(field, coordinates, sigma);
+    if (estimate?.unusable) decoded.withheld.push({ key, measure, reason: estimate.unusable });
+    else if (estimate) measures[measure] = estimate;
   }
   const pick = (property) =>
     Object.fromEntries(Object.entries(measures).map(([name, measure]) => [name, measure[property]]));
@@ -110,6 +123,9 @@ function decodeKey(decoded, key, sums, sigma) {
   const clamped = Object.keys(measures).filter((name) => measures[name].clamped);
   decoded.details[key] = { standard_errors: pick('error'), unclamped: pick('unclamped'), clamped };
   if (timed.unusable) decoded.details[key].latency_withheld = true;
+  if ('p50' in timed) Object.assign(decoded.details[key], { latency_p50: timed.p50, latency_p95: timed.p95 });
+  const highest = Object.entries(pick('highest')).filter(([, knot]) => knot !== undefined);
+  if (highest.length > 0) decoded.details[key].highest_knots = Object.fromEntries(highest);
 }
 
 function decodeCount(field, sigma) {

@@ -12,10 +12,11 @@ import {
   type RoundLayout,
   unitsPerRequest,
 } from '@secagg/schema';
+import { buildSignedFields, createSignedLayout, type SignedLayout } from '@secagg/schema/internal';
 
 /** The defaults of a new fleet's policy. The colluders include one committee member. */
 export const MIN_PARTICIPANTS = 5;
-const ASSUMED_COLLUDERS = 2;
+export const ASSUMED_COLLUDERS = 2;
 const BUDGET_UNITS = rhoToBudgetUnits(epsilonToRho(DEFAULT_ROUND_PLAN.epsilon, 1e-6));
 
 /** Equal requests, and their number. */
@@ -33,6 +34,12 @@ export const createLayout = (keys: readonly string[], options: FieldOptions = {}
   max_participants: 10_000,
   word_bits: 48,
 });
+
+/** Returns the layout of a cluster whose policy signs it. The default is that of a new fleet. */
+export const createSignedRoundLayout = (
+  keys: readonly string[],
+  signed: SignedLayout = createSignedLayout(),
+): RoundLayout => ({ ...createLayout(keys), input: signed.input, fields: buildSignedFields(signed) });
 
 /** Returns the variance of the noise that each router adds to a round with this minimum of participants. */
 export function planShareVariance(layout: RoundLayout, minimum: number): number {

@@ -10,7 +10,7 @@ import {
 import { getAdaptiveMinimum, type RandomBytes, type RoundLayout } from '@secagg/schema';
 import { hashSeed, uniform, type Uniform, unsafeSeededRandom } from '../random';
 import { sum } from '../statistics';
-import { createLayout, MIN_PARTICIPANTS, planShareVariance, sumRows } from './noisy-round';
+import { createSignedRoundLayout, MIN_PARTICIPANTS, planShareVariance, sumRows } from './noisy-round';
 import { DAY_MS, FLEET_JUDGES, type Traffic } from './traffic';
 
 const ABSENT_SHARE = 0.05;
@@ -47,7 +47,7 @@ export class SimulatedFleet {
     seed: string,
     private readonly startMs = 0,
   ) {
-    this.layout = createLayout(traffic.keys);
+    this.layout = createSignedRoundLayout(traffic.keys);
     this.random = uniform(hashSeed(seed));
     this.noiseSource = unsafeSeededRandom(seed);
     this.grow(size);

@@ -5,7 +5,6 @@ import { type RewardSignal } from '../signal/signal';
 import { type PairTotals, type SignalTotals, sumPairs } from '../signal/totals';
 import { encodeSignal, requestNorm } from './encode';
 import { countsLatencies, fieldMagnitude, type FieldName, type FieldSpec, getDenominator } from './fields';
-import { getKnots } from './histogram';
 import { keyIndex, layoutDimension, type RoundLayout } from './layout';
 
 /** The number of requests that have a field, the sum of their values, and the declared bound of one value. */
@@ -86,7 +85,8 @@ export function encodeRequestTotals(
   const vector = new Float64Array(layoutDimension(layout));
   for (const [key, pair] of Object.entries(listed.pairs)) {
     const start = keyIndex(layout, key) * fields.length;
-    const totals = getTotals(fields, listed, pair, rounded);
+    // Totals cannot fill a histogram.
+    const totals: Record<string, Total> = getTotals(fields, listed, pair, rounded);
     const [samples] = totals.samples;
     if (samples === 0) continue;
     // Without noise, the plausibility check tolerates no rounding error, so each count must be a whole number.
@@ -94,8 +94,7 @@ export function encodeRequestTotals(
     // One request changes the scale of every key. Rounding to the nearest integer could then change them all together.
     const offsets = random && limit < 1 ? drawOffsets(fields.length, random) : undefined;
     fields.forEach((field, f) => {
-      if (getKnots(field.name)) return;
-      const units = toUnits(field, totals[field.name]) * scale;
+      const units = toUnits(field, totals[field.name] ?? [0, 0]) * scale;
       // Adding 0 turns -0 into 0.
       vector[start + f] = (offsets ? Math.floor(units + offsets[f]) : Math.round(units)) + 0;
     });

@@ -13,7 +13,7 @@ export const FIELD_NAMES = [
   'cost',
   'cost_samples',
 ] as const;
-export type FieldName = MeasureSpec['name' | 'count'] | 'latency_samples' | (typeof KNOT_FIELD_NAMES)[number];
+export type FieldName = MeasureSpec['name' | 'count'] | 'latency_samples';
 /** All linear fields that a layout can have, in coordinate order. Histograms follow them. */
 export const LAYOUT_FIELD_NAMES: readonly FieldName[] = [
   ...new Set<FieldName>([...FIELD_NAMES, 'latency_samples', ...MEASURES.flatMap(({ name, count }) => [name, count])]),
@@ -104,7 +104,7 @@ export function findMeasureBound(fields: readonly FieldSpec[], measure: string):
   return field && (getKnots(field.name)?.at(-1) ?? field.bound_units / field.scale);
 }
 
-function findListProblem(names: readonly FieldName[], canonical: readonly FieldName[]): string | undefined {
+function findListProblem(names: readonly string[], canonical: readonly string[]): string | undefined {
   if (names.join() !== canonical.filter((name) => names.includes(name)).join())
     return `fields must be unique and in the order ${[...new Set(canonical)].join(', ')}`;
   const incomplete = OPTIONAL_MEASURES.find(({ name, count }) => names.includes(name) !== names.includes(count));
@@ -112,7 +112,7 @@ function findListProblem(names: readonly FieldName[], canonical: readonly FieldN
 }
 
 /** Describes why a field list is invalid (wrong order, missing field or incomplete pair), or returns undefined. */
-export function fieldListProblem(names: readonly FieldName[]): string | undefined {
+export function fieldListProblem(names: readonly FieldSpec['name'][]): string | undefined {
   if (!names.includes('samples') || !names.includes('successes') || !names.includes('latency'))
     return 'samples, successes and latency are required';
   return findListProblem(names, LAYOUT_FIELD_NAMES);

@@ -67,6 +67,28 @@ export function selectKnots(counts: readonly number[], error: number): boolean[]
   return selected;
 }
 
+/**
+ * Returns the sum of the values and their count at the selected knots, with the variances and covariance of their noise.
+ * @param variance the noise variance of each count
+ */
+export function sumKnots(
+  knots: readonly number[],
+  counts: readonly number[],
+  variance: number,
+  selected: readonly boolean[],
+): Record<'sum' | 'count' | 'sumVariance' | 'countVariance' | 'covariance', number> {
+  const totals = { sum: 0, count: 0, sumVariance: 0, countVariance: 0, covariance: 0 };
+  for (let i = 0; i < knots.length; i++) {
+    if (!selected[i]) continue;
+    totals.sum += counts[i] * knots[i];
+    totals.count += counts[i];
+    totals.sumVariance += variance * knots[i] * knots[i];
+    totals.countVariance += variance;
+    totals.covariance += variance * knots[i];
+  }
+  return totals;
+}
+
 export interface HistogramEstimate {
   /** The number of requests at the selected knots. */
   readonly count: number;

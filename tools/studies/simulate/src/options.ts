@@ -57,7 +57,7 @@ const command = () =>
     .option(
       '--scenario <name>',
       '"routing" compares the regret of routing with local, federated and pooled data, on real outcomes if you ' +
-        'pass --input. "accuracy" measures accuracy as a function of epsilon. "quality" measures the quality and cost of routing among many models. ' +
+        'pass --input. "accuracy" measures the errors of the signal. "quality" measures the quality and cost of routing among many models. ' +
         '"compare" measures the recommendations of background comparisons. "regressions" measures the detection of a degraded model. For their options, run ' +
         '--scenario routing --input FILE --help or --scenario NAME --help',
       oneOf('protocol', 'routing'),

@@ -1,12 +1,5 @@
 /** Detects groups whose sums could not have come from honest routers (docs/design/protocol.md, "The signal"). */
-import {
-  computeUnitNorm,
-  DENOMINATOR,
-  type FieldName,
-  type FieldSpec,
-  NOISE_TAIL_STD_DEVS,
-  type RoundConfig,
-} from '@secagg/schema';
+import { computeUnitNorm, DENOMINATOR, type FieldSpec, NOISE_TAIL_STD_DEVS, type RoundConfig } from '@secagg/schema';
 import { findHistogram, getDenominator, getKeyFields, isWatchKey, separatesComparisons } from '@secagg/schema/internal';
 import { noiseVariance } from '../../core/round/privacy';
 import { provenDeviation } from '../../core/verified-inputs/terms';
@@ -30,7 +23,7 @@ export interface Implausibility {
   readonly reason: 'out_of_range' | 'too_many_requests' | 'inconsistent' | 'spoiled';
   /** The model–task pair that failed the check. Absent for `too_many_requests` and `spoiled`. */
   readonly key?: string;
-  readonly field?: FieldName;
+  readonly field?: FieldSpec['name'];
 }
 
 /**
@@ -42,6 +35,7 @@ export interface ImplausibleGroup extends Implausibility {
   readonly routers: readonly string[];
 }
 
+type FieldName = FieldSpec['name'];
 type Counted = keyof typeof DENOMINATOR;
 const isCounted = (name: FieldName): name is Counted => name in DENOMINATOR;
 

@@ -1,5 +1,15 @@
-import { OBSERVATION_COLUMNS, type PricedObservation, parsePricedRow, readRows } from '@secagg/sandbox/rows-file';
+import { randomUUID } from 'node:crypto';
+import { hashSeed, uniform } from '@secagg/sandbox/random';
+import {
+  OBSERVATION_COLUMNS,
+  parsePricedRow,
+  parseRow,
+  type PricedObservation,
+  readRows,
+} from '@secagg/sandbox/rows-file';
 import { publish } from '../publish';
+import { generateTraffic } from './heavy-tails';
+import { formatNewFleet, measureNewFleet } from './new-fleet';
 import { tables } from './tables';
 import { type AccuracyOptions } from './options';
 import { MAX_REQUESTS } from './fleet';
@@ -8,10 +18,23 @@ import { MEANS, type Spread } from './figures';
 import { RULES } from './routing';
 import { drawPanels, type Panel, type Series } from '../plot';
 
-export const runAccuracy = (options: AccuracyOptions): 0 | 2 =>
-  publish('accuracy', options, () => accuracyReport(readInput(options), options), tables, accuracyPlot);
+export function runAccuracy(options: AccuracyOptions): 0 | 2 {
+  const { input, sweep, routers } = options;
+  return sweep && input !== undefined
+    ? publish('accuracy', options, () => accuracyReport(readSweepInput(input, routers), options), tables, accuracyPlot)
+    : publish('accuracy', options, () => studyNewFleet(options), formatNewFleet);
+}
 
-function readInput({ input, routers }: AccuracyOptions): PricedObservation[] {
+function studyNewFleet({ input, seed = randomUUID(), ...options }: AccuracyOptions) {
+  const rows =
+    input === undefined
+      ? generateTraffic(uniform(hashSeed(seed)))
+      : readRows(input, () => OBSERVATION_COLUMNS, parseRow);
+  if (rows.length === 0) throw new Error(`${input}: the file has no data rows`);
+  return measureNewFleet(rows, { ...options, seed });
+}
+
+function readSweepInput(input: string, routers: number): PricedObservation[] {
   const why = `${routers} routers can submit ${MAX_REQUESTS} requests each (raise --routers)`;
   const limit = { rows: routers * MAX_REQUESTS, why };
   const rows = readRows(input, () => OBSERVATION_COLUMNS, parsePricedRow, { limit });

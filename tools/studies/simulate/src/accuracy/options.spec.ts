@@ -1,10 +1,16 @@
 import { parseAccuracyOptions } from './options';
 
-it('has defaults for every option except --input', () => {
+it('measures a new fleet of six routers by default', () => {
+  expect(parseAccuracyOptions([])).toMatchObject({ sweep: false, routers: 6, requests: 4800 });
+});
+
+it('sweeps epsilon if an option of the sweep is given', () => {
   expect(parseAccuracyOptions(['--scenario', 'accuracy', '--input', 'f.csv', '--svg', 'p.svg'])).toEqual({
     scenario: 'accuracy',
     input: 'f.csv',
     svg: 'p.svg',
+    sweep: true,
+    requests: 4800,
     routers: 40,
     copies: 25,
     repetitions: 10,
@@ -18,7 +24,7 @@ it('has defaults for every option except --input', () => {
 });
 
 it.each([
-  [[]],
+  [['--sweep']],
   [['--input', 'f', '--routers', '3']],
   [['--input', 'f', '--repetitions', '1.5']],
   [['--input', 'f', '--copies', '0']],

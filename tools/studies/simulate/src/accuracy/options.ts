@@ -1,29 +1,48 @@
 /** Command-line options of the `accuracy` scenario. */
 import { wholeNumber } from '@secagg/sandbox/command-line';
+import { MIN_PARTICIPANTS } from '@secagg/sandbox/regressions/noisy-round';
 import { studyCommand } from '../publish';
 
 /** @throws CommanderError after printing the usage error */
-export const parseAccuracyOptions = (args: readonly string[]) =>
-  studyCommand('accuracy', 'Measures accuracy as a function of epsilon on your own requests.')
-    .requiredOption(
+export function parseAccuracyOptions(args: readonly string[]) {
+  const command = studyCommand('accuracy', "Measures the errors of a new fleet's signal.")
+    .option(
       '--input <file>',
-      'CSV with the columns model, task, success, latency_s, cost_usd, context_tokens, generated_tokens',
+      'CSV with the columns model, task, success, latency_s, cost_usd, context_tokens, generated_tokens ' +
+        '(default: generated heavy-tailed traffic)',
     )
-    .option('--routers <n>', 'number of routers; row i is assigned to router i mod n', wholeNumber(4, 10_000), 40)
+    .option('--routers <n>', 'number of routers (default: 6, or 40 with --sweep)', wholeNumber(4, 10_000))
+    .option('--requests <n>', 'requests to which each model–task pair is resampled', wholeNumber(1, 1_000_000), 4800)
+    .option(
+      '--sweep',
+      'run the rows of --input through linear fields at five epsilons and both privacy units; ' +
+        'implied by --copies, --expected-requests, --markdown and --svg',
+    )
     .option(
       '--copies <k>',
       'also test the privacy unit "router" on a fleet k times as large (1 to skip)',
       wholeNumber(1, 1000),
       25,
     )
-    .option('--repetitions <r>', 'rounds per data point (always 1 for the large fleet)', wholeNumber(1, 1000), 10)
+    .option('--repetitions <r>', 'rounds per data point (default: 200, or 10 with --sweep)', wholeNumber(1, 1000))
     .option(
       '--expected-requests <n>',
       'requests per router per round that the operator plans for',
       wholeNumber(1, 1_000_000),
       550,
     )
-    .parse([...args], { from: 'user' })
-    .opts();
+    .parse([...args], { from: 'user' });
+  const options = command.opts();
+  const isGiven = (name: string): boolean => command.getOptionValueSource(name) === 'cli';
+  const sweep = ['sweep', 'copies', 'expectedRequests', 'markdown', 'svg'].some(isGiven);
+  const { routers = sweep ? 40 : 6, repetitions = sweep ? 10 : 200 } = options;
+  if (sweep && (options.input === undefined || isGiven('requests')))
+    command.error('error: --sweep and the options that imply it require --input, and do not accept --requests');
+  if (!sweep && routers < MIN_PARTICIPANTS)
+    command.error(
+      `error: a new fleet needs at least ${MIN_PARTICIPANTS} routers, got ${routers}; add --sweep for fewer`,
+    );
+  return { ...options, sweep, routers, repetitions };
+}
 
 export type AccuracyOptions = ReturnType<typeof parseAccuracyOptions>;

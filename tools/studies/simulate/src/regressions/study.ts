@@ -1,7 +1,7 @@
 /** Measures how often a fleet detects a degraded model, and how often it raises a false alarm. */
 import { buildRegressionReport, estimateDetection } from '@secagg/regressions';
 import { hashSeed, shuffle, uniform } from '@secagg/sandbox/random';
-import { createLayout, MIN_PARTICIPANTS, planShareVariance } from '@secagg/sandbox/regressions/noisy-round';
+import { createSignedRoundLayout, MIN_PARTICIPANTS, planShareVariance } from '@secagg/sandbox/regressions/noisy-round';
 import { SimulatedFleet } from '@secagg/sandbox/regressions/simulated-fleet';
 import {
   createComparisons,
@@ -56,7 +56,7 @@ function estimateFromPlan(
   models: number,
   { routers, watched }: StudyOptions,
 ): number | null {
-  const layout = createLayout(keys);
+  const layout = createSignedRoundLayout(keys);
   const minimum = Math.max(MIN_PARTICIPANTS, getAdaptiveMinimum(routers));
   const noiseVariance = routers === 1 ? 0 : routers * planShareVariance(layout, minimum);
   const catalogue = { watchedModels: watched, models, tasks: DEFAULT_TASKS.length, fields: layout.fields };

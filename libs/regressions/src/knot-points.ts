@@ -1,0 +1,35 @@
+/** Converts one pair's latency histograms into a time series. */
+import { KNOTS, selectKnots, sumKnots } from '@secagg/schema/internal';
+import { WINDOWS } from './score';
+import { type KnotColumn } from './summary';
+import { type Totals } from './totals';
+
+const FRACTIONS = KNOTS.latency.map((knot) => knot / Math.max(...KNOTS.latency));
+
+/** A high knot that noise selects would raise an alarm by itself, so a peak needs six standard errors instead of five. */
+const SELECTION_MARGIN = 1.2;
+
+/**
+ * Reads every round at the same knots, because a change in the selection would look like a change in latency. A knot
+ * counts if it is selected in any tested window, or in all rounds together.
+ * @param rounds oldest first, each with the pair's position in its catalogue, or -1
+ */
+export function readKnotPoints(rounds: readonly { column: KnotColumn; index: number }[]): (Totals | undefined)[] {
+  const pooled = FRACTIONS.map(() => 0);
+  const selected = FRACTIONS.map(() => false);
+  let variance = 0;
+  for (let window = 1; window <= rounds.length; window++) {
+    const { column, index } = rounds[rounds.length - window];
+    if (index >= 0) {
+      for (let i = 0; i < pooled.length; i++) pooled[i] += column.knotCounts[index][i];
+      variance += column.countVariance;
+    }
+    if (WINDOWS.includes(window) || window === rounds.length)
+      selectKnots(pooled, SELECTION_MARGIN * Math.sqrt(variance)).forEach(
+        (isSelected, i) => (selected[i] ||= isSelected),
+      );
+  }
+  return rounds.map(({ column, index }) =>
+    index < 0 ? undefined : sumKnots(FRACTIONS, column.knotCounts[index], column.countVariance, selected),
+  );
+}
