@@ -1,6 +1,6 @@
 /** Converts the histograms of several rounds into noisy sums and counts. */
 import { findHistogram, readKnotCounts, selectKnots, sumKnots } from '@secagg/schema/internal';
-import { type NoisyRatio, TOTALS } from './evidence';
+import { TOTALS } from './evidence';
 import { type WeightedCell } from './likelihood';
 
 type Measure = 'latency' | 'cost';
@@ -14,14 +14,6 @@ function readCounts({ cell, round: { source } }: WeightedCell, measure: Measure)
   return { cell, knots: histogram.knots, counts, variance: source.noiseVariance / histogram.scale ** 2 };
 }
 
-/** Adds the uncertainty of the next knot, which can hide two standard errors, as the published standard error does. */
-const addHiddenKnot = (ratio: NoisyRatio, knot: number, variance: number): NoisyRatio => ({
-  ...ratio,
-  sumVariance: ratio.sumVariance + 4 * variance * knot * knot,
-  countVariance: ratio.countVariance + 4 * variance,
-  covariance: ratio.covariance + 4 * variance * knot,
-});
-
 function resolveTogether(cells: readonly WeightedCell[], measure: Measure): readonly WeightedCell[] {
   const rounds = cells.flatMap((weighted) => {
     const found = readCounts(weighted, measure);
@@ -29,14 +21,16 @@ function resolveTogether(cells: readonly WeightedCell[], measure: Measure): read
   });
   if (rounds.length === 0) return cells;
   const [{ knots }] = rounds;
-  const selected = selectKnots(
-    knots.map((_, i) => rounds.reduce((sum, { counts, factor }) => sum + factor * counts[i], 0)),
-    Math.sqrt(rounds.reduce((sum, { variance, factor }) => sum + factor * factor * variance, 0)),
-  );
+  const pooled = knots.map((_, i) => rounds.reduce((sum, { counts, factor }) => sum + factor * counts[i], 0));
+  const error = Math.sqrt(rounds.reduce((sum, { variance, factor }) => sum + factor * factor * variance, 0));
+  const selected = selectKnots(pooled, error);
   if (!selected.includes(true)) return cells;
-  const nextKnot = 2 * knots[Math.max(1, selected.lastIndexOf(true))];
+  const { sum, count } = sumKnots(knots, pooled, 0, selected);
+  // As in the published standard error, the next knot can hide two standard errors.
+  const hidden = 2 * (2 * knots[Math.max(1, selected.lastIndexOf(true))] - sum / count);
   const resolved = rounds.map(({ weighted, cell, counts, variance }) => {
-    const ratio = addHiddenKnot(sumKnots(knots, counts, variance, selected), nextKnot, variance);
+    const ratio = sumKnots(knots, counts, variance, selected);
+    ratio.sumVariance += variance * hidden * hidden;
     return { ...weighted, cell: { ...cell, ratios: { ...cell.ratios, [measure]: ratio } } };
   });
   // Earlier linear rounds are clipped and far noisier, so they would only distort the estimate.

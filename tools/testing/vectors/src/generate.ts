@@ -1,6 +1,7 @@
 import { createHash } from 'node:crypto';
 import { assignPieces, boxPlaintext, commitmentList, domainHash, domainMessage, drawSeeds, encryptVector, type HashPart, lengthPrefixed, merkleTree, pack, padContext, type PadRound, pieces, piecesHeldBy, quorum, rlweElement, sealingSuite, tolerance, unsafeReplayRandom, usableThreshold, vectorCipher, WordSum } from '@secagg/crypto';
 import { type MemberIndex, SecaggError, type SubsetMask } from '@secagg/schema';
+import { generateLayoutVectors } from './layouts';
 import { verifiedInputVectors } from './verified-inputs';
 
 /**
@@ -26,6 +27,7 @@ export function generate(): Map<string, string> {
     Object.entries({
       'hashing.json': hashingVectors(),
       'merkle.json': merkleVectors(),
+      'layouts.json': generateLayoutVectors(),
       'packing.json': packingVectors(),
       'keystreams.json': keystreamVectors(),
       'committees.json': committeeVectors(),
