@@ -2,6 +2,7 @@ import { randomBytes } from 'node:crypto';
 import { rhoToBudgetUnits } from '@secagg/dp-noise';
 import { LocalFleet } from '@secagg/protocol';
 import { type ClusterHash, type ClusterPolicy, defaultFields } from '@secagg/schema';
+import { createSignedLayout } from '@secagg/schema/internal';
 import { type ClusterPlan } from '../cluster-config';
 import { planProblems, planProblemText, assertPlanAllowed } from './plan-problems';
 
@@ -90,4 +91,18 @@ it('skips ledger-based allocations and reports an unknown cluster', () => {
   expect(texts({ max_round_rho_units: 2 ** 20 }, horizon)).toEqual([]);
   const unknown = 'f'.repeat(64) as ClusterHash;
   expect(planProblems(fleet.view, createPlan({ cluster: unknown }))).toMatchObject([{ field: 'cluster' }]);
+});
+
+describe('with a signed layout', () => {
+  const policy: Partial<ClusterPolicy> = {
+    privacy_units: ['request'],
+    layout: createSignedLayout({ measures: ['success'] }),
+  };
+
+  it.each<[Partial<ClusterPlan>, RegExp]>([
+    [{ combination: 'median' }, /^combination: .* requires sum$/],
+    [{ watch: { models: ['a', 'b'] } }, /^watch: .* requires the measure quality/],
+  ])('rejects %j', (changes, message) => {
+    expect(texts(policy, createPlan(changes))).toContainEqual(expect.stringMatching(message));
+  });
 });

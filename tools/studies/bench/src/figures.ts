@@ -49,6 +49,13 @@ const vectorTargets: Targets = { target: 9, stretch: 6.5 };
 export const figures: readonly Benchmark[] = [
   simulated('router_contribution_d1024_ms', n300, 'build_cpu_ms', routerTargets),
   simulated('router_contribution_nonoise_d1024_ms', [...n300, '--unsafe-no-noise'], 'build_cpu_ms', routerTargets),
+  // A new fleet's layout has this dimension with 84 model–task pairs.
+  simulated(
+    'router_contribution_d3276_ms',
+    ['--routers', '300', '--dimension', '3276'],
+    'build_cpu_ms',
+    timesFloor(3, 1.5, routerFloor(3276)),
+  ),
   simulated('coordinator_contribution_d1024_ms', n300, 'coordinator_contribution_cpu_ms', contributionTargets),
   ...dropouts.map(({ percent, args }) =>
     simulated(`round_coordinator_cpu_n300_d1024_drop${percent}_s`, args, 'coordinator_cpu_ms', roundTargets),
