@@ -15,3 +15,5 @@ export {
   windowEpsilon,
 } from './core/round/sampling';
 export { applySignedLayout } from './core/round/signed-layout';
+export { getPeriodMinimum, getPeriodQuorum } from './core/round/periods';
+export { checkMark, findMark } from './core/router/mark';

@@ -36,7 +36,7 @@ export { getVectorSensitivity, MAX_EXAMPLES, parseGradient } from './layout/vect
 export { checkAfter, checkExampleBound } from './layout/vector-options';
 export { describeFirstIssue } from './input';
 export { type PrivacyUnit } from './messages/fields';
-export { SAMPLED_ROUND_VERSION } from './messages/round';
+export { getRoundVersion, SAMPLED_ROUND_VERSION, SIGNED_ROUND_VERSION } from './messages/round';
 export { getChangedRequestFactor } from './layout/request-distance';
 export { isPlaceholder } from './layout/decode';
 export {

@@ -81,6 +81,8 @@ const clusterPolicySchema = z
     privacy_units: z.array(privacyUnit).min(1).max(2),
     /** Determines the fields of every round. If absent, the coordinator chooses linear fields. */
     layout: signedLayoutSchema.optional(),
+    /** Makes every sum cover one common period of at least `min_ms` (docs/design/protocol.md, "Periods"). */
+    periods: z.strictObject({ min_ms: integer(1, 366 * 86400000) }).optional(),
     min_participants_per_group: integer(1, 1000000),
     /** The number of routers in each group that are assumed to collude with the coordinator or omit their noise. */
     min_assumed_colluders: integer(0, 1000000),
@@ -127,7 +129,11 @@ const clusterPolicySchema = z
     ({ layout, verified_inputs, privacy_units }) =>
       !layout || (!verified_inputs && privacy_units.every((unit) => unit === 'request')),
     { path: ['layout'], error: 'must be absent with verified inputs, and with the unit `router` or `example`' },
-  );
+  )
+  .refine(({ periods, layout }) => !periods || layout !== undefined, {
+    path: ['periods'],
+    error: 'requires a signed layout, because a coordinator that chooses the bounds can isolate a router',
+  });
 export type ClusterPolicy = z.infer<typeof clusterPolicySchema>;
 
 const policySchema = z.strictObject({

@@ -50,12 +50,16 @@ export type RoundPrivacy = z.infer<typeof privacySchema>;
 export const combination = z.enum(['sum', 'median', 'trimmed-mean']);
 export type Combination = z.infer<typeof combination>;
 
-/** The version of a sampled round's announcement. All other messages have version 1. */
+/** The version of a sampled round's announcement. Messages other than announcements have version 1. */
 export const SAMPLED_ROUND_VERSION = 2;
+/** The version of an announcement that has a signed layout or a period. Such a round may also be sampled. */
+export const SIGNED_ROUND_VERSION = 3;
 
 const roundConfigFields = z.strictObject({
   ...ofRound,
-  v: z.literal([protocolVersion, SAMPLED_ROUND_VERSION]),
+  v: z.literal([protocolVersion, SAMPLED_ROUND_VERSION, SIGNED_ROUND_VERSION]),
+  /** Present if the cluster has periods. Routers contribute only the data that has arrived since this time. */
+  start_ms: timeMs.optional(),
   round_time_ms: timeMs,
   /** The earliest time that routers send. The delay hides the noise sampling time, which depends on the noise. */
   send_from_ms: timeMs,
@@ -75,10 +79,20 @@ const roundConfigFields = z.strictObject({
   /** Present if every contribution must include a proof of validity (docs/design/verified-inputs.md). */
   verified_inputs: z.strictObject({ max_scored_per_router: integer(0, 2 ** 30) }).optional(),
 });
-const roundConfigSchema = roundConfigFields.refine(
-  ({ v, privacy }) => (v === SAMPLED_ROUND_VERSION) === (privacy.sampling_ppm !== undefined),
-  { path: ['v'], error: 'must be 2 if privacy.sampling_ppm is present, and 1 otherwise' },
-);
+
+type VersionedFields = Pick<z.infer<typeof roundConfigFields>, 'start_ms' | 'layout' | 'privacy'>;
+
+/** Returns the only version that an announcement with these fields may have. */
+export function getRoundVersion({ start_ms, layout, privacy }: VersionedFields): 1 | 2 | 3 {
+  if (start_ms !== undefined || layout.input !== undefined) return SIGNED_ROUND_VERSION;
+  return privacy.sampling_ppm === undefined ? protocolVersion : SAMPLED_ROUND_VERSION;
+}
+
+const roundConfigSchema = roundConfigFields.refine((config) => config.v === getRoundVersion(config), {
+  path: ['v'],
+  error:
+    'must be 3 with start_ms or layout.input; without them, it must be 2 if privacy.sampling_ppm is present, and 1 otherwise',
+});
 /** A round's announcement, signed by the coordinator. Its hash is the `config_hash` in other messages. */
 export type RoundConfig = z.infer<typeof roundConfigSchema>;
 export const roundConfigMessage = defineMessage<RoundConfig>('round-config', roundConfigSchema, 2 * 1024 * 1024, {

@@ -49,6 +49,10 @@ export const checks = {
   'policy.noise_floor': 'the privacy cost of the round is within the policy limit',
   'policy.sampling': 'a sampled round meets the conditions of its privacy analysis',
   'policy.verified_inputs': 'the round verifies inputs, within the limits of the policy, if the policy requires it',
+  // Periods
+  'period.length': 'the round has a period exactly if the policy requires one, and the period is long enough',
+  'period.participants': "a round with a period opens one sum over at least three quarters of the cluster's routers",
+  'period.mark': 'a router contributes to a period only if it still has all of its data from that period',
   // A party's own limits, which apply in addition to the policy
   'limits.privacy_unit': 'the round uses the privacy unit that this router requires',
   'limits.honest_quorum': 'each group has enough honest routers',

@@ -9,7 +9,7 @@ import {
   SecaggError,
   type Signed,
 } from '@secagg/schema';
-import { omitLatencyCount, SAMPLED_ROUND_VERSION, type PrivacyUnit } from '@secagg/schema/internal';
+import { getRoundVersion, omitLatencyCount, type PrivacyUnit } from '@secagg/schema/internal';
 import { type VerifiedEpoch, verifyEpoch } from '../epoch/verified-epoch';
 import { clusterPolicy, type FleetView, leastColluders, ownKey } from '../fleet/fleet-view';
 import { checkFresh } from '../fleet/freshness';
@@ -105,6 +105,8 @@ export interface RoundPlan extends LayoutPlan {
     /** Makes the round sampled, at this rate in parts per million. `rho` is then the cost after amplification. */
     readonly samplingPpm?: number;
   };
+  /** The start of the round's period. Required exactly if the cluster's policy has periods. */
+  readonly startMs?: number;
   readonly sendDelayMs: number;
   readonly durationMs: number;
 }
@@ -150,11 +152,11 @@ export function planRound(
     members: epoch.body.members.length,
     pieces: epoch.pieces.length,
   });
-  const config: RoundConfig = {
-    v: samplingPpm === undefined ? 1 : SAMPLED_ROUND_VERSION,
+  const terms: Omit<RoundConfig, 'v'> = {
     fleet: view.fleet,
     cluster: plan.cluster,
     round: plan.round,
+    ...(plan.startMs !== undefined && { start_ms: plan.startMs }),
     round_time_ms: nowMs,
     send_from_ms: nowMs + plan.sendDelayMs,
     deadline_ms: nowMs + plan.durationMs,
@@ -180,6 +182,7 @@ export function planRound(
     max_participants: plan.maxParticipants,
     ...(inputs && { verified_inputs: inputs.announced }),
   };
+  const config: RoundConfig = { v: getRoundVersion(terms), ...terms };
   const announcement: Signed = signDocument(roundConfigMessage, view.fleet, config, ownKey(view, identity));
   return verifyAnnouncement(view, epoch, announcement);
 }

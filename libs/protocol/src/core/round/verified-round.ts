@@ -37,8 +37,9 @@ import { namedView, viewOfRound } from '../fleet/view-of-round';
 import { checkInputTerms, createProofs } from '../verified-inputs/terms';
 import { createPad } from '../wire/bindings';
 import { sameBytes } from '../wire/documents';
+import { checkPeriodTerms } from './periods';
 import { allowIn, checkClipNorm, noiseStdDevUnits, withNoise, worstCaseRho } from './privacy';
-import { checkSampling } from './sampling';
+import { allowsSampledRounds, checkSampling } from './sampling';
 import { checkSignedLayout } from './signed-layout';
 
 /** The round parameters that can be derived from an announcement and its epoch alone. */
@@ -185,6 +186,8 @@ function checkPolicy(view: FleetView, policy: ClusterPolicy, config: RoundConfig
   const { unit, assumed_colluders: colluders } = privacy;
   const allow = allowIn(config);
   allow('policy.protocol', allowsVersion(view, config.v), `protocol version ${config.v} is not allowed`);
+  const isSampled = privacy.sampling_ppm !== undefined;
+  allow('policy.protocol', !isSampled || allowsSampledRounds(view), 'sampled rounds require protocol version 2');
   allow('policy.protocol', config.fleet === view.fleet, 'belongs to a different fleet');
   allow('policy.protocol', view.policy.suites.includes(config.suite), `suite ${config.suite} is not allowed`);
   const inOrder =
@@ -228,6 +231,7 @@ function checkPolicy(view: FleetView, policy: ClusterPolicy, config: RoundConfig
     `suite ${config.suite} does not support this word size or number of participants`,
   );
   checkSignedLayout(policy, config);
+  checkPeriodTerms(view, policy, config);
   checkClipNorm(config);
   checkSampling(policy, config);
   checkInputTerms(policy, config);

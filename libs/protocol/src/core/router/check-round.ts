@@ -45,6 +45,7 @@ import { isSignedBy, sameBytes } from '../wire/documents';
 import { type Participation, type RouterContext, type RouterEvent, type RouterState } from './state';
 import { getCoordinator, isToRouter } from '../round/statements';
 import { type Step } from '../role';
+import { checkMark, findMark } from './mark';
 import { answeredRound } from './settle';
 
 /**
@@ -72,6 +73,8 @@ export function checkRound(state: RouterState, context: RouterContext, open: Ope
   );
   checkSinceRestored(state, round);
   checkRoundTime(state.view, round, nowMs);
+  if (config.start_ms !== undefined)
+    checkMark(config, findMark(state), 'an earlier round or a restore has consumed part of its data');
   const { id } = context.identity;
   under('header.certificate', () => certificateOf(state.view, id, 'router', round_time_ms));
   under('header.cluster', () => checkClusterMember(round.policy, id));

@@ -7,6 +7,7 @@ import { type ExactRound, type SampledRounds, restoredLedger, storedLedger, type
 import { chargeEndMs, withNoise } from '../round/privacy';
 import { addSampledRound } from '../round/sampling';
 import { checkTransition, type Role, type Transitions } from '../role';
+import { getConsumedUntil } from './mark';
 import {
   emptyRouter,
   type Participation,
@@ -33,6 +34,7 @@ interface RouterSnapshot {
   exact?: ExactRound;
   sampled?: SampledRounds;
   restoredAtMs?: number;
+  consumedUntilMs?: number;
 }
 
 /**
@@ -57,6 +59,7 @@ export function routerRole(authorityKey: Uint8Array): Role<RouterState, RouterEv
         ...(state.exact ? { exact: state.exact } : {}),
         ...(state.sampled && { sampled: state.sampled }),
         restoredAtMs: state.restoredAtMs,
+        ...(state.consumedUntilMs !== undefined && { consumedUntilMs: state.consumedUntilMs }),
       };
     },
     restore: (value) => {
@@ -72,16 +75,19 @@ export function routerRole(authorityKey: Uint8Array): Role<RouterState, RouterEv
         ...(snapshot.sampled && { sampled: snapshot.sampled }),
         quarantines: new Map(snapshot.quarantines),
         restoredAtMs: snapshot.restoredAtMs,
+        ...(snapshot.consumedUntilMs !== undefined && { consumedUntilMs: snapshot.consumedUntilMs }),
       };
     },
   };
 }
 
-/** Drops the oldest settled rounds. Their lasting effects are in the ledger and the highest round number. */
+/** Drops the oldest settled rounds. Their lasting effects are in the ledger, the mark and the highest round number. */
 function forgetSettled(state: RouterState): void {
   const settled = [...state.participations].filter(([, participation]) => participation.outcome);
-  for (const [key] of settled.slice(0, Math.max(0, settled.length - MAX_SETTLED_ROUNDS)))
+  for (const [key, participation] of settled.slice(0, Math.max(0, settled.length - MAX_SETTLED_ROUNDS))) {
+    state.consumedUntilMs = Math.max(state.consumedUntilMs ?? 0, getConsumedUntil(participation));
     state.participations.delete(key);
+  }
 }
 
 /** Adds the end time to a charge from an earlier release, which did not record it. */

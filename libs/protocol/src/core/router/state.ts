@@ -67,6 +67,8 @@ export interface RouterState {
    * then.
    */
   restoredAtMs?: number;
+  /** The time of the latest round that has left `participations` and may have published this router's data. */
+  consumedUntilMs?: number;
 }
 
 export type RouterEvent =

@@ -1,0 +1,39 @@
+/**
+ * The rules of periods that every party can check from an announcement (docs/design/protocol.md, "Periods"). Varying
+ * participation reveals individual inputs across rounds (So et al., arXiv:2106.03328), so the minimum is high.
+ */
+import { type ClusterPolicy, type RoundConfig } from '@secagg/schema';
+import { type FleetView } from '../fleet/fleet-view';
+import { allowIn } from './privacy';
+
+/** Returns how many of a cluster's routers must take part in a round with a period. */
+export const getPeriodQuorum = (routers: number): number => Math.ceil((3 * routers) / 4);
+
+/** Returns the lowest minimum of participants that a round with a period may announce. */
+export function getPeriodMinimum(view: FleetView, policy: ClusterPolicy): number {
+  const members = new Set(policy.members);
+  // If several clusters admit every router, the roster does not show which routers belong to this one.
+  const hasAllRouters = members.size === 0 && view.policy.clusters.length === 1;
+  const routers = [...view.certificates.values()].filter(
+    ({ id, roles, serial }) =>
+      roles.includes('router') && !view.revoked.has(serial) && (hasAllRouters || members.has(id)),
+  );
+  return Math.max(policy.min_participants_per_group, getPeriodQuorum(routers.length));
+}
+
+/** Throws `policy` unless the round has the period and the minimum of participants that the policy requires. */
+export function checkPeriodTerms(view: FleetView, policy: ClusterPolicy, config: RoundConfig): void {
+  const allow = allowIn(config);
+  const { start_ms: startMs, groups, min_participants_per_group: announced } = config;
+  if (!policy.periods) return allow('period.length', startMs === undefined, 'it has a period, but the policy has none');
+  const { min_ms: minMs } = policy.periods;
+  const lengthMs = startMs === undefined ? 0 : config.round_time_ms - startMs;
+  allow('period.length', lengthMs >= minMs, `expected a period of at least ${minMs} ms, got ${lengthMs} ms`);
+  allow('period.participants', groups === 1, `periods require one group, got ${groups}`);
+  const minimum = getPeriodMinimum(view, policy);
+  allow(
+    'period.participants',
+    announced >= minimum,
+    `periods require a minimum of ${minimum} routers, got ${announced}`,
+  );
+}

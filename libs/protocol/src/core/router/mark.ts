@@ -1,0 +1,27 @@
+/** A router's mark is the earliest start of a period that it accepts (docs/design/protocol.md, "Periods"). */
+import { type RoundConfig, roundConfigMessage } from '@secagg/schema';
+import { ensure } from '../checks/check';
+import { type Participation, type RouterState } from './state';
+
+/** Returns the time of a round that may have published this router's data, and 0 for any other round. */
+export const getConsumedUntil = ({ outcome, announcement }: Participation): number =>
+  outcome === 'aborted' || outcome === 'left_out' ? 0 : roundConfigMessage.decode(announcement.body).round_time_ms;
+
+/** Returns the part of the mark that follows from the router's rounds and restores. */
+export function findMark(
+  state: RouterState,
+  participations: readonly Participation[] = [...state.participations.values()],
+): number {
+  return Math.max(state.consumedUntilMs ?? 0, state.restoredAtMs ?? 0, ...participations.map(getConsumedUntil));
+}
+
+/**
+ * Throws `policy` if the round's period starts before `markMs`.
+ * @param reason Explains why the router lacks earlier data.
+ */
+export function checkMark({ round, start_ms: startMs }: RoundConfig, markMs: number, reason: string): void {
+  if (startMs === undefined) return;
+  const earlySeconds = Math.ceil((markMs - startMs) / 1000);
+  const problem = `the period of round ${round} starts ${earlySeconds} s too early for this node, because ${reason}`;
+  ensure('period.mark', startMs >= markMs, 'policy', problem, { round });
+}
