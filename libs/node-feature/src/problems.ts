@@ -5,6 +5,10 @@ import { type Problem } from './warning';
 
 const SEVERITIES: readonly Due['severity'][] = ['broken', 'due', 'note'];
 
+export const LOST_LEDGER_REMEDY =
+  'To recover from a lost ledger, stop the node and reattach its original data directory. Alternatively, stop it, ' +
+  'empty `dataDir`, and write the most rho that it can have spent into the .ledger file next to its identity key';
+
 /**
  * Lists the problems, most urgent first.
  * @param restoredAtMs when the node was last restored from a backup
@@ -17,6 +21,7 @@ export function listProblems(status: Status, features: readonly Feature[], resto
     ...checkMembership(status),
     ...checkNames(status),
     ...checkMarks(status),
+    ...checkAttempts(status),
     ...convertWarnings(status),
     ...(status.signals?.notes ?? []).map(({ code, ...note }) => ({ reason: code, ...note, severity: 'note' as const })),
   ];
@@ -36,8 +41,9 @@ function checkBudget({ privacy, warnings = [] }: Status, restoredAtMs: number | 
   const restore =
     restoredAtMs === undefined
       ? ''
-      : `. The node was restored from a backup on ${new Date(restoredAtMs).toISOString().slice(0, 10)}, and a ` +
-        'restore charges the whole budget unless you pass `--assume-spent-rho`';
+      : `. The node was restored from a backup, or started without its ledger, on ` +
+        `${new Date(restoredAtMs).toISOString().slice(0, 10)}. That charges the whole budget unless you pass ` +
+        `\`--assume-spent-rho\`. ${LOST_LEDGER_REMEDY}`;
   return [{ reason, detail: "this node's privacy budget is exhausted, so it skips rounds", action: remedy + restore }];
 }
 
@@ -94,6 +100,21 @@ function checkNames({ names, missing_keys: missing, observations }: Status): Pro
         (mostCommon ? ` (most often ${mostCommon[0]})` : ''),
       action: "map them to the fleet's names in `aliasesFile`",
       command: 'secagg names --help',
+    },
+  ];
+}
+
+function checkAttempts({ reports }: Status): Problem[] {
+  const attempts = reports?.later_attempts;
+  if (!attempts) return [];
+  return [
+    {
+      reason: 'later_attempts',
+      detail:
+        `since it started, the node has kept ${attempts} ${attempts === 1 ? 'attempt' : 'attempts'} out of rounds, ` +
+        'because each call counts once',
+      action: 'this is expected for retries and fallbacks; otherwise, check that no caller reuses an x-litellm-call-id',
+      severity: 'note',
     },
   ];
 }
