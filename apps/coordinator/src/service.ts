@@ -140,7 +140,14 @@ function wire(
   });
   const checkFreshness = followFreshness(runtime, logger);
   const readiness = new Readiness(runtime, clusters.all, closing.signal, logger, metrics);
-  const triggers = new RoundTriggers(runtime, clusters.all, waiting, observer.roundRefused, observer.roundsPutOff);
+  const triggers = new RoundTriggers(
+    runtime,
+    clusters.all,
+    waiting,
+    observer.roundRefused,
+    observer.roundsPutOff,
+    (cluster) => routerActivity.listMarks(cluster, now()),
+  );
   const memberLiveness = new MemberLiveness(now());
   const served = new ServedSignals(runtime, metrics);
   const shared = { clusters, waiting, routerActivity, memberLiveness, finisher, refreshScores };

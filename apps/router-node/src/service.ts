@@ -40,6 +40,7 @@ import { openStores, type Stores, type WorkerOptions } from './open-stores';
 import { Readiness } from './readiness';
 import { Participant } from './rounds/participant';
 import { enforceRetention } from './rounds/retention';
+import { PeriodService } from './rounds/period-service';
 import { RoundFeed } from './rounds/round-feed';
 import { type Router } from './rounds/router';
 import { TrialService } from './rounds/trial-service';
@@ -129,6 +130,7 @@ function wire(node: Node, stores: Stores, token: StartFiles['token'], context: S
     names: createNames(node.aliases, config, (key) => values.isListed(key)),
     reports: new Reports(metrics),
     trial,
+    periods: new PeriodService(node, store.journal, observations),
     roundFeed: new RoundFeed(node, store.history, observations, () => {
       trial.refresh();
       for (const feature of features) feature.onRound?.();

@@ -1,6 +1,7 @@
 /** Builds the one list of a node's problems that its page, `secagg status` and `secagg doctor` show. */
 import { type Due, type RouterNodeStatus as Status } from '@secagg/client';
 import { type Feature } from './main';
+import { checkPeriods } from './period-problems';
 import { type Problem } from './warning';
 
 const SEVERITIES: readonly Due['severity'][] = ['broken', 'due', 'note'];
@@ -21,6 +22,7 @@ export function listProblems(status: Status, features: readonly Feature[], resto
     ...checkMembership(status),
     ...checkNames(status),
     ...checkMarks(status),
+    ...checkPeriods(status),
     ...checkAttempts(status),
     ...convertWarnings(status),
     ...(status.signals?.notes ?? []).map(({ code, ...note }) => ({ reason: code, ...note, severity: 'note' as const })),

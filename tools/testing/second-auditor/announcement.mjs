@@ -5,6 +5,7 @@ import { check, createCheck } from './errors.mjs';
 import { partyInRole } from './fleet.mjs';
 import { ceilDivide, ceilSqrt } from './integers.mjs';
 import { parseSigned } from './messages.mjs';
+import { checkPeriod } from './periods.mjs';
 import { worstCaseUnits } from './privacy.mjs';
 import { fitsSuite } from './rlwe.mjs';
 import { checkSampledRound, computeCharge, getChargeTolerance } from './sampling.mjs';
@@ -69,6 +70,7 @@ export function checkAnnouncement(documents, epoch, config) {
   );
   checkPolicy(config.max_participants >= config.groups * config.min_participants_per_group, 'max_participants');
   checkSignedLayout(rules, config);
+  checkPeriod(documents, rules, config);
   checkPolicy(layout.word_bits >= minWordBits(config), 'word_bits');
   checkPolicy(
     fitsSuite(config.suite, layout.word_bits, config.max_participants),

@@ -57,6 +57,7 @@ const clusterPolicyFields = f.map({
   members: f.sorted(0, 20_000, f.name),
   privacy_units: f.array(1, 2, f.unit),
   layout: f.optional(signedTerms),
+  periods: f.optional(f.map({ min_ms: f.uint(1, 366 * 86_400_000) })),
   min_participants_per_group: f.uint(1, MILLION),
   min_assumed_colluders: f.uint(0, MILLION),
   max_groups: f.uint(1, 1024),
@@ -72,6 +73,7 @@ const clusterPolicyFields = f.map({
 
 const clusterPolicy = (value, path) => {
   clusterPolicyFields(value, path);
+  check(!value.periods || value.layout !== undefined, 'invalid', `${path}.periods: requires a layout`);
   check(
     !value.layout ||
       (value.layout.measures[0] === 'success' &&
@@ -211,6 +213,7 @@ const announcement = message(2 * MIB, {
   fleet: f.name,
   cluster: f.cluster,
   round: f.counter,
+  start_ms: f.optional(f.time),
   round_time_ms: f.time,
   send_from_ms: f.time,
   deadline_ms: f.time,

@@ -8,6 +8,7 @@ import { describeRegressions } from '../regressions/regression-overview';
 import { type RuntimeState } from '../runtime-state';
 import { budgetReport } from '../rounds/budget';
 import { type Found, type NextFacts, obstacles } from '../rounds/next-round';
+import { withPeriodMinimum } from '../rounds/periods';
 import { listWarnings } from '../rounds/plan-problems';
 import { isTooSmallForRouting } from '../rounds/sampling';
 import { type RouteParts } from '../routes/route';
@@ -101,7 +102,7 @@ async function describeCluster(
   nowMs: number,
 ): Promise<{ shown: Overview['clusters'][number]; due: Overview['due'] }> {
   const planned = sources.clusters.get(cluster);
-  const plan = planned?.plan;
+  const plan = planned && withPeriodMinimum(state.view, planned.plan);
   const next = sources.triggers.next(cluster);
   const rounds = await sources.rounds.list(cluster, Number.MAX_SAFE_INTEGER, RECENT_ROUNDS);
   const regressions = await describeRegressions(state, sources, cluster);

@@ -61,6 +61,19 @@ export class WaitingRouters {
   }
 }
 
+/** The earliest start of a period that a node accepts, and when the node reported it. */
+interface PolledMark {
+  readonly markMs: number;
+  readonly atMs: number;
+}
+
+/** For this long, a mark can only fall. A forged poll therefore cannot postpone the rounds of nodes that poll. */
+const MARK_HOLD_MS = 60_000;
+
+function selectMark(held: PolledMark | undefined, polled: PolledMark): PolledMark {
+  return held && held.markMs < polled.markMs && Math.abs(polled.atMs - held.atMs) < MARK_HOLD_MS ? held : polled;
+}
+
 interface Activity {
   readonly lastMs?: number;
   /** The cluster that the node last polled. */
@@ -69,6 +82,7 @@ interface Activity {
   readonly version?: string;
   /** The name of the local limit check that made the node decline the last round. */
   readonly declines?: string | undefined;
+  readonly mark?: PolledMark | undefined;
   readonly refusals: number;
   readonly lastRejection?: { readonly code: string; readonly detail: string; readonly atMs: number };
 }
@@ -77,7 +91,14 @@ interface Activity {
 export const ACTIVE_WINDOW_MS = 120_000;
 
 /** A JSON round trip turns undefined array elements into null. */
-type SerializedActivity = [router: string, lastMs: number, cluster: string, ...(string | null)[]];
+type SerializedActivity = [
+  router: string,
+  lastMs: number,
+  cluster: string,
+  version?: string | null,
+  declines?: string | null,
+  mark?: PolledMark | null,
+];
 
 /** Extracts the version from the User-Agent header that Secagg clients send. */
 const VERSION = /\bsecagg\/([\w.+-]{1,32})/;
@@ -104,6 +125,19 @@ export class RouterActivity {
     this.update(router, { lastMs: nowMs, cluster, declines, ...(version === undefined ? {} : { version }) });
   }
 
+  recordMark(router: string, polled: PolledMark): void {
+    this.update(router, { mark: selectMark(this.get(router).mark, polled) });
+  }
+
+  /** Returns the marks of a cluster's active routers. */
+  listMarks(cluster: string, nowMs: number): Map<string, number> {
+    return new Map(
+      this.active(nowMs).flatMap(([router, { cluster: polled, mark }]) =>
+        polled === cluster && mark ? [[router, mark.markMs]] : [],
+      ),
+    );
+  }
+
   /** Returns the local limits that cause active nodes to decline a cluster's rounds. */
   declined(cluster: string, nowMs: number): Set<string> {
     return new Set(
@@ -128,15 +162,16 @@ export class RouterActivity {
 
   /** Serialises the active routers for other replicas. */
   serialize(nowMs: number): string[] {
-    return this.active(nowMs).map(([router, { lastMs, cluster, version, declines }]) =>
-      JSON.stringify([router, lastMs, cluster, version, declines]),
+    return this.active(nowMs).map(([router, { lastMs, cluster, version, declines, mark }]) =>
+      JSON.stringify([router, lastMs, cluster, version, declines, mark]),
     );
   }
 
   /** Merges the activity reported by another replica, ignoring entries that are not newer. */
   merge(entries: readonly string[]): void {
     for (const each of entries) {
-      const [router, lastMs, cluster, version, declines] = JSON.parse(each) as SerializedActivity;
+      const [router, lastMs, cluster, version, declines, mark] = JSON.parse(each) as SerializedActivity;
+      if (mark && mark.atMs > (this.get(router).mark?.atMs ?? 0)) this.recordMark(router, mark);
       if (lastMs > (this.get(router).lastMs ?? 0))
         this.update(router, { lastMs, cluster, declines: declines ?? undefined, ...(version ? { version } : {}) });
     }

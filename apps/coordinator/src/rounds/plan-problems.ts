@@ -22,6 +22,7 @@ import { type ClusterPolicy, type FleetPolicy, requiredWordBits, SecaggError } f
 import { type ClusterPlan, type Trigger, type TriggeredCluster } from '../cluster-config';
 import { eligibleRouters } from '../fleet/routers';
 import { planRoundNoise, plannedCost, targetUnits } from './budget';
+import { withPeriodMinimum } from './periods';
 import { getSamplingPpm, listSamplingWarnings, withActiveFields, withActiveInterval } from './sampling';
 
 interface PlanProblem {
@@ -35,7 +36,9 @@ interface PlanProblem {
 export const planProblemText = ({ field, text }: PlanProblem): string => `${field}: ${text}`;
 
 /** Returns the ways in which a plan violates the policy, or an empty list. Does not check the remaining budget. */
-export function planProblems({ policy: fleet }: Pick<FleetView, 'policy'>, plan: ClusterPlan): PlanProblem[] {
+export function planProblems(view: FleetView, configured: ClusterPlan): PlanProblem[] {
+  const fleet = view.policy;
+  const plan = withPeriodMinimum(view, configured);
   const policy = fleet.clusters.find(({ cluster }) => cluster === plan.cluster);
   const asks = `the policy (version ${fleet.version})`;
   if (!policy) return [{ field: 'cluster', text: `${plan.cluster} is not listed in ${asks}` }];
@@ -57,6 +60,16 @@ export function planProblems({ policy: fleet }: Pick<FleetView, 'policy'>, plan:
   ask(deltaInverse >= delta, 'policy.delta', 'privacy.deltaInverse', deltaInverse, `${atLeast} ${delta}`);
   const lifetime = `${asks} limits epochs to ${epochMs} ms, and a round must fit in one epoch`;
   ask(durationMs <= epochMs, 'epoch.lifetime', 'durationMs', durationMs, lifetime);
+  if (policy.periods) {
+    ask(groups === 1, 'period.participants', 'groups', groups, `${asks} has periods, which require one group`);
+    ask(
+      plan.maxParticipants >= least,
+      'period.participants',
+      'maxParticipants',
+      plan.maxParticipants,
+      `${atLeast} ${least}`,
+    );
+  }
   if (policy.layout) {
     const { combination = 'sum', watch } = plan;
     ask(

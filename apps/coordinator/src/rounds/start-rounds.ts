@@ -11,6 +11,7 @@ import { withAdaptiveMinimum } from './adaptive-minimum';
 import { withCost } from './budget';
 import { collectingRounds, isFinal, liveRound, toOpenRound } from './live-rounds';
 import { nextDue, type NextRound, nextRound, type Deferral, type Situation } from './next-round';
+import { findNextPeriod, findWaitEnd, hasPeriods, type Marks, requireStart, withPeriodMinimum } from './periods';
 import { assertPlanAllowed } from './plan-problems';
 import { isAwaitingReconnection, isAwaitingResult, isScheduleFinished } from './vector-schedule';
 
@@ -35,6 +36,7 @@ export class RoundTriggers extends Watch {
     private readonly onStartFailed: (cluster: string, problem: SecaggError, cause: unknown) => void,
     /** Called when a cluster's rounds are deferred, resume, or are deferred for a different reason. */
     private readonly onDeferred: (cluster: string, found: Deferral | undefined) => void = () => undefined,
+    private readonly listMarks: (cluster: string) => Marks = () => new Map(),
   ) {
     super(100);
     this.startedAtMs = runtime.now();
@@ -51,9 +53,19 @@ export class RoundTriggers extends Watch {
   next(cluster: string): NextRound | undefined {
     const { journal, now } = this.runtime;
     const found = this.clusters.find(({ plan }) => plan.cluster === cluster);
-    const next = found && nextRound(journal.state, found, this.situation(journal.state, cluster));
-    if (next?.atMs === undefined || next.deferral) return next;
-    return { ...next, atMs: Math.max(now(), next.atMs) };
+    if (!found) return undefined;
+    const { state } = journal;
+    const plan = withPeriodMinimum(state.view, found.plan);
+    const next = nextRound(state, { ...found, plan }, this.situation(state, cluster));
+    if (next.atMs === undefined) return next;
+    const atMs = this.delayForPeriod(state, plan, next.atMs);
+    if (atMs === Infinity)
+      return {
+        waitsFor: new Set(
+          [...next.waitsFor].map((reason) => (reason === 'interval' || reason === 'put_off' ? 'routers' : reason)),
+        ),
+      };
+    return { ...next, atMs: next.deferral ? atMs : Math.max(now(), atMs) };
   }
 
   /** Starts any rounds that are due. */
@@ -94,8 +106,25 @@ export class RoundTriggers extends Watch {
     if (isScheduleFinished(state, plan) || isAwaitingResult(state, plan, now())) return false;
     if (isAwaitingReconnection(state, plan, trigger, now() - this.startedAtMs)) return false;
     const situation = this.situation(state, cluster);
-    if (trigger.kind === 'interval') return now() >= nextDue(state, plan, trigger, situation).atMs;
-    return now() >= situation.lastMs + trigger.atMostEveryMs && situation.waiting.now >= trigger.routers;
+    if (trigger.kind === 'waiting' && situation.waiting.now < trigger.routers) return false;
+    const atMs =
+      trigger.kind === 'interval'
+        ? nextDue(state, withPeriodMinimum(state.view, plan), trigger, situation).atMs
+        : situation.lastMs + trigger.atMostEveryMs;
+    return now() >= atMs && now() >= this.delayForPeriod(state, plan, atMs);
+  }
+
+  /** Returns when a round that is scheduled for `atMs` starts, or Infinity if too few routers accept any period. */
+  private delayForPeriod(state: CoordinatorState, plan: ClusterPlan, atMs: number): number {
+    if (!hasPeriods(state.view, plan)) return atMs;
+    const period = findNextPeriod(state, plan, this.listMarks(plan.cluster));
+    if (!period) return Infinity;
+    const dueMs = Math.max(atMs, period.dueMs);
+    if (this.runtime.now() < dueMs) return dueMs;
+    const present = period.routers.filter((router) => this.waiting.isWaiting(plan.cluster, router)).length;
+    // The wait counts from the end of the period, so that a retry does not wait for the same routers again.
+    const isRetry = pastRounds(state, plan.cluster).aborted !== undefined;
+    return present >= period.expected ? dueMs : findWaitEnd(period, isRetry ? period.dueMs : dueMs, this.startedAtMs);
   }
 
   private async run(plan: ClusterPlan, trigger: Trigger): Promise<void> {
@@ -107,7 +136,9 @@ export class RoundTriggers extends Watch {
     try {
       // Check again on the latest state, because another replica may have started the round first.
       await journal.recordIfDue((state) =>
-        this.isDue(state, plan, trigger) ? createAnnouncementStep(this.runtime, plan)(state).events : [],
+        this.isDue(state, plan, trigger)
+          ? createAnnouncementStep(this.runtime, plan, false, this.listMarks(cluster))(state).events
+          : [],
       );
     } catch (error) {
       this.notBeforeMs.set(cluster, startedMs + RETRY_DELAY_MS);
@@ -136,10 +167,17 @@ function findIntervalStart(state: CoordinatorState, cluster: string, nowMs: numb
 
 /** Returns a journal step that announces the plan's next round. It throws the same errors as {@link startRound}. */
 export const createAnnouncementStep =
-  ({ context, now }: Pick<RuntimeState, 'context' | 'now'>, plan: ClusterPlan, force = false) =>
+  (
+    { context, now }: Pick<RuntimeState, 'context' | 'now'>,
+    plan: ClusterPlan,
+    force = false,
+    marks: Marks = new Map(),
+  ) =>
   (state: CoordinatorState): Step<CoordinatorEvent, Signed> => {
     assertPlanAllowed(state.view, plan);
-    return announceRound(state, context, withCost(state, withAdaptiveMinimum(state, plan), now()), now(), force);
+    const startMs = requireStart(state, plan, marks, now());
+    const sized = withAdaptiveMinimum(state, withPeriodMinimum(state.view, plan));
+    return announceRound(state, context, { ...withCost(state, sized, now()), startMs }, now(), force);
   };
 
 /**
@@ -152,9 +190,10 @@ export async function startRound(
   plan: ClusterPlan,
   nonce: UsedNonce,
   force: boolean,
+  marks: Marks,
 ): Promise<OpenRound> {
   const { journal } = runtime;
-  const announcement = await journal.commit(createAnnouncementStep(runtime, plan, force), nonce);
+  const announcement = await journal.commit(createAnnouncementStep(runtime, plan, force, marks), nonce);
   const { cluster, round } = roundConfigMessage.decode(announcement.body);
   return toOpenRound(liveRound(journal.state, cluster, round));
 }

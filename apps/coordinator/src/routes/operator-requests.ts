@@ -32,7 +32,7 @@ import { type RouteParts } from './route';
 
 export const operatorRoutes = (
   { journal, context, now }: RuntimeState,
-  { config, clusters, logins, reload }: RouteParts,
+  { config, clusters, logins, reload, routerActivity }: RouteParts,
 ): Operation[] => [
   defineOperation({
     id: 'post-epoch',
@@ -72,7 +72,8 @@ export const operatorRoutes = (
           party: request.operator,
         });
       const plan = withOverrides(plannedCluster(clusters, cluster).plan, request.overrides ?? {});
-      const open = await startRound({ journal, context, now }, plan, nonce, request.force === true);
+      const marks = routerActivity.listMarks(cluster, now());
+      const open = await startRound({ journal, context, now }, plan, nonce, request.force === true, marks);
       return messageReply(openRoundMessage, open, 201);
     },
   }),

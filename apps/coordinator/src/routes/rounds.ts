@@ -52,6 +52,9 @@ import { isFinal, knownRound, liveRound, openRoundAfter, recordedStatus, getRoun
 import { type Deferral } from '../rounds/next-round';
 import { type RouteParts } from './route';
 
+/** Ensures that a due time can be formatted as a date. */
+const LATEST_MARK_MS = Date.UTC(9000, 0);
+
 export const roundRoutes = (
   { journal, changes, intake, context, store, now }: RuntimeState,
   { metrics, routerActivity, waiting, triggers, proofs, finisher }: RouteParts,
@@ -128,6 +131,9 @@ export const roundRoutes = (
         .max(64)
         .optional()
         .describe('The local limit (`limits.*`) that made the node decline the last round.'),
+      mark_ms: integerText(0, LATEST_MARK_MS)
+        .optional()
+        .describe('With periods, the earliest start that the node accepts.'),
       wait_ms: waitParameter(25_000),
     },
     waits: 'router',
@@ -138,13 +144,14 @@ export const roundRoutes = (
     },
     async handle(call) {
       const { cluster } = call.params;
-      const { router, after, declines, wait_ms: waitMs } = call.query;
+      const { router, after, declines, mark_ms: markMs, wait_ms: waitMs } = call.query;
       const { view } = journal.state;
       // An open round stays available even if its cluster is removed from the policy.
       if (!openRoundAfter(journal.state, cluster, 0)) requireCluster(view, cluster);
       // Only routers on the roster are counted. Other callers still receive the round.
       const known = view.certificates.get(router)?.roles.includes('router') === true;
       if (known) routerActivity.recordPoll(router, cluster, call.headers['user-agent'], now(), declines);
+      if (known && markMs !== undefined) routerActivity.recordMark(router, { markMs, atMs: now() });
       const leave = known ? waiting.enter(cluster, router) : () => undefined;
       try {
         const check = () => openRoundAfter(journal.state, cluster, after);

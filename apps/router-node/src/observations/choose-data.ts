@@ -10,6 +10,7 @@ import { getSampling, PPM } from '@secagg/protocol/internal';
 import { encodeObservation, encodeVector, getVectorShape, type RoundConfig, type VectorLayout } from '@secagg/schema';
 import { encodeAndReport, isWatchKey, TRIAL_SAMPLING_PPM } from '@secagg/schema/internal';
 import { type ObservationTables } from '../store/observation-tables';
+import { type ExpiredCounts } from '../store/periods';
 import { findMaxTrialDraw } from '../store/trial';
 import { ScoreLimit } from './score-limit';
 
@@ -19,6 +20,8 @@ interface ChosenData {
   /** The number of observations. In a vector round, 1 if a submitted vector is used and otherwise 0. */
   readonly observations: number;
   readonly usesSignals?: boolean;
+  /** In a round with a period, the claimed requests that the round cannot use. They expire if it is published. */
+  readonly expired?: Partial<ExpiredCounts>;
   /** Describes limits that affected the selection. */
   readonly warnings?: readonly Warning[];
   /** Claims the data for the round, in the caller's transaction. */
@@ -45,7 +48,10 @@ const REQUESTER_LIMIT_WARNING: Warning = {
   action: 'remove requestsPerRequester, or state the larger epsilon to your users',
 };
 
-type Tables = Pick<ObservationTables, 'observations' | 'localSignal' | 'localVector' | 'claims' | 'features' | 'trial'>;
+type Tables = Pick<
+  ObservationTables,
+  'observations' | 'localSignal' | 'localVector' | 'claims' | 'features' | 'trial' | 'periods'
+>;
 
 /**
  * Selects a uniform random sample of the waiting observations whose keys the round lists. The selection depends on the
@@ -57,22 +63,26 @@ export function chooseData(
   { config }: Pick<AnnouncedRound, 'config'>,
   rules: SelectionLimits,
 ): ChosenData {
-  const { layout, privacy } = config;
+  const { layout, privacy, start_ms: startMs } = config;
+  tables.periods.checkUnclaimed(config);
   if (layout.vector) return chooseVector(tables, layout.vector, config.round, rules);
   // A sampled round takes only requests that the node drew, and proofs and histograms need each request's own values.
   const takesSignals = privacy.sampling_ppm === undefined && !config.verified_inputs && layout.input !== 'requests';
   const isSameUnit = tables.localSignal.scope.isPerRequest === (privacy.unit === 'request');
   if (takesSignals && isSameUnit && tables.localSignal.hasData(layout))
     return chooseSignals(tables, config, rules.nowMs);
-  const period = tables.claims.findUnclaimedRange();
+  const range = tables.claims.findUnclaimedRange();
   const announced = getSampling(config);
   // The node checks a round against the rate that it declares, which a high `scoredShare` would exceed.
   const rate = announced && Math.min(announced.rate, TRIAL_SAMPLING_PPM / PPM);
   const capacity = Math.min(rules.maxRequests, rules.retainedRows ?? Infinity);
   const maxDraw = rate === undefined ? rules.maxDraw : findMaxTrialDraw(rate, tables.trial.countEligible(), capacity);
-  // Comparisons are not drawn at a sampled round's rate.
-  const keys = rate === undefined ? layout.keys : layout.keys.filter((key) => !isWatchKey(key));
-  const ids = sample(tables, keys, period.after, { ...rules, maxDraw });
+  // Comparisons are not drawn at a sampled round's rate. A period counts them only if they were drawn under the
+  // published round at its start, because other nodes may have drawn under other terms.
+  const takesComparisons = rate === undefined && (startMs === undefined || startMs === tables.periods.publishedMs);
+  const keys = takesComparisons ? layout.keys : layout.keys.filter((key) => !isWatchKey(key));
+  const ids = sample(tables, keys, range.after, { ...rules, maxDraw }, startMs);
+  const counts = startMs === undefined ? undefined : tables.observations.countByPeriod(keys, range.after, startMs);
   const { vector, warnings, rows, comparisons } = sumObservations(tables, config, ids);
   if (rate !== undefined && rules.requestsPerRequester < rules.maxRequests) warnings.push(REQUESTER_LIMIT_WARNING);
   // Record the node's own values exactly as they enter the sum. With unit `router`, that means after clipping.
@@ -82,8 +92,12 @@ export function chooseData(
     vector,
     observations: rows,
     warnings,
+    expired: counts && { missed_period: counts.earlier, unlisted: counts.unlisted },
     take: (roundKey) => {
-      tables.claims.put({ roundKey, observations: rows }, { ...period, keys: layout.keys, comparisons });
+      tables.claims.put(
+        { roundKey, observations: rows },
+        { ...range, keys: startMs === undefined ? layout.keys : null, comparisons },
+      );
       tables.trial.claim(roundKey, rules.nowMs);
       tables.features.notify({ kind: 'contributed', roundKey, vector: own, nowMs: rules.nowMs });
     },
@@ -120,14 +134,20 @@ function chooseVector(tables: Tables, layout: VectorLayout, round: number, rules
   };
 }
 
-function sample({ observations }: Tables, keys: readonly string[], afterId: number, rules: SelectionLimits): number[] {
+function sample(
+  { observations }: Tables,
+  keys: readonly string[],
+  afterId: number,
+  rules: SelectionLimits,
+  startMs?: number,
+): number[] {
   const { maxRequests, requestsPerRequester } = rules;
   // Rows from a requester that has reached its limit are read and then skipped. Limit the number of rows read, because
   // the contribution must be ready by a fixed time.
   const maxRead = requestsPerRequester >= maxRequests ? maxRequests : 4 * maxRequests + 10_000;
   const countByRequester = new Map<string, number>();
   const ids: number[] = [];
-  for (const { id, requester } of observations.ready(keys, maxRead, afterId, rules.maxDraw)) {
+  for (const { id, requester } of observations.ready(keys, maxRead, afterId, rules.maxDraw, startMs)) {
     if (requester !== null) {
       const count = countByRequester.get(requester) ?? 0;
       if (count >= requestsPerRequester) continue;

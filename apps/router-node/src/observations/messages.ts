@@ -10,6 +10,7 @@ import { type BuiltContribution, type Identity } from '@secagg/protocol';
 import { type OpenRound, type RoundConfig } from '@secagg/schema';
 import { type Config } from '../config';
 import { type Claim } from '../store/claims';
+import { type Expiry } from '../store/periods';
 import { type Sampling } from '../store/reservoir';
 import { type TrialCounts } from '../store/trial';
 import { type ByFeature } from '../store/worker-features';
@@ -47,6 +48,8 @@ export interface StoreStatus {
   readonly laterAttempts: number;
   /** The number of observations that expired before a round used them, counted from startup. */
   readonly expired: number;
+  /** The requests that have expired while the cluster had periods. */
+  readonly expiry: Expiry;
   /** The unlisted model–task pairs with the most waiting observations. Empty until a catalogue is known. */
   readonly missingKeys: Readonly<Record<string, number>>;
   readonly claims: readonly Claim[];

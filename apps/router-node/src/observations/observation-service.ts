@@ -8,7 +8,7 @@ import { type Aliases, createAliases, isEmpty } from '@secagg/gateway-formats/al
 import { createNames } from '@secagg/gateway-formats/names';
 import { createStoreKey, Jobs, systemRandom, type Urgency } from '@secagg/host';
 import { type WorkerFeature, type WorkerHost } from '@secagg/node-feature/worker';
-import { toDrawRules } from '@secagg/pair-draw';
+import { describeRound, toDrawRules } from '@secagg/pair-draw';
 import { type PriorOptions } from '@secagg/priors';
 import { computePublishedPriorsInSteps, type PublishedPriors } from '@secagg/priors/internal';
 import { deriveEpoch, prepareContribution, readAnnouncement, roundKey } from '@secagg/protocol';
@@ -19,6 +19,7 @@ import { type Release } from '../store/claims';
 import { dropSomeExpired } from '../store/expiry';
 import { type LocalVector, type StoredVectorStatus } from '../store/local-vector';
 import { type ObservationTables, openObservationTables } from '../store/observation-tables';
+import { type PeriodTerms, type StoreAge } from '../store/periods';
 import { RankingIds } from '../store/ranking-ids';
 import { countRetainedRows } from '../store/reservoir';
 import { requesterHash } from '../store/row-seal';
@@ -76,7 +77,7 @@ export class ObservationService {
     this.intake = new Intake(
       tables,
       { maxObservations, maxUnlistedObservations },
-      now,
+      () => tables.periods.stamp(),
       isEmpty(options.aliases) ? undefined : aliases,
     );
     this.waitingNames = new WaitingNames(tables);
@@ -186,6 +187,15 @@ export class ObservationService {
     return this.once('other', () => this.tables.localVector.put(vector, this.now()));
   }
 
+  /** Applies the policy's terms to later reports, and returns how far back the store's data reaches. */
+  setPeriodTerms(terms: PeriodTerms | undefined): Promise<StoreAge> {
+    return this.once('round', () => {
+      this.tables.periods.setTerms(terms);
+      this.intake.rows.recount();
+      return this.tables.periods.age;
+    });
+  }
+
   /** Atomically claims the data for a round and builds the contribution. */
   async prepare(preparation: Preparation): Promise<Prepared> {
     const built = await this.once('round', () => this.take(preparation));
@@ -193,7 +203,7 @@ export class ObservationService {
     void this.repeat('release', () => claims.markSome()).catch(ignore);
     void this.once('release', () => {
       if (catalogue.learn(readRound(preparation).config.layout.keys)) features.notify({ kind: 'catalogueChanged' });
-      this.tables.transaction(() => routed.evictUnlistedTrialRows());
+      if (!this.tables.periods.terms) this.tables.transaction(() => routed.evictUnlistedTrialRows());
       this.intake.rows.recount();
     }).catch(ignore);
     return built;
@@ -286,7 +296,8 @@ export class ObservationService {
         unlistedSkipped: this.intake.rows.unlistedSkipped,
         unverifiedMarks: this.intake.rows.unverifiedMarks,
         laterAttempts: this.intake.rows.laterAttempts,
-        expired: this.expired,
+        expired: this.expired + this.tables.periods.expiredSinceStart,
+        expiry: this.tables.periods.describeExpiry(),
         missingKeys: Object.fromEntries(missing.sort(([a], [b]) => (a < b ? -1 : 1))),
         claims: claims.all(),
         names: this.waitingNames.counts(),
@@ -327,7 +338,10 @@ export class ObservationService {
       });
       const contribution = prepareContribution(round, signer, data.vector, systemRandom, preparation.seenAtMs);
       data.take(roundKey(round.config.cluster, round.config.round));
-      this.tables.pairDraws.learnRound(round.config, data.usesSignals === true);
+      const drawTerms = describeRound(round.config, data.usesSignals === true, this.now());
+      this.tables.periods.claim(round.key, round.config, { expired: data.expired ?? {}, drawTerms });
+      // With periods, an announcement that only some nodes see must not change what they draw.
+      if (round.config.start_ms === undefined) this.tables.pairDraws.learnRound(drawTerms);
       return { ...contribution, observations: data.observations, warnings: data.warnings ?? [] };
     });
   }

@@ -99,7 +99,7 @@ export class RowAdder {
         }
         return 'accepted';
       }
-      const isListed = catalogue.lists(key);
+      const isListed = catalogue.admits(key);
       const isStored = isListed ? reservoir.admits(draw) : waiting.unlisted < this.limits.maxUnlistedObservations;
       if (isStored) {
         const stored = observations.rowOf(observation, draw);
@@ -134,7 +134,7 @@ export class RowAdder {
   private admitToTrial({ model, task, ranking_id: id = '' }: RewardObservation): number | undefined {
     const { catalogue, trial } = this.tables;
     const key = signalKey(model, task);
-    return catalogue.lists(key) && !isWatchKey(key) ? trial.admit(id, model, this.now()) : undefined;
+    return catalogue.admits(key) && !isWatchKey(key) ? trial.admit(id, model, this.now()) : undefined;
   }
 
   /** Applies the ranking id of a call's later report, such as a callback whose span arrived first without an id. */

@@ -51,6 +51,7 @@ function check(router: Router, open: OpenRound, nowMs: number): VerifiedRound {
   const { standing, store, context } = router;
   const state = getRouterState(router);
   const round = checkRound(state, context, open, nowMs);
+  router.periods.check(round.config, nowMs);
   const { cluster, round: number } = round.config;
   // The result may have arrived by another route while a slow clock makes the round still appear open.
   if (store.decided.decisionBody(roundKey(cluster, number)) !== undefined)
@@ -71,6 +72,11 @@ async function prepareRound(router: Router, accepted: AcceptedRound, slot: Slot,
   const key = roundKey(cluster, number);
   await pause(POLL_FIRST_MS, signal);
   if (round.config.layout.vector) await waitForEarlierRounds(router, slot.sendAtMs, signal);
+  if (round.config.start_ms !== undefined) {
+    await router.periods.sync();
+    // A retry needs all the data of the aborted round, which the store may not have returned yet.
+    await router.releases.releaseAll();
+  }
   const { seenAtMs } = slot;
   const secretKey = ownKey(round.view, context.identity);
   const minVectorAfter = round.config.layout.vector && findMinVectorAfter(router, number);

@@ -69,6 +69,7 @@ export class Participant {
     const { router } = this;
     await router.fleet.untilKnown(signal);
     showBudget(router);
+    await this.syncPeriods();
     for (const [key, { outcome, announcement }] of getRouterState(router).participations) {
       if (outcome) continue;
       const slot = chooseResumedSlot(roundConfigMessage.decode(announcement.body), router.config, router.now());
@@ -98,10 +99,13 @@ export class Participant {
       const { waitMs, silenceMs } = this.pollTiming.plan(this.wasUnreachable ? 0 : pollWaitMs);
       const { check } = this.declined ?? {};
       const declines = check === undefined ? {} : { declines: check };
+      // The poll must not wait for the store, whose speed depends on the node's traffic.
+      void this.syncPeriods();
+      const markMs = router.periods.findPolledMark();
       const open = await router.contact.poll('rounds', 'open-round', () =>
         router.client.openRound(
           cluster,
-          { after, router: router.config.id, waitMs, ...declines },
+          { after, router: router.config.id, waitMs, ...declines, ...(markMs !== undefined && { mark_ms: markMs }) },
           { signal, silenceMs },
         ),
       );
@@ -120,6 +124,13 @@ export class Participant {
     }
   }
 
+  private syncPeriods(): Promise<void> {
+    const { periods, log } = this.router;
+    return periods
+      .sync()
+      .catch((error: unknown) => log.warn({ error }, 'failed to store the terms of periods; retrying'));
+  }
+
   private async join(open: OpenRound, signal: AbortSignal): Promise<boolean> {
     const { router } = this;
     const seenAtMs = router.now();
@@ -128,6 +139,9 @@ export class Participant {
     try {
       if (cluster !== router.config.cluster)
         throw new SecaggError('wrong_config', 'the round belongs to another cluster', { round });
+      // The mark rejects an overlapping period after the preparation. Accepting it before would reveal the duration.
+      if (config.start_ms !== undefined && this.preparing.size > 0)
+        throw new SecaggError('policy', 'the node is preparing another round', { round, check: 'period.mark' });
       await enterRound(router, open, seenAtMs, signal, (preparing, slot) => {
         this.cursor.markStarted(round);
         this.pollTiming.observe(config, router.config);

@@ -52,6 +52,7 @@ async function buildStatus({ router, participant, readiness, member, features }:
     documents: documentsReport(router.fleet.known, router.now()),
     observations: { waiting: held.waiting, taken: held.taken },
     signals,
+    periods: router.periods.describe(held.expiry),
     sampling: { ...held.sampling },
     trial: { ...held.trial },
     unlisted: { waiting: held.unlisted, full: held.isFullOfUnlisted, skipped: held.unlistedSkipped },

@@ -12,7 +12,6 @@ import { ensure } from '@secagg/protocol';
 import { type LocalSignalTable } from './local-signal';
 import { type IdRange, type ObservationTable } from './observations';
 import { type Reservoir } from './reservoir';
-import { type TrialTable } from './trial';
 import { type WorkerFeatures } from './worker-features';
 
 /** Data that is `published`, or may be, is deleted. Data that is `unused` waits for the next round. */
@@ -26,7 +25,8 @@ export interface Claim {
 
 /** The observations that a round covers: those of its keys within a range of ids. */
 interface Coverage extends IdRange {
-  readonly keys: readonly string[];
+  /** Null in a round with a period, which covers every key. */
+  readonly keys: readonly string[] | null;
   /** The number of shared comparisons in the contribution. */
   readonly comparisons?: number;
 }
@@ -39,7 +39,8 @@ export class Claims {
     /** The tables of precomputed data, which a round claims instead of observations. */
     private readonly precomputed: readonly Pick<LocalSignalTable, 'remove' | 'requeue'>[],
     private readonly features: WorkerFeatures,
-    private readonly trial: Pick<TrialTable, 'settle'>,
+    /** Called in the transaction that deletes a published claim. */
+    private readonly onPublished: (roundKey: string) => void,
   ) {}
 
   /** Returns the ids that a new round may use. The range excludes claimed rows that are not marked yet. */
@@ -112,7 +113,7 @@ export class Claims {
           this.features.notify({ kind: 'returned', roundKey });
         } else {
           for (const table of this.precomputed) table.remove(roundKey);
-          this.trial.settle(roundKey);
+          this.onPublished(roundKey);
           const claimed = 'SELECT total(comparisons) FROM claim WHERE round_key = ?';
           this.database.run(`UPDATE state SET comparisons = comparisons + (${claimed})`, roundKey);
         }

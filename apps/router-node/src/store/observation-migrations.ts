@@ -229,4 +229,20 @@ export const observationMigrations: readonly Migration[] = [
       CREATE TABLE round_summary (cluster TEXT NOT NULL, round INTEGER NOT NULL, body TEXT NOT NULL, PRIMARY KEY (cluster, round));
       CREATE TABLE regression_checkpoint (cluster TEXT PRIMARY KEY, body TEXT NOT NULL);
     `,
+  `
+      -- created_at_ms: when a release with periods first opened the store. is_older: 1 if it has dated all data since before then.
+      -- terms: the policy's terms (JSON), or NULL without periods. claimed_ms, published_ms: the times of the latest such rounds.
+      CREATE TABLE period_state (
+        id INTEGER PRIMARY KEY CHECK (id = 1), created_at_ms INTEGER, is_older INTEGER NOT NULL, terms TEXT,
+        claimed_ms INTEGER NOT NULL DEFAULT 0, published_ms INTEGER NOT NULL DEFAULT 0
+      );
+      INSERT INTO period_state (id, is_older) SELECT 1, catalogue_of IS NOT NULL AND signal_end_ms IS NULL FROM state;
+
+      -- The requests that expired, and when the latest one did.
+      CREATE TABLE expired_count (reason TEXT PRIMARY KEY, requests REAL NOT NULL, at_ms INTEGER NOT NULL) WITHOUT ROWID;
+
+      -- period: what takes effect if a round with a period is published (JSON).
+      ALTER TABLE claim ADD COLUMN round_time_ms INTEGER NOT NULL DEFAULT 0;
+      ALTER TABLE claim ADD COLUMN period TEXT;
+    `,
 ].map((sql, before) => ({ number: before + 1, sql }));

@@ -11,6 +11,7 @@ import { LocalSignalTable } from './local-signal';
 import { LocalVectorTable } from './local-vector';
 import { observationMigrations, OBSERVATIONS_FILE } from './observation-migrations';
 import { ObservationTable } from './observations';
+import { PeriodTable } from './periods';
 import { type RankingIds } from './ranking-ids';
 import { AcceptedBatches, ReportedRequests } from './reported-requests';
 import { Reservoir } from './reservoir';
@@ -48,7 +49,8 @@ export function openObservationTables({ dataDir, cluster = '', hash, groupAccess
   try {
     const sealed = openRowSeal(database, options.sealing);
     const observations = new ObservationTable(database, hash, sealed, options.draw);
-    const catalogue = new Catalogue(database, cluster);
+    const periods = new PeriodTable(database, options.now);
+    const catalogue = new Catalogue(database, cluster, periods);
     const reservoir = new Reservoir(database, observations, catalogue, options.requestsPerRequester);
     const trial = new TrialTable(database, options.rankingIds);
     const features = new WorkerFeatures();
@@ -60,8 +62,15 @@ export function openObservationTables({ dataDir, cluster = '', hash, groupAccess
     const localVector = new LocalVectorTable(database, sealed, cluster);
     const routed = new RoutedRequests(database, observations);
     const requests = new ReportedRequests(database, observations, hash, sealed, routed, features);
-    const { drawRules, now } = options;
-    const pairDraws = new SharedComparisons(database, sealed, { observations, requests, routed }, drawRules, now);
+    const { drawRules } = options;
+    const pairDraws = new SharedComparisons(database, sealed, { observations, requests, routed }, drawRules, () =>
+      periods.stamp(),
+    );
+    const onPublished = (roundKey: string): void => {
+      trial.settle(roundKey);
+      const drawTerms = periods.settle(roundKey);
+      if (drawTerms) pairDraws.learnRound(drawTerms);
+    };
     const readTicket = (id: string, model: string) => options.rankingIds?.read(id, model);
     const renameOthers = (getNewKey: (key: string) => string): void => {
       for (const table of [observations.unsampled, localSignal]) table.rename(getNewKey);
@@ -76,7 +85,8 @@ export function openObservationTables({ dataDir, cluster = '', hash, groupAccess
       trial,
       routed,
       pairDraws,
-      claims: new Claims(database, observations, reservoir, [localSignal, localVector], features, trial),
+      claims: new Claims(database, observations, reservoir, [localSignal, localVector], features, onPublished),
+      periods,
       catalogue,
       requests,
       features,
@@ -101,6 +111,7 @@ class Catalogue {
   constructor(
     private readonly database: Database,
     cluster: string,
+    private readonly periods: Pick<PeriodTable, 'terms'>,
   ) {
     database.transaction(() => {
       // Discard the catalogue if the node has moved to another cluster.
@@ -114,6 +125,16 @@ class Catalogue {
   /** False until the first round, because the node cannot know earlier which keys rounds will list. */
   get isKnown(): boolean {
     return this.keys.size > 0;
+  }
+
+  /** Whether unlisted rows wait in their own quota. With periods they do not, or a false catalogue could empty a node. */
+  get hasQuota(): boolean {
+    return this.isKnown && !this.periods.terms;
+  }
+
+  /** Returns true if the rows of a key enter the sample, and false if they count against the quota of unlisted rows. */
+  admits(key: string): boolean {
+    return !this.hasQuota || this.keys.has(key);
   }
 
   lists(key: string): boolean {

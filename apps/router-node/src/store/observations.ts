@@ -46,6 +46,10 @@ export const CHUNK = 2000;
 /** SQL condition whose argument is a JSON array of ids. */
 const HAS_ID = 'id IN (SELECT value FROM json_each(?))';
 
+/** An SQL query for the waiting rows that arrived before a time. It reads only an index. */
+const selectEarlier = (time: string): string =>
+  `SELECT id FROM observation INDEXED BY observation_by_age WHERE taken_by IS NULL AND received_at_ms < ${time}`;
+
 /**
  * Returns an SQL condition for the rows that a round with these keys may use. Releases before 0.5 accepted requests
  * under the reserved keys. Such rows wait until they expire, because a round would count them as verdicts.
@@ -179,23 +183,49 @@ export class ObservationTable {
    * Returns the waiting observations of these keys that have the lowest draws, in ascending order of draws.
    * @param maxDraw the highest draw to return. Unless it is negative, it does not apply to keys that wait in the
    * quota of unlisted rows.
+   * @param startMs the earliest arrival, in a round with a period. No rows wait in the quota then.
    */
-  ready(keys: readonly string[], limit = -1, afterId = 0, maxDraw = Number.MAX_SAFE_INTEGER): ReadyObservation[] {
+  ready(
+    keys: readonly string[],
+    limit = -1,
+    afterId = 0,
+    maxDraw = Number.MAX_SAFE_INTEGER,
+    startMs?: number,
+  ): ReadyObservation[] {
     const usable = matchUsableRows(keys);
     // Return a single JSON value, which is much cheaper than having the driver return one row per observation.
     const [json] = this.database.get(
       `SELECT json_group_array(json_object('id', id, 'requester', requester)) FROM (
          SELECT id, requester FROM observation INDEXED BY observation_by_key
-         WHERE taken_by IS NULL AND ${usable.sql} AND id > ?3
-           AND (draw <= ?4 OR (?4 >= 0 AND EXISTS (SELECT 1 FROM catalogue) AND key NOT IN (SELECT key FROM catalogue)))
+         WHERE taken_by IS NULL AND ${usable.sql} AND id > ?3 AND (?6 IS NULL OR id NOT IN (${selectEarlier('?6')}))
+           AND (draw <= ?4 OR (?4 >= 0 AND ?6 IS NULL AND EXISTS (SELECT 1 FROM catalogue) AND key NOT IN (SELECT key FROM catalogue)))
          ORDER BY draw LIMIT ?5
        )`,
       ...usable.values,
       afterId,
       maxDraw,
       limit,
+      startMs ?? null,
     ) as [string];
     return JSON.parse(json) as ReadyObservation[];
+  }
+
+  /** Divides the waiting rows above `afterId` into those before a period, and the period's listed and unlisted rows. */
+  countByPeriod(
+    keys: readonly string[],
+    afterId: number,
+    startMs: number,
+  ): Record<'earlier' | 'listed' | 'unlisted', number> {
+    const usable = matchUsableRows(keys);
+    const isEarlier = `id IN (${selectEarlier('?3')})`;
+    const [listed, earlier, all] = this.database.get(
+      `SELECT total(${usable.sql} AND NOT ${isEarlier}), total(${isEarlier}), count(*)
+       FROM observation INDEXED BY observation_by_key WHERE taken_by IS NULL AND id > ?4`,
+      ...usable.values,
+      startMs,
+      afterId,
+    ) as [number, number, number];
+    return { earlier, listed, unlisted: all - earlier - listed };
   }
 
   /**
@@ -223,13 +253,14 @@ export class ObservationTable {
 
   /**
    * Assigns waiting observations to a round, starting at the low end of a range of ids.
-   * @param keys a JSON array of the keys to assign
+   * @param keys a JSON array of the keys to assign, or `null` for every key
    * @returns the highest id that was examined
    */
   claimBatch(keys: string, { after, until }: IdRange, roundKey: string): number {
     const end = this.database.get('SELECT id FROM observation WHERE id > ? ORDER BY id LIMIT 1 OFFSET ?', after, CHUNK);
     const last = Math.min(until, (end?.[0] as number | undefined) ?? until);
-    const usable = matchUsableRows(JSON.parse(keys) as string[]);
+    const listed = JSON.parse(keys) as string[] | null;
+    const usable = listed ? matchUsableRows(listed) : { sql: 'TRUE', values: [] };
     this.database.run(
       `UPDATE observation NOT INDEXED SET taken_by = ?
        WHERE id > ? AND id <= ? AND taken_by IS NULL AND ${usable.sql}`,

@@ -29,7 +29,7 @@ export class Reservoir {
   constructor(
     private readonly database: Database,
     private readonly observations: ObservationTable,
-    private readonly catalogue: { readonly isKnown: boolean },
+    private readonly catalogue: { readonly hasQuota: boolean },
     private readonly requestsPerRequester: number | undefined,
   ) {
     // The index slows down every insert, and only the requester limit needs it.
@@ -50,9 +50,9 @@ export class Reservoir {
     this.threshold = Infinity;
   }
 
-  /** Counts the waiting rows that a round can select. Before the first round, that is all of them. */
+  /** Counts the waiting rows that a round can select. With periods or before the first round, that is all of them. */
   get size(): number {
-    return this.catalogue.isKnown ? this.observations.countListed() : this.observations.counts().waiting;
+    return this.catalogue.hasQuota ? this.observations.countListed() : this.observations.counts().waiting;
   }
 
   /** The number of reports since the last round that are not in the sample. */
@@ -114,7 +114,7 @@ export class Reservoir {
   private findHighest(count: number, offset = 0): [id: number, draw: number][] {
     return this.database.all(
       `SELECT id, draw FROM observation INDEXED BY observation_by_key
-       WHERE taken_by IS NULL ${this.catalogue.isKnown ? 'AND key IN (SELECT key FROM catalogue)' : ''}
+       WHERE taken_by IS NULL ${this.catalogue.hasQuota ? 'AND key IN (SELECT key FROM catalogue)' : ''}
        ORDER BY draw DESC LIMIT ? OFFSET ?`,
       count,
       offset,

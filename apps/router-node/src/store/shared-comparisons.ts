@@ -7,7 +7,7 @@ import { type Database } from '@secagg/journal/sqlite';
 import { type RowSeal } from '@secagg/node-feature/sealed-rows';
 import { type AdmittedDraw, type PairDraws, type RawReport } from '@secagg/node-feature/worker';
 import * as draws from '@secagg/pair-draw';
-import { type RoundConfig, splitSignalKey } from '@secagg/schema';
+import { splitSignalKey } from '@secagg/schema';
 import { drawUniform } from '../secret-random';
 import { type ObservationTable } from './observations';
 import { COIN_RANGE } from './ranking-ids';
@@ -83,9 +83,9 @@ export class SharedComparisons implements PairDraws {
     this.update((ledger) => draws.resumeLedger(ledger, maxUsd));
   }
 
-  /** Records a verified round, in the transaction of its claim. */
-  learnRound(config: RoundConfig, usesSignals: boolean): void {
-    this.save({ ...this.load(), round: draws.describeRound(config, usesSignals, this.now()) });
+  /** Records a verified round, in the transaction of its claim or, with periods, of its publication. */
+  learnRound(round: draws.RoundFacts): void {
+    this.save({ ...this.load(), round });
   }
 
   describe(): ReturnType<PairDraws['describe']> {

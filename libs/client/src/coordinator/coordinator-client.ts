@@ -182,7 +182,7 @@ export class CoordinatorClient extends PartyClient {
   /** Waits for a round with a number greater than `after` to open for contributions. */
   async openRound(
     cluster: string,
-    query: { after: number; router: string; waitMs: number; declines?: string },
+    query: { after: number; router: string; waitMs: number; declines?: string; mark_ms?: number },
     call?: CallOptions,
   ): Promise<OpenRound | undefined> {
     return (await this.poll(openRoundMessage, `${clusterPath(cluster)}/rounds/open`, query, call))?.value;

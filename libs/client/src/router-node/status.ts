@@ -110,6 +110,18 @@ export const routerNodeStatusSchema = z.looseObject({
    * exhausted, so that new ones are discarded. `skipped` counts those discarded since the node started.
    */
   unlisted: z.looseObject({ waiting: z.int().min(0), full: z.boolean(), skipped: z.int().min(0) }).optional(),
+  /** Present if the cluster has periods. */
+  periods: z
+    .looseObject({
+      min_ms: z.int().min(1),
+      mark: z.string().describe('the earliest start of a period that the node accepts'),
+      is_retention_too_short: z.boolean(),
+      expired: z
+        .record(z.string(), z.number())
+        .describe('the requests that no round will count, by reason, since periods began'),
+      last_expired_at: z.string().nullable(),
+    })
+    .optional(),
   /** The latest rounds, newest first. */
   participations: z.array(participationSchema),
   /** The most recent round that the node declined to join, with the reason. */

@@ -60,6 +60,7 @@ export function noteVectorOutcome(
 export function noteOutcome(state: CoordinatorState, round: RoundState): void {
   const { cluster, round: number } = round.verified.config;
   noteExact(state, round);
+  notePeriod(state, round);
   const before = pastRounds(state, cluster);
   if (number < before.ended || !isFinished(round)) return;
   const why = getFruitlessReason(round);
@@ -89,6 +90,14 @@ function describeAbort(round: RoundState, before: PastRounds): Pick<PastRounds, 
   const contributions = Math.min(round.headers.length, limit);
   const followsFailure = before.why === 'no_decision';
   return { aborted: { atMs: round.decidedAtMs ?? deadlineMs, contributions, followsFailure } };
+}
+
+function notePeriod(state: CoordinatorState, round: RoundState): void {
+  const { cluster, start_ms: startMs, round_time_ms: endMs } = round.verified.config;
+  const before = pastRounds(state, cluster);
+  const { participants } = countParticipants(round);
+  if (startMs !== undefined && participants !== undefined && endMs > (before.period?.endMs ?? 0))
+    state.pastRounds.set(cluster, { ...before, period: { endMs, participants } });
 }
 
 function noteExact(state: CoordinatorState, { phase, verified: { config } }: RoundState): void {

@@ -164,6 +164,8 @@ export interface PastRounds {
   readonly exact?: ExactRound;
   /** Present if a sampled round has been announced. */
   readonly sampled?: SampledRounds;
+  /** The latest published round that had a period. */
+  readonly period?: { readonly endMs: number; readonly participants: number };
   /** The highest finished round. */
   readonly ended: number;
   /**

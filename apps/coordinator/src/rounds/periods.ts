@@ -1,0 +1,90 @@
+/**
+ * Chooses the period of a cluster's next round from the marks that its nodes report (docs/reference/rounds.md,
+ * "Periods"). The marks are only hints: a wrong choice makes nodes decline the round, and never weakens privacy.
+ */
+import { type CoordinatorState, type FleetView, pastRounds } from '@secagg/protocol';
+import { getPeriodMinimum } from '@secagg/protocol/internal';
+import { type ClusterPolicy, SecaggError } from '@secagg/schema';
+import { type ClusterPlan } from '../cluster-config';
+import { eligibleRouters } from '../fleet/routers';
+import { isFinal } from './live-rounds';
+
+/** The longest delay of a round for the sake of nodes that it does not need. */
+const MAX_WAIT_MS = 600_000;
+/** The time that nodes get to reconnect if a round is overdue when the coordinator starts. */
+const RECONNECT_MS = 45_000;
+
+export type Marks = ReadonlyMap<string, number>;
+
+export interface NextPeriod {
+  readonly startMs: number;
+  /** The earliest time of the round. */
+  readonly dueMs: number;
+  /** The routers whose marks allow the start. */
+  readonly routers: readonly string[];
+  /** The number of routers that a scheduled round waits for, and for how long. */
+  readonly expected: number;
+  readonly maxWaitMs: number;
+}
+
+const findPolicy = ({ policy }: FleetView, plan: ClusterPlan): ClusterPolicy | undefined =>
+  policy.clusters.find(({ cluster }) => cluster === plan.cluster);
+
+export const hasPeriods = (view: FleetView, plan: ClusterPlan): boolean =>
+  findPolicy(view, plan)?.periods !== undefined;
+
+/** Raises a plan's minimum to what periods require, so that the plan follows the roster without a reload. */
+export function withPeriodMinimum(view: FleetView, plan: ClusterPlan): ClusterPlan {
+  const policy = findPolicy(view, plan);
+  const minimum = policy?.periods ? getPeriodMinimum(view, policy) : 0;
+  return minimum > plan.minParticipantsPerGroup ? { ...plan, minParticipantsPerGroup: minimum } : plan;
+}
+
+/** Returns the next period, or undefined if the cluster has no periods or too few routers have reported a mark. */
+export function findNextPeriod(state: CoordinatorState, plan: ClusterPlan, marks: Marks): NextPeriod | undefined {
+  const minMs = findPolicy(state.view, plan)?.periods?.min_ms;
+  if (minMs === undefined) return undefined;
+  const eligible = eligibleRouters(state.view, plan.cluster);
+  const sorted = eligible.flatMap((router) => marks.get(router) ?? []).sort((a, b) => a - b);
+  const neededMs = sorted.at(withPeriodMinimum(state.view, plan).minParticipantsPerGroup - 1);
+  if (neededMs === undefined) return undefined;
+  const { period: last } = pastRounds(state, plan.cluster);
+  const inProgress = [...state.rounds.values()].flatMap(({ phase, verified: { config } }) =>
+    config.cluster === plan.cluster && !isFinal(phase) ? config.round_time_ms : [],
+  );
+  const consumedMs = Math.max(last?.endMs ?? 0, ...inProgress);
+  const maxWaitMs = Math.min(MAX_WAIT_MS, minMs);
+  // Nodes that were created together have slightly different marks. The earliest start would exclude a quarter of them.
+  const startMs =
+    neededMs <= consumedMs ? consumedMs : Math.max(...sorted.filter((markMs) => markMs < neededMs + maxWaitMs));
+  const routers = eligible.filter((router) => (marks.get(router) ?? Infinity) <= startMs);
+  const declining = sorted.length - routers.length;
+  const expected = Math.min(Math.max(last?.participants ?? Infinity, routers.length), eligible.length - declining);
+  return { startMs, dueMs: startMs + minMs, routers, expected, maxWaitMs };
+}
+
+/** Returns until when a round that is due at `dueMs` waits for absent routers, which would lose their period. */
+export const findWaitEnd = ({ maxWaitMs }: NextPeriod, dueMs: number, startedAtMs: number): number =>
+  Math.max(dueMs + maxWaitMs, startedAtMs + Math.min(maxWaitMs, RECONNECT_MS));
+
+/**
+ * Returns the start of a round that is announced now, or undefined if the cluster has no periods.
+ * @throws SecaggError `insufficient_participants`, or `policy` with `availableAtMs` if the period is still too short
+ */
+export function requireStart(
+  state: CoordinatorState,
+  plan: ClusterPlan,
+  marks: Marks,
+  nowMs: number,
+): number | undefined {
+  if (!hasPeriods(state.view, plan)) return undefined;
+  const period = findNextPeriod(state, plan, marks);
+  if (!period) {
+    const needed = withPeriodMinimum(state.view, plan).minParticipantsPerGroup;
+    const problem = `a round with a period needs ${needed} connected routers, got ${marks.size}; start or upgrade the other nodes`;
+    throw new SecaggError('insufficient_participants', problem);
+  }
+  if (nowMs >= period.dueMs) return period.startMs;
+  const problem = `the current period is still shorter than the policy requires; the next round is due at ${new Date(period.dueMs).toISOString()}`;
+  throw new SecaggError('policy', problem, { check: 'period.length', availableAtMs: period.dueMs });
+}
