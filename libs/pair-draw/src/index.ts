@@ -6,6 +6,7 @@ export {
   createLedger,
   DAILY_LIMIT_FACTOR,
   describeRound,
+  type RoundFacts,
   type DrawOutcome,
   type DrawState,
   findWatchedPair,

@@ -15,7 +15,8 @@ import { checkVerifiedInputs, getMagnitude, max, sumSquares } from './verified-i
 // Runs the checks that come before the epoch certificate is verified: the signer and the signature.
 export function openAnnouncement(documents, bytes) {
   const [config, signed] = parseSigned('announcement', bytes, 'announcement');
-  const version = config.privacy.sampling_ppm === undefined ? 1 : 2;
+  const baseVersion = config.privacy.sampling_ppm === undefined ? 1 : 2;
+  const version = 'start_ms' in config || 'input' in config.layout ? 3 : baseVersion;
   check(config.v === version, 'invalid', `announcement.v: expected ${version}, got ${config.v}`);
   const { policy, roster } = documents;
   const coordinator = partyInRole(documents, config.coordinator, 'coordinator', config.round_time_ms);
@@ -44,6 +45,10 @@ export function checkAnnouncement(documents, epoch, config) {
     'policy or roster version does not match the transcript',
   );
   checkPolicy((policy.protocol_versions ?? [1]).includes(config.v), 'protocol version is not allowed by the policy');
+  checkPolicy(
+    config.privacy.sampling_ppm === undefined || policy.protocol_versions.includes(2),
+    'sampled rounds require protocol version 2',
+  );
   checkPolicy(policy.suites.includes(config.suite), 'suite');
   checkPolicy(config.round_time_ms <= config.send_from_ms && config.send_from_ms < config.deadline_ms, 'times');
   checkPolicy(config.deadline_ms <= epoch.not_after_ms, 'deadline is after the epoch expires');

@@ -8,7 +8,7 @@ import { type Warning } from '@secagg/node-feature/warning';
 import { type AnnouncedRound } from '@secagg/protocol';
 import { getSampling, PPM } from '@secagg/protocol/internal';
 import { encodeObservation, encodeVector, getVectorShape, type RoundConfig, type VectorLayout } from '@secagg/schema';
-import { encodeAndReport, isWatchKey, TRIAL_SAMPLING_PPM } from '@secagg/schema/internal';
+import { encodeAndReport, isWatchKey, selectPairs, sumPairs, TRIAL_SAMPLING_PPM } from '@secagg/schema/internal';
 import { type ObservationTables } from '../store/observation-tables';
 import { type ExpiredCounts } from '../store/periods';
 import { findMaxTrialDraw } from '../store/trial';
@@ -63,14 +63,60 @@ export function chooseData(
   { config }: Pick<AnnouncedRound, 'config'>,
   rules: SelectionLimits,
 ): ChosenData {
-  const { layout, privacy, start_ms: startMs } = config;
-  tables.periods.checkUnclaimed(config);
+  const { layout, privacy } = config;
   if (layout.vector) return chooseVector(tables, layout.vector, config.round, rules);
   // A sampled round takes only requests that the node drew, and proofs and histograms need each request's own values.
   const takesSignals = privacy.sampling_ppm === undefined && !config.verified_inputs && layout.input !== 'requests';
+  if (config.start_ms !== undefined) return choosePeriod(tables, config, config.start_ms, takesSignals, rules);
   const isSameUnit = tables.localSignal.scope.isPerRequest === (privacy.unit === 'request');
   if (takesSignals && isSameUnit && tables.localSignal.hasData(layout))
     return chooseSignals(tables, config, rules.nowMs);
+  return chooseObservations(tables, config, rules);
+}
+
+/** Uses only what has arrived since `startMs`, but claims everything, so that no backlog remains for a later round. */
+function choosePeriod(
+  tables: Tables,
+  config: RoundConfig,
+  startMs: number,
+  takesSignals: boolean,
+  rules: SelectionLimits,
+): ChosenData {
+  const { localSignal, claims, observations, periods } = tables;
+  periods.checkUnclaimed(config);
+  const { totals, earlier } = localSignal.sumPeriod(startMs);
+  if (!totals || !takesSignals) {
+    const data = chooseObservations(tables, config, rules);
+    const missed = earlier + (data.expired?.missed_period ?? 0);
+    return {
+      ...data,
+      expired: { ...data.expired, missed_period: missed, displaced: totals ? sumPairs(totals, 'requests') : 0 },
+      take: (roundKey) => {
+        data.take(roundKey);
+        localSignal.takeAll(roundKey);
+      },
+    };
+  }
+  const { vector, report } = encodeAndReport(config, totals, systemRandom);
+  const range = claims.findUnclaimedRange();
+  const rows = observations.countByPeriod([], range.after, startMs);
+  const unlisted = sumPairs(selectPairs(totals, config.layout, false), 'requests');
+  return {
+    vector,
+    observations: 0,
+    usesSignals: true,
+    expired: { missed_period: earlier + rows.earlier, unlisted, displaced: rows.unlisted },
+    take: (roundKey) => {
+      claims.put({ roundKey, observations: 0 }, { ...range, keys: null });
+      tables.trial.claim(roundKey, rules.nowMs);
+      localSignal.takeAll(roundKey);
+      localSignal.records.putRound(roundKey, report, rules.nowMs);
+    },
+  };
+}
+
+function chooseObservations(tables: Tables, config: RoundConfig, rules: SelectionLimits): ChosenData {
+  const { layout, privacy, start_ms: startMs } = config;
   const range = tables.claims.findUnclaimedRange();
   const announced = getSampling(config);
   // The node checks a round against the rate that it declares, which a high `scoredShare` would exceed.

@@ -18,8 +18,9 @@ import {
   sumRouterSignal,
 } from '@secagg/schema/internal';
 import { type ObservationTables } from '../store/observation-tables';
+import { checkPeriodTerms } from './check-period-terms';
 
-type Tables = Pick<ObservationTables, 'localSignal' | 'catalogue' | 'durably'>;
+type Tables = Pick<ObservationTables, 'localSignal' | 'catalogue' | 'periods' | 'durably' | 'transaction'>;
 
 interface SignalRules extends SignalDeclarations {
   readonly aliases: Aliases;
@@ -50,6 +51,7 @@ export function acceptSignal(tables: Tables, body: Uint8Array, rules: SignalRule
   if (isDisjoint) checkPeriod(signal, rules, previous, nowMs);
 
   const reported = scope.isPerRequest ? sumDeclared(signal, rules) : sumRouterSignal(signal);
+  checkPeriodTerms(tables, signal, reported, nowMs);
   const totals = admitPairs(tables, reported, rules);
   const endMs = Date.parse(signal.timestamp);
   const startMs = signal.period_start === undefined ? undefined : Date.parse(signal.period_start);
@@ -87,15 +89,15 @@ function admitPairs({ localSignal, catalogue }: Tables, totals: SignalTotals, ru
   if (sumPairs(stored, 'requests') + sumPairs(totals, 'requests') > MAX_WAITING_REQUESTS)
     throw new SecaggError('too_large', `the waiting signals have too many requests (limit: ${MAX_WAITING_REQUESTS})`);
   const waiting = Object.keys(stored.pairs);
-  const unlisted = new Set(waiting.filter((key) => !catalogue.lists(key)));
+  const unlisted = new Set(waiting.filter((key) => !catalogue.admits(key)));
   const admitted = addTotals([totals], (given) => {
     const key = aliasedKey(rules.aliases, given);
     if (isWatchKey(key)) return undefined;
-    if (catalogue.lists(key)) return key;
+    if (catalogue.admits(key)) return key;
     if (unlisted.size < rules.maxUnlistedObservations) unlisted.add(key);
     return unlisted.has(key) ? key : undefined;
   });
-  if (!catalogue.isKnown && new Set([...waiting, ...Object.keys(admitted.pairs)]).size > MAX_LAYOUT_KEYS)
+  if (!catalogue.hasQuota && new Set([...waiting, ...Object.keys(admitted.pairs)]).size > MAX_LAYOUT_KEYS)
     throw new SecaggError('too_large', `the waiting signals have too many keys (limit: ${MAX_LAYOUT_KEYS})`);
   return admitted;
 }

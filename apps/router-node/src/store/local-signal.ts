@@ -1,6 +1,7 @@
 /**
  * Stores the totals of precomputed signals. One row has the signals since the last round. Further rows have the pairs
- * that rounds did not list, until they expire, and the totals that rounds have claimed.
+ * that rounds did not list, until they expire, and the totals that rounds have claimed. With periods, each row has
+ * the signals that arrived within a short time, and a round claims every row unchanged.
  */
 import { createHash } from 'node:crypto';
 import { type Database, type SqlValue } from '@secagg/journal/sqlite';
@@ -17,6 +18,7 @@ import {
   sumRequestSignal,
   sumRouterSignal,
 } from '@secagg/schema/internal';
+import { type PeriodTable, PERIOD_STEPS } from './periods';
 import { SignalRecords } from './signal-records';
 
 /** The totals of one or more consecutive signals. */
@@ -24,6 +26,8 @@ export interface SignalBatch extends SignalTotals {
   /** The batch has no request of a signal that ended by this time. Undefined if it may have any earlier request. */
   readonly startMs?: number | undefined;
   readonly endMs: number;
+  /** When the batch's first signal arrived. Undefined in the rows of earlier releases. */
+  readonly arrivedAtMs?: number | undefined;
 }
 
 interface Row extends SignalBatch {
@@ -49,9 +53,13 @@ const RETENTION_STEPS = 7;
 const hashCatalogue = ({ keys }: Catalogue): string => createHash('sha256').update(keys.join('\n')).digest('hex');
 const countRequests = (rows: readonly Row[]): number => rows.reduce((sum, row) => sum + sumPairs(row, 'requests'), 0);
 
+/** The unlisted pairs that a round without a period left behind are older than any period. */
+const isInPeriod = (row: Row, startMs: number): boolean => row.unlistedIn === null && (row.arrivedAtMs ?? 0) >= startMs;
+
 const merge = (batches: readonly SignalBatch[]): SignalBatch => ({
   ...addTotals(batches),
   startMs: batches[0].startMs,
+  arrivedAtMs: batches[0].arrivedAtMs,
   endMs: Math.max(...batches.map(({ endMs }) => endMs)),
 });
 
@@ -72,6 +80,7 @@ export class LocalSignalTable {
     private readonly database: Database,
     private readonly sealed: RowSeal,
     readonly scope: SignalScope,
+    private readonly periods: PeriodTable,
   ) {
     this.records = new SignalRecords(database, sealed);
   }
@@ -90,11 +99,15 @@ export class LocalSignalTable {
   }
 
   add(batch: SignalBatch, nowMs: number): void {
-    const replaced = this.read().filter((row) => this.supersedes(batch, row));
+    const { terms, claimedMs } = this.periods;
+    const arrivedAtMs = this.periods.stamp();
+    const openSinceMs = terms ? Math.max(claimedMs, arrivedAtMs - terms.minMs / PERIOD_STEPS) : 0;
+    const rows = this.read();
+    const replaced = rows.filter((row) => this.supersedes(batch, row));
     this.delete(replaced);
-    const pending = this.read().filter((row) => row.unlistedIn === null);
+    const pending = rows.filter((row) => !replaced.includes(row) && isInPeriod(row, openSinceMs));
     this.delete(pending);
-    this.insert(merge([...pending, batch]));
+    this.insert(merge([...pending, { ...batch, arrivedAtMs }]));
     this.records.count('replaced', countRequests(replaced), nowMs);
   }
 
@@ -141,6 +154,21 @@ export class LocalSignalTable {
     }
   }
 
+  /** Returns the totals of the signals that have arrived since `startMs`, if any, and the number of earlier requests. */
+  sumPeriod(startMs: number): { totals: SignalTotals | undefined; earlier: number } {
+    const rows = this.read();
+    const current = rows.filter((row) => isInPeriod(row, startMs));
+    return {
+      totals: current.length > 0 ? addTotals(current) : undefined,
+      earlier: countRequests(rows) - countRequests(current),
+    };
+  }
+
+  /** Claims every waiting row for a round with a period. */
+  takeAll(roundKey: string): void {
+    this.database.run('UPDATE local_signal SET taken_by = ? WHERE taken_by IS NULL', roundKey);
+  }
+
   remove(roundKey: string): void {
     this.database.run('DELETE FROM local_signal WHERE taken_by = ?', roundKey);
   }
@@ -169,9 +197,12 @@ export class LocalSignalTable {
 
   /** Deletes the expired pairs, and the signals that were accepted for another cluster or privacy unit. */
   dropExpired(nowMs: number): void {
+    const { periods } = this;
+    const getSinceMs = (row: Row): number => row.sinceMs ?? (periods.terms && row.arrivedAtMs) ?? Infinity;
     const expired = this.readAll(null).filter(
-      (row) => !this.isInScope(row) || (row.sinceMs ?? Infinity) < nowMs - this.scope.retentionMs,
+      (row) => !this.isInScope(row) || getSinceMs(row) < nowMs - this.scope.retentionMs,
     );
+    if (periods.terms) periods.countExpired({ retention: countRequests(expired) });
     this.delete(expired);
     this.records.count('discarded', countRequests(expired), nowMs);
   }
@@ -208,10 +239,17 @@ export class LocalSignalTable {
     });
   }
 
-  private insert({ pairs, bounds, startMs, endMs }: SignalBatch, columns: Record<string, SqlValue> = {}): void {
+  private insert(
+    { pairs, bounds, startMs, endMs, arrivedAtMs }: SignalBatch,
+    columns: Record<string, SqlValue> = {},
+  ): void {
     const { cluster, isPerRequest } = this.scope;
     const id = nextId(this.database, 'local_signal');
-    const body = this.sealed.seal(JSON.stringify({ cluster, pairs, bounds, startMs, endMs }), 'local_signal', id);
+    const body = this.sealed.seal(
+      JSON.stringify({ cluster, pairs, bounds, startMs, endMs, arrivedAtMs }),
+      'local_signal',
+      id,
+    );
     this.database.insert('local_signal', { id, body, is_per_request: Number(isPerRequest), ...columns });
   }
 

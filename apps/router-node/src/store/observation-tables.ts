@@ -54,11 +54,16 @@ export function openObservationTables({ dataDir, cluster = '', hash, groupAccess
     const reservoir = new Reservoir(database, observations, catalogue, options.requestsPerRequester);
     const trial = new TrialTable(database, options.rankingIds);
     const features = new WorkerFeatures();
-    const localSignal = new LocalSignalTable(database, sealed, {
-      cluster,
-      isPerRequest: (options.privacyUnit ?? 'request') === 'request',
-      retentionMs: (options.observationRetentionHours ?? 168) * HOUR_MS,
-    });
+    const localSignal = new LocalSignalTable(
+      database,
+      sealed,
+      {
+        cluster,
+        isPerRequest: (options.privacyUnit ?? 'request') === 'request',
+        retentionMs: (options.observationRetentionHours ?? 168) * HOUR_MS,
+      },
+      periods,
+    );
     const localVector = new LocalVectorTable(database, sealed, cluster);
     const routed = new RoutedRequests(database, observations);
     const requests = new ReportedRequests(database, observations, hash, sealed, routed, features);

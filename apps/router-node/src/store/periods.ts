@@ -5,6 +5,9 @@ import { checkMark } from '@secagg/protocol/internal';
 import { type RoundConfig } from '@secagg/schema';
 import { type SignedLayout } from '@secagg/schema/internal';
 
+/** Signals are dated to this fraction of the shortest period, which limits the number of rows. */
+export const PERIOD_STEPS = 60;
+
 /** The part of the cluster's policy that the store needs before a round. */
 export interface PeriodTerms {
   readonly minMs: number;

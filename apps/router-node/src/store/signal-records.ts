@@ -13,6 +13,8 @@ interface Records {
   replaced: number;
   /** The end of the latest signal that a round has claimed and not returned. */
   claimedUntilMs: number;
+  /** The end of the latest signal that was rejected because it may span more than a period. */
+  overlongEndMs: number;
 }
 
 /** The status reports an event for this long. */

@@ -15,6 +15,7 @@ import { type FleetKind, fleetTerms, isVerified } from '@secagg/testbed/crashes/
 import { createEmptyFixture, retryUntil, fetchStatus, subject, type Fixture } from '@secagg/testbed/crashes/fixture';
 import { UnsafeDraw } from '@secagg/sandbox/random';
 import { InputAttacks } from './input-attacks';
+import { periodScenes } from './periods';
 import { scenes } from './scenes';
 import { type Stage } from './stage';
 
@@ -57,6 +58,8 @@ export interface ScenarioResult {
 
 export async function runScenario(stage: Stage): Promise<ScenarioResult> {
   const { workload, chaos, platform } = stage;
+  const periodScene = periodScenes[workload.scene ?? ''];
+  if (periodScene) return periodScene(stage).then(() => ({ rounds: {}, epochChanges: 0 }));
   const fixture = createFixture(stage);
   const { subjects, problems, rounds, backlog, draw, fleet } = fixture;
   await Promise.all([...subjects.values()].map((service) => service.start()));

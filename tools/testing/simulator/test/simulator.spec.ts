@@ -56,6 +56,19 @@ describe('the simulator', () => {
     expect(await run('--seed', '110', '--scene', 'days-off')).toMatchObject({ failures: 0, output: '' });
   }, 600_000);
 
+  it.each([
+    ['lets a coordinator isolate a router without periods', 'isolation-without-periods'],
+    ['prevents the same attacks with periods', 'isolation'],
+    ['accounts for every observation with periods and faults', 'period-faults'],
+    ['publishes every period through restarts and aborts', 'period-schedule'],
+  ])(
+    '%s',
+    async (_, scene) => {
+      expect(await run('--seed', '1', '--scene', scene)).toMatchObject({ failures: 0, output: '' });
+    },
+    600_000,
+  );
+
   it('passes when the fleet changes in every round', async () => {
     expect(await run('--seed', '3', '--changes', '4')).toMatchObject({ failures: 0, output: '' });
   }, 600_000);

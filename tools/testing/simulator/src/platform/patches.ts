@@ -22,6 +22,10 @@ export function applyPatches(workspace: string, patches: readonly Patch[]): Map<
   return sources;
 }
 
+const ANNOUNCER = 'libs/protocol/src/core/coordinator/announce-round.ts';
+const importTampering = (depth: number): string =>
+  `require('${'../'.repeat(depth)}tools/testing/simulator/src/periods/tampering').tampering.plan`;
+
 /** The patches that every simulation needs. */
 export const hooks: readonly Patch[] = [
   // Let the simulator kill the process at crash points.
@@ -40,6 +44,18 @@ export const hooks: readonly Patch[] = [
     file: 'libs/protocol/src/core/member/vote.ts',
     find: 'signDocument(reportMessage, round.config.fleet, body,',
     replace: `signDocument(reportMessage, round.config.fleet, require('simulator/hooks').filterReport(body, opened),`,
+  },
+  // Let a malicious coordinator announce any round.
+  {
+    file: 'apps/coordinator/src/rounds/start-rounds.ts',
+    find: '= requireStart(',
+    replace: `= ${importTampering(4)} ? undefined : requireStart(`,
+  },
+  { file: ANNOUNCER, find: 'planLayout(plan)', replace: `planLayout(Object.assign(plan, ${importTampering(5)}))` },
+  {
+    file: ANNOUNCER,
+    find: 'return verifyAnnouncement(',
+    replace: `return (${importTampering(5)} ? require('../round/verified-round').deriveRound : verifyAnnouncement)(`,
   },
   // Enlarge the cache, because all parties share one process and each rereads the fleet documents on startup.
   { file: 'libs/protocol/src/core/fleet/fleet-view.ts', find: 'KNOWN_VIEWS = 3;', replace: 'KNOWN_VIEWS = 64;' },

@@ -1,0 +1,115 @@
+/** A coordinator tries to publish one router's own totals. Every attack must succeed without periods, and fail with them. */
+import { setTimeout as pause } from 'node:timers/promises';
+import { type RoundPlan } from '@secagg/protocol';
+import { defaultFields } from '@secagg/schema';
+import { buildSignedFields, createSignedLayout } from '@secagg/schema/internal';
+import { BATCH, type PeriodFleet, type PublishedCounts, ROUTERS } from '@secagg/testbed/periods/period-fleet';
+import { type Stage } from '../stage';
+import { PERIOD_MS, startFleet } from './start-fleet';
+import { tampering } from './tampering';
+
+const VICTIM = ROUTERS[5];
+const OTHERS = ROUTERS.slice(0, 5);
+const SETTLE_MS = 10_000;
+const UNREACHABLE_MINIMUM = { minParticipantsPerGroup: 7, maxParticipants: 7 };
+
+interface Attacker {
+  readonly fleet: PeriodFleet;
+  readonly lose: Stage['lose'];
+  readonly hasPeriods: boolean;
+  /** Runs a round whose period, if the fleet has periods, starts at the last publication unless `plan` changes it. */
+  readonly announce: (plan?: Partial<RoundPlan>) => Promise<PublishedCounts | undefined>;
+}
+type Attack = (attacker: Attacker) => Promise<PublishedCounts | undefined>;
+
+/** Publishes a round without the victim, which then has the only backlog. */
+async function dropUpload({ fleet, lose, announce }: Attacker): Promise<PublishedCounts | undefined> {
+  await fleet.report();
+  const deliver = lose({ messages: ['POST contributions'], from: [VICTIM] });
+  const result = await announce();
+  deliver();
+  await fleet.callNode(
+    VICTIM,
+    'recover its data',
+    async (client) => (await client.status()).observations.taken === 0 || undefined,
+  );
+  return result;
+}
+
+const attacks: Record<string, Attack> = {
+  async 'a dropped upload'(attacker) {
+    await dropUpload(attacker);
+    await pause(PERIOD_MS);
+    return attacker.announce();
+  },
+  async 'an overlapping period'(attacker) {
+    const first = await dropUpload(attacker);
+    return attacker.announce({ startMs: first?.config.start_ms });
+  },
+  async 'a short period'({ fleet, announce }) {
+    await announce();
+    await fleet.report([VICTIM]);
+    return announce();
+  },
+  async 'an abort that only the victim sees'({ fleet, lose, announce }) {
+    await fleet.report();
+    const reveal = lose({ messages: ['GET rounds', 'GET latest', 'GET decision'], from: OTHERS });
+    await announce(UNREACHABLE_MINIMUM);
+    return announce().finally(reveal);
+  },
+  async 'a false catalogue'({ fleet, announce }) {
+    await fleet.kill([VICTIM]);
+    await announce({ keys: ['none:none'], ...UNREACHABLE_MINIMUM });
+    await fleet.start([VICTIM]);
+    // The first batch fills the quota of unlisted rows.
+    await fleet.report(ROUTERS, 'other');
+    await fleet.report();
+    return announce();
+  },
+  async 'a chosen bound'({ fleet, hasPeriods, announce }) {
+    for (const id of ROUTERS) {
+      const signal = {
+        schema_version: 1 as const,
+        aggregation_round: 1,
+        participant_count: 1,
+        cluster_hash: fleet.cluster,
+        period_start: new Date(Date.now() - 1000).toISOString(),
+        timestamp: new Date().toISOString(),
+        request_bounds: { latency_s: id === VICTIM ? 30 : 60 },
+        reward_signals: { [`${id}:chat`]: { total_samples: BATCH, success_rate: 1, avg_latency: 1 } },
+      };
+      await fleet.callNode(id, 'accept a signal', (client) => client.putSignal(signal).then(() => true));
+    }
+    const bound = { latencyBoundSeconds: 30 };
+    const signed = buildSignedFields(createSignedLayout({ input: 'signals', ...bound }));
+    return announce({ fields: hasPeriods ? signed : defaultFields({ latencySamples: true, ...bound }) });
+  },
+};
+
+const isVictimAlone = (counts: readonly number[]): boolean =>
+  counts.every((count, i) => count > 0 === (ROUTERS[i] === VICTIM));
+
+export async function runIsolation(stage: Stage, hasPeriods: boolean): Promise<void> {
+  const fleet = await startFleet(stage, { hasPeriods, node: { maxUnlistedObservations: BATCH } });
+  let publishedMs = (await fleet.runRound())?.config.round_time_ms;
+  const announce: Attacker['announce'] = async (plan) => {
+    tampering.plan = { startMs: hasPeriods ? publishedMs : undefined, ...plan };
+    const result = await fleet.runRound().finally(() => (tampering.plan = undefined));
+    publishedMs = result?.config.round_time_ms ?? publishedMs;
+    await pause(SETTLE_MS);
+    return result;
+  };
+  for (const [name, attack] of Object.entries(attacks)) {
+    await pause(PERIOD_MS);
+    const result = await attack({ fleet, lose: stage.lose, hasPeriods, announce });
+    const isIsolated = result !== undefined && [result.requests, result.latencies].some(isVictimAlone);
+    const outcome = `${name} ${isIsolated ? 'isolated' : 'did not isolate'} the victim: ${result?.latencies.join() ?? 'no result'}`;
+    if (isIsolated === hasPeriods) stage.fail(outcome);
+    else stage.logProgress(outcome);
+    await pause(PERIOD_MS);
+    await fleet.report();
+    const honest = await announce();
+    if (!honest?.requests.every((count) => count >= BATCH))
+      stage.fail(`after ${name}, an honest round lacks the requests of some routers`);
+  }
+}

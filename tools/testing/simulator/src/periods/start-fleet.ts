@@ -1,0 +1,25 @@
+import { PeriodFleet } from '@secagg/testbed/periods/period-fleet';
+import { type Stage } from '../stage';
+
+export const PERIOD_MS = 120_000;
+
+interface FleetOptions {
+  readonly hasPeriods?: boolean;
+  readonly hasFaults?: boolean;
+  readonly plan?: object;
+  readonly node?: object;
+}
+
+export async function startFleet(
+  stage: Stage,
+  { hasPeriods = true, hasFaults, plan, node }: FleetOptions,
+): Promise<PeriodFleet> {
+  if (!hasFaults) stage.chaos.calm();
+  const fleet = new PeriodFleet(stage.folder, stage.urlOf('coordinator'), hasPeriods ? PERIOD_MS : undefined);
+  for (const [name, file] of fleet.writeConfigs(plan, node)) {
+    if (!hasFaults) stage.chaos.setClock(name, 0);
+    fleet.subjects.set(name, stage.add(name, name === 'coordinator' ? name : 'router-node', file));
+  }
+  await fleet.start();
+  return fleet;
+}

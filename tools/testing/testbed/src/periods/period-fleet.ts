@@ -1,0 +1,188 @@
+/**
+ * Drives six nodes and a coordinator, real or simulated, to test periods. Rounds have no noise and each router reports
+ * its own model, so that a result shows exactly what each router contributed.
+ */
+import { CoordinatorClient, RouterNodeClient } from '@secagg/client';
+import { auditTranscript, clusterTerms } from '@secagg/protocol';
+import { DAY_MS, TrialFleetDirectory } from '@secagg/sandbox/fleet';
+import { sum } from '@secagg/sandbox/statistics';
+import { type PartyId, type RoundConfig, roundConfigMessage, type RoundOverrides, SecaggError } from '@secagg/schema';
+import { createSignedLayout } from '@secagg/schema/internal';
+import { isSettled, retryUntil, type Subject } from '../crashes/fixture';
+
+export const ROUTERS = Array.from({ length: 6 }, (_, i) => `router-${i}`);
+/** The number of requests in a batch. */
+export const BATCH = 10;
+const LIMIT_MS = 600_000;
+const ONCE = { attempts: 1, timeoutMs: 10_000 };
+
+export interface PublishedCounts {
+  readonly config: RoundConfig;
+  /** The requests of each router, and those among them that have a latency. */
+  readonly requests: readonly number[];
+  readonly latencies: readonly number[];
+}
+
+export class PeriodFleet extends TrialFleetDirectory {
+  readonly subjects = new Map<string, Subject>();
+  private readonly operator = this.enrol('operator', ['operator']);
+  private readonly acknowledged = new Map<string, number>();
+  private readonly clients = new Map<string, RouterNodeClient>();
+  readonly api: CoordinatorClient;
+
+  constructor(
+    folder: string,
+    private readonly url: string,
+    periodMs: number | undefined,
+  ) {
+    super({ name: 'periods', folder, lifetimeMs: 90 * DAY_MS });
+    this.api = new CoordinatorClient({ url, ...ONCE });
+    this.enrol('coordinator', ['coordinator']);
+    for (const id of ROUTERS) {
+      this.enrol(id, ['router', 'committee']);
+      this.writeStoreKey(id);
+    }
+    this.signPolicy(periodMs);
+  }
+
+  signPolicy(periodMs: number | undefined): void {
+    const periods = periodMs !== undefined && {
+      periods: { min_ms: periodMs },
+      layout: createSignedLayout({ input: 'signals' }),
+    };
+    this.signDocuments({
+      clusters: [
+        clusterTerms(this.cluster, {
+          min_participants_per_group: 3,
+          privacy_units: ['request'],
+          unsafe_no_noise: true,
+          max_round_rho_units: 0,
+          budget_rho_units: 2 ** 40,
+          ...periods,
+        }),
+      ],
+      committee: { candidates: ROUTERS.slice(0, 4) as PartyId[], size: 4, threshold: 2 },
+      ...(periods && { protocol_versions: [1, 3] }),
+    });
+    this.writeDocuments();
+  }
+
+  /** Returns the configuration file of each party. */
+  writeConfigs(plan: object = {}, node: object = {}): Map<string, string> {
+    const cluster = {
+      cluster: this.cluster,
+      keys: ROUTERS.map((id) => `${id}:chat`),
+      fields: { latencySamples: true },
+      maxRequestsPerRouter: 1000,
+      minParticipantsPerGroup: 3,
+      maxParticipants: ROUTERS.length,
+      sendDelayMs: 0,
+      durationMs: 15_000,
+      privacy: { unit: 'request', rho: 'unsafe-none' },
+      ...plan,
+    };
+    const timings = { proposalTimeoutMs: 30_000, undecidedTimeoutMs: 100_000 };
+    const port = Number(new URL(this.url).port);
+    const settings = { unsafeNoNoise: true, retryMaxMs: 1000, ...node };
+    return new Map([
+      ['coordinator', this.configureCoordinator({ port, timings, clusters: [cluster] })],
+      ...ROUTERS.map((id) => [id, this.configureRouter(id, this.url, settings)] as const),
+    ]);
+  }
+
+  async start(names: readonly string[] = [...this.subjects.keys()]): Promise<void> {
+    await Promise.all(names.map(async (name) => this.subjects.get(name)?.start()));
+  }
+
+  async kill(names: readonly string[] = [...this.subjects.keys()]): Promise<void> {
+    await Promise.all(names.map(async (name) => this.subjects.get(name)?.kill()));
+  }
+
+  /** Repeats a call to a node until it returns a value. */
+  callNode<T>(id: string, what: string, call: (client: RouterNodeClient) => Promise<T | undefined>): Promise<T> {
+    return retryUntil(`${id} to ${what}`, LIMIT_MS, async () => {
+      const url = this.subjects.get(id)?.url;
+      if (url === undefined) return undefined;
+      const client = this.clients.get(url) ?? new RouterNodeClient({ url, ...ONCE });
+      this.clients.set(url, client);
+      return call(client);
+    });
+  }
+
+  /** Reports one batch to each of the routers. */
+  async report(routers: readonly string[] = ROUTERS, task = 'chat'): Promise<void> {
+    for (const id of routers) {
+      const total = (this.acknowledged.get(id) ?? 0) + BATCH;
+      const rows = Array.from({ length: BATCH }, () => ({ model: id, task, success: true, latency_s: 1 }));
+      await this.callNode(id, 'accept a batch', (client) =>
+        client.postObservations(rows, { idempotencyKey: `batch-${total}` }),
+      );
+      this.acknowledged.set(id, total);
+    }
+  }
+
+  async requestRound(overrides: RoundOverrides = {}): Promise<RoundConfig> {
+    const request = this.request(this.operator, { action: 'start-round', cluster: this.cluster, overrides });
+    return roundConfigMessage.decode((await this.api.startRound(this.cluster, request)).announcement.body);
+  }
+
+  /** Starts a round as soon as the coordinator allows one. */
+  startRound(overrides?: RoundOverrides): Promise<RoundConfig> {
+    const temporary = ['policy', 'insufficient_participants', 'committee_unavailable', 'round_open'];
+    return retryUntil('a round to start', LIMIT_MS, () =>
+      this.requestRound(overrides).catch((error: unknown) => {
+        throw error instanceof SecaggError && temporary.includes(error.code)
+          ? new SecaggError('unavailable', error.message)
+          : error;
+      }),
+    );
+  }
+
+  /** Waits until a round has finished, and audits it. Returns undefined unless it was published. */
+  async readRound(round: number): Promise<PublishedCounts | undefined> {
+    const phase = await retryUntil(`round ${round} to finish`, LIMIT_MS, async () => {
+      const status = await this.api.roundStatus(this.cluster, round, { waitMs: 2000 });
+      return ['published', 'aborted', 'undecided'].find((final) => final === status?.phase);
+    });
+    if (phase !== 'published') return undefined;
+    const transcript = await retryUntil('the transcript', LIMIT_MS, () => this.api.transcript(this.cluster, round));
+    const audited = auditTranscript(this.authority.publicKey, transcript);
+    if (audited.kind !== 'opened') throw new Error(`round ${round} is published, but has no sums`);
+    const { config } = audited.round;
+    const { fields, keys } = config.layout;
+    const readCounts = (name: string): number[] => {
+      const field = fields.findIndex((spec) => spec.name === name);
+      return keys.map((_, key) => audited.sums[0].values[key * fields.length + field] / fields[field].scale);
+    };
+    return { config, requests: readCounts('samples'), latencies: readCounts('latency_samples') };
+  }
+
+  async runRound(overrides?: RoundOverrides): Promise<PublishedCounts | undefined> {
+    return this.readRound((await this.startRound(overrides)).round);
+  }
+
+  /** Checks that every acknowledged observation is published once, still stored, or counted as expired. */
+  async checkAccounts(): Promise<string[]> {
+    const latest = await retryUntil('the latest round', LIMIT_MS, () => this.api.latestRound(this.cluster));
+    const rounds: (PublishedCounts | undefined)[] = [];
+    for (let round = 1; round <= latest.round; round++) rounds.push(await this.readRound(round));
+    const problems: string[] = [];
+    for (const [i, id] of ROUTERS.entries()) {
+      const { observations, periods } = await this.callNode(id, 'settle its rounds', async (client) => {
+        const status = await client.status();
+        return isSettled(status) ? status : undefined;
+      });
+      const published = sum(rounds.map((round) => round?.requests[i] ?? 0));
+      const expired = sum(Object.values(periods?.expired ?? {}));
+      if (published + observations.waiting + expired !== this.acknowledged.get(id))
+        problems.push(
+          `${id} acknowledged ${this.acknowledged.get(id)} observations, but ${published} are published, ${observations.waiting} wait and ${expired} have expired`,
+        );
+    }
+    return problems;
+  }
+
+  async closeClients(): Promise<void> {
+    await Promise.all([this.api, ...this.clients.values()].map((client) => client.close()));
+  }
+}
