@@ -21,9 +21,15 @@ export function checkExposure(config: Pick<Config, 'host' | 'socketPath' | 'toke
   ];
 }
 
-export const checkValues = (values: Pick<ValueLog, 'status'>): Warning[] =>
-  values.status().warnings.map((detail) => ({
+export const checkValues = (values: Pick<ValueLog, 'status' | 'describeClippedMeans'>): Warning[] => [
+  ...values.status().warnings.map((detail) => ({
     code: 'implausible_values',
     detail,
     action: 'check the values that the gateway reports, and the prices that it computes costs from',
-  }));
+  })),
+  ...values.describeClippedMeans().map((detail) => ({
+    code: 'mean_clipped',
+    detail,
+    action: "if the values are correct, ask the fleet's operator to raise the bound",
+  })),
+];

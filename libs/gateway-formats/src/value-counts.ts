@@ -32,12 +32,26 @@ export const MAX_KEYS = 1000;
 export type ValueField = BoundedField | OptionalValue;
 export type ValueCounts = Readonly<Partial<Record<ValueField, Readonly<Record<string, number>>>>>;
 
+/** The values of one bounded field and model–task pair. */
+export interface PairSum {
+  readonly field: BoundedField;
+  readonly key: string;
+  count: number;
+  sum: number;
+  /** The part of the sum that clipping removes. */
+  excess: number;
+}
+
+/** A value counts as at most this multiple of its bound, so that an absurd one cannot dominate a sum for long. */
+const MAX_BOUND_MULTIPLE = 1000;
+
 export interface ValueNotes {
   /** Values that exceeded the bound and were clipped. */
   readonly clipped: ValueCounts;
   /** Values that were reported but unusable, such as a cost without tokens or an impossible number. */
   readonly dropped: ValueCounts;
   readonly bounded: Readonly<Partial<Record<ValueField, number>>>;
+  readonly sums: readonly PairSum[];
 }
 
 export function countValues(
@@ -47,6 +61,7 @@ export function countValues(
   const clipped = new FieldCounts();
   const dropped = new FieldCounts();
   const bounded: Partial<Record<ValueField, number>> = {};
+  const pairs = toRecord(BOUNDED_VALUES, ({ field }) => [field, new Map<string, PairSum>()]);
   for (const { observation, dropped: lost = [] } of rows) {
     const key = joinKey(observation.model, observation.task);
     for (const field of lost) dropped.add(field, key);
@@ -57,9 +72,16 @@ export function countValues(
       if (value === undefined || bound === undefined) continue;
       bounded[field] = (bounded[field] ?? 0) + 1;
       if (value > bound) clipped.add(field, key);
+      let pair = pairs[field].get(key);
+      if (!pair) pairs[field].set(key, (pair = { field, key, count: 0, sum: 0, excess: 0 }));
+      const limited = Math.min(value, MAX_BOUND_MULTIPLE * bound);
+      pair.count++;
+      pair.sum += limited;
+      pair.excess += Math.max(0, limited - bound);
     }
   }
-  return { clipped: clipped.counts, dropped: dropped.counts, bounded };
+  const sums = Object.values(pairs).flatMap((byKey) => [...byKey.values()]);
+  return { clipped: clipped.counts, dropped: dropped.counts, bounded, sums };
 }
 
 export class FieldCounts {

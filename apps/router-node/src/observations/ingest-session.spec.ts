@@ -66,7 +66,14 @@ it('reports the outcome of each row separately', async () => {
     clipped: { latency_s: { 'm:t': 1 } },
   });
   expect(commits).toHaveLength(1);
-  expect(notes).toEqual([{ clipped: { latency_s: { 'm:t': 1 } }, dropped: {}, bounded: { latency_s: 2 } }]);
+  expect(notes).toEqual([
+    {
+      clipped: { latency_s: { 'm:t': 1 } },
+      dropped: {},
+      bounded: { latency_s: 2 },
+      sums: [expect.objectContaining({ count: 2 })],
+    },
+  ]);
 });
 
 it('commits rows in batches and limits the list of rejections', async () => {

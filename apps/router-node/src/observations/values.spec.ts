@@ -45,6 +45,7 @@ describe('values', () => {
       clipped: { latency_s: { 'm:t': 1, 'm:u': 1 }, cost_usd: { 'm:t': 1 } },
       dropped: { cost_usd: { 'm:t': 2 }, tokens: { 'm:t': 1 }, quality: { 'm:t': 1 } },
       bounded: { latency_s: 8, cost_usd: 2 },
+      sums: expect.arrayContaining([{ field: 'latency_s', key: 'm:u', count: 1, sum: 61, excess: 1 }]),
     });
   });
 
@@ -98,6 +99,38 @@ describe('the value log', () => {
     expect(add(...rows(50, { cost_usd: 300, tokens: 100 }))).toEqual([expect.stringMatching(/^cost_usd: .*cents/)]);
     expect(add(...rows(95), ...rows(5, { latency_s: 70 }))).toEqual([]);
     expect(log.warn).toHaveBeenCalledTimes(1);
+  });
+
+  describe('when one request in a hundred exceeds the bound', () => {
+    const report = (latency_s: number, task = 't'): string[] => {
+      values.learn(layout);
+      add(...rows(99, { task }), row({ task, latency_s }), ...rows(5000, { task: 'busy' }));
+      return values.describeClippedMeans();
+    };
+
+    it("warns if the pair's mean falls by more than 5%", () => {
+      expect(report(17)).toEqual([expect.stringMatching(/^latency_s: .* 10 s .* 6% for "m:t"$/)]);
+    });
+
+    it('does not warn about a smaller change', () => {
+      expect(report(15)).toEqual([]);
+    });
+
+    it('does not warn about a pair outside the catalogue', () => {
+      expect(report(300, 'other')).toEqual([]);
+    });
+
+    it('stops warning after the bound is raised', () => {
+      report(50);
+      values.learn({ ...layout, fields: defaultFields() });
+      expect(values.describeClippedMeans()).toEqual([]);
+    });
+
+    it('stops warning after the values recover', () => {
+      report(Number.MAX_VALUE);
+      add(...rows(10_000));
+      expect(values.describeClippedMeans()).toEqual([]);
+    });
   });
 
   it('limits the number of tracked keys', () => {

@@ -14,8 +14,9 @@ import {
 } from '@secagg/gateway-formats/value-counts';
 import { type RouterNodeMetrics } from '@secagg/metrics';
 import { type RoundLayout } from '@secagg/schema';
-import { type SignalLayout, toRecord, isWatchKey } from '@secagg/schema/internal';
+import { formatNames, type SignalLayout, toRecord, isWatchKey } from '@secagg/schema/internal';
 import { type Logger } from 'pino';
+import { ClippedMeans } from './clipped-means';
 
 type ValueStatus = NonNullable<RouterNodeStatus['values']>;
 
@@ -43,6 +44,7 @@ export class ValueLog {
   private listed: ReadonlySet<string> = new Set();
   private readonly totals = { clipped: new FieldCounts(MAX_KEYS), dropped: new FieldCounts(MAX_KEYS) };
   private readonly recent = new Map<BoundedField, Recent>();
+  private readonly means = new ClippedMeans();
   private droppedScores = 0;
 
   constructor(
@@ -73,12 +75,17 @@ export class ValueLog {
     this.isAnnounced = from === 'announced';
     const { keys, fields, max_requests_per_router = Infinity } = layout;
     this.layout = { keys, fields, max_requests_per_router };
-    this.layoutBounds = getBounds(layout);
+    const bounds = getBounds(layout);
+    // A change of resolution moves a bound slightly, which does not outdate the sums.
+    for (const { field } of BOUNDED_VALUES)
+      if (bounds[field]?.toPrecision(3) !== this.bounds[field]?.toPrecision(3)) this.means.reset(field);
+    this.layoutBounds = bounds;
     this.listed = new Set(layout.keys);
   }
 
   /** @returns warnings for the client that sent these values */
-  add({ clipped, dropped, bounded }: ValueNotes): string[] {
+  add({ clipped, dropped, bounded, sums }: ValueNotes): string[] {
+    for (const pair of sums) this.means.add(pair, this.listed.has(pair.key) ? Infinity : MAX_KEYS);
     this.count('clipped', clipped, this.metrics.valuesClipped);
     this.count('dropped', dropped, this.metrics.valuesDropped);
     this.addDroppedScores(sum(dropped.quality));
@@ -93,6 +100,19 @@ export class ValueLog {
   addDroppedScores(count: number): void {
     if (count > 0 && this.droppedScores === 0) this.log.warn({ field: 'quality' }, droppedScoresWarning(count));
     this.droppedScores += count;
+  }
+
+  /** Describes the catalogue's pairs whose mean is lowered by clipping, unless a wrong unit is the likely cause. */
+  describeClippedMeans(): string[] {
+    return BOUNDED_VALUES.flatMap(({ field, unit }) => {
+      const pairs = this.means.list(field).filter(({ key }) => this.listed.has(key));
+      if (pairs.length === 0 || this.recent.get(field)?.suspected) return [];
+      const bound = Number(this.bounds[field]?.toPrecision(3));
+      return (
+        `${field}: clipping to the fleet's bound of ${bound} ${unit} lowers this node's mean by up to ` +
+        `${Math.round(100 * pairs[0].loss)}% for ${formatNames(pairs.map(({ key }) => key))}`
+      );
+    });
   }
 
   status(): ValueStatus {
