@@ -83,4 +83,11 @@ describe('one round over HTTP', () => {
     expect(audited.kind).toBe('opened');
     expect((await client.signal(fleet.cluster))?.signal).toMatchObject({ aggregation_round: 1, participant_count: 4 });
   });
+
+  it('pools an empty round with the round before it', async () => {
+    expect(await running.client.signal(fleet.cluster, { rounds: 5 })).toMatchObject({
+      signal: { aggregation_round: 2, reward_signals: { 'm1:t1': { total_samples: 100 } } },
+      pooled: { rounds: [2, 1], skipped: [] },
+    });
+  });
 });

@@ -5,8 +5,8 @@ import { count, hostNames, listenHost, path, processFields, settingName } from '
 import { limitsSchema } from '@secagg/http';
 import { SCORED_SHARE } from '@secagg/priors/internal';
 import { clusterHash, partyId } from '@secagg/schema';
-import { signalDeclarationFields } from '@secagg/schema/internal';
 import { DEFAULT_NODE_LIMITS } from '@secagg/protocol/internal';
+import { signalClusterHash, signalDeclarationFields } from '@secagg/schema/internal';
 import { z } from 'zod';
 import { checkFeatureSettings, featureSettings } from './features/settings';
 
@@ -137,6 +137,11 @@ const settings = z.strictObject({
     .describe(
       'Set to true if several workers or replicas send precomputed signals, and no request is in two signals. ' +
         'A retry must repeat the body or the Idempotency-Key header.',
+    )
+    .optional(),
+  servedClusterHash: signalClusterHash
+    .describe(
+      "The cluster_hash in GET /v1/signal, for a router that merges only signals with its own hash. By default, it is the fleet's.",
     )
     .optional(),
 

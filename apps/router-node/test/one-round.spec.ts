@@ -125,22 +125,31 @@ it('relies on committee attestations, even after being offline', async () => {
   }
 });
 
-it('fetches every round that it missed while offline', async () => {
+it('fetches and pools every round that it missed while offline', async () => {
   await setUpFleet();
   for (let i = 0; i < 4; i++) await start(i);
   coordinator.startEpoch();
   await eventually('an epoch', () => coordinator.local.state.epoch !== undefined);
   await nodes[3].stop();
   for (let round = 1; round <= 3; round++) {
+    await nodes[0].client.postObservations(Array.from({ length: round }, () => buildRows(0)[0]));
     const key = coordinator.startRound({ durationMs: 60_000, maxParticipants: 3 });
     await eventually('publication', () => coordinator.round(key).phase === 'published');
   }
-  nodes[3] = await LocalNode.start(fleet.environment('router-3', coordinator.port));
+  const ownHash = '0123456789abcdef';
+  nodes[3] = await LocalNode.start(
+    fleet.environment('router-3', coordinator.port, { SECAGG_SERVED_CLUSTER_HASH: ownHash }),
+  );
   const { model, task } = splitSignalKey(catalogue[0]);
   await eventually('all three rounds at the node that was offline', async () => {
     const { rounds } = await nodes[3].client.history({ model, task });
     return rounds.map(({ round }) => round).join() === '3,2,1';
   });
+  expect(await nodes[3].client.signal({ rounds: 2 })).toMatchObject({
+    signal: { cluster_hash: ownHash, reward_signals: { [catalogue[0]]: { total_samples: 5 } } },
+    pooled: { rounds: [3, 2], skipped: [] },
+  });
+  await expect(nodes[3].client.signal({ rounds: 101 })).rejects.toMatchObject({ code: 'invalid' });
 });
 
 it('requeues the observations of an aborted round for the next one', async () => {

@@ -6,3 +6,4 @@ export { ContactTracker } from './coordinator/contact-tracker';
 export { RetentionClock } from './coordinator/retention-clock';
 export { ANSWER_STEP_MS, EPOCH_STEP_MS, getStepMs, WorkPollTiming } from './coordinator/step-deadlines';
 export { fleetRegressionsSchema } from './regressions';
+export { serveSignal } from './serve-signal';

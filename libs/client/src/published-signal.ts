@@ -1,5 +1,6 @@
 /** The aggregated signal, as served by both the coordinator and the node. */
 import { createSignalSchema, type KeyDetails, MAX_LAYOUT_KEYS, type Withheld } from '@secagg/schema';
+import { modelProfileSchema } from '@secagg/schema/internal';
 import { z } from 'zod';
 import { signalStatusSchema } from './router-node/signals';
 import { routerPrivacySchema, samplingSchema } from './shared-status';
@@ -86,7 +87,20 @@ export const publishedSignalSchema = z.looseObject({
       standard_error: z.number(),
     })
     .optional(),
-  /** With unit `router`: the estimates of the model–task pairs whose values were withheld as mostly noise. */
+  /** The bounds to which each request was clipped. A mean is too low if requests exceed its bound. */
+  bounds: z.object({ latency_s: z.number().optional(), cost_usd_per_token: z.number().optional() }).optional(),
+  /** Only present if the request has the parameter `rounds`. */
+  pooled: z
+    .looseObject({
+      /** The rounds in the signal, latest first. */
+      rounds: z.array(z.int()),
+      /** The requested rounds that could not be added. The reason is `different_settings` or `no_sums`. */
+      skipped: z.array(z.object({ round: z.int(), reason: z.string() })),
+      /** Each model's cost and latency distribution over all tasks. Absent if the latest round has no sums. */
+      models: z.array(modelProfileSchema).optional(),
+    })
+    .optional(),
+  /** The estimates of the model–task pairs whose values were withheld as mostly noise. */
   noisy: z.custom<Record<string, KeyDetails>>((value) => typeof value === 'object' && value !== null).optional(),
   /**
    * The routers whose contributions were included. This field and `left_out` are absent if the node settled the round

@@ -17,3 +17,4 @@ export {
 export { applySignedLayout } from './core/round/signed-layout';
 export { getPeriodMinimum, getPeriodQuorum } from './core/round/periods';
 export { checkMark, findMark } from './core/router/mark';
+export { screenResult } from './local/withheld-advice';

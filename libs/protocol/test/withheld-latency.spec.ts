@@ -2,7 +2,16 @@
 import { unsafeSeededRandom } from '@secagg/sandbox/random';
 import { defaultFields } from '@secagg/schema';
 import { countsLatencies, encodeAndReport, sumRequestSignal } from '@secagg/schema/internal';
-import { auditTranscript, LocalFleet, type OpenedRound, publishedResult, runCommittee } from '../src';
+import {
+  auditTranscript,
+  createSecureAggregationKeys,
+  LocalFleet,
+  type OpenedRound,
+  publishedResult,
+  runCommittee,
+  SecureRewardAggregatorCoordinator,
+  SecureRewardAggregatorNode,
+} from '../src';
 
 const NOW = Date.UTC(2026, 0, 1);
 const random = unsafeSeededRandom('withheld latency');
@@ -30,6 +39,22 @@ it('publishes a robust success rate without a latency', () => {
   expect(publishedResult(audited as OpenedRound)).toMatchObject({
     signal: { reward_signals: { 'm:t': { success_rate: expect.closeTo(0.9) } } },
     withheld: [{ key: 'm:t', measure: 'avg_latency', reason: 'few_groups' }],
+  });
+});
+
+it('replaces a noisy latency with its bound in the classes', () => {
+  const keys = createSecureAggregationKeys(3, { catalogue: ['m:t'], unit: 'request', random });
+  const coordinator = new SecureRewardAggregatorCoordinator(keys);
+  const signal = {
+    reward_signals: { 'm:t': { success_rate: 0.9, avg_latency: 0.01, total_samples: 500 } },
+    request_bounds: { latency_s: 60 },
+  };
+  for (const router of keys.routers)
+    coordinator.collectContribution(new SecureRewardAggregatorNode(router, coordinator).encryptRewardSignal(signal));
+  expect(coordinator.performSecureAggregation({ minParticipants: 2 })).toMatchObject({
+    signal: { reward_signals: { 'm:t': { avg_latency: 60 } } },
+    bounds: { latency_s: 60 },
+    noisy: { 'm:t': {} },
   });
 });
 

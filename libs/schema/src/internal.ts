@@ -67,5 +67,17 @@ export {
   type SignedLayout,
 } from './layout/signed-layout';
 export { buildWatchKeys, isWatchKey, parseWatchKeys, type WatchedPair, type WatchList } from './signal/watch-keys';
+export {
+  addRounds,
+  decodeTotals,
+  hasSums,
+  MAX_POOLED_ROUNDS,
+  type PoolableRound,
+  selectCompatible,
+  type StoredRound,
+} from './layout/pool-rounds';
+export { type ModelProfile, modelProfileSchema, profileModels } from './layout/model-profiles';
+export { addBounds } from './layout/result-bounds';
+export { signalClusterHash } from './signal/signal';
 export { omitWatchKeys } from './layout/omit-watch-keys';
 export { type Regression, type RegressionReport, regressionReportSchema } from './regression-report';

@@ -2,6 +2,7 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import { isDeepStrictEqual } from 'node:util';
 import { auditFiles, auditTranscript, type PublishedResult, publishedResult, splitTranscript } from '@secagg/protocol';
+import { screenResult } from '@secagg/protocol/internal';
 import {
   type FederatedRewardSignal,
   type RewardObservation,
@@ -143,8 +144,8 @@ export async function runRound(
   if (outcome === 'undecided')
     return { ...base, problems: ['too few committee members answered: the round is undecided'] };
   const transcript = await fleet.api.transcript(fleet.cluster, round);
-  const { files, result, problems } = auditPublished(fleet.authority.publicKey, transcript);
-  if (outcome === 'aborted' || !result) {
+  const { files, result, screened, problems } = auditPublished(fleet.authority.publicKey, transcript);
+  if (outcome === 'aborted' || !result || !screened) {
     const body = voteBodyMessage.decode(transcript.decision.body);
     const reason = body.kind === 'abort' ? body.reason : undefined;
     const isTooFew = fleet.routers.length - dropouts.afterAnnouncement.length < options.minParticipants;
@@ -159,7 +160,7 @@ export async function runRound(
     timestamp: result.signal.timestamp,
   });
   const comparison = compareSignals(result, truth, plan.resolution);
-  const served = demo.served.after(result.signal);
+  const served = demo.served.after(screened.signal);
   const others = [...(await checkCoordinatorSignal(fleet, served)), ...(await checkNodeSignals(fleet, round, served))];
   return {
     ...base,
@@ -243,7 +244,7 @@ function auditPublished(authorityKey: Uint8Array, transcript: Transcript) {
     const problems = (result?.implausible ?? []).map(
       ({ group, reason }) => `honest routers cannot have produced the sum of group ${group}: ${reason}`,
     );
-    return { files, result, problems };
+    return { files, result, screened: audited.kind === 'opened' ? screenResult(audited) : undefined, problems };
   } catch (error) {
     if (!(error instanceof SecaggError)) throw error;
     return {

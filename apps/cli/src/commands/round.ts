@@ -2,7 +2,7 @@ import { type CoordinatorClient, pause } from '@secagg/client';
 import { epsilonToRho, rhoToBudgetUnits } from '@secagg/dp-noise';
 import { auditTranscript, publishedResult } from '@secagg/protocol';
 import { type ClusterHash, getVectorShape, roundConfigMessage, SecaggError, voteBodyMessage } from '@secagg/schema';
-import { omitWatchKeys } from '@secagg/schema/internal';
+import { addBounds, omitWatchKeys } from '@secagg/schema/internal';
 import { command, group } from '../command';
 import { readAuthorityKey } from '../fleet-directory';
 import {
@@ -107,7 +107,7 @@ export const roundCommand = () =>
             );
           const published = publishedResult(audited);
           for (const each of published.implausible ?? []) output.err(`round ${number}: ${describeImplausible(each)}`);
-          return omitWatchKeys(published);
+          return addBounds(omitWatchKeys(published), audited.round.config.layout);
         }),
       ),
   );

@@ -4,12 +4,13 @@ import { failureFields, type Part } from '@secagg/host';
 import { roundKey } from '@secagg/protocol';
 import { RegressionFollower, type RoundSummary } from '@secagg/regressions';
 import { SecaggError } from '@secagg/schema';
+import { type StoredRound } from '@secagg/schema/internal';
 import { type Logger } from 'pino';
 import { type RuntimeState } from '../runtime-state';
 import { NO_SUMMARY } from '../store/summary-store';
-import { recoverSummary, runSteps } from './round-summaries';
+import { recoverSummary, runSteps, type StoredSummary } from './round-summaries';
 
-type LoadedSummary = RoundSummary | 'unavailable' | 'unusable';
+type LoadedSummary = StoredSummary | 'unavailable' | 'unusable';
 
 interface CachedReport {
   readonly follower: RegressionFollower;
@@ -58,6 +59,13 @@ export class RegressionReports implements Part {
     const update = { hasStarted: false, result: Promise.resolve(previous?.result).then(run, run) };
     this.updates.set(cluster, update);
     return update.result;
+  }
+
+  /** Returns up to `count` of the retained rounds with their sums, latest first. */
+  async listLatestRounds(cluster: string, count: number): Promise<StoredRound[]> {
+    await this.get(cluster);
+    const latest = [...(this.cached.get(cluster)?.summaries ?? [])].slice(-count).reverse();
+    return latest.map(([round, summary]) => (typeof summary === 'string' ? undefined : summary.poolable) ?? { round });
   }
 
   /** Whether the first report after an upgrade is waiting for transcripts to be read, which can take minutes. */
@@ -115,7 +123,7 @@ export class RegressionReports implements Part {
       if (text === undefined) return 'unavailable';
       await store.write(key, text);
     }
-    return text === NO_SUMMARY ? 'unusable' : (JSON.parse(text) as RoundSummary);
+    return text === NO_SUMMARY ? 'unusable' : (JSON.parse(text) as StoredSummary);
   }
 }
 

@@ -8,14 +8,25 @@ import {
   publishedResult,
   roundEvidence,
 } from '@secagg/protocol';
-import { summariseWithinLimit } from '@secagg/regressions';
+import { type RoundSummary, summariseWithinLimit } from '@secagg/regressions';
 import { transcriptMessage } from '@secagg/schema';
+import { type PoolableRound } from '@secagg/schema/internal';
 import { type RuntimeState } from '../runtime-state';
 import { NO_SUMMARY } from '../store/summary-store';
 
+export interface StoredSummary extends RoundSummary {
+  /** Absent for a robust round, for a catalogue that is too large, and if an earlier release wrote the summary. */
+  readonly poolable?: PoolableRound;
+}
+
 export function encodeSummary(opened: OpenedRound, result: PublishedResult): string {
   const evidence = roundEvidence(opened, result);
-  return evidence ? JSON.stringify(summariseWithinLimit(evidence)) : NO_SUMMARY;
+  if (!evidence) return NO_SUMMARY;
+  const summary = summariseWithinLimit(evidence);
+  if (summary.unused || evidence.source.kind !== 'sums') return JSON.stringify(summary);
+  const { kind, sums, noiseVariance } = evidence.source;
+  const poolable = { ...evidence, source: { kind, sums: Array.from(sums), noiseVariance } };
+  return JSON.stringify({ ...summary, poolable } satisfies StoredSummary);
 }
 
 /**

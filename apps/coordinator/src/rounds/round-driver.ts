@@ -27,7 +27,7 @@ import {
   type VerifiedDecision,
 } from '@secagg/protocol';
 import { type Bytes, decisionMessage, type PartyId, SecaggError, transcriptMessage } from '@secagg/schema';
-import { omitWatchKeys } from '@secagg/schema/internal';
+import { addBounds, omitWatchKeys } from '@secagg/schema/internal';
 import { encodeSummary } from '../regressions/round-summaries';
 import { type RuntimeState } from '../runtime-state';
 import { getRoundKey } from '../journal-entries';
@@ -320,7 +320,7 @@ export class RoundFinisher {
     if (round.phase !== 'published') return { output: { transcript } };
     const opened = openedRound(journal.state.view, round);
     const result = publishedResult(opened);
-    const served = omitWatchKeys(result);
+    const served = addBounds(omitWatchKeys(result), opened.round.config.layout);
     // Skip scoring if there is only one group, because there is nothing to compare and scoring would scan every key.
     return {
       output: {

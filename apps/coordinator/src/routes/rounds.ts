@@ -1,5 +1,6 @@
 /** The routes that nodes and auditors use: open rounds, contributions, outcomes and transcripts. */
 import { type LatestRound, latestRoundSchema, type PublishedSignal, publishedSignalSchema } from '@secagg/client';
+import { serveSignal } from '@secagg/client/internal';
 import {
   bytesReply,
   cbor,
@@ -7,7 +8,6 @@ import {
   flagParameter,
   integerText,
   json,
-  JSON_TYPE,
   jsonReply,
   messageReply,
   noContent,
@@ -42,8 +42,8 @@ import {
   SecaggError,
   signedMessage,
   transcriptMessage,
-  withholdNoisyValues,
 } from '@secagg/schema';
+import { MAX_POOLED_ROUNDS } from '@secagg/schema/internal';
 import { z } from 'zod';
 import { type RuntimeState, pollState } from '../runtime-state';
 import { requireCluster } from '../fleet/routers';
@@ -54,7 +54,7 @@ import { type RouteParts } from './route';
 
 export const roundRoutes = (
   { journal, changes, intake, context, store, now }: RuntimeState,
-  { metrics, routerActivity, waiting, triggers, proofs, finisher }: RouteParts,
+  { metrics, routerActivity, waiting, triggers, proofs, finisher, regressions }: RouteParts,
 ): Operation[] => [
   // This is the hot path. The body is read once, verified and stored unchanged, and the receipt is sent once it is
   // durable.
@@ -313,6 +313,11 @@ export const roundRoutes = (
     summary:
       'Get the latest aggregated signal as reported by the coordinator (nodes verify the transcript instead); ' +
       'a signal in which every model–task pair is withheld does not replace an earlier one',
+    query: {
+      rounds: integerText(1, MAX_POOLED_ROUNDS)
+        .optional()
+        .describe('Combine up to this many recent rounds, which withholds fewer values and costs no privacy budget.'),
+    },
     replies: {
       200: describeReply(json(publishedSignalSchema), 'The signal (GAP-371) and details of how it was computed'),
       404: 'No signal has been published yet',
@@ -323,7 +328,12 @@ export const roundRoutes = (
       if (newest !== undefined) await finisher.written(roundKey(cluster, newest));
       const signal = await store.latestSignal(cluster);
       if (signal === undefined) throw new SecaggError('not_found', `cluster ${cluster} has no published signal yet`);
-      return { status: 200, type: JSON_TYPE, body: screen(withNewer(signal, await store.newestSignal(cluster))) };
+      const { rounds } = call.query;
+      const recent = rounds === undefined ? undefined : await regressions.listLatestRounds(cluster, rounds);
+      return jsonReply({
+        ...serveSignal(JSON.parse(signal) as PublishedSignal, recent),
+        newer_implausible: findNewerImplausible(signal, await store.newestSignal(cluster)),
+      });
     },
   }),
 ];
@@ -334,17 +344,9 @@ function describeNext(atMs: number, deferral: Deferral | undefined): LatestRound
   return { at_ms: atMs, put_off: { reason, detail, intervals } };
 }
 
-/** Adds a notice to the served signal if a newer round was withheld as implausible. */
-function withNewer(signal: string, newest: string | undefined): string {
-  if (newest === undefined || newest === signal) return signal;
+/** Describes the latest round if it is later than the served one, and was withheld as implausible. */
+function findNewerImplausible(signal: string, newest: string | undefined): PublishedSignal['newer_implausible'] {
+  if (newest === undefined || newest === signal) return undefined;
   const { signal: header, implausible } = JSON.parse(newest) as PublishedSignal;
-  if (!implausible) return signal;
-  const newer = { round: header.aggregation_round, groups: implausible };
-  return JSON.stringify({ ...(JSON.parse(signal) as PublishedSignal), newer_implausible: newer });
+  return implausible && { round: header.aggregation_round, groups: implausible };
 }
-
-/** Applies `withholdNoisyValues`. Results with unit `request` are served as stored, without being parsed. */
-const screen = (result: string): string =>
-  /"unit":\s*"router"/.test(result)
-    ? JSON.stringify(withholdNoisyValues(JSON.parse(result) as PublishedSignal))
-    : result;

@@ -4,7 +4,7 @@ import { failureFields } from '@secagg/host';
 import { type KnownRound } from '@secagg/node-feature/core-types';
 import { ofRoundKey, type OpenedSums, publishedResult, roundEvidence } from '@secagg/protocol';
 import { type AttestedOutcome } from '@secagg/schema';
-import { omitWatchKeys } from '@secagg/schema/internal';
+import { addBounds, omitWatchKeys } from '@secagg/schema/internal';
 import { assertSecaggError } from '../connection/coordinator-contact';
 import { type StoredVectorResult } from '../store/vector-results';
 import { showBudget } from './budget';
@@ -39,7 +39,7 @@ export function buildResult(router: Router, opened: OpenedSums, isOurs: boolean)
 /** Stores a result. Call this inside the transaction that settles the round. */
 export function storeResult({ store, now }: Router, { opened, published, known, vector }: Result): void {
   const { config } = opened.round;
-  store.aggregates.put(config.cluster, config, omitWatchKeys(published));
+  store.aggregates.put(config.cluster, config, addBounds(omitWatchKeys(published), config.layout));
   if (known) store.history.put(known, now());
   if (vector) store.vectorResults.put(config.cluster, vector);
 }

@@ -1,9 +1,9 @@
 import { type PublishedSignal, publishedSignalSchema } from '@secagg/client';
-import { signalReceiptSchema } from '@secagg/client/internal';
-import { defineOperation, json, jsonReply, noContent, type Operation, describeReply } from '@secagg/http';
+import { serveSignal, signalReceiptSchema } from '@secagg/client/internal';
+import { defineOperation, integerText, json, jsonReply, noContent, type Operation, describeReply } from '@secagg/http';
 import { roundKey } from '@secagg/protocol';
-import { MAX_LAYOUT_KEYS, SecaggError, withholdNoisyValues } from '@secagg/schema';
-import { createRequestSignalSchema } from '@secagg/schema/internal';
+import { MAX_LAYOUT_KEYS, SecaggError } from '@secagg/schema';
+import { createRequestSignalSchema, MAX_POOLED_ROUNDS } from '@secagg/schema/internal';
 import { routerPrivacy } from '../rounds/budget';
 import { type Router } from '../rounds/router';
 
@@ -15,13 +15,18 @@ export const signalRoutes = (router: Router): Operation[] => [
     id: 'get-signal',
     path: '/v1/signal',
     summary: "Returns the latest verified aggregate, with this node's spent and remaining privacy budget",
+    query: {
+      rounds: integerText(1, MAX_POOLED_ROUNDS)
+        .optional()
+        .describe('Combine up to this many recent rounds, which withholds fewer values and costs no privacy budget.'),
+    },
     replies: {
       200: describeReply(json(publishedSignalSchema), 'The aggregate'),
       404: 'no usable result has been verified yet',
     },
-    async handle() {
-      const { aggregates } = router.store;
-      const { cluster } = router.config;
+    async handle({ query: { rounds } }) {
+      const { aggregates, history } = router.store;
+      const { cluster, servedClusterHash = cluster } = router.config;
       const latest = aggregates.latest(cluster);
       const newer = aggregates.newerImplausible(cluster);
       if (!latest)
@@ -32,11 +37,13 @@ export const signalRoutes = (router: Router): Operation[] => [
                 'honest fleet'
             : 'no round has been verified yet',
         );
-      const aggregate = withholdNoisyValues(JSON.parse(latest.json) as PublishedSignal);
+      const recent = rounds === undefined ? undefined : history.getLatest(cluster, rounds);
+      const aggregate = serveSignal(JSON.parse(latest.json) as PublishedSignal, recent);
       return jsonReply({
         ...aggregate,
+        signal: { ...aggregate.signal, cluster_hash: servedClusterHash },
         ...(newer ? { newer_implausible: newer } : {}),
-        local_signal: await router.observations.findSignalReport(roundKey(cluster, latest.round)),
+        local_signal: await router.observations.findSignalReport(roundKey(cluster, aggregate.signal.aggregation_round)),
         privacy: { ...aggregate.privacy, ledger: routerPrivacy(router) },
       });
     },

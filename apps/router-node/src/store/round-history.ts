@@ -61,6 +61,13 @@ export class RoundHistory {
       .map(([round]) => round as number);
   }
 
+  /** Returns up to `count` rounds, latest first. */
+  getLatest(cluster: string, count: number): KnownRound[] {
+    return this.list(cluster)
+      .slice(0, count)
+      .flatMap((round) => this.get(cluster, round) ?? []);
+  }
+
   newest(cluster: string): KnownRound | undefined {
     const [round] = this.list(cluster);
     return round === undefined ? undefined : this.get(cluster, round);

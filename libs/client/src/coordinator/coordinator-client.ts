@@ -290,8 +290,10 @@ export class CoordinatorClient extends PartyClient {
   /**
    * Fetches the cluster's latest aggregated signal without verifying it. Returns undefined if none has been published.
    */
-  signal(cluster: string, call?: CallOptions): Promise<PublishedSignal | undefined> {
-    return ifFound(this.getJson(publishedSignalSchema, `${clusterPath(cluster)}/signal`, call));
+  signal(cluster: string, call?: CallOptions & { readonly rounds?: number }): Promise<PublishedSignal | undefined> {
+    return ifFound(
+      this.getJson(publishedSignalSchema, `${clusterPath(cluster)}/signal`, call, { rounds: call?.rounds }),
+    );
   }
 
   /**

@@ -223,9 +223,12 @@ export class RouterNodeClient extends PartyClient {
     return this.getJson(fleetRegressionsSchema, '/v1/regressions', call);
   }
 
-  /** Fetches the latest aggregate that the node has verified, or undefined if there is none yet. */
-  signal(call?: CallOptions): Promise<PublishedSignal | undefined> {
-    return ifFound(this.getJson(publishedSignalSchema, '/v1/signal', call));
+  /**
+   * Fetches the latest aggregate that the node has verified, or undefined if there is none yet. Set `rounds` to combine
+   * up to 100 recent rounds, which withholds fewer values and costs no privacy budget.
+   */
+  signal({ rounds, ...call }: CallOptions & { readonly rounds?: number } = {}): Promise<PublishedSignal | undefined> {
+    return ifFound(this.getJson(publishedSignalSchema, '/v1/signal', call, { rounds }));
   }
 
   /**

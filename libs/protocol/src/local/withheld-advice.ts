@@ -1,5 +1,6 @@
 /** Withholds what a result of the high-level API cannot support, and explains an empty signal. */
 import { DEFAULT_WITHHOLD_BELOW, type RoundConfig, type ScreenedResult, withholdNoisyValues } from '@secagg/schema';
+import { addBounds } from '@secagg/schema/internal';
 import { type OpenedRound } from '../core/result/audited-round';
 import { type PublishedResult, publishedResult } from '../core/result/published-result';
 import { honestQuorum } from '../core/round/privacy';
@@ -15,23 +16,9 @@ const RELIABLE_LATENCY = (MIN_LATENCY_ERRORS + 2) / Math.SQRT2;
 
 const format = (value: number): string => Math.ceil(value).toLocaleString('en-US');
 
-/**
- * Decodes a round, and removes values that are mostly noise. With the unit `request`, a measured latency that does not
- * stand out from the noise is set to 0 and listed in `withheld`.
- */
-export function screenResult(audited: OpenedRound): ScreenedResult<PublishedResult> {
-  const published = publishedResult(audited);
-  if (published.privacy.unit !== 'request') return withholdNoisyValues(published);
-  const entries = { ...published.signal.reward_signals };
-  const withheld = [...published.withheld];
-  for (const [key, entry] of Object.entries(entries)) {
-    const { latency_withheld: isWithheld, standard_errors: errors } = published.details[key];
-    if (isWithheld || entry.avg_latency >= MIN_LATENCY_ERRORS * errors.avg_latency) continue;
-    entries[key] = { ...entry, avg_latency: 0 };
-    withheld.push({ key, measure: 'avg_latency', reason: 'noise' });
-  }
-  return { ...published, signal: { ...published.signal, reward_signals: entries }, withheld };
-}
+/** Decodes a round, and withholds the values that are mostly noise by the same rule as the services. */
+export const screenResult = (audited: OpenedRound): ScreenedResult<PublishedResult> =>
+  withholdNoisyValues(addBounds(publishedResult(audited), audited.round.config.layout));
 
 /** If the signal is empty, lists the changes that would produce a result, with the values that they need. */
 export function explainEmptySignal(

@@ -4,7 +4,8 @@
  */
 import { MEASURES, type MeasureSpec, OPTIONAL_MEASURES } from '../signal/measures';
 import { type RewardSignal } from '../signal/signal';
-import { type DecodedSums, type KeyDetails, type Withheld } from './decode';
+import { type DecodedSums, isPlaceholder, type KeyDetails, type Withheld } from './decode';
+import { type ResultBounds } from './result-bounds';
 
 /**
  * A latency or cost must be at least this many standard errors. A lower threshold would publish only the rounds in
@@ -14,54 +15,78 @@ const MIN_STANDARD_ERRORS = 4;
 /** The largest standard error of a success rate or quality score, which range from 0 to 1. */
 const MAX_RATE_ERROR = 0.2;
 
+const [SUCCESS, LATENCY] = MEASURES;
+
 /** A result whose signal contains no value that is mostly noise. */
 export type ScreenedResult<Result> = Result & {
   /** The estimates and standard errors of each model–task pair from which something was removed. */
   readonly noisy?: Readonly<Record<string, KeyDetails>>;
+  /** The bounds to which the round clipped each request. */
+  readonly bounds?: ResultBounds;
 };
 
-function isMostlyNoise(
-  { mean, bound }: MeasureSpec,
-  entry: RewardSignal,
-  { standard_errors: errors }: KeyDetails,
-): boolean {
-  const [value, error] = [entry[mean], errors[mean]];
+function isMostlyNoise({ mean, bound }: MeasureSpec, entry: RewardSignal, details: KeyDetails): boolean {
+  const [value, error] = [entry[mean], details.standard_errors[mean]];
   if (value === undefined || error === undefined) return false;
-  return bound ? error > bound.negligibleError && value < MIN_STANDARD_ERRORS * error : error > MAX_RATE_ERROR;
+  if (!bound) return error > MAX_RATE_ERROR;
+  // A model can be free, but it cannot be instant.
+  if (mean === 'avg_latency' && value === 0) return error > 0;
+  return error > bound.negligibleError && value < MIN_STANDARD_ERRORS * error;
 }
 
+/** Returns a latency that no entry exceeds. A result that an earlier release stored does not state its bound. */
+const findPlaceholder = ({ signal, bounds }: ScreenedResult<DecodedSums>): number =>
+  Object.values(signal.reward_signals).reduce(
+    (max, entry) => Math.max(max, entry.avg_latency),
+    bounds?.latency_s ?? LATENCY.bound.default,
+  );
+
+/** Marks a placeholder in the same way as the decoder. */
+const markPlaceholder = (details: KeyDetails, placeholder: number): KeyDetails => ({
+  ...details,
+  standard_errors: { ...details.standard_errors, avg_latency: placeholder },
+  unclamped: { ...details.unclamped, avg_latency: placeholder },
+  clamped: details.clamped.filter((mean) => mean !== 'avg_latency'),
+  latency_withheld: true,
+});
+
 /**
- * Withholds the values of a round with unit `router` that are mostly noise. A noisy quality score or cost is removed
- * from its entry. A noisy success rate or latency removes the whole entry, because the signal's schema requires both.
+ * Withholds the values of a result that are mostly noise. A noisy quality score or cost is removed from its entry, and
+ * a noisy success rate removes the whole entry. The signal's schema requires a latency, so a noisy one is replaced with
+ * the latency bound, which favours no model. With the unit `router`, a noisy latency removes the entry instead.
  * Each removal is listed in `withheld` with the reason `noise`. This is post-processing, so it costs no privacy budget.
- * @returns the same object if nothing is withheld, and for rounds with unit `request`
+ * @returns the same object if nothing is withheld
  */
 export function withholdNoisyValues<Result extends DecodedSums & { readonly privacy: { readonly unit: string } }>(
   result: Result,
 ): ScreenedResult<Result> {
-  if (result.privacy.unit !== 'router') return result;
   const entries = { ...result.signal.reward_signals };
   const details = { ...result.details };
+  const placeholder = findPlaceholder(result);
   const noisy: Record<string, KeyDetails> = {};
   const added: Withheld[] = [];
   for (const [key, entry] of Object.entries(entries)) {
     const keyDetails = result.details[key];
     const isNoisy = (measure: MeasureSpec): boolean => isMostlyNoise(measure, entry, keyDetails);
-    if (MEASURES.some((measure) => measure.count === 'samples' && isNoisy(measure))) {
+    if (isNoisy(SUCCESS) || (result.privacy.unit === 'router' && isNoisy(LATENCY))) {
       delete entries[key];
       delete details[key];
       added.push({ key, reason: 'noise' });
-      noisy[key] = keyDetails;
       continue;
+    }
+    if (isNoisy(LATENCY) && !isPlaceholder(keyDetails, LATENCY.mean)) {
+      entries[key] = { ...entry, avg_latency: placeholder };
+      details[key] = markPlaceholder(keyDetails, placeholder);
+      added.push({ key, measure: LATENCY.mean, reason: 'noise' });
     }
     for (const { mean: measure } of OPTIONAL_MEASURES.filter(isNoisy)) {
       entries[key] = { ...entries[key] };
       delete entries[key][measure];
       added.push({ key, measure, reason: 'noise' });
-      noisy[key] = keyDetails;
     }
   }
   if (added.length === 0) return result;
+  for (const { key } of added) noisy[key] = result.details[key];
   const earlier = result.withheld.filter(({ key, measure }) => measure === undefined || Object.hasOwn(entries, key));
   const signal = { ...result.signal, reward_signals: entries };
   return { ...result, signal, details, withheld: [...earlier, ...added], noisy };

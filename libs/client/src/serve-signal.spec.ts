@@ -1,0 +1,106 @@
+import { accumulate, defaultFields, type RoundLayout } from '@secagg/schema';
+import {
+  buildSignedFields,
+  buildWatchKeys,
+  createSignedLayout,
+  type PoolableRound,
+  type StoredRound,
+} from '@secagg/schema/internal';
+import { type PublishedSignal, publishedSignalSchema } from './published-signal';
+import { serveSignal } from './serve-signal';
+
+const COUNT_ERROR = 30;
+
+/** Each model has 100 requests of 20 s, and half of them succeed. The sums are exact, but declare noise. */
+function createRound(round: number, keys = ['m:t'], fields = defaultFields()): PoolableRound {
+  const layout = { keys, fields, max_requests_per_router: 1000 } as RoundLayout;
+  const rows = ['a', 'm'].flatMap((model) =>
+    Array.from({ length: 100 }, (_, i) => ({
+      model,
+      task: 't',
+      success: i < 50,
+      latency_s: 20,
+      cost_usd: 2,
+      tokens: 1e6,
+    })),
+  );
+  const noiseVariance = (COUNT_ERROR * layout.fields[0].scale) ** 2;
+  const source = { kind: 'sums', sums: accumulate(layout, rows).vector, noiseVariance } as const;
+  return { round, timeMs: 1000 * round, participants: 6, epsilon: 0.5, layout, source };
+}
+
+const stored: PublishedSignal = {
+  signal: {
+    schema_version: 1,
+    aggregation_round: 9,
+    cluster_hash: 'ab'.repeat(32),
+    participant_count: 6,
+    timestamp: '2026-01-01T00:00:00Z',
+    reward_signals: {},
+  },
+  details: {},
+  withheld: [],
+  privacy: { unit: 'request', rho: 0.005, epsilon: 0.5, delta: 1e-6 },
+};
+const serve = (rounds: StoredRound[]): PublishedSignal => publishedSignalSchema.parse(serveSignal(stored, rounds));
+const numbers = [9, 8, 7, 6, 5, 4, 3, 2, 1];
+
+it('publishes a pair that every single round withholds', () => {
+  expect(serve([createRound(9)]).withheld).toEqual([{ key: 'm:t', reason: 'noise' }]);
+  expect(serve(numbers.map((round) => createRound(round)))).toMatchObject({
+    signal: {
+      aggregation_round: 9,
+      noise_scale: 3 * COUNT_ERROR,
+      reward_signals: { 'm:t': { total_samples: 900, success_rate: 0.5, avg_latency: 20 } },
+    },
+    bounds: { latency_s: 60 },
+    pooled: { rounds: numbers, skipped: [] },
+  });
+});
+
+it('withholds a pooled latency that is still mostly noise', () => {
+  const { signal } = serve(
+    numbers.map((round) => createRound(round, ['m:t'], defaultFields({ latencyBoundSeconds: 600 }))),
+  );
+  expect(signal.reward_signals['m:t'].avg_latency).toBe(600);
+});
+
+it('pools a new pair over the rounds that list it', () => {
+  const { details } = serve(numbers.map((round) => createRound(round, round > 5 ? ['a:t', 'm:t'] : ['m:t'])));
+  expect(details).toMatchObject({
+    'a:t': { unclamped: { total_samples: 400 }, standard_errors: { total_samples: 2 * COUNT_ERROR } },
+    'm:t': { unclamped: { total_samples: 900 }, standard_errors: { total_samples: 3 * COUNT_ERROR } },
+  });
+});
+
+it("describes each model's cost and latency distribution over all tasks", () => {
+  const fields = buildSignedFields(createSignedLayout());
+  const [profile, ...others] =
+    serve(numbers.map((round) => createRound(round, ['m:t', 'm:u', 'z:t'], fields))).pooled?.models ?? [];
+  expect(others).toEqual([]);
+  expect(profile).toMatchObject({ model: 'm', total_samples: 900, latency_p50: expect.closeTo(20, -0.5) });
+  expect(profile.latency_distribution?.filter(({ share }) => share > 0)).toEqual([
+    { latency_s: 16, share: 0.75 },
+    { latency_s: 32, share: 0.25 },
+  ]);
+  // The cost is visible, but its error exceeds a quarter of its value.
+  expect(profile.cost).toBeUndefined();
+});
+
+it('omits watched pairs', () => {
+  expect(serve([createRound(9, buildWatchKeys(['a', 'm']))]).withheld).toEqual([]);
+});
+
+it.each([
+  ['another bound', createRound(8, ['m:t'], defaultFields({ latencyBoundSeconds: 30 })), 'different_settings'],
+  ['another measure', createRound(8, ['m:t'], defaultFields({ cost: true })), 'different_settings'],
+  ['sampling', { ...createRound(8), drawnEpsilon: 3 }, 'different_settings'],
+  ['a robust combination', { round: 8, source: { kind: 'result' } }, 'no_sums'],
+])('skips and lists a round with %s', (_, other, reason) => {
+  const { pooled } = serve([createRound(9), other, createRound(7)]);
+  expect(pooled).toMatchObject({ rounds: [9, 7], skipped: [{ round: 8, reason }] });
+});
+
+it('serves the stored result if the latest round has no sums', () => {
+  expect(serve([{ round: 9 }, createRound(8)])).toMatchObject({ ...stored, pooled: { rounds: [9] } });
+});

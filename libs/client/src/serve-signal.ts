@@ -1,0 +1,57 @@
+/** Builds the response of the signal routes, so that the node and the coordinator serve the same values. */
+import { type DecodeOptions, withholdNoisyValues } from '@secagg/schema';
+import {
+  addBounds,
+  addRounds,
+  decodeTotals,
+  hasSums,
+  type PoolableRound,
+  profileModels,
+  selectCompatible,
+  type StoredRound,
+} from '@secagg/schema/internal';
+import { type PublishedSignal } from './published-signal';
+
+function buildHeader(cluster: string, rounds: readonly PoolableRound[]): DecodeOptions['header'] {
+  const [{ round, timeMs, epsilon, layout }] = rounds;
+  const variance = rounds.reduce((sum, { source }) => sum + source.noiseVariance, 0);
+  const [samples] = layout.fields;
+  return {
+    aggregation_round: round,
+    cluster_hash: cluster,
+    participant_count: Math.max(...rounds.map(({ participants }) => participants)),
+    timestamp: new Date(timeMs).toISOString(),
+    ...(epsilon !== undefined && {
+      privacy_budget_used: Math.max(...rounds.map((entry) => entry.epsilon ?? 0)),
+      noise_scale: Math.sqrt(variance) / samples.scale,
+    }),
+  };
+}
+
+const listRounds = (recent: readonly StoredRound[], used: number[]): NonNullable<PublishedSignal['pooled']> => ({
+  rounds: used,
+  skipped: recent
+    .filter(({ round }) => !used.includes(round))
+    .map((entry) => ({ round: entry.round, reason: hasSums(entry) ? 'different_settings' : 'no_sums' })),
+});
+
+/**
+ * Pools rounds if they are given, and withholds the values that are mostly noise.
+ * @param stored the latest usable result
+ * @param recent the rounds to pool, latest first. If the latest has no sums, `stored` is served alone.
+ */
+export function serveSignal(stored: PublishedSignal, recent?: readonly StoredRound[]): PublishedSignal {
+  if (!recent) return withholdNoisyValues(stored);
+  const rounds = stored.vector ? [] : selectCompatible(recent);
+  if (rounds.length === 0)
+    return { ...withholdNoisyValues(stored), pooled: listRounds(recent, [stored.signal.aggregation_round]) };
+  const [{ layout }] = rounds;
+  const { privacy } = stored;
+  const header = buildHeader(stored.signal.cluster_hash, rounds);
+  const result = withholdNoisyValues(
+    addBounds({ ...decodeTotals(layout, addRounds(rounds), header), privacy }, layout),
+  );
+  const used = rounds.map(({ round }) => round);
+  const pooled = { ...listRounds(recent, used), models: profileModels(rounds, header) };
+  return { ...result, withheld: [...result.withheld], pooled };
+}

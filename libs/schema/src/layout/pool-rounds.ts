@@ -1,0 +1,94 @@
+/**
+ * Combines published rounds by adding their sums and noise variances before decoding. An average of decoded signals
+ * would lack the values that each round withholds. This is post-processing, so it costs no privacy budget (Bun and
+ * Steinke, "Concentrated Differential Privacy", 2016).
+ */
+import { isWatchKey } from '../signal/watch-keys';
+import { type DecodedSums, type DecodeOptions, decodeSums } from './decode';
+import { type RoundLayout } from './layout';
+
+/** A sum has at most 46 bits, so the total of this many rounds is still an exact integer. */
+export const MAX_POOLED_ROUNDS = 100;
+
+export interface NoisySums {
+  readonly sums: ArrayLike<number>;
+  /** The variance of the noise on each coordinate, in squared units. */
+  readonly noiseVariance: number;
+}
+
+/** A round whose groups were added. The protocol's `roundEvidence` has this shape. */
+export interface PoolableRound {
+  readonly round: number;
+  readonly timeMs: number;
+  readonly participants: number;
+  readonly epsilon?: number;
+  readonly drawnEpsilon?: number;
+  readonly layout: Pick<RoundLayout, 'keys' | 'fields'>;
+  readonly source: NoisySums & { readonly kind: 'sums' };
+}
+
+/** A published round. It has no sums if its groups were combined robustly, or if the service did not store them. */
+export type StoredRound = PoolableRound | { readonly round: number; readonly source?: { readonly kind: string } };
+
+export const hasSums = (round: StoredRound): round is PoolableRound => round.source?.kind === 'sums';
+
+/** Sampled rounds measure other requests than ordinary rounds do, and a round without noise has no epsilon. */
+const describeSettings = ({ layout, epsilon, drawnEpsilon }: PoolableRound): string =>
+  JSON.stringify([
+    layout.fields.map((field) => Object.entries(field).sort(([a], [b]) => (a < b ? -1 : 1))),
+    epsilon === undefined,
+    drawnEpsilon === undefined,
+  ]);
+
+/** Returns the rounds that can be added to the first one, including that round. Their catalogues may differ. */
+export function selectCompatible(rounds: readonly StoredRound[]): PoolableRound[] {
+  const latest = rounds.at(0);
+  if (!latest || !hasSums(latest)) return [];
+  const settings = describeSettings(latest);
+  return rounds.filter(hasSums).filter((round) => describeSettings(round) === settings);
+}
+
+/**
+ * Adds compatible rounds for each model–task pair in the first round's catalogue, except for watched pairs.
+ * @param getGroup Pairs with the same group are also added to each other.
+ */
+export function addRounds(
+  rounds: readonly PoolableRound[],
+  getGroup: (key: string) => string = (key) => key,
+): Map<string, NoisySums> {
+  const [{ layout }] = rounds;
+  const width = layout.fields.length;
+  const groups = new Map<string, { sums: Float64Array; noiseVariance: number }>();
+  const byKey: typeof groups = new Map();
+  for (const key of layout.keys) {
+    if (isWatchKey(key)) continue;
+    const total = groups.get(getGroup(key)) ?? { sums: new Float64Array(width), noiseVariance: 0 };
+    groups.set(getGroup(key), total);
+    byKey.set(key, total);
+  }
+  for (const round of rounds)
+    round.layout.keys.forEach((key, k) => {
+      const total = byKey.get(key);
+      if (!total) return;
+      total.noiseVariance += round.source.noiseVariance;
+      for (let i = 0; i < width; i++) total.sums[i] += round.source.sums[k * width + i];
+    });
+  return groups;
+}
+
+/** Decodes each total separately, because a pair that was added to the catalogue later has less noise. */
+export function decodeTotals(
+  layout: PoolableRound['layout'],
+  totals: ReadonlyMap<string, NoisySums>,
+  header: DecodeOptions['header'],
+): DecodedSums {
+  const parts = [...totals].map(([key, { sums, noiseVariance }]) =>
+    decodeSums({ ...layout, keys: [key] } as RoundLayout, Float64Array.from(sums), { noiseVariance, header }),
+  );
+  const entries = parts.flatMap(({ signal }) => Object.entries(signal.reward_signals));
+  return {
+    signal: { schema_version: 1, ...header, reward_signals: Object.fromEntries(entries) },
+    details: Object.fromEntries(parts.flatMap(({ details }) => Object.entries(details))),
+    withheld: parts.flatMap(({ withheld }) => withheld),
+  };
+}
