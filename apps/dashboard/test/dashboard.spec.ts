@@ -8,7 +8,7 @@ import { eventually } from '@secagg/sandbox/wait';
 import { stubResponses, troubledCoordinator } from './support/responses';
 import { findPageProblems, findChromium, launchBrowser, type OpenedPage, openPage } from './support/browser';
 import { DashboardFleet, ROUND_MS } from './support/fleet';
-import { simulateRegression } from './support/reports';
+import { simulatePooledSignal, simulateRegression } from './support/reports';
 
 const chromium = findChromium();
 const withBrowser = chromium === undefined ? describe.skip : describe;
@@ -195,6 +195,7 @@ withBrowser('the dashboard', () => {
     await toggleDetails(page);
     await expectText(page, 'The fleet is', 'was published', 'not projected to run out', 'open-70b');
     await expectText(page, 'Collecting a baseline', '4 of 4', 'Members recompute the result', 'Connected');
+    await page.getByRole('region', { name: 'Cost' }).getByText(`${PUBLISHED} rounds combined`).waitFor();
     expect(await findPageProblems(page, 'coordinator')).toEqual([]);
 
     await toggleDetails(router.page);
@@ -224,7 +225,10 @@ withBrowser('the dashboard', () => {
 
   it('leads both pages with a model that became worse', async () => {
     const elsewhere = await browser.newContext();
-    await stubResponses(elsewhere, { '/regressions': simulateRegression() });
+    await stubResponses(elsewhere, {
+      '/regressions': simulateRegression(),
+      '/signal?rounds=28': simulatePooledSignal(troubledCoordinator['/signal']),
+    });
     for (const [name, opened] of Object.entries({ coordinator, router })) {
       const { page } = await openPage(elsewhere, opened.page.url());
       await logIn(page);
@@ -234,6 +238,10 @@ withBrowser('the dashboard', () => {
       expect(await panel.getByRole('row', { name: 'worse' }).getByRole('rowheader').textContent()).toMatch(
         /^atlas-pro/,
       );
+      const profile = page.getByRole('region', { name: 'Cost and latency' }).getByRole('row', { name: 'atlas-pro' });
+      await profile.getByRole('img', { name: '% near 16 s' }).waitFor();
+      const cells = await profile.getByRole('cell').allTextContents();
+      expect(cells.slice(0, 3).map(parseFloat)).toEqual([expect.closeTo(6, 1), 12, expect.closeTo(45, -1)]);
       expect(await findPageProblems(page, `${name}-regression`)).toEqual([]);
       await page.close();
     }

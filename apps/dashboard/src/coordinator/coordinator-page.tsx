@@ -13,6 +13,7 @@ import { type RegressionReport } from '@secagg/schema/internal';
 import { useEffect, useState } from 'preact/hooks';
 import { type Polled, useNow, usePolled } from '../api/request';
 import { ModelsPanel, REPORT_POLL_MS } from '../models/models-panel';
+import { POOLED_ROUNDS, ProfilesPanel } from '../models/profiles-panel';
 import { PageHeader, type PageProps } from '../parts/page-header';
 import { Select } from '../parts/select';
 import { type DueItem, Verdict } from '../parts/verdict';
@@ -67,6 +68,11 @@ export function CoordinatorPage({ session, onLogOut, onExpired }: PageProps) {
   );
 
   const ended = rounds.data?.rounds.find(({ phase }) => !isRunning(phase))?.round;
+  const pooled = usePolled<PublishedSignal>(
+    published && path ? `${path}/signal?rounds=${POOLED_ROUNDS}` : undefined,
+    SLOW_POLL_MS,
+    ended,
+  );
   const budget = usePolled<ClusterBudget>(
     cluster?.planned ? `${path}/budget` : undefined,
     SLOW_POLL_MS,
@@ -92,10 +98,11 @@ export function CoordinatorPage({ session, onLogOut, onExpired }: PageProps) {
       <main id="content">
         {isFailing ? headline : null}
         {path ? <ModelsPanel report={report} /> : null}
+        <ProfilesPanel pooled={pooled.data?.pooled} />
         {isFailing ? null : headline}
         <Details title="Results by task">
-          {path && published && signal.data ? (
-            <EstimatesPanel path={path} latest={published.round} published={signal.data} />
+          {path && published && pooled.data ? (
+            <EstimatesPanel path={path} latest={published.round} published={pooled.data} />
           ) : null}
           <Aggregate signal={signal} isEmpty={rounds.data !== undefined && !published} />
           <TrendsPanel path={path} latest={published?.round} />

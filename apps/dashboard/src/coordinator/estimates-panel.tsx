@@ -2,8 +2,9 @@
 import { type PublishedSignal, type TrendMeasure, type Trends } from '@secagg/client';
 import { useState } from 'preact/hooks';
 import { usePolled } from '../api/request';
+import { formatRounds } from '../parts/format';
 import { type HeatCell, HeatMap } from '../parts/heat-map';
-import { combineEstimates, listSeries, MEASURE_LABELS } from '../parts/measures';
+import { combineEstimates, listSeries, MEASURE_LABELS, readEstimate, splitPair } from '../parts/measures';
 import { Loaded, Panel } from '../parts/panel';
 import { Select } from '../parts/select';
 
@@ -16,6 +17,7 @@ interface Props {
   readonly path: string;
   /** The latest published round. The estimates are fetched again when it changes. */
   readonly latest: number;
+  /** The signal of several pooled rounds. */
   readonly published: PublishedSignal;
 }
 
@@ -23,23 +25,39 @@ export function EstimatesPanel({ path, latest, published }: Props) {
   const [chosen, setChosen] = useState<TrendMeasure>();
   const hasQuality = Object.values(published.signal.reward_signals).some((entry) => entry.quality_score !== undefined);
   const measure = chosen ?? (hasQuality ? 'quality_score' : 'success_rate');
-  const trends = usePolled<Trends>(`${path}/trends?rounds=${MAX_ROUNDS}&measure=${measure}`, POLL_MS, latest);
-  const count = trends.data?.rounds.length;
+  // Rounds without sums, such as robust rounds, can only be combined from their estimates.
+  const isPooled = published.pooled?.models !== undefined;
+  const trends = usePolled<Trends>(
+    isPooled ? undefined : `${path}/trends?rounds=${MAX_ROUNDS}&measure=${measure}`,
+    POLL_MS,
+    latest,
+  );
+  const count = (isPooled ? published.pooled : trends.data)?.rounds.length;
   return (
     <Panel
       id="estimates"
       title="Models by task"
       aside={
         <>
-          {count === undefined ? null : <span>{count === 1 ? '1 round' : `${count} rounds combined`}</span>}
+          {count === undefined ? null : <span>{formatRounds(count)}</span>}
           <Select name="Measure" value={measure} options={MEASURE_LABELS} onChange={setChosen} />
         </>
       }
     >
-      <Loaded from={trends}>{(known) => <HeatMap measure={measure} cells={listCells(known)} />}</Loaded>
+      {isPooled ? (
+        <HeatMap measure={measure} cells={listPooledCells(published, measure)} />
+      ) : (
+        <Loaded from={trends}>{(known) => <HeatMap measure={measure} cells={listCells(known)} />}</Loaded>
+      )}
     </Panel>
   );
 }
+
+const listPooledCells = (published: PublishedSignal, measure: TrendMeasure): HeatCell[] =>
+  Object.keys(published.signal.reward_signals).flatMap((key) => {
+    const estimate = readEstimate(published, key, measure);
+    return estimate ? [{ ...splitPair(key), estimate }] : [];
+  });
 
 const listCells = (trends: Trends): HeatCell[] =>
   listSeries(trends).flatMap(({ model, task, series }) => {

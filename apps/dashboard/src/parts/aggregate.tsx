@@ -2,7 +2,7 @@
 import { type PublishedSignal } from '@secagg/client';
 import { type Polled } from '../api/request';
 import { type Estimate, formatEstimate, isKnown, RATE_LIMIT } from './format';
-import { getBounds, MEASURE_LABELS, type Quantity, splitPair, toEstimate } from './measures';
+import { getBounds, MEASURE_LABELS, type Quantity, readEstimate, splitPair } from './measures';
 import { Empty, Loaded, Panel } from './panel';
 import { type Column, Table } from './table';
 
@@ -25,21 +25,16 @@ const emptyState = (
 type Row = ReturnType<typeof listRows>[number];
 
 /** Groups the pairs by task, and sorts them by descending success rate. Unknown rates are last. */
-function listRows({ signal, details, robust }: PublishedSignal) {
-  const rows = Object.entries(signal.reward_signals).map(([key, entry]) => {
-    /** Only the error of the success rate includes sampling error. The other errors include only noise. */
-    const read = (measure: Quantity): Estimate | undefined => {
-      const [value, error = 0] = [entry[measure], details[key]?.standard_errors[measure]];
-      // With robust aggregation, the variation between groups already includes both noise and sampling error.
-      return value === undefined ? undefined : toEstimate(measure, [value, error], robust ? null : entry.total_samples);
-    };
+function listRows(published: PublishedSignal) {
+  const rows = Object.keys(published.signal.reward_signals).map((key) => {
+    const read = (measure: Quantity): Estimate | undefined => readEstimate(published, key, measure);
     const success = read('success_rate') as Estimate;
     return { ...splitPair(key), read, success, rank: isKnown(success, RATE_LIMIT) ? success.value : -Infinity };
   });
   return rows.sort((a, b) => (a.task === b.task ? b.rank - a.rank : a.task < b.task ? -1 : 1));
 }
 
-/** Quality and cost are optional, so a column without data is omitted. */
+/** A fleet need not collect every measure, so a column without data is omitted. */
 function buildColumn(rows: readonly Row[], measure: Quantity, title: string): Column<Row>[] {
   const estimates = rows.map(({ read }) => read(measure));
   const { limit, max } = getBounds(measure, estimates);

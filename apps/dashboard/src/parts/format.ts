@@ -12,6 +12,8 @@ export const formatNumber = (value: number): string =>
     ? value.toExponential(1)
     : value.toLocaleString('en', { maximumSignificantDigits: 3 });
 
+export const formatRounds = (count: number): string => (count === 1 ? '1 round' : `${count} rounds combined`);
+
 export const formatPercent = (share: number): string => `${Math.round(100 * share)}%`;
 
 /** Formats an amount in cents, or to two significant digits if it is less than ten cents. */

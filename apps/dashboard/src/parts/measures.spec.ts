@@ -1,4 +1,5 @@
-import { combineEstimates, rateError } from './measures';
+import { type PublishedSignal } from '@secagg/client';
+import { combineEstimates, rateError, readEstimate } from './measures';
 
 describe('combineEstimates', () => {
   it('halves the error with four rounds that agree', () => {
@@ -59,5 +60,27 @@ describe('rateError', () => {
         }, 0);
         expect(held).toBeGreaterThan(least);
       }
+  });
+});
+
+describe('when the latency is a placeholder', () => {
+  const placeholder = { avg_latency: 4096 };
+  const details = { 'm:t': { unclamped: placeholder, standard_errors: placeholder, latency_withheld: true } };
+  const read = (noisy?: object) =>
+    readEstimate(
+      { signal: { reward_signals: { 'm:t': placeholder } }, details, noisy } as unknown as PublishedSignal,
+      'm:t',
+      'avg_latency',
+    );
+
+  it('returns no estimate if nothing was measured', () => {
+    expect(read()).toBeUndefined();
+  });
+
+  it('returns the noisy estimate with its error', () => {
+    expect(read({ 'm:t': { unclamped: { avg_latency: 2 }, standard_errors: { avg_latency: 1 } } })).toEqual({
+      value: 2,
+      error: 1,
+    });
   });
 });

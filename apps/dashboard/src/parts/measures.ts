@@ -1,5 +1,5 @@
 /** Converts published measures to the estimates that tables, charts and heat maps show. */
-import { type TrendMeasure, type Trends } from '@secagg/client';
+import { type PublishedSignal, type TrendMeasure, type Trends } from '@secagg/client';
 import { type Estimate, isKnown, RATE_LIMIT } from './format';
 
 export type Quantity = TrendMeasure | 'total_samples';
@@ -57,6 +57,25 @@ export function toEstimate(
   if (measure === 'success_rate')
     return { value, error: requests === null ? error : rateError(value, error, requests) };
   return measure === 'cost_efficiency' ? { value: 1e6 * value, error: 1e6 * error } : { value, error };
+}
+
+/**
+ * Reads a published pair's estimate, which is never a placeholder. The pages show margins, so they can also use a value
+ * that the signal withholds as mostly noise. Only the error of a success rate includes sampling error.
+ */
+export function readEstimate(
+  { signal, details, noisy, robust }: PublishedSignal,
+  key: string,
+  measure: Quantity,
+): Estimate | undefined {
+  const entry = signal.reward_signals[key];
+  const { unclamped, standard_errors: errors, latency_withheld: isUnmeasured } = noisy?.[key] ?? details[key];
+  if (measure === 'avg_latency' && isUnmeasured) return undefined;
+  const isPlaceholder = measure === 'avg_latency' && details[key].latency_withheld;
+  const value = (isPlaceholder ? undefined : entry[measure]) ?? unclamped[measure];
+  if (value === undefined) return undefined;
+  // With robust aggregation, the variation between groups already includes both noise and sampling error.
+  return toEstimate(measure, [Math.max(0, value), errors[measure] ?? 0], robust ? null : entry.total_samples);
 }
 
 /**

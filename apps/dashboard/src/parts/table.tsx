@@ -6,7 +6,7 @@ export interface Column<Row> {
   /** Content shown below the column title, such as a scale. */
   readonly under?: ComponentChildren;
   /** `head` marks the row header, and `lead` marks the most important value. */
-  readonly kind?: 'head' | 'lead' | 'number';
+  readonly kind?: 'head' | 'lead' | 'number' | 'plot';
   readonly cell: (row: Row) => ComponentChildren;
 }
 

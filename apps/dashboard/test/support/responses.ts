@@ -175,12 +175,14 @@ const signal = {
     },
   },
   details: {
-    'atlas-pro:general': { standard_errors: errors },
+    'atlas-pro:general': { standard_errors: errors, unclamped: entry },
     'open-8b:general': {
+      unclamped: entry,
       standard_errors: { success_rate: 0.4, avg_latency: 3, cost_efficiency: 0.000002, total_samples: 20 },
     },
   },
   withheld: [],
+  privacy: { unit: 'request' },
 } as unknown as PublishedSignal;
 
 const trends: Trends = {
@@ -214,6 +216,7 @@ export const troubledCoordinator = {
   '/v1/enrolments': { enrolments },
   '/rounds?limit=50': { cluster: north, rounds: [published, aborted], next_before: null } satisfies RoundList,
   '/signal': signal,
+  '/signal?rounds=28': signal,
   '/regressions': simulateSparseFleet(),
   '/trends?measure=success_rate': trends,
   '/trends?rounds=100&measure=success_rate': trends,

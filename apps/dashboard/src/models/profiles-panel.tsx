@@ -1,0 +1,64 @@
+/** Shows each model's cost and latency distribution, from the same pooled signal that routers can request. */
+import { type PublishedSignal } from '@secagg/client';
+import { type ModelProfile } from '@secagg/schema/internal';
+import { formatEstimate, formatRounds } from '../parts/format';
+import { MEASURE_LABELS, toEstimate } from '../parts/measures';
+import { Panel } from '../parts/panel';
+import { type Column, Table } from '../parts/table';
+import { type Bars, Distribution, findRange, formatSeconds } from './distribution';
+
+/** This is one week at the default interval. */
+export const POOLED_ROUNDS = 28;
+const MAX_MODELS = 50;
+
+const unmeasured = <small>not measured</small>;
+
+const costColumn: Column<ModelProfile> = {
+  title: MEASURE_LABELS.cost_efficiency,
+  cell: ({ cost }) =>
+    cost ? formatEstimate(toEstimate('cost_efficiency', [cost.value, cost.standard_error]), Infinity) : unmeasured,
+};
+
+function buildLatencyColumns(distributions: readonly Bars[]): Column<ModelProfile>[] {
+  const range = findRange(distributions);
+  const showSeconds = (seconds?: number) => (seconds === undefined ? unmeasured : formatSeconds(seconds));
+  return [
+    { title: 'p50', cell: ({ latency_p50 }) => showSeconds(latency_p50) },
+    { title: 'p95', cell: ({ latency_p95 }) => showSeconds(latency_p95) },
+    {
+      title: 'Latency distribution',
+      kind: 'plot',
+      cell: ({ latency_distribution: bars }) => (bars ? <Distribution bars={bars.slice(...range)} /> : unmeasured),
+    },
+  ];
+}
+
+/** Renders nothing if the fleet has published neither a cost nor a histogram. */
+export function ProfilesPanel({ pooled }: { pooled: PublishedSignal['pooled'] }) {
+  if (!pooled?.models) return null;
+  const rows = pooled.models.slice(0, MAX_MODELS).sort((a, b) => a.model.localeCompare(b.model));
+  const distributions = rows.map((row) => row.latency_distribution).filter((bars) => bars !== undefined);
+  const [hasCost, hasLatency] = [rows.some(({ cost }) => cost), distributions.length > 0];
+  if (!hasCost && !hasLatency) return null;
+  const title = hasCost && hasLatency ? 'Cost and latency' : hasCost ? 'Cost' : 'Latency';
+  return (
+    <Panel id="profiles" title={title} aside={`all tasks, ${formatRounds(pooled.rounds.length)}`}>
+      <Table
+        panel="profiles"
+        isList
+        rows={rows}
+        keyOf={({ model }) => model}
+        columns={[
+          { title: 'Model', kind: 'head', cell: ({ model }) => <strong>{model}</strong> },
+          ...(hasCost ? [costColumn] : []),
+          ...(hasLatency ? buildLatencyColumns(distributions) : []),
+        ]}
+      />
+      <p class="note">
+        {hasCost ? 'Margins are two standard errors of the noise. ' : ''}
+        {hasLatency ? 'Percentiles are estimated from the bars. The noise can hide rare slow requests. ' : ''}
+        {pooled.models.length > MAX_MODELS ? `The table shows the ${MAX_MODELS} busiest models.` : ''}
+      </p>
+    </Panel>
+  );
+}
