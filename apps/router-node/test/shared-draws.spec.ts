@@ -1,5 +1,5 @@
 /** Checks which rows enter a round if the core draws requests for shared comparisons. */
-import { readdirSync, readFileSync } from 'node:fs';
+import { mkdtempSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { DAY_MS } from '@secagg/comparison';
 import { GatewayClient } from '@secagg/gateway-client';
@@ -7,7 +7,7 @@ import { parseAliases } from '@secagg/gateway-formats/aliases';
 import { Database } from '@secagg/journal/sqlite';
 import { uniform } from '@secagg/sandbox/random';
 import { defaultFields, splitSignalKey } from '@secagg/schema';
-import { buildWatchKeys } from '@secagg/schema/internal';
+import { buildWatchKeys, createSignedLayout } from '@secagg/schema/internal';
 import { createPayload, MOCK_KEY, type MockCall, startMockGateway } from '@secagg/testbed/mock-gateway';
 import { CallMarks } from '../src/observations/call-marks';
 import { observationMigrations, OBSERVATIONS_FILE } from '../src/store/observation-migrations';
@@ -432,4 +432,18 @@ it('does not draw a pair more often if the fleet drops others', async () => {
   const before = await countDraws(shareModels);
   expect(before).toBeGreaterThan(5);
   expect(await countDraws(['better', 'usual'])).toBe(before);
+});
+
+it('contributes only the verdict and its count to a signed layout', async () => {
+  await store.service.close();
+  store = new SharingStore(mkdtempSync(join(folder(), 'signed-')), {
+    privacy_units: ['request'],
+    layout: createSignedLayout(),
+  });
+  await store.open();
+  await store.runRound();
+  await compare();
+  expect(await store.runRound()).toMatchObject({
+    [PAIR]: { samples: 0, successes: 0, quality: 1, quality_samples: 1 },
+  });
 });

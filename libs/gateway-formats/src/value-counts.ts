@@ -24,7 +24,8 @@ export const DEFAULT_BOUNDS: ValueBounds = toRecord(BOUNDED_VALUES, ({ field, bo
 
 export function getBounds({ fields }: Pick<RoundLayout, 'fields'>): ValueBounds {
   const bounds = toRecord(BOUNDED_VALUES, ({ name, field }) => [field, findMeasureBound(fields, name)]);
-  return { ...bounds, latency_s: bounds.latency_s ?? Infinity };
+  // The node's status requires a number, and JSON cannot represent Infinity.
+  return { ...bounds, latency_s: bounds.latency_s ?? Number.MAX_SAFE_INTEGER };
 }
 
 export const MAX_KEYS = 1000;

@@ -14,7 +14,8 @@ import { checkVerifiedInputs, getMagnitude, max, sumSquares } from './verified-i
 // Runs the checks that come before the epoch certificate is verified: the signer and the signature.
 export function openAnnouncement(documents, bytes) {
   const [config, signed] = parseSigned('announcement', bytes, 'announcement');
-  const version = config.privacy.sampling_ppm === undefined ? 1 : 2;
+  const earlierVersion = config.privacy.sampling_ppm === undefined ? 1 : 2;
+  const version = config.layout.input === undefined && config.start_ms === undefined ? earlierVersion : 3;
   check(config.v === version, 'invalid', `announcement.v: expected ${version}, got ${config.v}`);
   const { policy, roster } = documents;
   const coordinator = partyInRole(documents, config.coordinator, 'coordinator', config.round_time_ms);

@@ -207,7 +207,7 @@ const vectorLayout = f.map({
 });
 
 const announcement = message(2 * MIB, {
-  v: f.uint(1, 2),
+  v: f.uint(1, 3),
   fleet: f.name,
   cluster: f.cluster,
   round: f.counter,

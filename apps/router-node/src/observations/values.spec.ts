@@ -2,6 +2,7 @@ import { type OptionalValue } from '@secagg/gateway-formats/rows';
 import { countValues, DEFAULT_BOUNDS, getBounds } from '@secagg/gateway-formats/value-counts';
 import { createMetrics } from '@secagg/metrics';
 import { defaultFields, type RewardObservation } from '@secagg/schema';
+import { buildSignedFields, createSignedLayout } from '@secagg/schema/internal';
 import { ValueLog } from './values';
 
 const row = (change: Partial<RewardObservation> = {}, dropped: OptionalValue[] = []) => ({
@@ -139,4 +140,11 @@ describe('the value log', () => {
     expect(Object.keys(clipped.latency_s ?? {})).toHaveLength(1001);
     expect(clipped.latency_s?.['(other keys)']).toBe(500);
   });
+});
+
+it.each([
+  [['success', 'latency'], 4096],
+  [['success'], Number.MAX_SAFE_INTEGER],
+])('has a finite latency bound for the measures %j', (measures, bound) => {
+  expect(getBounds({ fields: buildSignedFields(createSignedLayout({ measures })) }).latency_s).toBe(bound);
 });

@@ -9,7 +9,7 @@ import { type DrawOutcome } from '@secagg/pair-draw';
 import { LocalFleet, type LocalFleetOptions, type RoundPlan, type RoundState } from '@secagg/protocol';
 import { random } from '@secagg/sandbox/random';
 import { defaultFields } from '@secagg/schema';
-import { buildWatchKeys } from '@secagg/schema/internal';
+import { buildWatchKeys, getKeyFields } from '@secagg/schema/internal';
 import { type ObservationSettings } from '../../src/observations/messages';
 import { ObservationService, type OpenFeatures } from '../../src/observations/observation-service';
 
@@ -53,7 +53,7 @@ export class SharingStore {
   ) {
     this.fleet = new LocalFleet({
       routers: 3,
-      policy: { protocol_versions: [1, 2] },
+      policy: { protocol_versions: [1, 2, 3] },
       cluster,
       committee: { size: 1, threshold: 1 },
       random,
@@ -120,9 +120,10 @@ export class SharingStore {
     await this.service.prepare({ open, secretKey: this.identity.secretKey, seenAtMs: 0 });
     await this.service.release({ roundKey, release });
 
-    const { keys, fields } = config.layout;
+    const { keys } = config.layout;
     const sums: Record<string, Record<string, number>> = {};
     keys.forEach((key, k) => {
+      const fields = getKeyFields(config.layout.fields, key);
       const units = this.vector?.subarray(k * fields.length, (k + 1) * fields.length);
       if (!units?.some((value) => value !== 0)) return;
       const centred = new Map<string, number>(fields.map(({ name, scale }, f) => [name, units[f] / scale]));

@@ -10,7 +10,7 @@ import {
 import { getAdaptiveMinimum, type RandomBytes, type RoundLayout } from '@secagg/schema';
 import { hashSeed, uniform, type Uniform, unsafeSeededRandom } from '../random';
 import { sum } from '../statistics';
-import { createSignedRoundLayout, MIN_PARTICIPANTS, planShareVariance, sumRows } from './noisy-round';
+import { createLayout, MIN_PARTICIPANTS, planShareVariance, sumRows } from './noisy-round';
 import { DAY_MS, FLEET_JUDGES, type Traffic } from './traffic';
 
 const ABSENT_SHARE = 0.05;
@@ -37,7 +37,6 @@ export class SimulatedFleet {
   private round = 0;
   private minimum = MIN_PARTICIPANTS;
   private readonly shareVariances: number[] = [];
-  private readonly layout: RoundLayout;
   private readonly random: Uniform;
   private readonly noiseSource: RandomBytes;
 
@@ -46,8 +45,8 @@ export class SimulatedFleet {
     size: number,
     seed: string,
     private readonly startMs = 0,
+    private readonly layout: RoundLayout = createLayout(traffic.keys),
   ) {
-    this.layout = createSignedRoundLayout(traffic.keys);
     this.random = uniform(hashSeed(seed));
     this.noiseSource = unsafeSeededRandom(seed);
     this.grow(size);
@@ -56,7 +55,7 @@ export class SimulatedFleet {
   /** Returns a fleet with the same history and an independent future. */
   fork(seed: string): SimulatedFleet {
     const { rounds, state, gateways, round, minimum, shareVariances } = this;
-    const fork = new SimulatedFleet(this.traffic, 0, seed, this.startMs);
+    const fork = new SimulatedFleet(this.traffic, 0, seed, this.startMs, this.layout);
     Object.assign(fork, { rounds, state, gateways, round, minimum, shareVariances });
     return fork;
   }

@@ -52,7 +52,7 @@ export const figures: readonly Benchmark[] = [
   // A new fleet's layout has this dimension with 84 model–task pairs.
   simulated(
     'router_contribution_d3276_ms',
-    ['--routers', '300', '--dimension', '3276'],
+    ['--routers', '100', '--dimension', '3276', ...manyRounds],
     'build_cpu_ms',
     timesFloor(3, 1.5, routerFloor(3276)),
   ),

@@ -22,6 +22,7 @@ export const parseRegressionOptions = (args: readonly string[]) =>
     )
     .option('--loss <points>', 'percentage points of correct answers that one model loses', numberFrom(0, 100), 5)
     .option('--seeds <n>', 'number of runs', wholeNumber(1, 100_000), 300)
+    .option('--histograms', 'use the layout of --input requests instead of that of plain fleet init')
     .option('--json <file>', 'write the results to this file', outputFile)
     .option('--scenario <name>', 'regressions')
     .parse([...args], { from: 'user' })
@@ -46,6 +47,7 @@ export function runRegressions({
   loss,
   seeds,
   json,
+  histograms,
 }: ReturnType<typeof parseRegressionOptions>): number {
   try {
     const outcomes = readOutcomes(data);
@@ -56,7 +58,7 @@ export function runRegressions({
         `--watched counts models: expected 0, or from 2 (one pair) to the ${outcomes.models.length} in the data, got ${watched}`,
       );
     const options = { routers, watched, loss, seeds };
-    const report = { ...options, ...measureRegressions(outcomes, options) };
+    const report = { ...options, ...measureRegressions(outcomes, { ...options, histograms }) };
     writeJson(json, report);
     for (const [name, value] of Object.entries<number | null>(report))
       console.log(`${name.padEnd(30)} ${value === null ? 'none' : Number(value.toFixed(3))}`);
