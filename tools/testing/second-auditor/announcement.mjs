@@ -15,8 +15,8 @@ import { checkVerifiedInputs, getMagnitude, max, sumSquares } from './verified-i
 // Runs the checks that come before the epoch certificate is verified: the signer and the signature.
 export function openAnnouncement(documents, bytes) {
   const [config, signed] = parseSigned('announcement', bytes, 'announcement');
-  const baseVersion = config.privacy.sampling_ppm === undefined ? 1 : 2;
-  const version = 'start_ms' in config || 'input' in config.layout ? 3 : baseVersion;
+  const earlierVersion = config.privacy.sampling_ppm === undefined ? 1 : 2;
+  const version = config.layout.input === undefined && config.start_ms === undefined ? earlierVersion : 3;
   check(config.v === version, 'invalid', `announcement.v: expected ${version}, got ${config.v}`);
   const { policy, roster } = documents;
   const coordinator = partyInRole(documents, config.coordinator, 'coordinator', config.round_time_ms);
