@@ -18,6 +18,7 @@ import {
   sumRequestSignal,
   sumRouterSignal,
 } from '@secagg/schema/internal';
+import { AcceptedSignals } from './accepted-signals';
 import { type PeriodTable, PERIOD_STEPS } from './periods';
 import { SignalRecords } from './signal-records';
 
@@ -75,6 +76,7 @@ function parseBody(text: string, isPerRequest: boolean): SignalBatch & Pick<Row,
 /** All methods that write run in the caller's transaction. */
 export class LocalSignalTable {
   readonly records: SignalRecords;
+  readonly accepted: AcceptedSignals;
 
   constructor(
     private readonly database: Database,
@@ -83,6 +85,7 @@ export class LocalSignalTable {
     private readonly periods: PeriodTable,
   ) {
     this.records = new SignalRecords(database, sealed);
+    this.accepted = new AcceptedSignals(database, sealed, this.records);
   }
 
   get previous(): PreviousSignal | undefined {
@@ -204,6 +207,7 @@ export class LocalSignalTable {
     );
     if (periods.terms) periods.countExpired({ retention: countRequests(expired) });
     this.delete(expired);
+    this.records.correctFutureTimes(nowMs);
     this.records.count('discarded', countRequests(expired), nowMs);
   }
 
@@ -212,6 +216,7 @@ export class LocalSignalTable {
     this.records.count('discarded', countRequests(this.read()), nowMs);
     this.database.run('DELETE FROM local_signal');
     this.previous = { endMs: nowMs };
+    this.accepted.horizonMs = Math.max(this.accepted.horizonMs, nowMs);
   }
 
   /** With the privacy unit `router`, a signal that may overlap an earlier one is assumed to include it. */
