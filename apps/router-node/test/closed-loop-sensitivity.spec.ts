@@ -8,6 +8,7 @@ import { auditTranscript } from '@secagg/protocol';
 import { uniform } from '@secagg/sandbox/random';
 import { eventually } from '@secagg/sandbox/wait';
 import { accumulate, defaultFields, type RewardObservation, type RoundConfig, transcriptMessage } from '@secagg/schema';
+import { createSignedLayout } from '@secagg/schema/internal';
 import { TrialService } from '../src/rounds/trial-service';
 import { CoordinatorDouble } from './support/coordinator-double';
 import { TestFleet } from './support/fleet';
@@ -70,7 +71,13 @@ const getTask = ({ name }: Scenario, side: number): string => `${name}-side-${si
 const listKeys = (scenario: Scenario, side: number): string[] =>
   listModels(scenario).map((model) => `${model}:${getTask(scenario, side)}`);
 
-const fleet = new TestFleet({ routers: 2, committee: { size: 1, threshold: 1 } });
+const hasPeriods = expect.getState().testPath?.endsWith('closed-loop-periods.spec.ts');
+const fleet = new TestFleet({
+  routers: 2,
+  committee: { size: 1, threshold: 1 },
+  cluster: hasPeriods ? { periods: { min_ms: 1 }, layout: createSignedLayout(), privacy_units: ['request'] } : {},
+});
+let startMs: number | undefined;
 const coordinator = new CoordinatorDouble(fleet);
 const nodes: LocalNode[] = [];
 /** The number of later requests for which the two nodes chose different models. */
@@ -185,12 +192,13 @@ async function runControl(): Promise<void> {
 async function publishRound(): Promise<void> {
   const keys = [...SCENARIOS, CONTROL].flatMap((scenario) => [0, 1].flatMap((side) => listKeys(scenario, side))).sort();
   for (;;) {
-    const key = coordinator.startRound({ keys, fields: defaultFields({ quality: true }), durationMs: 30_000 });
+    const key = coordinator.startRound({ keys, startMs, fields: defaultFields({ quality: true }), durationMs: 30_000 });
     await eventually('the outcome', () => ['published', 'aborted'].includes(coordinator.round(key).phase));
     if (coordinator.round(key).phase === 'aborted') continue;
     ({ config } = coordinator.round(key).verified);
     const audited = auditTranscript(fleet.view.authorityKey, transcriptMessage.decode(coordinator.local.publish(key)));
     if (!('sums' in audited)) throw new Error('the round has no sums');
+    if (hasPeriods) startMs = config.round_time_ms;
     sums = audited.sums[0].values;
     return;
   }
@@ -209,6 +217,7 @@ beforeAll(async () => {
   for (const { id } of fleet.routers)
     nodes.push(await LocalNode.start(fleet.environment(id, coordinator.port, settings)));
   coordinator.startEpoch();
+  if (hasPeriods) startMs = Date.now();
   const seedRow = { success: true, latency_s: 1, quality: 0.5 };
   for (const [side, { client }] of nodes.entries())
     await client.postObservations(

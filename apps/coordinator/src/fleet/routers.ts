@@ -130,10 +130,10 @@ export class RouterActivity {
   }
 
   /** Returns the marks of a cluster's active routers. */
-  listMarks(cluster: string, nowMs: number): Map<string, number> {
+  listMarks(cluster: string, nowMs: number): Map<string, number | undefined> {
     return new Map(
       this.active(nowMs).flatMap(([router, { cluster: polled, mark }]) =>
-        polled === cluster && mark ? [[router, mark.markMs]] : [],
+        polled === cluster ? [[router, mark?.markMs]] : [],
       ),
     );
   }

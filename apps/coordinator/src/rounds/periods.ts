@@ -14,7 +14,8 @@ const MAX_WAIT_MS = 600_000;
 /** The time that nodes get to reconnect if a round is overdue when the coordinator starts. */
 const RECONNECT_MS = 45_000;
 
-export type Marks = ReadonlyMap<string, number>;
+/** The connected routers, each with its mark if it has reported one. */
+export type Marks = ReadonlyMap<string, number | undefined>;
 
 export interface NextPeriod {
   readonly startMs: number;
@@ -40,15 +41,18 @@ export function withPeriodMinimum(view: FleetView, plan: ClusterPlan): ClusterPl
   return minimum > plan.minParticipantsPerGroup ? { ...plan, minParticipantsPerGroup: minimum } : plan;
 }
 
-/** Returns the next period, or undefined if the cluster has no periods or too few routers have reported a mark. */
+/** Returns the next period, or undefined if the cluster has no periods or too few routers are connected. */
 export function findNextPeriod(state: CoordinatorState, plan: ClusterPlan, marks: Marks): NextPeriod | undefined {
   const minMs = findPolicy(state.view, plan)?.periods?.min_ms;
   if (minMs === undefined) return undefined;
   const eligible = eligibleRouters(state.view, plan.cluster);
-  const sorted = eligible.flatMap((router) => marks.get(router) ?? []).sort((a, b) => a - b);
+  const { period: last, announcedAtMs } = pastRounds(state, plan.cluster);
+  // A node may learn that periods are enabled only from the next announcement, and sends no mark until then.
+  const findMark = (router: string): number | undefined =>
+    marks.has(router) ? (marks.get(router) ?? announcedAtMs) : undefined;
+  const sorted = eligible.flatMap((router) => findMark(router) ?? []).sort((a, b) => a - b);
   const neededMs = sorted.at(withPeriodMinimum(state.view, plan).minParticipantsPerGroup - 1);
   if (neededMs === undefined) return undefined;
-  const { period: last } = pastRounds(state, plan.cluster);
   const inProgress = [...state.rounds.values()].flatMap(({ phase, verified: { config } }) =>
     config.cluster === plan.cluster && !isFinal(phase) ? config.round_time_ms : [],
   );
@@ -57,7 +61,7 @@ export function findNextPeriod(state: CoordinatorState, plan: ClusterPlan, marks
   // Nodes that were created together have slightly different marks. The earliest start would exclude a quarter of them.
   const startMs =
     neededMs <= consumedMs ? consumedMs : Math.max(...sorted.filter((markMs) => markMs < neededMs + maxWaitMs));
-  const routers = eligible.filter((router) => (marks.get(router) ?? Infinity) <= startMs);
+  const routers = eligible.filter((router) => (findMark(router) ?? Infinity) <= startMs);
   const declining = sorted.length - routers.length;
   const expected = Math.min(Math.max(last?.participants ?? Infinity, routers.length), eligible.length - declining);
   return { startMs, dueMs: startMs + minMs, routers, expected, maxWaitMs };
@@ -81,7 +85,7 @@ export function requireStart(
   const period = findNextPeriod(state, plan, marks);
   if (!period) {
     const needed = withPeriodMinimum(state.view, plan).minParticipantsPerGroup;
-    const problem = `a round with a period needs ${needed} connected routers, got ${marks.size}; start or upgrade the other nodes`;
+    const problem = `a round with a period needs ${needed} connected routers, got ${marks.size}; start the other nodes`;
     throw new SecaggError('insufficient_participants', problem);
   }
   if (nowMs >= period.dueMs) return period.startMs;

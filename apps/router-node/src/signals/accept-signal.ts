@@ -23,7 +23,7 @@ import { type ObservationTables } from '../store/observation-tables';
 import { checkPeriodTerms } from './check-period-terms';
 import { checkOrder, findRetry } from './check-repetition';
 
-type Tables = Pick<ObservationTables, 'localSignal' |  'catalogue' | 'periods' | 'durably' | 'transaction'>;
+type Tables = Pick<ObservationTables, 'localSignal' | 'catalogue' | 'periods' | 'durably' | 'transaction'>;
 
 interface SignalRules extends SignalDeclarations {
   readonly severalSenders?: boolean | undefined;

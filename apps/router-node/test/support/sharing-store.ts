@@ -113,7 +113,7 @@ export class SharingStore {
       durationMs: 1000,
       ...change,
     };
-    const { key: roundKey } = this.fleet.announce(plan, START_MS);
+    const { key: roundKey } = this.fleet.announce(plan, plan.startMs === undefined ? START_MS : this.nowMs);
     const { announcement, epoch, config } = (this.fleet.coordinator.state.rounds.get(roundKey) as RoundState).verified;
     this.fleet.coordinator.state.rounds.delete(roundKey);
     const open = { announcement, epoch_certificate: epoch.certificate };

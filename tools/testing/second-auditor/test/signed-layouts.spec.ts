@@ -141,6 +141,28 @@ describe('an announcement that departs from the signed layout', () => {
   });
 });
 
+describe('a round with a period', () => {
+  const round = announce({ periods: { min_ms: 1000 }, min_participants_per_group: 2 }, { startMs: NOW - 1000 });
+  const { fleet, config } = round;
+  const { epoch } = roundOf(fleet.coordinator.state, round.key).verified;
+  const { files } = publish(round);
+
+  it.each<[string, Partial<RoundConfig>, string]>([
+    ['no start', { start_ms: undefined }, 'period.length'],
+    ['a short period', { start_ms: NOW - 999 }, 'period.length'],
+    ['half of the routers', { min_participants_per_group: 2 }, 'period.participants'],
+    ['two groups', { groups: 2 }, 'period.participants'],
+  ])('is rejected with %s', (_, change, check) => {
+    const { secretKey } = fleet.coordinator.context.identity;
+    const changed = signDocument(roundConfigMessage, config.fleet, { ...config, ...change }, secretKey);
+    const details = expect.objectContaining({ check });
+    expect(() => verifyAnnouncement(fleet.view, epoch, changed)).toThrow(expect.objectContaining({ details }));
+    expect(() => auditTwice(new Map([...files, ['announcement.cbor', signedMessage.encode(changed)]]))).toThrow(
+      /announcement: .*period/,
+    );
+  });
+});
+
 it.each<Partial<ClusterPolicy>>([
   { privacy_units: ['router'] },
   { verified_inputs: { max_requests_per_router: 10, max_scored_per_router: 1 } },

@@ -41,7 +41,7 @@ const command = () =>
     )
     .option(
       '--scene <name>',
-      'scene that every seed runs after the faults stop (see tools/testing/simulator/src/scenes.ts)',
+      'scene that every seed runs after the faults stop (see tools/testing/simulator/src/scenes.ts and periods)',
     )
     .option('--verified', 'make every fleet verify inputs, and attack it (default: every fifth seed)')
     .option('--workers <n>', 'number of worker processes (default: one per core)', wholeNumber(1, 256))

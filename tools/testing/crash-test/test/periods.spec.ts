@@ -1,0 +1,69 @@
+/** Enables periods in a fleet of real processes that an earlier release created, and kills them during a round. */
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { Launcher } from '@secagg/sandbox/launcher';
+import { freePort } from '@secagg/sandbox/ports';
+import { bundled } from '@secagg/testbed/bundles';
+import { extractRelease } from '@secagg/testbed/last-release';
+import { BATCH, PeriodFleet, type PublishedCounts, ROUTERS } from '@secagg/testbed/periods/period-fleet';
+
+jest.setTimeout(900_000);
+
+const directory = mkdtempSync(join(tmpdir(), 'secagg-periods-'));
+const launcher = new Launcher();
+const EVERY_ROUTER = { min_participants_per_group: ROUTERS.length };
+let findProgram: (app: 'coordinator' | 'router-node') => string | Promise<string> = extractRelease('d4c6b0b7');
+let fleet: PeriodFleet;
+
+/** Repeats a round that a busy machine has aborted. */
+async function publishRound(): Promise<PublishedCounts> {
+  return (await fleet.runRound(EVERY_ROUTER)) ?? publishRound();
+}
+
+beforeAll(async () => {
+  fleet = new PeriodFleet(directory, `http://127.0.0.1:${await freePort()}`, undefined);
+  for (const [name, file] of fleet.writeConfigs({ durationMs: 30_000 }, { prepareMs: 3000 })) {
+    const subject = {
+      url: undefined as string | undefined,
+      start: async (): Promise<void> => {
+        subject.url = await launcher.start(name, await findProgram(name === 'coordinator' ? name : 'router-node'), file)
+          .url;
+      },
+      kill: async (): Promise<void> => void (await launcher.get(name).kill()),
+      lastWords: (): string => launcher.get(name).lastWords(12),
+    };
+    fleet.subjects.set(name, subject);
+  }
+  await fleet.start();
+});
+afterAll(async () => {
+  await fleet.closeClients();
+  await launcher.killAll();
+  rmSync(directory, { recursive: true, force: true });
+});
+
+it('starts the first period at the last round before the upgrade', async () => {
+  const before = await publishRound();
+  await fleet.report();
+  await fleet.kill();
+  findProgram = bundled;
+  fleet.signPolicy(1000);
+  await fleet.start();
+  const { config, requests } = await publishRound();
+  expect(config.start_ms).toBe(before.config.round_time_ms);
+  expect(requests).toEqual(ROUTERS.map(() => BATCH));
+});
+
+it('accounts for every observation after kills during a round', async () => {
+  const killed = ['coordinator', ROUTERS[5]];
+  await fleet.report();
+  await fleet.report(ROUTERS, 'unlisted');
+  const { round } = await fleet.startRound();
+  await fleet.report();
+  await fleet.kill(killed);
+  await fleet.start(killed);
+  await fleet.readRound(round);
+  await publishRound();
+  expect(await fleet.checkAccounts()).toEqual([]);
+});
