@@ -1,6 +1,6 @@
 /** Counts the reported values that a round will clip, and those that were dropped as unusable. */
 import { joinKey, type RewardObservation, type RoundLayout } from '@secagg/schema';
-import { BOUNDED_MEASURES, readMeasure, toRecord } from '@secagg/schema/internal';
+import { BOUNDED_MEASURES, findMeasureBound, readMeasure, toRecord } from '@secagg/schema/internal';
 import { type OptionalValue } from './rows';
 
 /** How the report of clipped values names each bounded measure, and the usual cause of values above the bound. */
@@ -23,11 +23,9 @@ export type ValueBounds = Readonly<Record<BoundedField, number | undefined> & { 
 export const DEFAULT_BOUNDS: ValueBounds = toRecord(BOUNDED_VALUES, ({ field, bound }) => [field, bound.default]);
 
 export function getBounds({ fields }: Pick<RoundLayout, 'fields'>): ValueBounds {
-  const bounds = toRecord(BOUNDED_VALUES, ({ name, field }) => {
-    const found = fields.find((candidate) => candidate.name === name);
-    return [field, found && found.bound_units / found.scale];
-  });
-  return { ...bounds, latency_s: bounds.latency_s ?? Infinity };
+  const bounds = toRecord(BOUNDED_VALUES, ({ name, field }) => [field, findMeasureBound(fields, name)]);
+  // The node's status requires a number, and JSON cannot represent Infinity.
+  return { ...bounds, latency_s: bounds.latency_s ?? Number.MAX_SAFE_INTEGER };
 }
 
 export const MAX_KEYS = 1000;
@@ -35,12 +33,26 @@ export const MAX_KEYS = 1000;
 export type ValueField = BoundedField | OptionalValue;
 export type ValueCounts = Readonly<Partial<Record<ValueField, Readonly<Record<string, number>>>>>;
 
+/** The values of one bounded field and model–task pair. */
+export interface PairSum {
+  readonly field: BoundedField;
+  readonly key: string;
+  count: number;
+  sum: number;
+  /** The part of the sum that clipping removes. */
+  excess: number;
+}
+
+/** A value counts as at most this multiple of its bound, so that an absurd one cannot dominate a sum for long. */
+const MAX_BOUND_MULTIPLE = 1000;
+
 export interface ValueNotes {
   /** Values that exceeded the bound and were clipped. */
   readonly clipped: ValueCounts;
   /** Values that were reported but unusable, such as a cost without tokens or an impossible number. */
   readonly dropped: ValueCounts;
   readonly bounded: Readonly<Partial<Record<ValueField, number>>>;
+  readonly sums: readonly PairSum[];
 }
 
 export function countValues(
@@ -50,6 +62,7 @@ export function countValues(
   const clipped = new FieldCounts();
   const dropped = new FieldCounts();
   const bounded: Partial<Record<ValueField, number>> = {};
+  const pairs = toRecord(BOUNDED_VALUES, ({ field }) => [field, new Map<string, PairSum>()]);
   for (const { observation, dropped: lost = [] } of rows) {
     const key = joinKey(observation.model, observation.task);
     for (const field of lost) dropped.add(field, key);
@@ -60,9 +73,16 @@ export function countValues(
       if (value === undefined || bound === undefined) continue;
       bounded[field] = (bounded[field] ?? 0) + 1;
       if (value > bound) clipped.add(field, key);
+      let pair = pairs[field].get(key);
+      if (!pair) pairs[field].set(key, (pair = { field, key, count: 0, sum: 0, excess: 0 }));
+      const limited = Math.min(value, MAX_BOUND_MULTIPLE * bound);
+      pair.count++;
+      pair.sum += limited;
+      pair.excess += Math.max(0, limited - bound);
     }
   }
-  return { clipped: clipped.counts, dropped: dropped.counts, bounded };
+  const sums = Object.values(pairs).flatMap((byKey) => [...byKey.values()]);
+  return { clipped: clipped.counts, dropped: dropped.counts, bounded, sums };
 }
 
 export class FieldCounts {

@@ -14,3 +14,7 @@ export {
   getNoiseUnits,
   windowEpsilon,
 } from './core/round/sampling';
+export { applySignedLayout } from './core/round/signed-layout';
+export { getPeriodMinimum, getPeriodQuorum } from './core/round/periods';
+export { checkMark, findMark } from './core/router/mark';
+export { screenResult } from './local/withheld-advice';

@@ -38,10 +38,48 @@ export { getVectorSensitivity, MAX_EXAMPLES, parseGradient } from './layout/vect
 export { checkAfter, checkExampleBound } from './layout/vector-options';
 export { describeFirstIssue } from './input';
 export { type PrivacyUnit } from './messages/fields';
-export { SAMPLED_ROUND_VERSION } from './messages/round';
+export { getRoundVersion, SAMPLED_ROUND_VERSION, SIGNED_ROUND_VERSION } from './messages/round';
 export { getChangedRequestFactor } from './layout/request-distance';
 export { isPlaceholder } from './layout/decode';
-export { countsLatencies, getDenominator, LAYOUT_FIELD_NAMES, omitLatencyCount } from './layout/fields';
+export {
+  countsLatencies,
+  findMeasureBound,
+  getDenominator,
+  getKeyFields,
+  LAYOUT_FIELD_NAMES,
+  omitLatencyCount,
+  separatesComparisons,
+  toComparisonField,
+} from './layout/fields';
+export {
+  decodeHistogram,
+  estimateQuantile,
+  findHistogram,
+  type Histogram,
+  KNOTS,
+  readKnotCounts,
+  selectKnots,
+  sumKnots,
+} from './layout/histogram';
+export {
+  buildSignedFields,
+  createSignedLayout,
+  getSignedBounds,
+  SIGNED_MEASURES,
+  type SignedLayout,
+} from './layout/signed-layout';
 export { buildWatchKeys, isWatchKey, parseWatchKeys, type WatchedPair, type WatchList } from './signal/watch-keys';
+export {
+  addRounds,
+  decodeTotals,
+  hasSums,
+  MAX_POOLED_ROUNDS,
+  type PoolableRound,
+  selectCompatible,
+  type StoredRound,
+} from './layout/pool-rounds';
+export { type ModelProfile, modelProfileSchema, profileModels } from './layout/model-profiles';
+export { addBounds } from './layout/result-bounds';
+export { signalClusterHash } from './signal/signal';
 export { omitWatchKeys } from './layout/omit-watch-keys';
 export { type Regression, type RegressionReport, regressionReportSchema } from './regression-report';

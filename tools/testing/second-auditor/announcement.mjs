@@ -5,15 +5,18 @@ import { check, createCheck } from './errors.mjs';
 import { partyInRole } from './fleet.mjs';
 import { ceilDivide, ceilSqrt } from './integers.mjs';
 import { parseSigned } from './messages.mjs';
+import { checkPeriod } from './periods.mjs';
 import { worstCaseUnits } from './privacy.mjs';
 import { fitsSuite } from './rlwe.mjs';
 import { checkSampledRound, computeCharge, getChargeTolerance } from './sampling.mjs';
+import { checkSignedLayout, rescaleForComparison } from './signed-layout.mjs';
 import { checkVerifiedInputs, getMagnitude, max, sumSquares } from './verified-inputs/parameters.mjs';
 
 // Runs the checks that come before the epoch certificate is verified: the signer and the signature.
 export function openAnnouncement(documents, bytes) {
   const [config, signed] = parseSigned('announcement', bytes, 'announcement');
-  const version = config.privacy.sampling_ppm === undefined ? 1 : 2;
+  const earlierVersion = config.privacy.sampling_ppm === undefined ? 1 : 2;
+  const version = config.layout.input === undefined && config.start_ms === undefined ? earlierVersion : 3;
   check(config.v === version, 'invalid', `announcement.v: expected ${version}, got ${config.v}`);
   const { policy, roster } = documents;
   const coordinator = partyInRole(documents, config.coordinator, 'coordinator', config.round_time_ms);
@@ -42,6 +45,10 @@ export function checkAnnouncement(documents, epoch, config) {
     'policy or roster version does not match the transcript',
   );
   checkPolicy((policy.protocol_versions ?? [1]).includes(config.v), 'protocol version is not allowed by the policy');
+  checkPolicy(
+    config.privacy.sampling_ppm === undefined || policy.protocol_versions.includes(2),
+    'sampled rounds require protocol version 2',
+  );
   checkPolicy(policy.suites.includes(config.suite), 'suite');
   checkPolicy(config.round_time_ms <= config.send_from_ms && config.send_from_ms < config.deadline_ms, 'times');
   checkPolicy(config.deadline_ms <= epoch.not_after_ms, 'deadline is after the epoch expires');
@@ -67,6 +74,8 @@ export function checkAnnouncement(documents, epoch, config) {
     'max_participants differs from layout.max_participants',
   );
   checkPolicy(config.max_participants >= config.groups * config.min_participants_per_group, 'max_participants');
+  checkSignedLayout(rules, config);
+  checkPeriod(documents, rules, config);
   checkPolicy(layout.word_bits >= minWordBits(config), 'word_bits');
   checkPolicy(
     fitsSuite(config.suite, layout.word_bits, config.max_participants),
@@ -112,12 +121,16 @@ const matchesVector = ({ unit, clip_norm }, { length, bound_units, max_examples 
     : unit === 'example' && clip_norm === bound_units + Math.ceil(Math.sqrt(length)) + 1;
 
 // The request norm is the square root of this value, rounded up. Comparing squares keeps the check in exact integers.
-const squaredRequestNorm = (layout) => sumSquares(layout.fields.map(getMagnitude));
+// The knots of a histogram share one name and count once. The derived norm of a comparison is never larger.
+const squaredRequestNorm = ({ fields }) =>
+  sumSquares([...new Map(fields.map((spec) => [spec.name, getMagnitude(spec)])).values()]);
 
 function minWordBits(config) {
   const { layout, privacy } = config;
   const participants = BigInt(layout.max_participants);
-  const largestValue = layout.vector?.bound_units ?? max(...layout.fields.map(getMagnitude));
+  const largestValue =
+    layout.vector?.bound_units ??
+    max(...[...layout.fields, ...layout.fields.map(rescaleForComparison)].map(getMagnitude));
   const values =
     participants * BigInt(layout.vector?.max_examples ?? layout.max_requests_per_router) * BigInt(largestValue);
   const numerator = participants * BigInt(privacy.noise_variance_numerator);

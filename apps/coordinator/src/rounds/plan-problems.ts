@@ -22,7 +22,8 @@ import { type ClusterPolicy, type FleetPolicy, requiredWordBits, SecaggError } f
 import { type ClusterPlan, type Trigger, type TriggeredCluster } from '../cluster-config';
 import { eligibleRouters } from '../fleet/routers';
 import { planRoundNoise, plannedCost, targetUnits } from './budget';
-import { getSamplingPpm, listSamplingWarnings, withActiveInterval } from './sampling';
+import { withPeriodMinimum } from './periods';
+import { getSamplingPpm, listSamplingWarnings, withActiveFields, withActiveInterval } from './sampling';
 
 interface PlanProblem {
   /** The field's path, relative to the cluster's entry in the configuration. */
@@ -35,7 +36,9 @@ interface PlanProblem {
 export const planProblemText = ({ field, text }: PlanProblem): string => `${field}: ${text}`;
 
 /** Returns the ways in which a plan violates the policy, or an empty list. Does not check the remaining budget. */
-export function planProblems({ policy: fleet }: Pick<FleetView, 'policy'>, plan: ClusterPlan): PlanProblem[] {
+export function planProblems(view: FleetView, configured: ClusterPlan): PlanProblem[] {
+  const fleet = view.policy;
+  const plan = withPeriodMinimum(view, configured);
   const policy = fleet.clusters.find(({ cluster }) => cluster === plan.cluster);
   const asks = `the policy (version ${fleet.version})`;
   if (!policy) return [{ field: 'cluster', text: `${plan.cluster} is not listed in ${asks}` }];
@@ -57,6 +60,28 @@ export function planProblems({ policy: fleet }: Pick<FleetView, 'policy'>, plan:
   ask(deltaInverse >= delta, 'policy.delta', 'privacy.deltaInverse', deltaInverse, `${atLeast} ${delta}`);
   const lifetime = `${asks} limits epochs to ${epochMs} ms, and a round must fit in one epoch`;
   ask(durationMs <= epochMs, 'epoch.lifetime', 'durationMs', durationMs, lifetime);
+  if (policy.periods) {
+    ask(groups === 1, 'period.participants', 'groups', groups, `${asks} has periods, which require one group`);
+    ask(
+      plan.maxParticipants >= least,
+      'period.participants',
+      'maxParticipants',
+      plan.maxParticipants,
+      `${atLeast} ${least}`,
+    );
+  }
+  if (policy.layout) {
+    const { combination = 'sum', watch } = plan;
+    ask(
+      combination === 'sum',
+      'policy.layout',
+      'combination',
+      combination,
+      `${asks} signs a layout, which requires sum`,
+    );
+    const canCompare = !watch || policy.layout.measures.includes('quality');
+    ask(canCompare, 'policy.layout', 'watch', watch?.models, `requires the measure quality, which ${asks} omits`);
+  }
   const mayBeExact = isNoisy || policy.unsafe_no_noise;
   ask(mayBeExact, 'policy.noise', 'privacy.rho', 'unsafe-none', `${asks} does not allow rounds without noise`);
   const colluders = isNoisy ? leastColluders(fleet.committee, policy) : policy.min_assumed_colluders;
@@ -82,7 +107,7 @@ function noiseProblems(
   const field = `privacy.${privacy.givenAs ?? 'rho'}`;
   try {
     const inputs = planInputs(fleet, policy, requested);
-    const plan = { ...requested, ...inputs?.changes };
+    const plan = withActiveFields({ policy: fleet }, { ...requested, ...inputs?.changes });
     const units = targetUnits(privacy);
     const samplingPpm = getSamplingPpm({ policy: fleet }, plan);
     const noise = units === undefined ? undefined : planRoundNoise(plan, units, assumed, samplingPpm, inputs?.clipNorm);

@@ -20,9 +20,10 @@ import {
 } from '@secagg/schema/internal';
 import { type SignalSubmission } from '../store/accepted-signals';
 import { type ObservationTables } from '../store/observation-tables';
+import { checkPeriodTerms } from './check-period-terms';
 import { checkOrder, findRetry } from './check-repetition';
 
-type Tables = Pick<ObservationTables, 'localSignal' | 'catalogue' | 'durably' | 'transaction'>;
+type Tables = Pick<ObservationTables, 'localSignal' | 'catalogue' | 'periods' | 'durably' | 'transaction'>;
 
 interface SignalRules extends SignalDeclarations {
   readonly severalSenders?: boolean | undefined;
@@ -70,6 +71,7 @@ export function acceptSignal(
   } else if (isDisjoint) checkOrder(tables, { signal, digests, nowMs }, rules);
 
   const { previous } = localSignal;
+  checkPeriodTerms(tables, signal, reported, nowMs);
   const totals = admitPairs(tables, reported, rules);
   const endMs = Date.parse(signal.timestamp);
   const startMs = signal.period_start === undefined ? undefined : Date.parse(signal.period_start);
@@ -120,15 +122,15 @@ function admitPairs({ localSignal, catalogue }: Tables, totals: SignalTotals, ru
   if (sumPairs(stored, 'requests') + sumPairs(totals, 'requests') > MAX_WAITING_REQUESTS)
     throw new SecaggError('too_large', `the waiting signals have too many requests (limit: ${MAX_WAITING_REQUESTS})`);
   const waiting = Object.keys(stored.pairs);
-  const unlisted = new Set(waiting.filter((key) => !catalogue.lists(key)));
+  const unlisted = new Set(waiting.filter((key) => !catalogue.admits(key)));
   const admitted = addTotals([totals], (given) => {
     const key = aliasedKey(rules.aliases, given);
     if (isWatchKey(key)) return undefined;
-    if (catalogue.lists(key)) return key;
+    if (catalogue.admits(key)) return key;
     if (unlisted.size < rules.maxUnlistedObservations) unlisted.add(key);
     return unlisted.has(key) ? key : undefined;
   });
-  if (!catalogue.isKnown && new Set([...waiting, ...Object.keys(admitted.pairs)]).size > MAX_LAYOUT_KEYS)
+  if (!catalogue.hasQuota && new Set([...waiting, ...Object.keys(admitted.pairs)]).size > MAX_LAYOUT_KEYS)
     throw new SecaggError('too_large', `the waiting signals have too many keys (limit: ${MAX_LAYOUT_KEYS})`);
   return admitted;
 }

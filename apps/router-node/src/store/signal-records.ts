@@ -20,6 +20,8 @@ interface Records {
   /** The names in `request_bounds` that a mean has exceeded. */
   falseBounds: readonly string[];
   deferredHorizonsMs: readonly number[];
+  /** The end of the latest signal that was rejected because it may span more than a period. */
+  overlongEndMs: number;
 }
 
 /** The status reports an event for this long. */

@@ -182,7 +182,7 @@ export class CoordinatorClient extends PartyClient {
   /** Waits for a round with a number greater than `after` to open for contributions. */
   async openRound(
     cluster: string,
-    query: { after: number; router: string; waitMs: number; declines?: string },
+    query: { after: number; router: string; waitMs: number; declines?: string; mark_ms?: number },
     call?: CallOptions,
   ): Promise<OpenRound | undefined> {
     return (await this.poll(openRoundMessage, `${clusterPath(cluster)}/rounds/open`, query, call))?.value;
@@ -290,8 +290,10 @@ export class CoordinatorClient extends PartyClient {
   /**
    * Fetches the cluster's latest aggregated signal without verifying it. Returns undefined if none has been published.
    */
-  signal(cluster: string, call?: CallOptions): Promise<PublishedSignal | undefined> {
-    return ifFound(this.getJson(publishedSignalSchema, `${clusterPath(cluster)}/signal`, call));
+  signal(cluster: string, call?: CallOptions & { readonly rounds?: number }): Promise<PublishedSignal | undefined> {
+    return ifFound(
+      this.getJson(publishedSignalSchema, `${clusterPath(cluster)}/signal`, call, { rounds: call?.rounds }),
+    );
   }
 
   /**

@@ -25,8 +25,8 @@ export function fitsBound(
 
 /** Returns the largest effect of one request of a rounded signal on the coordinates other than `successes`. */
 function getCountNorm(fields: readonly FieldSpec[]): number {
-  const [samples, , latency] = fields;
-  return Math.hypot(samples.scale, countsLatencies(fields) ? 0 : latency.centre_units);
+  const latency = fields.find(({ name }) => name === 'latency');
+  return Math.hypot(fields[0].scale, !latency || countsLatencies(fields) ? 0 : latency.centre_units);
 }
 
 /** Returns the number of successes that the sensitivity covers if a request sends no other measure. */
@@ -85,7 +85,8 @@ export function encodeRequestTotals(
   const vector = new Float64Array(layoutDimension(layout));
   for (const [key, pair] of Object.entries(listed.pairs)) {
     const start = keyIndex(layout, key) * fields.length;
-    const totals = getTotals(fields, listed, pair, rounded);
+    // Totals cannot fill a histogram.
+    const totals: Record<string, Total> = getTotals(fields, listed, pair, rounded);
     const [samples] = totals.samples;
     if (samples === 0) continue;
     // Without noise, the plausibility check tolerates no rounding error, so each count must be a whole number.
@@ -93,7 +94,7 @@ export function encodeRequestTotals(
     // One request changes the scale of every key. Rounding to the nearest integer could then change them all together.
     const offsets = random && limit < 1 ? drawOffsets(fields.length, random) : undefined;
     fields.forEach((field, f) => {
-      const units = toUnits(field, totals[field.name]) * scale;
+      const units = toUnits(field, totals[field.name] ?? [0, 0]) * scale;
       // Adding 0 turns -0 into 0.
       vector[start + f] = (offsets ? Math.floor(units + offsets[f]) : Math.round(units)) + 0;
     });

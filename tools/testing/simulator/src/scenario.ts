@@ -16,6 +16,7 @@ import { createEmptyFixture, retryUntil, fetchStatus, subject, type Fixture } fr
 import { UnsafeDraw } from '@secagg/sandbox/random';
 import { runDeadNode } from './dead-node';
 import { InputAttacks } from './input-attacks';
+import { periodScenes } from './periods';
 import { scenes } from './scenes';
 import { type Stage } from './stage';
 
@@ -62,6 +63,8 @@ export async function runScenario(stage: Stage): Promise<ScenarioResult> {
   const { workload, chaos, platform } = stage;
   const scene = selectScene(stage);
   if (scene === DEAD_NODE) return { rounds: { published: await runDeadNode(stage) }, epochChanges: 0 };
+  const periodScene = periodScenes[workload.scene ?? ''];
+  if (periodScene) return periodScene(stage).then(() => ({ rounds: {}, epochChanges: 0 }));
   const fixture = createFixture(stage);
   const { subjects, problems, rounds, backlog, draw, fleet } = fixture;
   await Promise.all([...subjects.values()].map((service) => service.start()));
