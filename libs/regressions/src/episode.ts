@@ -1,4 +1,5 @@
 /** Follows one regression against its frozen baseline until it ends. */
+import { isCollapsed } from './collapse';
 import { type Baseline, type Fall, type FrozenBaseline, MAX_WINDOW, measureFall, type Stratum, WINDOWS } from './score';
 import { type Table } from './series';
 import { type RoundTime } from './summary';
@@ -8,12 +9,14 @@ export interface Episode extends Pick<Table, 'measure' | 'settings' | 'scale' | 
   readonly task: string | null;
   readonly start: RoundTime;
   readonly detected: RoundTime;
+  /** Present if the number of participants changed in the first round. */
+  readonly participants?: { readonly before: number; readonly after: number };
   readonly baseline: Baseline;
   readonly detectedFall: number;
   readonly fall: Fall;
   /** The number of consecutive rounds after which the fall could not be measured. */
   readonly unmeasured: number;
-  readonly end?: RoundTime & { readonly reason: 'recovered' | 'no_data' };
+  readonly end?: RoundTime & { readonly reason: 'recovered' | 'no_data' | 'new_level' };
 }
 
 /** Two parts of a regression have different sizes if they are this many standard errors apart. */
@@ -55,6 +58,13 @@ function hasRecovered(episode: Episode, table: Table, strata: readonly Stratum[]
   return later !== undefined && later.value <= Math.min(later.error, episode.detectedFall - 2 * later.error);
 }
 
+/** The few requests that remain after routers have failed over are no evidence of a recovery. */
+function hasLostTraffic({ baseline, measure }: Episode, strata: readonly Stratum[]): boolean {
+  if (measure === 'comparison') return false;
+  const latest = baseline.strata.map(({ name }) => strata.find((stratum) => stratum.name === name)?.points.at(-1));
+  return isCollapsed(latest, 1, baseline.strata.reduce((sum, { count }) => sum + count, 0) / baseline.rounds);
+}
+
 /** Updates a regression that is in progress with the latest round. */
 export function updateEpisode(
   episode: Episode,
@@ -65,10 +75,11 @@ export function updateEpisode(
   const table = tables.find((candidate) => belongsTo(episode, candidate));
   if (table) {
     const strata = readOwnStrata(table, episode, episodes);
-    if (hasRecovered(episode, table, strata))
+    const seemsRecovered = hasRecovered(episode, table, strata);
+    if (seemsRecovered && !hasLostTraffic(episode, strata))
       return { ...episode, unmeasured: 0, end: { ...now, reason: 'recovered' } };
     const fall = measureFall(table.measure, strata, episode.baseline, findPosition(table, episode.start.round));
-    if (fall) return { ...episode, fall, unmeasured: 0 };
+    if (fall && !seemsRecovered) return { ...episode, fall, unmeasured: 0 };
   }
   const unmeasured = episode.unmeasured + 1;
   return { ...episode, unmeasured, ...(unmeasured >= MAX_WINDOW && { end: { ...now, reason: 'no_data' } }) };
@@ -140,7 +151,7 @@ export function findFrozenBaseline(
  * later baseline. A comparison is also removed for the rival, which would otherwise appear to fall at the recovery.
  */
 export function readHealthyStrata(table: Table, model: string, episodes: readonly Episode[]): Stratum[] {
-  const related = episodes.filter((episode) => belongsTo(episode, table));
+  const related = episodes.filter((episode) => belongsTo(episode, table) && episode.end?.reason !== 'new_level');
   return table.readStrata(model).map(({ name, points }) => {
     const covering = related.filter((episode) =>
       episode.model === model

@@ -1,5 +1,11 @@
 /** Detects models that became worse, from published rounds alone (docs/design/regressions.md). */
-export { describeDetection, describeRegression } from './describe';
+export {
+  describeCollapses,
+  describeDetection,
+  MAX_SMALL_FLEET,
+  SMALL_FLEET_ADVICE,
+  describeRegression,
+} from './describe';
 export { estimateDetection } from './plan';
 export { type FollowedReport, RegressionFollower, summariseWithinLimit } from './follower';
 export { getRegressionStatus, listHistoryProblems, listRegressionProblems } from './problems';

@@ -1,6 +1,6 @@
 /** Converts a report into the status and the problems that nodes and the coordinator both show. */
 import { type RegressionReport } from '@secagg/schema/internal';
-import { describeDetection, describeRegression } from './describe';
+import { describeCollapses, describeDetection, describeRegression } from './describe';
 import { type FollowedReport, MAX_TESTED_KEYS } from './follower';
 
 const MAX_LISTED_REGRESSIONS = 10;
@@ -24,10 +24,25 @@ export function getRegressionStatus(report: FollowedReport): { active: number; d
   return { active: report.regressions.length, detection };
 }
 
-export function listRegressionProblems({ regressions }: RegressionReport): Problem[] {
+const toDetail = (sentence: string): string => sentence.replace(/^The (.*)\.$/s, 'the $1');
+
+export const listRegressionProblems = (report: RegressionReport): Problem[] => [
+  ...listAlarms(report),
+  ...listCollapses(report),
+];
+
+function listCollapses(report: RegressionReport): Problem[] {
+  const sentences = describeCollapses(report);
+  const details = sentences.slice(0, MAX_LISTED_REGRESSIONS).map(toDetail);
+  if (sentences.length > details.length) details.push(`the full report lists ${sentences.length} such models`);
+  const action = "check the provider's status, unless the routers have stopped using the model on purpose";
+  return details.map((detail) => ({ reason: 'traffic_collapsed', detail, action, severity: 'note' }));
+}
+
+function listAlarms({ regressions }: RegressionReport): Problem[] {
   const details = regressions
     .slice(0, MAX_LISTED_REGRESSIONS)
-    .map((regression) => describeRegression(regression).replace(/^The (.*)\.$/s, 'the $1'));
+    .map((regression) => toDetail(describeRegression(regression)));
   if (regressions.length > details.length)
     details.push(`the full report lists ${regressions.length} regressions, of which ${details.length} are shown here`);
   const action = "confirm this on your own requests or with the model's provider; an alarm never moves traffic";

@@ -1,6 +1,7 @@
 /** Builds the report that nodes and the coordinator serve. It depends on no clock. */
 import { compareKeys } from '@secagg/schema';
 import { type Regression, type RegressionReport } from '@secagg/schema/internal';
+import { findCollapse } from './collapse';
 import { type Episode, measureCurrentFall, readHealthyStrata } from './episode';
 import { estimateSeries, formatRound, poolStrata, type Series } from './estimates';
 import { findDetectableChange, toPoints } from './plan';
@@ -35,6 +36,7 @@ function formatEpisode(episode: Episode): Regression {
       high: scale * Math.min(1, value + margin),
     },
     stale: episode.unmeasured > 0,
+    ...(episode.participants && { participants_changed: episode.participants }),
   };
 }
 
@@ -50,7 +52,7 @@ function buildSeries(table: PooledTable, model: string, episodes: readonly Episo
   const points = table.pooled.get(model);
   const changes = episodes
     .filter((episode) => episode.measure === measure && (episode.model === model || measure === 'comparison'))
-    .map(({ start, end }) => (end ?? start).round);
+    .map(({ start, end }) => (end && end.reason !== 'new_level' ? end : start).round);
   const estimates = points && estimateSeries(table, points, Math.max(0, ...changes));
   if (!estimates) return [];
   const detectable = findDetectableChange(table, readHealthyStrata(table, model, episodes));
@@ -138,8 +140,14 @@ export function buildRegressionReport(
         return fall ? formatEpisode({ ...episode, fall }) : { ...formatEpisode(episode), stale: true };
       }),
     ended: episodes.flatMap(({ end, ...episode }) =>
-      end ? { ...formatEpisode(episode), end: formatRound(end), reason: end.reason } : [],
+      end && end.reason !== 'new_level' ? { ...formatEpisode(episode), end: formatRound(end), reason: end.reason } : [],
     ),
+    new_levels: episodes.flatMap(({ end, ...episode }) =>
+      end?.reason === 'new_level' ? { ...formatEpisode(episode), end: formatRound(end) } : [],
+    ),
+    collapsed_traffic: tables
+      .filter(({ measure }) => measure === 'success')
+      .flatMap((table) => [...table.pooled].flatMap(([model, points]) => findCollapse(model, table.rounds, points))),
     detectable_loss: findDetectableLoss(listed.models),
     ...listed,
     all_models: combineModels(tables),

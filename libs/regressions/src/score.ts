@@ -25,6 +25,11 @@ const COMPARISON_THRESHOLD = 3.5;
 /** The allowed probability of any false alarm outside the comparisons in 28 rounds. */
 const FAMILY_ERROR_RATE = 0.02;
 
+/** Mean latency follows the length of the members' answers, so its error is at least this fraction of the mean. */
+const MIN_LATENCY_ERROR = 0.15;
+/** Limits the unexplained standard deviation of a round's success rate, so that earlier dips cannot hide an outage. */
+const MAX_SUCCESS_SPREAD = 0.02;
+
 /** One task of a model or, for comparisons, one rival. */
 export interface Stratum {
   readonly name: string;
@@ -67,7 +72,7 @@ export interface FrozenBaseline {
 /** Returns the smallest standard error of a fall, so that a huge fleet raises no alarm for a negligible change. */
 export function getMinError(measure: Measure, mean: number): number {
   if (measure === 'comparison') return 0;
-  return measure === 'latency' ? 0.01 * mean : 0.001;
+  return measure === 'latency' ? MIN_LATENCY_ERROR * mean : 0.001;
 }
 
 /** Fits the rounds before position `to`. Returns undefined if no stratum has enough rounds and traffic. */
@@ -99,7 +104,8 @@ export function fitBaseline(measure: Measure, all: readonly Stratum[], to: numbe
     if (i > 0) lagged += residuals[i] * residuals[i - 1];
   }
   const correlation = clamp(lagged / spread, 0, 0.999);
-  const extra = Math.max(0, spread - explained) / count;
+  const maxExtra = measure === 'success' ? (MAX_SUCCESS_SPREAD ** 2 * count) / rounds : Infinity;
+  const extra = clamp((spread - explained) / count, 0, maxExtra);
   return { strata, rounds, extra, inflation: (1 + correlation) / (1 - correlation) };
 }
 

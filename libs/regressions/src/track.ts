@@ -40,7 +40,9 @@ function findAlarms(table: Table, model: string, episodes: readonly Episode[]): 
   };
   const isRaised = ({ finding }: Alarm): boolean => finding.score > table.threshold;
   const whole = test(null, healthy);
-  if (whole.length === 0 || table.measure === 'comparison') return whole.filter(isRaised);
+  // The latency of one task mostly reflects the workload of the few members that send it.
+  if (whole.length === 0 || table.measure === 'comparison' || table.measure === 'latency')
+    return whole.filter(isRaised);
   const tasks = healthy.flatMap((stratum) => test(stratum.name, [stratum])).filter(isRaised);
   if (!isRaised(whole[0])) return tasks;
   const isOneTask =
@@ -65,6 +67,14 @@ function findStart({ measure, threshold }: Table, { strata, frozen }: Alarm): Fi
     .reduce((best, finding) => (getFit(finding) > getFit(best) ? finding : best));
 }
 
+/** Uses only the number of participants, because a node verifies a round without learning their names. */
+function describeParticipants({ rounds }: Table, start: RoundTime): Pick<Episode, 'participants'> {
+  const position = rounds.findIndex(({ round }) => round === start.round);
+  if (position < 1) return {};
+  const [before, after] = [rounds[position - 1].participants, rounds[position].participants];
+  return before === after ? {} : { participants: { before, after } };
+}
+
 /** Opens a regression. It replaces those that it includes, and inherits their start and their frozen baselines. */
 function openEpisode(episodes: readonly Episode[], table: Table, alarm: Alarm, now: RoundTime): Episode[] {
   const { measure, settings, scale, offset } = table;
@@ -84,6 +94,7 @@ function openEpisode(episodes: readonly Episode[], table: Table, alarm: Alarm, n
     offset,
     start: getTime(start),
     detected: now,
+    ...describeParticipants(table, start),
     baseline: { ...baseline, strata: [...baseline.strata, ...merged.flatMap((other) => other.baseline.strata)] },
     detectedFall: fall.value,
     fall,
@@ -92,13 +103,21 @@ function openEpisode(episodes: readonly Episode[], table: Table, alarm: Alarm, n
   return [...episodes.filter((other) => !replaced.includes(other)), episode];
 }
 
+/** Ends a regression that has lasted for all the rounds that the rule reads. They become the new baseline. */
+function endIfPermanent(episode: Episode, rounds: readonly RoundSummary[]): Episode {
+  if (episode.end || rounds.length < LOOKBACK_ROUNDS || episode.detected.round > rounds[0].round) return episode;
+  const reason = episode.unmeasured > 0 ? 'no_data' : 'new_level';
+  return { ...episode, end: { ...getTime(rounds[rounds.length - 1]), reason } };
+}
+
 function applyRound(previous: readonly Episode[], rounds: readonly RoundSummary[]): Episode[] {
   const latest = rounds[rounds.length - 1];
   const now = getTime(latest);
   const tables = latest.unused ? [] : buildTables(rounds);
   let episodes = previous
     .filter(({ end }) => !end || end.round >= rounds[0].round)
-    .map((episode) => (episode.end ? episode : updateEpisode(episode, previous, tables, now)));
+    .map((episode) => (episode.end ? episode : updateEpisode(episode, previous, tables, now)))
+    .map((episode) => endIfPermanent(episode, rounds));
   for (const table of tables) {
     const alarms = table.models.flatMap((model) => findAlarms(table, model, episodes));
     alarms.sort((a, b) => b.finding.score - a.finding.score);

@@ -19,6 +19,10 @@ const regression = z.object({
   baseline: z.number().describe('The value before the start.'),
   change: interval.describe('The change from the baseline in up to 16 recent rounds, with its 95% interval.'),
   stale: z.boolean().describe('True if recent rounds have too little data to update the change.'),
+  participants_changed: z
+    .object({ before: z.int(), after: z.int() })
+    .optional()
+    .describe('Present if the number of participants changed in the first round, which may explain the change.'),
 });
 
 const estimate = interval
@@ -49,6 +53,22 @@ export const regressionReportSchema = z.object({
   }),
   regressions: z.array(regression).describe('The regressions that are in progress.'),
   ended: z.array(regression.extend({ end: roundTime, reason: z.enum(['recovered', 'no_data']) })),
+  // This is a list of its own, because released clients reject an unknown `reason` in `ended`.
+  new_levels: z
+    .array(regression.extend({ end: roundTime }))
+    .optional()
+    .describe('Regressions that ended because they lasted for 44 rounds, and became the baseline.'),
+  collapsed_traffic: z
+    .array(
+      z.object({
+        model: z.string(),
+        start: roundTime,
+        usual_requests: z.int().describe('The requests in a quiet round before the start: the 10th percentile.'),
+        max_requests: z.int().describe('An upper bound on the mean requests per round since the start.'),
+      }),
+    )
+    .optional()
+    .describe('Models that have lost over 80% of their requests, as happens if routers fail over.'),
   detectable_loss: z
     .object({ measure, points: z.number() })
     .nullable()

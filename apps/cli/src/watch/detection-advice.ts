@@ -1,5 +1,5 @@
 /** States the smallest loss that the fleet of `secagg fleet init` can detect. */
-import { estimateDetection } from '@secagg/regressions';
+import { estimateDetection, MAX_SMALL_FLEET, SMALL_FLEET_ADVICE } from '@secagg/regressions';
 import {
   type ClusterPolicy,
   DEFAULT_ROUND_PLAN,
@@ -55,6 +55,7 @@ export function describeDetectableLoss(
     `Estimate: within a week, ${routers} gateways (--routers) detect ${formatLoss(points)} in ${subject}. ` +
       `One gateway alone detects ${formatLoss(singleGatewayPoints)}.`,
     assumptions,
+    ...(measure === 'success' && routers <= MAX_SMALL_FLEET ? [SMALL_FLEET_ADVICE] : []),
   ];
   if (beatsOneGateway) return lines;
   let needed = routers + 1;

@@ -1,4 +1,5 @@
 /** The headline, values and footnotes of the models panel. */
+import { describeCollapses } from '@secagg/regressions';
 import { type Regression, type RegressionReport } from '@secagg/schema/internal';
 import { formatCount, formatDate } from '../parts/format';
 import { type Tone } from '../parts/panel';
@@ -18,13 +19,18 @@ const UNUSED_REASONS: Readonly<Record<RegressionReport['unused_rounds'][number][
 };
 
 /** Reports good news only if the fleet could have detected a loss. */
-export function summarise({ regressions, baseline, detectable_loss }: RegressionReport): { tone: Tone; text: string } {
+export function summarise(report: RegressionReport): { tone: Tone; text: string } {
+  const { regressions, baseline, detectable_loss, collapsed_traffic: collapsed = [] } = report;
   const models = [...new Set(regressions.map(({ model }) => model))];
   if (models.length > 1) return { tone: 'bad', text: `${models.length} models have become worse` };
   if (models.length === 1) {
     // One pair cannot show which of its two models changed.
     const rival = regressions.length === 1 ? regressions[0].relative_to : null;
     return { tone: 'bad', text: `${models[0]} ${rival ? `fell relative to ${rival}` : 'has become worse'}` };
+  }
+  if (collapsed.length > 0) {
+    const subject = collapsed.length === 1 ? collapsed[0].model : `${collapsed.length} models`;
+    return { tone: 'quiet', text: `The traffic of ${subject} has collapsed` };
   }
   if (!baseline.complete) return { tone: 'busy', text: 'Collecting a baseline' };
   return detectable_loss
@@ -58,11 +64,19 @@ export const formatRequests = ({ value, low, high }: RegressionReport['all_model
 
 const formatRounds = (count: number): string => `${count} ${count === 1 ? 'round' : 'rounds'}`;
 
+const OUTCOMES = {
+  recovered: 'recovered',
+  no_data: 'could no longer be measured',
+  new_level: 'its new level became the baseline',
+};
+
 /** Lists past regressions, and everything that the table leaves out. */
-export function listNotes({ ended, omitted_models, missing_rounds, unused_rounds }: RegressionReport): string[] {
-  const notes = ended.map(({ model, task, measure, start, end, reason }) => {
+export function listNotes(report: RegressionReport): string[] {
+  const { ended, new_levels: levels = [], omitted_models, missing_rounds, unused_rounds } = report;
+  const history = [...ended, ...levels.map((level) => ({ ...level, reason: 'new_level' as const }))];
+  const notes = history.map(({ model, task, measure, start, end, reason }) => {
     const subject = `${model}${task === null ? '' : ` on ${task}`} (${MEASURE_TITLES[measure].toLowerCase()})`;
-    const outcome = reason === 'recovered' ? 'recovered' : 'could no longer be measured';
+    const outcome = OUTCOMES[reason];
     return `Earlier: ${subject} regressed on ${formatDate(start.time)}, and ${outcome} on ${formatDate(end.time)}.`;
   });
   if (omitted_models > 0) notes.push(`Further models that are tested but not listed: ${formatCount(omitted_models)}.`);
@@ -71,5 +85,5 @@ export function listNotes({ ended, omitted_models, missing_rounds, unused_rounds
     const { size } = new Set(unused_rounds.filter((entry) => entry.reason === reason).map(({ round }) => round));
     if (size > 0) notes.push(`Some or all measures omit ${formatRounds(size)} with ${cause}.`);
   }
-  return notes;
+  return [...describeCollapses(report), ...notes];
 }

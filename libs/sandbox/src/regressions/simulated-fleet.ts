@@ -10,7 +10,7 @@ import {
 import { getAdaptiveMinimum, type RandomBytes, type RoundLayout } from '@secagg/schema';
 import { hashSeed, uniform, type Uniform, unsafeSeededRandom } from '../random';
 import { sum } from '../statistics';
-import { createLayout, MIN_PARTICIPANTS, planShareVariance, sumRows } from './noisy-round';
+import { createSignedRoundLayout, MIN_PARTICIPANTS, planShareVariance, sumRows } from './noisy-round';
 import { DAY_MS, FLEET_JUDGES, type Traffic } from './traffic';
 
 const ABSENT_SHARE = 0.05;
@@ -37,6 +37,7 @@ export class SimulatedFleet {
   private round = 0;
   private minimum = MIN_PARTICIPANTS;
   private readonly shareVariances: number[] = [];
+  private readonly layout: RoundLayout;
   private readonly random: Uniform;
   private readonly noiseSource: RandomBytes;
 
@@ -45,8 +46,8 @@ export class SimulatedFleet {
     size: number,
     seed: string,
     private readonly startMs = 0,
-    private readonly layout: RoundLayout = createLayout(traffic.keys),
   ) {
+    this.layout = createSignedRoundLayout(traffic.keys);
     this.random = uniform(hashSeed(seed));
     this.noiseSource = unsafeSeededRandom(seed);
     this.grow(size);
@@ -55,7 +56,7 @@ export class SimulatedFleet {
   /** Returns a fleet with the same history and an independent future. */
   fork(seed: string): SimulatedFleet {
     const { rounds, state, gateways, round, minimum, shareVariances } = this;
-    const fork = new SimulatedFleet(this.traffic, 0, seed, this.startMs, this.layout);
+    const fork = new SimulatedFleet(this.traffic, 0, seed, this.startMs);
     Object.assign(fork, { rounds, state, gateways, round, minimum, shareVariances });
     return fork;
   }
@@ -66,7 +67,7 @@ export class SimulatedFleet {
 
   /** Returns the models that a new alarm names. */
   runRound({ loss = 0, turnover = 0 }: Conditions = {}): string[] {
-    const { layout, random, traffic, minimum } = this;
+    const { layout, random, traffic } = this;
     const round = ++this.round;
     const days = traffic.intervalMs / DAY_MS;
     this.gateways = this.gateways.map((gateway) => {
@@ -76,10 +77,11 @@ export class SimulatedFleet {
     const isAlone = this.gateways.length === 1;
     const present = this.gateways.filter(() => isAlone || random() >= ABSENT_SHARE);
     const participants = present.length;
-    // As on a real coordinator, the round after an aborted one has the configured minimum, and therefore more noise.
-    const isAborted = !isAlone && participants < minimum;
-    this.minimum = Math.max(MIN_PARTICIPANTS, isAborted ? 0 : getAdaptiveMinimum(participants));
-    if (isAborted) return [];
+    const nextMinimum = Math.max(MIN_PARTICIPANTS, getAdaptiveMinimum(participants));
+    // As on a real coordinator, an aborted round is retried at the observed size.
+    const minimum = participants < this.minimum ? nextMinimum : this.minimum;
+    this.minimum = nextMinimum;
+    if (!isAlone && participants < minimum) return [];
 
     const volumes = FLEET_JUDGES.map(() => traffic.shares.map(() => 0));
     for (const { judge, mix } of present) mix.forEach((share, kind) => (volumes[judge][kind] += share));

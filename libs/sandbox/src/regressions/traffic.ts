@@ -1,7 +1,7 @@
 /** Draws the rows that a simulated fleet contributes to one round. */
 import { DEFAULT_ROUND_PLAN, DEFAULT_TASKS, signalKey, splitSignalKey } from '@secagg/schema';
 import { buildWatchKeys, parseWatchKeys } from '@secagg/schema/internal';
-import { getWinChance, JUDGES, type SimulatedJudge } from '../compare/simulated-judge';
+import { getWinChance, type SimulatedJudge } from '../compare/simulated-judge';
 import { gaussianFrom, type Uniform } from '../random';
 import { getMean, sum } from '../statistics';
 import { type Rows } from './noisy-round';
@@ -11,9 +11,9 @@ export const DAILY_COMPARISONS = 50;
 const DAILY_REQUESTS = 4000;
 const SCORED_SHARE = 0.1;
 
-/** Each gateway uses one of these judges. */
+/** Each gateway uses one of these judges. Like recorded judges, they decide about 55% to 75% of the comparisons. */
 export const FLEET_JUDGES: readonly SimulatedJudge[] = [0.73, 0.8, 0.87].flatMap((right) =>
-  [0.5, 0.7, 0.9].map((ties) => ({ ...JUDGES.useful, right, wrong: 0.95 - right, ties })),
+  [0, 0.12, 0.25].map((ties) => ({ right, wrong: 0.95 - right, ties, repeats: 0.5 })),
 );
 
 export interface Outcomes {
@@ -55,7 +55,7 @@ const getRetained = (outcomes: Outcomes, model: number, loss: number): number =>
   loss === 0 ? 1 : Math.max(0, 1 - loss / getAccuracy(outcomes, model));
 
 /** Draws a Poisson count, with the normal approximation for large means. */
-function drawCount(mean: number, random: Uniform): number {
+export function drawCount(mean: number, random: Uniform): number {
   if (mean > 50) return Math.round(mean + Math.sqrt(mean) * gaussianFrom(random)());
   const limit = Math.exp(-mean);
   let count = 0;

@@ -3,16 +3,27 @@ import { join } from 'node:path';
 import { getErrorMessage } from '@secagg/host';
 import { numberFrom, outputFile, toolCommand, wholeNumber } from '@secagg/sandbox/command-line';
 import { readJson, readJsonLines } from '@secagg/sandbox/json-lines';
+import { generateWorkload } from '@secagg/sandbox/quality/generated-workload';
+import { uniform } from '@secagg/sandbox/random';
 import { MIN_PARTICIPANTS } from '@secagg/sandbox/regressions/noisy-round';
 import { type Outcomes, tabulateOutcomes } from '@secagg/sandbox/regressions/traffic';
 import { writeJson } from '@secagg/sandbox/report';
-import { modelSchema } from '@secagg/schema';
+import { DEFAULT_TASKS, modelSchema } from '@secagg/schema';
 import { z } from 'zod';
+import { measureRecorded } from './recorded-study';
+import { readRecordings } from './recordings';
 import { measureRegressions } from './study';
 
 export const parseRegressionOptions = (args: readonly string[]) =>
   toolCommand('simulate --scenario regressions', 'Measures how reliably a fleet detects a model that became worse.')
-    .requiredOption('--data <dir>', 'directory with models.json and open.jsonl.gz')
+    .option('--data <dir>', 'directory with models.json and open.jsonl.gz (default: generated answers)')
+    .option('--recorded <dir>', 'replay uptime.csv and clients.csv from this directory instead')
+    .option(
+      '--tasks <n>',
+      'number of tasks, with --recorded',
+      wholeNumber(1, DEFAULT_TASKS.length),
+      DEFAULT_TASKS.length,
+    )
     .option('--routers <n>', 'number of gateways; 1 is a gateway alone, without noise', wholeNumber(1, 5000), 40)
     .option(
       '--watched <k>',
@@ -21,8 +32,7 @@ export const parseRegressionOptions = (args: readonly string[]) =>
       2,
     )
     .option('--loss <points>', 'percentage points of correct answers that one model loses', numberFrom(0, 100), 5)
-    .option('--seeds <n>', 'number of runs', wholeNumber(1, 100_000), 300)
-    .option('--histograms', 'use the layout of --input requests instead of that of plain fleet init')
+    .option('--seeds <n>', 'number of runs (default: 300, or 20 with --recorded)', wholeNumber(1, 100_000))
     .option('--json <file>', 'write the results to this file', outputFile)
     .option('--scenario <name>', 'regressions')
     .parse([...args], { from: 'user' })
@@ -40,26 +50,37 @@ function readOutcomes(directory: string): Outcomes {
   );
 }
 
-export function runRegressions({
-  data,
-  routers,
-  watched,
-  loss,
-  seeds,
-  json,
-  histograms,
-}: ReturnType<typeof parseRegressionOptions>): number {
+/** Every gateway has the same mix of these prompts. */
+function generateOutcomes(): Outcomes {
+  const { models, traffic } = generateWorkload(uniform(1), 4000);
+  return tabulateOutcomes(
+    models.map(({ name }) => name),
+    traffic.map(({ correct }) => ({ task: 'general', correct })),
+  );
+}
+
+type Options = ReturnType<typeof parseRegressionOptions>;
+
+function measure({ data, recorded, routers, watched, loss, tasks, seeds }: Options): Record<string, number | null> {
+  if (routers > 1 && routers < MIN_PARTICIPANTS)
+    throw new Error(`--routers must be 1 or at least ${MIN_PARTICIPANTS}, the minimum of a round, got ${routers}`);
+  if (recorded !== undefined) {
+    const options = { routers, tasks, seeds: seeds ?? 20 };
+    return { ...options, ...measureRecorded(readRecordings(recorded), options) };
+  }
+  const outcomes = data === undefined ? generateOutcomes() : readOutcomes(data);
+  if (watched === 1 || watched > outcomes.models.length)
+    throw new Error(
+      `--watched counts models: expected 0, or from 2 (one pair) to the ${outcomes.models.length} in the data, got ${watched}`,
+    );
+  const options = { routers, watched, loss, seeds: seeds ?? 300 };
+  return { ...options, ...measureRegressions(outcomes, options) };
+}
+
+export function runRegressions(options: Options): number {
   try {
-    const outcomes = readOutcomes(data);
-    if (routers > 1 && routers < MIN_PARTICIPANTS)
-      throw new Error(`--routers must be 1 or at least ${MIN_PARTICIPANTS}, the minimum of a round, got ${routers}`);
-    if (watched === 1 || watched > outcomes.models.length)
-      throw new Error(
-        `--watched counts models: expected 0, or from 2 (one pair) to the ${outcomes.models.length} in the data, got ${watched}`,
-      );
-    const options = { routers, watched, loss, seeds };
-    const report = { ...options, ...measureRegressions(outcomes, { ...options, histograms }) };
-    writeJson(json, report);
+    const report = measure(options);
+    writeJson(options.json, report);
     for (const [name, value] of Object.entries<number | null>(report))
       console.log(`${name.padEnd(30)} ${value === null ? 'none' : Number(value.toFixed(3))}`);
     return 0;

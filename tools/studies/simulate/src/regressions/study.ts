@@ -1,12 +1,7 @@
 /** Measures how often a fleet detects a degraded model, and how often it raises a false alarm. */
 import { buildRegressionReport, estimateDetection } from '@secagg/regressions';
 import { hashSeed, shuffle, uniform } from '@secagg/sandbox/random';
-import {
-  createLayout,
-  createSignedRoundLayout,
-  MIN_PARTICIPANTS,
-  planShareVariance,
-} from '@secagg/sandbox/regressions/noisy-round';
+import { createSignedRoundLayout, MIN_PARTICIPANTS, planShareVariance } from '@secagg/sandbox/regressions/noisy-round';
 import { SimulatedFleet } from '@secagg/sandbox/regressions/simulated-fleet';
 import {
   createComparisons,
@@ -30,20 +25,16 @@ interface StudyOptions {
   /** In percentage points. */
   readonly loss: number;
   readonly seeds: number;
-  readonly histograms?: boolean;
 }
 
-const chooseLayout = (keys: readonly string[], histograms = false) =>
-  histograms ? createSignedRoundLayout(keys) : createLayout(keys);
-
-function runSeed(outcomes: Outcomes, { routers, watched, loss, histograms }: StudyOptions, seed: number) {
+function runSeed(outcomes: Outcomes, { routers, watched, loss }: StudyOptions, seed: number) {
   const ranked = [...outcomes.models.keys()].sort((a, b) => getAccuracy(outcomes, b) - getAccuracy(outcomes, a));
   const models = shuffle(ranked.slice(0, CANDIDATES), uniform(hashSeed(`${seed}/models`))).map(
     (i) => outcomes.models[i],
   );
   const traffic =
     watched > 0 ? createComparisons(outcomes, models.slice(0, watched)) : createSignals(outcomes, models[0]);
-  const fleet = new SimulatedFleet(traffic, routers, `${seed}/baseline`, 0, chooseLayout(traffic.keys, histograms));
+  const fleet = new SimulatedFleet(traffic, routers, `${seed}/baseline`);
   let earlyAlarms = 0;
   while (fleet.rounds.length < BASELINE_ROUNDS) earlyAlarms += fleet.runRound().length;
   const alarm = fleet.fork(`${seed}/degraded`).runUntilAlarm(7, { loss: loss / 100 });
@@ -63,9 +54,9 @@ function runSeed(outcomes: Outcomes, { routers, watched, loss, histograms }: Stu
 function estimateFromPlan(
   { keys, intervalMs }: Traffic,
   models: number,
-  { routers, watched, histograms }: StudyOptions,
+  { routers, watched }: StudyOptions,
 ): number | null {
-  const layout = chooseLayout(keys, histograms);
+  const layout = createSignedRoundLayout(keys);
   const minimum = Math.max(MIN_PARTICIPANTS, getAdaptiveMinimum(routers));
   const noiseVariance = routers === 1 ? 0 : routers * planShareVariance(layout, minimum);
   const catalogue = { watchedModels: watched, models, tasks: DEFAULT_TASKS.length, fields: layout.fields };

@@ -1,0 +1,160 @@
+/** Replays recorded outages and workloads through the product's encoding, noise and rule, with a new fleet's settings. */
+import {
+  type RegressionState,
+  RETAINED_ROUNDS,
+  type RoundSummary,
+  summariseRound,
+  trackRegressions,
+} from '@secagg/regressions';
+import { gaussianFrom, hashSeed, shuffle, uniform, type Uniform, unsafeSeededRandom } from '@secagg/sandbox/random';
+import {
+  createSignedRoundLayout,
+  MIN_PARTICIPANTS,
+  planShareVariance,
+  type Rows,
+  sumRows,
+} from '@secagg/sandbox/regressions/noisy-round';
+import { drawCount } from '@secagg/sandbox/regressions/traffic';
+import { getMean } from '@secagg/sandbox/statistics';
+import { DEFAULT_ROUND_PLAN, DEFAULT_TASKS, getAdaptiveMinimum, signalKey } from '@secagg/schema';
+import { type ClientRound, type Recordings } from './recordings';
+
+const MODELS_AT_A_TIME = 12;
+const REQUESTS_PER_GATEWAY = 1000;
+const MAX_REQUESTS = createSignedRoundLayout(['a:b']).max_requests_per_router;
+const BASELINE_ROUNDS = 28;
+/** The rule tests nothing until it has this many earlier rounds. */
+const UNTESTED_ROUNDS = 6;
+const ROUNDS_PER_DAY = 4;
+const OUTAGE_FALL = 0.1;
+const SPURIOUS_FALL = 0.005;
+const LATENCIES_PER_CLIENT = 50;
+
+interface Fleet {
+  /** A fleet of one is a gateway that applies the rule to its exact data. */
+  readonly routers: number;
+  readonly tasks: readonly string[];
+  readonly seed: string;
+}
+
+/** Returns the open regressions of a measure after each round. Rounds are numbered from 0. */
+function replay(
+  { routers, tasks, seed }: Fleet,
+  models: readonly string[],
+  measure: string,
+  traffic: readonly Rows[],
+): RegressionState['episodes'][] {
+  const layout = createSignedRoundLayout(models.flatMap((model) => tasks.map((task) => signalKey(model, task))));
+  const minimum = Math.max(MIN_PARTICIPANTS, getAdaptiveMinimum(routers));
+  const variance = routers === 1 ? 0 : routers * planShareVariance(layout, minimum);
+  const noise = unsafeSeededRandom(seed);
+  const summaries: RoundSummary[] = [];
+  let state = trackRegressions([]);
+  return traffic.map((rows, round) => {
+    const [timeMs, source] = [round * DEFAULT_ROUND_PLAN.intervalMs, sumRows(layout, rows, variance, noise)];
+    summaries.push(summariseRound({ round, timeMs, participants: routers, layout, source }));
+    state = trackRegressions(summaries.slice(-RETAINED_ROUNDS), state);
+    return state.episodes.filter((episode) => !episode.end && episode.measure === measure);
+  });
+}
+
+const listNewAlarms = (open: ReturnType<typeof replay>): RegressionState['episodes'] =>
+  open.flatMap((episodes, round) => episodes.filter(({ detected }) => detected.round === round));
+
+/** Returns how far the true rate in these rounds is below the median of the previous 28. */
+function getTrueFall(rates: Recordings['uptime'][number], first: number, last = first): number {
+  const read = (from: number, to: number): number[] => rates.slice(Math.max(0, from), to).flatMap((rate) => rate ?? []);
+  const before = read(first - BASELINE_ROUNDS, first).sort((a, b) => a - b);
+  return before[before.length >> 1] - getMean(read(first, last + 1));
+}
+
+function replayUptime({ uptime }: Recordings, fleet: Fleet): { reported: boolean[]; spurious: boolean[] } {
+  const random = uniform(hashSeed(`${fleet.seed}/uptime`));
+  const series = shuffle([...uptime], random).slice(0, MODELS_AT_A_TIME);
+  const models = series.map((_, index) => `model-${index}`);
+  const requests = (fleet.routers * REQUESTS_PER_GATEWAY) / (models.length * fleet.tasks.length);
+  const drawRows = (model: string, rate: number | undefined): Rows =>
+    rate === undefined
+      ? []
+      : fleet.tasks.flatMap((task): Rows => [
+          [{ model, task, success: true, latency_s: 4 }, drawCount(requests * rate, random)],
+          [{ model, task, success: false, latency_s: 4 }, drawCount(requests * (1 - rate), random)],
+        ]);
+  const traffic = series[0].map((_, round) => models.flatMap((model, m) => drawRows(model, series[m][round])));
+  const open = replay(fleet, models, 'success', traffic);
+  const reported: boolean[] = [];
+  for (const [m, rates] of series.entries()) {
+    const isOutage = (round: number): boolean => round >= UNTESTED_ROUNDS && getTrueFall(rates, round) >= OUTAGE_FALL;
+    // Consecutive rounds are one outage, which counts as reported if an alarm is open in any of them.
+    for (const round of [...rates.keys()].filter(isOutage)) {
+      if (!isOutage(round - 1)) reported.push(false);
+      reported[reported.length - 1] ||= open[round].some(({ model }) => model === models[m]);
+    }
+  }
+  const spurious = listNewAlarms(open).map(
+    ({ model, start, detected }) =>
+      getTrueFall(series[models.indexOf(model)], start.round, detected.round) < SPURIOUS_FALL,
+  );
+  return { reported, spurious };
+}
+
+/** Draws log-normal answer lengths with the recorded mean. A request takes 0.5 s, plus a second for 50 tokens. */
+function drawRequests(row: ClientRound, task: string, random: Uniform): Rows {
+  const { model, mean_output_tokens: mean, sd_output_tokens: deviation } = row;
+  const requests = Math.min(row.requests, MAX_REQUESTS);
+  const sigma = Math.sqrt(Math.log1p((deviation / Math.max(1, mean)) ** 2));
+  const gaussian = gaussianFrom(random);
+  const lengths = Array.from({ length: Math.min(requests, LATENCIES_PER_CLIENT) }, () => Math.exp(sigma * gaussian()));
+  const scale = mean / getMean(lengths);
+  return lengths.map((length) => [
+    { model, task, success: true, latency_s: 0.5 + (length * scale) / 50 },
+    requests / lengths.length,
+  ]);
+}
+
+function replayWorkloads({ clients, clientRounds }: Recordings, fleet: Fleet): { monthly: number; caught: boolean[] } {
+  const random = uniform(hashSeed(`${fleet.seed}/workloads`));
+  const shuffled = shuffle([...clients], random);
+  const members = Array.from({ length: fleet.routers }, (_, index) => shuffled[index % shuffled.length]);
+  const models = [...new Set(members.map(([{ model }]) => model))];
+  const traffic = Array.from({ length: clientRounds }, (): Rows[number][] => []);
+  for (const rows of members) {
+    const task = fleet.tasks[Math.floor(random() * fleet.tasks.length)];
+    for (const row of rows) traffic[row.round].push(...drawRequests(row, task, random));
+  }
+  const alarms = listNewAlarms(replay(fleet, models, 'latency', traffic));
+  // Each model is tested on its own, so one replay can double all of them.
+  const start = Math.floor(clientRounds / 2 + (random() * clientRounds) / 3);
+  const doubled = traffic
+    .slice(0, start + 2 * ROUNDS_PER_DAY)
+    .map((rows, round): Rows =>
+      round < start ? rows : rows.map(([row, count]) => [{ ...row, latency_s: 2 * row.latency_s }, count]),
+    );
+  const raised = listNewAlarms(replay(fleet, models, 'latency', doubled)).filter(
+    ({ detected }) => detected.round >= start,
+  );
+  return {
+    monthly: (alarms.length * 30 * ROUNDS_PER_DAY) / (clientRounds - UNTESTED_ROUNDS),
+    caught: models.map((model) => raised.some((alarm) => alarm.model === model)),
+  };
+}
+
+const getShare = (values: readonly boolean[]): number | null =>
+  values.length > 0 ? getMean(values.map(Number)) : null;
+
+export function measureRecorded(
+  recordings: Recordings,
+  { routers, tasks, seeds }: { readonly routers: number; readonly tasks: number; readonly seeds: number },
+): Record<string, number | null> {
+  const runs = Array.from({ length: seeds }, (_, seed) => {
+    const fleet = { routers, tasks: DEFAULT_TASKS.slice(0, tasks), seed: String(seed) };
+    return { ...replayUptime(recordings, fleet), ...replayWorkloads(recordings, fleet) };
+  });
+  return {
+    outages: runs.flatMap(({ reported }) => reported).length,
+    outages_reported: getShare(runs.flatMap(({ reported }) => reported)),
+    spurious_success_alarms: getShare(runs.flatMap(({ spurious }) => spurious)),
+    false_latency_alarms_per_month: getMean(runs.map(({ monthly }) => monthly)),
+    doublings_within_2_days: getShare(runs.flatMap(({ caught }) => caught)),
+  };
+}
