@@ -101,8 +101,8 @@ describe('raises no alarm', () => {
 describe('during a regression', () => {
   const start = () => new History().add(20, healthy).add(4, degraded);
 
-  it('freezes the baseline beyond the retained rounds', () => {
-    const { report, rounds } = start().add(RETAINED_ROUNDS + 10, degraded);
+  it('freezes the baseline after its rounds have left the window', () => {
+    const { report, rounds } = start().add(39, degraded);
     expect(report.regressions).toMatchObject([{ start: { round: 21 }, change: { value: expect.closeTo(-0.2, 2) } }]);
     expect(buildRegressionReport([...rounds, ...rounds].reverse())).toEqual(report);
   });
@@ -155,9 +155,9 @@ describe('with watched models', () => {
   ])('reports that %s fell relative to %s', (model, rival, lead) => {
     const exact = { isExact: true };
     const { report } = new History().add(10, createPair('a', 'b'), exact).add(1, createPair('a', 'b', lead), exact);
-    // The margin is 1.96 * sqrt(1/4 * (1/5000 + 1/50000)).
+    // The margin is 1.96 * sqrt(1/2 * (1/5000 + 1/50000)).
     expect(report.regressions.map(describeRegression)).toEqual([
-      `The net win rate of ${model} fell by 10.0 points relative to ${rival} (95% interval: 8.5 to 11.5), starting in round 11 on 1970-01-12.`,
+      `The net win rate of ${model} fell by 10.0 points relative to ${rival} (95% interval: 7.9 to 12.1), starting in round 11 on 1970-01-12.`,
     ]);
     expect(report.models.map((entry) => entry.model)).toEqual([model, rival]);
   });

@@ -67,7 +67,7 @@ it('reports gaps and an empty history', () => {
 });
 
 it.each([
-  [6, 5, false],
+  [4, 3, false],
   [10, 8, true],
 ])('estimates whether %i routers beat one gateway', (routers, minimum, beatsOneGateway) => {
   const layout = createLayout(KEYS);

@@ -24,6 +24,7 @@ interface RoundOptions {
   readonly isRobust?: boolean;
   readonly drawnEpsilon?: number;
   readonly hours?: number;
+  readonly participants?: number;
 }
 
 export function createRequests(key: string, { count = 5000, success = 0.9, quality = 0.7, latency = 4 } = {}): Rows {
@@ -53,7 +54,7 @@ export class History {
   }
 
   add(count: number, rows: Rows, options: RoundOptions = {}): this {
-    const { extraKeys = [], fields, isExact, isRobust, drawnEpsilon, hours = 24 } = options;
+    const { extraKeys = [], fields, isExact, isRobust, drawnEpsilon, hours = 24, participants = 6 } = options;
     const keys = new Set([...extraKeys, ...rows.map(([{ model, task }]) => joinKey(model, task))]);
     const layout = options.signed
       ? createSignedRoundLayout([...keys], options.signed)
@@ -66,7 +67,7 @@ export class History {
         ? { kind: 'result' as const, ...decodeSums(layout, summed.sums, { noiseVariance, header: HEADER }) }
         : summed;
       const timeMs = round * hours * 3_600_000;
-      this.rounds.push(store(summariseRound({ round, timeMs, participants: 6, layout, source, drawnEpsilon })));
+      this.rounds.push(store(summariseRound({ round, timeMs, participants, layout, source, drawnEpsilon })));
       this.state = store(trackRegressions(this.rounds.slice(-RETAINED_ROUNDS), this.state));
     }
     return this;

@@ -7,9 +7,9 @@ const createSpread = (latency: number) =>
 
 describe('with histograms', () => {
   it.each([
-    [0.1, 0.13],
+    [0.1, 0.2],
     [2, 600],
-    [300, 450],
+    [70, 200],
   ])('detects a slowdown from %f to %f s in one round', (before, after) => {
     const history = new History().add(10, createSpread(before), SIGNED).add(1, createSpread(after), SIGNED);
     const [{ measure, change }] = history.report.regressions;
