@@ -1,9 +1,19 @@
 /** Applies the rule after each round, and decides which model or task an alarm names. */
 import { type Episode, findFrozenBaseline, readHealthyStrata, updateEpisode } from './episode';
-import { type Finding, type FrozenBaseline, LOOKBACK_ROUNDS, MAX_WINDOW, scoreFall, type Stratum } from './score';
+import { poolStrata } from './estimates';
+import {
+  type Finding,
+  type FrozenBaseline,
+  LOOKBACK_ROUNDS,
+  MAX_WINDOW,
+  scoreFall,
+  type Stratum,
+  BASELINE_COUNT_ERRORS,
+  BASELINE_ROUNDS,
+} from './score';
 import { buildTables, sortRounds, type Table } from './series';
 import { type RoundSummary, type RoundTime } from './summary';
-import { addTotals } from './totals';
+import { addTotals, hasTraffic } from './totals';
 
 /** With this many of the latest rounds, a state that is up to 16 rounds old can be updated exactly. */
 export const RETAINED_ROUNDS = LOOKBACK_ROUNDS + MAX_WINDOW;
@@ -23,6 +33,10 @@ interface Alarm {
   readonly finding: Finding;
 }
 
+/** A model with this many recent regressions of its success rate is unsteady. */
+const UNSTEADY_EPISODES = 2;
+const MAX_USUAL_DIP = 0.1;
+
 const EVERY_WINDOW = Array.from({ length: MAX_WINDOW }, (_, i) => i + 1);
 
 const getTime = ({ round, timeMs }: RoundTime): RoundTime => ({ round, timeMs });
@@ -30,13 +44,35 @@ const getTime = ({ round, timeMs }: RoundTime): RoundTime => ({ round, timeMs })
 const isOpenFor = (episode: Episode, { measure }: Table, model: string): boolean =>
   !episode.end && episode.measure === measure && episode.model === model;
 
+/**
+ * Returns whether an unsteady model has merely returned to its usual success rate. Its baseline contains only its best
+ * rounds, so every such dip would raise a new alarm.
+ */
+function isUsualDip(
+  table: Table,
+  { model, strata, finding }: Pick<Alarm, 'model' | 'strata' | 'finding'>,
+  episodes: readonly Episode[],
+): boolean {
+  const { fall, from, score } = finding;
+  if (table.measure !== 'success' || score <= table.threshold || fall.value >= MAX_USUAL_DIP) return false;
+  const earlier = episodes.filter((other) => other.model === model && other.measure === 'success' && other.end);
+  if (earlier.length < UNSTEADY_EPISODES) return false;
+  const rates = poolStrata(table.readStrata(model).filter(({ name }) => strata.some((own) => own.name === name)))
+    .slice(Math.max(0, from - BASELINE_ROUNDS), from)
+    .flatMap((point) => (hasTraffic(point, BASELINE_COUNT_ERRORS) ? point.sum / point.count : []))
+    .sort((a, b) => a - b);
+  return fall.expected - fall.value > rates[rates.length >> 1] - fall.error;
+}
+
 /** Names the model as a whole, unless a single task explains the fall better. */
 function findAlarms(table: Table, model: string, episodes: readonly Episode[]): Alarm[] {
   const healthy = readHealthyStrata(table, model, episodes).filter(({ points }) => points.at(-1));
   const test = (task: string | null, strata: readonly Stratum[]): Alarm[] => {
     const frozen = findFrozenBaseline(table, model, strata, episodes);
     const finding = scoreFall(table.measure, strata, frozen);
-    return finding ? [{ model, task, strata, frozen, finding }] : [];
+    return finding && !isUsualDip(table, { model, strata, finding }, episodes)
+      ? [{ model, task, strata, frozen, finding }]
+      : [];
   };
   const isRaised = ({ finding }: Alarm): boolean => finding.score > table.threshold;
   const whole = test(null, healthy);

@@ -1,5 +1,5 @@
 import { buildWatchKeys } from '@secagg/schema/internal';
-import { buildRegressionReport, describeDetection, describeRegression, RETAINED_ROUNDS } from '../src';
+import { buildRegressionReport, describeDetection, describeRegression } from '../src';
 import { summariseUnusedRound } from '../src/summary';
 import { createPair, createRequests, History } from './history';
 

@@ -15,7 +15,8 @@ it('reports an outage despite earlier dips in the baseline', () => {
 });
 
 it('ignores longer answers in one of several tasks', () => {
-  const rows = (latency: number) => ['x', 'y', 'z'].flatMap((task) => createRequests(`a:${task}`, task === 'x' ? { latency } : {}));
+  const rows = (latency: number) =>
+    ['x', 'y', 'z'].flatMap((task) => createRequests(`a:${task}`, task === 'x' ? { latency } : {}));
   expect(new History().add(10, rows(4), EXACT).add(2, rows(9), EXACT).report.regressions).toEqual([]);
 });
 
@@ -57,4 +58,12 @@ it('does not mistake quiet nights for a collapse', () => {
   const history = new History();
   for (let day = 0; day < 5; day++) history.add(3, healthy, EXACT).add(1, trickle, EXACT);
   expect(history.report.collapsed_traffic).toEqual([]);
+});
+
+it('stops reporting the usual dips of an unsteady model, but not outages', () => {
+  const dip = createRequests('a:x', { success: 0.92 });
+  const history = new History().add(10, healthy, EXACT);
+  for (let i = 0; i < 2; i++) history.add(9, dip, EXACT).add(1, healthy, EXACT);
+  expect(history.add(1, dip, EXACT).report).toMatchObject({ regressions: [], ended: { length: 2 } });
+  expect(history.add(1, failing, EXACT).report.regressions).toHaveLength(1);
 });
