@@ -383,3 +383,15 @@ tests:
           - exp_labels: { severity: ticket, cluster: x, model: large, measure: success }
             exp_annotations: { summary: large became worse in cluster x (success). }
       - { alertname: SecaggModelRegressed, eval_time: 36m, exp_alerts: [] }
+
+  - name: raises a ticket after the third round without a running node
+    interval: 1m
+    input_series:
+      - { series: 'router_rounds_excluded{instance="r"}', values: '2x5 3x5' }
+    alert_rule_test:
+      - { alertname: SecaggNodeExcluded, eval_time: 4m, exp_alerts: [] }
+      - alertname: SecaggNodeExcluded
+        eval_time: 10m
+        exp_alerts:
+          - exp_labels: { severity: ticket, instance: r }
+            exp_annotations: { summary: 'r was running, but several rounds left it out.' }

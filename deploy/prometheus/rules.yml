@@ -189,3 +189,9 @@ groups:
         labels: { severity: ticket }
         annotations:
           summary: '{{ $labels.instance }} is routing around {{ $labels.model }} because its calls fail.'
+
+      - alert: SecaggNodeExcluded
+        expr: router_rounds_excluded >= 3
+        labels: { severity: ticket }
+        annotations:
+          summary: '{{ $labels.instance }} was running, but several rounds left it out.'

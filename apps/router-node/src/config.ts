@@ -132,6 +132,22 @@ const settings = z.strictObject({
     .default(false)
     .describe('Join rounds that add no noise. Use this only for trials with data that needs no protection.'),
   ...signalDeclarationFields,
+  signalMeasures: z
+    .array(z.enum(['latency', 'quality', 'cost']))
+    .describe(
+      'The measures that every request in your precomputed signals has. Latency and cost also need their bounds.',
+    )
+    .optional(),
+  signalMaxLatencyS: z
+    .number()
+    .positive()
+    .describe('The bound to which your router clamps the latency of each request, timeouts included.')
+    .optional(),
+  signalMaxCostUsdPerToken: z
+    .number()
+    .positive()
+    .describe('The bound to which your router clamps the cost per token of each request.')
+    .optional(),
   severalSenders: z
     .boolean()
     .describe(

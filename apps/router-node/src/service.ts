@@ -38,6 +38,7 @@ import { type ObservationStore } from './observations/observation-service';
 import { ValueLog } from './observations/values';
 import { openStores, type Stores, type WorkerOptions } from './open-stores';
 import { Readiness } from './readiness';
+import { Exposure } from './rounds/exposure';
 import { Participant } from './rounds/participant';
 import { enforceRetention } from './rounds/retention';
 import { PeriodService } from './rounds/period-service';
@@ -130,6 +131,7 @@ function wire(node: Node, stores: Stores, token: StartFiles['token'], context: S
     names: createNames(node.aliases, config, (key) => values.isListed(key)),
     reports: new Reports(metrics),
     trial,
+    exposure: new Exposure(node),
     periods: new PeriodService(node, store.journal, observations),
     roundFeed: new RoundFeed(node, store.history, observations, () => {
       trial.refresh();

@@ -63,7 +63,12 @@ export function ingestMetrics(instruments: Instruments) {
     "1 for each warning about precomputed signals in the node's status",
     ['code'],
   );
+  const excluded = instruments.gauge(
+    'router_rounds_excluded',
+    'Rounds among the last 28 published that left this node out while it was running',
+  );
   return {
+    roundsExcluded: (count: number) => excluded.set(count),
     signalReceived: (outcome: 'accepted' | 'retry' | 'rejected', reason: string = '') =>
       signals.inc({ outcome, reason }),
     signalWarnings: (codes: readonly string[]) => {

@@ -13,8 +13,14 @@ export const LOST_LEDGER_REMEDY =
 /**
  * Lists the problems, most urgent first.
  * @param restoredAtMs when the node was last restored from a backup
+ * @param others the problems that do not follow from the status
  */
-export function listProblems(status: Status, features: readonly Feature[], restoredAtMs?: number): Due[] {
+export function listProblems(
+  status: Status,
+  features: readonly Feature[],
+  restoredAtMs?: number,
+  others: readonly Problem[] = [],
+): Due[] {
   let problems: readonly Problem[] = [
     ...(status.not_ready ?? []).map((problem) => ({ ...problem, severity: 'broken' as const })),
     ...checkBudget(status, restoredAtMs),
@@ -26,6 +32,7 @@ export function listProblems(status: Status, features: readonly Feature[], resto
     ...checkAttempts(status),
     ...convertWarnings(status),
     ...(status.signals?.notes ?? []).map(({ code, ...note }) => ({ reason: code, ...note, severity: 'note' as const })),
+    ...others,
   ];
   for (const feature of features) problems = feature.addProblems?.(problems, status) ?? problems;
   return problems

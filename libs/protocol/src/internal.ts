@@ -15,6 +15,6 @@ export {
   windowEpsilon,
 } from './core/round/sampling';
 export { applySignedLayout } from './core/round/signed-layout';
-export { getPeriodMinimum, getPeriodQuorum } from './core/round/periods';
+export { describeMissingPeriods, getPeriodMinimum, getPeriodQuorum } from './core/round/periods';
 export { checkMark, findMark } from './core/router/mark';
 export { screenResult } from './local/withheld-advice';

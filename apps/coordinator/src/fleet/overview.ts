@@ -2,6 +2,7 @@
 import { type ClusterBudget, type Due, type ListedRound, type Overview } from '@secagg/client';
 import { quorum } from '@secagg/crypto';
 import { type CoordinatorState, documentsReport, epochInForce, freshnessOf, waitingEnrolments } from '@secagg/protocol';
+import { describeMissingPeriods } from '@secagg/protocol/internal';
 import { type ClusterPolicy } from '@secagg/schema';
 import { MIN_ROUTERS_WITHOUT_SAMPLING } from '@secagg/schema/internal';
 import { describeRegressions } from '../regressions/regression-overview';
@@ -21,6 +22,8 @@ import { quarantineRounds, suspicionReport } from './scores';
 
 /** Two rounds cover both the latest round and the last finished round. */
 const RECENT_ROUNDS = 2;
+
+const supportsSignedLayouts = (version = ''): boolean => version.localeCompare('0.6.0', 'en', { numeric: true }) >= 0;
 
 const iso = (ms: number): string => new Date(ms).toISOString();
 
@@ -58,6 +61,9 @@ export async function buildOverview(
       ends: iso(Math.min(view.policy.not_after_ms, view.roster.not_after_ms)),
     },
     routers,
+    not_upgraded: listRosterRouters(view).filter(
+      (id) => !supportsSignedLayouts(sources.routerActivity.get(id).version),
+    ),
     committee,
     epoch: epoch && {
       ...epoch,
@@ -97,10 +103,12 @@ function formatNextStart(dueMs: number, refusal: ClusterBudget['refusal']): stri
 async function describeCluster(
   state: CoordinatorState,
   sources: RouteParts,
-  { cluster, min_participants_per_group: least }: ClusterPolicy,
+  policy: ClusterPolicy,
   withParties: boolean,
   nowMs: number,
 ): Promise<{ shown: Overview['clusters'][number]; due: Overview['due'] }> {
+  const { cluster, min_participants_per_group: least } = policy;
+  const periodNote = describeMissingPeriods(policy);
   const planned = sources.clusters.get(cluster);
   const plan = planned && withPeriodMinimum(state.view, planned.plan);
   const next = sources.triggers.next(cluster);
@@ -115,7 +123,11 @@ async function describeCluster(
   const declined = sources.routerActivity.declined(cluster, nowMs);
   const { suspects } = suspicionReport(cluster, sources.scores.of(cluster), quarantineRounds(state.view, cluster));
   const routers = eligibleRouters(state.view, cluster).length;
-  const isTooNoisy = published !== undefined && plan !== undefined && isTooSmallForRouting(state.view, plan, routers);
+  const isTooNoisy =
+    published !== undefined &&
+    plan !== undefined &&
+    policy.layout?.input !== 'signals' &&
+    isTooSmallForRouting(state.view, plan, routers);
   const findings = {
     suspects,
     invalidSenders: listInvalidSenders(state, cluster),
@@ -140,6 +152,7 @@ async function describeCluster(
     due: [
       ...listClusterActions({ cluster, isPlanned: !!plan, rounds, budget, ...findings, next, waiting, needed }),
       ...regressions.problems.map((problem) => toDue({ ...problem, cluster })),
+      ...(periodNote ? [toDue({ ...periodNote, cluster })] : []),
     ],
   };
 }

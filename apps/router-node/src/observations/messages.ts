@@ -9,6 +9,7 @@ import { type Warning } from '@secagg/node-feature/warning';
 import { type BuiltContribution, type Identity } from '@secagg/protocol';
 import { type OpenRound, type RoundConfig } from '@secagg/schema';
 import { type Config } from '../config';
+import { type RequestCounts } from '../rounds/request-counts';
 import { type Claim } from '../store/claims';
 import { type Expiry } from '../store/periods';
 import { type Sampling } from '../store/reservoir';
@@ -27,6 +28,8 @@ export interface Preparation {
 }
 
 export interface Prepared extends BuiltContribution {
+  /** The exact counts in the contribution, for local warnings only. */
+  readonly counts: readonly RequestCounts[];
   readonly observations: number;
   readonly warnings: readonly Warning[];
 }
@@ -86,6 +89,9 @@ const SETTINGS = [
   'signalClusterHash',
   'signalPeriodsDisjoint',
   'signalRateDecimals',
+  'signalMeasures',
+  'signalMaxLatencyS',
+  'signalMaxCostUsdPerToken',
   'standalone',
 ] as const satisfies readonly (keyof Config)[];
 export type ObservationSettings = Pick<Config, (typeof SETTINGS)[number]>;

@@ -13,6 +13,7 @@ import { type PriorOptions } from '@secagg/priors';
 import { computePublishedPriorsInSteps, type PublishedPriors } from '@secagg/priors/internal';
 import { deriveEpoch, prepareContribution, readAnnouncement, roundKey } from '@secagg/protocol';
 import { type SignalLayout, type SignalReport } from '@secagg/schema/internal';
+import { readRequestCounts } from '../rounds/request-counts';
 import { acceptSignal } from '../signals/accept-signal';
 import { describeSignals } from '../signals/describe-signals';
 import { type SignalSubmission } from '../store/accepted-signals';
@@ -342,13 +343,14 @@ export class ObservationService {
         minVectorAfter: preparation.minVectorAfter,
         nowMs: this.now(),
       });
+      const counts = readRequestCounts(round.config.layout, data.vector);
       const contribution = prepareContribution(round, signer, data.vector, systemRandom, preparation.seenAtMs);
       data.take(roundKey(round.config.cluster, round.config.round));
       const drawTerms = describeRound(round.config, data.usesSignals === true, this.now());
       this.tables.periods.claim(round.key, round.config, { expired: data.expired ?? {}, drawTerms });
       // With periods, an announcement that only some nodes see must not change what they draw.
       if (round.config.start_ms === undefined) this.tables.pairDraws.learnRound(drawTerms);
-      return { ...contribution, observations: data.observations, warnings: data.warnings ?? [] };
+      return { ...contribution, counts, observations: data.observations, warnings: data.warnings ?? [] };
     });
   }
 

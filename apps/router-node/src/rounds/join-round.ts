@@ -106,6 +106,7 @@ async function prepareRound(router: Router, accepted: AcceptedRound, slot: Slot,
     void release();
     throw error;
   }
+  router.exposure.recordContribution(number, built.counts);
   showBudget(router);
   log.info({ round: number }, 'contribution prepared');
   return key;

@@ -46,7 +46,14 @@ export function storeResult({ store, now }: Router, { opened, published, known, 
 
 export function announceResult(router: Router, { opened, published: { implausible }, known, vector }: Result): void {
   const { cluster, round, round_time_ms: announcedMs } = opened.round.config;
-  if (known) router.roundFeed.learn(known);
+  if (known) {
+    router.roundFeed.learn(known);
+    router.exposure.recordResult(
+      opened.round.config,
+      known.isOurs,
+      known.source.kind === 'sums' ? known.source : undefined,
+    );
+  }
   if (vector) router.vectors.notify();
   if (implausible) {
     router.metrics.roundImplausible(cluster);

@@ -9,6 +9,7 @@ import { type ObservationStore } from '../observations/observation-service';
 import { type SignalService } from '../signals/signal-service';
 import { type DataReleases } from '../store/data-releases';
 import { type RouterStore } from '../store/router-store';
+import { type Exposure } from './exposure';
 import { type PeriodService } from './period-service';
 import { type RoundFeed } from './round-feed';
 import { type TrialService } from './trial-service';
@@ -22,6 +23,7 @@ export interface Router extends Node, IngestParts {
   readonly names: Names;
   readonly reports: Reports;
   readonly roundFeed: RoundFeed;
+  readonly exposure: Exposure;
   readonly periods: PeriodService;
   readonly trial: TrialService;
   readonly signals: SignalService;

@@ -3,6 +3,7 @@ import { defineOperation, describeReply, getReadiness, json, jsonReply, type Ope
 import { type Feature } from '@secagg/node-feature/main';
 import { listProblems } from '@secagg/node-feature/problems';
 import { documentsReport, isRenewalDue, type Participation, quarantinedUntil } from '@secagg/protocol';
+import { describeMissingPeriods } from '@secagg/protocol/internal';
 import { voteBodyMessage } from '@secagg/schema';
 import { z } from 'zod';
 import { type Member, memberState } from '../committee/member';
@@ -81,7 +82,10 @@ async function buildStatus({ router, participant, readiness, member, features }:
     },
   };
   for (const feature of features) Object.assign(status, await feature.getStatus?.());
-  return { ...status, due: listProblems(status, features, known ? getRouterState(router).restoredAtMs : undefined) };
+  const state = known ? getRouterState(router) : undefined;
+  const note = describeMissingPeriods(state?.view.policy.clusters.find(({ cluster }) => cluster === config.cluster));
+  const exposure = [...router.exposure.listProblems(), ...(note ? [note] : [])];
+  return { ...status, due: listProblems(status, features, state?.restoredAtMs, exposure) };
 }
 
 function participations(router: Router, { undecided }: Participant, { claims }: StoreStatus): Status['participations'] {

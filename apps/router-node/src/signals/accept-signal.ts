@@ -22,10 +22,11 @@ import { type SignalSubmission } from '../store/accepted-signals';
 import { type ObservationTables } from '../store/observation-tables';
 import { checkPeriodTerms } from './check-period-terms';
 import { checkOrder, findRetry } from './check-repetition';
+import { addDeclaredMeasures, type DeclaredMeasures } from './declared-measures';
 
 type Tables = Pick<ObservationTables, 'localSignal' | 'catalogue' | 'periods' | 'durably' | 'transaction'>;
 
-interface SignalRules extends SignalDeclarations {
+interface SignalRules extends SignalDeclarations, DeclaredMeasures {
   readonly severalSenders?: boolean | undefined;
   readonly aliases: Aliases;
   readonly maxUnlistedObservations: number;
@@ -58,6 +59,7 @@ export function acceptSignal(
   const signal = parseRequestSignal(input, MAX_LAYOUT_KEYS);
   checkCluster(signal, rules, scope.cluster, 'policy');
   const digests = localSignal.accepted.computeDigests(submission, signal);
+  addDeclaredMeasures(signal, rules);
   // Rejecting a mean above its bound would lose exactly the periods in which a model was slow or timed out.
   const falseBounds = scope.isPerRequest && rules.signalRateDecimals === undefined ? clampMeans(signal) : [];
   if (scope.isPerRequest) checkEntries(signal, rules);

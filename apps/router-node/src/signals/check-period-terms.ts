@@ -13,17 +13,12 @@ type Tables = Pick<ObservationTables, 'localSignal' | 'periods' | 'transaction'>
 export function checkPeriodTerms(tables: Tables, signal: RequestSignal, { bounds }: SignalTotals, nowMs: number): void {
   const { terms } = tables.periods;
   if (!terms) return;
-  if (terms.layout.input !== 'signals')
-    throw new SecaggError(
-      'policy',
-      "the cluster's input is requests, so its rounds cannot use a signal; report each request to POST /v1/observations",
-    );
   const maxLatency = getSignedBounds(terms.layout).latency;
   if (terms.layout.measures.includes('latency') && (bounds.latency ?? Infinity) > maxLatency)
     throw new SecaggError(
       'policy',
       `expected unrounded values and a declared latency bound of at most ${maxLatency} s, got ${bounds.latency ?? 'no usable bound'}; ` +
-        "a signal without latency would reveal this router's volume; set request_bounds.latency_s, or ask the " +
+        "a signal without latency would reveal this router's volume; declare it with secagg join --signal-measures, or ask the " +
         "fleet's operator for --measures success",
       { path: 'request_bounds.latency_s' },
     );

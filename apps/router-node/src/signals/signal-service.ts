@@ -4,11 +4,16 @@ import { type SignalStatus } from '@secagg/client/internal';
 import { type Warning } from '@secagg/node-feature/warning';
 import { type FleetView } from '@secagg/protocol';
 import { allowsSampledRounds } from '@secagg/protocol/internal';
-import { SecaggError } from '@secagg/schema';
+import { SecaggError, type ClusterPolicy } from '@secagg/schema';
 import { type Node } from '../node';
 import { type ObservationStore } from '../observations/observation-service';
 import { type ValueLog } from '../observations/values';
 import { type SignalSubmission } from '../store/accepted-signals';
+
+const WRONG_INPUT = 'the fleet has --input requests, so its rounds cannot use a precomputed signal';
+
+const findPolicy = (config: Node['config'], view: FleetView | undefined): ClusterPolicy | undefined =>
+  view?.policy.clusters.find(({ cluster }) => cluster === config.cluster);
 
 export class SignalService {
   private warnings: readonly Warning[] = [];
@@ -28,7 +33,14 @@ export class SignalService {
   async submit(read: () => Promise<SignalSubmission>): Promise<SignalReceipt> {
     let outcome: number | 'retry';
     try {
-      outcome = await this.observations.putSignal(await read());
+      const submission = await read();
+      const { config, fleet } = this.node;
+      if (findPolicy(config, fleet.known?.view)?.layout?.input === 'requests')
+        throw new SecaggError(
+          'policy',
+          `${WRONG_INPUT}; report each request to POST /v1/observations, or ask the fleet's operator for --input signals`,
+        );
+      outcome = await this.observations.putSignal(submission);
     } catch (error) {
       if (error instanceof SecaggError) await this.recordRejection(error);
       throw error;
@@ -49,6 +61,12 @@ export class SignalService {
       status.warnings.unshift({ code: 'signal_unused', detail: obstacle, action });
       status.counted = null;
     }
+    if (config.requestsPerRequester !== undefined)
+      status?.warnings.push({
+        code: 'signal_requester_limit',
+        detail: 'requestsPerRequester does not apply to signals, because they do not name requesters',
+        action: "limit each user's requests in the router and remove the setting, or report requests instead",
+      });
     const logged = new Set(this.warnings.map(({ code }) => code));
     this.warnings = status?.warnings ?? [];
     metrics.signalWarnings(this.warnings.map(({ code }) => code));
@@ -76,7 +94,8 @@ export class SignalService {
 function findObstacle(config: Node['config'], view: FleetView | undefined): string | undefined {
   if (config.standalone) return 'the node has no fleet, and only rounds use precomputed signals';
   if (!view || config.privacyUnit !== 'request') return undefined;
-  const policy = view.policy.clusters.find(({ cluster }) => cluster === config.cluster);
+  const policy = findPolicy(config, view);
+  if (policy?.layout?.input === 'requests') return WRONG_INPUT;
   return allowsSampledRounds(view) || policy?.verified_inputs !== undefined
     ? 'the fleet has sampled rounds or verified inputs, and such rounds cannot use a precomputed signal'
     : undefined;

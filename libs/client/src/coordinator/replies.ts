@@ -66,6 +66,8 @@ export const overviewSchema = z.looseObject({
   }),
   /** Number of routers on the roster. */
   routers: z.int().min(0),
+  /** The routers that are not known to run 0.6.0 or later. Absent if the coordinator itself is older. */
+  not_upgraded: z.array(z.string()).optional(),
   /**
    * From the policy: the committee size, the votes needed to decide a round, and the members needed to decrypt a sum.
    */

@@ -37,3 +37,18 @@ export function checkPeriodTerms(view: FleetView, policy: ClusterPolicy, config:
     `periods require a minimum of ${minimum} routers, got ${announced}`,
   );
 }
+
+/** Returns a note for a cluster of requests that has no periods. The unit `router` and vectors do not need them. */
+export function describeMissingPeriods(
+  policy: ClusterPolicy | undefined,
+): { reason: string; detail: string; action: string; severity: 'note' } | undefined {
+  if (!policy || policy.periods || !policy.privacy_units.includes('request')) return undefined;
+  return {
+    reason: 'no_periods',
+    detail: "the cluster has no periods, so an extra round can publish one router's own totals",
+    action: policy.verified_inputs
+      ? 'periods prevent this, but cannot be combined with verified inputs'
+      : "the fleet's operator can prevent this with secagg fleet upgrade --periods",
+    severity: 'note',
+  };
+}

@@ -1,0 +1,58 @@
+import { unsafeSeededRandom } from '@secagg/sandbox/random';
+import {
+  createLayout,
+  createSignedRoundLayout,
+  planShareVariance,
+  type Rows,
+  sumRows,
+} from '@secagg/sandbox/regressions/noisy-round';
+import { Exposure } from './exposure';
+import { readRequestCounts } from './request-counts';
+
+const START_MS = 1000;
+const roundsExcluded = jest.fn();
+const create = () =>
+  new Exposure({ log: { warn: jest.fn() }, metrics: { roundsExcluded }, now: () => START_MS } as never);
+const request = { model: 'a', task: 'x', success: true, latency_s: 1, quality: 1, cost_usd: 0.001, tokens: 100 };
+
+describe.each([
+  ['histograms', createSignedRoundLayout(['a:x'])],
+  ['linear fields', createLayout(['a:x'], { cost: true })],
+])('with %s', (_, layout) => {
+  function describeRound(own: Rows[number], others: number) {
+    const [exposure, random] = [create(), unsafeSeededRandom('exposure')];
+    exposure.recordContribution(1, readRequestCounts(layout, sumRows(layout, [own], 0, random).sums));
+    const total = sumRows(layout, [own, [request, others]], 6 * planShareVariance(layout, 5), random);
+    exposure.recordResult({ round: 1 as never, round_time_ms: START_MS, layout }, true, total);
+    return exposure.listProblems().map(({ detail }) => detail.split('requests of ')[1]);
+  }
+
+  it('names a pair that the node dominates', () => {
+    expect(describeRound([request, 3000], 2000)).toEqual(['a:x']);
+  });
+
+  it('ignores a minority, and a count that noise hides', () => {
+    expect([describeRound([request, 2000], 3000), describeRound([request, 20], 0)]).toEqual([[], []]);
+  });
+
+  it('names the measures that only this node omits', () => {
+    const bare = { ...request, quality: undefined, cost_usd: undefined };
+    expect(describeRound([bare, 2000], 9000)).toEqual(['a:x without quality, a:x without cost']);
+  });
+});
+
+it.each([
+  ['two exclusions', '-+-+', START_MS, []],
+  ['three exclusions', '-+-+-', START_MS, ['often_excluded']],
+  ['exclusions before its start', '---', 0, []],
+  ['old exclusions', `---${'+'.repeat(26)}`, START_MS, []],
+])('judges %s', (_, pattern, timeMs, reasons) => {
+  const exposure = create();
+  for (const [round, mark] of pattern.split('').entries())
+    exposure.recordResult(
+      { round: round as never, round_time_ms: timeMs, layout: createLayout(['a:x']) },
+      mark === '+',
+    );
+  expect(exposure.listProblems().map(({ reason }) => reason)).toEqual(reasons);
+  if (reasons.length > 0) expect(roundsExcluded).toHaveBeenLastCalledWith(3);
+});
