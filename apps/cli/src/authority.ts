@@ -20,6 +20,7 @@ import {
 } from '@secagg/schema';
 import { type FleetDirectory, normaliseSerials } from './fleet-directory';
 import { CommandError } from './output';
+import { applyMinimums, listCountedRouters } from './signed-terms/period-minimum';
 
 export const HOUR_MS = 3_600_000;
 export const DAY_MS = 24 * HOUR_MS;
@@ -108,6 +109,7 @@ export function signNextRoster(directory: FleetDirectory, revoke: readonly strin
   // Persist the revocations first, so that a crash cannot lose them.
   directory.cancelInvitations(revoke);
   directory.revoke(serials);
+  updateMinimums(directory);
   const file = directory.writeDocument('roster', roster);
   return {
     file,
@@ -116,6 +118,19 @@ export function signNextRoster(directory: FleetDirectory, revoke: readonly strin
     revoked: serials.length,
     statement: refreshStatement(directory),
   };
+}
+
+/** Signs the policy again if the number of routers has changed the minimum of a cluster with periods. */
+function updateMinimums(directory: FleetDirectory): void {
+  const before = directory.document('policy') ? directory.policy().clusters : [];
+  const record = directory.record();
+  // The first roster of `fleet init --nodes` precedes the invitations.
+  if (!before.some(({ periods }) => periods) || (record.init_options && !record.invitations)) return;
+  const clusters = applyMinimums(before, listCountedRouters(directory), record.chosen_minimums);
+  const hasChanged = clusters.some(
+    (cluster, i) => cluster.min_participants_per_group !== before[i].min_participants_per_group,
+  );
+  if (hasChanged) changePolicy(directory, directory.authority(), { clusters });
 }
 
 /** Returns when the policy's lifetime began. Signing it again with the same expiry does not shorten that lifetime. */

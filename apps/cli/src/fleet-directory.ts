@@ -77,6 +77,8 @@ const recordSchema = z.strictObject({
   invitations: z.record(z.string(), invitationSchema).optional(),
   /** The options of the `fleet up` or `fleet init --nodes` that created the fleet. */
   init_options: z.record(z.string(), z.string()).optional(),
+  /** The `--min-participants` of each cluster with periods, by hash. The signed minimum also follows the roster. */
+  chosen_minimums: z.record(z.string(), z.union([z.int().min(1), z.literal('all')])).optional(),
   /** The policy's original period of validity, if it has been signed again with the same expiry. */
   policy_validity: z.strictObject({ from_ms: z.int(), until_ms: z.int() }).optional(),
   /** The chain of hand-overs from the first authority key to the current one, in hexadecimal. */

@@ -10,6 +10,7 @@ import { cleanUpOnExit } from '@secagg/sandbox/launcher';
 import { type Litellm, type LitellmOptions, startLitellm } from '@secagg/sandbox/litellm';
 import { ProcessFleet, type Scripts } from '@secagg/sandbox/process-fleet';
 import { random } from '@secagg/sandbox/random';
+import { SIGNED_ROUND_VERSION } from '@secagg/schema/internal';
 import { type DemoOptions } from './options';
 import { type DemoPlan } from './plan';
 
@@ -63,6 +64,7 @@ export class DemoFleet extends ProcessFleet {
       max_round_rho_units: rhoToBudgetUnits(plan.rho),
       budget_rho_units: rhoToBudgetUnits(this.budgetRho),
       unsafe_no_noise: options.unsafeNoNoise,
+      ...(plan.layout && { layout: plan.layout }),
       ...(options.verifiedInputs && {
         privacy_units: ['request'],
         verified_inputs: limits,
@@ -71,6 +73,7 @@ export class DemoFleet extends ProcessFleet {
     });
     this.signDocuments({
       clusters: [terms],
+      ...(plan.layout && { protocol_versions: [1, SIGNED_ROUND_VERSION] }),
       ...(options.verifiedInputs && { suites: ['pad'] }),
       committee: { candidates: [...this.members], size: options.committee, threshold: options.threshold },
       freshness: { max_age_ms: DAY_MS, grace_ms: 0 },
@@ -143,7 +146,7 @@ export class DemoFleet extends ProcessFleet {
         {
           cluster: this.cluster,
           keys: plan.keys,
-          fields: plan.fieldOptions,
+          ...(!plan.layout && { fields: plan.fieldOptions }),
           maxRequestsPerRouter: plan.maxRequestsPerRouter,
           minParticipantsPerGroup: options.minParticipants,
           maxParticipants: options.routers + options.malicious,

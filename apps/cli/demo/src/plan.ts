@@ -1,5 +1,6 @@
 /** The parameters of the demo's rounds: catalogue, bounds, resolution, noise and timing. */
 import { epsilonToRho } from '@secagg/dp-noise';
+import { suiteUnderTest } from '@secagg/sandbox/suite';
 import {
   costPerToken,
   defaultFields,
@@ -8,7 +9,7 @@ import {
   signalKey,
   wordBitsFor,
 } from '@secagg/schema';
-import { MEASURES } from '@secagg/schema/internal';
+import { MEASURES, buildSignedFields, createSignedLayout, KNOTS } from '@secagg/schema/internal';
 import { type DemoOptions } from './options';
 
 export type DemoPlan = ReturnType<typeof makePlan>;
@@ -27,7 +28,13 @@ const NOISE_UNITS = 2 ** 16;
 const powerOfTwoFrom = (value: number): number => 2 ** Math.ceil(Math.log2(Math.max(1, value)));
 const largest = (values: readonly number[]): number => values.reduce((a, b) => Math.max(a, b), 0);
 
+/** Exact sums and proofs need linear fields. */
+const hasHistograms = (options: DemoOptions): boolean =>
+  !options.unsafeNoNoise && options.malicious === 0 && !options.verifiedInputs;
+
 function bounds(rows: readonly RewardObservation[], options: DemoOptions) {
+  if (hasHistograms(options))
+    return { latencyBoundSeconds: Math.max(...KNOTS.latency), costBoundUsdPerToken: Math.max(...KNOTS.cost) };
   if (!options.unsafeNoNoise)
     return { latencyBoundSeconds: LATENCY_BOUND_S, costBoundUsdPerToken: COST_BOUND_USD_PER_TOKEN };
   // Without noise the aggregate must equal the true values, so widen the bounds to avoid clipping.
@@ -59,7 +66,9 @@ export function makePlan(rows: readonly RewardObservation[], options: DemoOption
     }) <= MAX_WORD_BITS;
   while (options.unsafeNoNoise && units > 16 && !fits()) units /= 2;
   const fieldOptions = fieldOptionsWith(units);
-  const fields = defaultFields(fieldOptions);
+  const measures = ['success', 'latency', ...(['quality', 'cost'] as const).filter((name) => optional[name])];
+  const layout = hasHistograms(options) ? createSignedLayout({ measures, suites: [suiteUnderTest()] }) : undefined;
+  const fields = layout ? buildSignedFields(layout) : defaultFields(fieldOptions);
   const deltaInverse = Math.round(1 / options.delta);
   const sendDelayMs = 1500 + Math.ceil(maxRequestsPerRouter / 5);
   const dropped = options.drop + options.dropCommittee;
@@ -70,6 +79,7 @@ export function makePlan(rows: readonly RewardObservation[], options: DemoOption
   if (options.malicious > 0) collectingMs = 4000 + 100 * options.routers + 1000 * options.malicious;
   return {
     keys,
+    layout,
     fieldOptions,
     maxRequestsPerRouter,
     /** The maximum zCDP cost of a round. */

@@ -24,6 +24,7 @@ import {
 import { CommandError, type Output, UsageError } from '../output';
 import { count, list } from '../parse';
 import { withCoordinator } from '../services';
+import { checkPlanChanges, findSignedCluster } from '../signed-terms/configured-terms';
 import { createWatchSettings, DAILY_TRIGGER, describeWatch, fleetJudgeOption } from '../watch/fleet-watch';
 import { addNames, checkCatalogue, type NameKind, removeNames } from './catalogue-names';
 import { signRequest } from './operator';
@@ -141,7 +142,7 @@ async function watchModels(
 ): Promise<object> {
   const { dir: directory, judge } = options;
   const changed = await changeCluster(options, output, (entry) => ({
-    ...(entry.fields?.quality ? entry : addQuality(entry)),
+    ...(entry.fields?.quality || findSignedCluster(directory, entry.cluster)?.layout ? entry : addQuality(entry)),
     ...(!entry.watch && { trigger: DAILY_TRIGGER }),
     watch: createWatchSettings(models, judge ?? entry.watch?.judge),
   }));
@@ -253,10 +254,15 @@ async function apply(
   const path = config ?? directory.at('parties', 'coordinator', 'coordinator.json');
   if (!existsSync(path))
     throw new CommandError(`${path} does not exist; pass the coordinator's configuration with --config <file>`);
+  const checkedChange: Change = (before) => {
+    const after = change(before);
+    checkPlanChanges(directory, before, after);
+    return after;
+  };
   return withCoordinator(coordinatorUrl(coordinator, directory), (client) =>
     withFileLock(path, async () => {
       const request = await signRequest(findOperatorDirectory(operator, directory), { action: 'reload' });
-      const clusters = await changeAndReload(path, change, () => client.reload(request));
+      const clusters = await changeAndReload(path, checkedChange, () => client.reload(request));
       const differences = await Promise.all(clusters.map((entry) => servesOtherCatalogue(client, entry)));
       if (differences.includes(true))
         output.err(

@@ -1,11 +1,12 @@
 /** The `fleet init` command, which creates a fleet directory. */
 import { type OptionsOf, systemRandom } from '@secagg/host';
 import { createAuthority, type PolicyTerms } from '@secagg/protocol';
-import { DEFAULT_TASKS, type PartyId, partyId } from '@secagg/schema';
+import { DEFAULT_TASKS, type PartyId, partyId, DEFAULT_ROUND_PLAN } from '@secagg/schema';
+import { SAMPLED_ROUND_INTERVAL_MS } from '@secagg/schema/internal';
 import { type Command, command } from '../command';
 import { collectModels, groupedCount } from '../compare/options';
 import { addCoordinator } from '../enrolment/first-coordinator';
-import { type RoundCost, warnAboutInterval } from '../enrolment/first-plan';
+import { type RoundCost, warnAboutInterval, MAX_PARTICIPANTS } from '../enrolment/first-plan';
 import { INVITATION_FILE } from '../enrolment/invitation-file';
 import { issueInvitations } from '../enrolment/invitations';
 import { chooseNodeDefaults, listInvitees, parseNodeNames, warnAboutSize } from '../enrolment/node-defaults';
@@ -14,6 +15,8 @@ import { type FleetDirectory } from '../fleet-directory';
 import { fleetDir } from '../fleet-lookup';
 import { addWarnings, UsageError, type WithWarnings } from '../output';
 import { list, serviceUrl } from '../parse';
+import { checkPlanFits } from '../signed-terms/configured-terms';
+import { addSignedTermOptions, type SignedTermOptions } from '../signed-terms/options';
 import { describeDetectableLoss } from '../watch/detection-advice';
 import { chooseFirstWatch, describeWatch, fleetJudgeOption } from '../watch/fleet-watch';
 import { checkDecay, describeDecay, parseDecay } from './decay-option';
@@ -34,14 +37,17 @@ export const LOCAL_DEFAULTS = { cluster: 'default', coordinator: 'http://127.0.0
 export const addInitOptions = (base: Command) =>
   addPolicyOptions(
     addVectorOptions(
-      base
+      addSignedTermOptions(base)
         .argument('<name>', 'a-z 0-9 . _ -')
         .option(
           '--nodes <names>',
           `nodes to preapprove and invite in ${INVITATION_FILE}; also sizes the committee and the minimum of a round`,
           parseNodeNames,
         )
-        .option('--dev', 'record that the fleet is for development; its privacy and schedule are the same')
+        .option(
+          '--dev',
+          "omit periods, so that rounds can start at any time; a round can then publish one router's totals",
+        )
         .option(
           '--coordinator <url>',
           'also create an operator and a configured coordinator for this URL, so that you can invite routers',
@@ -93,6 +99,7 @@ export function listGivenOptions({ dir: _dir, json: _json, ...options }: InitOpt
 /** @param isMaintained whether to apply {@link LOCAL_DEFAULTS} and to write the invitation file */
 export async function initFleet(name: string, given: InitOptions, isMaintained: boolean): Promise<WithWarnings> {
   if (given.dev && !isMaintained) throw new UsageError('--dev requires --nodes');
+  if (given.dev && given.periods) throw new UsageError('--dev and --periods are mutually exclusive');
   if (isMaintained && (given.models ?? given.watch ?? given.vectorLength) === undefined)
     throw new UsageError('a new fleet needs --models, or --vector-length for vectors');
   const stated = isMaintained ? { ...LOCAL_DEFAULTS, ...given } : given;
@@ -103,7 +110,15 @@ export async function initFleet(name: string, given: InitOptions, isMaintained: 
   const unit = options.unit ?? ('vector' in content ? 'router' : undefined);
   const authority = createAuthority(name, systemRandom);
   // Validate the policy first, so that nothing is written if it is rejected.
-  const next = preparePolicy(authority, {}, undefined, { ...options, unit });
+  const next = preparePolicy(authority, { clusters: {}, routers: nodes ?? [] }, undefined, {
+    ...(isMaintained && chooseSignedDefaults({ ...options, unit })),
+    ...options,
+    unit,
+    everyS:
+      (content.trigger?.everyMs ?? (options.sampled ? SAMPLED_ROUND_INTERVAL_MS : DEFAULT_ROUND_PLAN.intervalMs)) /
+      1000,
+  });
+  if ('models' in content) checkPlanFits(next.terms.clusters[0], content);
   checkMaxParticipants(options, next.terms.clusters[0].min_participants_per_group);
   // With --rounds, the policy's limit per round applies, and it never exceeds the budget.
   const cost = { epsilon: (options.rounds === undefined ? options.epsilon : (options.budgetEpsilon ?? 8)) ?? 1, decay };
@@ -118,6 +133,17 @@ export async function initFleet(name: string, given: InitOptions, isMaintained: 
     const coordinator = addCoordinator(directory, authority, next.terms, url, content, cost);
     return { ...saved, coordinator, ...(isMaintained && inviteNodes(directory, next.terms, nodes)) };
   });
+}
+
+/** Verified inputs, groups, vectors and the unit `router` need the released layout, and have no periods. */
+function chooseSignedDefaults({
+  unit = 'request',
+  verifiedInputs = 'off',
+  maxGroups = 1,
+  dev,
+}: InitOptions): SignedTermOptions {
+  if (unit !== 'request' || verifiedInputs !== 'off' || maxGroups > 1) return {};
+  return { input: 'requests', ...(!dev && { periods: true }) };
 }
 
 function addAdvice(
@@ -136,9 +162,11 @@ function addAdvice(
     policy.privacy_units.includes('request');
   if (!hasEstimate && options.routers !== undefined)
     throw new UsageError('--routers requires --coordinator, and ordinary rounds with --unit request');
+  const expected =
+    options.nodes && Math.max(Math.min(options.nodes.length, MAX_PARTICIPANTS), policy.min_participants_per_group);
   const detection = hasEstimate && {
     ...(content.watch && { routing: undefined, watch: describeWatch(content.watch) }),
-    detection: describeDetectableLoss(policy, content, cost, options.routers),
+    detection: describeDetectableLoss(policy, content, cost, options.routers ?? expected),
   };
   const description = {
     ...summary,

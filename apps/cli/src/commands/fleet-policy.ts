@@ -10,27 +10,61 @@ import { addCommitteeRoles, warnAboutMembership } from '../enrolment/membership'
 import { type FleetDirectory, type FleetRecord } from '../fleet-directory';
 import { fleetDir } from '../fleet-lookup';
 import { completeRoster } from '../maintenance/renewals';
-import { addWarnings, CommandError } from '../output';
+import { addWarnings, CommandError, UsageError } from '../output';
+import { positiveCount } from '../parse';
+import { checkPlanFits, findLocalPlan } from '../signed-terms/configured-terms';
+import { describeLayout, describePeriods } from '../signed-terms/describe';
+import { addSignedTermOptions, applySignedTerms, type SignedTermOptions } from '../signed-terms/options';
+import { applyMinimums, listCountedRouters } from '../signed-terms/period-minimum';
 import { describeColluders } from './colluders';
 import { checkSampledDelta, chooseVersions, describeRoutingGain, describeSampledRounds } from './fleet-sampling';
 import { addPolicyOptions, nextPolicy, type PolicyOptions, policyWarnings } from './policy-options';
 
 export const fleetPolicyCommand = () =>
   addPolicyOptions(
-    command('policy', 'sign the next version of the policy; settings that you omit stay unchanged')
+    addSignedTermOptions(
+      command('policy', 'sign the next version of the policy; settings that you omit stay unchanged'),
+    )
+      .option('--every-s <n>', "seconds in a period (initially the interval of the cluster's schedule)", positiveCount)
       .option('--new', 'add --cluster as a new cluster even if it may duplicate an existing one')
       .addOption(fleetDir()),
     'next',
-  ).action((options) => (options.dryRun ? applyOptions(options) : options.dir.withLock(() => applyOptions(options))));
+  ).action((options) =>
+    options.dryRun ? applyPolicyOptions(options) : options.dir.withLock(() => applyPolicyOptions(options)),
+  );
 
-function applyOptions(options: PolicyOptions & { readonly dir: FleetDirectory; readonly new?: true }): object {
+type Options = PolicyOptions & SignedTermOptions & { readonly new?: true };
+
+/** Signs the next policy. Except in a dry run, the caller must hold the directory's lock. */
+export function applyPolicyOptions(options: Options & { readonly dir: FleetDirectory }): object {
   const { dir: directory, candidates, committee, threshold, members, minParticipants } = options;
   const signed = directory.document('policy');
   const before = signed && policyMessage.decode(signed.body);
-  const next = preparePolicy(directory.authority(), directory.record().clusters, before, options);
+  const record = directory.record();
+  const hash = options.cluster === undefined ? undefined : record.clusters[options.cluster]?.hash;
+  const earlier = before?.clusters.find(({ cluster }) => cluster === hash);
+  if (options.everyS !== undefined && !options.periods && !earlier?.periods)
+    throw new UsageError('--every-s requires a --cluster with --periods');
+  const plan = findLocalPlan(directory, hash);
+  const scheduleS = plan?.trigger?.everyMs && plan.trigger.everyMs / 1000;
+  const { everyS = earlier?.periods ? undefined : scheduleS } = options;
+  const routers = listCountedRouters(directory);
+  const next = preparePolicy(directory.authority(), { ...record, routers }, before, { ...options, everyS });
+  const changed = next.terms.clusters.find(({ cluster }) => cluster === hash);
+  if (changed) checkPlanFits(changed, plan);
   const hasRoster = directory.document('roster') !== undefined;
   const affectsMembership = (candidates ?? committee ?? threshold ?? members ?? minParticipants) !== undefined;
   const warnings = hasRoster && affectsMembership ? warnAboutMembership(directory, next.terms, candidates) : [];
+  if (changed?.layout && !earlier?.layout)
+    warnings.push('nodes, committee members, auditors and parents before 0.6.0 reject this policy');
+  if (changed?.periods && !earlier?.periods && changed.layout?.input === 'signals')
+    warnings.push(
+      'with periods, a node rejects signals that lack a required latency bound; see secagg join --signal-measures',
+    );
+  if (everyS && scheduleS && everyS < scheduleS)
+    warnings.push(
+      `the coordinator still schedules a round every ${scheduleS} s; change that with secagg cluster apply`,
+    );
   if (options.dryRun) return addWarnings(describePolicy(next), warnings);
   // Certify first, so that an interruption never leaves a policy whose candidates cannot serve.
   const promoted = candidates ? addCommitteeRoles(directory, candidates) : [];
@@ -41,18 +75,27 @@ function applyOptions(options: PolicyOptions & { readonly dir: FleetDirectory; r
 
 export function preparePolicy(
   authority: Authority,
-  known: FleetRecord['clusters'],
+  fleet: Pick<FleetRecord, 'clusters' | 'chosen_minimums'> & { readonly routers: readonly string[] },
   before: PolicyTerms | undefined,
-  options: PolicyOptions & { readonly new?: true; readonly sampled?: true },
+  options: Options,
 ) {
+  const { clusters: known, routers } = fleet;
   const { cluster: id, salt } = options;
   if (id !== undefined && !options.new) rejectAmbiguousCluster(known, before, id, salt);
   // The cluster that the options apply to.
   const cluster = id === undefined ? undefined : { id, ...resolveCluster(known, id, salt) };
   if (options.sampled) checkSampledDelta(options.delta);
-  const next = nextPolicy(before, cluster?.hash, options, Date.now());
+  const chosen = applySignedTerms(nextPolicy(before, cluster?.hash, options, Date.now()), cluster?.hash, options);
+  const selected = chosen.clusters.find((entry) => entry.cluster === cluster?.hash);
+  const minimums = { ...fleet.chosen_minimums };
+  if (selected?.periods)
+    minimums[selected.cluster] =
+      options.minParticipants ?? minimums[selected.cluster] ?? selected.min_participants_per_group;
+  else if (options.minParticipants === 'all')
+    throw new UsageError('--min-participants all requires a --cluster with --periods');
+  const next = { ...chosen, clusters: applyMinimums(chosen.clusters, routers, minimums) };
   const terms = options.sampled ? { ...next, protocol_versions: chooseVersions(next, true) } : next;
-  return { policy: signPolicy(authority, terms), terms, cluster };
+  return { policy: signPolicy(authority, terms), terms, cluster, minimums };
 }
 export type NextPolicy = ReturnType<typeof preparePolicy>;
 
@@ -88,8 +131,13 @@ export function describePolicy({ terms, cluster }: NextPolicy): object {
     committee: tolerance(size, threshold).statement,
     colluders: meant && describeColluders(terms.committee, meant),
     routers: meant && describeMinimum(meant.min_participants_per_group),
+    measures: meant && describeLayout(meant),
+    periods: meant && describePeriods(meant),
     sampling: meant && describeSampledRounds(terms, meant),
-    routing: meant?.privacy_units.includes('request') ? describeRoutingGain(terms, meant) : undefined,
+    routing:
+      meant?.privacy_units.includes('request') && meant.layout?.input !== 'signals'
+        ? describeRoutingGain(terms, meant)
+        : undefined,
     warnings: warnings.length > 0 ? warnings : undefined,
   };
 }
@@ -98,8 +146,8 @@ const describeMinimum = (minimum: number): string =>
   `a round aborts with fewer than ${minimum} routers, so a fleet of exactly ${minimum} has no result while one node is down; run at least ${minimum + 1} (--min-participants sets the minimum)`;
 
 export function savePolicy(directory: FleetDirectory, next: NextPolicy): object {
-  const { policy, cluster } = next;
-  const record = directory.record();
+  const { policy, cluster, minimums } = next;
+  const record = { ...directory.record(), ...(Object.keys(minimums).length > 0 && { chosen_minimums: minimums }) };
   if (cluster) {
     const { id, hash, salt } = cluster;
     directory.writeRecord({ ...record, clusters: { ...record.clusters, [id]: { hash, salt } } });

@@ -2,17 +2,20 @@
 import { resolve } from 'node:path';
 import { parseServiceUrl } from '@secagg/client';
 import { shellQuote } from '@secagg/host';
+import { describeMissingPeriods } from '@secagg/protocol/internal';
+import { type ClusterPolicy } from '@secagg/schema';
 import { type Command } from 'commander';
 import { command } from '../command';
 import { INVITATION_FILE } from '../enrolment/invitation-file';
 import { listOpenInvitations } from '../enrolment/invitations';
 import { coordinatorUrl } from '../fleet-lookup';
-import { CommandError } from '../output';
+import { CommandError, type Output } from '../output';
 import { runCoordinator } from '../programs';
+import { formatPeriod } from '../signed-terms/describe';
 import { addInitOptions, initFleet, type InitOptions, listGivenOptions, LOCAL_DEFAULTS } from './fleet-init';
 import { checkAuthority, createEventOutput, maintainForever } from './fleet-maintain';
 
-const COMMON_OPTIONS = ['nodes', 'tasks', 'dev', 'dir', 'epsilon'];
+const COMMON_OPTIONS = ['nodes', 'tasks', 'dev', 'dir', 'input'];
 /** The common options whose help in `fleet init` does not fit this command. */
 const OWN_HELP: Readonly<Record<string, string | undefined>> = {
   coordinator: `URL at which nodes reach the coordinator (default: ${LOCAL_DEFAULTS.coordinator})`,
@@ -38,6 +41,7 @@ export function fleetUpCommand(): Command {
     );
     const localUrl = await runCoordinator(resolve(directory.at('parties', 'coordinator', 'coordinator.json')));
     output.out(`fleet ${name} is up at ${shown}`);
+    announceSchedule(directory.policy().clusters[0], output);
     if (listOpenInvitations(directory.record()).some(({ state }) => state === 'preapproved')) {
       const file = shellQuote(`@${directory.at(INVITATION_FILE)}`);
       output.out(`start each node with: SECAGG_ID=NAME secagg join ${shellQuote(shown)} ${file} --start`);
@@ -50,6 +54,17 @@ export function fleetUpCommand(): Command {
     else if (!COMMON_OPTIONS.includes(option.name())) option.hideHelp();
   }
   return up.addHelpText('after', '\nThis command also accepts every other option of `secagg fleet init --help`.');
+}
+
+function announceSchedule(policy: ClusterPolicy, output: Output): void {
+  const note = describeMissingPeriods(policy);
+  if (note) output.err(note.detail);
+  if (!policy.periods) return;
+  const period = formatPeriod(policy.periods.min_ms);
+  output.out(
+    `the first result is due ${period} after ${policy.min_participants_per_group} nodes have started, and then one ` +
+      `every ${period}; secagg status shows the time of the next round`,
+  );
 }
 
 /** A restart passes either the options that created the fleet, or none, because it would ignore any others. */

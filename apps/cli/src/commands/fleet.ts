@@ -26,6 +26,7 @@ import { fleetPolicyCommand } from './fleet-policy';
 import { fleetSamplingCommand } from './fleet-sampling';
 import { fleetShowCommand } from './fleet-show';
 import { fleetUpCommand } from './fleet-up';
+import { fleetUpgradeCommand } from './fleet-upgrade';
 import { freshnessCommand } from './freshness';
 
 export const fleetCommand = () =>
@@ -118,6 +119,7 @@ export const fleetCommand = () =>
         const sign = () => signRenewals(directory, names, days, next);
         return publish ? signAndPublish(directory, coordinator, sign) : directory.withLock(sign);
       }),
+    fleetUpgradeCommand(),
     fleetSamplingCommand(),
     fleetHandOverCommand(),
     fleetShowCommand(),

@@ -1,6 +1,7 @@
 /** The `join` command, which turns an invitation into a node configuration on the invited router's machine. */
 import { existsSync } from 'node:fs';
 import { join as pathOf } from 'node:path';
+import { isDeepStrictEqual } from 'node:util';
 import { type CoordinatorClient, parseServiceUrl, pause } from '@secagg/client';
 import { shellQuote } from '@secagg/host';
 import { askToEnrol, type FleetView, hex, sameBytes, verifyFleet } from '@secagg/protocol';
@@ -40,6 +41,9 @@ import {
   pickDeclarations,
   rateDecimalsOption,
   severalSendersOption,
+  declareMeasures,
+  signalMeasuresOption,
+  warnAboutSignals,
 } from '../enrolment/signal-declarations';
 import { isOutcomeUnknown } from '../failure';
 import { runNode } from '../programs';
@@ -48,6 +52,7 @@ import { readAuthorityKey } from '../fleet-directory';
 import { addWarnings, CommandError } from '../output';
 import { listenPort, oneOf, serviceUrl } from '../parse';
 import { withCoordinator } from '../services';
+import { describePeriods } from '../signed-terms/describe';
 import { describeSharing } from '../watch/describe-sharing';
 import { addSharingOptions, listSharingOptions, planOptIn, type SharingOptions } from '../watch/opt-in';
 import { warnAboutRefill } from './policy-options';
@@ -79,6 +84,7 @@ const createCommand = () =>
     )
     .option(...assumeSpentOption)
     .option(...maxDrawnEpsilonOption)
+    .option(...signalMeasuresOption)
     .option(...clusterHashOption)
     .option(...disjointPeriodsOption)
     .option(...severalSendersOption)
@@ -111,6 +117,7 @@ interface JoinOptions extends SignalDeclarations, SharingOptions {
   readonly maxDrawnEpsilon?: number;
   readonly assumeSpentRho?: number;
   readonly unit?: 'example';
+  readonly signalMeasures?: readonly string[];
 }
 
 type Joined = { readonly config: string };
@@ -132,7 +139,7 @@ async function joinToStart(
 ): Promise<Joined> {
   const { token, joined } = source;
   // With a single invitation, the command also prints the fleet's current guarantee if the coordinator responds.
-  if (source.isFromFile && joined && token && hasUsed(joined, token) && !needsFleet(options))
+  if (source.isFromFile && joined && token && hasUsed(joined, token) && !needsFleet(joined, options))
     return updateMember(url, joined, options);
   for (let reported: string | undefined; ; await pause(RETRY_INTERVAL_MS)) {
     try {
@@ -152,8 +159,11 @@ async function joinToStart(
 }
 
 /** Returns true if an option has to be checked against the fleet's policy or catalogue. */
-const needsFleet = (options: JoinOptions): boolean =>
-  options.unit !== undefined || listSharingOptions(options).length > 0;
+const needsFleet = (directory: string, options: JoinOptions): boolean =>
+  (options.signalMeasures !== undefined &&
+    !isDeepStrictEqual(options.signalMeasures, readNodeSettings(directory)?.signalMeasures)) ||
+  options.unit !== undefined ||
+  listSharingOptions(options).length > 0;
 
 const pickLocalSettings = (url: string, { port, maxDrawnEpsilon, ...options }: JoinOptions): NodeSettings => ({
   coordinatorUrl: url,
@@ -169,7 +179,7 @@ function updateMember(url: string, directory: string, options: JoinOptions) {
   if (JSON.stringify(settings) !== JSON.stringify(before)) writeNodeSettings(directory, settings);
   const config = getConfigPath(directory);
   const warning =
-    '--unit, --watch and its options need the invitation and the coordinator, so their settings are unchanged';
+    '--signal-measures, --unit, --watch and its options need the invitation and the coordinator, so their settings are unchanged';
   return {
     id: settings.id,
     folder: directory,
@@ -178,7 +188,7 @@ function updateMember(url: string, directory: string, options: JoinOptions) {
     spending_ceiling: describeCeiling(config),
     ...addWarnings({}, [
       ...markLostLedger(directory, false, options.assumeSpentRho),
-      ...(needsFleet(options) ? [warning] : []),
+      ...(needsFleet(directory, options) ? [warning] : []),
     ]),
   };
 }
@@ -202,6 +212,7 @@ const join = (url: string, token: InvitationToken, options: JoinOptions) =>
     const before = readNodeSettings(directory);
     const wasStandalone = isStandalone(before);
     const unit = before && !wasStandalone && !accepted ? {} : chooseUnit(policy, accepted);
+    const measures = declareMeasures(policy, options, before);
     const needsRestart = wasStandalone && isNodeRunning(readLocalSetUp(directory));
     const catalogue = await client.catalogue(cluster).catch((error: unknown) => {
       // Without --watch, the catalogue only supplies a hint.
@@ -231,6 +242,7 @@ const join = (url: string, token: InvitationToken, options: JoinOptions) =>
     const changes = {
       ...pickLocalSettings(url, options),
       ...unit,
+      ...measures,
       ...optIn?.save(),
       ...(isLifetime && { budgetWindowDays: 0 }),
     };
@@ -238,7 +250,7 @@ const join = (url: string, token: InvitationToken, options: JoinOptions) =>
     const settings = policy && (!before || wasStandalone) ? recordConsent(present, policy, built) : built;
     writeNodeSettings(directory, settings);
     const config = getConfigPath(directory);
-    if (policy) warnings.push(...listRequiredConsent(policy));
+    if (policy) warnings.push(...listRequiredConsent(policy), ...warnAboutSignals(policy, settings));
     if (optIn) warnings.push(...optIn.warnings);
     if (policy && accepted) warnings.push(...warnAboutRefill(policy));
     if (needsRestart) warnings.push('the standalone node is still running; restart it to connect it to the fleet');
@@ -253,7 +265,7 @@ const join = (url: string, token: InvitationToken, options: JoinOptions) =>
       public_key: hex(enrolment.public_key),
       folder: directory,
       config,
-      ...(policy && { privacy: describeGuarantee(present, policy, settings) }),
+      ...(policy && { privacy: describeGuarantee(present, policy, settings), periods: describePeriods(policy) }),
       signals: describeSignalTerms(settings),
       spending_ceiling: describeCeiling(config),
       ...(await describeSharing(directory, watched)),

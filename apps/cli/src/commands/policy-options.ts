@@ -39,8 +39,8 @@ export function addPolicyOptions<Arguments extends unknown[], Options>(
     )
     .option(
       '--min-participants <n>',
-      `minimum number of routers in a group for its sum to be decrypted${ofCluster('assumed colluders plus 3')}`,
-      positiveCount,
+      `minimum number of routers in a group for its sum to be decrypted, or all with periods${ofCluster('assumed colluders plus 3')}`,
+      (text) => (text.trim().toLowerCase() === 'all' ? ('all' as const) : positiveCount(text)),
     )
     .option(
       '--assumed-colluders <n>',
@@ -141,7 +141,7 @@ function clusterChanges(options: PolicyOptions): Partial<ClusterPolicy> {
   return {
     ...present(options.members, (members) => ({ members: [...new Set(members)].sort() as PartyId[] })),
     ...present(options.unit, (unit) => ({ privacy_units: unit === 'both' ? ['router', 'request'] : [unit] })),
-    ...present(options.minParticipants, (n) => ({ min_participants_per_group: n })),
+    ...present(options.minParticipants, (n) => (n === 'all' ? {} : { min_participants_per_group: n })),
     ...present(options.maxGroups, (n) => ({ max_groups: n })),
     ...present(options.epsilon, (epsilon) => ({ max_round_rho_units: units(epsilon, atDelta) })),
     ...present(options.budgetEpsilon, (epsilon) => ({ budget_rho_units: units(epsilon, atDelta) })),

@@ -19,10 +19,18 @@ import {
 import { type OptionsOf } from '@secagg/host';
 import { protectionStatement, scheduleAdvice } from '@secagg/protocol';
 import { DEFAULT_ROUND_PLAN, DEFAULT_WITHHOLD_BELOW, defaultFields, requestNorm } from '@secagg/schema';
-import { getChangedRequestFactor, getDenominator, MEASURES, type MeasureSpec, toRecord } from '@secagg/schema/internal';
+import {
+  getChangedRequestFactor,
+  getDenominator,
+  MEASURES,
+  type MeasureSpec,
+  toRecord,
+  buildSignedFields,
+  createSignedLayout,
+} from '@secagg/schema/internal';
 import { command, group } from '../command';
 import { CommandResult, UsageError } from '../output';
-import { count, delta, number, oneOf, positive, positiveCount } from '../parse';
+import { count, delta, number, oneOf, positive, positiveCount, list } from '../parse';
 import { HONEST_BY_DEFAULT } from './colluders';
 
 const deltaOption = ['--delta <d>', 'delta, the probability that the epsilon bound fails', number] as const;
@@ -128,8 +136,26 @@ const planOptions = () =>
       '--fleet-fields',
       'use the fields and weights that `fleet init` configures (default: fields of equal weight, as in a manual setup)',
     )
+    .option(
+      '--input <kind>',
+      'use the layout of `fleet init --input`: requests or signals',
+      oneOf('requests', 'signals'),
+    )
+    .option('--measures <names>', 'with --input, the measures to publish (default: all four)', list)
     .option('--scores <n>', 'scored requests per model–task pair in a round (default: all requests)', positiveCount);
 type PlanOptions = OptionsOf<typeof planOptions>;
+
+function chooseFields(options: PlanOptions): ReturnType<typeof defaultFields> {
+  const { input, measures, latencyBound: latencyBoundSeconds, fleetFields, cost, quality = false } = options;
+  if (input && (fleetFields || !cost || quality))
+    throw new UsageError('--input replaces --fleet-fields, --no-cost and --quality; use --measures');
+  if (input) return buildSignedFields(createSignedLayout({ input, measures, latencyBoundSeconds }));
+  if (measures) throw new UsageError('--measures requires --input');
+  return defaultFields({
+    latencyBoundSeconds,
+    ...(fleetFields ? { ...DEFAULT_ROUND_PLAN.fields, latencySamples: true } : { cost, quality }),
+  });
+}
 
 function plan(options: PlanOptions) {
   const { keys, requests, groups, delta: atDelta, requestsPerRequester } = options;
@@ -147,12 +173,7 @@ function plan(options: PlanOptions) {
     );
   const { scores = requests } = options;
   if (scores > requests) throw new UsageError(`--scores (${scores}) must not exceed --requests (${requests})`);
-  const fields = defaultFields({
-    latencyBoundSeconds: options.latencyBound,
-    ...(options.fleetFields
-      ? { ...DEFAULT_ROUND_PLAN.fields, latencySamples: true }
-      : { cost: options.cost, quality: options.quality ?? false }),
-  });
+  const fields = chooseFields(options);
   const sensitivity = requestNorm({ fields });
   const dimension = keys * fields.length;
   const honestQuorum = minParticipants - assumedColluders;
@@ -194,6 +215,9 @@ function plan(options: PlanOptions) {
     noise_per_router: Math.sqrt(variance),
     sensitivity,
     dimension,
+    ...(options.input === 'requests' && {
+      histograms: 'the errors of latency and cost depend on their distribution, so each result states them',
+    }),
     ...errorsPerKey(fields, Math.sqrt(groups * routers * variance), requests, scores),
   };
 }

@@ -33,13 +33,16 @@ export function createFirstPlan(
 ): object {
   const { rho, cost } = planSignalCost(policy, roundCost);
   return {
-    minParticipantsPerGroup: policy.min_participants_per_group,
+    // With periods, the coordinator raises this value to the signed minimum, which follows the roster.
+    minParticipantsPerGroup: policy.periods ? policy.min_assumed_colluders + 1 : policy.min_participants_per_group,
     adaptiveMinimum: true,
     maxParticipants: Math.max(MAX_PARTICIPANTS, policy.min_participants_per_group),
-    fields: {
-      ...FIRST_FIELDS,
-      ...(suites.every((suite) => suite === 'rlwe-2048') && { unitsPerRequest: COARSE_UNITS_PER_REQUEST }),
-    },
+    ...(!policy.layout && {
+      fields: {
+        ...FIRST_FIELDS,
+        ...(suites.every((suite) => suite === 'rlwe-2048') && { unitsPerRequest: COARSE_UNITS_PER_REQUEST }),
+      },
+    }),
     ...(policy.privacy_units.includes('request') ? { privacy: cost } : planUnitRouter(policy, rho, cost)),
     durationMs: 30_000,
     trigger: {

@@ -6,10 +6,9 @@ import { HONEST_BY_DEFAULT } from '../commands/colluders';
 import { type PolicyOptions } from '../commands/policy-options';
 import { UsageError } from '../output';
 import { list } from '../parse';
+import { MIN_HONEST } from '../signed-terms/period-minimum';
 import { type Invitee, parsePartyName } from './invitations';
 
-/** By default, a node declines a round that relies on the noise of fewer routers. */
-const MIN_HONEST = 2;
 const RESERVED_NAMES = ['coordinator', 'operator'];
 
 export const parseNodeNames = (text: string): PartyId[] => checkNames(list(text));

@@ -5,6 +5,7 @@ import { DEFAULT_NODE_LIMITS, getDrawnEpsilonLimit } from '@secagg/protocol/inte
 import { type ClusterPolicy } from '@secagg/schema';
 import { type PrivacyUnit } from '@secagg/schema/internal';
 import { positive } from '../parse';
+import { REMAINING_EXPOSURE } from '../signed-terms/describe';
 import { type NodeSettings } from './node-directory';
 
 const DEFAULT_DELTA = 1e-6;
@@ -67,7 +68,7 @@ export function describeGuarantee(view: FleetView, policy: ClusterPolicy, settin
       ? 'The policy does not allow sampled rounds, which have a higher epsilon for a request that is known to be drawn.'
       : `The policy allows sampled rounds, with an epsilon of up to ${drawn} against a caller, provider or judge that ` +
         'knows that a request was drawn. The budget does not limit this value.';
-  return [...lines, `${sampling} ${describeOwnLimit(settings)}`];
+  return [...lines, `${sampling} ${describeOwnLimit(settings)}`, REMAINING_EXPOSURE];
 }
 
 function describeOwnLimit({ sampledRounds, maxDrawnEpsilon }: NodeSettings): string {

@@ -1,9 +1,19 @@
 /** The options with which the owner of an existing router declares what its precomputed signals cannot show. */
-import { ROUTED_REQUESTS_NOTE, signalDeclarationFields, type SignalDeclarations } from '@secagg/schema/internal';
-import { count, rejectValue } from '../parse';
+import { type ClusterPolicy } from '@secagg/schema';
+import {
+  ROUTED_REQUESTS_NOTE,
+  signalDeclarationFields,
+  type SignalDeclarations,
+  getSignedBounds,
+} from '@secagg/schema/internal';
+import { CommandError } from '../output';
+import { count, rejectValue, list, oneOf } from '../parse';
 import { type NodeSettings } from './node-directory';
 
-type NodeDeclarations = SignalDeclarations & { readonly severalSenders?: boolean | undefined };
+type NodeDeclarations = SignalDeclarations & {
+  readonly severalSenders?: boolean | undefined;
+  readonly signalMeasures?: readonly string[];
+};
 
 const RETRY_TERMS =
   'the node recognises a retry by its Idempotency-Key header, or else by an identical body; a retry with a rebuilt ' +
@@ -34,6 +44,68 @@ export const rateDecimalsOption = [
   (text: string): number => signalRateDecimals.safeParse(count(text)).data ?? rejectValue('a number from 1 to 15'),
 ] as const;
 
+const DECLARABLE = ['latency', 'quality', 'cost'] as const;
+
+export const signalMeasuresOption = [
+  '--signal-measures <names>',
+  "declare that every request in your router's signals has these measures, within the fleet's bounds: all, or any of latency, quality and cost",
+  (text: string): string[] => {
+    const names = list(text).map(oneOf('all', 'success', ...DECLARABLE));
+    return DECLARABLE.filter((name) => names.includes(name) || names.includes('all'));
+  },
+] as const;
+
+/**
+ * Returns the settings for `--signal-measures`. They record the bounds as numbers, because a later policy must not
+ * change what the owner has declared.
+ * @throws CommandError if the declarations cannot supply a measure that the cluster requires
+ */
+export function declareMeasures(
+  policy: ClusterPolicy | undefined,
+  options: NodeDeclarations,
+  before: NodeSettings = {},
+): NodeSettings {
+  const { signalMeasures: measures, signalRateDecimals: decimals } = options;
+  const layout = policy?.layout;
+  if (layout?.input !== 'signals') {
+    if (measures)
+      throw new CommandError("--signal-measures requires a fleet with --input signals; ask the fleet's operator");
+    return {};
+  }
+  if (layout.measures.includes('latency') && (decimals !== undefined || measures?.includes('latency') === false))
+    throw new CommandError(
+      'the fleet publishes latency, which needs unrounded signals and a declared bound; change your declarations, ' +
+        "or ask the fleet's operator for --measures success",
+    );
+  if (!measures) return {};
+  if (decimals !== undefined && measures.length > 0)
+    throw new CommandError('rounded signals supply only success rates; omit --signal-measures');
+  const { latency, cost } = getSignedBounds(layout);
+  return {
+    signalMeasures: measures,
+    signalMaxLatencyS: before.signalMaxLatencyS ?? latency,
+    signalMaxCostUsdPerToken: before.signalMaxCostUsdPerToken ?? cost,
+    servedClusterHash: options.signalClusterHash ?? before.servedClusterHash ?? before.signalClusterHash,
+  };
+}
+
+/** Warns if the node would reject the signals that its settings announce. */
+export function warnAboutSignals({ layout, periods }: ClusterPolicy, settings: NodeSettings): string[] {
+  if (layout?.input === 'requests' && Object.keys(pickDeclarations(settings)).length > 0)
+    return ['the fleet has --input requests, so the node rejects signals; report requests, or ask for --input signals'];
+  if (layout?.input !== 'signals' || !layout.measures.includes('latency') || settings.signalMeasures) return [];
+  const effect = periods ? 'rejects it' : 'counts only its success rates';
+  return [`if a signal has no request_bounds, the node ${effect}; for an unmodified router, pass --signal-measures`];
+}
+
+function describeMeasures({ signalMeasures, signalMaxLatencyS, signalMaxCostUsdPerToken }: NodeSettings): string {
+  return (
+    `you declare that every request has these measures: ${['success', signalMeasures].flat().join(', ')}; each ` +
+    `request, timeouts included, must count with at most ${Number(signalMaxLatencyS)} s and ` +
+    `${Number(signalMaxCostUsdPerToken)} USD per token in an unweighted mean, or epsilon does not cover it`
+  );
+}
+
 /** Returns the declarations that were given, as settings of the node. */
 export const pickDeclarations = (options: NodeDeclarations): NodeDeclarations =>
   Object.fromEntries(
@@ -45,6 +117,7 @@ export function describeSignalTerms(settings: NodeSettings): string[] | undefine
   const retries = settings.severalSenders ? [RETRY_TERMS] : undefined;
   if ((settings.privacyUnit ?? 'request') !== 'request') return retries;
   const condition = `in precomputed signals, ${ROUTED_REQUESTS_NOTE.detail}; ${ROUTED_REQUESTS_NOTE.action}`;
+  if (settings.signalMeasures) return [describeMeasures(settings), condition, ...(retries ?? [])];
   if (Object.keys(pickDeclarations(settings)).length === 0) return [condition];
   const fields =
     settings.signalRateDecimals === undefined

@@ -8,12 +8,13 @@ import {
   getAdaptiveMinimum,
   requestNorm,
 } from '@secagg/schema';
+import { buildSignedFields } from '@secagg/schema/internal';
 import { type SignalSettings } from '../commands/vector-options';
 import { FIRST_FIELDS, MAX_PARTICIPANTS, planSignalCost, type RoundCost } from '../enrolment/first-plan';
 import { UsageError } from '../output';
 
 function estimate(policy: ClusterPolicy, content: SignalSettings, rho: number, routers: number) {
-  const fields = defaultFields(FIRST_FIELDS);
+  const fields = policy.layout ? buildSignedFields(policy.layout) : defaultFields(FIRST_FIELDS);
   // Every router adds as much noise as the honest routers of the smallest allowed round would need.
   const honest =
     Math.max(policy.min_participants_per_group, getAdaptiveMinimum(routers)) - policy.min_assumed_colluders;

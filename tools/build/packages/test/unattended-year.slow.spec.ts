@@ -23,7 +23,7 @@ let day = 0;
 
 beforeAll(async () => {
   fleet = new UnattendedFleet(await createProject(join(directory, 'project'), await packWorkspace(directory)));
-  await fleet.start(NODES, '--models a,b --tasks chat', '--several-senders');
+  await fleet.start(NODES, '--models a,b --tasks chat --input signals', '--several-senders --signal-measures latency');
 });
 afterAll(async () => {
   await fleet.stop();
@@ -54,6 +54,7 @@ async function sendSignals(): Promise<void> {
       headers: { 'content-type': 'application/json', 'idempotency-key': randomUUID() },
       body: JSON.stringify({
         ...header,
+        period_start: new Date(fleet.nowMs - 60_000).toISOString(),
         timestamp: new Date(fleet.nowMs).toISOString(),
         reward_signals: { 'a:chat': { total_samples: REQUESTS_PER_WORKER, success_rate, avg_latency: 2 } },
       }),

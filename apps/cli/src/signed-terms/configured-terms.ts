@@ -1,0 +1,57 @@
+/** Compares a coordinator's configuration with the terms that the policy signs. */
+import { existsSync } from 'node:fs';
+import { isDeepStrictEqual } from 'node:util';
+import { shellQuote } from '@secagg/host';
+import { type ClusterPolicy } from '@secagg/schema';
+import { readJson } from '../files';
+import { type FleetDirectory } from '../fleet-directory';
+import { clusterName } from '../fleet-lookup';
+import { CommandError } from '../output';
+
+interface Plan {
+  readonly cluster: string;
+  readonly fields?: object;
+  readonly watch?: object;
+  readonly combination?: string;
+  readonly trigger?: { readonly everyMs?: number };
+}
+
+/** Returns the cluster's plan, if the fleet directory has a copy of the coordinator's configuration. */
+export function findLocalPlan(directory: FleetDirectory, hash: string | undefined): Plan | undefined {
+  const path = directory.at('parties', 'coordinator', 'coordinator.json');
+  const config = existsSync(path) ? (readJson(path) as { clusters?: Plan[] }) : {};
+  return config.clusters?.find(({ cluster }) => cluster === hash);
+}
+
+export const findSignedCluster = (directory: FleetDirectory, hash: string): ClusterPolicy | undefined =>
+  directory.document('policy') && directory.policy().clusters.find(({ cluster }) => cluster === hash);
+
+/** @throws CommandError if the plan could not run under the cluster's signed layout */
+export function checkPlanFits({ layout }: ClusterPolicy, plan: Pick<Plan, 'watch' | 'combination'> | undefined): void {
+  if (!layout || !plan) return;
+  if (plan.watch && !layout.measures.includes('quality'))
+    throw new CommandError('watching models requires the measure quality; add it to --measures in the policy');
+  if ((plan.combination ?? 'sum') !== 'sum')
+    throw new CommandError(`--input requires the combination sum, got ${plan.combination}; change the plan first`);
+}
+
+/** @throws CommandError if a change of the plans needs a new policy, which the coordinator's machine cannot sign */
+export function checkPlanChanges(directory: FleetDirectory, before: readonly Plan[], after: readonly Plan[]): void {
+  for (const plan of after) {
+    const signed = findSignedCluster(directory, plan.cluster);
+    if (!signed?.layout) continue;
+    const earlier = before.find(({ cluster }) => cluster === plan.cluster);
+    const reject = (what: string, option: string): never => {
+      const name = shellQuote(clusterName(plan.cluster, directory));
+      throw new CommandError(
+        `the policy signs ${what}; run secagg fleet policy --cluster ${name} ${option}, and then secagg fleet publish`,
+      );
+    };
+    checkPlanFits(signed, plan);
+    if (plan.fields && !isDeepStrictEqual(plan.fields, earlier?.fields))
+      reject(`the bounds and the measures (${signed.layout.measures.join(', ')})`, '--measures NAMES');
+    const { everyMs } = plan.trigger ?? {};
+    if (signed.periods && everyMs && everyMs !== earlier?.trigger?.everyMs && everyMs !== signed.periods.min_ms)
+      reject('the interval, so it must change before this command', `--every-s ${everyMs / 1000}`);
+  }
+}

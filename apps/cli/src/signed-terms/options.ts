@@ -1,0 +1,102 @@
+/** The options for the terms that a cluster's policy signs: its input, measures, bounds and periods. */
+import { type OptionsOf } from '@secagg/host';
+import { type PolicyTerms } from '@secagg/protocol';
+import { type ClusterHash, type ClusterPolicy, DEFAULT_ROUND_PLAN, SecaggError } from '@secagg/schema';
+import { createSignedLayout, SIGNED_ROUND_VERSION, type SignedLayout } from '@secagg/schema/internal';
+import { type Command } from '../command';
+import { UsageError } from '../output';
+import { list, oneOf, positive } from '../parse';
+
+export const addSignedTermOptions = <Arguments extends unknown[], Options>(command: Command<Arguments, Options>) =>
+  command
+    .option(
+      '--input <kind>',
+      'what routers report: requests, or precomputed signals (default with --nodes: requests)',
+      oneOf('requests', 'signals'),
+    )
+    .option('--measures <names>', 'measures to publish (initially success,latency,quality,cost)', list)
+    .option('--max-latency-s <s>', 'with --input signals, the longest latency of a request (initially 60)', positive)
+    .option(
+      '--max-usd-per-million-tokens <usd>',
+      'with --input signals, the highest cost of a request (initially 100)',
+      positive,
+    )
+    .option(
+      '--periods',
+      'make every sum cover the same period at three quarters of the routers (default with --nodes, except for --dev)',
+    );
+export type SignedTermOptions = OptionsOf<typeof addSignedTermOptions> & {
+  /** The length of a period. */
+  readonly everyS?: number;
+  readonly sampled?: true;
+};
+
+/** A node deletes its data after a week by default, and a round may be late. */
+const MAX_PERIOD_S = 6 * 86_400;
+
+const hasBounds = (options: SignedTermOptions): boolean =>
+  (options.maxLatencyS ?? options.maxUsdPerMillionTokens) !== undefined;
+const hasOptions = (options: SignedTermOptions): boolean =>
+  hasBounds(options) || (options.input ?? options.measures ?? options.periods) !== undefined;
+
+/** Applies the options to one cluster of a policy, and enables the round version that its terms need. */
+export function applySignedTerms(
+  terms: PolicyTerms,
+  hash: ClusterHash | undefined,
+  options: SignedTermOptions,
+): PolicyTerms {
+  if (hash === undefined && hasOptions(options)) throw new UsageError('cluster options require --cluster <id>');
+  const clusters = terms.clusters.map((cluster) => {
+    const given = cluster.cluster === hash ? options : {};
+    if (!cluster.layout && !hasOptions(given)) return cluster;
+    const layout = updateLayout(cluster.layout, given, terms.suites);
+    return { ...cluster, layout, ...updatePeriods(cluster, given) };
+  });
+  for (const cluster of clusters) checkCombination(cluster, clusters.length);
+  if (!clusters.some(({ layout }) => layout)) return terms;
+  return {
+    ...terms,
+    clusters,
+    protocol_versions: [...new Set([...(terms.protocol_versions ?? [1]), SIGNED_ROUND_VERSION])],
+  };
+}
+
+function updateLayout(
+  before: SignedLayout | undefined,
+  options: SignedTermOptions,
+  suites: readonly string[],
+): SignedLayout {
+  // Like the released layout, the input `signals` also accepts requests, so it suits every router.
+  const { input = before?.input ?? 'signals', measures = before?.measures, maxUsdPerMillionTokens: maxUsd } = options;
+  if (input === 'requests' && hasBounds(options) && !options.sampled)
+    throw new UsageError('--input requests needs no bounds; omit them, or pass --input signals');
+  const bounds = { latencyBoundSeconds: options.maxLatencyS, costBoundUsdPerToken: maxUsd && maxUsd / 1e6 };
+  try {
+    return { ...before, ...createSignedLayout({ input, measures, suites, ...bounds }) };
+  } catch (error) {
+    throw error instanceof SecaggError ? new UsageError(error.message) : error;
+  }
+}
+
+function updatePeriods({ periods }: ClusterPolicy, options: SignedTermOptions): Pick<ClusterPolicy, 'periods'> {
+  if (!periods && !options.periods) return {};
+  const { everyS = (periods?.min_ms ?? DEFAULT_ROUND_PLAN.intervalMs) / 1000 } = options;
+  if (everyS > MAX_PERIOD_S)
+    throw new UsageError(
+      `with periods, --every-s must be at most ${MAX_PERIOD_S}, because nodes retain a week of data, got ${everyS}`,
+    );
+  return { periods: { min_ms: Math.round(everyS * 1000) } };
+}
+
+function checkCombination(cluster: ClusterPolicy, clusters: number): void {
+  if (cluster.layout && (cluster.verified_inputs || cluster.privacy_units.some((unit) => unit !== 'request')))
+    throw new UsageError(
+      '--input, --measures and --periods require --unit request, and cannot be combined with --verified-inputs or vectors',
+    );
+  if (cluster.periods && cluster.max_groups > 1)
+    throw new UsageError(`periods require --max-groups 1, because groups open smaller sums, got ${cluster.max_groups}`);
+  if (cluster.periods && clusters > 1 && cluster.members.length === 0)
+    throw new UsageError(
+      'in a fleet with several clusters, a cluster with periods must list its routers; run secagg fleet policy --cluster <id> --members <ids> first',
+    );
+}
