@@ -83,8 +83,8 @@ it("describes each model's cost and latency distribution over all tasks", () => 
     { latency_s: 16, share: 0.75 },
     { latency_s: 32, share: 0.25 },
   ]);
-  // The cost is visible, but its error exceeds a quarter of its value.
-  expect(profile.cost).toBeUndefined();
+  // The standard error exceeds a quarter of this value, which would withhold a linear field.
+  expect(profile.cost?.value).toBeCloseTo(2e-6, 9);
 });
 
 it('omits watched pairs', () => {

@@ -12,6 +12,11 @@ import { type ResultBounds } from './result-bounds';
  * which the noise happened to inflate the value.
  */
 const MIN_STANDARD_ERRORS = 4;
+/**
+ * A histogram's mean uses only counts that stand out from the noise. Most of its standard error is an allowance for
+ * requests above the highest knot, so the threshold of linear fields would withhold accurate values.
+ */
+const MIN_HISTOGRAM_ERRORS = 1;
 /** The largest standard error of a success rate or quality score, which range from 0 to 1. */
 const MAX_RATE_ERROR = 0.2;
 
@@ -31,7 +36,8 @@ function isMostlyNoise({ mean, bound }: MeasureSpec, entry: RewardSignal, detail
   if (!bound) return error > MAX_RATE_ERROR;
   // A model can be free, but it cannot be instant.
   if (mean === 'avg_latency' && value === 0) return error > 0;
-  return error > bound.negligibleError && value < MIN_STANDARD_ERRORS * error;
+  const minErrors = details.highest_knots?.[mean] === undefined ? MIN_STANDARD_ERRORS : MIN_HISTOGRAM_ERRORS;
+  return error > bound.negligibleError && value < minErrors * error;
 }
 
 /** Returns a latency that no entry exceeds. A result that an earlier release stored does not state its bound. */
