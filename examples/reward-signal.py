@@ -30,28 +30,32 @@ def call(method, path, body=None):
 
 # Start a period before its first request. A long-running router uses the previous signal's timestamp.
 period_start = datetime.now(timezone.utc)
-LATENCY_BOUND_S = 60
+LATENCY_BOUND_S, COST_BOUND_USD_PER_TOKEN = 60, 1e-4
 totals = {}
 # Omit the requests that your router routes by its own results, because the privacy guarantee cannot cover them.
 for i in range(800):  # Replace these invented requests with your router's.
-    pair, success, latency_s, quality = "example-large:writing", i % 10 > 0, 1.25, 0.8 if i % 20 == 0 else None
-    total = totals.setdefault(pair, {"requests": 0, "successes": 0, "seconds": 0, "scores": 0, "quality": 0})
+    pair, success, latency_s, quality = "example-large:writing", i % 10 > 0, 4.5, 0.8 if i % 4 == 0 else None
+    usd, tokens = 0.012, 1000
+    total = totals.setdefault(pair, {"requests": 0, "successes": 0, "seconds": 0, "scores": 0, "quality": 0, "cost": 0})
     total["requests"] += 1
     total["successes"] += success
     total["seconds"] += min(latency_s, LATENCY_BOUND_S)  # Clamp each request, not the mean.
+    total["cost"] += min(usd / tokens, COST_BOUND_USD_PER_TOKEN)
     total["scores"] += quality is not None
     total["quality"] += quality or 0
 
 entries = {pair: {
     "total_samples": t["requests"], "success_rate": t["successes"] / t["requests"],  # Do not round the rate.
     "avg_latency": t["seconds"] / t["requests"],
+    "cost_efficiency": t["cost"] / t["requests"], "cost_samples": t["requests"],
     **({"quality_score": t["quality"] / t["scores"], "quality_samples": t["scores"]} if t["scores"] else {}),
 } for pair, t in totals.items()}
 call("PUT", "/v1/signal", {
     "schema_version": 1, "aggregation_round": 1, "participant_count": 1,
     "cluster_hash": call("GET", "/v1/status")["cluster"],  # Or declare your own in `secagg join`.
     "period_start": period_start.isoformat(), "timestamp": datetime.now(timezone.utc).isoformat(),
-    "request_bounds": {"latency_s": LATENCY_BOUND_S}, "reward_signals": entries,
+    "request_bounds": {"latency_s": LATENCY_BOUND_S, "cost_usd_per_token": COST_BOUND_USD_PER_TOKEN},
+    "reward_signals": entries,
 })
 print("submitted:", json.dumps(entries))
 

@@ -118,12 +118,12 @@ it('verifies the regressions, and backs up both services', async () => {
 
 it('predicts the standard errors that the guide states', async () => {
   expect(JSON.parse(await runAll(readGuideCommands('privacy', 'Plan the noise')))).toMatchObject({
-    standard_errors: { total_samples: expect.closeTo(35, 0), success_rate: expect.closeTo(0.006, 3) },
+    standard_errors: { total_samples: expect.closeTo(31, 0), success_rate: expect.closeTo(0.0046, 3) },
   });
 });
 
 it.each([
-  ['run-a-fleet', 'Choose the policy', { minParticipantsPerGroup: 8 }],
+  ['run-a-fleet', 'Choose the policy', { models: ['gpt-4o', 'gpt-4o-mini'] }],
   ['detect-regressions', 'Watch models with comparisons', { watch: { judge: 'gpt-4o' } }],
   ['use-the-libraries', 'Compute a private histogram', { vector: { length: 10, l2Bound: 1, maxExamples: 100_000 } }],
 ])('creates the fleet of %s', async (page, heading, cluster) => {

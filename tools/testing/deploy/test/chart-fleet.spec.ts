@@ -48,7 +48,8 @@ function renderPods(): Record<string, Pod> {
     directory = mkdtempSync(join(tmpdir(), 'secagg-chart-fleet-'));
     runner = new PodRunner(directory, await freePort());
     pods = renderPods();
-    sh(readCodeBlock('reference/deploy.md', 'On Kubernetes', 'sh').split('\nkubectl')[0]);
+    // The first result needs a whole period, which is six hours by default.
+    sh(`${readCodeBlock('reference/deploy.md', 'On Kubernetes', 'sh').split('\nkubectl')[0]} --every-s 30`);
     const own = join(directory, 'fleet/parties/coordinator');
     runner.secrets
       .set(
@@ -69,6 +70,7 @@ function renderPods(): Record<string, Pod> {
   it('reach a result that every node verifies', async () => {
     await start('coordinator').port;
     nodes = ['router-0', 'router-1', 'router-2', 'router-3'].map(start);
+    await Promise.all(nodes.map(({ port }) => port));
     const rows = Array.from({ length: 2000 }, (_, index) => ({
       model: 'large',
       task: 'general',
