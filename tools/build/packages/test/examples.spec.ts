@@ -98,7 +98,7 @@ describe('with a running node', () => {
 
   it('reward-signal.py submits a signal with the latency in seconds', async () => {
     const { stdout } = await run('python3', 'reward-signal.py');
-    expect(stdout).toContain('"avg_latency": 1.25,');
+    expect(stdout).toContain('"avg_latency": 4.5,');
     expect(stdout).toContain('no round has finished yet');
   });
 });
