@@ -9,6 +9,9 @@ const FRACTIONS = KNOTS.latency.map((knot) => knot / Math.max(...KNOTS.latency))
 /** A high knot that noise selects would raise an alarm by itself, so a peak needs six standard errors instead of five. */
 const SELECTION_MARGIN = 1.2;
 
+/** Histograms are precise enough to show ordinary changes between rounds, which a short baseline underestimates. */
+const LATENCY_DRIFT = 0.1;
+
 /**
  * Reads every round at the same knots, because a change in the selection would look like a change in latency. A knot
  * counts if it is selected in any tested window, or in all rounds together.
@@ -30,6 +33,8 @@ export function readKnotPoints(rounds: readonly { column: KnotColumn; index: num
       );
   }
   return rounds.map(({ column, index }) =>
-    index < 0 ? undefined : sumKnots(FRACTIONS, column.knotCounts[index], column.countVariance, selected),
+    index < 0
+      ? undefined
+      : { ...sumKnots(FRACTIONS, column.knotCounts[index], column.countVariance, selected), drift: LATENCY_DRIFT },
   );
 }

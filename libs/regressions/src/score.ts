@@ -38,6 +38,8 @@ export interface Baseline {
   readonly rounds: number;
   /** The variance per request that noise and sampling do not explain. */
   readonly extra: number;
+  /** The lower limit on `extra` that follows from the rounds' assumed drift. */
+  readonly minExtra?: number;
   /** The factor by which autocorrelation increases the variance of a long window. */
   readonly inflation: number;
 }
@@ -75,7 +77,7 @@ export function fitBaseline(measure: Measure, all: readonly Stratum[], to: numbe
   const from = Math.max(0, to - BASELINE_ROUNDS);
   const residuals = new Array<number>(BASELINE_ROUNDS).fill(0);
   const strata: Baseline['strata'][number][] = [];
-  let [rounds, count, explained] = [0, 0, 0];
+  let [rounds, count, explained, drift] = [0, 0, 0, 0];
   for (const { name, points } of all) {
     const totals = addTotals(points, from, to);
     let present = 0;
@@ -85,6 +87,7 @@ export function fitBaseline(measure: Measure, all: readonly Stratum[], to: numbe
     for (let i = from; i < to; i++) {
       const point = points[i];
       if (point) residuals[i - from] += point.sum - mean * point.count;
+      if (point?.drift) drift += point.drift * point.sum;
     }
     const variance = getNoiseVariance(totals, mean) + totals.count * getRequestVariance(measure, mean);
     strata.push({ name, mean, count: totals.count, variance });
@@ -100,7 +103,8 @@ export function fitBaseline(measure: Measure, all: readonly Stratum[], to: numbe
   }
   const correlation = clamp(lagged / spread, 0, 0.999);
   const extra = Math.max(0, spread - explained) / count;
-  return { strata, rounds, extra, inflation: (1 + correlation) / (1 - correlation) };
+  const baseline = { strata, rounds, extra, inflation: (1 + correlation) / (1 - correlation) };
+  return drift > 0 ? { ...baseline, minExtra: drift ** 2 / rounds / count } : baseline;
 }
 
 /**
@@ -113,7 +117,8 @@ export function measureFall(
   baseline: Baseline,
   from: number,
 ): Fall | undefined {
-  const { extra, inflation } = baseline;
+  const { minExtra = 0, inflation } = baseline;
+  const extra = Math.max(baseline.extra, minExtra);
   const byName = new Map(strata.map(({ name, points }) => [name, points]));
   let [sum, expected, count, countVariance, variance] = [0, 0, 0, 0, 0];
   for (const before of baseline.strata) {

@@ -9,6 +9,8 @@ export interface Totals {
   sumVariance: number;
   countVariance: number;
   covariance: number;
+  /** The relative standard deviation by which a healthy round's mean is assumed to vary at least. */
+  drift?: number;
 }
 
 /** The half-width of a 95% interval, in standard errors. */

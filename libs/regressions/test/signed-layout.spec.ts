@@ -6,10 +6,15 @@ const createSpread = (latency: number) =>
   [0.5, 1, 1.5].flatMap((factor) => createRequests('a:chat', { count: 1600, latency: factor * latency }));
 
 describe('with histograms', () => {
+  it('tolerates one round that is 30% slower than a steady baseline', () => {
+    const history = new History().add(10, createSpread(0.1), SIGNED).add(1, createSpread(0.13), SIGNED);
+    expect(history.report.regressions).toEqual([]);
+  });
+
   it.each([
-    [0.1, 0.13],
+    [0.1, 0.2],
     [2, 600],
-    [300, 450],
+    [300, 600],
   ])('detects a slowdown from %f to %f s in one round', (before, after) => {
     const history = new History().add(10, createSpread(before), SIGNED).add(1, createSpread(after), SIGNED);
     const [{ measure, change }] = history.report.regressions;
