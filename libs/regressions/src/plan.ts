@@ -40,7 +40,8 @@ export function findDetectableChange(table: Table, strata: readonly Stratum[]): 
   const intervals = rounds.slice(1).map(({ timeMs }, i) => timeMs - rounds[i].timeMs);
   const window = getWeeklyWindow(intervals.sort((a, b) => a - b)[intervals.length >> 1]);
   const count = baseline.strata.reduce((sum, stratum) => sum + stratum.count, 0);
-  const variance = baseline.strata.reduce((sum, stratum) => sum + stratum.variance, baseline.extra * count);
+  const extra = Math.max(baseline.extra, baseline.minExtra ?? 0);
+  const variance = baseline.strata.reduce((sum, stratum) => sum + stratum.variance, extra * count);
   const factor = Math.min(1, baseline.inflation / window) + Math.min(1, baseline.inflation / baseline.rounds);
   const mean = baseline.strata.reduce((sum, stratum) => sum + stratum.mean * stratum.count, 0) / count;
   const error = Math.max(Math.sqrt(variance * baseline.rounds * factor) / count, getMinError(measure, mean));
