@@ -217,8 +217,8 @@ export const cluster = z
     if (plan.sendDelayMs >= plan.durationMs)
       reject(['sendDelayMs'], `must be less than durationMs (${plan.durationMs})`);
     if (plan.maxRounds !== undefined && !plan.vector) reject(['maxRounds'], 'is allowed only in a vector cluster');
-    if (plan.watch && (plan.vector || (terms.unit ?? 'request') !== 'request' || !plan.fields.quality || plan.sampled))
-      reject(['watch'], 'requires the privacy unit `request`, fields.quality, and rounds that are not sampled');
+    if (plan.watch && (plan.vector || (terms.unit ?? 'request') !== 'request' || plan.sampled))
+      reject(['watch'], 'requires the privacy unit `request`, and rounds that are not sampled');
     if (plan.vector) {
       if ((plan.keys ?? plan.models ?? plan.tasks) || Object.keys(plan.fields).length > 0)
         reject(['vector'], 'a vector cluster cannot have keys, models, tasks or fields');

@@ -246,7 +246,6 @@ describe('configuration', () => {
 });
 
 it.each([
-  ['fields.quality', { fields: {} }],
   ['not sampled', { sampled: true }],
   ['got 1', { watch: { models: ['a'] } }],
   ['reserved', { keys: ['a:secagg.watch'] }],

@@ -106,3 +106,7 @@ describe('with a signed layout', () => {
     expect(texts(policy, createPlan(changes))).toContainEqual(expect.stringMatching(message));
   });
 });
+
+it('requires the quality fields for watching without a signed layout', () => {
+  expect(texts({}, createPlan({ watch: { models: ['a', 'b'] } }))).toEqual([expect.stringContaining('fields.quality')]);
+});

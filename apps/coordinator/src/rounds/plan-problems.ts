@@ -81,6 +81,9 @@ export function planProblems(view: FleetView, configured: ClusterPlan): PlanProb
     );
     const canCompare = !watch || policy.layout.measures.includes('quality');
     ask(canCompare, 'policy.layout', 'watch', watch?.models, `requires the measure quality, which ${asks} omits`);
+  } else if (plan.watch) {
+    const hasQuality = plan.fields.some(({ name }) => name === 'quality');
+    ask(hasQuality, 'policy.layout', 'watch', plan.watch.models, 'requires fields.quality');
   }
   const mayBeExact = isNoisy || policy.unsafe_no_noise;
   ask(mayBeExact, 'policy.noise', 'privacy.rho', 'unsafe-none', `${asks} does not allow rounds without noise`);

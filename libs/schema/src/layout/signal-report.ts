@@ -73,7 +73,7 @@ function reportFields(report: SignalReport, fields: readonly FieldSpec[], listed
       notes.push({
         code: 'signal_field_not_collected',
         detail: `the fleet does not collect ${mean}`,
-        action: `if you need it, ask the fleet's operator to set fields.${name} to true`,
+        action: `if you need it, ask the fleet's operator to add ${name} to --measures or, without a signed layout, to set fields.${name} to true`,
       });
     else if (discarded > 0 || !fitsBound(fields, name, listed)) {
       const exact = listed.bounds.rounded === undefined ? '' : 'unrounded values with ';
