@@ -65,13 +65,17 @@ describe('the minimum of a cluster with periods', () => {
   });
 });
 
-it('changes the interval only after the policy has changed', async () => {
+it.each([
+  ['watch m,n', { min_ms: 86_400_000 }],
+  ['add-task writing', { tasks: ['chat', 'writing'] }],
+])('runs cluster %s only after the policy has changed', async (command, periods) => {
   await start('--nodes a,b,c');
-  const watch = `cluster watch m,n --config ${fleet.at('server', 'coordinator.json')}`;
-  const [, remedy] = /run secagg (.*), and then/.exec((await fleet.run(watch)).err) ?? [];
+  const line = `cluster ${command} --config ${fleet.at('server', 'coordinator.json')}`;
+  const [, remedy] = /run secagg (.*), and then/.exec((await fleet.run(line)).err) ?? [];
   await fleet.json(remedy);
   await fleet.json('fleet publish');
-  expect(await fleet.json(watch)).toMatchObject({ trigger: { everyMs: readCluster().periods?.min_ms } });
+  await fleet.json(line);
+  expect(readCluster().periods).toMatchObject(periods);
 });
 
 describe('join with --input signals', () => {

@@ -50,6 +50,7 @@ import { createOperations } from './routes';
 import { MAX_PAYLOADS_BYTES } from './routes/ingest';
 import { checkExposure, checkValues } from './setup-warnings';
 import { SignalService } from './signals/signal-service';
+import { isSignedTask } from './store/periods';
 
 /** How long a shutdown waits for requests in progress. */
 export const STOP_GRACE_MS = 5000;
@@ -127,7 +128,7 @@ function wire(node: Node, stores: Stores, { listLogins }: StartFiles, context: S
     releases,
     standing,
     values,
-    names: createNames(node.aliases, config, (key) => values.isListed(key)),
+    names: createNames(node.aliases, config, (key) => isSignedTask(router.periods.terms, key) ?? values.isListed(key)),
     reports: new Reports(metrics),
     trial,
     exposure: new Exposure(node),

@@ -57,7 +57,9 @@ const clusterPolicyFields = f.map({
   members: f.sorted(0, 20_000, f.name),
   privacy_units: f.array(1, 2, f.unit),
   layout: f.optional(signedTerms),
-  periods: f.optional(f.map({ min_ms: f.uint(1, 366 * 86_400_000) })),
+  periods: f.optional(
+    f.map({ min_ms: f.uint(1, 366 * 86_400_000), tasks: f.optional(f.array(0, 65_536, f.text(1, 256))) }),
+  ),
   min_participants_per_group: f.uint(1, MILLION),
   min_assumed_colluders: f.uint(0, MILLION),
   max_groups: f.uint(1, 1024),

@@ -11,7 +11,7 @@ import { type FleetDirectory, type FleetRecord } from '../fleet-directory';
 import { fleetDir } from '../fleet-lookup';
 import { completeRoster } from '../maintenance/renewals';
 import { addWarnings, CommandError, UsageError } from '../output';
-import { positiveCount } from '../parse';
+import { positiveCount, list } from '../parse';
 import { checkPlanFits, findLocalPlan } from '../signed-terms/configured-terms';
 import { describeLayout, describePeriods } from '../signed-terms/describe';
 import { addSignedTermOptions, applySignedTerms, type SignedTermOptions } from '../signed-terms/options';
@@ -26,6 +26,7 @@ export const fleetPolicyCommand = () =>
       command('policy', 'sign the next version of the policy; settings that you omit stay unchanged'),
     )
       .option('--every-s <n>', "seconds in a period (initially the interval of the cluster's schedule)", positiveCount)
+      .option('--tasks <names>', "with periods, the tasks that nodes may detect (initially the cluster's tasks)", list)
       .option('--new', 'add --cluster as a new cluster even if it may duplicate an existing one')
       .addOption(fleetDir()),
     'next',
@@ -43,13 +44,14 @@ export function applyPolicyOptions(options: Options & { readonly dir: FleetDirec
   const record = directory.record();
   const hash = options.cluster === undefined ? undefined : record.clusters[options.cluster]?.hash;
   const earlier = before?.clusters.find(({ cluster }) => cluster === hash);
-  if (options.everyS !== undefined && !options.periods && !earlier?.periods)
-    throw new UsageError('--every-s requires a --cluster with --periods');
+  if ((options.everyS ?? options.tasks) !== undefined && !options.periods && !earlier?.periods)
+    throw new UsageError('--every-s and --tasks require a --cluster with --periods');
   const plan = findLocalPlan(directory, hash);
   const scheduleS = plan?.trigger?.everyMs && plan.trigger.everyMs / 1000;
-  const { everyS = earlier?.periods ? undefined : scheduleS } = options;
+  const { everyS = earlier?.periods ? undefined : scheduleS, tasks = earlier?.periods ? undefined : plan?.tasks } =
+    options;
   const routers = listCountedRouters(directory);
-  const next = preparePolicy(directory.authority(), { ...record, routers }, before, { ...options, everyS });
+  const next = preparePolicy(directory.authority(), { ...record, routers }, before, { ...options, everyS, tasks });
   const changed = next.terms.clusters.find(({ cluster }) => cluster === hash);
   if (changed) checkPlanFits(changed, plan);
   const hasRoster = directory.document('roster') !== undefined;

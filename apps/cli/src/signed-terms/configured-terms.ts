@@ -2,7 +2,7 @@
 import { existsSync } from 'node:fs';
 import { isDeepStrictEqual } from 'node:util';
 import { shellQuote } from '@secagg/host';
-import { type ClusterPolicy } from '@secagg/schema';
+import { type ClusterPolicy, DEFAULT_TASKS } from '@secagg/schema';
 import { readJson } from '../files';
 import { type FleetDirectory } from '../fleet-directory';
 import { clusterName } from '../fleet-lookup';
@@ -10,6 +10,7 @@ import { CommandError } from '../output';
 
 interface Plan {
   readonly cluster: string;
+  readonly tasks?: readonly string[];
   readonly fields?: object;
   readonly watch?: object;
   readonly combination?: string;
@@ -35,6 +36,9 @@ export function checkPlanFits({ layout }: ClusterPolicy, plan: Pick<Plan, 'watch
     throw new CommandError(`--input requires the combination sum, got ${plan.combination}; change the plan first`);
 }
 
+const listDetectable = (tasks: readonly string[] = DEFAULT_TASKS): string =>
+  DEFAULT_TASKS.filter((task) => tasks.includes(task)).join();
+
 /** @throws CommandError if a change of the plans needs a new policy, which the coordinator's machine cannot sign */
 export function checkPlanChanges(directory: FleetDirectory, before: readonly Plan[], after: readonly Plan[]): void {
   for (const plan of after) {
@@ -50,6 +54,16 @@ export function checkPlanChanges(directory: FleetDirectory, before: readonly Pla
     checkPlanFits(signed, plan);
     if (plan.fields && !isDeepStrictEqual(plan.fields, earlier?.fields))
       reject(`the bounds and the measures (${signed.layout.measures.join(', ')})`, '--measures NAMES');
+    const detected = listDetectable(plan.tasks);
+    if (
+      signed.periods &&
+      detected !== listDetectable(earlier?.tasks) &&
+      detected !== listDetectable(signed.periods.tasks ?? [])
+    )
+      reject(
+        'the tasks that nodes detect, so it must change before this command',
+        `--tasks ${shellQuote((plan.tasks ?? DEFAULT_TASKS).join())}`,
+      );
     const { everyMs } = plan.trigger ?? {};
     if (signed.periods && everyMs && everyMs !== earlier?.trigger?.everyMs && everyMs !== signed.periods.min_ms)
       reject('the interval, so it must change before this command', `--every-s ${everyMs / 1000}`);

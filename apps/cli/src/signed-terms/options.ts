@@ -1,7 +1,7 @@
 /** The options for the terms that a cluster's policy signs: its input, measures, bounds and periods. */
 import { type OptionsOf } from '@secagg/host';
 import { type PolicyTerms } from '@secagg/protocol';
-import { type ClusterHash, type ClusterPolicy, DEFAULT_ROUND_PLAN, SecaggError } from '@secagg/schema';
+import { type ClusterHash, type ClusterPolicy, DEFAULT_ROUND_PLAN, SecaggError, DEFAULT_TASKS } from '@secagg/schema';
 import { createSignedLayout, SIGNED_ROUND_VERSION, type SignedLayout } from '@secagg/schema/internal';
 import { type Command } from '../command';
 import { UsageError } from '../output';
@@ -28,6 +28,7 @@ export const addSignedTermOptions = <Arguments extends unknown[], Options>(comma
 export type SignedTermOptions = OptionsOf<typeof addSignedTermOptions> & {
   /** The length of a period. */
   readonly everyS?: number;
+  readonly tasks?: readonly string[];
   readonly sampled?: true;
 };
 
@@ -85,7 +86,12 @@ function updatePeriods({ periods }: ClusterPolicy, options: SignedTermOptions): 
     throw new UsageError(
       `with periods, --every-s must be at most ${MAX_PERIOD_S}, because nodes retain a week of data, got ${everyS}`,
     );
-  return { periods: { min_ms: Math.round(everyS * 1000) } };
+  return {
+    periods: {
+      min_ms: Math.round(everyS * 1000),
+      tasks: [...new Set(options.tasks ?? periods?.tasks ?? DEFAULT_TASKS)],
+    },
+  };
 }
 
 function checkCombination(cluster: ClusterPolicy, clusters: number): void {

@@ -21,7 +21,7 @@ import { type Release } from '../store/claims';
 import { dropSomeExpired } from '../store/expiry';
 import { type LocalVector, type StoredVectorStatus } from '../store/local-vector';
 import { type ObservationTables, openObservationTables } from '../store/observation-tables';
-import { type PeriodTerms, type StoreAge } from '../store/periods';
+import { type PeriodTerms, type StoreAge, isSignedTask } from '../store/periods';
 import { RankingIds } from '../store/ranking-ids';
 import { countRetainedRows } from '../store/reservoir';
 import { requesterHash } from '../store/row-seal';
@@ -83,7 +83,11 @@ export class ObservationService {
       isEmpty(options.aliases) ? undefined : aliases,
     );
     this.waitingNames = new WaitingNames(tables);
-    const names = createNames(aliases, options.config, (key) => this.waitingNames.isListed(key));
+    const names = createNames(
+      aliases,
+      options.config,
+      (key) => isSignedTask(tables.periods.terms, key) ?? this.waitingNames.isListed(key),
+    );
     this.batches = new OpenBatches(
       { ...options.config, hasOwnMark: new CallMarks(options.identity.secretKey).isMarked },
       names,

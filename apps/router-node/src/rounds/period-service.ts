@@ -64,10 +64,13 @@ export class PeriodService {
     };
   }
 
-  private get terms(): PeriodTerms | undefined {
+  get terms(): PeriodTerms | undefined {
     if (!this.journal.hasBegun) return undefined;
     const policy = this.journal.state.view.policy.clusters.find(({ cluster }) => cluster === this.node.config.cluster);
-    return policy?.periods && policy.layout && { minMs: policy.periods.min_ms, layout: policy.layout };
+    return (
+      policy?.periods &&
+      policy.layout && { minMs: policy.periods.min_ms, layout: policy.layout, tasks: policy.periods.tasks }
+    );
   }
 
   private get retentionMs(): number {

@@ -33,9 +33,11 @@ export function dropSomeExpired(
     ].every(Boolean);
     const after = observations.counts();
     const expired = before.waiting - after.waiting;
-    if (tables.periods.terms) tables.periods.countExpired({ retention: expired });
+    // Claimed rows are included, because an abort that arrives this late cannot return them.
+    const deleted = expired + before.taken - after.taken;
+    if (tables.periods.terms) tables.periods.countExpired({ retention: deleted });
     // The sample is uniform, so about the same fraction of the omitted reports has expired.
     if (expired > 0) reservoir.countOmitted(-Math.round((reservoir.omitted * expired) / before.waiting));
-    return { observations: expired + before.taken - after.taken, isDone };
+    return { observations: deleted, isDone };
   });
 }

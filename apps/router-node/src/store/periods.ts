@@ -12,7 +12,15 @@ export const PERIOD_STEPS = 60;
 export interface PeriodTerms {
   readonly minMs: number;
   readonly layout: SignedLayout;
+  readonly tasks?: readonly string[] | undefined;
 }
+
+/**
+ * Returns whether the node may detect a pair's task, or undefined without periods. If announced catalogues decided
+ * this, the coordinator could switch off the detection at all nodes but one.
+ */
+export const isSignedTask = (terms: PeriodTerms | undefined, key: string): boolean | undefined =>
+  terms && (terms.tasks ?? []).includes(key.slice(key.lastIndexOf(':') + 1));
 
 export interface StoreAge {
   readonly createdAtMs: number;

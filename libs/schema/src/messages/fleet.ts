@@ -82,7 +82,13 @@ const clusterPolicySchema = z
     /** Determines the fields of every round. If absent, the coordinator chooses linear fields. */
     layout: signedLayoutSchema.optional(),
     /** Makes every sum cover one common period of at least `min_ms` (docs/design/protocol.md, "Periods"). */
-    periods: z.strictObject({ min_ms: integer(1, 366 * 86400000) }).optional(),
+    periods: z
+      .strictObject({
+        min_ms: integer(1, 366 * 86400000),
+        /** The tasks that nodes may detect from prompts. If absent, they detect none. */
+        tasks: z.array(z.string().min(1).max(256)).max(65536).optional(),
+      })
+      .optional(),
     min_participants_per_group: integer(1, 1000000),
     /** The number of routers in each group that are assumed to collude with the coordinator or omit their noise. */
     min_assumed_colluders: integer(0, 1000000),

@@ -1,0 +1,66 @@
+/** Checks that an aborted round changes neither how later requests count nor the count of expired ones. */
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { DEFAULT_BOUNDS } from '@secagg/gateway-formats/value-counts';
+import { createSignedLayout } from '@secagg/schema/internal';
+import { createPayload } from '@secagg/testbed/mock-gateway';
+import { type ObservationSettings } from '../src/observations/messages';
+import { ORDINARY, SharingStore } from './support/sharing-store';
+
+const PERIOD_MS = 60_000;
+const CLUSTER = 'ab'.repeat(8);
+const WRITING = 'usual:writing';
+const layout = createSignedLayout({ input: 'signals' });
+let directory: string;
+let store: SharingStore;
+
+async function openStore(settings: Partial<ObservationSettings> = {}): Promise<void> {
+  directory = mkdtempSync(join(tmpdir(), 'period-review-'));
+  store = new SharingStore(directory, { layout, periods: { min_ms: PERIOD_MS }, privacy_units: ['request'] });
+  await store.open({ cluster: CLUSTER as never, signalPeriodsDisjoint: true, ...settings });
+  await store.service.setPeriodTerms({ minMs: PERIOD_MS, layout, tasks: ['writing'] });
+}
+
+afterEach(async () => {
+  await store.service.close();
+  rmSync(directory, { recursive: true });
+});
+
+function report(changes: object[]): Promise<unknown> {
+  const rows = changes.map((change) => ({ model: 'usual', task: 'general', success: true, latency_s: 1, ...change }));
+  const body = Buffer.from(JSON.stringify(rows));
+  return store.service.accept({ contentType: 'application/json', body, bounds: DEFAULT_BOUNDS });
+}
+
+function endPeriod(startMs: number, release?: 'unused', keys = [ORDINARY]) {
+  store.nowMs += PERIOD_MS;
+  return store.runRound({ startMs, keys, minParticipantsPerGroup: 3 }, release);
+}
+
+describe.each([
+  ['with an honest coordinator', false],
+  ['with a malicious coordinator', true],
+])('%s', (_name, isAttack) => {
+  it('detects tasks whatever an aborted round listed', async () => {
+    await openStore({ foundTasks: ['writing'] });
+    const keys = [ORDINARY, WRITING];
+    await endPeriod(store.nowMs, undefined, keys);
+    await endPeriod(store.nowMs, 'unused', isAttack ? [ORDINARY] : keys);
+    const messages = [{ role: 'user', content: 'Write a short poem about the sea in autumn.' }];
+    await store.report({ ...createPayload(1), request_tags: [], messages });
+    expect((await endPeriod(store.nowMs, undefined, keys))[WRITING]?.samples).toBe(1);
+  });
+
+  it('durably counts rows that expire before an abort arrives', async () => {
+    await openStore();
+    await report([{}, {}, {}]);
+    const release = jest.spyOn(store.service, 'release');
+    if (isAttack) release.mockResolvedValueOnce(undefined);
+    await endPeriod(store.nowMs, 'unused');
+    store.nowMs += 169 * 3_600_000;
+    await store.service.dropOld();
+    await store.service.release(release.mock.calls[0][0]);
+    expect(await store.service.status()).toMatchObject({ waiting: 0, expiry: { counts: { retention: 3 } } });
+  });
+});
