@@ -1,4 +1,4 @@
-/** Tests PostgreSQL behind the installed PgBouncer in session mode. */
+/** Tests PostgreSQL behind the installed PgBouncer. */
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { chmodSync, existsSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
@@ -7,6 +7,7 @@ import { join } from 'node:path';
 import { freePort } from '@secagg/sandbox/ports';
 import { TestPostgres } from '@secagg/testbed/postgres';
 import { until } from '@secagg/sandbox/wait';
+import { pino } from 'pino';
 import { listenForAppends } from '../src/replicas';
 import { NO_LIMITS, openPool } from '../src/replicas/connect';
 import { CoordinatorFleet, useDatabases } from './support/fleet';
@@ -21,15 +22,19 @@ if (!server) console.error('PgBouncer or PostgreSQL is not installed: skipping t
   let folder: string;
   let pooler: ChildProcess;
   let url: string;
+  /** The direct URL of a database that is also served with transaction pooling. */
+  let pooled: URL;
 
   beforeAll(async () => {
     folder = mkdtempSync(join(tmpdir(), 'secagg-pooler-'));
     const direct = new URL(postgres.createDatabase());
+    pooled = new URL(postgres.createDatabase());
     const port = await freePort();
     const file = join(folder, 'pgbouncer.ini');
     writeFileSync(
       file,
       `[databases]
+transactions = host=127.0.0.1 port=${direct.port} user=secagg dbname=${pooled.pathname.slice(1)} pool_mode=transaction
 * = host=127.0.0.1 port=${direct.port} user=secagg
 [pgbouncer]
 listen_addr = 127.0.0.1
@@ -75,6 +80,22 @@ pool_mode = session
     expect(await readLimits(url, NO_LIMITS)).toEqual(['0', '0', '0']);
     const direct = postgres.createDatabase();
     expect(await readLimits(`${direct}?statement_timeout=7000`)).toEqual(['7s', '5s', '10s']);
+  });
+
+  it('reports a migration lock that transaction pooling has left behind', async () => {
+    useDatabases(() => new URL('/transactions', url).href);
+    const fleet = new CoordinatorFleet({ routers: 4, committee: { size: 4, threshold: 2 } });
+    await (await InProcessCoordinator.start(fleet)).stop();
+    let log = '';
+    const logger = pino({}, { write: (line: string) => void (log += line) });
+    // Connect directly, because the pooler might assign the connection that holds the lock.
+    const starting = InProcessCoordinator.start(fleet, { ...fleet.config(), databaseUrl: pooled.href }, { logger });
+    await until(() => log.includes('migration lock'));
+    expect(log).toContain('transaction pooling');
+    const pool = openPool(pooled.href, 1);
+    await pool.query("SELECT pg_terminate_backend(pid) FROM pg_locks WHERE locktype = 'advisory' AND granted");
+    await pool.end();
+    await (await starting).stop();
   });
 
   it('delivers notifications and starts an epoch', async () => {

@@ -52,7 +52,7 @@ const settings = z.strictObject({
     .describe('Host names to accept in addition to localhost, the listening host and IP addresses. * accepts any.'),
   tokenFile: path(
     'File with the bearer token that clients must send (at least 16 characters, mode 0600 or 0400). Health ' +
-      'probes do not need it.',
+      'probes do not need it. A change applies immediately, and an unusable file rejects every client.',
   ).optional(),
   dataDir: path("Directory for the node's databases. Only one process can use it at a time."),
   identityKeyFile: path(

@@ -8,11 +8,11 @@ import {
   Faults,
   type IdentityFile,
   InvalidValueError,
+  type LoginEntry,
   parseJsonFile,
   promoteNextIdentity,
   readOwnKeys,
   readPublicKey,
-  readTokenFile,
   type StoreKey,
   systemRandom,
   toVariableName,
@@ -22,6 +22,7 @@ import {
 import { type FleetView, type Identity, ownKey } from '@secagg/protocol';
 import { type PartyId, SecaggError, withoutNulls } from '@secagg/schema';
 import { type Config, named } from './config';
+import { watchTokenFile } from './token-file';
 
 export interface StartFiles {
   readonly identity: IdentityFile;
@@ -29,7 +30,8 @@ export interface StartFiles {
   readonly storeKey?: StoreKey;
   /** Returns the current PEM contents of the certificate authority file. */
   readonly ca?: () => string;
-  readonly token?: string;
+  /** Lists the logins that the token file currently allows. */
+  readonly listLogins?: () => readonly LoginEntry[];
   readonly aliases: AliasRules;
 }
 
@@ -41,7 +43,7 @@ export async function readStartFiles(
   environment: Record<string, string | undefined>,
   warn: (problem: string) => void = () => undefined,
 ): Promise<StartFiles> {
-  const { authorityKeyFile, coordinatorCaFile, tokenFile, groupAccess } = config;
+  const { authorityKeyFile, coordinatorCaFile, tokenFile } = config;
   const faults = new Faults();
   // Read both keys together, because a sealed identity key cannot be checked without the store key.
   const keys = await faults.attempt(() => readOwnKeys(config, environment, warn));
@@ -56,8 +58,8 @@ export async function readStartFiles(
       ? undefined
       : watchedCertificates(named('coordinatorCaFile'), coordinatorCaFile, warn),
   );
-  const token = await faults.attempt(() =>
-    tokenFile === undefined ? undefined : readTokenFile(named('tokenFile'), tokenFile, groupAccess),
+  const listLogins = await faults.attempt(() =>
+    tokenFile === undefined ? undefined : watchTokenFile(tokenFile, config, warn),
   );
   const aliases = await faults.attempt(() => readAliases(config.aliasesFile));
   faults.raise();
@@ -65,7 +67,7 @@ export async function readStartFiles(
     ...(keys as NonNullable<typeof keys>),
     authorityKey: authorityKey as Uint8Array,
     ca,
-    token,
+    listLogins,
     aliases: aliases as AliasRules,
   };
 }

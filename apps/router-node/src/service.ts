@@ -5,7 +5,6 @@ import { createNames } from '@secagg/gateway-formats/names';
 import { Reports } from '@secagg/gateway-formats/report-counts';
 import {
   DocumentsDirectory,
-  hashToken,
   type HostOptions,
   loops,
   type OpenedService,
@@ -85,7 +84,7 @@ async function openNode(context: ServiceContext<Config>, options: WorkerOptions)
   await start({ stop: () => node.client.close() });
   const stores = await openStores(node, files, options, context);
   await start({ stop: () => stores.close() }, { stop: () => stores.releases.stop() });
-  const parts = wire(node, stores, files.token, { ...context, withoutFeatures: options.withoutFeatures });
+  const parts = wire(node, stores, files, { ...context, withoutFeatures: options.withoutFeatures });
   const { metrics, direct, vectors, face, monitors, loops, checkReadiness } = parts;
   await start(metrics, direct, { stop: () => vectors.close() }, face, monitors, loops);
   // Comparisons allocate enough on the main thread for V8 to enlarge its young generation by about 25 MB.
@@ -97,7 +96,7 @@ async function openNode(context: ServiceContext<Config>, options: WorkerOptions)
 }
 
 /** Creates and connects the node's components without starting them. */
-function wire(node: Node, stores: Stores, token: StartFiles['token'], context: ServiceContext<Config> & WorkerOptions) {
+function wire(node: Node, stores: Stores, { listLogins }: StartFiles, context: ServiceContext<Config> & WorkerOptions) {
   const { registry } = context;
   const { config, log, metrics } = node;
   const { store, observations, releases, seats } = stores;
@@ -156,10 +155,7 @@ function wire(node: Node, stores: Stores, token: StartFiles['token'], context: S
   const committee = member && new Committee(member);
 
   const gauges = new Gauges(router);
-  // Any client that has the node's token acts as its operator.
-  const owner =
-    token === undefined ? undefined : ({ name: config.id, role: 'operator', tokenHash: hashToken(token) } as const);
-  const logins = owner && new Logins(() => [owner], node.context.identity.secretKey, node.now);
+  const logins = listLogins && new Logins(listLogins, node.context.identity.secretKey, node.now);
   const sources = { router, participant, readiness, member, features };
   const refreshGauges = () => {
     freshness.check();

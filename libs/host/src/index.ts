@@ -60,6 +60,7 @@ export {
   readLogins,
   readPublicFile,
   readPublicKey,
+  watched,
   watchedCertificates,
   watchedLogins,
 } from './public-files';

@@ -40,6 +40,11 @@ const FOLLOW_DELAY_MS = 10;
 /** How long startup waits for an unreachable database. */
 const START_TIMEOUT_MS = 30_000;
 const MIGRATION_LOCK = 0x5ecac67;
+/** Replicas that start together wait briefly for each other, which needs no warning. */
+const LOCK_WARNING_MS = 3000;
+const LOCK_WARNING =
+  "waiting for PostgreSQL's migration lock. Unless another replica is migrating, the likely cause is transaction " +
+  'pooling, which leaves the lock on a pooled connection; switch the pooler to session mode and restart it';
 
 /** Throws a HostFault if the database rejects the connection or is unreachable for 30 seconds. */
 export async function openReplica(
@@ -58,7 +63,7 @@ export async function openReplica(
     failureLog.markRecovered();
   };
   try {
-    await retryUntilReachable(() => migrateWithLock(url));
+    await retryUntilReachable(() => migrateWithLock(url, logger));
     const log = new PostgresLog(journalPool);
     const onRestored = () => changes.notify();
     const journal = await openJournal({ log, onStoreError: failureLog.report, onClock, onRestored }, needs);
@@ -93,13 +98,14 @@ export async function openReplica(
 }
 
 /** Migrates under an advisory lock. Other replicas wait for the lock and then find nothing to do. */
-async function migrateWithLock(url: string): Promise<void> {
+async function migrateWithLock(url: string, logger: StorageOptions['logger']): Promise<void> {
   // Disable timeouts, because both the migration and the wait for the lock can take a long time.
   const all = kyselyOn(openPool(url, 1, NO_LIMITS));
   try {
     await all.connection().execute(async (db) => {
       // The lock is released when the session ends below.
-      await sql`SELECT pg_advisory_lock(${MIGRATION_LOCK})`.execute(db);
+      const timer = setTimeout(() => logger.warn(LOCK_WARNING), LOCK_WARNING_MS);
+      await sql`SELECT pg_advisory_lock(${MIGRATION_LOCK})`.execute(db).finally(() => clearTimeout(timer));
       await migrate(db, postgresTypes, migrations);
     });
   } finally {
