@@ -1,26 +1,26 @@
 #!/bin/bash
-# Runs a trial fleet on this machine until it is stopped: a coordinator, four nodes, synthetic traffic and Prometheus.
-# Keys, data and logs are written to the working directory. See docs/guide/deploy-and-monitor.md.
+# Runs a trial fleet on this machine until it is stopped: a coordinator, a maintainer, four nodes, synthetic traffic and
+# Prometheus. Keys, data and logs are written to the working directory. See docs/guide/deploy-and-monitor.md.
 set -eu
 deploy=$(dirname "$0")
-"$deploy/compose/fleet.sh" fleet > fleet.log
+"$deploy/compose/fleet.sh" fleet http://127.0.0.1:8400 > fleet.log
 trap 'kill $(jobs -p); wait' EXIT
 
-export SECAGG_AUTHORITY_KEY_FILE=fleet/authority.pub SECAGG_MONITOR_HOST=127.0.0.1
+export SECAGG_MONITOR_HOST=127.0.0.1
 
-SECAGG_CONFIG="$deploy/compose/coordinator.json" SECAGG_PORT=8400 SECAGG_MONITOR_PORT=9400 \
-  SECAGG_DATA_DIR=data/coordinator SECAGG_IDENTITY_KEY_FILE=fleet/parties/coordinator/identity.key \
-  SECAGG_POLICY_FILE=fleet/policy.cbor SECAGG_ROSTER_FILE=fleet/roster.cbor \
-  SECAGG_FRESHNESS_FILE=fleet/freshness.cbor SECAGG_LOGINS_FILE=fleet/logins \
-  secagg coordinator > coordinator.log &
+# The coordinator would otherwise reject its `data` directory as ambiguous, because there is also one here.
+mkdir -p -m 700 fleet/parties/coordinator/data
+SECAGG_CONFIG=fleet/parties/coordinator/coordinator.json SECAGG_LOGINS_FILE=fleet/parties/coordinator/logins \
+  SECAGG_MONITOR_PORT=9400 secagg coordinator > coordinator.log &
+secagg fleet maintain > maintainer.log 2>&1 &
 
+# The nodes share one machine, so they need more time to prepare their contributions.
+prepare_ms=6000
 nodes=()
 # Arguments: the router's id, its port and its port for metrics.
 start_node() {
-  SECAGG_ID=$1 SECAGG_PORT=$2 SECAGG_MONITOR_PORT=$3 SECAGG_COORDINATOR_URL=http://127.0.0.1:8400 \
-    SECAGG_CLUSTER=128c8605f9adf78804d41607bbf54e7c614fd40b5b54e2fc5e241a0aa6bd762c SECAGG_DATA_DIR=data/$1 \
-    SECAGG_IDENTITY_KEY_FILE=fleet/parties/$1/identity.key SECAGG_STORE_KEY_FILE=fleet/parties/$1/store.key \
-    SECAGG_MAX_COST_RATIO=2 SECAGG_FLEET_ADVICE=verify secagg router-node > "$1.log" &
+  SECAGG_ID=$1 SECAGG_MONITOR_PORT=$3 SECAGG_PREPARE_MS=$prepare_ms \
+    secagg join http://127.0.0.1:8400 @fleet/invitations.txt --dir "data/$1" --port "$2" --start > "$1.log" 2>&1 &
   nodes+=("http://127.0.0.1:$2")
 }
 start_node router-0 8500 9500

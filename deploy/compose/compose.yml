@@ -1,5 +1,5 @@
-# A trial fleet: a coordinator, four nodes that also form the committee, synthetic traffic, Prometheus with the alert
-# rules, and Grafana at http://127.0.0.1:3000. Run this from the repository root:
+# A trial fleet: a coordinator, a maintainer, four nodes that also form the committee, synthetic traffic, Prometheus
+# with the alert rules, and Grafana at http://127.0.0.1:3000. Run this from the repository root:
 #   docker compose -f deploy/compose/compose.yml up --build
 name: secagg-trial
 
@@ -16,84 +16,81 @@ x-router: &router
   # Only router-0 builds this image, because concurrent builds of one tag can fail. It is never pulled from a registry.
   image: secagg/router-node
   pull_policy: never
+  entrypoint: [node, /app/dist/tools/cli/main.js]
+  command: [join, 'http://coordinator:8400', '@/etc/secagg/invitations.txt', --dir, /var/lib/secagg/node, --start]
 
 x-router-environment: &router-environment
-  SECAGG_CLUSTER: 128c8605f9adf78804d41607bbf54e7c614fd40b5b54e2fc5e241a0aa6bd762c
-  SECAGG_COORDINATOR_URL: http://coordinator:8400
-  SECAGG_AUTHORITY_KEY_FILE: /fleet/authority.pub
-  SECAGG_MAX_COST_RATIO: '2'
-  SECAGG_FLEET_ADVICE: verify
+  SECAGG_DATA_DIR: /var/lib/secagg/node/data
+  # The nodes share one machine, so they need more time to prepare their contributions.
+  SECAGG_PREPARE_MS: '6000'
 
 services:
-  # Generates the keys, policy and roster on the first run, then exits.
+  # Creates the fleet and its invitations on the first run, then exits.
   fleet:
     build: { context: ../.., dockerfile: deploy/docker/Dockerfile, target: secagg }
     image: secagg/secagg
     read_only: true
     cap_drop: [ALL]
     # Docker gives a new volume the owner of the mount point in the image.
-    volumes: ['fleet:/var/lib/secagg', './fleet.sh:/fleet.sh:ro']
+    volumes:
+      - fleet:/var/lib/secagg
+      - coordinator-files:/export/coordinator
+      - invitations:/export/invitations
+      - ./fleet.sh:/fleet.sh:ro
     environment: { SECAGG: node /app/main.js }
-    entrypoint: [sh, /fleet.sh, /var/lib/secagg]
+    entrypoint: [sh, /fleet.sh, /var/lib/secagg, 'http://coordinator:8400', /export]
+
+  # Admits the nodes and renews the documents. No other running service can read the authority's key.
+  maintainer:
+    <<: *service
+    image: secagg/secagg
+    pull_policy: never
+    volumes: ['fleet:/var/lib/secagg']
+    command: [fleet, maintain, --dir, /var/lib/secagg]
 
   coordinator:
     <<: *service
     build: { context: ../.., dockerfile: deploy/docker/Dockerfile, target: coordinator }
     image: secagg/coordinator
-    # Start last, so that the first round has requests to aggregate.
-    depends_on: [traffic]
     ports: ['127.0.0.1:8400:8400']
-    volumes: ['fleet:/fleet:ro', 'coordinator:/var/lib/secagg', './coordinator.json:/etc/secagg/coordinator.json:ro']
+    volumes: ['coordinator-files:/etc/secagg:ro', 'coordinator:/var/lib/secagg']
     environment:
       SECAGG_CONFIG: /etc/secagg/coordinator.json
-      SECAGG_IDENTITY_KEY_FILE: /fleet/parties/coordinator/identity.key
-      SECAGG_AUTHORITY_KEY_FILE: /fleet/authority.pub
-      SECAGG_POLICY_FILE: /fleet/policy.cbor
-      SECAGG_ROSTER_FILE: /fleet/roster.cbor
-      SECAGG_FRESHNESS_FILE: /fleet/freshness.cbor
-      SECAGG_LOGINS_FILE: /fleet/logins
+      SECAGG_LOGINS_FILE: /etc/secagg/logins
 
   router-0:
     <<: *router
     build: { context: ../.., dockerfile: deploy/docker/Dockerfile, target: router-node }
     ports: ['127.0.0.1:8500:8500']
-    volumes: ['fleet:/fleet:ro', 'router-0:/var/lib/secagg']
+    volumes: ['invitations:/etc/secagg:ro', 'router-0:/var/lib/secagg']
     environment:
       <<: *router-environment
       SECAGG_ID: router-0
       SECAGG_ALLOWED_HOSTS: router-0
-      SECAGG_IDENTITY_KEY_FILE: /fleet/parties/router-0/identity.key
-      SECAGG_STORE_KEY_FILE: /fleet/parties/router-0/store.key
 
   router-1:
     <<: *router
-    volumes: ['fleet:/fleet:ro', 'router-1:/var/lib/secagg']
+    volumes: ['invitations:/etc/secagg:ro', 'router-1:/var/lib/secagg']
     environment:
       <<: *router-environment
       SECAGG_ID: router-1
       SECAGG_ALLOWED_HOSTS: router-1
-      SECAGG_IDENTITY_KEY_FILE: /fleet/parties/router-1/identity.key
-      SECAGG_STORE_KEY_FILE: /fleet/parties/router-1/store.key
 
   router-2:
     <<: *router
-    volumes: ['fleet:/fleet:ro', 'router-2:/var/lib/secagg']
+    volumes: ['invitations:/etc/secagg:ro', 'router-2:/var/lib/secagg']
     environment:
       <<: *router-environment
       SECAGG_ID: router-2
       SECAGG_ALLOWED_HOSTS: router-2
-      SECAGG_IDENTITY_KEY_FILE: /fleet/parties/router-2/identity.key
-      SECAGG_STORE_KEY_FILE: /fleet/parties/router-2/store.key
 
   router-3:
     <<: *router
-    volumes: ['fleet:/fleet:ro', 'router-3:/var/lib/secagg']
+    volumes: ['invitations:/etc/secagg:ro', 'router-3:/var/lib/secagg']
     environment:
       <<: *router-environment
       SECAGG_ID: router-3
       SECAGG_ALLOWED_HOSTS: router-3
-      SECAGG_IDENTITY_KEY_FILE: /fleet/parties/router-3/identity.key
-      SECAGG_STORE_KEY_FILE: /fleet/parties/router-3/store.key
 
   traffic:
     image: secagg/router-node
@@ -129,6 +126,8 @@ services:
 
 volumes:
   fleet:
+  invitations:
+  coordinator-files:
   coordinator:
   router-0:
   router-1:

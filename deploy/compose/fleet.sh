@@ -1,26 +1,34 @@
 #!/bin/sh
-# Creates a trial fleet: a coordinator and four nodes that also form the committee. All keys are stored in one
-# directory, so only use it with a single owner and non-sensitive data. For production, see docs/reference/fleet.md.
-#   deploy/compose/fleet.sh DIRECTORY
+# Creates a trial fleet with invitations for four nodes. For production, see docs/reference/deploy.md.
+#   deploy/compose/fleet.sh DIRECTORY [COORDINATOR_URL [EXPORT_DIRECTORY]]
+# EXPORT_DIRECTORY receives the files for the coordinator and the nodes, which must not see the authority's key.
 # Set SECAGG to the command if `secagg` is not on PATH.
 set -eu
 : "${SECAGG:=secagg}"
 directory=$1
-
-# Reuse the existing fleet if the container is restarted.
-if [ -e "$directory/freshness.cbor" ]; then exit 0; fi
-
+coordinator=$directory/parties/coordinator
 umask 077
-# The salt is fixed because the other files contain the cluster hash derived from it.
-# Make the freshness statement valid for a year, so that the trial needs no weekly renewal.
-$SECAGG fleet init trial --dir "$directory" --cluster trial --salt trial --assumed-colluders 0 --min-participants 3 \
-  --freshness-hours 8760
-$SECAGG fleet issue coordinator --dir "$directory" --roles coordinator
-$SECAGG fleet issue operator --dir "$directory" --roles operator
-for router in 0 1 2 3; do
-  $SECAGG fleet issue "router-$router" --dir "$directory" --roles router,committee
-  head -c 32 /dev/urandom > "$directory/parties/router-$router/store.key"
-done
+
+if [ -e "$directory/parties/router-0/store.key" ]; then
+  echo "$directory contains a trial from an earlier release; run it with that release's deploy directory, or" \
+    'delete it and its data (in Compose: docker compose down --volumes)' >&2
+  exit 78
+fi
+
+# Reuse the existing fleet after a restart. A round every two minutes fits the default budget at this epsilon.
+if [ ! -e "$directory/invitations.txt" ]; then
+  $SECAGG fleet init trial --dev --dir "$directory" --cluster trial --salt trial \
+    --coordinator "${2:-http://127.0.0.1:8400}" --nodes router-0,router-1,router-2,router-3 \
+    --models small,large --tasks writing,general --every-s 120 --epsilon 0.034
+fi
+
 # Create a login for the coordinator's dashboard.
-$SECAGG login add trial --role operator --file "$directory/logins" > "$directory/login.json"
-$SECAGG fleet roster --dir "$directory"
+if [ ! -e "$coordinator/logins" ]; then
+  $SECAGG login add trial --role operator --file "$coordinator/logins" > "$directory/login.json"
+fi
+
+if [ $# -ge 3 ]; then
+  mkdir -p "$3/coordinator" "$3/invitations"
+  cp "$coordinator"/* "$3/coordinator"
+  cp "$directory/invitations.txt" "$3/invitations"
+fi

@@ -26,10 +26,11 @@ RUN node tools/run.mjs workspace:programs \
      done
 
 # The code is owned by root. The service user can write only to the data directory, so a read-only root works.
+# Group 0 can also write there, because a platform that chooses the UID runs the container in that group.
 FROM ${BASE_IMAGE} AS runtime
 RUN groupadd --gid 10001 secagg \
   && useradd --uid 10001 --gid 10001 --no-create-home --home-dir /nonexistent --shell /usr/sbin/nologin secagg \
-  && install -d -o 10001 -g 10001 -m 0700 /var/lib/secagg
+  && install -d -o 10001 -g 0 -m 0770 /var/lib/secagg
 ENV NODE_ENV=production
 WORKDIR /app
 COPY --from=build /src/package.json ./
@@ -62,5 +63,9 @@ EXPOSE 8600 9600
 COPY --from=build /main/apps/parent ./
 
 FROM runtime AS secagg
+# Mount points for the files that the Compose trial passes to other services. A new volume inherits their owner.
+USER 0
+RUN install -d -o 10001 -g 0 -m 0770 /export/coordinator /export/invitations
+USER 10001:10001
 COPY --from=build /main/tools/cli ./
 ENTRYPOINT ["node", "/app/main.js"]

@@ -3,7 +3,7 @@ coordinator: { enabled: false }
 
 nodes:
   - id: router-0
-    # In a fleet, replace this with `cluster`, and set `node.coordinatorUrl`.
+    # In a fleet, omit `standalone` and `identity`, and set `node.coordinatorUrl` and `node.invitationsSecret`.
     standalone: true
     identity: shared-identity
     shared: { tokenSecret: shared-token, replicas: 2 }

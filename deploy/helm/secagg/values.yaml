@@ -1,5 +1,5 @@
-# The fleet operator runs the coordinator, and each gateway owner runs nodes in a separate Helm release. Generate the
-# keys outside the Kubernetes cluster (docs/reference/deploy.md, "On Kubernetes").
+# The fleet operator runs the coordinator, and each gateway owner runs nodes in a separate Helm release. Create the
+# fleet with `secagg fleet init --nodes` first (docs/reference/deploy.md, "On Kubernetes").
 
 image:
   registry: ''
@@ -10,8 +10,11 @@ image:
 # Credentials for private registries, used by every pod. For example: [{ name: registry-login }]
 imagePullSecrets: []
 
+# Set this to true if the platform assigns the user and the fsGroup, as OpenShift does. Otherwise, both are 10001.
+platformUser: false
+
 # Name of the ConfigMap that contains authority.pub and, for the coordinator, policy.cbor, roster.cbor and
-# freshness.cbor.
+# freshness.cbor. Only services with an `identity` Secret use it.
 documents: secagg-documents
 
 coordinator:
@@ -20,6 +23,8 @@ coordinator:
   id: coordinator
   # Replicas share one PostgreSQL database and need no leader election.
   replicas: 2
+  # Name of the Secret with the files in fleet/parties/coordinator. It replaces `identity`, `config` and `documents`.
+  directorySecret: ''
   # Name of the Secret that contains identity.key, and also store.key if `sealed` is true.
   identity: secagg-coordinator
   sealed: false
@@ -32,9 +37,20 @@ coordinator:
   extraVolumes: []
   extraVolumeMounts: []
 
+# Runs `secagg fleet maintain`. It holds the authority's key, so it cannot share a release with the coordinator.
+maintainer:
+  enabled: false
+  image: secagg/secagg
+  # Name of the Secret whose key fleet.tgz contains the fleet directory. Delete it after the first start.
+  seedSecret: secagg-fleet
+  storage: { size: 1Gi, className: '' }
+  resources: { requests: { cpu: 50m, memory: 128Mi }, limits: { memory: 512Mi } }
+
 # One entry per node, including committee members. For example:
 # - id: router-0
-#   # For a node without a fleet, replace this with `standalone: true`.
+#   # Additional options for `secagg join`, such as [--several-senders].
+#   joinArgs: []
+#   # An invited node omits `cluster` and `identity`. A node without a fleet replaces `cluster` with `standalone: true`.
 #   cluster: <hash>
 #   # Name of the Secret that contains identity.key and store.key.
 #   identity: router-0
@@ -59,10 +75,13 @@ nodes: []
 
 node:
   image: secagg/router-node
+  # Name of the Secret that contains invitations.txt. Nodes without `identity` join with it, and generate their keys.
+  invitationsSecret: ''
   # Defaults to the URL of this release's coordinator.
   coordinatorUrl: ''
   # The same spending ceiling and fleet advice as `secagg start` writes. Set maxCostRatio to null for no ceiling. A
-  # node's `env` overrides these values, and they do not apply to a node whose `env` sets SECAGG_CONFIG.
+  # node's `env` overrides these values, and they do not apply to a node whose `env` sets SECAGG_CONFIG. An invited
+  # node always has a ceiling.
   maxCostRatio: 2
   fleetAdvice: verify
   storage: { size: 5Gi, className: '' }

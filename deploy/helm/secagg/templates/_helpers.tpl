@@ -16,18 +16,24 @@ imagePullSecrets: {{- toYaml . | nindent 2 }}
 {{- end }}
 securityContext:
   runAsNonRoot: true
+  {{- if not .Values.platformUser }}
   runAsUser: 10001
   runAsGroup: 10001
   fsGroup: 10001
+  {{- end }}
   fsGroupChangePolicy: OnRootMismatch
   seccompProfile: { type: RuntimeDefault }
 {{- end }}
 
-{{- define "secagg.container" -}}
+{{- define "secagg.restrictions" -}}
 securityContext:
   readOnlyRootFilesystem: true
   allowPrivilegeEscalation: false
   capabilities: { drop: [ALL] }
+{{- end }}
+
+{{- define "secagg.container" -}}
+{{ include "secagg.restrictions" . }}
 startupProbe: { httpGet: { path: /healthz, port: monitor }, periodSeconds: 2, failureThreshold: 150 }
 livenessProbe: { httpGet: { path: /healthz, port: monitor }, periodSeconds: 20, timeoutSeconds: 5 }
 {{- end }}

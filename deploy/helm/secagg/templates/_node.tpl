@@ -1,12 +1,16 @@
+{{- define "secagg.coordinatorUrl" -}}
+{{ .Values.node.coordinatorUrl | default (printf "http://%s-coordinator:8400" .Release.Name) | quote }}
+{{- end }}
+
 {{/* The node's environment variables. Its own `env` overrides them. */}}
 {{- define "secagg.nodeEnv" -}}
 SECAGG_ID: {{ include "secagg.string" .node.id | quote }}
 {{- if .node.standalone }}
 {{- if .node.cluster }}{{ fail "nodes[].cluster must not be set if standalone is true" }}{{ end }}
 SECAGG_STANDALONE: 'true'
-{{- else }}
+{{- else if .node.identity }}
 SECAGG_CLUSTER: {{ required "nodes[].cluster is required: set it to the cluster hash, or set standalone to true" .node.cluster | quote }}
-SECAGG_COORDINATOR_URL: {{ .root.Values.node.coordinatorUrl | default (printf "http://%s-coordinator:8400" .root.Release.Name) | quote }}
+SECAGG_COORDINATOR_URL: {{ include "secagg.coordinatorUrl" .root }}
 SECAGG_AUTHORITY_KEY_FILE: /etc/secagg/documents/authority.pub
 {{- end }}
 {{- if .node.shared }}
@@ -20,8 +24,12 @@ SECAGG_HOST: 127.0.0.1
 {{- end }}
 SECAGG_MONITOR_PORT: '9500'
 SECAGG_GROUP_ACCESS: 'true'
+{{- if .node.identity }}
 SECAGG_IDENTITY_KEY_FILE: /etc/secagg/identity/identity.key
 SECAGG_STORE_KEY_FILE: /etc/secagg/identity/store.key
+{{- else }}
+SECAGG_DATA_DIR: /var/lib/secagg/node/data
+{{- end }}
 # These variables would override the operator's own configuration file. The node ignores an empty variable.
 {{- if not (hasKey (.node.env | default dict) "SECAGG_CONFIG") }}
 SECAGG_MAX_COST_RATIO: {{ include "secagg.string" .root.Values.node.maxCostRatio | quote }}
@@ -34,6 +42,20 @@ SECAGG_FLEET_ADVICE: {{ include "secagg.string" .root.Values.node.fleetAdvice | 
 name: router-node
 image: {{ include "secagg.image" (dict "root" .root "image" .root.Values.node.image) }}
 imagePullPolicy: {{ .root.Values.image.pullPolicy }}
+{{- if not .node.identity }}
+# Kubernetes can make a volume's files group-writable when it mounts them, and the node rejects such keys.
+command: [sh, -c, 'chmod -fR go= /var/lib/secagg/node; exec node /app/dist/tools/cli/main.js "$@"', secagg]
+args:
+  - join
+  - {{ include "secagg.coordinatorUrl" .root }}
+  - '@/etc/secagg/invitations/invitations.txt'
+  - --dir
+  - /var/lib/secagg/node
+  - --start
+  {{- range .node.joinArgs }}
+  - {{ include "secagg.string" . | quote }}
+  {{- end }}
+{{- end }}
 ports:
   - { name: monitor, containerPort: 9500 }
   {{- if .node.shared }}
@@ -56,8 +78,12 @@ SecaggNotReady alert reports the problem instead. */}}
 {{- end }}
 resources: {{- toYaml .root.Values.node.resources | nindent 2 }}
 volumeMounts:
+  {{- if .node.identity }}
   - { name: identity, mountPath: /etc/secagg/identity, readOnly: true }
-  {{- if not .node.standalone }}
+  {{- else }}
+  - { name: secagg-invitations, mountPath: /etc/secagg/invitations, readOnly: true }
+  {{- end }}
+  {{- if and .node.identity (not .node.standalone) }}
   - { name: documents, mountPath: /etc/secagg/documents, readOnly: true }
   {{- end }}
   {{- if .node.shared }}

@@ -1,6 +1,7 @@
 {{- if .Values.coordinator.enabled }}
 {{- $name := printf "%s-coordinator" .Release.Name }}
 {{- with .Values.coordinator }}
+{{- if not .directorySecret }}
 apiVersion: v1
 kind: ConfigMap
 metadata:
@@ -8,6 +9,9 @@ metadata:
   labels: {{- include "secagg.labels" $ | nindent 4 }}
 data:
   coordinator.json: {{ .config | toJson | quote }}
+{{- else if or (.config).clusters (omit (.config | default dict) "clusters") }}
+{{- fail "coordinator.config must not be set with coordinator.directorySecret: edit coordinator.json in that Secret" }}
+{{- end }}
 ---
 apiVersion: apps/v1
 kind: Deployment
@@ -47,6 +51,11 @@ spec:
             - { name: SECAGG_CONFIG, value: /etc/secagg/config/coordinator.json }
             - { name: SECAGG_MONITOR_PORT, value: '9400' }
             - { name: SECAGG_GROUP_ACCESS, value: 'true' }
+            {{- if .directorySecret }}
+            {{- if .sealed }}
+            - { name: SECAGG_STORE_KEY_FILE, value: /etc/secagg/config/store.key }
+            {{- end }}
+            {{- else }}
             - { name: SECAGG_IDENTITY_KEY_FILE, value: /etc/secagg/identity/identity.key }
             {{- if .sealed }}
             - { name: SECAGG_STORE_KEY_FILE, value: /etc/secagg/identity/store.key }
@@ -55,6 +64,7 @@ spec:
             - { name: SECAGG_POLICY_FILE, value: /etc/secagg/documents/policy.cbor }
             - { name: SECAGG_ROSTER_FILE, value: /etc/secagg/documents/roster.cbor }
             - { name: SECAGG_FRESHNESS_FILE, value: /etc/secagg/documents/freshness.cbor }
+            {{- end }}
             - name: DATABASE_URL
               valueFrom: { secretKeyRef: { name: {{ .database.secret }}, key: {{ .database.key }} } }
           {{- include "secagg.container" $ | nindent 10 }}
@@ -62,15 +72,21 @@ spec:
           resources: {{- toYaml .resources | nindent 12 }}
           volumeMounts:
             - { name: config, mountPath: /etc/secagg/config, readOnly: true }
+            {{- if not .directorySecret }}
             - { name: identity, mountPath: /etc/secagg/identity, readOnly: true }
             - { name: documents, mountPath: /etc/secagg/documents, readOnly: true }
+            {{- end }}
             {{- with .extraVolumeMounts }}
             {{- toYaml . | nindent 12 }}
             {{- end }}
       volumes:
+        {{- if .directorySecret }}
+        - { name: config, secret: { secretName: {{ .directorySecret }}, defaultMode: 0400 } }
+        {{- else }}
         - { name: config, configMap: { name: {{ $name }} } }
         - { name: identity, secret: { secretName: {{ .identity }}, defaultMode: 0400 } }
         - { name: documents, configMap: { name: {{ $.Values.documents }} } }
+        {{- end }}
         {{- with .extraVolumes }}
         {{- toYaml . | nindent 8 }}
         {{- end }}

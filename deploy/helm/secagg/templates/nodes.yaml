@@ -3,6 +3,15 @@
 {{- if and $node.shared (not (and (kindIs "map" $node.shared) $node.shared.tokenSecret)) }}
 {{- fail "nodes[].shared.tokenSecret is required: set it to the name of a Secret with the key `token`" }}
 {{- end }}
+{{- if $node.identity }}
+{{- if $node.joinArgs }}{{ fail "nodes[].joinArgs does not apply to a node with an identity Secret: use nodes[].env" }}{{ end }}
+{{- else if or $node.standalone $node.cluster (not $.Values.node.invitationsSecret) }}
+{{- fail "nodes[].identity is required, unless node.invitationsSecret is set and the node has neither cluster nor standalone" }}
+{{- else if not $.Values.node.maxCostRatio }}
+{{- fail "node.maxCostRatio cannot be null for an invited node, because `secagg join` writes a ceiling: set a high ratio instead" }}
+{{- else if hasKey ($node.env | default dict) "SECAGG_CONFIG" }}
+{{- fail "an invited node cannot use SECAGG_CONFIG, because `secagg join` writes its configuration: set each variable in nodes[].env" }}
+{{- end }}
 ---
 apiVersion: apps/v1
 kind: StatefulSet
@@ -36,8 +45,14 @@ spec:
         - {{- include "secagg.node" (dict "root" $ "node" $node) | nindent 10 }}
       {{- end }}
       volumes:
+        {{- if $node.identity }}
         - { name: identity, secret: { secretName: {{ $node.identity }}, defaultMode: 0400 } }
-        {{- if not $node.standalone }}
+        {{- else }}
+        # The Secret is optional, because a node that has joined starts without it.
+        - name: secagg-invitations
+          secret: { secretName: {{ $.Values.node.invitationsSecret }}, defaultMode: 0400, optional: true }
+        {{- end }}
+        {{- if and $node.identity (not $node.standalone) }}
         - { name: documents, configMap: { name: {{ $.Values.documents }} } }
         {{- end }}
         {{- with $node.shared }}

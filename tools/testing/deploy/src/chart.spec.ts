@@ -1,7 +1,7 @@
 /** Renders the Helm chart and checks that every object matches the Kubernetes API, without unknown fields. */
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { chart, helm, renderChart, type Resource, sharedValues, values } from './chart';
+import { chart, helm, listPods, maintainerValues, renderChart, type Resource, sharedValues, values } from './chart';
 import { run, workspace, readDeployYaml } from './files';
 
 const getModelModule = ({ apiVersion }: Resource): string =>
@@ -33,7 +33,7 @@ function typeCheck(resources: readonly Resource[]): string {
   });
 
   it('renders valid Kubernetes and Prometheus Operator objects', async () => {
-    const resources = [...renderChart(...values), ...renderChart(...sharedValues)];
+    const resources = [values, sharedValues, maintainerValues].flatMap((args) => renderChart(...args));
     const kinds = new Set(resources.map(({ kind }) => kind));
     for (const kind of [
       'Deployment',
@@ -91,6 +91,25 @@ function typeCheck(resources: readonly Resource[]): string {
       },
     ]);
   });
+
+  it('lets the platform choose the user of every pod', () => {
+    const pods = [values, sharedValues, maintainerValues].flatMap((args) =>
+      listPods(renderChart(...args, '--set', 'platformUser=true')),
+    );
+    expect(pods).toMatchObject(Array.from({ length: 8 }, () => ({ securityContext: { runAsNonRoot: true } })));
+    expect(JSON.stringify(pods)).not.toContain('10001');
+  });
+
+  it.each([
+    ['maintainer.enabled=true', 'apart from the coordinator'],
+    ['coordinator.config.logLevel=debug', 'edit coordinator.json'],
+    ['node.invitationsSecret=', 'identity is required'],
+    ['node.maxCostRatio=null', 'writes a ceiling'],
+    ['nodes[0].env.SECAGG_CONFIG=/own.json', 'cannot use SECAGG_CONFIG'],
+    ['nodes[0].identity=keys,nodes[0].joinArgs={--several-senders}', 'joinArgs does not apply'],
+  ])('rejects the example with %s', (choice, message) =>
+    expect(() => renderChart(...values, '--set', choice)).toThrow(message),
+  );
 
   it('includes the alerts from deploy/prometheus', () => {
     const rule = renderChart(...values).find(({ kind }) => kind === 'PrometheusRule');

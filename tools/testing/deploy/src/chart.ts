@@ -1,5 +1,6 @@
 /** Renders the Helm chart with the real `helm` command. */
 import { execFileSync } from 'node:child_process';
+import { join } from 'node:path';
 import { parseAllDocuments } from 'yaml';
 import { deployPath, findExecutable } from './files';
 
@@ -18,24 +19,51 @@ export const chart = deployPath('helm/secagg');
 export const values = ['-f', deployPath('helm/example.yaml'), '--set', 'monitoring.enabled=true'];
 /** Helm arguments for two proxy replicas that share a node. */
 export const sharedValues = ['-f', deployPath('helm/shared-node.yaml')];
+export const maintainerValues = ['-f', deployPath('helm/maintainer.yaml')];
+export const releasedValues = ['-f', join(__dirname, 'released-values.yaml')];
 
 export function renderChart(...args: string[]): Resource[] {
   const text = execFileSync(helm as string, ['template', 'fleet', chart, ...args], { encoding: 'utf8', stdio: 'pipe' });
   return parseAllDocuments(text).flatMap((document) => (document.toJSON() as Resource | null) ?? []);
 }
 
+export interface Variable {
+  readonly name: string;
+  readonly value?: string;
+  readonly valueFrom?: {
+    readonly secretKeyRef?: { readonly name: string; readonly key: string };
+    readonly fieldRef?: { readonly fieldPath: string };
+  };
+}
+
 export interface Container {
   readonly name: string;
-  readonly env: readonly { readonly name: string; readonly value?: string }[];
-  readonly volumeMounts: readonly object[];
+  readonly image: string;
+  readonly command?: readonly string[];
+  readonly args?: readonly string[];
+  readonly workingDir?: string;
+  readonly env?: readonly Variable[];
+  readonly volumeMounts: readonly { readonly name: string; readonly mountPath: string }[];
 }
+
+export interface Pod {
+  readonly securityContext: object;
+  readonly initContainers?: readonly Container[];
+  readonly containers: readonly Container[];
+  readonly volumes: readonly {
+    readonly name: string;
+    readonly secret?: { readonly secretName: string; readonly optional?: boolean };
+  }[];
+}
+
+export const listPods = (resources: readonly Resource[]): Pod[] =>
+  resources.flatMap(({ spec = {} }) => (spec as { template?: { spec: Pod } }).template?.spec ?? []);
 
 /** Returns the containers and sidecars with this name in all workloads. */
 export const findContainers = (resources: readonly Resource[], wanted: string): Container[] =>
-  resources.flatMap(({ spec = {} }) => {
-    const pod = (spec as { template?: { spec: Record<string, Container[] | undefined> } }).template?.spec;
-    return [...(pod?.initContainers ?? []), ...(pod?.containers ?? [])].filter(({ name }) => name === wanted);
-  });
+  listPods(resources)
+    .flatMap(({ initContainers = [], containers }) => [...initContainers, ...containers])
+    .filter(({ name }) => name === wanted);
 
-export const getEnvironment = ({ env }: Container): Record<string, string> =>
+export const getEnvironment = ({ env = [] }: Container): Record<string, string> =>
   Object.fromEntries(env.map(({ name, value = '' }) => [name, value]));

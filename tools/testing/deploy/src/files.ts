@@ -6,6 +6,9 @@ import { join } from 'node:path';
 import { parse } from 'yaml';
 
 export const workspace = join(__dirname, '../../../..');
+export const CLI = join(workspace, 'dist/tools/cli/main.js');
+/** Defines the `secagg` command in a shell script. */
+export const CLI_FUNCTION = `secagg() { "${process.execPath}" "${CLI}" "$@"; }`;
 export const deployPath = (...names: string[]): string => join(workspace, 'deploy', ...names);
 export const readDeployText = (...names: string[]): string => readFileSync(deployPath(...names), 'utf8');
 export const readDeployYaml = (...names: string[]): unknown => parse(readDeployText(...names), { merge: true });

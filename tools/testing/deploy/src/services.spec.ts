@@ -15,7 +15,7 @@ const systemd = findExecutable('systemd-analyze');
 /** On a scale of 0 to 10. A lower score is impractical for a service that needs the network and V8's JIT compiler. */
 const MAX_EXPOSURE = 1.5;
 
-(systemd === undefined ? describe.skip : describe).each(['coordinator', 'router-node'])(
+(systemd === undefined ? describe.skip : describe).each(['coordinator', 'router-node', 'join', 'maintainer'])(
   'the systemd unit for the %s',
   (name) => {
     const text = readDeployText(`systemd/secagg-${name}.service`);
@@ -36,12 +36,12 @@ const MAX_EXPOSURE = 1.5;
       const { output } = run(systemd as string, ['security', '--offline=true', '--no-pager', unit]);
       expect(Number(/exposure level for \S+: ([\d.]+)/.exec(output)?.[1])).toBeLessThanOrEqual(MAX_EXPOSURE);
     });
-
-    it('does not restart after errors that need an operator', () => {
-      expect(text).toContain('\nRestartPreventExitStatus=64 65 77 78\n');
-    });
   },
 );
+
+it.each(['coordinator', 'router-node'])('does not restart the %s after errors that need an operator', (name) => {
+  expect(readDeployText(`systemd/secagg-${name}.service`)).toContain('\nRestartPreventExitStatus=64 65 77 78\n');
+});
 
 const nginx = findExecutable('nginx');
 const openssl = findExecutable('openssl');

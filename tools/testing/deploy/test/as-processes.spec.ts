@@ -11,13 +11,13 @@ import { createClusterHash } from '@secagg/schema';
 import { TrialFleetDirectory } from '@secagg/sandbox/fleet';
 import { freePort } from '@secagg/sandbox/ports';
 import { ServiceProcess } from '@secagg/sandbox/processes';
-import { helm, renderChart, values } from '../src/chart';
+import { helm, releasedValues, renderChart } from '../src/chart';
 import { run, readDeployText, readSystemdNodeConfig, workspace } from '../src/files';
 import { getImageEnvironment, type ServiceImage } from '../src/image-environment';
 
 const NODES = ['router-0', 'router-1', 'router-2', 'router-3'];
 const units = (epsilon: number): number => rhoToBudgetUnits(epsilonToRho(epsilon, 1e-6));
-/** The cluster used in deploy/helm/example.yaml. */
+/** The cluster used in src/released-values.yaml. */
 const cluster = createClusterHash('trial', 'trial');
 let fleet: TrialFleetDirectory;
 
@@ -100,9 +100,9 @@ interface Container {
   readonly env: readonly { readonly name: string; readonly value?: string }[];
 }
 
-(helm === undefined ? describe.skip : describe)('with the settings from the Helm chart', () => {
+(helm === undefined ? describe.skip : describe)('with the Helm values of an earlier release', () => {
   it('passes the configuration check of both services', () => {
-    const resources = renderChart(...values);
+    const resources = renderChart(...releasedValues);
     const containers = resources.flatMap(({ kind, metadata: { name }, spec }) =>
       kind === 'Deployment' || (kind === 'StatefulSet' && name === 'fleet-router-1')
         ? (spec as { template: { spec: { containers: Container[] } } }).template.spec.containers

@@ -46,19 +46,27 @@ jest.setTimeout(1_500_000);
     );
   });
 
+  it('lets a user that the platform chooses write to the data directory', async () => {
+    const { container } = await buildah.createContainer('secagg/secagg');
+    const command = ['node', '/app/main.js', 'litellm', 'init', '/var/lib/secagg'];
+    expect(
+      await buildah.run('run', '--isolation', 'chroot', '--user', '54321:0', container, '--', ...command),
+    ).toContain('Wrote');
+  });
+
   describe('in the Compose fleet', () => {
     let project: ComposeProject;
     let coordinator: ServiceProcess;
     beforeAll(async () => {
       project = new ComposeProject(buildah);
-      await project.create(['fleet', ...NODES, 'traffic', 'coordinator']);
+      await project.create(['fleet', 'maintainer', ...NODES, 'traffic', 'coordinator']);
       // Start the services in the order of `depends_on`.
       const fleet = project.start('fleet');
       if ((await fleet.ended).code !== 0) throw new Error(`the fleet service failed:\n${fleet.lastWords()}`);
+      coordinator = project.start('coordinator');
       await Promise.all(NODES.map((name) => project.start(name).port));
       project.start('traffic');
-      coordinator = project.start('coordinator');
-      await coordinator.port;
+      project.start('maintainer');
     });
     afterAll(() => project.remove());
 
@@ -67,7 +75,7 @@ jest.setTimeout(1_500_000);
     });
 
     it('lets a service write only to its data directory', async () => {
-      const script = 'id -u; find / /var/lib/secagg /fleet -xdev -type d -writable -prune 2>/dev/null | sort -u';
+      const script = 'id -u; find / /var/lib/secagg /etc/secagg -xdev -type d -writable -prune 2>/dev/null | sort -u';
       expect((await project.exec('router-0', 'sh', '-c', script)).split('\n')).toEqual(['10001', '/var/lib/secagg']);
     });
 

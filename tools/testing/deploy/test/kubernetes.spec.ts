@@ -1,20 +1,15 @@
 /**
  * Runs the commands in docs/reference/deploy.md, "On Kubernetes", unchanged against a real Kubernetes control plane.
  */
-import { execFileSync } from 'node:child_process';
-import { cpSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { cpSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { eventually } from '@secagg/sandbox/wait';
-import { readCodeBlock, workspace } from '../src/files';
+import { CLI_FUNCTION, readCodeBlock, workspace } from '../src/files';
 import { canStartKubernetes, Kubernetes } from './support/kubernetes';
 
-const commands = readFileSync(join(workspace, 'docs/reference/deploy.md'), 'utf8')
-  .split('\n## On Kubernetes\n')[1]
-  .split('\n## ')[0]
-  .split('\n')
-  .filter((line) => line.startsWith('    '))
-  .map((line) => line.trim());
+const readCommands = (heading: string): string =>
+  `${CLI_FUNCTION}\n${readCodeBlock('reference/deploy.md', heading, 'sh')}`;
 
 /** The expected number of pods, by name prefix. */
 const PODS = {
@@ -32,11 +27,6 @@ const PODS = {
   beforeAll(async () => {
     directory = mkdtempSync(join(tmpdir(), 'secagg-kubernetes-'));
     cpSync(join(workspace, 'deploy'), join(directory, 'deploy'), { recursive: true, dereference: true });
-    const cli = `${process.execPath} ${join(workspace, 'dist/tools/cli/main.js')}`;
-    execFileSync(join(directory, 'deploy/compose/fleet.sh'), ['fleet'], {
-      cwd: directory,
-      env: { ...process.env, SECAGG: cli },
-    });
     kubernetes = await Kubernetes.start(directory);
     // Enforce the strictest Pod Security Standard, so that a non-compliant workload gets no pods.
     kubernetes.sh('kubectl label namespace default pod-security.kubernetes.io/enforce=restricted');
@@ -50,16 +40,38 @@ const PODS = {
   const count = (start: string) => pods().filter((name) => name.startsWith(start)).length;
 
   it('installs with the documented commands and creates all pods', async () => {
-    expect(commands.length).toBeGreaterThan(3);
-    kubernetes.sh(commands.join('\n'));
+    kubernetes.sh(readCommands('On Kubernetes'));
     for (const [start, wanted] of Object.entries(PODS))
       await eventually(`${wanted} of ${start}`, () => count(start) === wanted);
   });
 
   it('creates one shared node and two proxies with the documented commands', async () => {
-    const cli = `secagg() { ${process.execPath} ${join(workspace, 'dist/tools/cli/main.js')} "$@"; }`;
-    kubernetes.sh(`${cli}\n${readCodeBlock('reference/deploy.md', 'With Helm', 'sh')}`);
+    kubernetes.sh(readCommands('With Helm'));
     await eventually('the pods', () => count('shared-router-0-0') === 1 && count('shared-router-0-gateway-') === 2);
+  });
+
+  it('creates the maintainer in its own namespace', async () => {
+    kubernetes.sh(readCommands('The maintainer'));
+    await eventually('its pod', () =>
+      kubernetes.sh('kubectl get pods -n secagg-authority').includes('authority-maintainer-0'),
+    );
+    const archive = "kubectl get secret secagg-fleet -n secagg-authority -o 'jsonpath={.data.fleet\\.tgz}'";
+    expect(kubernetes.sh(`${archive} | base64 -d | tar -tz`)).toContain('./authority.key');
+  });
+
+  it('attaches a node to an existing Deployment', async () => {
+    kubernetes.sh(`kubectl create deployment web --image=example\n${readCommands('An existing Deployment')}`);
+    await eventually('the node', () => count('secagg-web-0') === 1);
+    expect(kubernetes.sh('kubectl set env deployment/web --list --resolve')).toMatch(
+      /^ROUTER_NODE_TOKEN=[0-9a-f]{64}\nROUTER_NODE_URL=/m,
+    );
+  });
+
+  it('adds a sidecar to an existing StatefulSet', async () => {
+    kubernetes.sh(`kubectl create -f "${join(__dirname, 'support/existing-statefulset.yaml')}"`);
+    kubernetes.sh(`${readCommands('An existing StatefulSet')}\nkubectl scale statefulset gateway --replicas=1`);
+    await eventually('the pod', () => count('gateway-0') === 1);
+    expect(kubernetes.sh("kubectl get pod gateway-0 -o 'jsonpath={.spec.initContainers[*].name}'")).toBe('router-node');
   });
 
   it('passes strict server-side field validation', () => {
@@ -73,7 +85,7 @@ const PODS = {
   });
 
   it('applies a Helm upgrade', async () => {
-    const upgrade = commands.at(-1)?.replace('helm install', 'helm upgrade');
+    const upgrade = readCommands('On Kubernetes').trim().split('\n').at(-1)?.replace('helm install', 'helm upgrade');
     kubernetes.sh(`${upgrade} --set coordinator.replicas=3 --set image.tag=0.2.0`);
     await eventually('a third coordinator', () => count('fleet-coordinator-') >= 3);
   });

@@ -6,6 +6,7 @@ import { cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:f
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { freePort } from '@secagg/sandbox/ports';
+import { createClusterHash } from '@secagg/schema';
 import { findExecutable, workspace } from '../src/files';
 
 jest.setTimeout(600_000);
@@ -13,7 +14,7 @@ jest.setTimeout(600_000);
 /** The ports in the documentation. The test replaces them because they may be in use. */
 const PORTS = ['8400', '8500', '8501', '8502', '8503', '9090', '9400', '9500', '9501', '9502', '9503'];
 const page = readFileSync(join(workspace, 'docs/guide/deploy-and-monitor.md'), 'utf8');
-const [[start], checks, [renew]] = page
+const [[start], checks] = page
   .split('## A monitored fleet of four on one machine\n')[1]
   .split('\n## ')[0]
   .split('```sh\n')
@@ -32,30 +33,15 @@ const [[start], checks, [renew]] = page
     writeFileSync(join(directory, 'secagg'), cli, { mode: 0o755 });
     const change = (path: string, changed: (text: string) => string) =>
       writeFileSync(join(directory, path), changed(readFileSync(join(directory, path), 'utf8')));
-    change('deploy/one-machine.sh', remapPorts);
+    // Give a loaded machine more time to contribute.
+    change('deploy/one-machine.sh', (text) => remapPorts(text.replace('prepare_ms=6000', 'prepare_ms=12000')));
     change('deploy/prometheus/prometheus.yml', (text) => remapPorts(text.replace(/_interval: 30s/g, '_interval: 1s')));
-    // Give a loaded machine more time to contribute. Rounds are more frequent, but spend the same budget per day.
-    change('deploy/compose/coordinator.json', (text) =>
-      text
-        .replace('6000,', '12000,')
-        .replace('60000,', '40000,')
-        .replace('120000,', '60000,')
-        .replace('0.034', '0.024'),
-    );
     const [result, query, status, end] = checks.map(remapPorts);
-    const { clusters } = JSON.parse(readFileSync(join(directory, 'deploy/compose/coordinator.json'), 'utf8')) as {
-      clusters: [{ cluster: string }];
-    };
-    const doctor = [
-      `SECAGG_ID=router-0 SECAGG_CLUSTER=${clusters[0].cluster}`,
-      remapPorts('SECAGG_COORDINATOR_URL=http://127.0.0.1:8400 SECAGG_PORT=8500'),
-      'SECAGG_AUTHORITY_KEY_FILE=fleet/authority.pub SECAGG_IDENTITY_KEY_FILE=fleet/parties/router-0/identity.key',
-      'secagg doctor --json',
-    ].join(' ');
+    const doctor = 'SECAGG_CONFIG=data/router-0/router-node.json secagg doctor --json';
     const script = [
       start,
       // Poll with curl first, because starting the CLI repeatedly would take CPU time from the nodes.
-      `until curl -sf ${remapPorts('http://127.0.0.1:8400')}/v1/clusters/${clusters[0].cluster}/rounds/latest | grep -q published; do sleep 1; done`,
+      `until curl -sf ${remapPorts('http://127.0.0.1:8400')}/v1/clusters/${createClusterHash('trial', 'trial')}/rounds/latest | grep -q published; do sleep 1; done`,
       `until ${result} > result.json 2> result.log; do sleep 1; done`,
       `until ${query} > query.json && grep -q published query.json; do sleep 1; done`,
       `${status} > status.txt`,
@@ -64,7 +50,6 @@ const [[start], checks, [renew]] = page
         `node -p 'JSON.stringify({ token: require("./fleet/login.json").token })' | curl -s -H 'content-type: application/json' -d @- http://127.0.0.1:8400/v1/session > session.json`,
       ),
       `${doctor} > doctor.json`,
-      `${remapPorts(renew)} > renewed.json`,
       end,
       'wait',
     ];
@@ -91,9 +76,7 @@ const [[start], checks, [renew]] = page
     expect((JSON.parse(readOutput('doctor.json')) as { findings: unknown[] }).findings).toContainEqual(
       expect.objectContaining({ check: 'schedule', state: 'ok' }),
     );
-    expect(JSON.parse(readOutput('renewed.json'))).toMatchObject({
-      published: { [remapPorts('http://127.0.0.1:8400')]: 'taken' },
-    });
+    expect(readOutput('maintainer.log')).toContain('approved router-3');
   } finally {
     rmSync(directory, { recursive: true, force: true });
   }

@@ -1,4 +1,4 @@
-/** Checks that every recipe gives a node the settings of `secagg start`, and runs the nodes that replicas share. */
+/** Checks that recipes without `join` use the settings of `secagg start`, and runs the nodes that replicas share. */
 import { execFileSync } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
@@ -6,14 +6,13 @@ import { get } from 'node:http';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { ServiceProcess } from '@secagg/sandbox/processes';
-import { findContainers, getEnvironment, helm, renderChart, sharedValues, values } from '../src/chart';
-import { compose, sharedCompose } from '../src/compose';
-import { deployPath, readCodeBlock, readDeployText, readSystemdNodeConfig, workspace } from '../src/files';
+import { findContainers, getEnvironment, helm, releasedValues, renderChart, sharedValues, values } from '../src/chart';
+import { sharedCompose } from '../src/compose';
+import { CLI, deployPath, readCodeBlock, readSystemdNodeConfig, workspace } from '../src/files';
 import { getImageEnvironment } from '../src/image-environment';
 
 type Environment = Readonly<Record<string, string>>;
 
-const CLI = join(workspace, 'dist/tools/cli/main.js');
 const TOKEN = 'the-token-of-all-replicas';
 /** The settings that each recipe chooses for itself. */
 const OWN_SETTINGS = /^(id|standalone|port|dataDir|\w+File)$/;
@@ -75,16 +74,10 @@ afterAll(async () => {
 describe('the settings of secagg start', () => {
   it('include a ceiling and a veto', () => expect(settings).toMatchObject({ maxCostRatio: 2, fleetAdvice: 'verify' }));
 
-  it.each([0, 1, 2, 3])('apply to router-%d of the Compose trial', (index) =>
-    expect(compose.services[`router-${index}`].environment).toMatchObject(variables),
-  );
-
   it('apply under systemd', () => expect(readSystemdNodeConfig()).toMatchObject(settings));
 
-  it.each([
-    ['one-machine.sh', readDeployText('one-machine.sh')],
-    ['fleet.md', readCodeBlock('reference/fleet.md', 'The nodes', 'sh')],
-  ])('apply in %s', (_, script) => {
+  it('apply in fleet.md', () => {
+    const script = readCodeBlock('reference/fleet.md', 'The nodes', 'sh');
     const words = /^.*secagg router-node/m.exec(script.replaceAll('\\\n', ' '))?.[0].split(' ') ?? [];
     expect(Object.fromEntries(words.map((word) => word.split('=')))).toMatchObject(variables);
   });
@@ -126,7 +119,7 @@ describe('the shared node in Compose', () => {
     ['nodes[0].env.SECAGG_CONFIG=/etc/own.json', []],
     ['node.maxCostRatio=null', ['']],
   ])("respects the operator's choice of %s", (choice, expected) => {
-    const [{ env }] = findNodes(...values, '--set', choice);
+    const [{ env = [] }] = findNodes(...releasedValues, '--set', choice);
     expect(env.filter(({ name }) => name === 'SECAGG_MAX_COST_RATIO').map(({ value }) => value)).toEqual(expected);
   });
 

@@ -1,0 +1,3 @@
+# Values for the maintainer's own release. See docs/reference/deploy.md, "The maintainer".
+coordinator: { enabled: false }
+maintainer: { enabled: true }

@@ -1,0 +1,37 @@
+# Adds a node to every pod of an existing StatefulSet. See docs/reference/deploy.md, "An existing StatefulSet".
+spec:
+  template:
+    spec:
+      # Remove this if your pods already have an fsGroup, or if the platform assigns one.
+      securityContext: { fsGroup: 10001 }
+      initContainers:
+        - name: router-node
+          image: secagg/router-node:0.5.0
+          # Makes this a native sidecar, which starts before the other containers and stops after them.
+          restartPolicy: Always
+          # Kubernetes can make a volume's files group-writable when it mounts them, and the node rejects such keys.
+          command: [sh, -c, 'chmod -fR go= /var/lib/secagg/node; exec node /app/dist/tools/cli/main.js "$@"', secagg]
+          args:
+            - join
+            - http://fleet-coordinator:8400
+            - '@/etc/secagg/invitations/invitations.txt'
+            - --dir
+            - /var/lib/secagg/node
+            - --start
+          env:
+            - { name: SECAGG_ID, valueFrom: { fieldRef: { fieldPath: metadata.name } } }
+            - { name: SECAGG_HOST, value: 127.0.0.1 }
+            - { name: SECAGG_DATA_DIR, value: /var/lib/secagg/node/data }
+          resources: { requests: { cpu: 100m, memory: 256Mi }, limits: { memory: 1Gi } }
+          securityContext:
+            runAsNonRoot: true
+            readOnlyRootFilesystem: true
+            allowPrivilegeEscalation: false
+            capabilities: { drop: [ALL] }
+            seccompProfile: { type: RuntimeDefault }
+          volumeMounts:
+            - { name: secagg-invitations, mountPath: /etc/secagg/invitations, readOnly: true }
+            # Replace `data` with the name of one of your volumeClaimTemplates.
+            - { name: data, mountPath: /var/lib/secagg, subPath: secagg }
+      volumes:
+        - { name: secagg-invitations, secret: { secretName: secagg-invitations, optional: true } }

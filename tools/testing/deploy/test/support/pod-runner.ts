@@ -1,0 +1,80 @@
+/** Runs a pod's Secagg container as a process, with its own command, variables and Secrets. Paths and ports change. */
+import { mkdirSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import { dirname, join } from 'node:path';
+import { ServiceProcess } from '@secagg/sandbox/processes';
+import { type Container, type Pod } from '../../src/chart';
+import { workspace } from '../../src/files';
+import { getImageEnvironment, type ServiceImage } from '../../src/image-environment';
+
+export class PodRunner {
+  readonly secrets = new Map<string, Readonly<Record<string, string | Buffer>>>();
+  private readonly processes: ServiceProcess[] = [];
+
+  constructor(
+    private readonly directory: string,
+    private readonly coordinatorPort: number,
+  ) {}
+
+  /** Replaces the name of the coordinator's Service with its local address. */
+  resolveService(text: string): string {
+    return text.replace(/fleet-coordinator(\.default)?:8400/, `127.0.0.1:${this.coordinatorPort}`);
+  }
+
+  /** Starts a pod. A later pod with the same name finds the same data volume. */
+  start(name: string, pod: Pod): ServiceProcess {
+    const [container] = pod.initContainers ?? pod.containers;
+    const image = container.image.split(/[/:]/)[1] as ServiceImage | 'secagg';
+    const root = join(this.directory, name);
+    const relocate = (text: string): string =>
+      this.resolveService(text).replace(/\/(app|etc\/secagg|var\/lib\/secagg)\b/g, (path) => root + path);
+    for (const path of ['app', 'etc']) rmSync(join(root, path), { recursive: true, force: true });
+    mkdirSync(join(root, 'app'), { recursive: true });
+    symlinkSync(join(workspace, 'dist'), join(root, 'app/dist'));
+    symlinkSync(`dist/${image === 'secagg' ? 'tools/cli' : `apps/${image}`}/main.js`, join(root, 'app/main.js'));
+    this.mountVolumes(root, pod, container);
+    const variables = { ...(image !== 'secagg' && getImageEnvironment(image)), ...this.readVariables(name, container) };
+    const { command = ['node', 'main.js'], args = [], workingDir = '/app' } = container;
+    const started = new ServiceProcess({
+      name,
+      script: join(root, 'app/main.js'),
+      cwd: relocate(workingDir),
+      wrap: () => [...command, ...args].map(relocate),
+      environment: {
+        ...Object.fromEntries(Object.entries(variables).map(([key, value]) => [key, relocate(value)])),
+        PATH: `${dirname(process.execPath)}:${process.env.PATH}`,
+        SECAGG_PORT: String(image === 'coordinator' ? this.coordinatorPort : 0),
+        SECAGG_MONITOR_PORT: '',
+        // Give a loaded machine more time to contribute.
+        ...(image === 'router-node' && { SECAGG_PREPARE_MS: '12000' }),
+      },
+    });
+    this.processes.push(started);
+    return started;
+  }
+
+  async stopAll(): Promise<void> {
+    await Promise.all(this.processes.map((started) => started.stop()));
+  }
+
+  private mountVolumes(root: string, { volumes }: Pod, { volumeMounts }: Container): void {
+    for (const { name, mountPath } of volumeMounts) {
+      mkdirSync(join(root, mountPath), { recursive: true });
+      const secret = volumes.find((volume) => volume.name === name)?.secret;
+      if (!secret) continue;
+      const files = this.secrets.get(secret.secretName);
+      if (!files && !secret.optional) throw new Error(`the Secret ${secret.secretName} is missing`);
+      // With an fsGroup, Kubernetes lets the group read a Secret.
+      for (const [key, content] of Object.entries(files ?? {}))
+        writeFileSync(join(root, mountPath, key), content, { mode: 0o440 });
+    }
+  }
+
+  private readVariables(podName: string, { env = [] }: Container): Record<string, string> {
+    return Object.fromEntries(
+      env.map(({ name, value = '', valueFrom: { secretKeyRef, fieldRef } = {} }) => {
+        if (secretKeyRef) return [name, String(this.secrets.get(secretKeyRef.name)?.[secretKeyRef.key])];
+        return [name, fieldRef?.fieldPath === 'metadata.name' ? podName : value];
+      }),
+    );
+  }
+}
