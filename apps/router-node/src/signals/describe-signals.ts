@@ -58,7 +58,10 @@ function describeRouterErrors(records: SignalRecords, nowMs: number): Warning[] 
   if (rejected)
     warnings.push({
       code: 'signal_rejected',
-      detail: `the node rejected ${rejected.signals === 1 ? '1 signal' : `${rejected.signals} signals; the latest error`}: ${rejected.message}`,
+      detail:
+        rejected.signals === 1
+          ? `the node rejected a signal: ${rejected.message}`
+          : `the node rejected ${rejected.signals} signals; the latest error: ${rejected.message}`,
       action:
         "correct the signals or the node's settings, because rejected signals can bias the fleet's result; several " +
         'workers or replicas need secagg join --several-senders; this warning lasts a day',

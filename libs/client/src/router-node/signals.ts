@@ -18,7 +18,7 @@ export const signalStatusSchema = z.object({
 export type SignalStatus = z.infer<typeof signalStatusSchema>;
 
 export const signalReceiptSchema = signalStatusSchema.extend({
-  /** The number of requests that this call stored, which is 0 for a retry. The other fields cover all waiting signals. */
+  /** The number of requests that this call stored (0 for a retry). The other fields cover all waiting signals. */
   accepted: z.number().min(0),
 });
 /** Describes how the next round will count the signals that wait at a node. */
