@@ -1757,6 +1757,7 @@ def render_answer(events: list[Json], is_stream: bool) -> str | None:
 
 THINKING_START = re.compile(r"<(?:think|thinking|reasoning)>|\[THINK\]")
 THINKING_END = re.compile(r"</(?:think|thinking|reasoning)>|\[/THINK\]")
+OBJECT_START = re.compile(r'\s*(?:```(?:json)?\s*)?\{\s*"', re.IGNORECASE)
 SCORE_VALUE = re.compile(r"""\s*(["']?)(\d{1,9}(?:\.\d{1,20})?|\.\d{1,20})\1\s*(?:\}|,\s*["'}])""")
 
 
@@ -1791,7 +1792,9 @@ def parse_verdict(response: Json, field: str) -> float | None:
     text = as_object(_read_first_choice(response).get("message")).get("content")
     if not isinstance(text, str) or is_reply_truncated(response):
         return None
-    text = THINKING_END.split(text)[-1]
+    # A reply that starts with its verdict has no thinking, even if its reason mentions a tag.
+    if not OBJECT_START.match(text):
+        text = THINKING_END.split(text)[-1]
     if THINKING_START.match(text.lstrip()):
         return None
     scores = set()

@@ -1,5 +1,7 @@
 import json
 import random
+from pathlib import Path
+from string import Template
 
 import pytest
 
@@ -7,17 +9,13 @@ from secagg_hook.judge_prompt import build_judge_prompt
 from secagg_hook.judge_rendering import Turn
 from secagg_hook.judge_verdict import parse_verdict
 
-GOOD = '{"reason": "It is correct.", "score": 0.75}'
-VARIATIONS = [
-    GOOD,
-    f"```json\n{GOOD}\n```",
-    f'<think>\nPerhaps {{"score": 0}}.\n</think>\n\n{GOOD}',
-    f"Let me check.\n</think>\n\n{GOOD}",
-    f"The sum is right.\n\n```json\n{GOOD}\n```\nI hope this helps.",
-    r'{"reason": "The result \(\sqrt{4} = 2\) is right.", "score": 0.75}',
-    '{"reason": "It says "Hello".", "score": "0.75"}',
-    "{'Score': .75, 'reason': '正しい答えです。',}",
-]
+
+def read_replies(kind):
+    table = json.loads(Path(__file__).with_name("judge_replies.json").read_text(encoding="utf-8"))
+    return [Template(reply).substitute(field="score", Field="Score", value=0.75, other=0) for reply in table[kind]]
+
+
+VARIATIONS = [*read_replies("readable"), '{"score": "0.75"}', '{"score": .75}']
 
 
 def parse(text, field="score", finish_reason="stop"):
@@ -34,13 +32,14 @@ def test_rejects_an_invalid_or_ambiguous_score(value):
     assert parse(f'{{"score": {value}}}') is None
 
 
-@pytest.mark.parametrize("reply", [None, "", f"<think>{GOOD}", f"<think>{GOOD}</think>", '{"max_score": 1}'])
+@pytest.mark.parametrize("reply", [None, *read_replies("unreadable")])
 def test_rejects_a_reply_without_a_verdict(reply):
     assert parse(reply) is None
 
 
-def test_rejects_a_truncated_reply():
-    assert parse(GOOD, finish_reason="length") is None
+@pytest.mark.parametrize("reply", read_replies("truncated"))
+def test_rejects_a_truncated_reply(reply):
+    assert parse(reply, finish_reason="length") is None
 
 
 def test_never_takes_quoted_text_as_the_verdict():

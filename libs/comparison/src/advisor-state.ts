@@ -66,6 +66,7 @@ export function ageState(state: AdvisorState, nowMs: number): void {
   for (const contest of state.contests.values()) {
     scaleFields(contest.traffic, factor);
     contest.malformed *= factor;
+    contest.truncated *= factor;
     for (const tally of contest.tallies.values()) scaleFields(tally, factor);
     for (const counts of contest.evidence.values()) scaleCounts(counts, factor);
     scaleCounts(contest.servedBy, recentFactor);
@@ -92,10 +93,13 @@ export function restoreState(saved: string, judge: string): AdvisorState {
   // The calls that were in progress may have been billed in full.
   state.ledger.spentUsd += state.ledger.reservedUsd;
   state.ledger.reservedUsd = 0;
+  // Earlier releases stored fewer fields.
+  for (const [name, contest] of state.contests) state.contests.set(name, { ...createLiveContest(name), ...contest });
   for (const contest of state.judge === judge ? [] : state.contests.values()) {
     contest.tallies.clear();
     contest.evidence.clear();
     contest.malformed = 0;
+    contest.truncated = 0;
   }
   return { ...state, judge };
 }

@@ -13,6 +13,7 @@ import { Budget, type BudgetLimits, DAY_MS, type Purpose, WATCH_PART } from './b
 import { isWithinShare } from './caller-share';
 import {
   addComparison,
+  addVerdictProblem,
   checkJudge,
   type Comparison,
   getBilledRatio,
@@ -20,6 +21,7 @@ import {
   type Rules,
   type Traffic,
   updateRecommendation,
+  type VerdictProblem,
 } from './contest';
 import { addCount, findBest, sumBy } from './counts';
 import { NOTICE_DAYS, planNotice } from './notice';
@@ -185,8 +187,8 @@ export class Advisor {
     this.recommend(contest);
   }
 
-  addMalformedVerdict({ contest }: Test): void {
-    contest.malformed += 1;
+  addVerdictProblem({ contest }: Test, problem: VerdictProblem): void {
+    addVerdictProblem(contest, problem);
     this.recommend(contest);
   }
 

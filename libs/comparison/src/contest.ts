@@ -29,6 +29,8 @@ export const DEFAULT_RULES = { goal: 'cost', tolerance: 0, maxContradictions: 0.
 export const MAX_TOLERANCE = 0.5;
 /** A judge is unusable if it has this many malformed verdicts, and they affect a third of its comparisons. */
 const MIN_MALFORMED = 10;
+/** The judge is checked after every comparison, so a smaller margin would eventually reject a good judge by chance. */
+const REJECTION_ERRORS = 3;
 
 export interface Traffic {
   requests: number;
@@ -44,6 +46,8 @@ export interface Contest {
   readonly tallies: Map<string, Tally>;
   /** The comparisons that had no result because the judge's response was not a verdict. */
   malformed: number;
+  /** The part of `malformed` in which the judge reached its output limit. */
+  truncated: number;
   recommended?: string | undefined;
 }
 
@@ -65,6 +69,7 @@ export const createContest = (baseline: string): Contest => ({
   traffic: { requests: 0, usd: 0, inputTokens: 0, outputTokens: 0 },
   tallies: new Map(),
   malformed: 0,
+  truncated: 0,
 });
 
 export function addComparison({ tallies }: Contest, challenger: string, comparison: Comparison): void {
@@ -78,6 +83,16 @@ export function addComparison({ tallies }: Contest, challenger: string, comparis
   tally.judgeUsd += comparison.judgeUsd;
 }
 
+export type VerdictProblem = 'malformed_verdict' | 'truncated_verdict';
+
+export const isVerdictProblem = (problem: string): problem is VerdictProblem =>
+  problem === 'malformed_verdict' || problem === 'truncated_verdict';
+
+export function addVerdictProblem(contest: Contest, problem: VerdictProblem): void {
+  contest.malformed += 1;
+  if (problem === 'truncated_verdict') contest.truncated += 1;
+}
+
 export const countJudged = ({ tallies }: Contest): number =>
   sumBy(tallies.values(), (tally) => countComparisons(tally) - tally.failure);
 
@@ -89,7 +104,10 @@ export function checkJudge(contest: Contest, { maxContradictions }: Rules): Judg
   if (malformed >= MIN_MALFORMED && 2 * malformed >= countJudged(contest)) return conclude('malformed');
   if (maxContradictions >= 1) return conclude('passed');
   if (decisive < PRIOR_COMPARISONS) return conclude('unchecked');
-  return conclude(contradictions <= maxContradictions * decisive ? 'passed' : 'inconsistent');
+  const excess = contradictions - maxContradictions * decisive;
+  if (excess <= 0) return conclude('passed');
+  const error = Math.sqrt(decisive * maxContradictions * (1 - maxContradictions));
+  return conclude(excess > REJECTION_ERRORS * error ? 'inconsistent' : 'unchecked');
 }
 
 export const isJudgeRejected = ({ state }: Pick<JudgeCheck, 'state'>): boolean =>

@@ -29,6 +29,16 @@ export const describeSpending = (report: Recommendations): string =>
   `Tests have cost ${formatDollars(report.spent_usd)}. The budget so far is ${formatDollars(report.allowed_usd)}, ` +
   `and the cap is ${formatDollars(report.max_usd)}.`;
 
-export const describeJudge = ({ model, contradictions, decisive, malformed }: Recommendation['judge']): string =>
+export const describeJudge = ({
+  model,
+  contradictions,
+  decisive,
+  malformed,
+  truncated,
+}: Recommendation['judge']): string =>
   `The judge ${model} contradicted itself in ${contradictions} of ${decisive} decisive comparisons` +
-  (malformed > 0 ? `, and ${malformed} of its verdicts could not be read.` : '.');
+  (malformed > 0 ? `, and ${malformed} of its verdicts could not be read.` : '.') +
+  (truncated > 0 ? ` The output limit cut off ${truncated} of those.` : '');
+
+export const isMostlyTruncated = ({ malformed, truncated }: Recommendation['judge']): boolean =>
+  2 * truncated > malformed;

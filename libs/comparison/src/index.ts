@@ -12,18 +12,28 @@ export {
 } from './chat';
 export {
   addComparison,
+  addVerdictProblem,
   checkJudge,
   type Contest,
   createContest,
   DEFAULT_RULES,
   GOALS,
   isJudgeRejected,
+  isVerdictProblem,
   MAX_TOLERANCE,
   type Rules,
   updateRecommendation,
 } from './contest';
 export { findBest, sumBy } from './counts';
-export { CAVEATS, describeJudge, describeSpending, formatCost, formatDollars, formatLead } from './format';
+export {
+  CAVEATS,
+  describeJudge,
+  describeSpending,
+  formatCost,
+  formatDollars,
+  formatLead,
+  isMostlyTruncated,
+} from './format';
 export { combineVerdicts, type Preference } from './judge';
 export {
   ALL_TRAFFIC,

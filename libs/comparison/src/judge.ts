@@ -1,12 +1,6 @@
-/** Builds the judge's prompt, and reads its verdicts. */
-import { z } from 'zod';
+/** Builds the judge's prompt, and combines its verdicts. */
 import { type ChatRequest, formatRequest } from './chat';
 import { type Outcome } from './tally';
-
-export interface Verdict {
-  readonly winner: 'A' | 'B' | 'tie';
-  readonly reason: string;
-}
 
 /** A verdict in terms of the two models. */
 export type Preference = 'challenger' | 'baseline' | 'tie';
@@ -34,38 +28,6 @@ export function buildJudgeRequest(request: ChatRequest, a: string, b: string, no
     response_format: { type: 'json_object' },
     max_tokens: MAX_VERDICT_TOKENS,
   };
-}
-
-const WINNERS = { a: 'A', b: 'B', tie: 'tie' } as const;
-const verdictSchema = z.object({
-  winner: z
-    .string()
-    .trim()
-    .toLowerCase()
-    .pipe(z.enum(['a', 'b', 'tie'])),
-  reason: z.string().catch(''),
-});
-
-/**
- * Returns undefined unless the response contains exactly one verdict. Text around the verdict is accepted only if the
- * judged material does not mention a winner, because the judge could otherwise be quoting that material.
- * @param material the conversation and both answers
- */
-export function parseVerdict(response: string, material: readonly string[]): Verdict | undefined {
-  const text = response.trim();
-  const suspects = material.filter((part) => /winner/i.test(part));
-  const json =
-    suspects.length > 0
-      ? text.replace(/^```(?:json)?|```$/gi, '').trim()
-      : text.slice(text.indexOf('{'), text.lastIndexOf('}') + 1);
-  if (material.includes(text) || material.includes(json) || json.match(/"winner"\s*:/g)?.length !== 1) return undefined;
-  try {
-    const { winner, reason } = verdictSchema.parse(JSON.parse(json));
-    const isCopied = reason !== '' && suspects.some((part) => part.includes(JSON.stringify(reason)));
-    return isCopied ? undefined : { winner: WINNERS[winner], reason };
-  } catch {
-    return undefined;
-  }
 }
 
 /** @param second the verdict in the opposite order, which is requested unless the first verdict is a tie */

@@ -30,6 +30,7 @@ const recommendationSchema = z.object({
     decisive: count.describe('Comparisons in which neither verdict was a tie'),
     contradictions: count,
     malformed: count,
+    truncated: count.default(0).describe('The malformed verdicts that the output limit cut off'),
   }),
 });
 

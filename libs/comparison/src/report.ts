@@ -1,6 +1,6 @@
 /** Turns a contest into one of three answers: switch, keep the model, or wait for more evidence. */
 import { checkJudge, type Contest, countJudged, getBilledRatio, isJudgeRejected, type Rules } from './contest';
-import { describeJudge, formatCost, formatLead, formatShare } from './format';
+import { describeJudge, formatCost, formatLead, formatShare, isMostlyTruncated } from './format';
 import { type Prices } from './prices';
 import { type Recommendation, type TestedModel } from './report-schema';
 import { CALL_PROBLEMS } from './run-comparison';
@@ -33,6 +33,7 @@ export function reportContest(contest: Contest, context: ReportContext): Recomme
     decisive: Math.floor(decisive),
     contradictions: Math.floor(contradictions),
     malformed: Math.round(contest.malformed),
+    truncated: Math.round(contest.truncated),
   };
   const tested = Array.from(contest.tallies, ([model, tally]) => reportTally(model, tally)).sort(
     (a, b) => b.lead - a.lead,
@@ -109,6 +110,8 @@ function conclude(contest: Contest, evidence: Evidence, context: ReportContext):
 }
 
 function explainRejection(judge: Evidence['judge'], { rules, overrideName }: ReportContext): string {
+  if (judge.state === 'malformed' && isMostlyTruncated(judge))
+    return `The judge ${judge.model} ${CALL_PROBLEMS.truncated_verdict} in ${judge.truncated} comparisons. Choose a judge that reasons less.`;
   if (judge.state === 'malformed')
     return `The judge ${judge.model} ${CALL_PROBLEMS.malformed_verdict} in ${judge.malformed} comparisons. Choose a stronger judge.`;
   return `${describeJudge(judge)} The limit is ${formatShare(rules.maxContradictions)}. Choose a stronger judge, or raise ${overrideName}.`;
@@ -129,6 +132,11 @@ function findMissingEvidence(
   const doubt = judge.contradictions > rules.maxContradictions * judge.decisive || judge.malformed > judge.decisive;
   const judgeNote = doubt ? `${describeJudge(judge)} Consider a stronger judge.` : undefined;
   if (prospect && prospect.paybackRequests <= paybackRequests) {
+    if (judge.state === 'unchecked' && judge.decisive >= PRIOR_COMPARISONS) {
+      const excess = `That exceeds the limit of ${formatShare(rules.maxContradictions)}, possibly by chance.`;
+      const advice = `Allow more comparisons, choose a stronger judge, or raise ${context.overrideName}.`;
+      return [describeJudge(judge), excess, advice, obstacle].filter(Boolean).join(' ');
+    }
     const isMostlyTied = countJudged(contest) > PRIOR_COMPARISONS + judge.decisive / MIN_DECISIVE_SHARE;
     const unchecked =
       `Checking the judge needs ${PRIOR_COMPARISONS - judge.decisive} more that are not ties.` +

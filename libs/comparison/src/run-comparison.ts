@@ -1,8 +1,9 @@
 /** Performs one comparison: obtains the answers that the log lacks, and asks the judge in both orders. */
 import { type Answer, type ChatRequest, formatRequest, getOutputLimit, limitOutput } from './chat';
 import { type Comparison } from './contest';
-import { buildJudgeRequest, combineVerdicts, parseVerdict, type Preference } from './judge';
+import { buildJudgeRequest, combineVerdicts, type Preference } from './judge';
 import { type Sample } from './logged-call';
+import { parseVerdict } from './verdict';
 
 /** A repeated request may produce four times the logged output, and at least this many tokens. */
 const MIN_OUTPUT_TOKENS = 4096;
@@ -18,6 +19,7 @@ export const CALL_PROBLEMS = {
   unpriced: 'has no known price',
   budget: 'could cost more than the remaining budget',
   malformed_verdict: 'did not return JSON with "winner" as "A", "B" or "tie"',
+  truncated_verdict: 'reached the output limit before it finished its verdict',
 } as const;
 
 export interface CallFailure {
@@ -110,6 +112,8 @@ export async function judgeAnswers(
     const response = await call(judge, buildJudgeRequest(request, a, b, nonce.slice(1)));
     if ('problem' in response) return response;
     judgeUsd += response.usd;
+    // A verdict in an unfinished reply may be only a draft.
+    if (response.isTruncated) return { problem: 'truncated_verdict', model: judge, usd: response.usd };
     const verdict = parseVerdict(response.text, [formatRequest(request), a, b]);
     if (!verdict) return { problem: 'malformed_verdict', model: judge, usd: response.usd };
     const { winner, reason } = verdict;

@@ -105,11 +105,20 @@ describe('a recommendation', () => {
 describe('an inconsistent judge', () => {
   it('withdraws the recommendation and pauses until its counts have aged', () => {
     const { add, report, plan, clock, serve } = setUp();
-    add('half', { win: 60, contradiction: 30 });
+    add('half', { win: 50, contradiction: 45 });
     expect([report().recommendation, plan()]).toEqual([null, []]);
     clock.nowMs = 14 * DAY_MS;
     serve('usual', 10_000);
     expect(plan()).toContain('search half');
+  });
+
+  it('is tested further while chance could explain its excess', () => {
+    const { add, report, plan } = setUp();
+    add('half', { contradiction: 24, win: 26 });
+    expect(report()).toMatchObject({ recommendation: null, summary: expect.stringContaining('possibly by chance') });
+    expect(plan()).toContain('search half');
+    add('half', { win: 31 });
+    expect(report().recommendation).toBe('half');
   });
 
   it('is accepted if the operator raises the limit', () => {
@@ -117,6 +126,19 @@ describe('an inconsistent judge', () => {
     add('half', { win: 60, contradiction: 30 });
     expect(contest.recommended).toBe('half');
   });
+});
+
+it('names the output limit if it cuts off the judge', () => {
+  const { advisor, createTest, report, plan } = setUp();
+  for (let i = 0; i < 10; i++) advisor.addVerdictProblem(createTest('half'), 'truncated_verdict');
+  expect([report().summary, plan()]).toEqual([expect.stringContaining('reached the output limit'), []]);
+});
+
+it('restores a state that has no count of truncated verdicts', () => {
+  const { advisor } = setUp();
+  const saved = advisor.serialize().replace('"truncated":0,', '');
+  expect(saved).not.toContain('truncated');
+  expect(new Advisor(advisor.rules, () => 0, saved).listContests()[0].truncated).toBe(0);
 });
 
 describe('after traffic has moved', () => {

@@ -6,6 +6,7 @@ import {
   findBest,
   formatDollars,
   isJudgeRejected,
+  isMostlyTruncated,
   type LiveContest,
   PAYBACK_DAYS,
   type Recommendation,
@@ -81,6 +82,7 @@ export function listWarnings(service: ComparisonService): Warning[] {
   const unpriced = [...new Set([judge, ...candidates])].filter((model) => !advisor.prices.has(model));
   const failures = tester.pauses.listLastingFailures();
   const rejected = buildReport(service).recommendations.find((entry) => isJudgeRejected(entry.judge));
+  const isCutOff = rejected?.judge.state === 'malformed' && isMostlyTruncated(rejected.judge);
   const { assumedUsd } = advisor.budget.ledger;
   const restoreNote = assumedUsd
     ? `; the node was restored from a backup, and assumes that it had spent ${formatDollars(assumedUsd)}`
@@ -100,8 +102,8 @@ export function listWarnings(service: ComparisonService): Warning[] {
     },
     rejected && {
       code: 'comparison_judge',
-      detail: `the verdicts of ${judge} are ${rejected.judge.state}, so there is no recommendation for ${rejected.model}`,
-      action: 'set compareJudge to a stronger model',
+      detail: `the verdicts of ${judge} are ${isCutOff ? 'cut off by the output limit' : rejected.judge.state}, so there is no recommendation for ${rejected.model}`,
+      action: `set compareJudge to ${isCutOff ? 'a model that reasons less' : 'a stronger model'}`,
     },
     (advisor.listContests().some((contest) => tester.obstacles.get(contest) === 'cap') ||
       (restoreNote !== '' && advisor.budget.capUsd === 0)) &&

@@ -3,6 +3,7 @@ import {
   type Advisor,
   type CallFailure,
   type CallModel,
+  isVerdictProblem,
   listExpectedCalls,
   type LiveContest,
   type Pairing,
@@ -139,7 +140,7 @@ export class Tester {
     if ('problem' in result) {
       this.withoutResult[result.problem] = (this.withoutResult[result.problem] ?? 0) + 1;
       advisor.addToShare(test, caller);
-      if (result.problem === 'malformed_verdict') advisor.addMalformedVerdict(test);
+      if (isVerdictProblem(result.problem)) advisor.addVerdictProblem(test, result.problem);
     } else {
       this.outcomes[result.outcome] = (this.outcomes[result.outcome] ?? 0) + 1;
       advisor.addResult(test, caller, result);

@@ -4,6 +4,7 @@
  */
 import {
   addComparison,
+  addVerdictProblem,
   type CallFailure,
   type CallModel,
   checkJudge,
@@ -12,6 +13,7 @@ import {
   describeCallFailure,
   formatRequest,
   isJudgeRejected,
+  isVerdictProblem,
   type JudgedComparison,
   listProspects,
   type Prices,
@@ -143,8 +145,8 @@ export class Replay {
   private addFailure(failure: CallFailure): void {
     const { problem, model } = failure;
     this.withoutResult[problem] = (this.withoutResult[problem] ?? 0) + 1;
-    if (problem === 'malformed_verdict') this.contest.malformed += 1;
-    if (problem === 'malformed_verdict' || problem === 'budget') return;
+    if (isVerdictProblem(problem)) addVerdictProblem(this.contest, problem);
+    if (isVerdictProblem(problem) || problem === 'budget') return;
     this.lastFailure = failure;
     const failures = (this.failures.get(model) ?? 0) + 1;
     this.failures.set(model, failures);
