@@ -43,9 +43,12 @@ const boundaries = [
     sourceTag: 'lib:node-routing',
     onlyDependOnLibsWithTags: [...featureLibraries, 'lib:node-feature', 'lib:host', 'lib:protocol', 'lib:routing'],
   },
-  { sourceTag: 'lib:comparison', onlyDependOnLibsWithTags: [] },
+  { sourceTag: 'lib:comparison', onlyDependOnLibsWithTags: ['lib:gateway-formats'] },
   { sourceTag: 'lib:pair-draw', onlyDependOnLibsWithTags: ['lib:schema', 'lib:comparison'] },
-  { sourceTag: 'lib:gateway-client', onlyDependOnLibsWithTags: ['lib:client', 'lib:comparison', 'lib:host'] },
+  {
+    sourceTag: 'lib:gateway-client',
+    onlyDependOnLibsWithTags: ['lib:client', 'lib:comparison', 'lib:gateway-formats', 'lib:host'],
+  },
   {
     sourceTag: 'lib:node-comparison',
     onlyDependOnLibsWithTags: [

@@ -2,6 +2,7 @@
 import { createLedger, DAY_MS, type Ledger } from './budget';
 import { type Contest, createContest } from './contest';
 import { type Counts, scaleCounts } from './counts';
+import { scaleFindings } from './findings';
 import { type Notice } from './notice';
 import { scaleFields } from './tally';
 
@@ -65,6 +66,8 @@ export function ageState(state: AdvisorState, nowMs: number): void {
   scaleCounts(state.recentRequests, recentFactor);
   for (const contest of state.contests.values()) {
     scaleFields(contest.traffic, factor);
+    scaleFields(contest.mix, factor);
+    for (const findings of contest.findings.values()) scaleFindings(findings, factor);
     contest.malformed *= factor;
     contest.truncated *= factor;
     for (const tally of contest.tallies.values()) scaleFields(tally, factor);
@@ -97,6 +100,7 @@ export function restoreState(saved: string, judge: string): AdvisorState {
   for (const [name, contest] of state.contests) state.contests.set(name, { ...createLiveContest(name), ...contest });
   for (const contest of state.judge === judge ? [] : state.contests.values()) {
     contest.tallies.clear();
+    contest.findings.clear();
     contest.evidence.clear();
     contest.malformed = 0;
     contest.truncated = 0;

@@ -46,6 +46,12 @@ export interface Test {
   readonly purpose: Purpose;
 }
 
+export interface LoggedTraffic extends Readonly<Traffic> {
+  readonly cacheReadTokens?: number | undefined;
+  /** Whether these requests cannot be compared. */
+  readonly isSkipped?: boolean;
+}
+
 export class Advisor {
   readonly budget: Budget;
   prices: Prices = new Map();
@@ -70,22 +76,34 @@ export class Advisor {
    * Counts logged requests, and returns the contest to which they belong.
    * @param uniform a random number in [0, 1)
    */
-  addTraffic(model: string, logged: Readonly<Traffic>, calledAtMs: number, uniform: number): LiveContest {
+  addTraffic(model: string, logged: LoggedTraffic, calledAtMs: number, uniform: number): LiveContest {
     ageState(this.state, this.now());
     addCount(this.state.recentRequests, model, logged.requests);
     const contest = this.findFormerContest(model, uniform) ?? this.openContest(model);
-    const { traffic } = contest;
+    const { traffic, mix } = contest;
     const ratio = getBilledRatio(contest.tallies.get(model)) ?? 1;
     const baselineUsd = ratio > 0 ? logged.usd / ratio : (logged.requests * traffic.usd) / traffic.requests;
     traffic.requests += logged.requests;
     traffic.usd += baselineUsd;
     traffic.inputTokens += logged.inputTokens;
     traffic.outputTokens += logged.outputTokens;
+    if (logged.isSkipped) mix.skippedUsd += baselineUsd;
+    else {
+      mix.eligibleUsd += baselineUsd;
+      mix.inputTokens += logged.inputTokens;
+      mix.cacheReadTokens += logged.cacheReadTokens ?? 0;
+    }
     addCount(contest.servedBy, model, logged.requests);
     if (contest.recommended !== undefined || model !== contest.baseline)
       contest.watchUsd += WATCH_PART * this.rules.budgetShare * baselineUsd;
     this.budget.addBill(logged.usd, baselineUsd, calledAtMs);
     return contest;
+  }
+
+  /** Counts the bill of a caller that is not allowed. It affects only the reported share of a model's bill. */
+  addExcludedBill(model: string, usd: number): void {
+    const contest = this.state.contests.get(model);
+    if (contest) contest.mix.excludedUsd += usd;
   }
 
   /** Returns the contests of the models with a significant share of the bill, with the largest first. */

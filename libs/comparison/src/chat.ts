@@ -11,7 +11,15 @@ const optional = <T extends z.ZodType>(schema: T) =>
     .transform((value) => value ?? undefined)
     .optional();
 
-const contentSchema = z.union([z.string(), z.array(z.object({ type: z.literal('text'), text: z.string() }))]);
+/** Asks the provider to cache the prompt up to this point. An invalid mark does not make a request ineligible. */
+const cacheMark = {
+  cache_control: z
+    .object({ type: z.literal('ephemeral'), ttl: optional(z.enum(['5m', '1h'])) })
+    .optional()
+    .catch(undefined),
+};
+const textPartSchema = z.object({ type: z.literal('text'), text: z.string(), ...cacheMark });
+const contentSchema = z.union([z.string(), z.array(textPartSchema)]);
 const toolCallSchema = z.object({
   id: optional(z.string()),
   type: z.literal('function').default('function'),
@@ -23,12 +31,13 @@ const messageSchema = z.object({
   name: optional(z.string()),
   tool_calls: optional(z.array(toolCallSchema)),
   tool_call_id: optional(z.string()),
+  ...cacheMark,
 });
 const messagesSchema = z.array(messageSchema).min(1);
 const definition = { name: z.string(), description: optional(z.string()), strict: optional(z.boolean()) };
 const jsonSchema = optional(z.record(z.string(), z.unknown()));
 const functionTool = <T extends z.ZodRawShape>(shape: T) =>
-  z.object({ type: z.literal('function'), function: z.object(shape) });
+  z.object({ type: z.literal('function'), function: z.object(shape), ...cacheMark });
 
 const parametersSchema = z.object({
   temperature: optional(z.number()),
@@ -47,6 +56,8 @@ const parametersSchema = z.object({
   tools: optional(z.array(functionTool({ ...definition, parameters: jsonSchema }))),
   tool_choice: optional(z.union([z.string(), functionTool({ name: z.string() })])),
   parallel_tool_calls: optional(z.boolean()),
+  logprobs: z.boolean().optional().catch(undefined),
+  ...cacheMark,
 });
 
 /** These parameters shape the answer, but cannot be repeated on another model. */
@@ -56,9 +67,23 @@ const OMITTED_TEXT = /redacted-by-litellm|litellm_truncated|\[base64_data trunca
 /** Each placeholder contains one of these. They start with a rare character, and are therefore much faster to find. */
 const OMISSION_HINTS = ['-by-litellm', '_truncated', '_data truncated'];
 
+const TOOL_CALL_PREFIX = 'Tool call: ';
+
 export type Message = z.output<typeof messageSchema>;
-export type ChatRequest = z.output<typeof parametersSchema> & { readonly messages: readonly Message[] };
+export type ChatRequest = z.output<typeof parametersSchema> & {
+  readonly messages: readonly Message[];
+  /** The parameters that the application set, which must reach the model unchanged. This list is never sent. */
+  readonly callerFields?: readonly string[] | undefined;
+};
 export type RequestProblem = 'no_content' | 'not_text' | 'parameters' | 'redacted' | 'too_large';
+
+export interface Tokens {
+  /** The whole prompt, including the tokens that were read from or written to the provider's cache. */
+  readonly inputTokens: number;
+  readonly outputTokens: number;
+  readonly cacheReadTokens?: number | undefined;
+  readonly cacheWriteTokens?: number | undefined;
+}
 
 export interface Answer {
   /** The text and the tool calls, as the judge sees them. It is empty if the model returned neither. */
@@ -67,8 +92,14 @@ export interface Answer {
   readonly isTruncated: boolean;
   readonly outputTokens: number;
   readonly usd: number;
-  /** Present if the gateway reported no cost, so that `usd` was computed from the list price. */
+  /**
+   * Present if the gateway reported no cost, so that `usd` was computed from the list price. A cached token counts in
+   * proportion to its price.
+   */
   readonly listedInputTokens?: number | undefined;
+  /** The following fields are absent from the answers that earlier releases stored. */
+  readonly tokens?: Tokens | undefined;
+  readonly latencyMs?: number | undefined;
 }
 
 /** Returns a request that is safe to repeat, or the reason why there is none. */
@@ -107,7 +138,7 @@ export function readCompletion(response: unknown): Pick<Answer, 'text' | 'isTrun
 function formatMessage({ content, tool_calls: calls }: Pick<Message, 'content' | 'tool_calls'>): string {
   const text = typeof content === 'string' ? content : (content ?? []).map((part) => part.text).join('\n');
   if (!calls) return text;
-  return [text, ...calls.map((call) => `Tool call: ${call.function.name}(${call.function.arguments})`)]
+  return [text, ...calls.map((call) => `${TOOL_CALL_PREFIX}${call.function.name}(${call.function.arguments})`)]
     .join('\n')
     .trim();
 }
@@ -120,10 +151,37 @@ export const formatRequest = ({ messages, tools, response_format: format }: Chat
     ...messages.map((message) => `${message.role}: ${formatMessage(message)}`),
   ].join('\n\n');
 
+/** Returns whether the request asks for JSON, and the answer is neither JSON nor a tool call. */
+export function isInvalidJson({ response_format: format, tools }: ChatRequest, text: string): boolean {
+  if (!format?.type.startsWith('json') || (tools && text.includes(TOOL_CALL_PREFIX))) return false;
+  try {
+    JSON.parse(text);
+    return false;
+  } catch {
+    return true;
+  }
+}
+
+export const listParameters = ({ messages: _messages, callerFields: _fields, ...parameters }: ChatRequest): string[] =>
+  Object.entries<unknown>(parameters).flatMap(([name, value]) => (value === undefined ? [] : name));
+
+/** Lists the parts of a request that can have a cache mark. */
+export const listCacheableParts = (request: ChatRequest): Pick<Message, 'cache_control'>[] => [
+  request,
+  ...(request.tools ?? []),
+  ...request.messages,
+  ...request.messages.flatMap(({ content }) => (Array.isArray(content) ? content : [])),
+];
+
 export const countBytes = (value: object): number => Buffer.byteLength(JSON.stringify(value));
 
 export const getOutputLimit = (request: ChatRequest): number | undefined =>
   request.max_completion_tokens ?? request.max_tokens;
+
+export const LIMIT_FIELDS: readonly string[] = ['max_tokens', 'max_completion_tokens'];
+
+export const hasCallerLimit = ({ callerFields = [] }: ChatRequest): boolean =>
+  callerFields.some((name) => LIMIT_FIELDS.includes(name));
 
 /** Lowers a request's output limit to `tokens`, in the field that the caller used. */
 export function limitOutput(request: ChatRequest, tokens: number): ChatRequest {

@@ -1,7 +1,9 @@
 /**
  * A contest compares challengers with one baseline model. This module decides what to recommend (docs/design/adr/0106).
  */
-import { findBest, sumBy } from './counts';
+import { type CallFailure, describeCallFailure, isCausedByTest } from './call';
+import { addCount, findBest, sumBy } from './counts';
+import { addFinding, createFindings, type Finding, type Findings } from './findings';
 import {
   countComparisons,
   createTally,
@@ -39,11 +41,24 @@ export interface Traffic {
   outputTokens: number;
 }
 
+/** Describes the logged traffic. It has its own totals, because earlier releases stored only `Traffic`. */
+export interface TrafficMix {
+  /** The bill for the requests that can be compared, for those that cannot, and for callers that are not allowed. */
+  eligibleUsd: number;
+  skippedUsd: number;
+  excludedUsd: number;
+  /** The tokens of the requests that can be compared. */
+  inputTokens: number;
+  cacheReadTokens: number;
+}
+
 export interface Contest {
   readonly baseline: string;
   /** The baseline's requests. Those that have moved to a recommended model count at the baseline's cost. */
   readonly traffic: Traffic;
+  readonly mix: TrafficMix;
   readonly tallies: Map<string, Tally>;
+  readonly findings: Map<string, Findings>;
   /** The comparisons that had no result because the judge's response was not a verdict. */
   malformed: number;
   /** The part of `malformed` in which the judge reached its output limit. */
@@ -51,10 +66,9 @@ export interface Contest {
   recommended?: string | undefined;
 }
 
-export interface Comparison {
+export interface Comparison extends Finding {
   readonly outcome: Outcome;
   readonly challengerUsd: number;
-  readonly baselineUsd: number;
   readonly judgeUsd: number;
 }
 
@@ -67,12 +81,26 @@ export interface JudgeCheck {
 export const createContest = (baseline: string): Contest => ({
   baseline,
   traffic: { requests: 0, usd: 0, inputTokens: 0, outputTokens: 0 },
+  mix: { eligibleUsd: 0, skippedUsd: 0, excludedUsd: 0, inputTokens: 0, cacheReadTokens: 0 },
   tallies: new Map(),
+  findings: new Map(),
   malformed: 0,
   truncated: 0,
 });
 
-export function addComparison({ tallies }: Contest, challenger: string, comparison: Comparison): void {
+function openFindings({ findings }: Contest, challenger: string): Findings {
+  if (!findings.has(challenger)) findings.set(challenger, createFindings());
+  return findings.get(challenger)!;
+}
+
+/** Records a test without a result if an added field is the cause, because such tests are not a random sample. */
+export function addUnfinishedTest(contest: Contest, challenger: string, failure: CallFailure): void {
+  if (isCausedByTest(failure)) addCount(openFindings(contest, challenger).unfinished, describeCallFailure(failure));
+}
+
+export function addComparison(contest: Contest, challenger: string, comparison: Comparison): void {
+  const { tallies } = contest;
+  addFinding(openFindings(contest, challenger), comparison);
   const tally = tallies.get(challenger) ?? createTally();
   tallies.set(challenger, tally);
   tally[comparison.outcome] += 1;
@@ -99,7 +127,8 @@ export const countJudged = ({ tallies }: Contest): number =>
 export function checkJudge(contest: Contest, { maxContradictions }: Rules): JudgeCheck {
   const { tallies, malformed } = contest;
   const contradictions = sumBy(tallies.values(), (tally) => tally.contradiction);
-  const decisive = contradictions + sumBy(tallies.values(), (tally) => tally.win + tally.loss);
+  const forfeits = sumBy(contest.findings.values(), ({ sums }) => sums.forfeits);
+  const decisive = contradictions + Math.max(0, sumBy(tallies.values(), (tally) => tally.win + tally.loss) - forfeits);
   const conclude = (state: JudgeCheck['state']) => ({ state, decisive, contradictions });
   if (malformed >= MIN_MALFORMED && 2 * malformed >= countJudged(contest)) return conclude('malformed');
   if (maxContradictions >= 1) return conclude('passed');

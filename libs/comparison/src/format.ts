@@ -25,6 +25,16 @@ export function formatCost({ cost_ratio: ratio }: TestedModel): string {
   return ratio <= 1 ? `${formatShare(1 - ratio)} less` : `${formatShare(ratio - 1)} more`;
 }
 
+export const formatDuration = (ms: number): string => (ms < 1000 ? `${ms} ms` : `${(ms / 1000).toFixed(1)} s`);
+
+const MAX_SHOWN_CAUSES = 3;
+
+export function formatCauses(causes: TestedModel['errors']): string {
+  if (causes.length === 1) return causes[0].cause;
+  const shown = causes.slice(0, MAX_SHOWN_CAUSES).map(({ cause, count }) => `${cause} (${count})`);
+  return shown.join('; ') + (causes.length > shown.length ? '; and others' : '');
+}
+
 export const describeSpending = (report: Recommendations): string =>
   `Tests have cost ${formatDollars(report.spent_usd)}. The budget so far is ${formatDollars(report.allowed_usd)}, ` +
   `and the cap is ${formatDollars(report.max_usd)}.`;

@@ -1,17 +1,23 @@
+export { buildSharedRepeat } from './added-fields';
 export { Advisor, PAYBACK_DAYS, type Test, TESTED_SHARE } from './advisor';
 export { type LiveContest, serializeLostState } from './advisor-state';
 export { ADVANCE_DAYS, DAY_MS, DEFAULT_LIMITS } from './budget';
+export { type CallFailure, type CallModel, describeCallFailure, isCausedByTest, type Rejection } from './call';
 export {
   type Answer,
   type ChatRequest,
   formatRequest,
+  hasCallerLimit,
+  LIMIT_FIELDS,
   limitOutput,
+  listParameters,
   MAX_REQUEST_BYTES,
   readCompletion,
   readRequest,
 } from './chat';
 export {
   addComparison,
+  addUnfinishedTest,
   addVerdictProblem,
   checkJudge,
   type Contest,
@@ -29,6 +35,7 @@ export {
   CAVEATS,
   describeJudge,
   describeSpending,
+  formatCauses,
   formatCost,
   formatDollars,
   formatLead,
@@ -49,20 +56,10 @@ export {
 } from './logged-call';
 export { planNotice } from './notice';
 export { drawPlot, escapeHtml } from './plot';
-export { computeCost, computeMaxCost, type Price, type Prices } from './prices';
+export { computeCost, computeMaxCost, getRequestPrice, type Price, type Prices, toTokens } from './prices';
 export { reportContest } from './report';
 export { type Recommendation, type Recommendations, recommendationsSchema } from './report-schema';
-export {
-  buildRepeat,
-  type CallFailure,
-  type CallModel,
-  describeCallFailure,
-  judgeAnswers,
-  type JudgedComparison,
-  listExpectedCalls,
-  type Pairing,
-  runComparison,
-} from './run-comparison';
+export { judgeAnswers, type JudgedComparison, listExpectedCalls, type Pairing, runComparison } from './run-comparison';
 export { listProspects } from './search';
 export { describeSkips, type SkipReason } from './skip-reasons';
 export { type Outcome } from './tally';

@@ -1,6 +1,17 @@
 /** Decides whether a LiteLLM payload reproduces its request faithfully. The result depends only on that payload. */
-import { type Answer, type ChatRequest, hasOmittedText, MAX_REQUEST_BYTES, readCompletion, readRequest } from './chat';
-import { type Tokens } from './prices';
+import { epochSeconds } from '@secagg/gateway-formats/timestamps';
+import { readPayloadCost, readPayloadUsage } from '@secagg/gateway-formats/token-usage';
+import { toChatParameters } from './bridged-parameters';
+import {
+  type Answer,
+  type ChatRequest,
+  hasOmittedText,
+  MAX_REQUEST_BYTES,
+  readCompletion,
+  readRequest,
+  type Tokens,
+} from './chat';
+import { toTokens } from './prices';
 import { type SkipReason } from './skip-reasons';
 
 type Fields = Readonly<Record<string, unknown>>;
@@ -24,17 +35,14 @@ const CALLER_FIELDS = {
   team: ['user_api_key_team_alias', 'user_api_key_team_id'],
 };
 const MAX_NAME_LENGTH = 256;
+/** Tests use the standard service tier, so their bills are not comparable with the bills of these tiers. */
+const PRICED_TIERS: ReadonlySet<unknown> = new Set(['flex', 'priority', 'scale']);
 
 /** Returns an object's fields, and no fields for any other value. */
 export const toFields = (value: unknown): Fields =>
   typeof value === 'object' && value !== null ? (value as Fields) : {};
 const toName = (value: unknown): string => (typeof value === 'string' ? value.slice(0, MAX_NAME_LENGTH) : '');
 const isFilled = (value: unknown): boolean => Object.keys(toFields(value)).length > 0;
-
-function toAmount(value: unknown): number {
-  const amount = typeof value === 'number' || typeof value === 'string' ? Number(value) : 0;
-  return amount > 0 && amount <= 1e9 ? amount : 0;
-}
 
 /** Identifies the caller by its key, because a request can name any end user. */
 export function readCaller({ metadata }: Fields): string {
@@ -55,22 +63,29 @@ export const isExcerpt = ({ secagg, metadata, response_cost_failure_debug_info: 
 
 export const readBill = (payload: Fields): LoggedBill => ({
   model: toName(payload.model_group) || toName(payload.model),
-  usd: toAmount(payload.response_cost),
-  inputTokens: toAmount(payload.prompt_tokens),
-  outputTokens: Math.ceil(toAmount(payload.completion_tokens)),
+  usd: readPayloadCost(payload),
+  ...toTokens(readPayloadUsage(payload)),
 });
 
 /** Returns the request and the logged answer, or the reason why the call cannot be compared. */
 export function readSample(payload: Fields): Required<Sample> | SkipReason {
   if (payload.status === 'failure' || payload.error_str) return 'failed';
-  const request = findCallProblem(payload) ?? readRequest(payload.messages, toFields(payload.model_parameters));
+  const parameters = toFields(payload.model_parameters);
+  const request = findCallProblem(payload) ?? readRequest(payload.messages, toChatParameters(parameters));
   if (typeof request === 'string') return request;
+  if (PRICED_TIERS.has(parameters.service_tier)) return 'parameters';
   const completion = readCompletion(payload.response);
   if (!completion) return 'no_content';
   if (completion.text.length > MAX_REQUEST_BYTES) return 'too_large';
   if (hasOmittedText(completion.text)) return 'redacted';
-  const { model, usd, outputTokens } = readBill(payload);
-  return { request, logged: { model, answer: { ...completion, usd, outputTokens } } };
+  const { model, usd, ...tokens } = readBill(payload);
+  const answer = { ...completion, usd, outputTokens: tokens.outputTokens, tokens, latencyMs: readLatency(payload) };
+  return { request, logged: { model, answer } };
+}
+
+function readLatency({ startTime, endTime }: Fields): number | undefined {
+  const seconds = (epochSeconds(endTime) ?? NaN) - (epochSeconds(startTime) ?? NaN);
+  return seconds > 0 ? 1000 * seconds : undefined;
 }
 
 /** Other endpoints can log either the call type or the route of a chat completion, but not both. */

@@ -1,29 +1,55 @@
 /** List prices. They bound a call's cost in advance, and stand in for a model's bills until it has been tested. */
-import { type ChatRequest, countBytes, getOutputLimit } from './chat';
+import { type readResponseUsage } from '@secagg/gateway-formats/token-usage';
+import { type ChatRequest, countBytes, getOutputLimit, listCacheableParts, type Tokens } from './chat';
 
 export interface Price {
   readonly inputUsdPerToken: number;
   readonly outputUsdPerToken: number;
+  readonly cacheReadUsdPerToken?: number | undefined;
+  readonly cacheWriteUsdPerToken?: number | undefined;
   readonly maxOutputTokens?: number | undefined;
 }
 
 /** A model that is absent has an unknown price, and is never called. */
 export type Prices = ReadonlyMap<string, Price>;
 
-export interface Tokens {
-  readonly inputTokens: number;
-  readonly outputTokens: number;
-}
-
 /** Providers add their own text to a prompt, especially instructions for using tools. */
 const HIDDEN_INPUT_TOKENS = 1000;
+/** Anthropic charges this multiple of the input price to cache a prompt for an hour. */
+const HOUR_CACHE_FACTOR = 2;
 
-export const computeCost = (price: Price, { inputTokens, outputTokens }: Tokens): number =>
-  price.inputUsdPerToken * inputTokens + price.outputUsdPerToken * outputTokens;
+export const toTokens = ({ input, output, cacheRead, cacheWrite }: ReturnType<typeof readResponseUsage>): Tokens => ({
+  inputTokens: input,
+  outputTokens: Math.ceil(output),
+  cacheReadTokens: cacheRead,
+  cacheWriteTokens: cacheWrite,
+});
+
+/** Cached tokens cost as much as other input if their price is unknown. */
+export function computeCost(price: Price, tokens: Tokens): number {
+  const { inputTokens, outputTokens, cacheReadTokens = 0, cacheWriteTokens = 0 } = tokens;
+  return (
+    price.inputUsdPerToken * (inputTokens - cacheReadTokens - cacheWriteTokens) +
+    (price.cacheReadUsdPerToken ?? price.inputUsdPerToken) * cacheReadTokens +
+    (price.cacheWriteUsdPerToken ?? price.inputUsdPerToken) * cacheWriteTokens +
+    price.outputUsdPerToken * outputTokens
+  );
+}
+
+/** Returns the price that applies to a request, which depends on how long it asks to be cached. */
+export function getRequestPrice(price: Price, request: ChatRequest): Price {
+  const isForAnHour = listCacheableParts(request).some((part) => part.cache_control?.ttl === '1h');
+  if (!isForAnHour || price.cacheWriteUsdPerToken === undefined) return price;
+  return { ...price, cacheWriteUsdPerToken: HOUR_CACHE_FACTOR * price.inputUsdPerToken };
+}
 
 /** Returns the highest cost of a request that has an output limit. A token has at least one byte. */
-export const computeMaxCost = (price: Price, request: ChatRequest): number =>
-  computeCost(price, {
-    inputTokens: countBytes(request) + HIDDEN_INPUT_TOKENS,
-    outputTokens: getOutputLimit(request) ?? Number.MAX_SAFE_INTEGER,
-  });
+export function computeMaxCost(price: Price, request: ChatRequest): number {
+  const inputTokens = countBytes(request) + HIDDEN_INPUT_TOKENS;
+  const tokens = { inputTokens, outputTokens: getOutputLimit(request) ?? Number.MAX_SAFE_INTEGER };
+  const cacheWriteTokens = listCacheableParts(request).some((part) => part.cache_control) ? inputTokens : 0;
+  return Math.max(
+    computeCost(price, tokens),
+    computeCost(getRequestPrice(price, request), { ...tokens, cacheWriteTokens }),
+  );
+}

@@ -2,6 +2,9 @@
 import { z } from 'zod';
 
 const count = z.int().min(0);
+// The defaults apply to the responses of earlier releases.
+const measurement = z.number().nullable().default(null);
+const causesSchema = z.array(z.object({ cause: z.string(), count })).default([]);
 
 const testedModelSchema = z.object({
   model: z.string(),
@@ -13,6 +16,11 @@ const testedModelSchema = z.object({
   lead: z.number().describe('Wins minus losses per comparison, shrunk towards 0'),
   interval: z.tuple([z.number(), z.number()]).describe('The lead, minus and plus two standard errors'),
   cost_ratio: z.number().nullable().describe("The model's bill divided by the baseline's bill for the same requests"),
+  cost_estimates: z.array(z.string()).default([]).describe('Why the cost ratio is an estimate. Empty if it was billed'),
+  errors: causesSchema.describe('The causes of the failures in tests, with the most frequent first'),
+  unfinished: causesSchema.describe('The tests that had no result because of a field that they added'),
+  latency_ms: measurement.describe('The mean time until the answer was complete'),
+  baseline_latency_ms: measurement.describe("The baseline's mean time for the same requests"),
 });
 
 const recommendationSchema = z.object({
@@ -21,9 +29,15 @@ const recommendationSchema = z.object({
   state: z.enum(['switch', 'keep', 'insufficient_evidence']),
   recommendation: z.string().nullable().describe('The model to use. It is the baseline if you should switch back'),
   saving: z.number().nullable().describe("The recommended model's saving, as a share of the baseline's cost"),
+  compared_share: measurement.describe("The share of the baseline's bill to which the saving applies"),
+  monthly_saving_usd: measurement.describe('The saving on that share in 30 days. Only a node estimates it'),
   summary: z.string(),
   notes: z.array(z.string()),
   tested: z.array(testedModelSchema),
+  untested: z
+    .array(z.object({ model: z.string(), reason: z.string().describe('Completes "not tested, because"') }))
+    .default([])
+    .describe('Every candidate that is not in `tested`'),
   judge: z.object({
     model: z.string(),
     state: z.enum(['unchecked', 'passed', 'inconsistent', 'malformed']),

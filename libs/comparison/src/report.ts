@@ -1,21 +1,18 @@
 /** Turns a contest into one of three answers: switch, keep the model, or wait for more evidence. */
-import { checkJudge, type Contest, countJudged, getBilledRatio, isJudgeRejected, type Rules } from './contest';
+import { CALL_PROBLEMS } from './call';
+import { listTested, listUntested, type SearchContext } from './candidate-rows';
+import { describeFailures, describeSaving, estimateSaving, listDrawbacks, type Pace } from './consequences';
+import { checkJudge, type Contest, countJudged, isJudgeRejected } from './contest';
 import { describeJudge, formatCost, formatLead, formatShare, isMostlyTruncated } from './format';
-import { type Prices } from './prices';
 import { type Recommendation, type TestedModel } from './report-schema';
-import { CALL_PROBLEMS } from './run-comparison';
 import { listProspects, predictCostRatio } from './search';
-import { estimateLead, PRIOR_COMPARISONS, PROOF_ERRORS, type Tally } from './tally';
+import { PRIOR_COMPARISONS } from './tally';
 
 /** Below this share of decisive comparisons, checking the judge needs over a thousand tests. */
 const MIN_DECISIVE_SHARE = 0.05;
 
-export interface ReportContext {
-  readonly rules: Rules;
-  readonly prices: Prices;
-  readonly serving: string;
-  /** The number of requests within which a search must repay its cost. */
-  readonly paybackRequests: number;
+export interface ReportContext extends SearchContext {
+  readonly pace?: Pace;
   /** A sentence that explains what prevents further tests, if anything does. */
   readonly obstacle?: string | undefined;
   /** The setting or option that overrides the limit on contradictions. */
@@ -35,35 +32,25 @@ export function reportContest(contest: Contest, context: ReportContext): Recomme
     malformed: Math.round(contest.malformed),
     truncated: Math.round(contest.truncated),
   };
-  const tested = Array.from(contest.tallies, ([model, tally]) => reportTally(model, tally)).sort(
-    (a, b) => b.lead - a.lead,
-  );
-  const ratio = tested.find(({ model }) => model === contest.recommended)?.cost_ratio ?? null;
+  const tested = listTested(contest);
+  const winner = tested.find(({ model }) => model === contest.recommended);
+  const saving = estimateSaving(contest, winner, context.pace);
+  const conclusion = conclude(contest, { tested, judge }, context);
+  // If a model lost mainly through failures, the operator may be able to remove their cause.
+  const details =
+    winner?.model === conclusion.recommendation
+      ? [describeSaving(contest.baseline, saving, context.pace), ...listDrawbacks(winner)]
+      : tested.filter(({ failures, losses }) => 2 * failures > losses).flatMap(describeFailures);
   return {
     model: contest.baseline,
     serving: context.serving,
-    ...conclude(contest, { tested, judge }, context),
-    saving: ratio === null ? null : 1 - ratio,
+    ...conclusion,
+    summary: [conclusion.summary, ...details].join(' '),
+    ...saving,
     notes: listNotes(contest, context),
     tested,
+    untested: listUntested(contest, context),
     judge,
-  };
-}
-
-function reportTally(model: string, tally: Tally): TestedModel {
-  const { lead, error } = estimateLead(tally);
-  const counts = [tally.win, tally.loss + tally.failure, tally.tie + tally.unconfirmed + tally.contradiction];
-  const [wins, losses, ties] = counts.map(Math.round);
-  return {
-    model,
-    comparisons: wins + losses + ties,
-    wins,
-    losses,
-    ties,
-    failures: Math.round(tally.failure),
-    lead,
-    interval: [Math.max(-1, lead - PROOF_ERRORS * error), Math.min(1, lead + PROOF_ERRORS * error)],
-    cost_ratio: getBilledRatio(tally) ?? null,
   };
 }
 

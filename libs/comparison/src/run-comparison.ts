@@ -1,38 +1,13 @@
 /** Performs one comparison: obtains the answers that the log lacks, and asks the judge in both orders. */
-import { type Answer, type ChatRequest, formatRequest, getOutputLimit, limitOutput } from './chat';
+import { buildRepeat, callJudge, callWithLimit } from './added-fields';
+import { type CallFailure, type CallModel } from './call';
+import { type Answer, type ChatRequest, formatRequest, isInvalidJson } from './chat';
 import { type Comparison } from './contest';
 import { buildJudgeRequest, combineVerdicts, type Preference } from './judge';
 import { type Sample } from './logged-call';
+import { predictBills } from './predicted-bills';
+import { getRequestPrice, type Prices } from './prices';
 import { parseVerdict } from './verdict';
-
-/** A repeated request may produce four times the logged output, and at least this many tokens. */
-const MIN_OUTPUT_TOKENS = 4096;
-const OUTPUT_FACTOR = 4;
-
-/** Why a comparison has no result. Each text follows the name of a model. */
-export const CALL_PROBLEMS = {
-  model_error: 'returned an error or no usable answer',
-  rate_limit: 'is rate-limited',
-  denied: 'is not available to the gateway key',
-  unreachable: 'could not be reached through the gateway',
-  substituted: 'was replaced by a fallback or a cached answer',
-  unpriced: 'has no known price',
-  budget: 'could cost more than the remaining budget',
-  malformed_verdict: 'did not return JSON with "winner" as "A", "B" or "tie"',
-  truncated_verdict: 'reached the output limit before it finished its verdict',
-} as const;
-
-export interface CallFailure {
-  readonly problem: keyof typeof CALL_PROBLEMS;
-  readonly model: string;
-  /** The call's cost, or its highest possible cost if the gateway did not respond. */
-  readonly usd: number;
-  /** An HTTP status or a network error code. The gateway's message is omitted, because it can quote the prompt. */
-  readonly cause?: string | undefined;
-  readonly retryAfterMs?: number | undefined;
-}
-
-export type CallModel = (model: string, request: ChatRequest) => Promise<Answer | CallFailure>;
 
 export interface Pairing {
   readonly baseline: string;
@@ -52,18 +27,16 @@ export interface JudgedComparison extends Comparison {
   }[];
 }
 
-export const describeCallFailure = ({ model, problem, cause }: CallFailure): string =>
-  `${model} ${CALL_PROBLEMS[problem]}${cause === undefined ? '' : ` (${cause})`}`;
-
-export const buildRepeat = ({ request, logged }: Sample): ChatRequest =>
-  limitOutput(request, Math.max(MIN_OUTPUT_TOKENS, OUTPUT_FACTOR * (logged?.answer.outputTokens ?? 0)));
-
 /** Lists the calls of a comparison with two verdicts, assuming that both answers are as long as the logged one. */
-export function listExpectedCalls(sample: Sample, pairing: Pairing): { model: string; request: ChatRequest }[] {
+export function listExpectedCalls(
+  sample: Sample,
+  pairing: Pairing,
+  repeat = buildRepeat(sample),
+): { model: string; request: ChatRequest }[] {
   const text = sample.logged?.answer.text ?? '';
   const verdict = { model: pairing.judge, request: buildJudgeRequest(sample.request, text, text, pairing.nonce) };
   const repeated = [pairing.baseline, pairing.challenger].filter((model) => model !== sample.logged?.model);
-  return [...repeated.map((model) => ({ model, request: buildRepeat(sample) })), verdict, verdict];
+  return [...repeated.map((model) => ({ model, request: repeat })), verdict, verdict];
 }
 
 /** A challenger's own failure is a loss. Every other failure is returned, and is not a result. */
@@ -71,17 +44,16 @@ export async function runComparison(
   sample: Sample,
   pairing: Pairing,
   call: CallModel,
+  prices: Prices = new Map(),
 ): Promise<JudgedComparison | CallFailure> {
   const { request, logged } = sample;
   const repeat = buildRepeat(sample);
-  const obtain = async (model: string) => (model === logged?.model ? logged.answer : call(model, repeat));
+  const obtain = async (model: string) =>
+    model === logged?.model ? logged.answer : callWithLimit(model, repeat, call);
 
   const baseline = await obtain(pairing.baseline);
   if ('problem' in baseline) return baseline;
-  // The challenger must not win because the comparison's own output limit cut the baseline's answer.
-  const isCut =
-    baseline !== logged?.answer && baseline.isTruncated && getOutputLimit(repeat) !== getOutputLimit(request);
-  if (isCut || baseline.text === '') return { problem: 'model_error', model: pairing.baseline, usd: 0 };
+  if (baseline.text === '') return { problem: 'model_error', model: pairing.baseline, usd: 0 };
 
   const challenger = await obtain(pairing.challenger);
   if ('problem' in challenger && challenger.problem !== 'model_error') return challenger;
@@ -93,10 +65,34 @@ export async function runComparison(
     judgeUsd: 0,
     verdicts: [],
   };
-  if (unjudged.challengerText === '') return { ...unjudged, outcome: 'failure' };
-  if (unjudged.challengerText === baseline.text) return { ...unjudged, outcome: 'tie' };
-  const judged = await judgeAnswers(request, unjudged, pairing, call);
-  return 'problem' in judged ? judged : { ...unjudged, ...judged };
+  const fail = (error = 'an error'): JudgedComparison => ({ ...unjudged, outcome: 'failure', error });
+  if ('problem' in challenger) return fail(challenger.cause);
+  if (challenger.text === '')
+    return fail(challenger.isTruncated ? "no answer within the request's output limit" : 'empty answer');
+  const [isBaselineInvalid, isInvalid] = [baseline, challenger].map(({ text }) => isInvalidJson(request, text));
+  if (isInvalid && !isBaselineInvalid) return fail('invalid JSON');
+
+  const measured = { ...unjudged, ...measureAnswers(sample, pairing, [baseline, challenger], prices) };
+  if (isBaselineInvalid && !isInvalid) return { ...measured, outcome: 'win', isForfeit: true };
+  if (challenger.text === baseline.text) return { ...measured, outcome: 'tie' };
+  const judged = await judgeAnswers(request, measured, pairing, call);
+  return 'problem' in judged ? judged : { ...measured, ...judged };
+}
+
+function measureAnswers(
+  { request, logged }: Sample,
+  { baseline, challenger }: Pairing,
+  answers: readonly [baseline: Answer, challenger: Answer],
+  prices: Prices,
+): Omit<Comparison, 'outcome' | 'judgeUsd'> {
+  const { bills, estimates } = predictBills(
+    [baseline, challenger].map((model, i) => {
+      const price = prices.get(model);
+      return { answer: answers[i], price: price && getRequestPrice(price, request), isLogged: model === logged?.model };
+    }),
+  );
+  const [baselineMs, challengerMs] = answers.map(({ latencyMs }) => latencyMs);
+  return { baselineUsd: bills[0], challengerUsd: bills[1], estimates, baselineMs, challengerMs };
 }
 
 export async function judgeAnswers(
@@ -109,11 +105,9 @@ export async function judgeAnswers(
   let judgeUsd = 0;
   for (const isChallengerFirst of parseInt(nonce[0], 16) < 8 ? [true, false] : [false, true]) {
     const [a, b] = isChallengerFirst ? [challengerText, baselineText] : [baselineText, challengerText];
-    const response = await call(judge, buildJudgeRequest(request, a, b, nonce.slice(1)));
+    const response = await callJudge(judge, buildJudgeRequest(request, a, b, nonce.slice(1)), call);
     if ('problem' in response) return response;
     judgeUsd += response.usd;
-    // A verdict in an unfinished reply may be only a draft.
-    if (response.isTruncated) return { problem: 'truncated_verdict', model: judge, usd: response.usd };
     const verdict = parseVerdict(response.text, [formatRequest(request), a, b]);
     if (!verdict) return { problem: 'malformed_verdict', model: judge, usd: response.usd };
     const { winner, reason } = verdict;

@@ -28,9 +28,11 @@ const getMeanUsd = ({ traffic }: Contest): number => traffic.usd / traffic.reque
 export function predictCostRatio(contest: Contest, model: string, prices: Prices): number {
   const [price, baselinePrice] = [prices.get(model), prices.get(contest.baseline)];
   if (!price) return Infinity;
-  const { traffic } = contest;
+  const { mix } = contest;
+  const cachedShare = mix.cacheReadTokens / (mix.inputTokens || 1);
+  const traffic = { ...contest.traffic, cacheReadTokens: cachedShare * contest.traffic.inputTokens };
   const listedUsd = baselinePrice ? computeCost(baselinePrice, traffic) : 0;
-  const hoped = { inputTokens: traffic.inputTokens, outputTokens: HOPED_OUTPUT_SHARE * traffic.outputTokens };
+  const hoped = { ...traffic, outputTokens: HOPED_OUTPUT_SHARE * traffic.outputTokens };
   const listedRatio = computeCost(price, hoped) / (listedUsd || traffic.usd);
   const { challengerUsd, baselineUsd } = contest.tallies.get(model) ?? UNTESTED;
   const priorUsd = LIST_PRICE_WEIGHT * getMeanUsd(contest);

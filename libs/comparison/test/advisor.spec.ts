@@ -50,7 +50,7 @@ describe('a recommendation', () => {
     // The lead is 39 / 390, and its error is sqrt(83 + 12.5) / 390.
     expect(report().summary).toBe(
       'Switch from usual to half. It costs 50% less, and won 61, lost 22 and tied 257 of 340 comparisons on your own ' +
-        'requests. Its lead is +10 points (+5 to +15).',
+        'requests. Its lead is +10 points (+5 to +15). The saving applies to 100% of the logged bill for usual.',
     );
   });
 

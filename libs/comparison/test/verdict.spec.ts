@@ -31,7 +31,7 @@ describe('a verdict', () => {
       { baseline: 'old', challenger: 'new', judge: 'judge', nonce: '00' },
       async () => ({ text, usd: 1, outputTokens: 1, isTruncated: true }),
     );
-    expect(result).toMatchObject({ problem: 'truncated_verdict', usd: 1 });
+    expect(result).toMatchObject({ problem: 'truncated_verdict', usd: 2 });
   });
 
   it('retains a reason that is not valid JSON', () => {

@@ -7,13 +7,15 @@ import {
   type CallFailure,
   type ChatRequest,
   computeMaxCost,
+  getRequestPrice,
+  hasCallerLimit,
   limitOutput,
   type Prices,
   toFields,
 } from '@secagg/comparison';
 import { exitCodes, HostFault } from '@secagg/host';
 import { type Dispatcher } from 'undici';
-import { readModelGroups } from './price-list';
+import { lacksCachePrices, readModelGroups } from './price-list';
 import { type GatewayResponse, getErrorText, readResponse } from './read-response';
 
 export const KEY_VARIABLE = 'SECAGG_GATEWAY_KEY';
@@ -28,7 +30,6 @@ const LITELLM_FIELDS = {
   cache: { 'no-cache': true, 'no-store': true },
   disable_fallbacks: true,
   num_retries: 0,
-  drop_params: true,
 };
 const LITELLM_FIELD_NAME = /\b(cache|disable_fallbacks|num_retries|drop_params|metadata)\b/;
 /** After these errors, the request has not been sent, and therefore costs nothing. */
@@ -62,6 +63,8 @@ export interface GatewayOptions {
   readonly createMark?: () => string;
   /** If true, calls do not wait for each other's connections, and a response never changes a later call. */
   readonly isolatesCalls?: boolean;
+  /** If true, LiteLLM removes the parameters that a model does not support, instead of rejecting the request. */
+  readonly dropsParameters?: boolean;
 }
 
 export class GatewayClient {
@@ -90,7 +93,11 @@ export class GatewayClient {
     if (typeof response === 'string') return `the gateway is unreachable (${response})`;
     if (response.status === 401) return 'the gateway rejected the key (status 401)';
     if (response.status !== 200) return `the gateway responded to GET /model_group/info with status ${response.status}`;
-    this.prices = new Map([...readModelGroups(response.body), ...(this.options.prices ?? [])]);
+    const deployments = lacksCachePrices(response.body) ? await this.send('GET', '/model/info') : undefined;
+    this.prices = new Map([
+      ...readModelGroups(response.body, toFields(deployments).body),
+      ...(this.options.prices ?? []),
+    ]);
     return undefined;
   }
 
@@ -105,13 +112,15 @@ export class GatewayClient {
     if (!price) return { problem: 'unpriced', model, usd: 0 };
     const maxUsd = this.getMaxCost(model, request);
     const surcharge = this.surcharges.get(model) ?? 1;
-    const response = await this.post({ model, ...this.fitOutput(model, request) });
+    const startMs = performance.now();
+    const response = await this.post({ model, ...this.fitOutput(model, request), callerFields: undefined });
+    const latencyMs = performance.now() - startMs;
     if (typeof response === 'string')
       return { problem: 'unreachable', model, usd: CONNECT_ERROR.test(response) ? 0 : maxUsd, cause: response };
-    const result = readResponse(response, model, price, maxUsd);
+    const result = readResponse(response, { model, request, price: getRequestPrice(price, request), maxUsd });
     if (result.usd > maxUsd && maxUsd > 0 && !this.options.isolatesCalls)
       this.surcharges.set(model, (2 * surcharge * result.usd) / maxUsd);
-    return result;
+    return 'problem' in result ? result : { ...result, latencyMs };
   }
 
   /** Closes all connections. Calls in progress fail at their highest cost. */
@@ -121,14 +130,15 @@ export class GatewayClient {
 
   private fitOutput(model: string, request: ChatRequest): ChatRequest {
     const limit = this.prices.get(model)?.maxOutputTokens;
-    return limit === undefined ? request : limitOutput(request, limit);
+    return limit === undefined || hasCallerLimit(request) ? request : limitOutput(request, limit);
   }
 
   private async post(body: object): Promise<GatewayResponse | string> {
     const mark = this.options.createMark?.() ?? createUnsignedMark();
     if (this.sendsLitellmFields) {
       const metadata = { spend_logs_metadata: { secagg_comparison: mark } };
-      const response = await this.send('POST', this.chatPath, { ...body, ...LITELLM_FIELDS, metadata }, mark);
+      const fields = { ...LITELLM_FIELDS, drop_params: this.options.dropsParameters, metadata };
+      const response = await this.send('POST', this.chatPath, { ...body, ...fields }, mark);
       if (typeof response === 'string' || !rejectsLitellmFields(response)) return response;
     }
     const response = await this.send('POST', this.chatPath, body, mark);

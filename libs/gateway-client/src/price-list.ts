@@ -15,28 +15,52 @@ const MAX_USD_PER_TOKEN = 0.01;
 const toNumber = (value: unknown): number =>
   typeof value === 'number' || (typeof value === 'string' && value.trim() !== '') ? Number(value) : NaN;
 
+/** Price lists write 0 for a kind of token that is not billed separately. */
+function readCachePrice(perToken: unknown, perMillion: unknown): number | undefined {
+  return [toNumber(perToken), toNumber(perMillion) / 1e6].find((usd) => usd > 0 && usd <= MAX_USD_PER_TOKEN);
+}
+
+function readCachePrices(entry: unknown): Pick<Price, 'cacheReadUsdPerToken' | 'cacheWriteUsdPerToken'> {
+  const fields = toFields(entry);
+  return {
+    cacheReadUsdPerToken: readCachePrice(fields.cache_read_input_token_cost, fields.usd_per_million_cache_read),
+    cacheWriteUsdPerToken: readCachePrice(fields.cache_creation_input_token_cost, fields.usd_per_million_cache_write),
+  };
+}
+
 function readPrice(entry: unknown): Price | undefined {
   const fields = toFields(entry);
   const limit = Math.floor(toNumber(fields.max_output_tokens));
   return PRICE_FIELDS.map(([input, output, tokens]) => ({
     inputUsdPerToken: toNumber(fields[input]) / tokens,
     outputUsdPerToken: toNumber(fields[output]) / tokens,
+    ...readCachePrices(entry),
     maxOutputTokens: limit > 0 ? limit : undefined,
   })).find((price) =>
     [price.inputUsdPerToken, price.outputUsdPerToken].every((usd) => usd >= 0 && usd <= MAX_USD_PER_TOKEN),
   );
 }
 
-/** Reads the response of LiteLLM's `GET /model_group/info`. */
-export function readModelGroups(response: unknown): Map<string, Price> {
+const listEntries = (list: unknown) => Object.values(toFields(list)).map(toFields);
+
+/** Older versions of LiteLLM list the prices of cached tokens only in `GET /model/info`. */
+export const lacksCachePrices = (groups: unknown): boolean =>
+  listEntries(toFields(groups).data).some((entry) => 'providers' in entry && !('deployment_pricing' in entry));
+
+/** Reads the responses of LiteLLM's `GET /model_group/info` and, optionally, `GET /model/info`. */
+export function readModelGroups(groups: unknown, deployments?: unknown): Map<string, Price> {
   const prices = new Map<string, Price>();
-  for (const entry of Object.values(toFields(toFields(response).data))) {
-    const { model_group: model, deployment_pricing: declared } = toFields(entry);
+  const details = new Map(listEntries(toFields(deployments).data).map((entry) => [entry.model_name, entry.model_info]));
+  for (const entry of listEntries(toFields(groups).data)) {
+    const { model_group: model, deployment_pricing: declared } = entry;
     const price = readPrice(entry);
     if (typeof model !== 'string' || !price) continue;
     // LiteLLM 1.82 reports an unknown price as 0. Later versions also list a price of 0 that the operator declared.
     if (price.inputUsdPerToken + price.outputUsdPerToken > 0 || (Array.isArray(declared) && declared.length > 0))
-      prices.set(model, price);
+      prices.set(model, {
+        ...price,
+        ...readCachePrices(listEntries(declared).at(0)?.costs ?? details.get(model) ?? entry),
+      });
   }
   return prices;
 }

@@ -1,6 +1,7 @@
 import { parseObservation, SecaggError } from '@secagg/schema';
 import { createAliases, NO_ALIASES } from './aliases';
-import { epochSeconds, mapPayload } from './litellm';
+import { mapPayload } from './litellm';
+import { epochSeconds } from './timestamps';
 import { createNames } from './names';
 import { addPayloadRankingId } from './reported-ranking';
 import { idsOfLitellm } from './rows';

@@ -17,6 +17,8 @@ import { findInternalCall } from './internal-calls';
 import { type Names } from './names';
 import { type CallTimes, idsOfLitellm, type Row } from './rows';
 import { type FormatSettings } from './settings';
+import { epochSeconds } from './timestamps';
+import { readPayloadCost } from './token-usage';
 
 interface PayloadSettings extends Pick<FormatSettings, 'countRateLimits' | 'hasOwnMark'> {
   readonly names: Names;
@@ -139,7 +141,7 @@ function isUnlimited({ secagg, call_type: type, model_parameters: logged }: Json
 
 /** LiteLLM reports 0 if it knows no price. A model counts as free only if the price list has an entry with a mode. */
 function readCost(payload: JsonObject, tokens: number | undefined): number | undefined {
-  const cost = asNumber(payload.response_cost);
+  const cost = readPayloadCost(payload) || asNumber(payload.response_cost);
   if (cost !== 0 || !tokens) return cost;
   const entry = asObject(asObject(payload.model_map_information)?.model_map_value);
   const isFree =
@@ -173,28 +175,6 @@ function readTimes({ startTime, endTime }: JsonObject): CallTimes {
   // fail immediately.
   if (end < start) throw invalid('endTime', 'is before startTime');
   return { start, end };
-}
-
-/** The plausible range of timestamps in seconds: the years 2001 to 2286. */
-const EARLIEST = 1e9;
-const LATEST = 1e10;
-const UNITS = [1, 1e3, 1e6, 1e9] as const;
-
-/** Python separates date and time with a space, and omits the zone for UTC. */
-const DATE = /^\d{4}-\d\d-\d\d[T ]\d\d:\d\d/;
-const ZONE = /(Z|[+-]\d\d:?\d\d)$/i;
-
-/** Converts a date string, or a number in s, ms, µs or ns, to Unix seconds. The unit is inferred from the magnitude. */
-export function epochSeconds(value: unknown): number | undefined {
-  if (typeof value === 'string' && DATE.test(value)) {
-    const text = value.trim().replace(' ', 'T');
-    const milliseconds = Date.parse(ZONE.test(text) ? text : `${text}Z`);
-    return Number.isNaN(milliseconds) ? undefined : milliseconds / 1000;
-  }
-  const number = asNumber(value);
-  if (number === undefined) return undefined;
-  const unit = UNITS.find((scale) => number / scale >= EARLIEST && number / scale < LATEST);
-  return unit === undefined ? undefined : number / unit;
 }
 
 /** LiteLLM's call types that generate text. The asynchronous variants have the prefix `a`. */

@@ -1,7 +1,7 @@
-/** Reconciles the token counts of a call, because reporters disagree on whether totals include their parts. */
+/** Reconciles the token counts and the cost of a call, because reporters disagree on whether totals include their parts. */
 import { type TokenUsage } from '@secagg/priors/internal';
 import { type RewardObservation } from '@secagg/schema';
-import { asNumber, asObject, type JsonObject } from './fields';
+import { asNumber, asObject, type JsonObject } from './json-values';
 
 type ReportedTokens = Partial<Record<keyof TokenUsage | 'reasoning' | 'total', unknown>>;
 
@@ -34,10 +34,36 @@ export function readUsageDetails(usage: JsonObject): ReportedTokens {
   };
 }
 
+/** Reads the `usage` of a response, in any of the formats of {@link readUsageDetails}. */
+export function readResponseUsage(usage: JsonObject): TokenUsage {
+  const { total_tokens: total, cache_read_input_tokens: read, cache_creation_input_tokens: write } = usage;
+  const input = usage.prompt_tokens ?? readCount(usage.input_tokens) + readCount(read) + readCount(write);
+  const output = usage.completion_tokens ?? usage.output_tokens;
+  return toTokenUsage({ input, output, total, ...readUsageDetails(usage) });
+}
+
+/**
+ * Returns a call's whole cost, or 0 if it is unknown. If the user brings a provider key, OpenRouter's `cost` is only
+ * its fee, and the provider bills the rest.
+ * @param gatewayCost the cost that the gateway reported outside `usage`
+ */
+export function readBilledCost(gatewayCost: unknown, usage: JsonObject): number {
+  const [gatewayUsd, usd] = [readCount(gatewayCost), readCount(usage.cost)];
+  if (usage.is_byok !== true) return gatewayUsd || usd;
+  const upstreamUsd = readCount(asObject(usage.cost_details)?.upstream_inference_cost);
+  if (upstreamUsd > 0) return Math.max(gatewayUsd, usd + upstreamUsd);
+  return gatewayUsd > usd ? gatewayUsd : 0;
+}
+
+const findUsage = (payload: JsonObject): JsonObject =>
+  asObject(asObject(payload.metadata)?.usage_object) ?? asObject(asObject(payload.response)?.usage) ?? {};
+
+export const readPayloadCost = (payload: JsonObject): number =>
+  readBilledCost(payload.response_cost, findUsage(payload));
+
 export function readPayloadUsage(payload: JsonObject): TokenUsage {
-  const usage = asObject(asObject(payload.metadata)?.usage_object) ?? asObject(asObject(payload.response)?.usage);
   const { prompt_tokens: input, completion_tokens: output, total_tokens: total } = payload;
-  return toTokenUsage({ input, output, total, ...readUsageDetails(usage ?? {}) });
+  return toTokenUsage({ input, output, total, ...readUsageDetails(findUsage(payload)) });
 }
 
 /** The size of the prompt is known only if the observation has both the total and the length of the answer. */

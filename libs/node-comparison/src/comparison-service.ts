@@ -1,6 +1,6 @@
 /** Connects the gateway's log, the advisor and the tester, and stores the advisor's state. */
 import { pause } from '@secagg/client';
-import { Advisor, computeCost, type SkipReason } from '@secagg/comparison';
+import { Advisor, computeCost, type LoggedBill, type SkipReason } from '@secagg/comparison';
 import { type GatewayClient } from '@secagg/gateway-client';
 import { type FeatureHost } from '@secagg/node-feature/main';
 import { type Regression } from '@secagg/schema/internal';
@@ -60,25 +60,28 @@ export class ComparisonService {
       if (reason) this.skipped[reason] = (this.skipped[reason] ?? 0) + 1;
       else this.eligible += 1;
     }
+    // These bills come last, because only allowed traffic opens a contest.
+    for (const { excludedBill: bill } of calls)
+      if (bill) this.advisor.addExcludedBill(bill.model, this.getCost(bill) ?? 0);
   }
 
   async run(signal: AbortSignal, getRegressions: RegressionSource): Promise<void> {
     await Promise.all([this.runTests(signal, getRegressions), this.followPrices(signal)]);
   }
 
-  private addBill({ bill, sample }: LoggedCall): boolean {
+  private getCost(bill: LoggedBill): number | undefined {
+    const price = this.gateway.prices.get(bill.model);
+    return bill.usd || (price && bill.inputTokens > 0 ? computeCost(price, bill) : undefined);
+  }
+
+  private addBill({ bill, sample, skip }: LoggedCall): boolean {
     const { advisor, host } = this;
     if (!bill) return false;
-    const { model, inputTokens, outputTokens, calledAtMs } = bill;
-    const price = this.gateway.prices.get(model);
-    const usd = bill.usd || (price && inputTokens > 0 ? computeCost(price, bill) : undefined);
+    const { model, calledAtMs } = bill;
+    const usd = this.getCost(bill);
     if (usd === undefined) return false;
-    const contest = advisor.addTraffic(
-      model,
-      { requests: 1, usd, inputTokens, outputTokens },
-      calledAtMs,
-      Math.random(),
-    );
+    const traffic = { ...bill, requests: 1, usd, isSkipped: skip !== undefined };
+    const contest = advisor.addTraffic(model, traffic, calledAtMs, Math.random());
     this.unsavedSinceMs ??= performance.now();
     if (sample) {
       const caller = host.hashCaller(sample.caller);

@@ -48,6 +48,8 @@ function describeContest({ advisor, tester }: ComparisonService, contest: LiveCo
     prices: advisor.prices,
     serving: findBest(contest.servedBy, ([, requests]) => requests)?.[0] ?? contest.baseline,
     paybackRequests: PAYBACK_DAYS * advisor.getDailyRequests(contest),
+    pace: { dailyRequests: advisor.getDailyRequests(contest), days: advisor.budget.days },
+    failures: tester.pauses.listLastingFailures(),
     obstacle:
       typeof obstacle === 'object'
         ? `Tests are paused because ${describeCallFailure(obstacle)}.`

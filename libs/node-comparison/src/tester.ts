@@ -1,8 +1,10 @@
 /** Runs the tests that the advisor plans. A call starts only after its highest cost has been reserved on disk. */
 import {
+  addUnfinishedTest,
   type Advisor,
   type CallFailure,
   type CallModel,
+  isCausedByTest,
   isVerdictProblem,
   listExpectedCalls,
   type LiveContest,
@@ -102,7 +104,9 @@ export class Tester {
     if (!pooled) return this.pool.findLatest(isRelevant) ? 'caller_share' : 'no_samples';
 
     const { request, logged } = JSON.parse(this.pool.read(pooled)) as Required<Sample>;
-    const sample = { request, logged: { model: served, answer: { ...logged.answer, usd: pooled.usd } } };
+    const listedInputTokens = logged.answer.usd > 0 ? undefined : logged.answer.tokens?.inputTokens;
+    const answer = { ...logged.answer, usd: pooled.usd, listedInputTokens };
+    const sample = { request, logged: { model: served, answer } };
     const pairing = { baseline, challenger, judge, nonce: Buffer.from(random(6)).toString('hex') };
     const reservedUsd = sumBy(listExpectedCalls(sample, pairing), (call) =>
       gateway.getMaxCost(call.model, call.request),
@@ -130,16 +134,19 @@ export class Tester {
       const releasedUsd = Math.min(remainingUsd, result.usd);
       remainingUsd -= releasedUsd;
       advisor.settle(test, releasedUsd, result.usd);
-      if ('problem' in result) this.pauses.addFailure(result);
-      else this.pauses.addSuccess(model);
+      if ('problem' in result && !result.rejection) this.pauses.addFailure(result);
+      else if (!('problem' in result || result.isTruncated)) this.pauses.addSuccess(model);
       return result;
     };
 
-    const result = await runComparison(sample, pairing, call);
+    const result = await runComparison(sample, pairing, call, gateway.prices);
     advisor.settle(test, remainingUsd, 0);
     if ('problem' in result) {
       this.withoutResult[result.problem] = (this.withoutResult[result.problem] ?? 0) + 1;
       advisor.addToShare(test, caller);
+      addUnfinishedTest(test.contest, test.challenger, result);
+      // A rejected or truncated call pauses its model only if the test could not recover from it.
+      if (result.rejection || isCausedByTest(result)) this.pauses.addFailure(result);
       if (isVerdictProblem(result.problem)) advisor.addVerdictProblem(test, result.problem);
     } else {
       this.outcomes[result.outcome] = (this.outcomes[result.outcome] ?? 0) + 1;

@@ -14,7 +14,8 @@ import {
   toFields,
 } from '@secagg/comparison';
 import { classifyError } from '@secagg/gateway-formats/error-kinds';
-import { epochSeconds, readError } from '@secagg/gateway-formats/litellm';
+import { readError } from '@secagg/gateway-formats/litellm';
+import { epochSeconds } from '@secagg/gateway-formats/timestamps';
 import { type RawReport, type SettledRow, type WorkerFeature, type WorkerHost } from '@secagg/node-feature/worker';
 import { POOL_BYTES } from './sample-pool';
 import { type ComparisonSettings } from './settings';
@@ -29,6 +30,8 @@ export interface LoggedCall {
   readonly skip?: SkipReason;
   /** Absent if the call does not count towards the bill. */
   readonly bill?: LoggedBill & { readonly calledAtMs: number };
+  /** Present if the caller is not allowed. */
+  readonly excludedBill?: LoggedBill | undefined;
   /** A `Sample` as JSON, whose size is easy to limit. */
   readonly sample?: { readonly json: string; readonly caller: string };
   /** Present if the call failed through the fault of its model. */
@@ -116,7 +119,8 @@ class LogSampler {
   }
 
   private readCall(payload: Payload, row: RawReport['row']): LoggedCall {
-    if (!isAllowed(payload, this.traffic)) return { skip: 'not_allowed' };
+    if (!isAllowed(payload, this.traffic))
+      return { skip: 'not_allowed', excludedBill: row.kind === 'skip' ? undefined : readBill(payload) };
     const [sample, caller] = [readSample(payload), readCaller(payload)];
     if (row.kind !== 'skip' && isModelError(payload))
       return { skip: 'failed', error: { model: readBill(payload).model, caller } };

@@ -4,6 +4,7 @@
  */
 import {
   addComparison,
+  addUnfinishedTest,
   addVerdictProblem,
   type CallFailure,
   type CallModel,
@@ -11,6 +12,7 @@ import {
   type Contest,
   createContest,
   describeCallFailure,
+  formatCauses,
   formatRequest,
   isJudgeRejected,
   isVerdictProblem,
@@ -52,8 +54,6 @@ export class Replay {
   readonly withoutResult: Partial<Record<CallFailure['problem'], number>> = {};
   /** The last failure of each model that is no longer called. */
   private readonly abandoned = new Map<string, CallFailure>();
-  /** The cause of each model's latest error of its own. */
-  private readonly errorCauses = new Map<string, string | undefined>();
   private lastFailure: CallFailure | undefined;
   private readonly contest: Contest;
   private readonly usedPrompts = new Map<string, number>();
@@ -79,7 +79,7 @@ export class Replay {
     const results = await Promise.allSettled(prompts.map((prompt) => this.compare(prompt, challenger)));
     for (const [i, result] of results.entries()) {
       if (result.status === 'rejected') throw result.reason;
-      if ('problem' in result.value) this.addFailure(result.value);
+      if ('problem' in result.value) this.addFailure(result.value, challenger);
       else this.addResult({ ...result.value, prompt: prompts[i], challenger });
     }
     updateRecommendation(this.contest, this.options.rules);
@@ -100,7 +100,14 @@ export class Replay {
     if (this.withoutResult.budget) stops.push('The next call could exceed --max-usd. Raise it to continue.');
     const obstacle = stops.join(' ') || `The file has only ${prompts.length} usable prompts.`;
     // The operator has chosen what to spend, so a test need not pay for itself within a week.
-    const context = { rules, prices, serving: baseline, paybackRequests: Infinity, obstacle };
+    const context = {
+      rules,
+      prices,
+      serving: baseline,
+      paybackRequests: Infinity,
+      obstacle,
+      failures: this.listBlockingFailures(),
+    };
     const report = reportContest(this.contest, { ...context, overrideName: '--max-contradictions' });
     const errors = report.tested.filter(({ failures }) => failures > 0).map((tested) => this.describeErrors(tested));
     return {
@@ -109,10 +116,8 @@ export class Replay {
     };
   }
 
-  private describeErrors({ model, failures, losses }: Recommendation['tested'][number]): string {
-    const cause = this.errorCauses.get(model);
-    const advice = cause ? ` The last error was ${cause}. If it was temporary, repeat the command.` : '';
-    return `${failures} of the ${losses} losses of ${model} are errors or empty answers.${advice}`;
+  private describeErrors({ model, failures, losses, errors }: Recommendation['tested'][number]): string {
+    return `${failures} of the ${losses} losses of ${model} are errors: ${formatCauses(errors)}. If they were temporary, repeat the command.`;
   }
 
   private chooseChallenger(): string | undefined {
@@ -125,15 +130,10 @@ export class Replay {
   }
 
   private compare({ id, request, logged }: Prompt, challenger: string): Promise<JudgedComparison | CallFailure> {
-    const { baseline, rules } = this.options;
-    const call: CallModel = async (model, body) => {
-      const result = await this.options.call(model, body);
-      if ('problem' in result && result.problem === 'model_error') this.errorCauses.set(model, result.cause);
-      return result;
-    };
+    const { baseline, rules, call, prices } = this.options;
     const pairing = { baseline, challenger, judge: rules.judge, nonce: hashJson([id, challenger]).slice(0, 13) };
     // A logged answer without a cost cannot show a saving, so the model is called again.
-    return runComparison({ request, logged: logged?.answer.usd ? logged : undefined }, pairing, call);
+    return runComparison({ request, logged: logged?.answer.usd ? logged : undefined }, pairing, call, prices);
   }
 
   private addResult(example: Example): void {
@@ -142,7 +142,8 @@ export class Replay {
     this.failures.clear();
   }
 
-  private addFailure(failure: CallFailure): void {
+  private addFailure(failure: CallFailure, challenger: string): void {
+    addUnfinishedTest(this.contest, challenger, failure);
     const { problem, model } = failure;
     this.withoutResult[problem] = (this.withoutResult[problem] ?? 0) + 1;
     if (isVerdictProblem(problem)) addVerdictProblem(this.contest, problem);

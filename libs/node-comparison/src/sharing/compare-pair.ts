@@ -3,7 +3,7 @@
  * the model that served the request. No state is shared with any other comparison.
  */
 import {
-  buildRepeat,
+  buildSharedRepeat,
   type CallModel,
   type ChatRequest,
   judgeAnswers,
@@ -26,7 +26,9 @@ export function estimateNeededCap(
   pairing: Pairing,
   gateway: Pick<GatewayClient, 'getMaxCost'>,
 ): number {
-  const costs = listExpectedCalls({ request }, pairing).map((call) => gateway.getMaxCost(call.model, call.request));
+  const costs = listExpectedCalls({ request }, pairing, buildSharedRepeat(request)).map((call) =>
+    gateway.getMaxCost(call.model, call.request),
+  );
   const [highest, ...others] = costs.sort((a, b) => b - a);
   return highest + sumBy(others, (usd) => USUAL_SHARE * usd);
 }
@@ -56,7 +58,7 @@ export async function comparePair(
   if (neededUsd > maxUsd) return fail(neededUsd === Infinity ? 'unpriced' : 'budget');
   const texts: string[] = [];
   for (const model of [pairing.challenger, pairing.baseline]) {
-    const answer = await call(model, buildRepeat({ request }));
+    const answer = await call(model, buildSharedRepeat(request));
     if ('problem' in answer) return fail(answer.problem);
     texts.push(answer.text);
   }

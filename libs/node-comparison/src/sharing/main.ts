@@ -16,7 +16,12 @@ export function startSharing(
   const rules = toDrawRules(config, (model) => aliases.model(model));
   if (!rules || !isSharing(config)) return { routes: [] };
 
-  const options = { key: readSharingKey(config), createMark: host.createCallMark, isolatesCalls: true };
+  const options = {
+    key: readSharingKey(config),
+    createMark: host.createCallMark,
+    isolatesCalls: true,
+    dropsParameters: true,
+  };
   const service = new SharingService({ ...host, config }, openGateway(config, config.shareModels, options));
   const getFacts = (counts: SharingCounts): SharingFacts => ({
     counts,

@@ -10,7 +10,8 @@ import {
   toRequesterId,
   toRequestId,
 } from '@secagg/gateway-formats/fields';
-import { epochSeconds, readError, readName } from '@secagg/gateway-formats/litellm';
+import { readError, readName } from '@secagg/gateway-formats/litellm';
+import { epochSeconds } from '@secagg/gateway-formats/timestamps';
 import { type Names } from '@secagg/gateway-formats/names';
 import { describeFailedSpan, type GenAiSettings } from '@secagg/gateway-formats/otlp/gen-ai';
 import { readHookIds, toId } from '@secagg/gateway-formats/reported-ranking';

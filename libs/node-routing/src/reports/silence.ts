@@ -1,6 +1,6 @@
 /** Reads from a LiteLLM payload when content arrived, and how long an unanswered call had been waiting. */
 import { asNumber, asObject, isTrue, type JsonObject } from '@secagg/gateway-formats/fields';
-import { epochSeconds } from '@secagg/gateway-formats/litellm';
+import { epochSeconds } from '@secagg/gateway-formats/timestamps';
 import { type CallTimes } from '@secagg/gateway-formats/rows';
 import { type Silence } from '@secagg/routing';
 

@@ -26,6 +26,7 @@ export function showRecommendation(workload: Workload): string[] {
     prices: advisor.prices,
     serving: serving.name,
     paybackRequests: PAYBACK_DAYS * DAILY_REQUESTS,
+    pace: { dailyRequests: DAILY_REQUESTS, days: DAYS },
     overrideName: 'compareMaxContradictions',
   });
   const [before, after] = [baseline, serving].map(({ mean }) => Math.round(100 * mean.correct));

@@ -1,0 +1,71 @@
+/** States what following a recommendation would change, apart from the quality of the answers. */
+import { type Contest } from './contest';
+import { sumBy } from './counts';
+import { formatCauses, formatDollars, formatDuration, formatShare } from './format';
+import { type Recommendation, type TestedModel } from './report-schema';
+
+const DAYS_PER_MONTH = 30;
+/** A model is much slower if its mean latency exceeds the baseline's by both this factor and this time. */
+const MUCH_SLOWER = { factor: 1.5, ms: 500 };
+
+/** The rate of a node's traffic. A file has none. */
+export interface Pace {
+  readonly dailyRequests: number;
+  /** The days that the log covers, at least one. */
+  readonly days: number;
+}
+
+type Saving = Pick<Recommendation, 'saving' | 'compared_share' | 'monthly_saving_usd'>;
+
+export function estimateSaving(contest: Contest, winner: TestedModel | undefined, pace: Pace | undefined): Saving {
+  const { eligibleUsd, skippedUsd, excludedUsd } = contest.mix;
+  const ratio = winner?.cost_ratio ?? null;
+  const saving = ratio === null ? null : 1 - ratio;
+  const allowedUsd = eligibleUsd + skippedUsd;
+  if (allowedUsd === 0) return { saving, compared_share: null, monthly_saving_usd: null };
+  const comparedUsd = eligibleUsd * (winner ? getAnsweredShare(contest, winner.model) : 1);
+  const monthlyUsd = pace && (DAYS_PER_MONTH * pace.dailyRequests * contest.traffic.usd) / contest.traffic.requests;
+  return {
+    saving,
+    compared_share: comparedUsd / (allowedUsd + excludedUsd),
+    monthly_saving_usd: saving === null || !monthlyUsd ? null : (saving * monthlyUsd * comparedUsd) / allowedUsd,
+  };
+}
+
+/** A model saves nothing on the requests that it cannot answer. */
+function getAnsweredShare({ tallies, findings }: Contest, model: string): number {
+  const { baselineUsd } = tallies.get(model)!;
+  return baselineUsd / (baselineUsd + (findings.get(model)?.sums.failedUsd ?? 0));
+}
+
+export function describeSaving(baseline: string, saving: Saving, pace: Pace | undefined): string {
+  const { compared_share: share, monthly_saving_usd: usd } = saving;
+  if (share === null) return `It is unknown how much of the bill for ${baseline} these requests represent.`;
+  const scope = `The saving applies to ${formatShare(share)} of the logged bill for ${baseline}`;
+  if (usd === null) return `${scope}.`;
+  const condition = pace?.days === 1 ? " if the log so far is one day's traffic" : '';
+  return `${scope}, and is about ${formatDollars(usd)} a month${condition}.`;
+}
+
+export function describeFailures({ model, failures, comparisons, errors }: TestedModel): string[] {
+  const causes = errors.length > 0 ? `: ${formatCauses(errors)}` : '';
+  return failures > 0 ? [`${model} failed on ${failures} of ${comparisons} requests${causes}.`] : [];
+}
+
+/** Returns one sentence for each reason to hesitate. */
+export function listDrawbacks(tested: TestedModel): string[] {
+  const { latency_ms: ms, baseline_latency_ms: baselineMs, cost_estimates: estimates, unfinished } = tested;
+  const sentences = describeFailures(tested);
+  if (
+    ms !== null &&
+    baselineMs !== null &&
+    ms >= Math.max(MUCH_SLOWER.factor * baselineMs, baselineMs + MUCH_SLOWER.ms)
+  )
+    sentences.push(`It is slower: an answer takes ${formatDuration(ms)} instead of ${formatDuration(baselineMs)}.`);
+  if (unfinished.length > 0) {
+    const total = sumBy(unfinished, ({ count }) => count);
+    sentences.push(`The lead and the cost omit ${total} of the tests, because ${unfinished[0].cause}.`);
+  }
+  if (estimates.length > 0) sentences.push(`The cost is an estimate, because ${estimates.join(', and ')}.`);
+  return sentences;
+}
