@@ -57,6 +57,13 @@ describe('secagg compare', () => {
     expect(statSync(report).mode & 0o777).toBe(0o600);
   });
 
+  it('names an ignored text column before spending and in the result', async () => {
+    writeRows(1, (id) => ({ id, input: createQuestion(5), passage: 'Refunds take a week.' }));
+    const { out, err } = await run();
+    expect(err).toMatch(/Columns used: input\. Columns ignored: id, passage\.[^]*Testing/);
+    expect(out).toContain('not sent to the models: passage.');
+  });
+
   it('reuses the logged answers of the default model', async () => {
     writeRows(120, (i) => createPayload(i));
     expect((await compare()).recommendation).toBe('better');

@@ -18,9 +18,10 @@ import { GatewayClient, KEY_VARIABLE, parseGatewayKey, readPriceFile } from '@se
 import { getErrorMessage, HostFault, toHostFault } from '@secagg/host';
 import { command } from '../command';
 import { renderReport } from '../compare/html-report';
-import { dollars, modelList, parseGatewayUrl, shareUpTo } from '../compare/options';
+import { collectColumns, dollars, modelList, parseGatewayUrl, shareUpTo } from '../compare/options';
 import { PaidCalls } from '../compare/paid-calls';
-import { type PromptFile, readPromptFile } from '../compare/prompt-file';
+import { describeColumns, describeIgnoredText } from '../compare/prompt-columns';
+import { describeSampling, type PromptFile, readPromptFile } from '../compare/prompt-file';
 import { Replay } from '../compare/replay';
 import { makeDirectory, replaceSecret } from '../files';
 import { CommandError, CommandResult, ExitWithStatus, type Output, UsageError } from '../output';
@@ -53,14 +54,19 @@ export const compareCommand = () =>
       shareUpTo(1),
       DEFAULT_RULES.maxContradictions as number,
     )
-    .option('--column <name>', 'the column or field with the prompt, if it has an unusual name')
+    .option(
+      '--column <names>',
+      'the columns or fields that form the prompt, in order and separated by commas',
+      collectColumns,
+    )
     .option('--out <directory>', 'directory for the report and the stored answers (default: <file>.comparison)')
     .action(async (file, options, output) => {
       const { default: baseline, judge, goal, tolerance, maxContradictions, maxUsd } = options;
       const candidates = options.candidates.filter((model) => model !== baseline);
       if (candidates.length === 0) throw new UsageError('--candidates must name a model other than the default model');
       const key = parseGatewayKey(process.env[KEY_VARIABLE], KEY_VARIABLE);
-      const { prompts, skipped } = readPromptFile(file, options.column);
+      const content = await readPromptFile(file, options.column);
+      const { prompts, skipped } = content;
       if (prompts.length === 0)
         throw new CommandError([`${file} has no usable prompts.`, ...describeSkips(skipped)].join(' '));
       if (options.out === undefined && (!statSync(file).isFile() || /^\/dev\/(stdin$|fd\/)/.test(file)))
@@ -69,8 +75,7 @@ export const compareCommand = () =>
         options.prices === undefined ? undefined : readPriceFile(options.prices, [baseline, judge, ...candidates]);
       const rules = { candidates, judge, goal, tolerance, maxContradictions };
       const job = {
-        prompts,
-        skipped,
+        ...content,
         baseline,
         rules,
         maxUsd,
@@ -128,6 +133,7 @@ async function runJob(job: Job, gateway: GatewayClient, output: Output): Promise
   try {
     const resumed = calls.spentUsd > 0 ? ` Resuming a run that has spent ${formatDollars(calls.spentUsd)}.` : '';
     output.err(`Read ${prompts.length} prompts.${resumed}`);
+    for (const line of [...describeColumns(job.columns), ...listFileNotes(job)]) output.err(line);
     const replay = new Replay({ ...job, prices: gateway.prices, call: (model, request) => calls.call(model, request) });
     let shownAtMs = -Infinity;
     for (let model = await replay.step(); model !== undefined; model = await replay.step()) {
@@ -144,12 +150,16 @@ async function runJob(job: Job, gateway: GatewayClient, output: Output): Promise
   }
 }
 
-function publish({ directory, maxUsd, prompts, skipped }: Job, replay: Replay, calls: PaidCalls): CommandResult {
+const listFileNotes = (file: PromptFile): string[] => [...describeIgnoredText(file.columns), ...describeSampling(file)];
+
+function publish(job: Job, replay: Replay, calls: PaidCalls): CommandResult {
+  const { directory, maxUsd, prompts, unsampled, skipped, columns } = job;
   const { examples, withoutResult } = replay;
   const [spentUsd, unansweredUsd] = [calls.spentUsd, calls.readUnansweredUsd()];
   const report = replay.report();
   const lost = Object.entries(withoutResult).map(([problem, count]) => `${count} (${problem})`);
   const notes = [
+    ...listFileNotes(job),
     `The tests cost ${formatDollars(spentUsd)}, of at most ${formatDollars(maxUsd)}.`,
     ...(unansweredUsd > 0
       ? [`The cost includes up to ${formatDollars(unansweredUsd)} for calls that failed or were interrupted.`]
@@ -171,8 +181,11 @@ function publish({ directory, maxUsd, prompts, skipped }: Job, replay: Replay, c
   return new CommandResult(
     {
       ...report,
+      notes: [...listFileNotes(job), ...report.notes],
       spent_usd: spentUsd,
       prompts: prompts.length,
+      unsampled,
+      columns,
       skipped,
       without_result: withoutResult,
       caveats: CAVEATS,

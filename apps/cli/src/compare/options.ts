@@ -10,6 +10,9 @@ export const modelList = (text: string): string[] => [...new Set(list(text))];
 /** Combines the lists of a repeated option. */
 export const collectModels = (text: string, before: string[] = []): string[] => modelList([...before, text].join());
 
+/** The values are split later, because a column's name can contain a comma. */
+export const collectColumns = (text: string, before: string[] = []): string[] => [...before, text];
+
 export const oneModel = (text: string): string => (list(text).length === 1 ? list(text)[0] : rejectValue('one model'));
 
 /** Accepts separators between thousands. */

@@ -1,28 +1,27 @@
 /** Reads prompts from CSV as spreadsheets and scripts save it. */
+import { pipeline } from 'node:stream/promises';
 import { InvalidValueError } from '@secagg/host';
-import { parse } from 'csv-parse/sync';
+import { CsvError, parse } from 'csv-parse';
+import { normaliseName, PROMPT_COLUMNS, splitNames } from './prompt-columns';
+import { type FileRow, MAX_ROW_LENGTH } from './prompt-row';
 
-/** In order of preference. */
-export const PROMPT_COLUMNS = ['prompt', 'prompts', 'user_prompt', 'question', 'input', 'query', 'text'];
 const DELIMITERS = [',', ';', '\t', '|'];
 /** A title or other notes may precede the header. */
 const MAX_HEADER_LINE = 20;
 
-export interface FileRow {
-  /** The row's location, such as `line 3`. */
-  readonly place: string;
-  readonly value: unknown;
-}
-
-export const normaliseName = (name: string): string =>
-  name
-    .replace(/["\p{Cf}]/gu, '')
-    .trim()
-    .toLowerCase()
-    .replace(/[\s-]+/g, '_');
-
 const countCells = (row: string, delimiter: string): number =>
   row.split(delimiter).filter((cell) => cell.trim() !== '').length;
+
+/** A column's name can contain a comma if the header has another delimiter. */
+const hasWholeName = (text: string, name: string): boolean =>
+  text.split('\n', MAX_HEADER_LINE).some(
+    (row) =>
+      /[;\t|]/.test(row) &&
+      row
+        .split(/[;\t|]/)
+        .map(normaliseName)
+        .includes(name),
+  );
 
 function findHeader(text: string, columns: readonly string[]): { line: number; offset: number; delimiter: string } {
   const headers = [];
@@ -48,16 +47,37 @@ function findHeader(text: string, columns: readonly string[]): { line: number; o
   );
 }
 
+async function* skipCharacters(text: AsyncIterable<string>, count: number): AsyncGenerator<string> {
+  let remaining = count;
+  for await (const chunk of text) {
+    if (chunk.length > remaining) yield chunk.slice(remaining);
+    remaining = Math.max(0, remaining - chunk.length);
+  }
+}
+
+/** Names a blank or repeated column by its position, so that it does not hide another column. */
+function makeUnique(names: readonly string[]): string[] {
+  const lastIndex = new Map(names.map((name, i) => [name, i]));
+  return names.map((name, i) => (name !== '' && lastIndex.get(name) === i ? name : `column_${i + 1}`));
+}
+
 /**
- * Returns each row as an object with the normalised column names.
+ * Reports each row as an object with the normalised column names.
+ * @param head the start of `text`
  * @param text the file, with `\n` as its line separator
+ * @param named the values of `--column`
  * @throws InvalidValueError if there is no prompt column, or if a row is ambiguous
  */
-export function readCsvRows(text: string, columns: readonly string[]): FileRow[] {
-  const header = findHeader(text, columns);
-  const body = text.slice(header.offset);
-  const hasOneColumn = !body.split('\n', 1)[0].includes(header.delimiter);
-  const rows: FileRow[] = [];
+export async function readCsvRows(
+  head: string,
+  text: AsyncIterable<string>,
+  named: readonly string[],
+  onRow: (row: FileRow) => void,
+): Promise<void> {
+  const columns = named.length > 0 ? splitNames(named, (name) => hasWholeName(head, name)) : PROMPT_COLUMNS;
+  const header = findHeader(head, columns);
+  const hasOneColumn = !head.slice(header.offset).split('\n', 1)[0].includes(header.delimiter);
+  let keys: string[] | undefined;
   let names: string[] | undefined;
   let nextLine = header.line;
   const addRow = (cells: string[], { lines }: { lines: number }): null => {
@@ -73,23 +93,27 @@ export function readCsvRows(text: string, columns: readonly string[]): FileRow[]
       throw new InvalidValueError(
         `has ${cells.length} columns instead of ${known.length} in ${place}; put double quotes around the prompt`,
       );
-    rows.push({ place, value: Object.fromEntries(known.map((name, i) => [name, cells[i] ?? ''])) });
+    keys ??= makeUnique(known);
+    onRow({ place, value: Object.fromEntries(keys.map((name, i) => [name, cells[i] ?? ''])) });
     return null;
   };
   try {
     // In a file with one column, a comma is part of the prompt.
     const delimiter = hasOneColumn ? '\0' : header.delimiter;
-    parse(body, {
+    const parser = parse({
       delimiter,
       record_delimiter: '\n',
       ltrim: true,
       relax_quotes: true,
       relax_column_count: true,
+      max_record_size: MAX_ROW_LENGTH,
       on_record: addRow,
     });
+    await pipeline(skipCharacters(text, header.offset), parser.resume());
   } catch (error) {
-    if (error instanceof InvalidValueError) throw error;
-    throw new InvalidValueError(`has an unclosed or misplaced quote in the row that starts in line ${nextLine}`);
+    if (!(error instanceof CsvError)) throw error;
+    const problem =
+      error.code === 'CSV_MAX_RECORD_SIZE' ? 'an unclosed quote or more than 4 MiB' : 'an unclosed or misplaced quote';
+    throw new InvalidValueError(`has ${problem} in the row that starts in line ${nextLine}`);
   }
-  return rows;
 }

@@ -1,13 +1,23 @@
+import { Readable } from 'node:stream';
 import { gzipSync } from 'node:zlib';
 import { InvalidValueError } from '@secagg/host';
 import { createPayload } from '@secagg/testbed/mock-gateway';
 import fc from 'fast-check';
 import { parsePrompts } from './prompt-file';
+import { MAX_ROW_LENGTH } from './prompt-row';
+import { PromptSample } from './prompt-sample';
 
 const SEEDED = { seed: 106, numRuns: 300 };
-const parse = (text: string, column?: string) => parsePrompts(Buffer.from(text), column);
-const listTexts = (bytes: Buffer) =>
-  parsePrompts(bytes).prompts.map(({ request }) => request.messages.at(-1)!.content as string);
+/** Small chunks put a boundary inside signatures, characters, escapes and line breaks. */
+const split = (bytes: Buffer, size: number) =>
+  Readable.from(
+    Array.from({ length: Math.ceil(bytes.length / size) }, (_, i) => bytes.subarray(i * size, (i + 1) * size)),
+  );
+const parse = (text: string, ...columns: string[]) => parsePrompts(split(Buffer.from(text), 65_536), columns);
+const listTexts = async (bytes: Buffer) =>
+  (await parsePrompts(split(bytes, Math.ceil(bytes.length / 100)))).prompts.map(
+    ({ request }) => request.messages.at(-1)!.content as string,
+  );
 
 const awkward = fc.string({ unit: fc.constantFrom(...',;\t|"\'\n {}[]:\\aé中😀') });
 const prompts = fc.uniqueArray(
@@ -24,61 +34,74 @@ const encodings = fc.constantFrom<((text: string) => Buffer)[]>(
 );
 
 describe('a prompt file', () => {
-  it('preserves the prompts of any CSV dialect', () => {
+  it('preserves the prompts of any CSV dialect', async () => {
     const titles = fc.constantFrom('', 'Prompts\n\n', 'sep=;\n');
-    fc.assert(
-      fc.property(prompts, fc.constantFrom(',', ';', '\t', ', '), titles, encodings, (texts, mark, title, encode) => {
-        const rows = [`id${mark}"Prompt"${mark}note`, ...texts.map((text) => ['', quote(text), 'x'].join(mark))];
-        expect(listTexts(encode(title + rows.join('\n'))).sort()).toEqual([...texts].sort());
-      }),
+    await fc.assert(
+      fc.asyncProperty(
+        prompts,
+        fc.constantFrom(',', ';', '\t', ', '),
+        titles,
+        encodings,
+        async (texts, mark, title, encode) => {
+          const rows = [`id${mark}"Prompt"${mark}note`, ...texts.map((text) => ['', quote(text), 'x'].join(mark))];
+          expect((await listTexts(encode(title + rows.join('\n')))).sort()).toEqual([...texts].sort());
+        },
+      ),
       SEEDED,
     );
   });
 
-  it('preserves the prompts of every JSON format and layout', () => {
+  it('preserves the prompts of every JSON format and layout', async () => {
     const formats = fc.constantFrom<((text: string) => object)[]>(
       (text) => ({ ...createPayload(0), messages: toMessages(text) }),
       (text) => ({ custom_id: '1', url: '/v1/chat/completions', body: { model: 'x', messages: toMessages(text) } }),
       (text) => ({ messages: [...toMessages(text), { role: 'assistant', content: 'reference', weight: 1 }] }),
       (text) => ({ Prompt: text }),
     );
-    fc.assert(
-      fc.property(prompts, formats, fc.boolean(), fc.nat(2), encodings, (texts, format, isArray, indent, encode) => {
-        const rows = texts.map(format);
-        const file = (isArray ? [rows] : rows).map((row) => JSON.stringify(row, null, indent)).join('\n');
-        expect(listTexts(encode(file)).sort()).toEqual([...texts].sort());
-      }),
+    await fc.assert(
+      fc.asyncProperty(
+        prompts,
+        formats,
+        fc.boolean(),
+        fc.nat(2),
+        encodings,
+        async (texts, format, isArray, indent, encode) => {
+          const rows = texts.map(format);
+          const file = (isArray ? [rows] : rows).map((row) => JSON.stringify(row, null, indent)).join('\n');
+          expect((await listTexts(encode(file))).sort()).toEqual([...texts].sort());
+        },
+      ),
       SEEDED,
     );
   });
 
-  it('rejects arbitrary content only with its own errors', () => {
+  it('rejects arbitrary content only with its own errors', async () => {
     const row = fc.dictionary(fc.constantFrom('messages', 'body', 'call_type', 'prompt', 'metadata'), fc.jsonValue());
     const files = fc.oneof(
       awkward,
       awkward.map((text) => `id,prompt\n${text}`),
       row.map((value) => JSON.stringify(value)),
     );
-    const isHandled = (text: string) => {
+    const isHandled = async (text: string) => {
       try {
-        return Array.isArray(parse(text).prompts);
+        return Array.isArray((await parse(text)).prompts);
       } catch (error) {
         return error instanceof InvalidValueError;
       }
     };
-    fc.assert(fc.property(files, isHandled), SEEDED);
+    await fc.assert(fc.asyncProperty(files, isHandled), SEEDED);
   });
 
-  it('retains unquoted commas in a single column', () => {
-    expect(listTexts(Buffer.from('prompt\nHello, world'))).toEqual(['Hello, world']);
+  it('retains unquoted commas in a single column', async () => {
+    expect(await listTexts(Buffer.from('prompt\nHello, world'))).toEqual(['Hello, world']);
   });
 
-  it('finds the header below a title with a comma', () => {
-    expect(listTexts(Buffer.from('Tickets, May\nid,question,team\n1,Why?,a'))).toEqual(['Why?']);
+  it('finds the header below a title with a comma', async () => {
+    expect(await listTexts(Buffer.from('Tickets, May\nid,question,team\n1,Why?,a'))).toEqual(['Why?']);
   });
 
-  it('reads a named column and a system prompt', () => {
-    expect(parse('Frage;System prompt\nHi;Be brief', 'frage').prompts[0].request.messages).toEqual([
+  it('reads a named column and a system prompt', async () => {
+    expect((await parse('Frage;System prompt\nHi;Be brief', 'frage')).prompts[0].request.messages).toEqual([
       { role: 'system', content: 'Be brief' },
       ...toMessages('Hi'),
     ]);
@@ -93,31 +116,107 @@ describe('a prompt file', () => {
     ],
     [{ input: { messages: toMessages('Hi') }, preferred_output: [] }, toMessages('Hi')],
     [{ prompt: toMessages('Hi') }, toMessages('Hi')],
-  ])('reads the whole prompt of %j', (row, messages) => {
-    expect(parse(JSON.stringify(row)).prompts[0].request.messages).toEqual(messages);
+  ])('reads the whole prompt of %j', async (row, messages) => {
+    expect((await parse(JSON.stringify(row))).prompts[0].request.messages).toEqual(messages);
   });
 
-  it('prefers a named column to the messages', () => {
+  it('prefers a named column to the messages', async () => {
     const row = JSON.stringify({ masked: 'Hi NAME', messages: toMessages('Hi Ada') });
-    expect(parse(row, 'masked').prompts[0].request.messages).toEqual(toMessages('Hi NAME'));
+    expect((await parse(row, 'masked')).prompts[0].request.messages).toEqual(toMessages('Hi NAME'));
   });
 
-  it('explains how to convert the default encoding of Excel', () => {
-    expect(() => parsePrompts(Buffer.from('prompt\ncafé?', 'latin1'))).toThrow('CSV UTF-8');
+  it('explains how to convert the default encoding of Excel', async () => {
+    await expect(listTexts(Buffer.from('prompt\ncafé?', 'latin1'))).rejects.toThrow(/line 2.*CSV UTF-8/);
   });
 
-  it('counts duplicates and empty prompts', () => {
-    expect(parse('id,prompt\n1,a\n2,a\n3,').skipped).toEqual({ duplicate: 1, no_content: 1 });
+  it('counts duplicates and empty prompts', async () => {
+    expect((await parse('id,prompt\n1,a\n2,a\n3,')).skipped).toEqual({ duplicate: 1, no_content: 1 });
   });
 
   it.each([
     ['id,prompt\n1,a\n2,b, c', 'instead of 2 in line 3'],
     ['id,prompt\n1,"a\n2,b', 'starts in line 2'],
+    ['["a",{"prompt":x}]', 'line 1, column 16'],
+    ['["a" "b"]', 'column 6'],
+    ['["a",]', 'column 6'],
+    ['["a"', 'column 5'],
     ['id,name\n1,a', '--column'],
     ['id,type,message\n1,question,Why?\n2,complaint,Too slow', '--column'],
     ['{"prompt":"a"}\n{"prompt":', 'line 2'],
     ['{"prompt":"a"}\n\n{"custom_id":"1","response":{}}', "line 3; pass the batch's input file"],
-  ])('names the cause of an error in %j', (text, message) => {
-    expect(() => parse(text)).toThrow(message);
+  ])('names the cause of an error in %j', async (text, message) => {
+    await expect(parse(text)).rejects.toThrow(message);
+  });
+});
+
+describe('the columns of a file', () => {
+  const messages = toMessages('Hi');
+
+  it.each([
+    ['id,input,context,score\nq1,Why?,Because,3', ['context']],
+    ['prompt,,system,system\nWhy?,a,b,c', ['column_2', 'column_3']],
+    ['instruction,question\nTranslate,Why?', ['instruction']],
+    [JSON.stringify({ input: 'Why?', passages: [{ text: '因为' }] }), ['passages']],
+    [JSON.stringify({ messages, stop: 'end', context: 'a' }), ['context']],
+    [
+      JSON.stringify({ custom_id: 'a', method: 'POST', body: { model: 'm', messages, documents: ['a'] } }),
+      ['documents'],
+    ],
+    [JSON.stringify(createPayload(0)), []],
+  ])('are listed if their text is ignored (case %#)', async (text, ignored) => {
+    expect((await parse(text)).columns.ignored_text).toEqual(ignored);
+  });
+
+  it.each([
+    ['input,My context\nb,a', ['my context, Input']],
+    ['context,input\na,b', ['context,input']],
+    ['input;Text, full\nb;a', ['Text, full', 'input']],
+    ['{"input":null,"passages":["a","b"]}', ['passages', 'input']],
+  ])('are combined in the given order in %j', async (text, names) => {
+    const { prompts, columns } = await parse(text, ...names);
+    expect([prompts[0].request.messages, columns.ignored]).toEqual([toMessages('a\n\nb'), []]);
+  });
+
+  it.each([
+    ['input,contexts\na,b', 'no column named context'],
+    [JSON.stringify({ input: messages, context: 'a' }), 'cannot combine'],
+  ])('cannot be combined in %j', async (text, message) => {
+    await expect(parse(text, 'input,context')).rejects.toThrow(message);
+  });
+});
+
+describe('a large file', () => {
+  it.each(['[{"name":"a"},', 'id,prompt\n1,a,b\n'])(
+    'is rejected at the start of %j, without reading on',
+    async (start) => {
+      function* generate() {
+        yield Buffer.from(start);
+        for (let i = 0; i < 100; i++) yield Buffer.alloc(65_536, ' ');
+        throw new Error('read to the end');
+      }
+      await expect(parsePrompts(Readable.from(generate()))).rejects.toThrow(InvalidValueError);
+    },
+  );
+
+  it('skips an oversized JSON row', async () => {
+    const { prompts, skipped } = await parse(JSON.stringify([{ image: 'x'.repeat(MAX_ROW_LENGTH) }, 'Hi']));
+    expect([prompts.length, skipped]).toEqual([1, { too_large: 1 }]);
+  });
+
+  it('reports an incomplete gzip stream', async () => {
+    await expect(listTexts(gzipSync('prompt\nHi').subarray(0, -4))).rejects.toThrow('damaged gzip');
+  });
+
+  it.each(['prompts', 'bytes'])('yields the same sample in any order, within a limit on %s', (limit) => {
+    const all = Array.from({ length: 50 }, (_, i) => ({ id: String(100 + i), request: { messages: [] } }));
+    const max = limit === 'bytes' ? 10 * JSON.stringify(all[0]).length : 10;
+    fc.assert(
+      fc.property(fc.shuffledSubarray(all, { minLength: all.length }), (shuffled) => {
+        const sample = new PromptSample({ prompts: Infinity, bytes: Infinity, [limit]: max });
+        for (const prompt of shuffled) sample.add(prompt);
+        expect(sample.finish()).toEqual({ prompts: all.slice(0, 10), unsampled: 40 });
+      }),
+      SEEDED,
+    );
   });
 });

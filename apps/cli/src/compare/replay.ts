@@ -27,7 +27,8 @@ import {
   sumBy,
   updateRecommendation,
 } from '@secagg/comparison';
-import { hashJson, type Prompt } from './prompt-file';
+import { hashJson } from './prompt-file';
+import { type Prompt } from './prompt-sample';
 
 const CONCURRENCY = 4;
 /** A model is abandoned if it prevents this many results in a row. */
@@ -41,6 +42,7 @@ export interface ReplayOptions {
   readonly rules: Rules;
   readonly prices: Prices;
   readonly prompts: readonly Prompt[];
+  readonly unsampled: number;
   readonly call: CallModel;
 }
 
@@ -98,7 +100,8 @@ export class Replay {
       (failure) => `Tests stopped because ${describeCallFailure(failure)}.`,
     );
     if (this.withoutResult.budget) stops.push('The next call could exceed --max-usd. Raise it to continue.');
-    const obstacle = stops.join(' ') || `The file has only ${prompts.length} usable prompts.`;
+    const source = this.options.unsampled > 0 ? 'sample of the file' : 'file';
+    const obstacle = stops.join(' ') || `The ${source} has only ${prompts.length} usable prompts.`;
     // The operator has chosen what to spend, so a test need not pay for itself within a week.
     const context = {
       rules,

@@ -41,10 +41,11 @@ export const parseJsonFile = (bytes: Uint8Array): unknown => parseStrictJson(dec
 /**
  * Parses JSON text.
  * @param firstLine the line of the file on which the text starts
+ * @param firstColumn the column of that line in which the text starts
  * @throws InvalidValueError for a syntax error, a key that occurs twice in one object, or more than 64 levels of nesting
  */
-export function parseStrictJson(text: string, firstLine = 1): unknown {
-  const position = (index: number): string => formatPosition(text, index, firstLine);
+export function parseStrictJson(text: string, firstLine = 1, firstColumn = 1): unknown {
+  const position = (index: number): string => formatPosition(text, index, firstLine, firstColumn);
   const { tooDeepAt, duplicate } = scanStructure(text);
   if (tooDeepAt !== undefined)
     throw new InvalidValueError(`is nested more than ${MAX_DEPTH} levels deep at ${position(tooDeepAt)}`);
@@ -126,7 +127,8 @@ export function findSyntaxError(text: string): number | undefined {
   }
 }
 
-function formatPosition(text: string, index: number, firstLine: number): string {
+function formatPosition(text: string, index: number, firstLine: number, firstColumn = 1): string {
   const lines = text.slice(0, index).split(/\r\n?|\n/);
-  return `line ${firstLine + lines.length - 1}, column ${lines[lines.length - 1].length + 1}`;
+  const column = lines[lines.length - 1].length + (lines.length === 1 ? firstColumn : 1);
+  return `line ${firstLine + lines.length - 1}, column ${column}`;
 }
