@@ -139,6 +139,20 @@ describe('secagg compare', () => {
       expect(mock.calls).toHaveLength(1);
     });
 
+    it.each([
+      ['usual', ' '],
+      ['better', ' '],
+      ['judge', 'I like both.'],
+    ])('repeats only the unusable answer of %s when it resumes', async (model, text) => {
+      replyAs(model, text);
+      await compare('--candidates', 'better');
+      replyAs(model, undefined);
+      const result = await compare('--candidates', 'better');
+      expect(result).toMatchObject({ tested: [{ wins: 1, losses: 0 }], spent_usd: expect.closeTo(mock.billedUsd, 8) });
+      expect(result.notes[0]).toContain(`unusable answers of ${model}`);
+      expect(mock.calls).toHaveLength(5);
+    });
+
     it('marks the spending that the gateway has not confirmed', async () => {
       replyAs('better', { status: 504 });
       expect((await run()).out).toMatch(/includes up to \$0\.005\d for calls that failed or were interrupted/);

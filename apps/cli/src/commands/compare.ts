@@ -134,7 +134,12 @@ async function runJob(job: Job, gateway: GatewayClient, output: Output): Promise
     const resumed = calls.spentUsd > 0 ? ` Resuming a run that has spent ${formatDollars(calls.spentUsd)}.` : '';
     output.err(`Read ${prompts.length} prompts.${resumed}`);
     for (const line of [...describeColumns(job.columns), ...listFileNotes(job)]) output.err(line);
-    const replay = new Replay({ ...job, prices: gateway.prices, call: (model, request) => calls.call(model, request) });
+    const replay = new Replay({
+      ...job,
+      prices: gateway.prices,
+      call: (model, request) => calls.call(model, request),
+      discard: (model, request) => calls.discard(model, request),
+    });
     let shownAtMs = -Infinity;
     for (let model = await replay.step(); model !== undefined; model = await replay.step()) {
       if (performance.now() - shownAtMs < PROGRESS_INTERVAL_MS) continue;
@@ -158,8 +163,16 @@ function publish(job: Job, replay: Replay, calls: PaidCalls): CommandResult {
   const [spentUsd, unansweredUsd] = [calls.spentUsd, calls.readUnansweredUsd()];
   const report = replay.report();
   const lost = Object.entries(withoutResult).map(([problem, count]) => `${count} (${problem})`);
-  const notes = [
+  const runNotes = [
     ...listFileNotes(job),
+    ...Array.from(
+      replay.repeated,
+      ([model, count]) =>
+        `An earlier run had ${count} unusable answers of ${model}, which were requested again and no longer count.`,
+    ),
+  ];
+  const notes = [
+    ...runNotes,
     `The tests cost ${formatDollars(spentUsd)}, of at most ${formatDollars(maxUsd)}.`,
     ...(unansweredUsd > 0
       ? [`The cost includes up to ${formatDollars(unansweredUsd)} for calls that failed or were interrupted.`]
@@ -181,7 +194,7 @@ function publish(job: Job, replay: Replay, calls: PaidCalls): CommandResult {
   return new CommandResult(
     {
       ...report,
-      notes: [...listFileNotes(job), ...report.notes],
+      notes: [...runNotes, ...report.notes],
       spent_usd: spentUsd,
       prompts: prompts.length,
       unsampled,

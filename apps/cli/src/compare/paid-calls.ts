@@ -39,6 +39,8 @@ export class PaidCalls {
   /** Includes earlier runs through the same gateway. */
   spentUsd = 0;
   private readonly database: Database;
+  /** The calls up to this id belong to earlier runs. */
+  private readonly lastEarlierId: number;
   private readonly inProgress = new Set<Promise<unknown>>();
   /** After a rate limit or an outage, all calls wait until this time. */
   private resumeAtMs = 0;
@@ -49,6 +51,7 @@ export class PaidCalls {
     private readonly options: PaidCallOptions,
   ) {
     this.database = Database.open(path, MIGRATIONS);
+    this.lastEarlierId = Number(this.database.get('SELECT max(id) FROM call')![0]);
     this.applyPrices();
     for (const [url, usd] of this.database.all('SELECT gateway, total(usd) FROM call WHERE usd > 0 GROUP BY gateway')) {
       if (url === options.gateway.baseUrl) this.spentUsd = Number(usd);
@@ -68,7 +71,7 @@ export class PaidCalls {
 
   /** @throws the reason of the signal if it aborts */
   async call(model: string, request: ChatRequest): Promise<Answer | CallFailure> {
-    const hash = hashJson([this.options.gateway.baseUrl, model, request]);
+    const hash = this.hashCall(model, request);
     const stored = this.database.get('SELECT answer, usd FROM call WHERE hash = ? AND answer IS NOT NULL', hash);
     if (stored) return { ...(JSON.parse(stored[0] as string) as Answer), usd: Number(stored[1]) };
     for (let attempt = 1; ; attempt++) {
@@ -82,8 +85,20 @@ export class PaidCalls {
     }
   }
 
+  /** Forgets an earlier run's answer, but not its cost. Returns false if there is no such answer. */
+  discard(model: string, request: ChatRequest): boolean {
+    const sql = 'SELECT id FROM call WHERE hash = ? AND id <= ? AND answer IS NOT NULL';
+    const stored = this.database.get(sql, this.hashCall(model, request), this.lastEarlierId);
+    if (stored) this.database.run('UPDATE call SET answer = NULL WHERE id = ?', stored[0]);
+    return Boolean(stored);
+  }
+
   close(): void {
     this.database.close();
+  }
+
+  private hashCall(model: string, request: ChatRequest): string {
+    return hashJson([this.options.gateway.baseUrl, model, request]);
   }
 
   private getMaxAttempts({ problem, usd }: CallFailure): number {

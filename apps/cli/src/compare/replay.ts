@@ -8,6 +8,7 @@ import {
   addVerdictProblem,
   type CallFailure,
   type CallModel,
+  type ChatRequest,
   checkJudge,
   type Contest,
   createContest,
@@ -44,6 +45,8 @@ export interface ReplayOptions {
   readonly prompts: readonly Prompt[];
   readonly unsampled: number;
   readonly call: CallModel;
+  /** Forgets an answer, and returns true, if an earlier run stored it. */
+  readonly discard: (model: string, request: ChatRequest) => boolean;
 }
 
 export interface Example extends JudgedComparison {
@@ -54,6 +57,8 @@ export interface Example extends JudgedComparison {
 export class Replay {
   readonly examples: Example[] = [];
   readonly withoutResult: Partial<Record<CallFailure['problem'], number>> = {};
+  /** The calls that were repeated because the stored answer was unusable, by model. */
+  readonly repeated = new Map<string, number>();
   /** The last failure of each model that is no longer called. */
   private readonly abandoned = new Map<string, CallFailure>();
   private lastFailure: CallFailure | undefined;
@@ -78,7 +83,7 @@ export class Replay {
     const used = this.usedPrompts.get(challenger) ?? 0;
     const prompts = this.options.prompts.slice(used, used + CONCURRENCY);
     this.usedPrompts.set(challenger, used + prompts.length);
-    const results = await Promise.allSettled(prompts.map((prompt) => this.compare(prompt, challenger)));
+    const results = await Promise.allSettled(prompts.map((prompt) => this.compareOrRepeat(prompt, challenger)));
     for (const [i, result] of results.entries()) {
       if (result.status === 'rejected') throw result.reason;
       if ('problem' in result.value) this.addFailure(result.value, challenger);
@@ -132,8 +137,26 @@ export class Replay {
       .find((model) => !this.abandoned.has(model) && (this.usedPrompts.get(model) ?? 0) < prompts.length);
   }
 
-  private compare({ id, request, logged }: Prompt, challenger: string): Promise<JudgedComparison | CallFailure> {
-    const { baseline, rules, call, prices } = this.options;
+  /** Replaces an earlier run's answer if it is empty or prevents a result, because the cause may have been fixed. */
+  private async compareOrRepeat(prompt: Prompt, challenger: string): Promise<JudgedComparison | CallFailure> {
+    const calls: { model: string; request: ChatRequest; isEmpty: boolean }[] = [];
+    const result = await this.compare(prompt, challenger, async (model, request) => {
+      const answer = await this.options.call(model, request);
+      calls.push({ model, request, isEmpty: 'text' in answer && answer.text === '' && !answer.isTruncated });
+      return answer;
+    });
+    const unusable = calls.findLast(({ model, isEmpty }) => ('problem' in result ? model === result.model : isEmpty));
+    if (!unusable || !this.options.discard(unusable.model, unusable.request)) return result;
+    this.repeated.set(unusable.model, (this.repeated.get(unusable.model) ?? 0) + 1);
+    return this.compareOrRepeat(prompt, challenger);
+  }
+
+  private compare(
+    { id, request, logged }: Prompt,
+    challenger: string,
+    call: CallModel,
+  ): Promise<JudgedComparison | CallFailure> {
+    const { baseline, rules, prices } = this.options;
     const pairing = { baseline, challenger, judge: rules.judge, nonce: hashJson([id, challenger]).slice(0, 13) };
     // A logged answer without a cost cannot show a saving, so the model is called again.
     return runComparison({ request, logged: logged?.answer.usd ? logged : undefined }, pairing, call, prices);
