@@ -16,7 +16,7 @@ const UNTESTED = createTally();
 
 export interface Prospect {
   readonly model: string;
-  /** The comparisons that a proof still needs if the model is one standard error better than it appears. */
+  /** The comparisons that a proof still needs if the model is somewhat better than it appears. */
   readonly needed: number;
   /** The number of requests after which the gain would have repaid those comparisons. */
   readonly paybackRequests: number;
@@ -63,8 +63,9 @@ export function listProspects(contest: Contest, rules: Rules, prices: Prices, se
     const { lead, error, weight } = estimateLead(tallies.get(model) ?? UNTESTED);
     const cost = predictCostRatio(contest, model, prices);
     const isNew = weight < PRIOR_COMPARISONS + MIN_COMPARISONS;
-    const hope =
-      (isNew ? Math.max(0, lead) : lead) + rules.tolerance + error - (rules.goal === 'cost' ? 0 : currentLead);
+    const margin = (isNew ? Math.max(0, lead) : lead) + rules.tolerance - (rules.goal === 'cost' ? 0 : currentLead);
+    // A deficit is discounted, so that dismissing a model needs as many standard errors as recommending it.
+    const hope = error + Math.max(margin, margin / PROOF_ERRORS);
     const gain = rules.goal === 'cost' ? currentCost - cost : LEAD_WORTH * hope;
     if (!(hope > 0 && gain > 0 && cost <= 1)) continue;
     const needed = Math.max(PRIOR_COMPARISONS, weight * (((PROOF_ERRORS * error) / hope) ** 2 - 1));

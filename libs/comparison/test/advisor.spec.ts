@@ -102,6 +102,15 @@ describe('a recommendation', () => {
   });
 });
 
+it('searches until a model is two standard errors behind', () => {
+  const { add, plan, serve } = setUp({ candidates: ['tenth'] });
+  serve('usual', 10_000);
+  add('tenth', { loss: 20, win: 10 });
+  expect(plan()).toEqual(['search tenth']);
+  add('tenth', { loss: 4 });
+  expect(plan()).toEqual([]);
+});
+
 describe('an inconsistent judge', () => {
   it('withdraws the recommendation and pauses until its counts have aged', () => {
     const { add, report, plan, clock, serve } = setUp();
