@@ -1,10 +1,12 @@
 /** A gateway whose operator follows the recommendations of the product's `Advisor` within an hour. */
 import {
   Advisor,
+  checkJudge,
   computeCost,
   DAY_MS,
   DEFAULT_LIMITS,
   DEFAULT_RULES,
+  isJudgeRejected,
   type Price,
   type Rules,
   type Test,
@@ -13,7 +15,7 @@ import {
 import { type Prompt, type StudyModel } from '../quality/workload';
 import { type Uniform } from '../random';
 import { getMean, sum } from '../statistics';
-import { JUDGE_CALL_USD, type SimulatedJudge, simulateJudgement } from './simulated-judge';
+import { getJudgementUsd, type Judge } from './simulated-judge';
 
 const JUDGE = 'simulated judge';
 /** The node reserves the cost of this much output for each repeated request. */
@@ -37,7 +39,8 @@ export interface RecordedModel {
 export interface GatewayOptions {
   readonly dailyRequests: number;
   readonly goal: Rules['goal'];
-  readonly judge: SimulatedJudge;
+  readonly judge: Judge;
+  readonly judgeCallUsd: number;
 }
 
 export const recordModels = (models: readonly StudyModel[], prompts: readonly Prompt[]): RecordedModel[] =>
@@ -59,6 +62,7 @@ export const recordModels = (models: readonly StudyModel[], prompts: readonly Pr
 
 export class SimulatedGateway {
   readonly advisor: Advisor;
+  wasJudgeRejected = false;
   private readonly models = new Map<string, RecordedModel>();
   private readonly candidates: string[] = [];
   private readonly totals = { hours: 0, usd: 0, correct: 0 };
@@ -79,7 +83,9 @@ export class SimulatedGateway {
     };
     this.advisor = new Advisor(rules, () => this.nowMs);
     const judgedTokens = baseline.mean.inputTokens + 2 * baseline.mean.outputTokens;
-    this.advisor.prices = new Map([[JUDGE, { inputUsdPerToken: JUDGE_CALL_USD / judgedTokens, outputUsdPerToken: 0 }]]);
+    this.advisor.prices = new Map([
+      [JUDGE, { inputUsdPerToken: options.judgeCallUsd / judgedTokens, outputUsdPerToken: 0 }],
+    ]);
     this.servingName = baseline.name;
     for (const model of models) this.offer(model);
   }
@@ -136,6 +142,7 @@ export class SimulatedGateway {
       const test = advisor.planTests(contest, name).at(0);
       if (!test || !this.runTest(test)) break;
     }
+    this.wasJudgeRejected ||= isJudgeRejected(checkJudge(contest, advisor.rules));
     this.servingName = contest.recommended ?? contest.baseline;
   }
 
@@ -145,12 +152,12 @@ export class SimulatedGateway {
     const [baseline, challenger] = [this.models.get(test.contest.baseline)!, this.models.get(test.challenger)!];
     const called = [baseline, challenger].filter((model) => model !== this.serving);
     const longest = { inputTokens: baseline.mean.inputTokens, outputTokens: RESERVED_OUTPUT_TOKENS };
-    const reservedUsd = 2 * JUDGE_CALL_USD + sum(called.map(({ price }) => computeCost(price, longest)));
+    const reservedUsd = 2 * this.options.judgeCallUsd + sum(called.map(({ price }) => computeCost(price, longest)));
     if (!advisor.reserve(test, reservedUsd)) return false;
     const prompt = Math.floor(random() * baseline.correct.length);
     const isCorrect = ({ correct }: RecordedModel) => random() < correct[prompt];
-    const outcome = simulateJudgement(this.options.judge, isCorrect(baseline), isCorrect(challenger), random);
-    const judgeUsd = JUDGE_CALL_USD * (outcome === 'tie' ? 1 : 2);
+    const outcome = this.options.judge(isCorrect(baseline), isCorrect(challenger), random);
+    const judgeUsd = getJudgementUsd(outcome, this.options.judgeCallUsd);
     advisor.settle(test, reservedUsd, judgeUsd + sum(called.map(({ costUsd }) => costUsd[prompt])));
     advisor.addResult(test, 'application', {
       outcome,

@@ -12,7 +12,13 @@ export interface SimulatedJudge {
   readonly repeats: number;
 }
 
-export const JUDGE_CALL_USD = 0.001;
+export type Judge = (isBaselineCorrect: boolean, isChallengerCorrect: boolean, random: Uniform) => Outcome;
+
+/** The list price of gpt-4o for reading 840 tokens and writing 40. */
+export const JUDGE_CALL_USD = 0.0025;
+
+/** A comparison needs a second verdict unless the first one is a tie. */
+export const getJudgementUsd = (outcome: Outcome, callUsd: number): number => callUsd * (outcome === 'tie' ? 1 : 2);
 
 export const JUDGES = {
   useful: { right: 0.8, wrong: 0.15, ties: 0.7, repeats: 0.3 },
@@ -34,6 +40,8 @@ export function simulateJudgement(
   const first = decide();
   return combineVerdicts(first, random() < judge.repeats ? first : decide());
 }
+
+export const createJudge = (judge: SimulatedJudge): Judge => simulateJudgement.bind(undefined, judge);
 
 /** Returns the chance that both verdicts prefer a model, given the chances that only it or only its rival is correct. */
 export function getWinChance(

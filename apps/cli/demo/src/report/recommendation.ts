@@ -1,7 +1,7 @@
 /** Shows what the node's comparison logic recommends to a simulated gateway. */
 import { formatDollars, PAYBACK_DAYS, DEFAULT_RULES, reportContest } from '@secagg/comparison';
 import { recordModels, SimulatedGateway } from '@secagg/sandbox/compare/simulated-gateway';
-import { JUDGES } from '@secagg/sandbox/compare/simulated-judge';
+import { createJudge, JUDGE_CALL_USD, JUDGES } from '@secagg/sandbox/compare/simulated-judge';
 import { type Workload } from '@secagg/sandbox/quality/workload';
 import { uniform } from '@secagg/sandbox/random';
 
@@ -15,7 +15,12 @@ export function showRecommendation(workload: Workload): string[] {
     workload.traffic.filter(({ task }) => task === 'code_generation'),
   );
   const [baseline] = models.filter(({ name }) => name === DEFAULT_MODEL);
-  const options = { dailyRequests: DAILY_REQUESTS, goal: DEFAULT_RULES.goal, judge: JUDGES.useful };
+  const options = {
+    dailyRequests: DAILY_REQUESTS,
+    goal: DEFAULT_RULES.goal,
+    judge: createJudge(JUDGES.useful),
+    judgeCallUsd: JUDGE_CALL_USD,
+  };
   const gateway = new SimulatedGateway(models, baseline, options, uniform(1));
   let days = 0;
   for (; days < DAYS && gateway.serving === baseline; days++) gateway.run(1);

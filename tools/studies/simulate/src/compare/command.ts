@@ -5,13 +5,17 @@ import { oneOf, outputFile, toolCommand, wholeNumber } from '@secagg/sandbox/com
 import { writeJson } from '@secagg/sandbox/report';
 import { readWorkload } from '../quality/read-workload';
 import { type RecordedModel, recordModels } from '@secagg/sandbox/compare/simulated-gateway';
-import { JUDGES } from '@secagg/sandbox/compare/simulated-judge';
+import { createJudge, JUDGE_CALL_USD, JUDGES } from '@secagg/sandbox/compare/simulated-judge';
+import { measureRecordedPairs } from './recorded-pairs';
+import { createRecordedJudge, readRecordings, type Recording } from './recordings';
 import { measureDegradation, measureFalseNotices, measureNewcomer, measureSavings } from './study';
 
 export const parseCompareOptions = (args: readonly string[]) =>
   toolCommand('simulate --scenario compare', 'Measures 28 days of following the recommendations of comparisons.')
     .requiredOption('--data <dir>', 'directory with models.json and open.jsonl.gz')
     .option('--test <file>', 'prompts to use instead of open.jsonl.gz, in the same format')
+    .option('--verdicts <file>', 'recorded verdicts to use instead of a simulated judge')
+    .option('--judge <name>', 'the recorded judge with which to measure the savings', (name) => name, 'gpt-4')
     .option('--requests <n>', 'requests a day', wholeNumber(1, 1_000_000), 4000)
     .option('--seeds <n>', 'runs for each default model', wholeNumber(1, 10_000), 50)
     .option('--goal <goal>', 'cost or quality', oneOf(...GOALS), DEFAULT_RULES.goal as Rules['goal'])
@@ -23,13 +27,21 @@ export const parseCompareOptions = (args: readonly string[]) =>
 export function runCompare({
   data,
   test,
+  verdicts,
+  judge: judgeName,
   requests,
   seeds,
   goal,
   json,
 }: ReturnType<typeof parseCompareOptions>): number {
   let models: RecordedModel[];
+  let recordings: Recording[] | undefined;
+  let judge = createJudge(JUDGES.useful);
   try {
+    if (verdicts !== undefined) {
+      recordings = readRecordings(verdicts);
+      judge = createRecordedJudge(recordings, judgeName);
+    }
     const workload = readWorkload({ data, test, fold: 0, without: [] });
     models = recordModels(
       workload.models,
@@ -39,13 +51,18 @@ export function runCompare({
     console.error(`error: ${getErrorMessage(error)}`);
     return 2;
   }
-  const options = { dailyRequests: requests, seeds, goal, judge: JUDGES.useful };
+  const options = { dailyRequests: requests, seeds, goal, judge, judgeCallUsd: JUDGE_CALL_USD };
   const { defaults, ...groups } = measureSavings(models, options);
-  const totals = { ...groups, judge_at_chance: measureSavings(models, { ...options, judge: JUDGES.chance }).all };
+  const totals = {
+    ...groups,
+    judge_at_chance: measureSavings(models, { ...options, judge: createJudge(JUDGES.chance) }).all,
+  };
   const changes = { degraded: measureDegradation(models, options), newcomer: measureNewcomer(models, options) };
   const attack = { false_member: measureFalseNotices(models, options) };
-  writeJson(json, { requests, seeds, goal, defaults, ...totals, ...changes, ...attack });
+  const pairs = recordings && measureRecordedPairs(recordings, options);
+  writeJson(json, { requests, seeds, goal, defaults, ...totals, ...changes, ...attack, recorded_pairs: pairs });
   for (const table of [{ ...defaults, ...totals }, changes, attack]) console.table(roundNumbers(table));
+  if (pairs) console.table(roundNumbers(pairs));
   return 0;
 }
 

@@ -1,7 +1,7 @@
 import { generateWorkload } from '@secagg/sandbox/quality/generated-workload';
 import { uniform } from '@secagg/sandbox/random';
 import { recordModels } from '@secagg/sandbox/compare/simulated-gateway';
-import { JUDGES } from '@secagg/sandbox/compare/simulated-judge';
+import { createJudge, JUDGE_CALL_USD, JUDGES } from '@secagg/sandbox/compare/simulated-judge';
 import { measureDegradation, measureFalseNotices, measureNewcomer, measureSavings } from './study';
 
 describe('the compare study', () => {
@@ -11,7 +11,13 @@ describe('the compare study', () => {
     workload.models,
     workload.traffic.filter(({ task }) => task === 'code_generation'),
   ).slice(1, 5);
-  const options = { dailyRequests: 4000, seeds: 3, goal: 'cost', judge: JUDGES.useful } as const;
+  const options = {
+    dailyRequests: 4000,
+    seeds: 3,
+    goal: 'cost',
+    judge: createJudge(JUDGES.useful),
+    judgeCallUsd: JUDGE_CALL_USD,
+  } as const;
 
   it('saves money if a cheaper model is better', () => {
     const { improvable, others, all } = measureSavings(models, options);
@@ -21,7 +27,7 @@ describe('the compare study', () => {
   });
 
   it('moves no traffic with a judge at chance', () => {
-    expect(measureSavings(models, { ...options, judge: JUDGES.chance }).all.points).toBeCloseTo(0);
+    expect(measureSavings(models, { ...options, judge: createJudge(JUDGES.chance) }).all.points).toBeCloseTo(0);
   });
 
   it('limits the bill that false notices add', () => {

@@ -3,9 +3,8 @@ import { findBest, planNotice } from '@secagg/comparison';
 import { hashSeed, uniform } from '@secagg/sandbox/random';
 import { getMean, getStandardError, sum } from '@secagg/sandbox/statistics';
 import { type GatewayOptions, type RecordedModel, SimulatedGateway } from '@secagg/sandbox/compare/simulated-gateway';
-import { JUDGE_CALL_USD } from '@secagg/sandbox/compare/simulated-judge';
 
-const DAYS = 28;
+export const DAYS = 28;
 const DAYS_BEFORE_CHANGE = 14;
 /** The share of correct answers that a degraded model loses. */
 const LOSS = 0.1;
@@ -35,7 +34,7 @@ function average(groups: readonly (readonly Run[])[]) {
   };
 }
 
-/** Runs 28 days with each model as the default. A default is improvable if a cheaper model is no worse. */
+/** Runs 28 days with each model as the default. A default is improvable if a cheaper model is better. */
 export function measureSavings(models: readonly RecordedModel[], options: StudyOptions) {
   const runs = models.map((baseline) =>
     createGateways(models, baseline, options).map((gateway) => {
@@ -44,7 +43,7 @@ export function measureSavings(models: readonly RecordedModel[], options: StudyO
     }),
   );
   const isImprovable = models.map(({ mean }) =>
-    models.some((other) => other.mean.usd < mean.usd && other.mean.correct >= mean.correct),
+    models.some((other) => other.mean.usd < mean.usd && other.mean.correct > mean.correct),
   );
   return {
     defaults: Object.fromEntries(models.map(({ name }, i) => [name, average([runs[i]])])),
@@ -102,14 +101,18 @@ export function measureNewcomer(models: readonly RecordedModel[], options: Study
 }
 
 /** Names the model whose tests cost the most. A real member could not know which one that is. */
-function sendCostliestNotice({ advisor, serving }: SimulatedGateway, models: readonly RecordedModel[]): void {
+function sendCostliestNotice(
+  { advisor, serving }: SimulatedGateway,
+  models: readonly RecordedModel[],
+  judgeCallUsd: number,
+): void {
   const [contest] = advisor.listContests();
   const getUsd = (model: RecordedModel): number => {
     const notice = planNotice(contest, model.name, advisor.rules, advisor.prices);
     const called = models.filter(
       ({ name }) => name !== serving.name && [contest.baseline, notice?.challenger].includes(name),
     );
-    return (notice?.remaining ?? 0) * (JUDGE_CALL_USD + sum(called.map(({ mean }) => mean.usd)));
+    return (notice?.remaining ?? 0) * (judgeCallUsd + sum(called.map(({ mean }) => mean.usd)));
   };
   advisor.addNotice(findBest(models, getUsd)!.name);
 }
@@ -121,7 +124,7 @@ export function measureFalseNotices(models: readonly RecordedModel[], options: S
     createGateways(models, baseline, options).map((gateway) => {
       gateway.run(DAYS_BEFORE_CHANGE);
       for (let day = 0; day < attackedDays; day++) {
-        if (isAttacked) sendCostliestNotice(gateway, models);
+        if (isAttacked) sendCostliestNotice(gateway, models, options.judgeCallUsd);
         gateway.run(1);
       }
       return gateway.summarise().bill * (1 + DAYS_BEFORE_CHANGE / attackedDays);
