@@ -45,6 +45,11 @@ describe('a node that compares the traffic of one team', () => {
     expect((await node.request('/v1/ingest/litellm', createAllowed(1), 'another-token-0123456789')).status).toBe(401);
   });
 
+  it('mentions rejected logs in the status, without becoming degraded', async () => {
+    await node.request('/v1/ingest/litellm', createAllowed(1), 'another-token-0123456789');
+    expect(await getStatus()).toMatch(/: well\n[^]*rejected logs.*token was wrong/);
+  });
+
   it('warns if most traffic is skipped', async () => {
     await node.sendLogs(100, (i) => createPayload(900_000 + i));
     await node.sendLogs(30, (i) => ({ ...createAllowed(900_000 + i), guardrail_information: [{}] }));
@@ -66,6 +71,10 @@ describe('a node that compares the traffic of one team', () => {
     expect(await (await node.request('/metrics')).text()).toMatch(
       /^router_recommendation\{.*state="switch",recommended="better".* 1$/m,
     );
+  });
+
+  it("shows the page's notes in the status", async () => {
+    expect(await getStatus()).toMatch(/contradicted itself in 0 of[^]*requests were eligible[^]*Skipped 30 because/);
   });
 
   it('never repeats a skipped request', () => {

@@ -57,6 +57,13 @@ describe('secagg compare', () => {
     expect(statSync(report).mode & 0o777).toBe(0o600);
   });
 
+  it('lists every comparison in the report', async () => {
+    const { report, tested } = await compare();
+    const html = readFileSync(report, 'utf8');
+    expect(html.match(/<details/g)).toHaveLength(tested[0].comparisons + tested[1].comparisons);
+    expect(html.match(/<details class="win"/g)).toHaveLength(tested[0].wins + tested[1].wins);
+  });
+
   it('names an ignored text column before spending and in the result', async () => {
     writeRows(1, (id) => ({ id, input: createQuestion(5), passage: 'Refunds take a week.' }));
     const { out, err } = await run();

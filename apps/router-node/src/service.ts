@@ -47,7 +47,7 @@ import { findExhaustedBudget } from './rounds/vector-budget';
 import { SHAPE_EVERY_MS, VectorService } from './rounds/vector-service';
 import { createOperations } from './routes';
 import { MAX_PAYLOADS_BYTES } from './routes/ingest';
-import { checkExposure, checkValues } from './setup-warnings';
+import { checkExposure, checkRejection, checkValues } from './setup-warnings';
 import { SignalService } from './signals/signal-service';
 
 /** How long a shutdown waits for requests in progress. */
@@ -198,6 +198,9 @@ function wire(node: Node, stores: Stores, token: StartFiles['token'], context: S
       log,
       metrics,
       largestBodyBytes: Math.max(MAX_PAYLOADS_BYTES, fleetDocumentsMessage.maxBytes),
+      onRejected(cause, operation) {
+        for (const warning of checkRejection(cause, operation)) node.warnings.raise(warning);
+      },
     }),
     loops: loops(config.standalone ? ownLoops : [...fleetLoops, ...ownLoops]),
   };

@@ -31,6 +31,7 @@ export {
   updateRecommendation,
 } from './contest';
 export { findBest, sumBy } from './counts';
+export { describeEligibility, listEntryNotes } from './display';
 export {
   CAVEATS,
   describeJudge,

@@ -36,7 +36,7 @@ interface ServerSetOptions
     requestAnswered(operation: string, status: number, seconds: number): void;
   };
   /** Called with the original error for every rejection, in addition to the log and metrics. */
-  onRejected?(cause: unknown): void;
+  onRejected?(cause: unknown, operation: string): void;
 }
 
 /**
@@ -54,7 +54,7 @@ export function httpServers(
     closing: closing.signal,
     onAnswered: metrics.requestAnswered,
     onProblem: (problem: SecaggError, cause: unknown, operation: string, counts: boolean) => {
-      onRejected?.(cause);
+      onRejected?.(cause, operation);
       if (counts) metrics.messageRefused(problem.code);
       logRejection(log, problem, cause, operation);
     },

@@ -122,6 +122,7 @@ const convertWarnings = ({ warnings = [] }: Status): Problem[] =>
       ? ` (${count > 1 ? `${count} times, last ` : ''}at ${lastSeen.slice(11, 19)} UTC)`
       : '';
     // An unmodified GAP-371 router always has withheld fields, and its node works as intended.
-    const severity = code === 'signal_fields_withheld' ? 'note' : 'due';
+    // A client without the token must not be able to make the node look unhealthy.
+    const severity = code === 'signal_fields_withheld' || code === 'reports_unauthorized' ? 'note' : 'due';
     return { reason: code, detail: origin + detail + occurrences, action, severity };
   });

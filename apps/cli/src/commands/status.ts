@@ -7,7 +7,7 @@ import {
   parseServiceUrl,
   RouterNodeClient,
 } from '@secagg/client';
-import { describeSpending, recommendationsSchema } from '@secagg/comparison';
+import { describeEligibility, describeSpending, listEntryNotes, recommendationsSchema } from '@secagg/comparison';
 import { SecaggError } from '@secagg/schema';
 import { command } from '../command';
 import { isStandaloneStopped, readLocalSetUp } from '../enrolment/node-directory';
@@ -73,8 +73,14 @@ async function fetchNodeReport(url: string, token?: string): Promise<CommandResu
 function formatComparisons(comparisons: unknown): string[] {
   const report = recommendationsSchema.safeParse(comparisons).data;
   if (!report) return [];
-  const others = report.recommendations.slice(1).map(({ summary }) => summary);
-  return [report.summary, ...others, describeSpending(report), ...report.caveats, ''];
+  const entries = report.recommendations.flatMap((entry) => [entry.summary, ...listEntryNotes(entry), '']);
+  return [
+    ...(entries.length > 0 ? entries : [report.summary]),
+    describeSpending(report),
+    ...describeEligibility(report),
+    ...report.caveats,
+    '',
+  ];
 }
 
 /** Tries each kind of service in turn. */

@@ -1,4 +1,5 @@
-import { combineEstimates, rateError } from './measures';
+import { formatEstimate, RATE_LIMIT } from './format';
+import { combineEstimates, estimateSuccess, rateError } from './measures';
 
 describe('combineEstimates', () => {
   it('halves the error with four rounds that agree', () => {
@@ -60,4 +61,11 @@ describe('rateError', () => {
         expect(held).toBeGreaterThan(least);
       }
   });
+});
+
+it.each([
+  [110, 0.01, 'over 0.97'],
+  [0.01, 110, 'under 0.03'],
+])('shows %d successes and %d failures as "%s"', (alpha, beta, text) => {
+  expect(formatEstimate(estimateSuccess({ alpha, beta }), RATE_LIMIT, 1)).toBe(text);
 });

@@ -1,5 +1,5 @@
 /** Converts published measures to the estimates that tables, charts and heat maps show. */
-import { type TrendMeasure, type Trends } from '@secagg/client';
+import { type Prior, type TrendMeasure, type Trends } from '@secagg/client';
 import { type Estimate, isKnown, RATE_LIMIT } from './format';
 
 export type Quantity = TrendMeasure | 'total_samples';
@@ -39,6 +39,12 @@ export function rateError(rate: number, noiseError: number, requests: number): n
   const count = Math.max(1, requests);
   const adjusted = (rate * count + 2) / (count + 4);
   return Math.sqrt(noiseError ** 2 + (adjusted * (1 - adjusted)) / count);
+}
+
+/** Avoids the Beta distribution's own standard deviation, which is almost 0 until the first failure. */
+export function estimateSuccess({ alpha, beta }: Prior['success']): Estimate {
+  const value = alpha / (alpha + beta);
+  return { value, error: rateError(value, 0, alpha + beta) };
 }
 
 /** Lists each model–task pair with its estimate in every round, or null if the round has none. */

@@ -4,7 +4,7 @@ import { useState } from 'preact/hooks';
 import { usePolled } from '../api/request';
 import { type Estimate } from '../parts/format';
 import { type HeatCell, HeatMap } from '../parts/heat-map';
-import { MEASURE_LABELS, toEstimate } from '../parts/measures';
+import { estimateSuccess, MEASURE_LABELS, toEstimate } from '../parts/measures';
 import { Loaded, Panel } from '../parts/panel';
 import { Select } from '../parts/select';
 
@@ -42,11 +42,7 @@ const listCells = (priors: readonly Prior[], measure: TrendMeasure): HeatCell[] 
   });
 
 function readEstimate(prior: Prior, measure: TrendMeasure): Estimate | undefined {
-  if (measure === 'success_rate') {
-    const { alpha, beta } = prior.success;
-    const value = alpha / (alpha + beta);
-    return { value, error: Math.sqrt((value * (1 - value)) / (alpha + beta + 1)) };
-  }
+  if (measure === 'success_rate') return estimateSuccess(prior.success);
   const moments = {
     quality_score: prior.quality,
     avg_latency: prior.latency_s,

@@ -1,11 +1,11 @@
 /** Shows whether a cheaper model proved better, with the evidence and what it cost. */
 import {
-  describeJudge,
-  describeSkips,
+  describeEligibility,
   describeSpending,
   drawPlot,
   formatCost,
   formatLead,
+  listEntryNotes,
   type Recommendation,
   type Recommendations,
 } from '@secagg/comparison';
@@ -23,10 +23,7 @@ export const RecommendationPanel = ({ report }: { report: Recommendations }) => 
       </article>
     ))}
     <p class="fact">{describeSpending(report)}</p>
-    <p class="note">
-      Since the node started, {formatCount(report.eligible)} requests were eligible.{' '}
-      {describeSkips(report.skipped).join(' ')}
-    </p>
+    <p class="note">{describeEligibility(report).join(' ')}</p>
     <p class="note">{report.caveats.join(' ')}</p>
   </Panel>
 );
@@ -62,7 +59,7 @@ const Evidence = ({ entry }: { entry: Recommendation }) => (
         The lead is a cautious estimate of wins minus losses in 100 comparisons with {entry.model}. Its interval is two
         standard errors to each side. Counts halve every 14 days.
       </p>
-      <p class="note">{[describeJudge(entry.judge), ...entry.notes].join(' ')}</p>
+      <p class="note">{listEntryNotes(entry).join(' ')}</p>
     </div>
   </div>
 );
