@@ -1,12 +1,20 @@
-import { ComparingNode } from '@secagg/testbed/comparing-node';
-import { startMockGateway } from '@secagg/testbed/mock-gateway';
+import { execFile } from 'node:child_process';
+import { mkdtempSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { promisify } from 'node:util';
+import { CLI, ComparingNode } from '@secagg/testbed/comparing-node';
+import { createQuestion, MOCK_KEY, startMockGateway } from '@secagg/testbed/mock-gateway';
 import { findChromium, findPageProblems, launchBrowser, openPage } from './support/browser';
 
 const chromium = findChromium();
 
 (chromium ? it : it.skip)("leads the node's page with the recommendation", async () => {
   const gateway = await startMockGateway();
-  const [node, browser] = await Promise.all([ComparingNode.start(gateway.url), launchBrowser(chromium!)]);
+  const [node, browser] = await Promise.all([
+    ComparingNode.start(gateway.url, '--candidates', 'worse,better,unknown'),
+    launchBrowser(chromium!),
+  ]);
   try {
     const { page, complaints } = await openPage(await browser.newContext(), `${node.url}/dashboard/`);
     await page.getByLabel('Your token').fill(node.token);
@@ -17,9 +25,36 @@ const chromium = findChromium();
     await panel.getByText('Switch from usual to better.').waitFor();
     expect(await panel.locator('svg .recommended text').textContent()).toBe('better');
     expect(await panel.textContent()).toMatch(/Tests have cost \$.*consistent bias/);
+    expect(await panel.locator('table').textContent()).toMatch(/better.*75% less.*s vs .*unknownNot tested/);
     expect([...(await findPageProblems(page, 'recommendation')), ...complaints]).toEqual([]);
   } finally {
     await Promise.all([browser.close(), node.process.kill()]);
+    gateway.close();
+  }
+});
+
+(chromium ? it : it.skip)('filters the report of secagg compare by outcome', async () => {
+  const [gateway, browser] = await Promise.all([startMockGateway(), launchBrowser(chromium!)]);
+  try {
+    gateway.override = ({ body }) =>
+      body.model === 'worse' && body.messages[0].content === createQuestion(0) ? { status: 500 } : undefined;
+    const file = join(mkdtempSync(join(tmpdir(), 'report-')), 'prompts.csv');
+    writeFileSync(file, ['prompt', ...Array.from({ length: 10 }, (_, i) => createQuestion(i))].join('\n'));
+    const options = `--gateway ${gateway.url} --default usual --candidates worse,better,unknown --judge judge --max-usd 1`;
+    const env = { ...process.env, SECAGG_GATEWAY_KEY: MOCK_KEY };
+    await promisify(execFile)(process.execPath, [CLI, 'compare', file, ...options.split(' ')], { env });
+    const { page } = await openPage(await browser.newContext(), `file://${file}.comparison/report.html`);
+    expect(await page.locator('table').textContent()).toMatch(/Errors: status 500.*unknownNot tested/);
+    expect(await page.locator('summary:visible').count()).toBe(20);
+    expect(await findPageProblems(page, 'report')).toEqual([]);
+    await page.getByLabel('Loss (2)').check();
+    expect(await page.locator('h3:visible, summary:visible strong').allTextContents()).toEqual([
+      'worse',
+      'Loss',
+      'Loss',
+    ]);
+  } finally {
+    await browser.close();
     gateway.close();
   }
 });

@@ -31,17 +31,16 @@ export {
   updateRecommendation,
 } from './contest';
 export { findBest, sumBy } from './counts';
-export { describeEligibility, listEntryNotes } from './display';
 export {
-  CAVEATS,
-  describeJudge,
-  describeSpending,
-  formatCauses,
-  formatCost,
-  formatDollars,
-  formatLead,
-  isMostlyTruncated,
-} from './format';
+  CANDIDATE_COLUMNS,
+  type CandidateRow,
+  describeEligibility,
+  explainColumns,
+  formatCandidateLines,
+  listCandidateRows,
+  listEntryNotes,
+} from './display';
+export { CAVEATS, describeSpending, formatCauses, formatDollars, isMostlyTruncated } from './format';
 export { combineVerdicts, type Preference } from './judge';
 export {
   ALL_TRAFFIC,

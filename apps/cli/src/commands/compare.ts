@@ -5,12 +5,11 @@ import {
   CAVEATS,
   DEFAULT_RULES,
   describeCallFailure,
-  describeJudge,
   describeSkips,
-  formatCost,
+  formatCandidateLines,
   formatDollars,
-  formatLead,
   GOALS,
+  listEntryNotes,
   MAX_TOLERANCE,
   type Rules,
 } from '@secagg/comparison';
@@ -177,19 +176,14 @@ function publish(job: Job, replay: Replay, calls: PaidCalls): CommandResult {
     ...(unansweredUsd > 0
       ? [`The cost includes up to ${formatDollars(unansweredUsd)} for calls that failed or were interrupted.`]
       : []),
-    describeJudge(report.judge),
-    ...report.notes,
+    ...listEntryNotes(report),
     ...describeSkips(skipped),
     ...(lost.length > 0 ? [`Tests without a result: ${lost.join(', ')}.`] : []),
     ...CAVEATS,
   ];
   const path = join(directory, 'report.html');
   replaceSecret(path, Buffer.from(renderReport(report, notes, examples)));
-  const rows = report.tested.map(
-    (tested) =>
-      `  ${tested.model}: costs ${formatCost(tested)}, won ${tested.wins}, lost ${tested.losses}, tied ${tested.ties}, lead ${formatLead(tested)}`,
-  );
-  const blocks = [[report.summary], rows, notes, [`Check the judge's verdicts in ${path}`]];
+  const blocks = [[report.summary], formatCandidateLines(report), notes, [`Check the judge's verdicts in ${path}`]];
   const causes = report.state === 'insufficient_evidence' ? replay.listBlockingFailures().map(describeCallFailure) : [];
   return new CommandResult(
     {

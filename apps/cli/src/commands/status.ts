@@ -7,7 +7,13 @@ import {
   parseServiceUrl,
   RouterNodeClient,
 } from '@secagg/client';
-import { describeEligibility, describeSpending, listEntryNotes, recommendationsSchema } from '@secagg/comparison';
+import {
+  describeEligibility,
+  describeSpending,
+  formatCandidateLines,
+  listEntryNotes,
+  recommendationsSchema,
+} from '@secagg/comparison';
 import { SecaggError } from '@secagg/schema';
 import { command } from '../command';
 import { isStandaloneStopped, readLocalSetUp } from '../enrolment/node-directory';
@@ -73,7 +79,12 @@ async function fetchNodeReport(url: string, token?: string): Promise<CommandResu
 function formatComparisons(comparisons: unknown): string[] {
   const report = recommendationsSchema.safeParse(comparisons).data;
   if (!report) return [];
-  const entries = report.recommendations.flatMap((entry) => [entry.summary, ...listEntryNotes(entry), '']);
+  const entries = report.recommendations.flatMap((entry) => [
+    entry.summary,
+    ...formatCandidateLines(entry),
+    ...listEntryNotes(entry),
+    '',
+  ]);
   return [
     ...(entries.length > 0 ? entries : [report.summary]),
     describeSpending(report),

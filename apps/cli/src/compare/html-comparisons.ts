@@ -1,5 +1,5 @@
 /** Lists every comparison in the HTML report. The filter uses only CSS, because the report runs no script. */
-import { escapeHtml, formatRequest, type Outcome } from '@secagg/comparison';
+import { escapeHtml, formatRequest, type Outcome, type Recommendation } from '@secagg/comparison';
 import { type Example } from './replay';
 
 const MAX_TEXT_LENGTH = 8000;
@@ -10,7 +10,7 @@ const MAX_TOTAL_LENGTH = 12_000_000;
 const OUTCOME_LABELS: Record<Outcome, string> = {
   win: 'Win',
   loss: 'Loss',
-  failure: 'Failure',
+  failure: 'Error',
   contradiction: 'Contradiction',
   unconfirmed: 'Unconfirmed',
   tie: 'Tie',
@@ -33,6 +33,11 @@ function renderText(title: string, text: string, maxLength: number): string {
   return `<div>${element('h4', title)}${element('pre', shown || '(no usable answer)')}</div>`;
 }
 
+function explainUnjudged({ challenger, error, isForfeit }: Example, baseline: string): string {
+  if (error !== undefined) return `${challenger} failed: ${error}.`;
+  return isForfeit ? `${baseline} returned invalid JSON.` : 'The answers are identical.';
+}
+
 function renderComparison(example: Example, baseline: string, maxLength: number, isOpen: boolean): string {
   const { prompt, challenger, outcome } = example;
   const verdicts = example.verdicts.map(({ preference, isChallengerFirst, reason }) => {
@@ -48,7 +53,7 @@ function renderComparison(example: Example, baseline: string, maxLength: number,
 ${renderText('Prompt', formatRequest(prompt.request), maxLength)}
 <div class="columns">${renderText(baseline, example.baselineText, maxLength)}
 ${renderText(challenger, example.challengerText, maxLength)}</div>
-<ul>${verdicts.join('')}</ul></details>`;
+<ul>${verdicts.join('') || element('li', explainUnjudged(example, baseline))}</ul></details>`;
 }
 
 function renderFilter(examples: readonly Example[]): string {
@@ -60,16 +65,16 @@ function renderFilter(examples: readonly Example[]): string {
   return `<fieldset><legend>Outcome for the candidate</legend>${choices.join('')}</fieldset>`;
 }
 
-export function renderComparisons(examples: readonly Example[], baseline: string, models: readonly string[]): string {
+export function renderComparisons(examples: readonly Example[], { model: baseline, tested }: Recommendation): string {
   if (examples.length === 0) return '';
   const maxLength = Math.min(MAX_TEXT_LENGTH, Math.max(MIN_TEXT_LENGTH, MAX_TOTAL_LENGTH / (3 * examples.length)));
-  const sections = models.map((model) => {
+  const sections = tested.map(({ model }) => {
     const items = examples
       .filter(({ challenger }) => challenger === model)
       .map((example, i) => renderComparison(example, baseline, maxLength, i === 0));
     return `<section>${element('h3', model)}${items.join('\n')}</section>`;
   });
   return `<h2>Check the judge</h2>
-<p>A failure counts as a loss. If the two verdicts differ (contradiction or unconfirmed), they count as a tie.</p>
+<p>An error counts as a loss. If the two verdicts differ (contradiction or unconfirmed), they count as a tie.</p>
 ${renderFilter(examples)}${sections.join('\n')}`;
 }

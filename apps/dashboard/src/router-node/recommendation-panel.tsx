@@ -1,17 +1,18 @@
 /** Shows whether a cheaper model proved better, with the evidence and what it cost. */
 import {
+  CANDIDATE_COLUMNS,
+  type CandidateRow,
   describeEligibility,
   describeSpending,
   drawPlot,
-  formatCost,
-  formatLead,
+  explainColumns,
+  listCandidateRows,
   listEntryNotes,
   type Recommendation,
   type Recommendations,
 } from '@secagg/comparison';
-import { formatCount } from '../parts/format';
 import { Panel } from '../parts/panel';
-import { Table } from '../parts/table';
+import { type Column, Table } from '../parts/table';
 
 export const RecommendationPanel = ({ report }: { report: Recommendations }) => (
   <Panel id="recommendations" title="Is there a cheaper model?">
@@ -19,7 +20,7 @@ export const RecommendationPanel = ({ report }: { report: Recommendations }) => 
     {report.recommendations.map((entry) => (
       <article key={entry.model}>
         <Summary text={entry.summary} />
-        {entry.tested.length > 0 ? <Evidence entry={entry} /> : <p class="note">{entry.notes.join(' ')}</p>}
+        <Evidence entry={entry} />
       </article>
     ))}
     <p class="fact">{describeSpending(report)}</p>
@@ -37,29 +38,38 @@ function Summary({ text }: { text: string }) {
   );
 }
 
-const Evidence = ({ entry }: { entry: Recommendation }) => (
-  <div class="figures">
-    {/* drawPlot escapes the names of the models. */}
-    <div class="lead-plot" dangerouslySetInnerHTML={{ __html: drawPlot(entry) }} />
-    <div>
+const COLUMNS: Column<CandidateRow>[] = [
+  { title: 'Model', kind: 'head', cell: ({ model }) => model },
+  ...CANDIDATE_COLUMNS.map((title): Column<CandidateRow> => ({
+    title,
+    kind: title === 'Lead' ? 'lead' : 'number',
+    cell: ({ cells }) => cells?.[title],
+  })),
+];
+
+function Evidence({ entry }: { entry: Recommendation }) {
+  const notes = <p class="note">{listEntryNotes(entry).join(' ')}</p>;
+  return (
+    <>
       <Table
         panel="recommendations"
-        rows={entry.tested}
+        rows={listCandidateRows(entry)}
         keyOf={({ model }) => model}
-        columns={[
-          { title: 'Model', kind: 'head', cell: ({ model }) => model },
-          { title: 'Lead', kind: 'lead', cell: formatLead },
-          { title: 'Cost', kind: 'number', cell: formatCost },
-          { title: 'Won', kind: 'number', cell: ({ wins }) => formatCount(wins) },
-          { title: 'Lost', kind: 'number', cell: ({ losses }) => formatCount(losses) },
-          { title: 'Tied', kind: 'number', cell: ({ ties }) => formatCount(ties) },
-        ]}
+        noteOf={({ note }) => note}
+        columns={COLUMNS}
       />
-      <p class="note">
-        The lead is a cautious estimate of wins minus losses in 100 comparisons with {entry.model}. Its interval is two
-        standard errors to each side. Counts halve every 14 days.
-      </p>
-      <p class="note">{listEntryNotes(entry).join(' ')}</p>
-    </div>
-  </div>
-);
+      {entry.tested.length === 0 ? (
+        notes
+      ) : (
+        <div class="figures">
+          {/* drawPlot escapes the names of the models. */}
+          <div class="lead-plot" dangerouslySetInnerHTML={{ __html: drawPlot(entry) }} />
+          <div>
+            <p class="note">{explainColumns(entry)} Counts halve every 14 days.</p>
+            {notes}
+          </div>
+        </div>
+      )}
+    </>
+  );
+}
