@@ -57,6 +57,20 @@ describe('secagg compare', () => {
     expect(statSync(report).mode & 0o777).toBe(0o600);
   });
 
+  it('lists every comparison in the report', async () => {
+    const { report, tested } = await compare();
+    const html = readFileSync(report, 'utf8');
+    expect(html.match(/<details/g)).toHaveLength(tested[0].comparisons + tested[1].comparisons);
+    expect(html.match(/<details class="win"/g)).toHaveLength(tested[0].wins + tested[1].wins);
+  });
+
+  it('names an ignored text column before spending and in the result', async () => {
+    writeRows(1, (id) => ({ id, input: createQuestion(5), passage: 'Refunds take a week.' }));
+    const { out, err } = await run();
+    expect(err).toMatch(/Columns used: input\. Columns ignored: id, passage\.[^]*Testing/);
+    expect(out).toContain('not sent to the models: passage.');
+  });
+
   it('reuses the logged answers of the default model', async () => {
     writeRows(120, (i) => createPayload(i));
     expect((await compare()).recommendation).toBe('better');
@@ -130,6 +144,20 @@ describe('secagg compare', () => {
         err: expect.stringContaining('status 502'),
       });
       expect(mock.calls).toHaveLength(1);
+    });
+
+    it.each([
+      ['usual', ' '],
+      ['better', ' '],
+      ['judge', 'I like both.'],
+    ])('repeats only the unusable answer of %s when it resumes', async (model, text) => {
+      replyAs(model, text);
+      await compare('--candidates', 'better');
+      replyAs(model, undefined);
+      const result = await compare('--candidates', 'better');
+      expect(result).toMatchObject({ tested: [{ wins: 1, losses: 0 }], spent_usd: expect.closeTo(mock.billedUsd, 8) });
+      expect(result.notes[0]).toContain(`unusable answers of ${model}`);
+      expect(mock.calls).toHaveLength(5);
     });
 
     it('marks the spending that the gateway has not confirmed', async () => {

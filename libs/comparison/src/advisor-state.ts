@@ -2,6 +2,7 @@
 import { createLedger, DAY_MS, type Ledger } from './budget';
 import { type Contest, createContest } from './contest';
 import { type Counts, scaleCounts } from './counts';
+import { scaleFindings } from './findings';
 import { type Notice } from './notice';
 import { scaleFields } from './tally';
 
@@ -65,7 +66,10 @@ export function ageState(state: AdvisorState, nowMs: number): void {
   scaleCounts(state.recentRequests, recentFactor);
   for (const contest of state.contests.values()) {
     scaleFields(contest.traffic, factor);
+    scaleFields(contest.mix, factor);
+    for (const findings of contest.findings.values()) scaleFindings(findings, factor);
     contest.malformed *= factor;
+    contest.truncated *= factor;
     for (const tally of contest.tallies.values()) scaleFields(tally, factor);
     for (const counts of contest.evidence.values()) scaleCounts(counts, factor);
     scaleCounts(contest.servedBy, recentFactor);
@@ -92,10 +96,14 @@ export function restoreState(saved: string, judge: string): AdvisorState {
   // The calls that were in progress may have been billed in full.
   state.ledger.spentUsd += state.ledger.reservedUsd;
   state.ledger.reservedUsd = 0;
+  // Earlier releases stored fewer fields.
+  for (const [name, contest] of state.contests) state.contests.set(name, { ...createLiveContest(name), ...contest });
   for (const contest of state.judge === judge ? [] : state.contests.values()) {
     contest.tallies.clear();
+    contest.findings.clear();
     contest.evidence.clear();
     contest.malformed = 0;
+    contest.truncated = 0;
   }
   return { ...state, judge };
 }

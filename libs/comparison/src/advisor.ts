@@ -13,6 +13,7 @@ import { Budget, type BudgetLimits, DAY_MS, type Purpose, WATCH_PART } from './b
 import { isWithinShare } from './caller-share';
 import {
   addComparison,
+  addVerdictProblem,
   checkJudge,
   type Comparison,
   getBilledRatio,
@@ -20,6 +21,7 @@ import {
   type Rules,
   type Traffic,
   updateRecommendation,
+  type VerdictProblem,
 } from './contest';
 import { addCount, findBest, sumBy } from './counts';
 import { NOTICE_DAYS, planNotice } from './notice';
@@ -42,6 +44,12 @@ export interface Test {
   readonly contest: LiveContest;
   readonly challenger: string;
   readonly purpose: Purpose;
+}
+
+export interface LoggedTraffic extends Readonly<Traffic> {
+  readonly cacheReadTokens?: number | undefined;
+  /** Whether these requests cannot be compared. */
+  readonly isSkipped?: boolean;
 }
 
 export class Advisor {
@@ -68,22 +76,34 @@ export class Advisor {
    * Counts logged requests, and returns the contest to which they belong.
    * @param uniform a random number in [0, 1)
    */
-  addTraffic(model: string, logged: Readonly<Traffic>, calledAtMs: number, uniform: number): LiveContest {
+  addTraffic(model: string, logged: LoggedTraffic, calledAtMs: number, uniform: number): LiveContest {
     ageState(this.state, this.now());
     addCount(this.state.recentRequests, model, logged.requests);
     const contest = this.findFormerContest(model, uniform) ?? this.openContest(model);
-    const { traffic } = contest;
+    const { traffic, mix } = contest;
     const ratio = getBilledRatio(contest.tallies.get(model)) ?? 1;
     const baselineUsd = ratio > 0 ? logged.usd / ratio : (logged.requests * traffic.usd) / traffic.requests;
     traffic.requests += logged.requests;
     traffic.usd += baselineUsd;
     traffic.inputTokens += logged.inputTokens;
     traffic.outputTokens += logged.outputTokens;
+    if (logged.isSkipped) mix.skippedUsd += baselineUsd;
+    else {
+      mix.eligibleUsd += baselineUsd;
+      mix.inputTokens += logged.inputTokens;
+      mix.cacheReadTokens += logged.cacheReadTokens ?? 0;
+    }
     addCount(contest.servedBy, model, logged.requests);
     if (contest.recommended !== undefined || model !== contest.baseline)
       contest.watchUsd += WATCH_PART * this.rules.budgetShare * baselineUsd;
     this.budget.addBill(logged.usd, baselineUsd, calledAtMs);
     return contest;
+  }
+
+  /** Counts the bill of a caller that is not allowed. It affects only the reported share of a model's bill. */
+  addExcludedBill(model: string, usd: number): void {
+    const contest = this.state.contests.get(model);
+    if (contest) contest.mix.excludedUsd += usd;
   }
 
   /** Returns the contests of the models with a significant share of the bill, with the largest first. */
@@ -185,8 +205,8 @@ export class Advisor {
     this.recommend(contest);
   }
 
-  addMalformedVerdict({ contest }: Test): void {
-    contest.malformed += 1;
+  addVerdictProblem({ contest }: Test, problem: VerdictProblem): void {
+    addVerdictProblem(contest, problem);
     this.recommend(contest);
   }
 

@@ -25,10 +25,30 @@ export function formatCost({ cost_ratio: ratio }: TestedModel): string {
   return ratio <= 1 ? `${formatShare(1 - ratio)} less` : `${formatShare(ratio - 1)} more`;
 }
 
+export const formatDuration = (ms: number): string => (ms < 1000 ? `${ms} ms` : `${(ms / 1000).toFixed(1)} s`);
+
+const MAX_SHOWN_CAUSES = 3;
+
+export function formatCauses(causes: TestedModel['errors']): string {
+  if (causes.length === 1) return causes[0].cause;
+  const shown = causes.slice(0, MAX_SHOWN_CAUSES).map(({ cause, count }) => `${cause} (${count})`);
+  return shown.join('; ') + (causes.length > shown.length ? '; and others' : '');
+}
+
 export const describeSpending = (report: Recommendations): string =>
   `Tests have cost ${formatDollars(report.spent_usd)}. The budget so far is ${formatDollars(report.allowed_usd)}, ` +
   `and the cap is ${formatDollars(report.max_usd)}.`;
 
-export const describeJudge = ({ model, contradictions, decisive, malformed }: Recommendation['judge']): string =>
+export const describeJudge = ({
+  model,
+  contradictions,
+  decisive,
+  malformed,
+  truncated,
+}: Recommendation['judge']): string =>
   `The judge ${model} contradicted itself in ${contradictions} of ${decisive} decisive comparisons` +
-  (malformed > 0 ? `, and ${malformed} of its verdicts could not be read.` : '.');
+  (malformed > 0 ? `, and ${malformed} of its verdicts could not be read.` : '.') +
+  (truncated > 0 ? ` The output limit cut off ${truncated} of those.` : '');
+
+export const isMostlyTruncated = ({ malformed, truncated }: Recommendation['judge']): boolean =>
+  2 * truncated > malformed;

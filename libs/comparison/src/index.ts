@@ -1,29 +1,46 @@
+export { buildSharedRepeat } from './added-fields';
 export { Advisor, PAYBACK_DAYS, type Test, TESTED_SHARE } from './advisor';
 export { type LiveContest, serializeLostState } from './advisor-state';
 export { ADVANCE_DAYS, DAY_MS, DEFAULT_LIMITS } from './budget';
+export { type CallFailure, type CallModel, describeCallFailure, isCausedByTest, type Rejection } from './call';
 export {
   type Answer,
   type ChatRequest,
   formatRequest,
+  hasCallerLimit,
+  LIMIT_FIELDS,
   limitOutput,
+  listParameters,
   MAX_REQUEST_BYTES,
   readCompletion,
   readRequest,
 } from './chat';
 export {
   addComparison,
+  addUnfinishedTest,
+  addVerdictProblem,
   checkJudge,
   type Contest,
   createContest,
   DEFAULT_RULES,
   GOALS,
   isJudgeRejected,
+  isVerdictProblem,
   MAX_TOLERANCE,
   type Rules,
   updateRecommendation,
 } from './contest';
 export { findBest, sumBy } from './counts';
-export { CAVEATS, describeJudge, describeSpending, formatCost, formatDollars, formatLead } from './format';
+export {
+  CANDIDATE_COLUMNS,
+  type CandidateRow,
+  describeEligibility,
+  explainColumns,
+  formatCandidateLines,
+  listCandidateRows,
+  listEntryNotes,
+} from './display';
+export { CAVEATS, describeSpending, formatCauses, formatDollars, isMostlyTruncated } from './format';
 export { combineVerdicts, type Preference } from './judge';
 export {
   ALL_TRAFFIC,
@@ -39,20 +56,10 @@ export {
 } from './logged-call';
 export { planNotice } from './notice';
 export { drawPlot, escapeHtml } from './plot';
-export { computeCost, computeMaxCost, type Price, type Prices } from './prices';
+export { computeCost, computeMaxCost, getRequestPrice, type Price, type Prices, toTokens } from './prices';
 export { reportContest } from './report';
 export { type Recommendation, type Recommendations, recommendationsSchema } from './report-schema';
-export {
-  buildRepeat,
-  type CallFailure,
-  type CallModel,
-  describeCallFailure,
-  judgeAnswers,
-  type JudgedComparison,
-  listExpectedCalls,
-  type Pairing,
-  runComparison,
-} from './run-comparison';
+export { judgeAnswers, type JudgedComparison, listExpectedCalls, type Pairing, runComparison } from './run-comparison';
 export { listProspects } from './search';
 export { describeSkips, type SkipReason } from './skip-reasons';
 export { type Outcome } from './tally';

@@ -5,12 +5,11 @@ import {
   CAVEATS,
   DEFAULT_RULES,
   describeCallFailure,
-  describeJudge,
   describeSkips,
-  formatCost,
+  formatCandidateLines,
   formatDollars,
-  formatLead,
   GOALS,
+  listEntryNotes,
   MAX_TOLERANCE,
   type Rules,
 } from '@secagg/comparison';
@@ -18,9 +17,10 @@ import { GatewayClient, KEY_VARIABLE, parseGatewayKey, readPriceFile } from '@se
 import { getErrorMessage, HostFault, toHostFault } from '@secagg/host';
 import { command } from '../command';
 import { renderReport } from '../compare/html-report';
-import { dollars, modelList, parseGatewayUrl, shareUpTo } from '../compare/options';
+import { collectColumns, dollars, modelList, parseGatewayUrl, shareUpTo } from '../compare/options';
 import { PaidCalls } from '../compare/paid-calls';
-import { type PromptFile, readPromptFile } from '../compare/prompt-file';
+import { describeColumns, describeIgnoredText } from '../compare/prompt-columns';
+import { describeSampling, type PromptFile, readPromptFile } from '../compare/prompt-file';
 import { Replay } from '../compare/replay';
 import { makeDirectory, replaceSecret } from '../files';
 import { CommandError, CommandResult, ExitWithStatus, type Output, UsageError } from '../output';
@@ -53,14 +53,19 @@ export const compareCommand = () =>
       shareUpTo(1),
       DEFAULT_RULES.maxContradictions as number,
     )
-    .option('--column <name>', 'the column or field with the prompt, if it has an unusual name')
+    .option(
+      '--column <names>',
+      'the columns or fields that form the prompt, in order and separated by commas',
+      collectColumns,
+    )
     .option('--out <directory>', 'directory for the report and the stored answers (default: <file>.comparison)')
     .action(async (file, options, output) => {
       const { default: baseline, judge, goal, tolerance, maxContradictions, maxUsd } = options;
       const candidates = options.candidates.filter((model) => model !== baseline);
       if (candidates.length === 0) throw new UsageError('--candidates must name a model other than the default model');
       const key = parseGatewayKey(process.env[KEY_VARIABLE], KEY_VARIABLE);
-      const { prompts, skipped } = readPromptFile(file, options.column);
+      const content = await readPromptFile(file, options.column);
+      const { prompts, skipped } = content;
       if (prompts.length === 0)
         throw new CommandError([`${file} has no usable prompts.`, ...describeSkips(skipped)].join(' '));
       if (options.out === undefined && (!statSync(file).isFile() || /^\/dev\/(stdin$|fd\/)/.test(file)))
@@ -69,8 +74,7 @@ export const compareCommand = () =>
         options.prices === undefined ? undefined : readPriceFile(options.prices, [baseline, judge, ...candidates]);
       const rules = { candidates, judge, goal, tolerance, maxContradictions };
       const job = {
-        prompts,
-        skipped,
+        ...content,
         baseline,
         rules,
         maxUsd,
@@ -128,7 +132,13 @@ async function runJob(job: Job, gateway: GatewayClient, output: Output): Promise
   try {
     const resumed = calls.spentUsd > 0 ? ` Resuming a run that has spent ${formatDollars(calls.spentUsd)}.` : '';
     output.err(`Read ${prompts.length} prompts.${resumed}`);
-    const replay = new Replay({ ...job, prices: gateway.prices, call: (model, request) => calls.call(model, request) });
+    for (const line of [...describeColumns(job.columns), ...listFileNotes(job)]) output.err(line);
+    const replay = new Replay({
+      ...job,
+      prices: gateway.prices,
+      call: (model, request) => calls.call(model, request),
+      discard: (model, request) => calls.discard(model, request),
+    });
     let shownAtMs = -Infinity;
     for (let model = await replay.step(); model !== undefined; model = await replay.step()) {
       if (performance.now() - shownAtMs < PROGRESS_INTERVAL_MS) continue;
@@ -144,35 +154,45 @@ async function runJob(job: Job, gateway: GatewayClient, output: Output): Promise
   }
 }
 
-function publish({ directory, maxUsd, prompts, skipped }: Job, replay: Replay, calls: PaidCalls): CommandResult {
+const listFileNotes = (file: PromptFile): string[] => [...describeIgnoredText(file.columns), ...describeSampling(file)];
+
+function publish(job: Job, replay: Replay, calls: PaidCalls): CommandResult {
+  const { directory, maxUsd, prompts, unsampled, skipped, columns } = job;
   const { examples, withoutResult } = replay;
   const [spentUsd, unansweredUsd] = [calls.spentUsd, calls.readUnansweredUsd()];
   const report = replay.report();
   const lost = Object.entries(withoutResult).map(([problem, count]) => `${count} (${problem})`);
+  const runNotes = [
+    ...listFileNotes(job),
+    ...Array.from(
+      replay.repeated,
+      ([model, count]) =>
+        `An earlier run had ${count} unusable answers of ${model}, which were requested again and no longer count.`,
+    ),
+  ];
   const notes = [
+    ...runNotes,
     `The tests cost ${formatDollars(spentUsd)}, of at most ${formatDollars(maxUsd)}.`,
     ...(unansweredUsd > 0
       ? [`The cost includes up to ${formatDollars(unansweredUsd)} for calls that failed or were interrupted.`]
       : []),
-    describeJudge(report.judge),
-    ...report.notes,
+    ...listEntryNotes(report),
     ...describeSkips(skipped),
     ...(lost.length > 0 ? [`Tests without a result: ${lost.join(', ')}.`] : []),
     ...CAVEATS,
   ];
   const path = join(directory, 'report.html');
   replaceSecret(path, Buffer.from(renderReport(report, notes, examples)));
-  const rows = report.tested.map(
-    (tested) =>
-      `  ${tested.model}: costs ${formatCost(tested)}, won ${tested.wins}, lost ${tested.losses}, tied ${tested.ties}, lead ${formatLead(tested)}`,
-  );
-  const blocks = [[report.summary], rows, notes, [`Check the judge's verdicts in ${path}`]];
+  const blocks = [[report.summary], formatCandidateLines(report), notes, [`Check the judge's verdicts in ${path}`]];
   const causes = report.state === 'insufficient_evidence' ? replay.listBlockingFailures().map(describeCallFailure) : [];
   return new CommandResult(
     {
       ...report,
+      notes: [...runNotes, ...report.notes],
       spent_usd: spentUsd,
       prompts: prompts.length,
+      unsampled,
+      columns,
       skipped,
       without_result: withoutResult,
       caveats: CAVEATS,

@@ -4,14 +4,19 @@
  */
 import {
   addComparison,
+  addUnfinishedTest,
+  addVerdictProblem,
   type CallFailure,
   type CallModel,
+  type ChatRequest,
   checkJudge,
   type Contest,
   createContest,
   describeCallFailure,
+  formatCauses,
   formatRequest,
   isJudgeRejected,
+  isVerdictProblem,
   type JudgedComparison,
   listProspects,
   type Prices,
@@ -23,7 +28,8 @@ import {
   sumBy,
   updateRecommendation,
 } from '@secagg/comparison';
-import { hashJson, type Prompt } from './prompt-file';
+import { hashJson } from './prompt-file';
+import { type Prompt } from './prompt-sample';
 
 const CONCURRENCY = 4;
 /** A model is abandoned if it prevents this many results in a row. */
@@ -37,7 +43,10 @@ export interface ReplayOptions {
   readonly rules: Rules;
   readonly prices: Prices;
   readonly prompts: readonly Prompt[];
+  readonly unsampled: number;
   readonly call: CallModel;
+  /** Forgets an answer, and returns true, if an earlier run stored it. */
+  readonly discard: (model: string, request: ChatRequest) => boolean;
 }
 
 export interface Example extends JudgedComparison {
@@ -48,10 +57,10 @@ export interface Example extends JudgedComparison {
 export class Replay {
   readonly examples: Example[] = [];
   readonly withoutResult: Partial<Record<CallFailure['problem'], number>> = {};
+  /** The calls that were repeated because the stored answer was unusable, by model. */
+  readonly repeated = new Map<string, number>();
   /** The last failure of each model that is no longer called. */
   private readonly abandoned = new Map<string, CallFailure>();
-  /** The cause of each model's latest error of its own. */
-  private readonly errorCauses = new Map<string, string | undefined>();
   private lastFailure: CallFailure | undefined;
   private readonly contest: Contest;
   private readonly usedPrompts = new Map<string, number>();
@@ -74,10 +83,10 @@ export class Replay {
     const used = this.usedPrompts.get(challenger) ?? 0;
     const prompts = this.options.prompts.slice(used, used + CONCURRENCY);
     this.usedPrompts.set(challenger, used + prompts.length);
-    const results = await Promise.allSettled(prompts.map((prompt) => this.compare(prompt, challenger)));
+    const results = await Promise.allSettled(prompts.map((prompt) => this.compareOrRepeat(prompt, challenger)));
     for (const [i, result] of results.entries()) {
       if (result.status === 'rejected') throw result.reason;
-      if ('problem' in result.value) this.addFailure(result.value);
+      if ('problem' in result.value) this.addFailure(result.value, challenger);
       else this.addResult({ ...result.value, prompt: prompts[i], challenger });
     }
     updateRecommendation(this.contest, this.options.rules);
@@ -96,9 +105,17 @@ export class Replay {
       (failure) => `Tests stopped because ${describeCallFailure(failure)}.`,
     );
     if (this.withoutResult.budget) stops.push('The next call could exceed --max-usd. Raise it to continue.');
-    const obstacle = stops.join(' ') || `The file has only ${prompts.length} usable prompts.`;
+    const source = this.options.unsampled > 0 ? 'sample of the file' : 'file';
+    const obstacle = stops.join(' ') || `The ${source} has only ${prompts.length} usable prompts.`;
     // The operator has chosen what to spend, so a test need not pay for itself within a week.
-    const context = { rules, prices, serving: baseline, paybackRequests: Infinity, obstacle };
+    const context = {
+      rules,
+      prices,
+      serving: baseline,
+      paybackRequests: Infinity,
+      obstacle,
+      failures: this.listBlockingFailures(),
+    };
     const report = reportContest(this.contest, { ...context, overrideName: '--max-contradictions' });
     const errors = report.tested.filter(({ failures }) => failures > 0).map((tested) => this.describeErrors(tested));
     return {
@@ -107,10 +124,8 @@ export class Replay {
     };
   }
 
-  private describeErrors({ model, failures, losses }: Recommendation['tested'][number]): string {
-    const cause = this.errorCauses.get(model);
-    const advice = cause ? ` The last error was ${cause}. If it was temporary, repeat the command.` : '';
-    return `${failures} of the ${losses} losses of ${model} are errors or empty answers.${advice}`;
+  private describeErrors({ model, failures, losses, errors }: Recommendation['tested'][number]): string {
+    return `${failures} of the ${losses} losses of ${model} are errors: ${formatCauses(errors)}. If they were temporary, repeat the command.`;
   }
 
   private chooseChallenger(): string | undefined {
@@ -122,16 +137,29 @@ export class Replay {
       .find((model) => !this.abandoned.has(model) && (this.usedPrompts.get(model) ?? 0) < prompts.length);
   }
 
-  private compare({ id, request, logged }: Prompt, challenger: string): Promise<JudgedComparison | CallFailure> {
-    const { baseline, rules } = this.options;
-    const call: CallModel = async (model, body) => {
-      const result = await this.options.call(model, body);
-      if ('problem' in result && result.problem === 'model_error') this.errorCauses.set(model, result.cause);
-      return result;
-    };
+  /** Replaces an earlier run's answer if it is empty or prevents a result, because the cause may have been fixed. */
+  private async compareOrRepeat(prompt: Prompt, challenger: string): Promise<JudgedComparison | CallFailure> {
+    const calls: { model: string; request: ChatRequest; isEmpty: boolean }[] = [];
+    const result = await this.compare(prompt, challenger, async (model, request) => {
+      const answer = await this.options.call(model, request);
+      calls.push({ model, request, isEmpty: 'text' in answer && answer.text === '' && !answer.isTruncated });
+      return answer;
+    });
+    const unusable = calls.findLast(({ model, isEmpty }) => ('problem' in result ? model === result.model : isEmpty));
+    if (!unusable || !this.options.discard(unusable.model, unusable.request)) return result;
+    this.repeated.set(unusable.model, (this.repeated.get(unusable.model) ?? 0) + 1);
+    return this.compareOrRepeat(prompt, challenger);
+  }
+
+  private compare(
+    { id, request, logged }: Prompt,
+    challenger: string,
+    call: CallModel,
+  ): Promise<JudgedComparison | CallFailure> {
+    const { baseline, rules, prices } = this.options;
     const pairing = { baseline, challenger, judge: rules.judge, nonce: hashJson([id, challenger]).slice(0, 13) };
     // A logged answer without a cost cannot show a saving, so the model is called again.
-    return runComparison({ request, logged: logged?.answer.usd ? logged : undefined }, pairing, call);
+    return runComparison({ request, logged: logged?.answer.usd ? logged : undefined }, pairing, call, prices);
   }
 
   private addResult(example: Example): void {
@@ -140,11 +168,12 @@ export class Replay {
     this.failures.clear();
   }
 
-  private addFailure(failure: CallFailure): void {
+  private addFailure(failure: CallFailure, challenger: string): void {
+    addUnfinishedTest(this.contest, challenger, failure);
     const { problem, model } = failure;
     this.withoutResult[problem] = (this.withoutResult[problem] ?? 0) + 1;
-    if (problem === 'malformed_verdict') this.contest.malformed += 1;
-    if (problem === 'malformed_verdict' || problem === 'budget') return;
+    if (isVerdictProblem(problem)) addVerdictProblem(this.contest, problem);
+    if (isVerdictProblem(problem) || problem === 'budget') return;
     this.lastFailure = failure;
     const failures = (this.failures.get(model) ?? 0) + 1;
     this.failures.set(model, failures);

@@ -1,5 +1,6 @@
 import { type PublishedSignal } from '@secagg/client';
-import { combineEstimates, rateError, readEstimate } from './measures';
+import { formatEstimate, RATE_LIMIT } from './format';
+import { combineEstimates, estimateSuccess, rateError, readEstimate } from './measures';
 
 describe('combineEstimates', () => {
   it('halves the error with four rounds that agree', () => {
@@ -83,4 +84,11 @@ describe('when the latency is a placeholder', () => {
       error: 1,
     });
   });
+});
+
+it.each([
+  [110, 0.01, 'over 0.97'],
+  [0.01, 110, 'under 0.03'],
+])('shows %d successes and %d failures as "%s"', (alpha, beta, text) => {
+  expect(formatEstimate(estimateSuccess({ alpha, beta }), RATE_LIMIT, 1)).toBe(text);
 });
