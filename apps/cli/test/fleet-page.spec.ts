@@ -95,13 +95,22 @@ it("repeats only the guide's commands in the README", () => {
 });
 
 it('verifies the signals of six routers that two commands set up', async () => {
-  const { participants = [], signal } = JSON.parse(await runAll(firstRound)) as PublishedSignal;
+  const [up, joinAll, awaitFirstRound, ...rest] = firstRound;
+  await runAll([up, joinAll]);
+  // As the guide explains, the first round aborts if it begins before enough nodes have started.
+  const hasResult = (): Promise<boolean> =>
+    run(awaitFirstRound).then(
+      () => true,
+      (error: Error) => (error.message.includes('insufficient_participants') ? false : Promise.reject(error)),
+    );
+  await eventually('the first result', hasResult, 420_000);
+  const { participants = [], signal } = JSON.parse(await runAll(rest)) as PublishedSignal;
   // A node on a busy machine may miss the round. The tolerances exceed six standard errors.
   expect(participants.length).toBeGreaterThanOrEqual(5);
   const { total_samples, success_rate } = signal.reward_signals['example-large:writing'];
   expect(Math.abs(total_samples - 800 * participants.length)).toBeLessThan(250);
   expect(Math.abs(success_rate - 0.9)).toBeLessThan(0.08);
-});
+}, 600_000);
 
 it("runs a member's checks", async () => {
   expect(await runAll(readGuideCommands('join-a-fleet', 'Check the node'))).toContain('in the catalogue, 0 not');
@@ -201,7 +210,7 @@ async function clustersHaveNames(): Promise<void> {
   const router = new RouterNodeClient({ url: `http://127.0.0.1:${ports.get('8500')}` });
   expect(await router.status()).toMatchObject({ cluster: hash, cluster_name: 'default' });
   await router.close();
-  expect(await run('npx secagg status || true')).toMatch(/^cluster {4}default {2}round 2 published/m);
+  expect(await run('npx secagg status || true')).toMatch(/^cluster {4}default {2}round \d published/m);
   expect(logs).toContain('"cluster":"default"');
   expect(logs).not.toContain(hash);
   await expect(run('npx secagg round status --round 99')).rejects.toThrow('cluster default has no round 99');
