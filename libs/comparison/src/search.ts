@@ -30,9 +30,14 @@ export function predictCostRatio(contest: Contest, model: string, prices: Prices
   if (!price) return Infinity;
   const { mix } = contest;
   const cachedShare = mix.cacheReadTokens / (mix.inputTokens || 1);
-  const traffic = { ...contest.traffic, cacheReadTokens: cachedShare * contest.traffic.inputTokens };
+  const { inputTokens, outputTokens, usd } = contest.traffic;
+  const traffic = { inputTokens, outputTokens, usd, cacheReadTokens: cachedShare * inputTokens };
   const listedUsd = baselinePrice ? computeCost(baselinePrice, traffic) : 0;
-  const hoped = { ...traffic, outputTokens: HOPED_OUTPUT_SHARE * traffic.outputTokens };
+  const hoped = {
+    inputTokens,
+    cacheReadTokens: traffic.cacheReadTokens,
+    outputTokens: HOPED_OUTPUT_SHARE * outputTokens,
+  };
   const listedRatio = computeCost(price, hoped) / (listedUsd || traffic.usd);
   const { challengerUsd, baselineUsd } = contest.tallies.get(model) ?? UNTESTED;
   const priorUsd = LIST_PRICE_WEIGHT * getMeanUsd(contest);
