@@ -3,16 +3,8 @@
  * Every attempt is a separate call with its own reservation. Nothing is remembered from one request to the next.
  */
 import { type CallFailure, type CallModel } from './call';
-import {
-  type Answer,
-  type ChatRequest,
-  getOutputLimit,
-  hasCallerLimit,
-  LIMIT_FIELDS,
-  limitOutput,
-  listCacheableParts,
-  listParameters,
-} from './chat';
+import { type Answer, type ChatRequest, getOutputLimit, hasCallerLimit, LIMIT_FIELDS, limitOutput } from './chat';
+import { getLimitField, listParameters } from './endpoints';
 import { type Sample } from './logged-call';
 
 /** A repeated request may at first produce four times the logged output, and at least this many tokens. */
@@ -37,7 +29,8 @@ export function buildRepeat({ request, logged }: Sample): ChatRequest {
 /** A shared comparison measures only quality, so it omits what does not shape the answer, and has a fixed limit. */
 export function buildSharedRepeat(request: ChatRequest): ChatRequest {
   const repeat = structuredClone({ ...limitOutput(request, FIRST_OUTPUT_TOKENS), logprobs: undefined });
-  for (const part of listCacheableParts(repeat)) delete part.cache_control;
+  const texts = repeat.messages.flatMap(({ content }) => (Array.isArray(content) ? content : []));
+  for (const part of [repeat, ...(repeat.tools ?? []), ...repeat.messages, ...texts]) delete part.cache_control;
   return repeat;
 }
 
@@ -75,8 +68,9 @@ export async function callWithLimit(model: string, request: ChatRequest, call: C
     result = await retry(REASONING_FACTOR * first);
     while (mayRejectLimit(result) && limit > 2 * first) result = await retry(limit / 2);
   }
-  if (mayRejectLimit(result)) return { problem: 'added_field', model, usd: 0, cause: field };
-  return isTruncated(result) ? { problem: 'output_limit', model, usd: 0, cause: `${field}: ${limit}` } : result;
+  const name = request.native ? getLimitField(request) : field;
+  if (mayRejectLimit(result)) return { problem: 'added_field', model, usd: 0, cause: name };
+  return isTruncated(result) ? { problem: 'output_limit', model, usd: 0, cause: `${name}: ${limit}` } : result;
 }
 
 /** Calls the judge, without JSON mode if the judge rejects it. The cost includes all attempts. */

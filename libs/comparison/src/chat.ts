@@ -5,21 +5,21 @@ import { z } from 'zod';
 export const MAX_REQUEST_BYTES = 256 * 1024;
 
 /** Logs write null for an absent field, which some providers reject. */
-const optional = <T extends z.ZodType>(schema: T) =>
+export const optional = <T extends z.ZodType>(schema: T) =>
   schema
     .nullable()
     .transform((value) => value ?? undefined)
     .optional();
 
 /** Asks the provider to cache the prompt up to this point. An invalid mark does not make a request ineligible. */
-const cacheMark = {
+export const cacheMark = {
   cache_control: z
     .object({ type: z.literal('ephemeral'), ttl: optional(z.enum(['5m', '1h'])) })
     .optional()
     .catch(undefined),
 };
-const textPartSchema = z.object({ type: z.literal('text'), text: z.string(), ...cacheMark });
-const contentSchema = z.union([z.string(), z.array(textPartSchema)]);
+export const textPartSchema = z.object({ type: z.literal('text'), text: z.string(), ...cacheMark });
+export const contentSchema = z.union([z.string(), z.array(textPartSchema)]);
 const toolCallSchema = z.object({
   id: optional(z.string()),
   type: z.literal('function').default('function'),
@@ -34,8 +34,8 @@ const messageSchema = z.object({
   ...cacheMark,
 });
 const messagesSchema = z.array(messageSchema).min(1);
-const definition = { name: z.string(), description: optional(z.string()), strict: optional(z.boolean()) };
-const jsonSchema = optional(z.record(z.string(), z.unknown()));
+export const definition = { name: z.string(), description: optional(z.string()), strict: optional(z.boolean()) };
+export const jsonSchema = optional(z.record(z.string(), z.unknown()));
 const functionTool = <T extends z.ZodRawShape>(shape: T) =>
   z.object({ type: z.literal('function'), function: z.object(shape), ...cacheMark });
 
@@ -70,10 +70,13 @@ const OMISSION_HINTS = ['-by-litellm', '_truncated', '_data truncated'];
 const TOOL_CALL_PREFIX = 'Tool call: ';
 
 export type Message = z.output<typeof messageSchema>;
+export type EndpointName = 'messages' | 'responses';
 export type ChatRequest = z.output<typeof parametersSchema> & {
   readonly messages: readonly Message[];
   /** The parameters that the application set, which must reach the model unchanged. This list is never sent. */
   readonly callerFields?: readonly string[] | undefined;
+  /** Present if the application called another endpoint. A test then sends only this body and the output limit. */
+  readonly native?: { readonly endpoint: EndpointName; readonly body: Readonly<Record<string, unknown>> } | undefined;
 };
 export type RequestProblem = 'no_content' | 'not_text' | 'parameters' | 'redacted' | 'too_large';
 
@@ -102,6 +105,8 @@ export interface Answer {
   readonly latencyMs?: number | undefined;
 }
 
+export type Completion = Pick<Answer, 'text' | 'isTruncated'>;
+
 /** Returns a request that is safe to repeat, or the reason why there is none. */
 export function readRequest(
   messages: unknown,
@@ -128,19 +133,19 @@ const choiceSchema = z.object({
 const completionSchema = z.object({ choices: z.array(choiceSchema).min(1) });
 
 /** Returns undefined if the value is not a chat completion. */
-export function readCompletion(response: unknown): Pick<Answer, 'text' | 'isTruncated'> | undefined {
+export function readCompletion(response: unknown): Completion | undefined {
   const choice = completionSchema.safeParse(response).data?.choices[0];
   if (!choice) return undefined;
   const text = formatMessage(choice.message).trim() || (choice.message.refusal ?? '');
   return { text, isTruncated: choice.finish_reason === 'length' };
 }
 
-function formatMessage({ content, tool_calls: calls }: Pick<Message, 'content' | 'tool_calls'>): string {
+export const formatToolCall = (name: string, input: string): string => `${TOOL_CALL_PREFIX}${name}(${input})`;
+
+export function formatMessage({ content, tool_calls: calls }: Pick<Message, 'content' | 'tool_calls'>): string {
   const text = typeof content === 'string' ? content : (content ?? []).map((part) => part.text).join('\n');
   if (!calls) return text;
-  return [text, ...calls.map((call) => `${TOOL_CALL_PREFIX}${call.function.name}(${call.function.arguments})`)]
-    .join('\n')
-    .trim();
+  return [text, ...calls.map((call) => formatToolCall(call.function.name, call.function.arguments))].join('\n').trim();
 }
 
 /** Formats everything that a reader needs to judge an answer. */
@@ -162,23 +167,10 @@ export function isInvalidJson({ response_format: format, tools }: ChatRequest, t
   }
 }
 
-export const listParameters = ({ messages: _messages, callerFields: _fields, ...parameters }: ChatRequest): string[] =>
-  Object.entries<unknown>(parameters).flatMap(([name, value]) => (value === undefined ? [] : name));
-
-/** Lists the parts of a request that can have a cache mark. */
-export const listCacheableParts = (request: ChatRequest): Pick<Message, 'cache_control'>[] => [
-  request,
-  ...(request.tools ?? []),
-  ...request.messages,
-  ...request.messages.flatMap(({ content }) => (Array.isArray(content) ? content : [])),
-];
-
-export const countBytes = (value: object): number => Buffer.byteLength(JSON.stringify(value));
-
 export const getOutputLimit = (request: ChatRequest): number | undefined =>
   request.max_completion_tokens ?? request.max_tokens;
 
-export const LIMIT_FIELDS: readonly string[] = ['max_tokens', 'max_completion_tokens'];
+export const LIMIT_FIELDS: readonly string[] = ['max_tokens', 'max_completion_tokens', 'max_output_tokens'];
 
 export const hasCallerLimit = ({ callerFields = [] }: ChatRequest): boolean =>
   callerFields.some((name) => LIMIT_FIELDS.includes(name));

@@ -10,9 +10,7 @@ export {
   hasCallerLimit,
   LIMIT_FIELDS,
   limitOutput,
-  listParameters,
   MAX_REQUEST_BYTES,
-  readCompletion,
   readRequest,
 } from './chat';
 export {
@@ -31,6 +29,7 @@ export {
   updateRecommendation,
 } from './contest';
 export { findBest, sumBy } from './counts';
+export { listParameters, readAnswer, toBody } from './endpoints';
 export {
   CANDIDATE_COLUMNS,
   type CandidateRow,

@@ -2,15 +2,8 @@
 import { epochSeconds } from '@secagg/gateway-formats/timestamps';
 import { readPayloadCost, readPayloadUsage } from '@secagg/gateway-formats/token-usage';
 import { toChatParameters } from './bridged-parameters';
-import {
-  type Answer,
-  type ChatRequest,
-  hasOmittedText,
-  MAX_REQUEST_BYTES,
-  readCompletion,
-  readRequest,
-  type Tokens,
-} from './chat';
+import { type Answer, type ChatRequest, hasOmittedText, MAX_REQUEST_BYTES, readRequest, type Tokens } from './chat';
+import { findEndpoint, readAnswer, readNativeRequest } from './endpoints';
 import { toTokens } from './prices';
 import { type SkipReason } from './skip-reasons';
 
@@ -71,10 +64,13 @@ export const readBill = (payload: Fields): LoggedBill => ({
 export function readSample(payload: Fields): Required<Sample> | SkipReason {
   if (payload.status === 'failure' || payload.error_str) return 'failed';
   const parameters = toFields(payload.model_parameters);
-  const request = findCallProblem(payload) ?? readRequest(payload.messages, toChatParameters(parameters));
+  const endpoint = findEndpoint(payload);
+  const request =
+    findCallProblem(payload, endpoint !== undefined || isChatCall(payload)) ??
+    (endpoint ? readNativeRequest(endpoint, payload) : readRequest(payload.messages, toChatParameters(parameters)));
   if (typeof request === 'string') return request;
   if (PRICED_TIERS.has(parameters.service_tier)) return 'parameters';
-  const completion = readCompletion(payload.response);
+  const completion = readAnswer(request, payload.response);
   if (!completion) return 'no_content';
   if (completion.text.length > MAX_REQUEST_BYTES) return 'too_large';
   if (hasOmittedText(completion.text)) return 'redacted';
@@ -94,16 +90,16 @@ function isChatCall({ call_type: type, metadata }: Fields): boolean {
   return /^(a?completion)?$/.test(toName(type)) && (route === '' || route.endsWith('/chat/completions'));
 }
 
-/** Returns whether a call would be eligible, apart from its content, if it had not failed. */
-export const isOrdinaryCall = (payload: Fields): boolean => findCallProblem(payload) === undefined;
+/** Returns whether a call would be an eligible chat completion, apart from its content, if it had not failed. */
+export const isOrdinaryCall = (payload: Fields): boolean => findCallProblem(payload, isChatCall(payload)) === undefined;
 
-function findCallProblem(payload: Fields): SkipReason | undefined {
+function findCallProblem(payload: Fields, isLogComplete: boolean): SkipReason | undefined {
   const metadata = toFields(payload.metadata);
   if (payload.cache_hit === true || toName(payload.cache_hit).toLowerCase() === 'true') return 'cache_hit';
   // A mock call never reaches a provider, and its empty address is the only trace in LiteLLM's log.
   if (payload.api_base === '' || payload.mock_response || toFields(payload.model_parameters).mock_response)
     return 'mock_response';
-  if (!isChatCall(payload)) return 'not_chat';
+  if (!isLogComplete) return 'not_chat';
   const hasGuardrailRun = (toFields(payload.status_fields).guardrail_status ?? 'not_run') !== 'not_run';
   if (hasGuardrailRun || isFilled(payload.guardrail_information) || isFilled(metadata.applied_guardrails))
     return 'guardrail';

@@ -1,6 +1,7 @@
 /** List prices. They bound a call's cost in advance, and stand in for a model's bills until it has been tested. */
 import { type readResponseUsage } from '@secagg/gateway-formats/token-usage';
-import { type ChatRequest, countBytes, getOutputLimit, listCacheableParts, type Tokens } from './chat';
+import { type ChatRequest, getOutputLimit, type Tokens } from './chat';
+import { toBody } from './endpoints';
 
 export interface Price {
   readonly inputUsdPerToken: number;
@@ -17,6 +18,9 @@ export type Prices = ReadonlyMap<string, Price>;
 const HIDDEN_INPUT_TOKENS = 1000;
 /** Anthropic charges this multiple of the input price to cache a prompt for an hour. */
 const HOUR_CACHE_FACTOR = 2;
+/** Cache marks in a serialised request. The text of a prompt cannot match, because its quotes are escaped. */
+const CACHE_MARK = '"cache_control":{"type":"ephemeral"';
+const HOUR_MARK = `${CACHE_MARK},"ttl":"1h"`;
 
 export const toTokens = ({ input, output, cacheRead, cacheWrite }: ReturnType<typeof readResponseUsage>): Tokens => ({
   inputTokens: input,
@@ -38,16 +42,16 @@ export function computeCost(price: Price, tokens: Tokens): number {
 
 /** Returns the price that applies to a request, which depends on how long it asks to be cached. */
 export function getRequestPrice(price: Price, request: ChatRequest): Price {
-  const isForAnHour = listCacheableParts(request).some((part) => part.cache_control?.ttl === '1h');
-  if (!isForAnHour || price.cacheWriteUsdPerToken === undefined) return price;
+  if (price.cacheWriteUsdPerToken === undefined || !JSON.stringify(toBody(request)).includes(HOUR_MARK)) return price;
   return { ...price, cacheWriteUsdPerToken: HOUR_CACHE_FACTOR * price.inputUsdPerToken };
 }
 
 /** Returns the highest cost of a request that has an output limit. A token has at least one byte. */
 export function computeMaxCost(price: Price, request: ChatRequest): number {
-  const inputTokens = countBytes(request) + HIDDEN_INPUT_TOKENS;
+  const json = JSON.stringify(toBody(request));
+  const inputTokens = Buffer.byteLength(json) + HIDDEN_INPUT_TOKENS;
   const tokens = { inputTokens, outputTokens: getOutputLimit(request) ?? Number.MAX_SAFE_INTEGER };
-  const cacheWriteTokens = listCacheableParts(request).some((part) => part.cache_control) ? inputTokens : 0;
+  const cacheWriteTokens = json.includes(CACHE_MARK) ? inputTokens : 0;
   return Math.max(
     computeCost(price, tokens),
     computeCost(getRequestPrice(price, request), { ...tokens, cacheWriteTokens }),

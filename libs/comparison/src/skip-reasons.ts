@@ -1,7 +1,7 @@
 /** Why a request is not compared. Each text completes the phrase "skipped because". */
 export const SKIP_REASONS = {
   not_allowed: 'the key or team is not listed in compareTraffic',
-  not_chat: 'the call is not a chat completion',
+  not_chat: 'the call is not a chat completion, and may not be recorded completely',
   failed: 'the call failed or was abandoned',
   cache_hit: 'the answer came from the response cache',
   guardrail: 'a guardrail applied to the call',

@@ -11,6 +11,7 @@ import {
   hasCallerLimit,
   limitOutput,
   type Prices,
+  toBody,
   toFields,
 } from '@secagg/comparison';
 import { exitCodes, HostFault } from '@secagg/host';
@@ -73,7 +74,7 @@ export class GatewayClient {
   readonly baseUrl: string;
   private readonly service: ServiceUrl;
   private readonly dispatcher: Dispatcher;
-  private readonly chatPath: string;
+  private readonly apiPath: string;
   /** For each model, the factor by which its bills have exceeded the highest cost at its list price. */
   private readonly surcharges = new Map<string, number>();
   private sendsLitellmFields = true;
@@ -81,7 +82,7 @@ export class GatewayClient {
   constructor(private readonly options: GatewayOptions) {
     const [suffix] = /(\/v1)?(\/chat\/completions)?\/*$/.exec(options.url)!;
     this.baseUrl = options.url.slice(0, options.url.length - suffix.length);
-    this.chatPath = suffix.startsWith('/chat') ? '/chat/completions' : '/v1/chat/completions';
+    this.apiPath = suffix.startsWith('/chat') ? '' : '/v1';
     this.service = parseServiceUrl(this.baseUrl);
     this.dispatcher = createDispatcher(this.service, { connections: options.isolatesCalls ? 1024 : 8 });
     this.prices = options.prices ?? new Map();
@@ -113,7 +114,7 @@ export class GatewayClient {
     const maxUsd = this.getMaxCost(model, request);
     const surcharge = this.surcharges.get(model) ?? 1;
     const startMs = performance.now();
-    const response = await this.post({ model, ...this.fitOutput(model, request), callerFields: undefined });
+    const response = await this.post(model, this.fitOutput(model, request));
     const latencyMs = performance.now() - startMs;
     if (typeof response === 'string')
       return { problem: 'unreachable', model, usd: CONNECT_ERROR.test(response) ? 0 : maxUsd, cause: response };
@@ -133,15 +134,19 @@ export class GatewayClient {
     return limit === undefined || hasCallerLimit(request) ? request : limitOutput(request, limit);
   }
 
-  private async post(body: object): Promise<GatewayResponse | string> {
+  private async post(model: string, request: ChatRequest): Promise<GatewayResponse | string> {
+    const path = `${this.apiPath}/${request.native?.endpoint ?? 'chat/completions'}`;
+    const body = { model, ...toBody(request) };
     const mark = this.options.createMark?.() ?? createUnsignedMark();
     if (this.sendsLitellmFields) {
       const metadata = { spend_logs_metadata: { secagg_comparison: mark } };
-      const fields = { ...LITELLM_FIELDS, drop_params: this.options.dropsParameters, metadata };
-      const response = await this.send('POST', this.chatPath, { ...body, ...fields }, mark);
+      // On the other endpoints, `metadata` belongs to the provider.
+      const metadataField = request.native ? 'litellm_metadata' : 'metadata';
+      const fields = { ...LITELLM_FIELDS, drop_params: this.options.dropsParameters, [metadataField]: metadata };
+      const response = await this.send('POST', path, { ...body, ...fields }, mark);
       if (typeof response === 'string' || !rejectsLitellmFields(response)) return response;
     }
-    const response = await this.send('POST', this.chatPath, body, mark);
+    const response = await this.send('POST', path, body, mark);
     if (typeof response !== 'string' && response.status === 200 && !this.options.isolatesCalls)
       this.sendsLitellmFields = false;
     return response;

@@ -1,4 +1,4 @@
-/** Interprets a gateway's response to a chat completion: the answer, its cost, and whose fault an error is. */
+/** Interprets a gateway's response to a call: the answer, its cost, and whose fault an error is. */
 import { parseRetryAfter } from '@secagg/client/internal';
 import {
   type Answer,
@@ -8,7 +8,7 @@ import {
   LIMIT_FIELDS,
   listParameters,
   type Price,
-  readCompletion,
+  readAnswer,
   type Rejection,
   toFields,
   toTokens,
@@ -96,8 +96,8 @@ export function readResponse(response: GatewayResponse, call: SentCall): Answer 
     return readFailure(unwrapped, call, usd ?? ([200, 408, 504].includes(status) ? maxUsd : 0));
 
   const fail = (problem: CallFailure['problem'], cause?: string) => ({ problem, model, usd: usd ?? maxUsd, cause });
-  const completion = readCompletion(body);
-  if (!completion) return fail('unreachable', 'the response is not a chat completion');
+  const completion = readAnswer(call.request, body);
+  if (!completion) return fail('unreachable', 'the response is not a completion');
   if (Number(headers['x-litellm-attempted-fallbacks']) > 0 || headers['x-litellm-cache-key'])
     return fail('substituted');
   if (usd === undefined) return fail('unpriced', 'the response has neither a cost nor token counts');
