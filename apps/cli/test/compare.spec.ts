@@ -77,6 +77,11 @@ describe('secagg compare', () => {
     expect(mock.calls.filter(({ body }) => body.model === 'usual')).toEqual([]);
   });
 
+  it("states how much of a log's bill it could compare", async () => {
+    writeRows(2, (i) => ({ ...createPayload(i), ...(i > 0 && { guardrail_information: [{}], response_cost: 0.006 }) }));
+    expect((await compare()).compared_share).toBeCloseTo(0.25);
+  });
+
   it('stops at the limit, and resumes without repeating a call', async () => {
     for (let i = 0; i < 2; i++) expect((await compare('--max-usd', '0.06')).summary).toContain('--max-usd');
     expect(mock.billedUsd).toBeGreaterThan(0.03);

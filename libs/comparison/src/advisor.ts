@@ -27,6 +27,7 @@ import { addCount, findBest, sumBy } from './counts';
 import { NOTICE_DAYS, planNotice } from './notice';
 import { type Prices } from './prices';
 import { listProspects } from './search';
+import { addToMix } from './traffic-mix';
 
 /** The highest share of requests that are tested. */
 export const TESTED_SHARE = 0.25;
@@ -87,12 +88,7 @@ export class Advisor {
     traffic.usd += baselineUsd;
     traffic.inputTokens += logged.inputTokens;
     traffic.outputTokens += logged.outputTokens;
-    if (logged.isSkipped) mix.skippedUsd += baselineUsd;
-    else {
-      mix.eligibleUsd += baselineUsd;
-      mix.inputTokens += logged.inputTokens;
-      mix.cacheReadTokens += logged.cacheReadTokens ?? 0;
-    }
+    addToMix(mix, { ...logged, usd: baselineUsd }, logged.isSkipped);
     addCount(contest.servedBy, model, logged.requests);
     if (contest.recommended !== undefined || model !== contest.baseline)
       contest.watchUsd += WATCH_PART * this.rules.budgetShare * baselineUsd;

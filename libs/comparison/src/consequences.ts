@@ -1,7 +1,7 @@
 /** States what following a recommendation would change, apart from the quality of the answers. */
 import { type Contest } from './contest';
 import { sumBy } from './counts';
-import { formatCauses, formatDollars, formatDuration, formatShare } from './format';
+import { formatCauses, formatCost, formatDollars, formatDuration, formatShare } from './format';
 import { type Recommendation, type TestedModel } from './report-schema';
 
 const DAYS_PER_MONTH = 30;
@@ -47,9 +47,16 @@ export function describeSaving(baseline: string, saving: Saving, pace: Pace | un
   return `${scope}, and is about ${formatDollars(usd)} a month${condition}.`;
 }
 
-export function describeFailures({ model, failures, comparisons, errors }: TestedModel): string[] {
+function describeFailures({ model, failures, comparisons, errors }: TestedModel): string[] {
   const causes = errors.length > 0 ? `: ${formatCauses(errors)}` : '';
   return failures > 0 ? [`${model} failed on ${failures} of ${comparisons} requests${causes}.`] : [];
+}
+
+/** Explains why a model is not recommended, if the judge's verdicts are not the main reason. */
+export function explainDismissal(tested: TestedModel): string[] {
+  if (tested.lead > 0 && (tested.cost_ratio ?? 0) > 1)
+    return [`${tested.model} leads, but costs ${formatCost(tested)}.`];
+  return 2 * tested.failures > tested.losses ? describeFailures(tested) : [];
 }
 
 /** Returns one sentence for each reason to hesitate. */

@@ -13,6 +13,7 @@ import {
   PROOF_ERRORS,
   type Tally,
 } from './tally';
+import { createMix, type TrafficMix } from './traffic-mix';
 
 export const GOALS = ['cost', 'quality'] as const;
 
@@ -39,17 +40,6 @@ export interface Traffic {
   usd: number;
   inputTokens: number;
   outputTokens: number;
-}
-
-/** Describes the logged traffic. It has its own totals, because earlier releases stored only `Traffic`. */
-export interface TrafficMix {
-  /** The bill for the requests that can be compared, for those that cannot, and for callers that are not allowed. */
-  eligibleUsd: number;
-  skippedUsd: number;
-  excludedUsd: number;
-  /** The tokens of the requests that can be compared. */
-  inputTokens: number;
-  cacheReadTokens: number;
 }
 
 export interface Contest {
@@ -81,7 +71,7 @@ export interface JudgeCheck {
 export const createContest = (baseline: string): Contest => ({
   baseline,
   traffic: { requests: 0, usd: 0, inputTokens: 0, outputTokens: 0 },
-  mix: { eligibleUsd: 0, skippedUsd: 0, excludedUsd: 0, inputTokens: 0, cacheReadTokens: 0 },
+  mix: createMix(),
   tallies: new Map(),
   findings: new Map(),
   malformed: 0,

@@ -62,3 +62,4 @@ export { judgeAnswers, type JudgedComparison, listExpectedCalls, type Pairing, r
 export { listProspects } from './search';
 export { describeSkips, type SkipReason } from './skip-reasons';
 export { type Outcome } from './tally';
+export { addToMix, createMix, type TrafficMix } from './traffic-mix';

@@ -1,7 +1,7 @@
 /** Turns a contest into one of three answers: switch, keep the model, or wait for more evidence. */
 import { CALL_PROBLEMS } from './call';
 import { listTested, listUntested, type SearchContext } from './candidate-rows';
-import { describeFailures, describeSaving, estimateSaving, listDrawbacks, type Pace } from './consequences';
+import { describeSaving, estimateSaving, explainDismissal, listDrawbacks, type Pace } from './consequences';
 import { checkJudge, type Contest, countJudged, isJudgeRejected } from './contest';
 import { describeJudge, formatCost, formatLead, formatShare, isMostlyTruncated } from './format';
 import { type Recommendation, type TestedModel } from './report-schema';
@@ -36,11 +36,10 @@ export function reportContest(contest: Contest, context: ReportContext): Recomme
   const winner = tested.find(({ model }) => model === contest.recommended);
   const saving = estimateSaving(contest, winner, context.pace);
   const conclusion = conclude(contest, { tested, judge }, context);
-  // If a model lost mainly through failures, the operator may be able to remove their cause.
   const details =
     winner?.model === conclusion.recommendation
       ? [describeSaving(contest.baseline, saving, context.pace), ...listDrawbacks(winner)]
-      : tested.filter(({ failures, losses }) => 2 * failures > losses).flatMap(describeFailures);
+      : tested.flatMap(explainDismissal);
   return {
     model: contest.baseline,
     serving: context.serving,

@@ -27,6 +27,7 @@ describe('a logged call', () => {
     ['parameters', { model_parameters: { tools: [{ type: 'mcp' }] } }],
     ['parameters', { model_parameters: { web_search_options: {} } }],
     ['parameters', { model_parameters: { n: 2 } }],
+    ['parameters', { model_parameters: { service_tier: 'flex' } }],
     ['too_large', withContent('x'.repeat(300_000))],
   ])('is skipped as %s (case %#)', (reason, changes) => {
     expect(read(changes)).toBe(reason);

@@ -62,6 +62,11 @@ describe('a recommendation', () => {
     expect(report().summary).toMatch(/omit 1 of the tests, because half reached the output limit.*caches are warm/);
   });
 
+  it('explains why a leading model is not recommended', () => {
+    add(60, { challengerUsd: 1.28 });
+    expect(report().summary).toContain('half leads, but costs 28% more.');
+  });
+
   it('explains each untested candidate', () => {
     add(60);
     expect(report().untested).toEqual([

@@ -88,6 +88,14 @@ describe('after a switch', () => {
   });
 });
 
+it("counts skipped requests and other keys in a model's bill", () => {
+  worker = openComparison({} as WorkerHost, { compareTraffic: ['key:hash'], compareCandidates: [], compareMaxUsd: 1 });
+  log(1, () => createPayload(1));
+  log(1, () => ({ ...createPayload(1), guardrail_information: [{}] }));
+  log(2, () => createPayload(1, 'usual', { user_api_key_hash: 'other' }));
+  expect(buildReport(service)).toMatchObject({ daily_bill_usd: 0.004, recommendations: [{ compared_share: 0.25 }] });
+});
+
 describe('if a hook also reports calls', () => {
   const reportByHook = () => log(1, () => ({ ...createPayload(1), metadata: {}, secagg: {} }));
 

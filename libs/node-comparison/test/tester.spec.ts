@@ -59,6 +59,25 @@ describe('the tester', () => {
     expect([tester.outcomes, tester.withoutResult]).toEqual([{ win: 6 }, { rate_limit: 4 }]);
   });
 
+  it('raises an output limit only within the budget', async () => {
+    const choices = [{ finish_reason: 'length', message: { content: '' } }];
+    mock.override = ({ body }) => ({
+      status: 200,
+      body: { choices, usage: { prompt_tokens: 1, completion_tokens: body.max_tokens } },
+    });
+    addSamples('app', 1);
+    advisor.budget.settle(0, advisor.budget.getAllowance('search') - 0.02);
+    await runAll();
+    expect([mock.calls.length, tester.withoutResult]).toEqual([1, { budget: 1 }]);
+  });
+
+  it('pays no further candidates while the judge rejects its requests', async () => {
+    mock.override = ({ body }) => (body.model === 'judge' ? { status: 400 } : undefined);
+    addSamples('app', 10);
+    await runAll();
+    expect(tester.withoutResult).toEqual({ model_error: 4 });
+  });
+
   it('lets a flooding caller supply about half of the evidence', async () => {
     addSamples('quiet', 15);
     addSamples('flood', 3000);

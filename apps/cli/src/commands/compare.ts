@@ -64,7 +64,7 @@ export const compareCommand = () =>
       const candidates = options.candidates.filter((model) => model !== baseline);
       if (candidates.length === 0) throw new UsageError('--candidates must name a model other than the default model');
       const key = parseGatewayKey(process.env[KEY_VARIABLE], KEY_VARIABLE);
-      const content = await readPromptFile(file, options.column);
+      const content = await readPromptFile(file, options.column, baseline);
       const { prompts, skipped } = content;
       if (prompts.length === 0)
         throw new CommandError([`${file} has no usable prompts.`, ...describeSkips(skipped)].join(' '));

@@ -1,7 +1,7 @@
 /** Reads LiteLLM's payloads, OpenAI's batch and fine-tuning files, and CSV. The content decides the format. */
 import { createHash } from 'node:crypto';
 import { createReadStream, statSync } from 'node:fs';
-import { type SkipReason } from '@secagg/comparison';
+import { addToMix, createMix, readBill, type SkipReason, toFields, type TrafficMix } from '@secagg/comparison';
 import { InvalidValueError } from '@secagg/host';
 import { CommandError } from '../output';
 import { type Columns, splitNames } from './prompt-columns';
@@ -21,6 +21,8 @@ export interface PromptFile {
   readonly unsampled: number;
   readonly skipped: Partial<Record<SkipReason, number>>;
   readonly columns: Columns;
+  /** The baseline's bill, if the file is a gateway's log. */
+  readonly mix: TrafficMix;
 }
 
 export const hashJson = (value: unknown): string => createHash('sha256').update(JSON.stringify(value)).digest('hex');
@@ -29,26 +31,33 @@ export const hashJson = (value: unknown): string => createHash('sha256').update(
  * @param named the values of `--column`
  * @throws CommandError with the location of the first row that cannot be read
  */
-export async function readPromptFile(path: string, named?: readonly string[]): Promise<PromptFile> {
+export async function readPromptFile(path: string, named?: readonly string[], baseline?: string): Promise<PromptFile> {
   try {
     checkFileSize(statSync(path).size);
     const stream = createReadStream(path);
-    return await parsePrompts(stream, named).finally(() => stream.destroy());
+    return await parsePrompts(stream, named, baseline).finally(() => stream.destroy());
   } catch (error) {
     throw error instanceof InvalidValueError ? new CommandError(`${path} ${error.message}`) : error;
   }
 }
 
 /** @throws InvalidValueError with a message that follows the name of the file */
-export async function parsePrompts(bytes: AsyncIterable<Buffer>, named: readonly string[] = []): Promise<PromptFile> {
+export async function parsePrompts(
+  bytes: AsyncIterable<Buffer>,
+  named: readonly string[] = [],
+  baseline?: string,
+): Promise<PromptFile> {
   const retained = new PromptSample();
   const columns: Columns = { used: [], ignored: [], ignored_text: [] };
   const skipped: PromptFile['skipped'] = {};
+  const mix = createMix();
   const skip = (reason: SkipReason): void => {
     skipped[reason] = (skipped[reason] ?? 0) + 1;
   };
   const addRow = (row: FileRow): void => {
     const sample = readRow(row, named, columns);
+    const bill = readBill(toFields(row.value));
+    if (bill.model === baseline) addToMix(mix, bill, typeof sample === 'string');
     if (typeof sample === 'string') return skip(sample);
     const id = hashJson(sample.request);
     // Repeating a prompt would count the same evidence twice.
@@ -65,7 +74,7 @@ export async function parsePrompts(bytes: AsyncIterable<Buffer>, named: readonly
   const missing = names.filter((name) => !columns.used.includes(name));
   if (names.length > 1 && missing.length > 0)
     throw new InvalidValueError(`has no column named ${missing.join(' or ')}; check --column`);
-  return { ...retained.finish(), skipped, columns };
+  return { ...retained.finish(), skipped, columns, mix };
 }
 
 export const describeSampling = ({ prompts, unsampled }: PromptFile): string[] =>

@@ -12,6 +12,7 @@ import {
   checkJudge,
   type Contest,
   createContest,
+  createMix,
   describeCallFailure,
   formatCauses,
   formatRequest,
@@ -26,6 +27,7 @@ import {
   runComparison,
   computeCost,
   sumBy,
+  type TrafficMix,
   updateRecommendation,
 } from '@secagg/comparison';
 import { hashJson } from './prompt-file';
@@ -44,6 +46,7 @@ export interface ReplayOptions {
   readonly prices: Prices;
   readonly prompts: readonly Prompt[];
   readonly unsampled: number;
+  readonly mix?: TrafficMix;
   readonly call: CallModel;
   /** Forgets an answer, and returns true, if an earlier run stored it. */
   readonly discard: (model: string, request: ChatRequest) => boolean;
@@ -67,13 +70,13 @@ export class Replay {
   private readonly failures = new Map<string, number>();
 
   constructor(private readonly options: ReplayOptions) {
-    const { baseline, prompts, prices } = options;
+    const { baseline, prompts, prices, mix = createMix() } = options;
     const tokens = {
       inputTokens: sumBy(prompts, ({ request }) => formatRequest(request).length / CHARACTERS_PER_TOKEN),
       outputTokens: sumBy(prompts, ({ logged }) => logged?.answer.outputTokens || TYPICAL_OUTPUT_TOKENS),
     };
     const traffic = { ...tokens, requests: prompts.length, usd: computeCost(prices.get(baseline)!, tokens) };
-    this.contest = { ...createContest(baseline), traffic };
+    this.contest = { ...createContest(baseline), traffic, mix };
   }
 
   /** Runs the next few comparisons. Returns their challenger, or undefined if the contest has finished. */
