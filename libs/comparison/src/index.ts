@@ -10,9 +10,7 @@ export {
   hasCallerLimit,
   LIMIT_FIELDS,
   limitOutput,
-  listParameters,
   MAX_REQUEST_BYTES,
-  readCompletion,
   readRequest,
 } from './chat';
 export {
@@ -31,6 +29,7 @@ export {
   updateRecommendation,
 } from './contest';
 export { findBest, sumBy } from './counts';
+export { listParameters, readAnswer, toBody } from './endpoints';
 export {
   CANDIDATE_COLUMNS,
   type CandidateRow,
@@ -63,3 +62,4 @@ export { judgeAnswers, type JudgedComparison, listExpectedCalls, type Pairing, r
 export { listProspects } from './search';
 export { describeSkips, type SkipReason } from './skip-reasons';
 export { type Outcome } from './tally';
+export { addToMix, createMix, type TrafficMix } from './traffic-mix';
