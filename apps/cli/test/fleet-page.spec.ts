@@ -95,16 +95,7 @@ it("repeats only the guide's commands in the README", () => {
 });
 
 it('verifies the signals of six routers that two commands set up', async () => {
-  const [up, joinAll, awaitFirstRound, ...rest] = firstRound;
-  await runAll([up, joinAll]);
-  // As the guide explains, the first round aborts if it begins before enough nodes have started.
-  const hasResult = (): Promise<boolean> =>
-    run(awaitFirstRound).then(
-      () => true,
-      (error: Error) => (error.message.includes('insufficient_participants') ? false : Promise.reject(error)),
-    );
-  await eventually('the first result', hasResult, 420_000);
-  const { participants = [], signal } = JSON.parse(await runAll(rest)) as PublishedSignal;
+  const { participants = [], signal } = JSON.parse(await runAll(firstRound)) as PublishedSignal;
   // A node on a busy machine may miss the round. The tolerances exceed six standard errors.
   expect(participants.length).toBeGreaterThanOrEqual(5);
   const { total_samples, success_rate } = signal.reward_signals['example-large:writing'];

@@ -62,6 +62,7 @@ export interface TypedCommand<Arguments extends unknown[] = [], Options = unknow
   addOption<Added>(option: TypedOption<Added>): TypedCommand<Arguments, Options & Added, Last>;
   parse(args: readonly string[], from: { readonly from: 'user' }): this;
   opts<Read = Options>(): Read;
+  getOptionValueSource(name: string): string | undefined;
   /** Prints the message and throws a CommanderError. */
   error(message: string): never;
   action(run: (...given: [...Arguments, Options, Last]) => unknown): Command;

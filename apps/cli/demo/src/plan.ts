@@ -29,8 +29,7 @@ const powerOfTwoFrom = (value: number): number => 2 ** Math.ceil(Math.log2(Math.
 const largest = (values: readonly number[]): number => values.reduce((a, b) => Math.max(a, b), 0);
 
 /** Exact sums and proofs need linear fields. */
-const hasHistograms = (options: DemoOptions): boolean =>
-  !options.unsafeNoNoise && options.malicious === 0 && !options.verifiedInputs;
+const hasHistograms = (options: DemoOptions): boolean => !options.unsafeNoNoise && options.malicious === 0;
 
 function bounds(rows: readonly RewardObservation[], options: DemoOptions) {
   if (hasHistograms(options))

@@ -1,4 +1,5 @@
 /** The `routers` commands, which invite, approve and revoke parties by name. */
+import { accessSync, constants } from 'node:fs';
 import { shellQuote } from '@secagg/host';
 import { invitationText, isClusterMember, LONGEST_INVITATION_MS } from '@secagg/protocol';
 import { type PartyId } from '@secagg/schema';
@@ -107,14 +108,16 @@ const inviteCommand = () =>
         throw new UsageError(`--hours must be at most ${LONGEST_INVITATION_MS / HOUR_MS}`);
       if (options.preapprove) checkAuthority(directory);
       const ids = [...new Set(names)].map(parsePartyName);
-      const { invited, expires } = await directory.withLock(() =>
+      const isReadOnly = !options.preapprove && !isWritable(directory.path);
+      const issue = () =>
         asOperator(findOperatorDirectory(options.operator, directory), (operator) =>
           issueInvitations(directory, operator, assignRoles(directory, ids, cluster, options.roles), {
             ...options,
             cluster,
+            isReadOnly,
           }),
-        ),
-      );
+        );
+      const { invited, expires } = await (isReadOnly ? issue() : directory.withLock(issue));
       const join = `secagg join ${shellQuote(url)}`;
       const file = options.preapprove && directory.at(INVITATION_FILE);
       // The JSON has the long form, which every release accepts.
@@ -135,6 +138,15 @@ const inviteCommand = () =>
       // Scripts read the JSON without passing --json, so only a terminal gets the text.
       return process.stdout.isTTY ? new CommandResult(result, paragraphs.join('\n\n')) : result;
     });
+
+function isWritable(path: string): boolean {
+  try {
+    accessSync(path, constants.W_OK);
+    return true;
+  } catch {
+    return false;
+  }
+}
 
 /** In a fleet that was created with `--nodes`, a candidate outside the cluster's members serves only on the committee. */
 function assignRoles(

@@ -11,7 +11,7 @@ const NODE_MAX_ROUND_RHO = 0.1;
 
 interface PlanOptions {
   readonly everyS?: number;
-  readonly minParticipants?: number;
+  readonly minParticipants?: number | 'all';
   readonly decay?: number;
   readonly delta?: number;
 }

@@ -27,6 +27,8 @@ interface InvitationOptions {
   readonly organisation?: string;
   /** Adds the invitations to the invitation file, and lets the maintainer approve them. */
   readonly preapprove?: true;
+  /** A read-only directory cannot record the invitations, so it later treats them as foreign. */
+  readonly isReadOnly?: boolean;
 }
 
 export function parsePartyName(name: string): PartyId {
@@ -64,7 +66,7 @@ export function issueInvitations(
     updateInvitationFile(directory.at(INVITATION_FILE), tokens);
     directory.cancelInvitations(invitees.map(({ id }) => id));
   }
-  recordInvitations(directory, tokens, preapprove ? 'preapproved' : 'issued');
+  if (!options.isReadOnly) recordInvitations(directory, tokens, preapprove ? 'preapproved' : 'issued');
   return { expires: new Date(notAfterMs).toISOString(), invited };
 }
 

@@ -9,7 +9,7 @@ export const listFirstSteps = (due: Overview['due']): Overview['due'] => [
     reason: 'no_routers',
     severity: 'broken',
     detail: 'no router has been admitted yet',
-    action: 'invite routers, and approve them after they have joined',
+    action: 'let the named nodes join while secagg fleet maintain runs, or invite routers and approve them',
     command: 'secagg routers invite NAME',
     cluster: null,
   },

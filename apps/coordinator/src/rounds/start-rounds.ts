@@ -107,6 +107,7 @@ export class RoundTriggers extends Watch {
     if (isAwaitingReconnection(state, plan, trigger, now() - this.startedAtMs)) return false;
     const situation = this.situation(state, cluster);
     if (trigger.kind === 'waiting' && situation.waiting.now < trigger.routers) return false;
+    if (isAwaitingFirstRouters(state, plan, situation.waiting.now)) return false;
     const atMs =
       trigger.kind === 'interval'
         ? nextDue(state, withPeriodMinimum(state.view, plan), trigger, situation).atMs
@@ -150,6 +151,12 @@ export class RoundTriggers extends Watch {
     }
   }
 }
+
+/** The committee of a new fleet forms while other nodes are still starting. Released layouts start regardless. */
+const isAwaitingFirstRouters = (state: CoordinatorState, plan: ClusterPlan, waiting: number): boolean =>
+  pastRounds(state, plan.cluster).announced === 0 &&
+  waiting < plan.minParticipantsPerGroup &&
+  state.view.policy.clusters.some(({ cluster, layout }) => cluster === plan.cluster && layout !== undefined);
 
 /**
  * Returns the time of the last announcement or the end of the last vector round, whichever is later. Ignores times in
