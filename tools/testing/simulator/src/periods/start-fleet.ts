@@ -1,7 +1,7 @@
 import { PeriodFleet } from '@secagg/testbed/periods/period-fleet';
 import { type Stage } from '../stage';
 
-export const PERIOD_MS = 120_000;
+export const PERIOD_MS = 40_000;
 
 interface FleetOptions {
   readonly hasPeriods?: boolean;
