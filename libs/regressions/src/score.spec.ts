@@ -2,8 +2,8 @@ import { getThreshold, scoreFall } from './score';
 
 // The expected scores come from an independent Python implementation, which works on means and standard errors.
 it.each([
-  ['a sudden fall', 0.01, 2.1, 0.06, 1, 2.954692598],
-  ['a long, small fall', 0.01, 2.1, 0.02, 16, 3.529613571],
+  ['a sudden fall', 0.01, 2.1, 0.06, 1, 2.608484657],
+  ['a long, small fall', 0.01, 2.1, 0.02, 16, 3.113385947],
   ['extra variance', 0.05, 2.1, 0.1, 3, 3.205633686],
   ['autocorrelation', 0.05, 0.3, 0.1, 8, 2.869204545],
   ['a rise', 0.01, 0.9, -0.05, 16, -0.827778991],

@@ -41,12 +41,12 @@ export const getNoiseVariance = (totals: Totals, mean: number): number =>
 export const clamp = (value: number, low: number, high: number): number => Math.min(high, Math.max(low, value));
 
 /**
- * Returns the assumed variance of one request, because rounds publish no squares. Half of the comparisons are
+ * Returns the assumed variance of one request, because rounds publish no squares. Two thirds of the comparisons are
  * decisive, a latency's standard deviation equals its mean, and a rate has the largest variance that its mean allows.
  * @param other a second mean. The result is the maximum between the two, so that a few rare failures raise no alarm.
  */
 export function getRequestVariance(measure: Measure, mean: number, other = mean): number {
-  if (measure === 'comparison') return 1 / 8;
+  if (measure === 'comparison') return 1 / 6;
   // A fast model's latency is a tiny fraction of a histogram's last knot.
   const floor = measure === 'latency' ? 1e-6 : 1e-4;
   const worst = clamp(clamp(0.5, Math.min(mean, other), Math.max(mean, other)), floor, 1 - 1e-4);
