@@ -109,7 +109,8 @@ export function signNextRoster(directory: FleetDirectory, revoke: readonly strin
   // Persist the revocations first, so that a crash cannot lose them.
   directory.cancelInvitations(revoke);
   directory.revoke(serials);
-  updateMinimums(directory);
+  // The first roster of `fleet init --nodes` precedes the invitations.
+  if (before) updateMinimums(directory);
   const file = directory.writeDocument('roster', roster);
   return {
     file,
@@ -123,10 +124,8 @@ export function signNextRoster(directory: FleetDirectory, revoke: readonly strin
 /** Signs the policy again if the number of routers has changed the minimum of a cluster with periods. */
 function updateMinimums(directory: FleetDirectory): void {
   const before = directory.document('policy') ? directory.policy().clusters : [];
-  const record = directory.record();
-  // The first roster of `fleet init --nodes` precedes the invitations.
-  if (!before.some(({ periods }) => periods) || (record.init_options && !record.invitations)) return;
-  const clusters = applyMinimums(before, listCountedRouters(directory), record.chosen_minimums);
+  if (!before.some(({ periods }) => periods)) return;
+  const clusters = applyMinimums(before, listCountedRouters(directory), directory.record().chosen_minimums);
   const hasChanged = clusters.some(
     (cluster, i) => cluster.min_participants_per_group !== before[i].min_participants_per_group,
   );

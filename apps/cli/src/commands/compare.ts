@@ -17,7 +17,7 @@ import { GatewayClient, KEY_VARIABLE, parseGatewayKey, readPriceFile } from '@se
 import { getErrorMessage, HostFault, toHostFault } from '@secagg/host';
 import { command } from '../command';
 import { renderReport } from '../compare/html-report';
-import { collectColumns, dollars, modelList, parseGatewayUrl, shareUpTo } from '../compare/options';
+import { parseColumns, dollars, modelList, parseGatewayUrl, shareUpTo } from '../compare/options';
 import { PaidCalls } from '../compare/paid-calls';
 import { describeColumns, describeIgnoredText } from '../compare/prompt-columns';
 import { describeSampling, type PromptFile, readPromptFile } from '../compare/prompt-file';
@@ -56,7 +56,7 @@ export const compareCommand = () =>
     .option(
       '--column <names>',
       'the columns or fields that form the prompt, in order and separated by commas',
-      collectColumns,
+      parseColumns,
     )
     .option('--out <directory>', 'directory for the report and the stored answers (default: <file>.comparison)')
     .action(async (file, options, output) => {

@@ -10,8 +10,8 @@ export const modelList = (text: string): string[] => [...new Set(list(text))];
 /** Combines the lists of a repeated option. */
 export const collectModels = (text: string, before: string[] = []): string[] => modelList([...before, text].join());
 
-/** The values are split later, because a column's name can contain a comma. */
-export const collectColumns = (text: string, before: string[] = []): string[] => [...before, text];
+/** The value is split later, because a column's name can contain a comma. */
+export const parseColumns = (text: string): string[] => [text];
 
 export const oneModel = (text: string): string => (list(text).length === 1 ? list(text)[0] : rejectValue('one model'));
 
