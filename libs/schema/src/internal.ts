@@ -61,13 +61,7 @@ export {
   selectKnots,
   sumKnots,
 } from './layout/histogram';
-export {
-  buildSignedFields,
-  createSignedLayout,
-  getSignedBounds,
-  SIGNED_MEASURES,
-  type SignedLayout,
-} from './layout/signed-layout';
+export { buildSignedFields, createSignedLayout, getSignedBounds, type SignedLayout } from './layout/signed-layout';
 export { buildWatchKeys, isWatchKey, parseWatchKeys, type WatchedPair, type WatchList } from './signal/watch-keys';
 export {
   addRounds,

@@ -9,7 +9,7 @@ import { type Warning } from '@secagg/node-feature/warning';
 import { type BuiltContribution, type Identity } from '@secagg/protocol';
 import { type OpenRound, type RoundConfig } from '@secagg/schema';
 import { type Config } from '../config';
-import { type RequestCounts } from '../rounds/request-counts';
+import { type RequestCounts } from './request-counts';
 import { type Claim } from '../store/claims';
 import { type Expiry } from '../store/periods';
 import { type Sampling } from '../store/reservoir';

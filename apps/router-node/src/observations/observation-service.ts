@@ -13,7 +13,7 @@ import { type PriorOptions } from '@secagg/priors';
 import { computePublishedPriorsInSteps, type PublishedPriors } from '@secagg/priors/internal';
 import { deriveEpoch, prepareContribution, readAnnouncement, roundKey } from '@secagg/protocol';
 import { type SignalLayout, type SignalReport } from '@secagg/schema/internal';
-import { readRequestCounts } from '../rounds/request-counts';
+import { readRequestCounts } from './request-counts';
 import { acceptSignal } from '../signals/accept-signal';
 import { describeSignals } from '../signals/describe-signals';
 import { type SignalSubmission } from '../store/accepted-signals';

@@ -17,7 +17,7 @@ export class UnattendedFleet {
     this.script = join(project, 'node_modules/.bin/secagg');
     this.environment = {
       CLOCK_SHIFT_FILE: join(project, 'clock'),
-      NODE_OPTIONS: `--require ${JSON.stringify(require.resolve('../../../testing/testbed/src/shifted-clock.cjs'))}`,
+      NODE_OPTIONS: `--require ${JSON.stringify(require.resolve('./shifted-clock.cjs'))}`,
     };
     this.advance(0);
   }

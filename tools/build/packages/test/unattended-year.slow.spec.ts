@@ -38,12 +38,8 @@ async function waitFor(what: string, condition: () => Promise<boolean>): Promise
   );
 }
 
-const callNodes = <T>(path: string, createRequest?: () => RequestInit): Promise<T[]> =>
-  Promise.all(
-    [...fleet.nodes.values()].map(
-      async (node) => (await fetch(`${await node.url}${path}`, createRequest?.())).json() as Promise<T>,
-    ),
-  );
+const callNodes = (path: string, createRequest?: () => RequestInit): Promise<Response[]> =>
+  Promise.all([...fleet.nodes.values()].map(async (node) => fetch(`${await node.url}${path}`, createRequest?.())));
 
 async function sendSignals(): Promise<void> {
   const [{ cluster }] = (await fleet.overview()).clusters;
@@ -60,7 +56,7 @@ async function sendSignals(): Promise<void> {
       }),
     }));
   for (const response of (await Promise.all(WORKER_SUCCESS_RATES.map(send))).flat())
-    expect(response).not.toHaveProperty('code');
+    expect([response.status, await response.text()]).toEqual([204, '']);
 }
 
 /** Waits until no round is due or in progress. Skips the rest of a round's duration once every node has contributed. */
@@ -83,7 +79,9 @@ async function expectResultAfter(days: number): Promise<void> {
   await finishRounds();
   let results: Partial<PublishedResult>[] = [];
   await waitFor('a verified result', async () => {
-    results = await callNodes('/v1/signal');
+    results = await Promise.all(
+      (await callNodes('/v1/signal')).map((response) => response.json() as Promise<PublishedResult>),
+    );
     return results.every(({ signal }) => Date.parse(signal?.timestamp ?? '') >= startMs);
   });
   const requests = fleet.nodes.size * WORKER_SUCCESS_RATES.length * REQUESTS_PER_WORKER;

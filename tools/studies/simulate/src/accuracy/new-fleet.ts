@@ -155,10 +155,9 @@ export function formatNewFleet({
   methods,
 }: ReturnType<typeof measureNewFleet>): string {
   type Name = keyof typeof methods.requests;
-  const columns = Object.entries(methods).map(([method, errors]) => [
-    method,
-    (name: Name) => formatError(errors[name]),
-  ]);
+  const columns = Object.entries(methods).map(
+    ([method, errors]) => [method, (name: Name) => formatError(errors[name])] as const,
+  );
   return [
     `${pairs} pairs with ${requests} requests each, ${routers} routers, epsilon ${epsilon}.`,
     'Two numbers are the RMS errors of the median pair and of the 90th percentile. A withheld value counts as 100%.',
