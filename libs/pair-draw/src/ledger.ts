@@ -13,7 +13,7 @@ export type DrawState = 'drawing' | 'no_round' | 'no_pair' | 'unsuitable_round' 
 /** The quality is 1 if the pair's first model won, 0 if it lost, and 0.5 otherwise. */
 export type DrawOutcome = Readonly<{ usd: number } & ({ quality: 0 | 0.5 | 1 } | { failure: string })>;
 
-type RoundFacts = ReturnType<typeof parseWatchKeys> & {
+export type RoundFacts = ReturnType<typeof parseWatchKeys> & {
   readonly atMs: number;
   readonly obstacle: 'unsuitable_round' | 'signals' | undefined;
 };
