@@ -79,9 +79,9 @@ describe('fleet init --watch', () => {
     expect(String(fleet.detection)).toMatch(/6 gateways.*too small to beat one gateway/);
   });
 
-  it('estimates about 5 points for 40 gateways and one pair', async () => {
+  it('estimates about 7 points for 40 gateways and one pair', async () => {
     const detection = String((await run(`${init} --watch a,b --routers 40`)).detection);
-    expect(detection).toMatch(/\) detect a loss of [45](\.\d)? points/);
+    expect(detection).toMatch(/\) detect a loss of [67](\.\d)? points/);
     expect(detection).not.toContain('too small');
   });
 
