@@ -93,3 +93,8 @@ describe('join with --input signals', () => {
     expect((await fleet.join('a', ...options.split(' '))).err).toContain('--measures success');
   });
 });
+
+it('warns if promoting a router leaves one honest participant', async () => {
+  await fleet.init('--nodes a,b,c,d --candidates w,x,y,z');
+  expect(String((await fleet.json('fleet policy --candidates x,y,z,a')).warnings)).toContain('only one honest router');
+});

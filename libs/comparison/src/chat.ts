@@ -167,8 +167,9 @@ export function isInvalidJson({ response_format: format, tools }: ChatRequest, t
   }
 }
 
-export const getOutputLimit = (request: ChatRequest): number | undefined =>
-  request.max_completion_tokens ?? request.max_tokens;
+export const getOutputLimit = ({ max_completion_tokens: first, max_tokens: second }: ChatRequest): number | undefined =>
+  // A provider may obey either limit.
+  first && second ? Math.max(first, second) : (first ?? second);
 
 export const LIMIT_FIELDS: readonly string[] = ['max_tokens', 'max_completion_tokens', 'max_output_tokens'];
 

@@ -62,7 +62,11 @@ function hasRecovered(episode: Episode, table: Table, strata: readonly Stratum[]
 function hasLostTraffic({ baseline, measure }: Episode, strata: readonly Stratum[]): boolean {
   if (measure === 'comparison') return false;
   const latest = baseline.strata.map(({ name }) => strata.find((stratum) => stratum.name === name)?.points.at(-1));
-  return isCollapsed(latest, 1, baseline.strata.reduce((sum, { count }) => sum + count, 0) / baseline.rounds);
+  const usual = baseline.strata.map(({ count }) => count / baseline.rounds);
+  const total = usual.reduce((sum, count) => sum + count, 0);
+  // Routers may fail over only the affected tasks.
+  const lost = usual.reduce((sum, count, i) => (isCollapsed([latest[i]], 1, count) ? sum + count : sum), 0);
+  return isCollapsed(latest, 1, total) || (measure === 'success' && lost >= total / 4);
 }
 
 /** Updates a regression that is in progress with the latest round. */

@@ -12,9 +12,9 @@ import { fleetDir } from '../fleet-lookup';
 import { completeRoster } from '../maintenance/renewals';
 import { addWarnings, CommandError, UsageError } from '../output';
 import { positiveCount, list } from '../parse';
-import { checkPlanFits, findLocalPlan } from '../signed-terms/configured-terms';
+import { checkPlanFits, findLocalPlan, readConfiguredBounds } from '../signed-terms/configured-terms';
 import { describeLayout, describePeriods } from '../signed-terms/describe';
-import { addSignedTermOptions, applySignedTerms, type SignedTermOptions } from '../signed-terms/options';
+import { addSignedTermOptions, applySignedTerms, type SignedTermOptions, hasOptions } from '../signed-terms/options';
 import { applyMinimums, listCountedRouters } from '../signed-terms/period-minimum';
 import { describeColluders } from './colluders';
 import { checkSampledDelta, chooseVersions, describeRoutingGain, describeSampledRounds } from './fleet-sampling';
@@ -50,8 +50,14 @@ export function applyPolicyOptions(options: Options & { readonly dir: FleetDirec
   const scheduleS = plan?.trigger?.everyMs && plan.trigger.everyMs / 1000;
   const { everyS = earlier?.periods ? undefined : scheduleS, tasks = earlier?.periods ? undefined : plan?.tasks } =
     options;
+  const bounds = !earlier?.layout && hasOptions(options) && options.input !== 'requests' && readConfiguredBounds(plan);
   const routers = listCountedRouters(directory);
-  const next = preparePolicy(directory.authority(), { ...record, routers }, before, { ...options, everyS, tasks });
+  const next = preparePolicy(directory.authority(), { ...record, routers }, before, {
+    ...bounds,
+    ...options,
+    everyS,
+    tasks,
+  });
   const changed = next.terms.clusters.find(({ cluster }) => cluster === hash);
   if (changed) checkPlanFits(changed, plan);
   const hasRoster = directory.document('roster') !== undefined;

@@ -6,6 +6,7 @@ import { type Certificate, type FleetPolicy, type Role } from '@secagg/schema';
 import { listUnrevoked, renewCertificate } from '../authority';
 import { type FleetDirectory } from '../fleet-directory';
 import { clusterName } from '../fleet-lookup';
+import { listCountedRouters, MIN_HONEST } from '../signed-terms/period-minimum';
 import { listOpenInvitations } from './invitations';
 
 type Terms = Pick<FleetPolicy, 'committee' | 'clusters'>;
@@ -51,6 +52,17 @@ export function warnAboutMembership(
   for (const cluster of terms.clusters) {
     const count = routers.filter((id) => isClusterMember(cluster, id)).length;
     const name = clusterName(cluster.cluster, directory);
+    if (cluster.layout && cluster.min_participants_per_group - cluster.min_assumed_colluders < MIN_HONEST)
+      warnings.push(
+        `no round can run in cluster ${name}, because its minimum leaves only one honest router; raise --min-participants, ` +
+          'lower --assumed-colluders, or set SECAGG_MIN_HONEST_PER_GROUP=1 on every node',
+      );
+    const expired = cluster.periods ? listCountedRouters(directory).filter((id) => !routers.includes(id)) : [];
+    if (expired.length > 0)
+      warnings.push(
+        `the minimum of a round still counts ${expired.join(', ')}, whose invitations or certificates have expired; run ` +
+          'secagg routers revoke NAME, or secagg routers invite NAME --preapprove',
+      );
     if (count < cluster.min_participants_per_group)
       warnings.push(
         `no round can run in cluster ${name}, which needs ${cluster.min_participants_per_group} routers and has ` +

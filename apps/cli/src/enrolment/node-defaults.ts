@@ -54,7 +54,7 @@ export function warnAboutSize(nodes: readonly PartyId[], { committee, clusters: 
   if (committee.candidates.length <= minCommitteeSize(committee))
     return [
       nodes.length === 3 && committee.size === 3
-        ? 'rounds stop while any node is down; add a fourth node to survive the loss of one'
+        ? 'rounds stop while any node is down; add a fourth node to survive the loss of one, and then run secagg fleet policy --committee 4 --candidates NAMES'
         : 'rounds stop while any candidate is down; use --committee 4 --threshold 2, or another size of 3t-2',
     ];
   return nodes.length === minimum

@@ -83,8 +83,8 @@ export function declareMeasures(
   const { latency, cost } = getSignedBounds(layout);
   return {
     signalMeasures: measures,
-    signalMaxLatencyS: before.signalMaxLatencyS ?? latency,
-    signalMaxCostUsdPerToken: before.signalMaxCostUsdPerToken ?? cost,
+    signalMaxLatencyS: before.signalMaxLatencyS ?? (measures.includes('latency') ? latency : undefined),
+    signalMaxCostUsdPerToken: before.signalMaxCostUsdPerToken ?? (measures.includes('cost') ? cost : undefined),
     servedClusterHash: options.signalClusterHash ?? before.servedClusterHash ?? before.signalClusterHash,
   };
 }
@@ -99,11 +99,12 @@ export function warnAboutSignals({ layout, periods }: ClusterPolicy, settings: N
 }
 
 function describeMeasures({ signalMeasures, signalMaxLatencyS, signalMaxCostUsdPerToken }: NodeSettings): string {
-  return (
-    `you declare that every request has these measures: ${['success', signalMeasures].flat().join(', ')}; each ` +
-    `request, timeouts included, must count with at most ${Number(signalMaxLatencyS)} s and ` +
-    `${Number(signalMaxCostUsdPerToken)} USD per token in an unweighted mean, or epsilon does not cover it`
+  const declared = `you declare that every request has these measures: ${['success', signalMeasures].flat().join(', ')}`;
+  const bounds = Object.entries({ s: signalMaxLatencyS, 'USD per token': signalMaxCostUsdPerToken }).flatMap(
+    ([unit, bound]) => (bound === undefined ? [] : `${Number(bound)} ${unit}`),
   );
+  if (bounds.length === 0) return declared;
+  return `${declared}; each request, timeouts included, must count with at most ${bounds.join(' and ')} in an unweighted mean, or epsilon does not cover it`;
 }
 
 /** Returns the declarations that were given, as settings of the node. */

@@ -2,7 +2,7 @@
 import { existsSync } from 'node:fs';
 import { isDeepStrictEqual } from 'node:util';
 import { shellQuote } from '@secagg/host';
-import { type ClusterPolicy, DEFAULT_TASKS } from '@secagg/schema';
+import { type ClusterPolicy, DEFAULT_TASKS, type FieldOptions } from '@secagg/schema';
 import { readJson } from '../files';
 import { type FleetDirectory } from '../fleet-directory';
 import { clusterName } from '../fleet-lookup';
@@ -68,4 +68,13 @@ export function checkPlanChanges(directory: FleetDirectory, before: readonly Pla
     if (signed.periods && everyMs && everyMs !== earlier?.trigger?.everyMs && everyMs !== signed.periods.min_ms)
       reject('the interval, so it must change before this command', `--every-s ${everyMs / 1000}`);
   }
+}
+
+/** Returns the plan's bounds as options, so that a cluster retains them when its policy first signs linear fields. */
+export function readConfiguredBounds(plan: Plan | undefined): {
+  maxLatencyS?: number;
+  maxUsdPerMillionTokens?: number;
+} {
+  const { latencyBoundSeconds, costBoundUsdPerToken: cost }: FieldOptions = plan?.fields ?? {};
+  return { maxLatencyS: latencyBoundSeconds, maxUsdPerMillionTokens: cost && cost * 1e6 };
 }

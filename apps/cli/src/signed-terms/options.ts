@@ -2,7 +2,12 @@
 import { type OptionsOf } from '@secagg/host';
 import { type PolicyTerms } from '@secagg/protocol';
 import { type ClusterHash, type ClusterPolicy, DEFAULT_ROUND_PLAN, SecaggError, DEFAULT_TASKS } from '@secagg/schema';
-import { createSignedLayout, SIGNED_ROUND_VERSION, type SignedLayout } from '@secagg/schema/internal';
+import {
+  createSignedLayout,
+  SIGNED_ROUND_VERSION,
+  type SignedLayout,
+  SAMPLED_ROUND_VERSION,
+} from '@secagg/schema/internal';
 import { type Command } from '../command';
 import { UsageError } from '../output';
 import { list, oneOf, positive } from '../parse';
@@ -37,7 +42,7 @@ const MAX_PERIOD_S = 6 * 86_400;
 
 const hasBounds = (options: SignedTermOptions): boolean =>
   (options.maxLatencyS ?? options.maxUsdPerMillionTokens) !== undefined;
-const hasOptions = (options: SignedTermOptions): boolean =>
+export const hasOptions = (options: SignedTermOptions): boolean =>
   hasBounds(options) || (options.input ?? options.measures ?? options.periods) !== undefined;
 
 /** Applies the options to one cluster of a policy, and enables the round version that its terms need. */
@@ -47,10 +52,11 @@ export function applySignedTerms(
   options: SignedTermOptions,
 ): PolicyTerms {
   if (hash === undefined && hasOptions(options)) throw new UsageError('cluster options require --cluster <id>');
+  const isSampled = terms.protocol_versions?.includes(SAMPLED_ROUND_VERSION);
   const clusters = terms.clusters.map((cluster) => {
     const given = cluster.cluster === hash ? options : {};
     if (!cluster.layout && !hasOptions(given)) return cluster;
-    const layout = updateLayout(cluster.layout, given, terms.suites);
+    const layout = updateLayout(cluster.layout, isSampled ? { ...given, sampled: true } : given, terms.suites);
     return { ...cluster, layout, ...updatePeriods(cluster, given) };
   });
   for (const cluster of clusters) checkCombination(cluster, clusters.length);

@@ -373,12 +373,12 @@ const epochs: Record<string, Attack> = {
       return exposesVector(list, signatures);
     },
   },
-  'a committee with a member missing': {
+  'a committee with two members missing': {
     layers: ['epoch.committee'],
     run: async () => {
       const { epoch } = await swappedList();
-      const members = epoch.members.filter(({ id }) => id !== STOLEN);
-      const body = epochMessage.encode({ ...epoch, members });
+      const members = epoch.members.filter(({ id }) => id !== STOLEN).slice(0, 2);
+      const body = epochMessage.encode({ ...epoch, members, threshold: 1 });
       const identities = members.map(({ id }) => harness.identity(id));
       // The coordinator does not have the members' identity keys, so it must ask them to sign.
       const signatures = await Promise.all(

@@ -18,6 +18,7 @@ export const SHORT_LIMITS: Readonly<Record<string, Readonly<Record<string, numbe
   'libs/node-regressions/src/retention-limits.ts': { MAX_SUMMARIES: 30 },
   'libs/node-routing/src/retention-limits.ts': { HOUR_MS: DAY_MS / 24, MAX_PARTS: 30 },
   'apps/router-node/src/retention-limits.ts': {
+    MAX_REMEMBERED_SIGNALS: 5,
     HOUR_MS: DAY_MS / 24,
     DAY_MS,
     CLEANUP_INTERVAL_MS: 60_000,
