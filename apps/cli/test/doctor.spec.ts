@@ -210,7 +210,11 @@ describe('status', () => {
     await fleet.startEpoch();
     const found = await secagg('status', fleet.origin, '--json');
     expect(found.status).toBe(0);
-    expect(JSON.parse(found.out)).toMatchObject({ state: 'well', due: [], epoch: { epoch: 1 } });
+    expect(JSON.parse(found.out)).toMatchObject({
+      state: 'well',
+      due: [{ reason: 'no_periods', severity: 'note' }],
+      epoch: { epoch: 1 },
+    });
   }, 600_000);
 
   it("lets the doctor show a running node's warnings with their fixes", async () => {
@@ -239,7 +243,7 @@ describe('status', () => {
     const reasons = (await listDue()).map(({ reason }) => reason);
     expect(reasons).toEqual(expect.arrayContaining(['custom', 'no_scores']));
     expect(status.out.match(/(?<=^ {2})\w+(?=:)/gm)).toEqual(reasons);
-    expect(out.match(/(?<=^WARN +)\w+/gm)).toEqual(reasons);
+    expect(out.match(/(?<=^WARN +)\w+/gm)).toEqual(reasons.filter((reason) => reason !== 'no_periods'));
     expect([status.status, (await json('doctor', '--json')).well]).toEqual([2, false]);
   });
 

@@ -31,7 +31,7 @@ describe('the documented bounds for a changed request', () => {
     );
   }
 
-  it('match the command for a new fleet', async () => {
+  it('match the command for linear fields', async () => {
     const figures = await json('privacy', 'plan', '--epsilon', '0.5', '--fleet-fields');
     const factor = epsilonToRho(Number(figures.changed_request_epsilon), delta) / Number(figures.rho);
     const bounds = computeBounds(factor);
@@ -39,8 +39,14 @@ describe('the documented bounds for a changed request', () => {
       /^\| \[?(?:Ordinary|Sampled)[^|]*\| [\d.]+ \| ([\d.]+) \|$/gm,
     );
     expect([...rows].map(([, bound]) => bound)).toEqual(bounds);
-    expect(readPage('docs/guide/privacy.md')).toContain(`ε is ${bounds[0]}`);
     expect(readPage('docs/design/privacy-analysis.md')).toContain(`costs ${roundUp(factor)} times the rho`);
+  });
+
+  it('match the command for a signed layout', async () => {
+    const figures = await json('privacy', 'plan', '--epsilon', '0.5', '--input', 'requests');
+    const bound = roundUp(Number(figures.changed_request_epsilon));
+    expect(readPage('docs/guide/privacy.md')).toContain(`ε is ${bound}`);
+    expect(readPage('docs/reference/privacy.md')).toContain(`is ${bound} for a request`);
   });
 
   it('cover a fleet without a latency count', () => {
