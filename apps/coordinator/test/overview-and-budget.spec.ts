@@ -44,7 +44,7 @@ it('reports a plan that violates a newer policy', async () => {
   await running.client.putFleet(fleet.sign([], { min_participants_per_group: 4, min_assumed_colluders: 3 }));
   const { due } = await get<Overview>('/v1/overview');
   const reasons = due.map(({ reason }) => reason).filter((each) => !['no_epoch', 'stale_documents'].includes(each));
-  expect(new Set(reasons)).toEqual(new Set(['plan_conflict']));
+  expect(new Set(reasons)).toEqual(new Set(['plan_conflict', 'no_periods']));
 });
 
 it('reports no privacy guarantee after a round without noise', async () => {

@@ -113,9 +113,13 @@ describe('regressions', () => {
         )
         .join(' UNION ALL ');
     const columns = 'round_key, cluster, round, phase, contributions, finished_at_ms, summary';
-    for (const first of [9, 9 + RETAINED_ROUNDS / 2]) {
+    // In the second half, the regression has lasted long enough to become a new level.
+    for (const [first, list] of [
+      [9, 'regressions'],
+      [9 + RETAINED_ROUNDS / 2, 'new_levels'],
+    ] as const) {
       await restart([`INSERT INTO finished_rounds (${columns}) ${copyRounds(first)}`]);
-      expect((await getReport()).regressions).toMatchObject([{ start: { round: 8 }, baseline: expect.closeTo(1) }]);
+      expect((await getReport())[list]).toMatchObject([{ start: { round: 8 }, baseline: expect.closeTo(1) }]);
     }
     expect((await getReport()).rounds[0]).toBe(9);
   });
