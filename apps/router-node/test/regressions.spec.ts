@@ -88,10 +88,11 @@ function start({ cluster = 'a', missed = [] as number[] } = {}) {
   };
 }
 
-it('retains a frozen baseline for months, across restarts', async () => {
+it('retains a regression that became a new level, across restarts', async () => {
   for (const first of [1, 31, 61]) await start().verify(range(first, first + 29));
   const { feature } = start();
-  expect(await feature.getStatus?.()).toMatchObject({ regressions: { active: 1 } });
+  expect(await feature.getStatus?.()).toMatchObject({ regressions: { active: 0 } });
+  expect(feature.getReport()).toMatchObject({ new_levels: [expect.anything()] });
   expect(feature.getReport()).toMatchObject(replay(90));
   expect(database.get('SELECT count(*) FROM round_summary')).toEqual([RETAINED_ROUNDS]);
 });

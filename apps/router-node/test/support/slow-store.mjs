@@ -17,6 +17,7 @@ const status = () => ({
   isFullOfUnlisted: false,
   unlistedSkipped: 0,
   missingKeys: released,
+  expiry: { counts: {}, lastAtMs: null },
   claims: [],
   names: { catalogue: null, listed: 0, unlisted: 0 },
 });
@@ -27,11 +28,12 @@ parentPort.postMessage({ id: 0, value: readJson('methods.json') });
 parentPort.on('message', ({ id, name, argument }) => {
   const answer = (value) => parentPort.postMessage({ id, value });
   if (name === 'prepare') {
-    const built = { bytes: new Uint8Array(100), headerHash: new Uint8Array(32), warnings: [] };
+    const built = { bytes: new Uint8Array(100), headerHash: new Uint8Array(32), counts: [], warnings: [] };
     if (Number.isFinite(delayMs)) setTimeout(() => answer(built), delayMs);
     return;
   }
   if (name === 'runFeatureJob' && argument[0] === 'regressions') return answer(readJson('report.json'));
+  if (name === 'setPeriodTerms') return answer({ createdAtMs: 0, isOlder: false });
   if (name === 'release') released[`${argument.roundKey} ${argument.release}`] = 1;
   answer(name === 'status' ? status() : undefined);
   if (name === 'close') parentPort.close();
