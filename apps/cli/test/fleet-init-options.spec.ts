@@ -64,10 +64,11 @@ it('covers every option of fleet init', async () => {
   const options = [...out.matchAll(/^ {2}(?:-\w, )?(--[\w-]+)/gm)].map(([, option]) => option);
   expect(options).toContain('--unit');
   // --dry-run and --help create no fleet, and other specs cover the rest.
-  const others =
-    '--dry-run --help --vector-length --l2-bound --max-participants --round-s --every-s --max-examples --rounds --sampled --decay --watch --judge --routers'.split(
-      ' ',
-    );
+  const others = [
+    '--dry-run --help --vector-length --l2-bound --max-participants --round-s --every-s --max-examples --rounds',
+    '--sampled --decay --watch --judge --routers',
+    '--input --measures --max-latency-s --max-usd-per-million-tokens --periods --nodes --dev',
+  ].flatMap((line) => line.split(' '));
   expect(options.filter((option) => !used.includes(option) && !others.includes(option))).toEqual([]);
 });
 
