@@ -202,7 +202,9 @@ describe('after `fleet sampling on`', () => {
     expect({ status, out }).toEqual({ status: 0, out: expect.stringMatching(/epsilon 3\.93\d for a request that/) });
     const published = await coordinator.transcript(cluster, result.signal.aggregation_round);
     const authority = decodeAuthorityKey(readFileSync(join(dir[1], 'authority.pub')));
-    for (const [name, content] of splitTranscript(authority, published, result as unknown as PublishedResult)) {
+    // The command adds the layout's bounds, which signal.json does not contain.
+    const signal = { ...result, bounds: undefined };
+    for (const [name, content] of splitTranscript(authority, published, signal as unknown as PublishedResult)) {
       mkdirSync(dirname(join(transcript, name)), { recursive: true });
       writeFileSync(join(transcript, name), content);
     }
