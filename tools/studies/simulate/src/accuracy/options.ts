@@ -34,7 +34,9 @@ export function parseAccuracyOptions(args: readonly string[]) {
     .parse([...args], { from: 'user' });
   const options = command.opts();
   const isGiven = (name: string): boolean => command.getOptionValueSource(name) === 'cli';
-  const sweep = ['sweep', 'copies', 'expectedRequests', 'markdown', 'svg'].some(isGiven);
+  // Only the sweep can study a file with fewer routers than a new fleet needs.
+  const isSmall = isGiven('input') && !isGiven('requests') && (options.routers ?? Infinity) < MIN_PARTICIPANTS;
+  const sweep = isSmall || ['sweep', 'copies', 'expectedRequests', 'markdown', 'svg'].some(isGiven);
   const { routers = sweep ? 40 : 6, repetitions = sweep ? 10 : 200 } = options;
   if (sweep && (options.input === undefined || isGiven('requests')))
     command.error('error: --sweep and the options that imply it require --input, and do not accept --requests');
