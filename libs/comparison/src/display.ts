@@ -9,7 +9,7 @@ export interface CandidateRow {
   readonly model: string;
   /** Absent if the model was not tested. */
   readonly cells?: Readonly<Record<(typeof CANDIDATE_COLUMNS)[number], string | number>>;
-  /** What qualifies the cells, or why there are none. */
+  /** A caveat about the cells, or the reason for their absence. */
   readonly note: string | undefined;
 }
 

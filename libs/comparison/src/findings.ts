@@ -1,4 +1,4 @@
-/** What a challenger's tests reveal apart from its lead and its cost. The counts decay like those of a tally. */
+/** Records a challenger's test results other than its lead and cost. The counts decay like those of a tally. */
 import { addCount, type Counts, scaleCounts } from './counts';
 import { type Estimate } from './predicted-bills';
 import { scaleFields } from './tally';

@@ -1,4 +1,4 @@
-/** Tells a node's owner about the requests that periods have cost. */
+/** Reports the requests that a node lost because of periods. */
 import { type RouterNodeStatus } from '@secagg/client';
 import { type Problem } from './warning';
 

@@ -63,7 +63,7 @@ export function epochNeeded(
 
 interface SetupProgress {
   readonly epoch: number;
-  /** What the setup is waiting for. Each step has its own timeout. */
+  /** The pending step of the setup. Each step has its own timeout. */
   readonly step: 'seats' | 'last-seat' | 'signatures';
   /** When this process first saw the step, which another replica may have started. */
   readonly sinceMs: number;

@@ -35,7 +35,7 @@ export interface Expiry {
   readonly lastAtMs: number | null;
 }
 
-/** What takes effect if the round of a claim is published. */
+/** The changes that take effect if the round of a claim is published. */
 interface ClaimedPeriod {
   readonly expired: Partial<ExpiredCounts>;
   readonly drawTerms: RoundFacts;
