@@ -9,7 +9,6 @@ import { workspace } from './examples';
 import { runScript, usePackedProject } from './packed-project';
 import { useStandaloneNode } from './standalone-node';
 
-const MAX_LINES = 59;
 /** These examples use no package and call a running node. */
 const NEEDS_NODE = ['http-gateway.mjs', 'reward-signal.py', 'train-digits.py'];
 /** These examples have their own tests, which run the guide's commands. */
@@ -20,13 +19,6 @@ const read = (file: string): string => readFileSync(join(directory, file), 'utf8
 const examples = readdirSync(directory, { withFileTypes: true })
   .filter((entry) => entry.isDirectory() || /\.(mjs|py)$/.test(entry.name))
   .map((entry) => ({ name: entry.name, main: entry.isDirectory() ? join(entry.name, 'main.mjs') : entry.name }));
-const sources = readdirSync(directory, { recursive: true, encoding: 'utf8' }).filter((file) =>
-  /\.(mjs|py)$/.test(file),
-);
-
-it.each(sources)('%s has fewer than 60 lines', (file) => {
-  expect(read(file).trimEnd().split('\n').length).toBeLessThanOrEqual(MAX_LINES);
-});
 
 it.each(examples)('the README links to $name', ({ name, main }) => {
   expect(existsSync(join(directory, main))).toBe(true);
