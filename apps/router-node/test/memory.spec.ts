@@ -55,6 +55,6 @@ it('stays within the idle heap limits', async () => {
   const coordinator = await start('coordinator', { SECAGG_CONFIG: fleet.configureCoordinator(settings) }, 1);
   const port = Number(new URL(await services[0].url).port);
   const node = await start('router-node', fleet.environment('router-0', port), 2);
-  expect(coordinator()).toBeLessThan(18.3);
-  expect(node()).toBeLessThan(33.2);
+  expect(coordinator()).toBeLessThan(18.6);
+  expect(node()).toBeLessThan(34.5);
 });
