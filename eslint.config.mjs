@@ -5,16 +5,9 @@ import nx from '@nx/eslint-plugin';
 import tseslint from 'typescript-eslint';
 import portableLibraries from './tools/build/packages/src/portable-libraries.cjs';
 
-const featureLibraries = [
-  'client',
-  'gateway-formats',
-  'http',
-  'journal',
-  'metrics',
-  'pair-draw',
-  'priors',
-  'schema',
-].map((name) => `lib:${name}`);
+const featureLibraries = ['client', 'gateway-formats', 'http', 'journal', 'metrics', 'priors', 'schema'].map(
+  (name) => `lib:${name}`,
+);
 
 /** The libraries that each project may import, listed from the lowest layer to the highest. */
 const boundaries = [
@@ -38,13 +31,12 @@ const boundaries = [
     sourceTag: 'lib:gateway-formats',
     onlyDependOnLibsWithTags: ['lib:schema', 'lib:tasks', 'lib:priors', 'lib:client', 'lib:metrics'],
   },
-  { sourceTag: 'lib:node-feature', onlyDependOnLibsWithTags: [...featureLibraries, 'lib:host'] },
+  { sourceTag: 'lib:node-feature', onlyDependOnLibsWithTags: [...featureLibraries, 'lib:host', 'lib:comparison'] },
   {
     sourceTag: 'lib:node-routing',
     onlyDependOnLibsWithTags: [...featureLibraries, 'lib:node-feature', 'lib:host', 'lib:protocol', 'lib:routing'],
   },
   { sourceTag: 'lib:comparison', onlyDependOnLibsWithTags: ['lib:gateway-formats'] },
-  { sourceTag: 'lib:pair-draw', onlyDependOnLibsWithTags: ['lib:schema', 'lib:comparison'] },
   {
     sourceTag: 'lib:gateway-client',
     onlyDependOnLibsWithTags: ['lib:client', 'lib:comparison', 'lib:gateway-formats', 'lib:host'],
@@ -64,29 +56,35 @@ const boundaries = [
     onlyDependOnLibsWithTags: [...featureLibraries, 'lib:node-feature', 'lib:regressions'],
   },
   { sourceTag: 'type:app', onlyDependOnLibsWithTags: ['type:lib'] },
-  { sourceTag: 'type:tool', onlyDependOnLibsWithTags: ['type:lib', 'type:sandbox', 'type:testbed'] },
-  { sourceTag: 'type:testbed', onlyDependOnLibsWithTags: ['type:lib', 'type:sandbox', 'type:testbed'] },
-  { sourceTag: 'type:sandbox', onlyDependOnLibsWithTags: ['type:lib', 'type:sandbox'] },
+  {
+    sourceTag: 'type:tool',
+    onlyDependOnLibsWithTags: ['type:lib', 'type:test-support', 'type:sandbox', 'type:testbed'],
+  },
+  {
+    sourceTag: 'type:testbed',
+    onlyDependOnLibsWithTags: ['type:lib', 'type:test-support', 'type:sandbox', 'type:testbed'],
+  },
+  { sourceTag: 'type:sandbox', onlyDependOnLibsWithTags: ['type:lib', 'type:test-support', 'type:sandbox'] },
+  { sourceTag: 'type:test-support', onlyDependOnLibsWithTags: [] },
   // Shipped programs must not include any code from tools/, and only the demo may include the sandbox.
-  { sourceTag: 'shipped-demo', onlyDependOnLibsWithTags: ['type:lib', 'type:sandbox'] },
+  { sourceTag: 'shipped-demo', onlyDependOnLibsWithTags: ['type:lib', 'type:test-support', 'type:sandbox'] },
   { sourceTag: 'shipped', onlyDependOnLibsWithTags: ['type:lib'] },
 ];
-/** Tests may also import the sandbox and the testbed. */
+/** The sandbox and the testbed depend on most libraries, so a library's tests may import only test-support. */
 const testBoundaries = boundaries.map(({ sourceTag, onlyDependOnLibsWithTags }) => ({
   sourceTag,
-  onlyDependOnLibsWithTags: [...onlyDependOnLibsWithTags, 'type:sandbox', 'type:testbed'],
+  onlyDependOnLibsWithTags: [
+    ...onlyDependOnLibsWithTags,
+    'type:test-support',
+    ...(sourceTag.startsWith('lib:') ? [] : ['type:sandbox', 'type:testbed']),
+  ],
 }));
 const moduleBoundaries = (depConstraints, allow = []) => [
   'error',
-  // Cycles through the sandbox or the testbed involve only tests, because the libraries cannot import them.
   {
     enforceBuildableLibDependency: false,
     allow,
     depConstraints,
-    ignoredCircularDependencies: [
-      ['*', 'sandbox'],
-      ['*', 'testbed'],
-    ],
     // A service's main.ts imports this library dynamically, after it has installed the signal handlers.
     checkDynamicDependenciesExceptions: ['@secagg/host'],
   },
@@ -170,10 +168,9 @@ const pureLibraries = [
   'libs/priors',
   'libs/routing',
   'libs/tasks',
-  'libs/comparison',
-  'libs/pair-draw',
-  'libs/regressions',
-  'libs/gateway-formats',
+  'libs/internal/comparison',
+  'libs/internal/regressions',
+  'libs/internal/gateway-formats',
 ];
 const impureModules = [
   'http',
@@ -258,7 +255,7 @@ export default tseslint.config(
   },
   {
     // Pure libraries receive time, randomness and storage as arguments (docs/design/adr/0001).
-    files: pureLibraries.map((path) => `${path}/src/**/*.ts`),
+    files: [...pureLibraries.map((path) => `${path}/src/**/*.ts`), 'libs/features/node-feature/src/pair-draw/*.ts'],
     ignores: ['**/*.spec.ts'],
     rules: {
       'no-restricted-imports': [
@@ -317,7 +314,7 @@ export default tseslint.config(
   },
   {
     // A released export can never be removed, so entry points name each one (docs/design/adr/0085).
-    files: ['{apps,libs}/*/src/{index,internal}.ts', 'libs/journal/src/sqlite/index.ts'],
+    files: ['{apps,libs,libs/internal}/*/src/{index,internal}.ts', 'libs/internal/journal/src/sqlite/index.ts'],
     rules: {
       'no-restricted-syntax': ['error', { selector: 'ExportAllDeclaration', message: 'List each export by name.' }],
       'max-lines': 'off',

@@ -1,5 +1,11 @@
 // How specs are loaded. jest.config.cjs and .ci/ai-7 share these settings.
 const { join } = require('node:path');
+const { compilerOptions } = require('./tsconfig.base.json');
+
+const aliases = Object.entries(compilerOptions.paths).map(([name, [path]]) => [
+  `^${name.replace('*', '(.+)')}$`,
+  join(__dirname, path.replace('*', '$1')),
+]);
 
 module.exports = {
   testEnvironment: join(__dirname, 'tools/testing/jest-environment.cjs'),
@@ -22,11 +28,7 @@ module.exports = {
   // Transform these packages, because they ship only ES modules and Jest runs CommonJS.
   transformIgnorePatterns: ['/node_modules/(?!(cborg|@noble)/)'],
   moduleNameMapper: {
-    '^@secagg/(sandbox|gateway-formats|node-[a-z]+)/([a-z/-]+)$': join(__dirname, 'libs/$1/src/$2.ts'),
-    '^@secagg/testbed/([a-z/-]+)$': join(__dirname, 'tools/testing/testbed/src/$1.ts'),
-    '^@secagg/([a-z-]+)$': join(__dirname, 'libs/$1/src/index.ts'),
-    '^@secagg/([a-z-]+)/internal$': join(__dirname, 'libs/$1/src/internal.ts'),
-    '^@secagg/journal/([a-z]+)$': join(__dirname, 'libs/journal/src/$1/index.ts'),
+    ...Object.fromEntries(aliases),
     '^cborg$': join(__dirname, 'node_modules/cborg/cborg.js'),
   },
 };

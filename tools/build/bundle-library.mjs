@@ -16,7 +16,7 @@ const DECLARED_FILES = [
   ENTRY,
   'apps/router-node/src/handle.ts',
   'apps/coordinator/src/handle.ts',
-  'libs/host/src/service-types.ts',
+  'libs/internal/host/src/service-types.ts',
 ];
 
 /** Loads each service from its own directory in dist/apps, which also contains its worker script and dashboard. */

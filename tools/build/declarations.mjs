@@ -1,10 +1,15 @@
 /** Emits the libraries' type declarations in the same layout as the sources, for API reports and packages. */
 import { execFileSync } from 'node:child_process';
-import { mkdirSync, rmSync, writeFileSync } from 'node:fs';
-import { join, relative } from 'node:path';
+import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { join, posix, relative } from 'node:path';
 import { fileURLToPath } from 'node:url';
 
 export const root = fileURLToPath(new URL('../..', import.meta.url));
+
+const { paths } = JSON.parse(readFileSync(join(root, 'tsconfig.base.json'), 'utf8')).compilerOptions;
+
+/** Returns a library's source directory, relative to the workspace. */
+export const locateSources = (name) => posix.dirname(posix.normalize(paths[`@secagg/${name}`][0]));
 
 /** @returns a function that maps a library name to its declaration entry point */
 export function declare(directory, libraries) {
@@ -25,12 +30,12 @@ export function declare(directory, libraries) {
         rootDir: up,
         typeRoots: [`${up}/node_modules/@types`],
       },
-      include: libraries.map((name) => `${up}/libs/${name}/src`),
-      exclude: [`${up}/libs/*/src/**/*.spec.ts`, `${up}/libs/*/test`],
+      include: libraries.map((name) => `${up}/${locateSources(name)}`),
+      exclude: [`${up}/libs/**/*.spec.ts`],
     }),
   );
   execFileSync(process.execPath, [join(root, 'node_modules/typescript-native/bin/tsc'), '-p', tsconfig], {
     stdio: 'inherit',
   });
-  return (name) => join(directory, 'libs', name, 'src/index.d.ts');
+  return (name) => join(directory, locateSources(name), 'index.d.ts');
 }

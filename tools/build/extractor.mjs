@@ -1,7 +1,7 @@
 /** Runs API Extractor on the declarations that declarations.mjs emits, for API reports and packages. */
 import { join } from 'node:path';
 import { Extractor, ExtractorConfig, ExtractorLogLevel } from '@microsoft/api-extractor';
-import { root } from './declarations.mjs';
+import { locateSources, root } from './declarations.mjs';
 
 /**
  * @param directory contains the declarations
@@ -9,7 +9,7 @@ import { root } from './declarations.mjs';
  * @param outputs the `apiReport` or `dtsRollup` section of the configuration
  */
 export function configureExtractor(directory, entryPoint, libraries, outputs) {
-  const locate = (name, file) => [join(directory, 'libs', name, 'src', file)];
+  const locate = (name) => [join(directory, locateSources(name), 'index.d.ts')];
   const compilerOptions = {
     target: 'es2022',
     module: 'esnext',
@@ -19,8 +19,8 @@ export function configureExtractor(directory, entryPoint, libraries, outputs) {
     types: ['node'],
     typeRoots: [join(root, 'node_modules/@types')],
     paths: {
-      ...Object.fromEntries(libraries.map((name) => [`@secagg/${name}`, locate(name, 'index.d.ts')])),
-      '@secagg/*/internal': locate('*', 'internal.d.ts'),
+      ...Object.fromEntries(libraries.map((name) => [`@secagg/${name}`, locate(name)])),
+      '@secagg/*/internal': [join(directory, 'libs/*/src/internal.d.ts')],
     },
   };
   return ExtractorConfig.prepare({

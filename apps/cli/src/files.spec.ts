@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { readLogins } from '@secagg/host';
 import { type PartyId } from '@secagg/schema';
-import { lockedBy } from '@secagg/testbed/lock';
+import { lockedBy } from '@secagg/test-support/lock';
 import { json } from '../test/support/secagg';
 import { partyKey } from './enrolment/party-key';
 import { replaceFile, replaceSecret, writeSecret } from './files';

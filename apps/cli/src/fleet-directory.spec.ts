@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { identityPublicKey } from '@secagg/crypto';
 import { verifyFleet } from '@secagg/protocol';
-import { lockedBy } from '@secagg/testbed/lock';
+import { lockedBy } from '@secagg/test-support/lock';
 import { json, secagg } from '../test/support/secagg';
 import { FleetDirectory } from './fleet-directory';
 import { mergePublished } from './published-fleet';

@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { signDocument, verifyFleet } from '@secagg/protocol';
 import { policyMessage, signedMessage } from '@secagg/schema';
-import { listen, getPort } from '@secagg/sandbox/ports';
+import { listen, getPort } from '@secagg/test-support/ports';
 import { json, secagg } from '../test/support/secagg';
 import { FleetDirectory } from './fleet-directory';
 

@@ -14,10 +14,10 @@ import {
 } from '@secagg/comparison';
 import { GatewayClient } from '@secagg/gateway-client';
 import { callLitellm, type Litellm, litellmProgram, startLitellm } from '@secagg/sandbox/litellm';
-import { freePort, listen } from '@secagg/sandbox/ports';
-import { pollUntil, until } from '@secagg/sandbox/wait';
+import { freePort, listen } from '@secagg/test-support/ports';
+import { pollUntil, until } from '@secagg/test-support/wait';
 import { ComparingNode } from '@secagg/testbed/comparing-node';
-import { MOCK_KEY } from '@secagg/testbed/mock-gateway';
+import { MOCK_KEY } from '@secagg/test-support/mock-gateway';
 import {
   type BillingProvider,
   CANDIDATES,

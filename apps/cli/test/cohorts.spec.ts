@@ -6,9 +6,9 @@ import { ParentClient } from '@secagg/client';
 import { openTotal } from '@secagg/protocol';
 import { type Total } from '@secagg/schema';
 import { bundled } from '@secagg/testbed/bundles';
-import { freePort } from '@secagg/sandbox/ports';
+import { freePort } from '@secagg/test-support/ports';
 import { ServiceProcess } from '@secagg/sandbox/processes';
-import { eventually } from '@secagg/sandbox/wait';
+import { eventually } from '@secagg/test-support/wait';
 import { secagg } from './support/secagg';
 import { kill, TrialFleet } from './support/trial-fleet';
 

@@ -3,9 +3,9 @@ import { createServer } from 'node:http';
 import { join } from 'node:path';
 import { json } from 'node:stream/consumers';
 import { callLitellm, deployment, type Litellm, litellmProgram, startLitellm } from '@secagg/sandbox/litellm';
-import { freePort, listen } from '@secagg/sandbox/ports';
+import { freePort, listen } from '@secagg/test-support/ports';
 import { sum } from '@secagg/sandbox/statistics';
-import { until } from '@secagg/sandbox/wait';
+import { until } from '@secagg/test-support/wait';
 import { ComparingNode } from '@secagg/testbed/comparing-node';
 import {
   createQuestion,
@@ -13,7 +13,7 @@ import {
   MOCK_MODELS,
   type MockGateway,
   startMockGateway,
-} from '@secagg/testbed/mock-gateway';
+} from '@secagg/test-support/mock-gateway';
 import { parse } from 'yaml';
 
 (litellmProgram ? describe : describe.skip)('comparisons through LiteLLM', () => {

@@ -2,7 +2,7 @@
 import { existsSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { ServiceProcess } from '@secagg/sandbox/processes';
-import { until } from '@secagg/sandbox/wait';
+import { until } from '@secagg/test-support/wait';
 import { CLI, ComparingNode } from '@secagg/testbed/comparing-node';
 import {
   createCompletion,
@@ -11,7 +11,7 @@ import {
   MOCK_KEY,
   type MockGateway,
   startMockGateway,
-} from '@secagg/testbed/mock-gateway';
+} from '@secagg/test-support/mock-gateway';
 import { makeBackup, restoreBackup } from '../src/backup/data-directory';
 import { setUpComparisons } from '../src/compare/node-set-up';
 import { secagg } from './support/secagg';

@@ -10,7 +10,7 @@ import {
   MOCK_KEY,
   type MockGateway,
   startMockGateway,
-} from '@secagg/testbed/mock-gateway';
+} from '@secagg/test-support/mock-gateway';
 import { secagg } from './support/secagg';
 
 type Result = Recommendation & { spent_usd: number; report: string };

@@ -8,7 +8,7 @@ import { homedir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { promisify } from 'node:util';
 import { type IngestAnswer, type RankAnswer } from '@secagg/client';
-import { eventually } from '@secagg/sandbox/wait';
+import { eventually } from '@secagg/test-support/wait';
 import { build } from 'esbuild';
 import { parse } from 'yaml';
 import { TrialFleet } from './support/trial-fleet';

@@ -2,10 +2,10 @@
 import { writeFileSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { deployment, HOOK_CALLBACK, type Litellm, litellmProgram, startLitellm } from '@secagg/sandbox/litellm';
-import { freePort } from '@secagg/sandbox/ports';
+import { freePort } from '@secagg/test-support/ports';
 import { type Behaviour, type Provider, startProvider } from '@secagg/sandbox/provider';
 import { forwardRequest, type ProxiedAnswer, type ProxiedRequest, TestProxy } from '@secagg/testbed/proxy';
-import { eventually } from '@secagg/sandbox/wait';
+import { eventually } from '@secagg/test-support/wait';
 import { type Finding } from '../src/doctor/finding';
 import { secagg } from './support/secagg';
 import { TrialFleet } from './support/trial-fleet';

@@ -7,7 +7,7 @@ import { createServer as createTlsServer } from 'node:tls';
 import { type Overview } from '@secagg/client';
 import { bundled } from '@secagg/testbed/bundles';
 import { DAY_MS } from '@secagg/sandbox/fleet';
-import { eventually } from '@secagg/sandbox/wait';
+import { eventually } from '@secagg/test-support/wait';
 import { json, secagg } from './support/secagg';
 import { TrialFleet } from './support/trial-fleet';
 

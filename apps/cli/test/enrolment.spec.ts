@@ -14,7 +14,7 @@ import {
   invitationMessage,
   type PartyId,
 } from '@secagg/schema';
-import { listen } from '@secagg/sandbox/ports';
+import { listen } from '@secagg/test-support/ports';
 import { FleetDirectory } from '../src/fleet-directory';
 import { json, secagg } from './support/secagg';
 

@@ -4,10 +4,10 @@ import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'no
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { CoordinatorClient, type PublishedSignal, RouterNodeClient } from '@secagg/client';
-import { freePort } from '@secagg/sandbox/ports';
-import { eventually } from '@secagg/sandbox/wait';
+import { freePort } from '@secagg/test-support/ports';
+import { eventually } from '@secagg/test-support/wait';
 import { readGuideBlocks, readGuideCommands } from '@secagg/testbed/guide';
-import { MOCK_KEY, startMockGateway } from '@secagg/testbed/mock-gateway';
+import { MOCK_KEY, startMockGateway } from '@secagg/test-support/mock-gateway';
 import { FleetDirectory } from '../src/fleet-directory';
 
 const root = resolve(__dirname, '../../..');

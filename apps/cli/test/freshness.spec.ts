@@ -3,7 +3,7 @@
  * renewal process.
  */
 import { bundled } from '@secagg/testbed/bundles';
-import { eventually } from '@secagg/sandbox/wait';
+import { eventually } from '@secagg/test-support/wait';
 import { type ChildProcess, spawn } from 'node:child_process';
 import { TrialFleet } from './support/trial-fleet';
 

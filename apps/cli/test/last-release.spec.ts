@@ -7,9 +7,9 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { bundled } from '@secagg/testbed/bundles';
 import { extractRelease, releasedNames, RELEASES } from '@secagg/testbed/last-release';
-import { freePort } from '@secagg/sandbox/ports';
+import { freePort } from '@secagg/test-support/ports';
 import { TestPostgres } from '@secagg/testbed/postgres';
-import { eventually } from '@secagg/sandbox/wait';
+import { eventually } from '@secagg/test-support/wait';
 import { type Running, TrialFleet } from './support/trial-fleet';
 
 const workspace = join(__dirname, '../../..');

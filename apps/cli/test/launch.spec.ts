@@ -4,10 +4,10 @@ import { existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { type AddressInfo, createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
-import { freePort } from '@secagg/sandbox/ports';
+import { freePort } from '@secagg/test-support/ports';
 import { Launcher } from '@secagg/sandbox/launcher';
 import { listChildren, type ServiceProcess } from '@secagg/sandbox/processes';
-import { eventually } from '@secagg/sandbox/wait';
+import { eventually } from '@secagg/test-support/wait';
 import { json } from './support/secagg';
 
 const script = resolve(__dirname, '../../../dist/tools/cli/main.js');

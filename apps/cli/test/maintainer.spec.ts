@@ -14,7 +14,7 @@ import {
   updateFleet,
   verifyFleet,
 } from '@secagg/protocol';
-import { listen } from '@secagg/sandbox/ports';
+import { listen } from '@secagg/test-support/ports';
 import {
   type EnrolmentRequest,
   enrolmentRequestMessage,

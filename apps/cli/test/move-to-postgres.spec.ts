@@ -1,7 +1,7 @@
 /** Follows docs/reference/storage.md, "Move from a file to PostgreSQL". */
 import { CoordinatorClient } from '@secagg/client';
-import { freePort } from '@secagg/sandbox/ports';
-import { eventually } from '@secagg/sandbox/wait';
+import { freePort } from '@secagg/test-support/ports';
+import { eventually } from '@secagg/test-support/wait';
 import { TestPostgres } from '@secagg/testbed/postgres';
 import { kill, TrialFleet } from './support/trial-fleet';
 

@@ -2,7 +2,7 @@
 import { cpSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { hostname } from 'node:os';
 import { readLedgerMarker } from '@secagg/host';
-import { eventually } from '@secagg/sandbox/wait';
+import { eventually } from '@secagg/test-support/wait';
 import { type PartyId } from '@secagg/schema';
 import { readInvitationFile } from '../src/enrolment/invitation-file';
 import { withRouterNode } from '../src/services';

@@ -27,9 +27,9 @@ import {
   litellmProgram,
   startLitellm,
 } from '@secagg/sandbox/litellm';
-import { freePort } from '@secagg/sandbox/ports';
+import { freePort } from '@secagg/test-support/ports';
 import { type Provider, type ProviderCall, startProvider } from '@secagg/sandbox/provider';
-import { eventually, pollUntil } from '@secagg/sandbox/wait';
+import { eventually, pollUntil } from '@secagg/test-support/wait';
 import { EmbeddedServices } from './support/embedded-services';
 import { json, secagg } from './support/secagg';
 

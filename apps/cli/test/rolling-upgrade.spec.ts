@@ -4,7 +4,7 @@
  */
 import { bundled } from '@secagg/testbed/bundles';
 import { lastRelease } from '@secagg/testbed/last-release';
-import { freePort } from '@secagg/sandbox/ports';
+import { freePort } from '@secagg/test-support/ports';
 import { TrialFleet } from './support/trial-fleet';
 
 const ids = ['router-0', 'router-1', 'router-2', 'router-3'];

@@ -8,9 +8,9 @@ import { CoordinatorClient, type PublishedSignal, RouterNodeClient } from '@seca
 import { decodeAuthorityKey, type PublishedResult, splitTranscript } from '@secagg/protocol';
 import { bundled } from '@secagg/testbed/bundles';
 import { extractRelease } from '@secagg/testbed/last-release';
-import { freePort } from '@secagg/sandbox/ports';
+import { freePort } from '@secagg/test-support/ports';
 import { Launcher } from '@secagg/sandbox/launcher';
-import { eventually } from '@secagg/sandbox/wait';
+import { eventually } from '@secagg/test-support/wait';
 import { json, secagg } from './support/secagg';
 
 jest.setTimeout(300_000);

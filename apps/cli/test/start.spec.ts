@@ -16,9 +16,9 @@ import { join, resolve } from 'node:path';
 import { promisify } from 'node:util';
 import { RouterNodeClient } from '@secagg/client';
 import { invitationText, parseInvitation } from '@secagg/protocol';
-import { freePort } from '@secagg/sandbox/ports';
+import { freePort } from '@secagg/test-support/ports';
 import { ServiceProcess } from '@secagg/sandbox/processes';
-import { eventually } from '@secagg/sandbox/wait';
+import { eventually } from '@secagg/test-support/wait';
 import { clusterHash, invitationMessage } from '@secagg/schema';
 import { json, secagg } from './support/secagg';
 

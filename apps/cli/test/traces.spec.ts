@@ -1,8 +1,8 @@
 /** Tests the trace that an OpenTelemetry collector receives from all processes in a round. */
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
 import { join } from 'node:path';
-import { listen, getPort } from '@secagg/sandbox/ports';
-import { eventually } from '@secagg/sandbox/wait';
+import { listen, getPort } from '@secagg/test-support/ports';
+import { eventually } from '@secagg/test-support/wait';
 import { TrialFleet } from './support/trial-fleet';
 
 interface Span {

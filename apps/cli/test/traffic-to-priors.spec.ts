@@ -5,7 +5,7 @@
 import { readFileSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { type PriorsPack } from '@secagg/client';
-import { eventually } from '@secagg/sandbox/wait';
+import { eventually } from '@secagg/test-support/wait';
 import { secagg } from './support/secagg';
 import { TrialFleet } from './support/trial-fleet';
 

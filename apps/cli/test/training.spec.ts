@@ -6,8 +6,8 @@ import { spawn } from 'node:child_process';
 import { homedir, tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { CoordinatorClient, RouterNodeClient } from '@secagg/client';
-import { freePort } from '@secagg/sandbox/ports';
-import { eventually } from '@secagg/sandbox/wait';
+import { freePort } from '@secagg/test-support/ports';
+import { eventually } from '@secagg/test-support/wait';
 import { EmbeddedServices } from './support/embedded-services';
 import { json, secagg } from './support/secagg';
 

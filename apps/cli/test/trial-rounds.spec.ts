@@ -7,8 +7,8 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type PublishedSignal, RouterNodeClient } from '@secagg/client';
-import { freePort } from '@secagg/sandbox/ports';
-import { eventually } from '@secagg/sandbox/wait';
+import { freePort } from '@secagg/test-support/ports';
+import { eventually } from '@secagg/test-support/wait';
 import { EmbeddedServices } from './support/embedded-services';
 import { json, secagg } from './support/secagg';
 

@@ -6,9 +6,9 @@ import { CoordinatorClient, RouterNodeClient, type VectorResult } from '@secagg/
 import { type RoundStatus, vectorToBytes } from '@secagg/schema';
 import { bundled } from '@secagg/testbed/bundles';
 import { extractRelease } from '@secagg/testbed/last-release';
-import { freePort } from '@secagg/sandbox/ports';
+import { freePort } from '@secagg/test-support/ports';
 import { Launcher } from '@secagg/sandbox/launcher';
-import { eventually } from '@secagg/sandbox/wait';
+import { eventually } from '@secagg/test-support/wait';
 import { json, secagg } from './support/secagg';
 
 jest.setTimeout(240_000);

@@ -2,10 +2,10 @@
 import { copyFileSync, existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
-import { freePort } from '@secagg/sandbox/ports';
+import { freePort } from '@secagg/test-support/ports';
 import { parseWatchKeys } from '@secagg/schema/internal';
 import { ComparingNode } from '@secagg/testbed/comparing-node';
-import { MOCK_KEY, type MockGateway, startMockGateway } from '@secagg/testbed/mock-gateway';
+import { MOCK_KEY, type MockGateway, startMockGateway } from '@secagg/test-support/mock-gateway';
 import { describeComparisons, setUpComparisons } from '../src/compare/node-set-up';
 import { getConfigPath, readNodeSettings, writeNodeSettings } from '../src/enrolment/node-directory';
 import { EmbeddedServices } from './support/embedded-services';

@@ -17,8 +17,8 @@ import { promisify } from 'node:util';
 import { RouterNodeClient } from '@secagg/client';
 import { ServiceProcess } from '@secagg/sandbox/processes';
 import { callLitellm, deployment, type Litellm, litellmProgram, startLitellm } from '@secagg/sandbox/litellm';
-import { freePort, listen } from '@secagg/sandbox/ports';
-import { eventually, forEachConcurrently } from '@secagg/sandbox/wait';
+import { freePort, listen } from '@secagg/test-support/ports';
+import { eventually, forEachConcurrently } from '@secagg/test-support/wait';
 import { extractRelease } from '@secagg/testbed/last-release';
 import {
   createQuestion,
@@ -26,7 +26,7 @@ import {
   MOCK_MODELS,
   type MockGateway,
   startMockGateway,
-} from '@secagg/testbed/mock-gateway';
+} from '@secagg/test-support/mock-gateway';
 import { EmbeddedServices } from './support/embedded-services';
 import { json, secagg } from './support/secagg';
 

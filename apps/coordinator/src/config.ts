@@ -1,4 +1,4 @@
-/** The coordinator's settings. libs/host describes how they are loaded. Durations are in milliseconds. */
+/** The coordinator's settings. libs/internal/host describes how they are loaded. Durations are in milliseconds. */
 import { count, hostNames, listenHost, path, processFields, settingName } from '@secagg/host';
 import { limitsSchema } from '@secagg/http';
 import { partyId } from '@secagg/schema';

@@ -4,7 +4,7 @@
  */
 import { rhoToEpsilon, unitsToRho } from '@secagg/dp-noise';
 import { defaultFields, type OpenRound, type SecaggError } from '@secagg/schema';
-import { until } from '@secagg/sandbox/wait';
+import { until } from '@secagg/test-support/wait';
 import { pino } from 'pino';
 import { request } from 'undici';
 import { keys, CoordinatorFleet } from './support/fleet';

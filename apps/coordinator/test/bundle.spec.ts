@@ -17,5 +17,5 @@ it('bundles no routing code', async () => {
   });
   const files = Object.values(metafile.outputs).flatMap(({ inputs }) => Object.keys(inputs));
   expect(files).toContain('libs/client/src/coordinator/replies.ts');
-  expect(files.filter((file) => /^libs\/(routing|node-routing|priors\/src\/(rank|trial))/.test(file))).toEqual([]);
+  expect(files.filter((file) => /^libs\/(routing|features|priors\/src\/(rank|trial))/.test(file))).toEqual([]);
 });

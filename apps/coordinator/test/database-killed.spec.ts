@@ -2,7 +2,7 @@
 import { auditTranscript } from '@secagg/protocol';
 import { type Bytes, type OpenRound, roundConfigMessage, SecaggError, type WorkItem } from '@secagg/schema';
 import { TestPostgres } from '@secagg/testbed/postgres';
-import { until } from '@secagg/sandbox/wait';
+import { until } from '@secagg/test-support/wait';
 import { request } from 'undici';
 import { CoordinatorFleet, useDatabases } from './support/fleet';
 import { InProcessCoordinator } from './support/in-process';

@@ -1,6 +1,6 @@
 /** Tests fleet document updates, epoch changes and operator requests. */
 import { type Certificate, SecaggError, type Signed, signedMessage } from '@secagg/schema';
-import { until } from '@secagg/sandbox/wait';
+import { until } from '@secagg/test-support/wait';
 import { request } from 'undici';
 import { CoordinatorFleet } from './support/fleet';
 import { InProcessCoordinator } from './support/in-process';

@@ -14,7 +14,7 @@ import {
   type VerifiedRound,
 } from '@secagg/protocol';
 import { roundConfigMessage } from '@secagg/schema';
-import { uniform } from '@secagg/sandbox/random';
+import { uniform } from '@secagg/test-support/random';
 import { CoordinatorFleet } from './support/fleet';
 import { InProcessCoordinator } from './support/in-process';
 import {

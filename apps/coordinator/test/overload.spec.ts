@@ -4,7 +4,7 @@
  */
 import { connect, type Socket } from 'node:net';
 import { type Bytes, type OpenRound, SecaggError } from '@secagg/schema';
-import { until } from '@secagg/sandbox/wait';
+import { until } from '@secagg/test-support/wait';
 import { Pool, request } from 'undici';
 import { JournalIntake } from '../src/rounds/contributions';
 import { CoordinatorFleet } from './support/fleet';

@@ -1,6 +1,6 @@
 /** Tests what the overview and the budget report in unusual situations. */
 import { type ClusterBudget, type Overview } from '@secagg/client';
-import { until } from '@secagg/sandbox/wait';
+import { until } from '@secagg/test-support/wait';
 import { CoordinatorFleet } from './support/fleet';
 import { InProcessCoordinator } from './support/in-process';
 import { HttpRouter, operatorRequest } from './support/parties';

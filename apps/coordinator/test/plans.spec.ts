@@ -3,7 +3,7 @@
  * policy.
  */
 import { type coordinatorReasons } from '@secagg/schema';
-import { until } from '@secagg/sandbox/wait';
+import { until } from '@secagg/test-support/wait';
 import { pino } from 'pino';
 import { CoordinatorFleet } from './support/fleet';
 import { InProcessCoordinator } from './support/in-process';

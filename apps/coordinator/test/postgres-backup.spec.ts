@@ -15,7 +15,7 @@ import {
   voteBodyMessage,
 } from '@secagg/schema';
 import { PASSWORD, TestPostgres } from '@secagg/testbed/postgres';
-import { until } from '@secagg/sandbox/wait';
+import { until } from '@secagg/test-support/wait';
 import pg from 'pg';
 import { CoordinatorFleet } from './support/fleet';
 import { HttpMember, HttpRouter, operatorRequest } from './support/parties';

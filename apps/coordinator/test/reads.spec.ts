@@ -1,6 +1,6 @@
 /** Tests that reading a missing resource returns 404 and does not count as an aggregation failure. */
 import { documentedOperations, listOperations } from '@secagg/testbed/operations';
-import { freePort } from '@secagg/sandbox/ports';
+import { freePort } from '@secagg/test-support/ports';
 import { request } from 'undici';
 import { CoordinatorFleet } from './support/fleet';
 import { InProcessCoordinator } from './support/in-process';

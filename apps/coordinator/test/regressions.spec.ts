@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { type FleetRegressions } from '@secagg/client';
 import { Database } from '@secagg/journal/sqlite';
 import { RETAINED_ROUNDS } from '@secagg/regressions';
-import { until } from '@secagg/sandbox/wait';
+import { until } from '@secagg/test-support/wait';
 import pg from 'pg';
 import { CoordinatorFleet } from './support/fleet';
 import { InProcessCoordinator } from './support/in-process';

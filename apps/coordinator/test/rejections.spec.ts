@@ -14,7 +14,7 @@ import {
   SecaggError,
   type Signed,
 } from '@secagg/schema';
-import { random } from '@secagg/sandbox/random';
+import { random } from '@secagg/test-support/random';
 import { request } from 'undici';
 import { CoordinatorFleet } from './support/fleet';
 import { InProcessCoordinator } from './support/in-process';

@@ -20,7 +20,7 @@ import {
 } from '@secagg/schema';
 import { TestPostgres } from '@secagg/testbed/postgres';
 import { forwardRequest, TestProxy } from '@secagg/testbed/proxy';
-import { until } from '@secagg/sandbox/wait';
+import { until } from '@secagg/test-support/wait';
 import pg from 'pg';
 import { CoordinatorFleet, useDatabases } from './support/fleet';
 import { HttpMember, HttpRouter, operatorRequest } from './support/parties';

@@ -1,5 +1,5 @@
 import { type Bytes, type OpenRound, SecaggError } from '@secagg/schema';
-import { until } from '@secagg/sandbox/wait';
+import { until } from '@secagg/test-support/wait';
 import { CoordinatorFleet } from './support/fleet';
 import { HttpMember, HttpRouter, operatorRequest } from './support/parties';
 import { CoordinatorProcess } from './support/process';

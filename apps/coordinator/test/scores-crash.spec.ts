@@ -1,5 +1,5 @@
 /** Kills the coordinator around the write of a finished round. Every round must be scored exactly once. */
-import { until } from '@secagg/sandbox/wait';
+import { until } from '@secagg/test-support/wait';
 import { CoordinatorFleet } from './support/fleet';
 import { HttpMember, HttpRouter, operatorRequest } from './support/parties';
 import { CoordinatorProcess } from './support/process';

@@ -1,6 +1,6 @@
 /** Tests reloading the configuration on one of several replicas, as `secagg cluster add-model` does. */
 import { TestPostgres } from '@secagg/testbed/postgres';
-import { until } from '@secagg/sandbox/wait';
+import { until } from '@secagg/test-support/wait';
 import { keys, CoordinatorFleet, useDatabases } from './support/fleet';
 import { InProcessCoordinator } from './support/in-process';
 

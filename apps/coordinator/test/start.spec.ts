@@ -3,7 +3,7 @@ import { chmodSync, readdirSync, statSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import { type HostFault, readSettings, runConfigCheck, toStartupFault } from '@secagg/host';
 import { PASSWORD, TestPostgres } from '@secagg/testbed/postgres';
-import { random } from '@secagg/sandbox/random';
+import { random } from '@secagg/test-support/random';
 import pg from 'pg';
 import { pino } from 'pino';
 import { configSchema } from '../src/config';

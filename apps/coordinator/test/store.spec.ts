@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { type ClusterRecord } from '@secagg/protocol';
 import { type Bytes, type PartyId } from '@secagg/schema';
 import { whenUnlocked } from '@secagg/journal/sqlite';
-import { lockedBy } from '@secagg/testbed/lock';
+import { lockedBy } from '@secagg/test-support/lock';
 import { TestPostgres } from '@secagg/testbed/postgres';
 import Database from 'libsql';
 import { kyselyOn as kyselyOnServer, openPool } from '../src/replicas/connect';

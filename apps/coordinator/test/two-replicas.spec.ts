@@ -2,7 +2,7 @@
 import { verifyDecisionProof, verifyEvidence } from '@secagg/protocol';
 import { decisionProofMessage, type OpenRound, roundConfigMessage, SecaggError } from '@secagg/schema';
 import { TestPostgres } from '@secagg/testbed/postgres';
-import { until } from '@secagg/sandbox/wait';
+import { until } from '@secagg/test-support/wait';
 import pg from 'pg';
 import { request } from 'undici';
 import { CoordinatorFleet, useDatabases } from './support/fleet';

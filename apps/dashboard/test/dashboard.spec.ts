@@ -4,7 +4,7 @@
  */
 import { type Browser, type BrowserContext, type Page } from 'playwright-core';
 import { DAY_MS } from '@secagg/sandbox/fleet';
-import { eventually } from '@secagg/sandbox/wait';
+import { eventually } from '@secagg/test-support/wait';
 import { stubResponses, troubledCoordinator } from './support/responses';
 import { findPageProblems, findChromium, launchBrowser, type OpenedPage, openPage } from './support/browser';
 import { DashboardFleet, ROUND_MS } from './support/fleet';

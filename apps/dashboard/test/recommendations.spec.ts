@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { CLI, ComparingNode } from '@secagg/testbed/comparing-node';
-import { createQuestion, MOCK_KEY, startMockGateway } from '@secagg/testbed/mock-gateway';
+import { createQuestion, MOCK_KEY, startMockGateway } from '@secagg/test-support/mock-gateway';
 import { findChromium, findPageProblems, launchBrowser, openPage } from './support/browser';
 
 const chromium = findChromium();

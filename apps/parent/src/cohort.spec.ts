@@ -18,7 +18,7 @@ import {
   SecaggError,
   signedMessage,
 } from '@secagg/schema';
-import { eventually } from '@secagg/sandbox/wait';
+import { eventually } from '@secagg/test-support/wait';
 import { pino } from 'pino';
 import { LocalCohort, NOW_MS } from '../test/support/local-cohort';
 import { Cohort, type CohortDependencies } from './cohort';

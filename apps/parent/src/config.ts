@@ -1,4 +1,4 @@
-/** The parent's settings. libs/host describes how they are loaded. Units are part of the names. */
+/** The parent's settings. libs/internal/host describes how they are loaded. Units are part of the names. */
 import { serviceUrl } from '@secagg/client';
 import { count, hostNames, listenHost, path, processFields } from '@secagg/host';
 import { limitsSchema } from '@secagg/http';

@@ -6,9 +6,9 @@ import { ParentClient } from '@secagg/client';
 import { generateIdentityKey } from '@secagg/crypto';
 import { openTotal } from '@secagg/protocol';
 import { bundled } from '@secagg/testbed/bundles';
-import { listen } from '@secagg/sandbox/ports';
+import { listen } from '@secagg/test-support/ports';
 import { ServiceProcess } from '@secagg/sandbox/processes';
-import { eventually } from '@secagg/sandbox/wait';
+import { eventually } from '@secagg/test-support/wait';
 import { LocalCohort } from './support/local-cohort';
 
 const directory = mkdtempSync(join(tmpdir(), 'secagg-parent-full-'));

@@ -12,7 +12,7 @@ import { generateIdentityKey } from '@secagg/crypto';
 import { checkTotal, openTotal } from '@secagg/protocol';
 import { SecaggError, type Total } from '@secagg/schema';
 import { bundled } from '@secagg/testbed/bundles';
-import { listen } from '@secagg/sandbox/ports';
+import { listen } from '@secagg/test-support/ports';
 import { ServiceProcess } from '@secagg/sandbox/processes';
 import { LocalCohort } from './support/local-cohort';
 

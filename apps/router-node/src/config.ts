@@ -1,4 +1,4 @@
-/** Defines the node's settings. Names include their units. The code that reads settings is in libs/host. */
+/** Defines the node's settings. Names include their units. The code that reads settings is in libs/internal/host. */
 import { serviceUrl } from '@secagg/client';
 import { formatSettings } from '@secagg/gateway-formats/settings';
 import { count, hostNames, listenHost, path, processFields, settingName } from '@secagg/host';

@@ -1,5 +1,5 @@
 /** Tests that the unauthenticated readiness check is cheap and does not reveal how busy the store is. */
-import { until } from '@secagg/sandbox/wait';
+import { until } from '@secagg/test-support/wait';
 import { pino } from 'pino';
 import { type Router } from './rounds/router';
 import { Readiness } from './readiness';

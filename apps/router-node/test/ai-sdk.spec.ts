@@ -4,7 +4,7 @@ import { createOpenAI } from '@ai-sdk/openai';
 import { type RouterNodeStatus } from '@secagg/client';
 import { createRoutedModel, type RoutedModelOptions, type RoutingMetadata } from '@secagg/ai-sdk';
 import { type Behaviour, type Provider, startProvider } from '@secagg/sandbox/provider';
-import { eventually } from '@secagg/sandbox/wait';
+import { eventually } from '@secagg/test-support/wait';
 import { generateText, jsonSchema, type LanguageModel, Output, streamText, tool } from 'ai';
 import { startRouterNode } from '../src/service';
 import { observationProgram } from './support/node-process';

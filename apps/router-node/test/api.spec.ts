@@ -1,14 +1,14 @@
 /** Tests the node's HTTP API while the coordinator is unreachable. */
 import { join } from 'node:path';
 import { RouterNodeClient } from '@secagg/client';
-import { freePort } from '@secagg/sandbox/ports';
+import { freePort } from '@secagg/test-support/ports';
 import { request } from 'undici';
 import { readConfig } from './support/read-config';
 import { type RouterNode } from '../src/handle';
 import { startRouterNode } from '../src/service';
 import { DatabaseInUse } from '@secagg/journal/sqlite';
 import { TestFleet } from './support/fleet';
-import { lockedBy } from '@secagg/testbed/lock';
+import { lockedBy } from '@secagg/test-support/lock';
 import { observationProgram } from './support/node-process';
 
 let fleet: TestFleet;

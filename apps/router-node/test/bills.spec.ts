@@ -1,7 +1,7 @@
 /** Checks the predicted bills of a real node (docs/reference/spending.md, "Accuracy of the predictions"). */
 import { type RequestRank, RouterNodeClient } from '@secagg/client';
-import { uniform } from '@secagg/sandbox/random';
-import { eventually } from '@secagg/sandbox/wait';
+import { uniform } from '@secagg/test-support/random';
+import { eventually } from '@secagg/test-support/wait';
 import { AGENT_MODELS, billCall, describePrice, FIRST_PROMPT, generateSession } from './support/agent-traffic';
 import { useTestNode } from './support/running-node';
 

@@ -1,5 +1,5 @@
 /** Checks that a call enters rounds once, however many attempts LiteLLM logs. */
-import { createPayload } from '@secagg/testbed/mock-gateway';
+import { createPayload } from '@secagg/test-support/mock-gateway';
 import { ORDINARY, SharingStore } from './support/sharing-store';
 import { useTestFolder } from './support/test-directory';
 

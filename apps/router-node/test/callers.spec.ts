@@ -1,7 +1,7 @@
 /** Tests on a real node that one caller cannot steer the others, and that honest callers still learn. */
 import { randomUUID } from 'node:crypto';
 import { type PriorsPack, type RequestRank, type RequestRankAnswer } from '@secagg/client';
-import { eventually } from '@secagg/sandbox/wait';
+import { eventually } from '@secagg/test-support/wait';
 import { payload } from './support/litellm-payloads';
 import { useTestNode } from './support/running-node';
 

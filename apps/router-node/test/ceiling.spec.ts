@@ -4,7 +4,7 @@ import { join, resolve } from 'node:path';
 import { type UsageReport } from '@secagg/routing';
 import { callLitellm, deployment, HOOK_CALLBACK, litellmProgram, startLitellm } from '@secagg/sandbox/litellm';
 import { startProvider } from '@secagg/sandbox/provider';
-import { eventually } from '@secagg/sandbox/wait';
+import { eventually } from '@secagg/test-support/wait';
 import { useTestNode } from './support/running-node';
 
 const node = useTestNode();

@@ -9,7 +9,7 @@ import { GatewayClient } from '@secagg/gateway-client';
 import { type ComparisonHost, ComparisonService } from '@secagg/node-comparison/comparison-service';
 import { comparisonSettings, type EnabledSettings, type SharingSettings } from '@secagg/node-comparison/settings';
 import { SharingService } from '@secagg/node-comparison/sharing/sharing-service';
-import { random, uniform } from '@secagg/sandbox/random';
+import { random, uniform } from '@secagg/test-support/random';
 import { buildWatchKeys } from '@secagg/schema/internal';
 import {
   createCompletion,
@@ -17,7 +17,7 @@ import {
   MOCK_KEY,
   type MockReply,
   startMockGateway,
-} from '@secagg/testbed/mock-gateway';
+} from '@secagg/test-support/mock-gateway';
 import { z } from 'zod';
 import { CallMarks } from '../src/observations/call-marks';
 import { ORDINARY, PAIR, SharingStore } from './support/sharing-store';

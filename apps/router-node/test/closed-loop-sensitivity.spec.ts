@@ -5,8 +5,8 @@
  */
 import { RoutingService } from '@secagg/node-routing/ranking/routing-service';
 import { auditTranscript } from '@secagg/protocol';
-import { uniform } from '@secagg/sandbox/random';
-import { eventually } from '@secagg/sandbox/wait';
+import { uniform } from '@secagg/test-support/random';
+import { eventually } from '@secagg/test-support/wait';
 import { accumulate, defaultFields, type RewardObservation, type RoundConfig, transcriptMessage } from '@secagg/schema';
 import { createSignedLayout } from '@secagg/schema/internal';
 import { TrialService } from '../src/rounds/trial-service';

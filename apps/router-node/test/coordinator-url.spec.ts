@@ -1,9 +1,9 @@
 /** Tests coordinator URLs with a path prefix or credentials, behind a proxy, or invalid. */
 import { createServer } from 'node:http';
 import { join } from 'node:path';
-import { getPort } from '@secagg/sandbox/ports';
+import { getPort } from '@secagg/test-support/ports';
 import { ServiceProcess } from '@secagg/sandbox/processes';
-import { eventually } from '@secagg/sandbox/wait';
+import { eventually } from '@secagg/test-support/wait';
 import { CoordinatorDouble } from './support/coordinator-double';
 import { TestFleet } from './support/fleet';
 import { NodeProcess } from './support/node-process';

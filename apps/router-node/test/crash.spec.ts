@@ -1,6 +1,6 @@
 /** Kills processes just before and just after every durable write and every send. */
 import { type RewardObservation } from '@secagg/schema';
-import { eventually } from '@secagg/sandbox/wait';
+import { eventually } from '@secagg/test-support/wait';
 import { CoordinatorDouble } from './support/coordinator-double';
 import { TestFleet } from './support/fleet';
 import { NodeProcess } from './support/node-process';

@@ -3,7 +3,7 @@ import { atRest } from '@secagg/crypto';
 import { openViews, roundOf } from '@secagg/protocol';
 import { decodeCanonical, memberViewsMessage, type MemberIndex } from '@secagg/schema';
 import { canReadMemory, findInMemory } from '@secagg/testbed/process-memory';
-import { eventually } from '@secagg/sandbox/wait';
+import { eventually } from '@secagg/test-support/wait';
 import { randomBytes } from 'node:crypto';
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';

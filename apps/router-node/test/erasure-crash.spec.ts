@@ -2,7 +2,7 @@
  * Tests that a finished epoch's secrets are removed from disk even if the process dies between deleting them and
  * truncating the write-ahead log.
  */
-import { eventually } from '@secagg/sandbox/wait';
+import { eventually } from '@secagg/test-support/wait';
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { CoordinatorDouble } from './support/coordinator-double';

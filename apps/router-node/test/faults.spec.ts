@@ -16,8 +16,8 @@ import {
 import { createServer, type Server } from 'node:http';
 import { join } from 'node:path';
 import { type RewardObservation } from '@secagg/schema';
-import { listen, getPort } from '@secagg/sandbox/ports';
-import { eventually } from '@secagg/sandbox/wait';
+import { listen, getPort } from '@secagg/test-support/ports';
+import { eventually } from '@secagg/test-support/wait';
 import { request } from 'undici';
 import { TestFleet } from './support/fleet';
 import { NodeProcess, type ProcessOptions } from './support/node-process';

@@ -1,7 +1,7 @@
 /** Tests a node, which is also the only committee member, behind a proxy that loses or rejects some requests. */
 import { type ServerResponse } from 'node:http';
 import { CoordinatorClient } from '@secagg/client';
-import { eventually } from '@secagg/sandbox/wait';
+import { eventually } from '@secagg/test-support/wait';
 import { CoordinatorDouble } from './support/coordinator-double';
 import { TestFleet } from './support/fleet';
 import { LocalNode } from './support/running-node';

@@ -15,7 +15,7 @@ import {
   roundStatusMessage,
   signedMessage,
 } from '@secagg/schema';
-import { eventually } from '@secagg/sandbox/wait';
+import { eventually } from '@secagg/test-support/wait';
 import { emptyContribution } from './adversary/support/forge';
 import { CoordinatorDouble } from './support/coordinator-double';
 import { TestFleet } from './support/fleet';

@@ -4,7 +4,7 @@
  */
 import { emptyRouter, evolveRouter, checkRound, contribute, takeFreshness, type RouterContext } from '@secagg/protocol';
 import { openRoundMessage } from '@secagg/schema';
-import { eventually } from '@secagg/sandbox/wait';
+import { eventually } from '@secagg/test-support/wait';
 import { randomBytes } from 'node:crypto';
 import { request } from 'undici';
 import { CoordinatorDouble } from './support/coordinator-double';

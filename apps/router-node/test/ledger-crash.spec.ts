@@ -3,7 +3,7 @@
  * sent, or twice for one round.
  */
 import { roundCost, worstCaseRho } from '@secagg/protocol';
-import { eventually } from '@secagg/sandbox/wait';
+import { eventually } from '@secagg/test-support/wait';
 import { CoordinatorDouble } from './support/coordinator-double';
 import { TestFleet } from './support/fleet';
 import { NodeProcess } from './support/node-process';

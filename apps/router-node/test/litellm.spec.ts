@@ -2,7 +2,7 @@
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { gzipSync } from 'node:zlib';
-import { eventually } from '@secagg/sandbox/wait';
+import { eventually } from '@secagg/test-support/wait';
 import { oddities, payload, type PayloadBatch, payloadBatch, SECRET } from './support/litellm-payloads';
 import { ownSums } from './support/own-sums';
 import { useTestNode } from './support/running-node';

@@ -4,7 +4,7 @@
  */
 import { join } from 'node:path';
 import { ServiceProcess } from '@secagg/sandbox/processes';
-import { eventually } from '@secagg/sandbox/wait';
+import { eventually } from '@secagg/test-support/wait';
 import { TestFleet } from './support/fleet';
 
 /** Makes every thread print its heap size after garbage collection, which does not depend on the machine's speed. */

@@ -1,7 +1,7 @@
 /** Runs complete rounds with four real nodes. All are on the committee, and any one of them may be absent. */
 import { auditTranscript, type OpenedRound, publishedResult } from '@secagg/protocol';
 import { type RewardObservation, signalFromObservations, splitSignalKey } from '@secagg/schema';
-import { eventually } from '@secagg/sandbox/wait';
+import { eventually } from '@secagg/test-support/wait';
 import { catalogue, CoordinatorDouble } from './support/coordinator-double';
 import { TestFleet, type TestFleetOptions } from './support/fleet';
 import { NodeProcess } from './support/node-process';

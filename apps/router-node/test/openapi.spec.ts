@@ -1,7 +1,7 @@
 /** Tests that the node's responses conform to its OpenAPI document for arbitrary requests. */
 import { Conformance } from '@secagg/testbed/api/conformance';
 import { databaseContent } from '@secagg/testbed/api/database-content';
-import { eventually } from '@secagg/sandbox/wait';
+import { eventually } from '@secagg/test-support/wait';
 import { RouterNodeClient } from '@secagg/client';
 import { type RouterNode } from '../src/handle';
 import { startRouterNode } from '../src/service';

@@ -3,7 +3,7 @@
  * no observations if it is too late.
  */
 import { type RewardObservation } from '@secagg/schema';
-import { eventually } from '@secagg/sandbox/wait';
+import { eventually } from '@secagg/test-support/wait';
 import { CoordinatorDouble } from './support/coordinator-double';
 import { TestFleet } from './support/fleet';
 import { LocalNode } from './support/running-node';

@@ -9,7 +9,7 @@ import {
   signedMessage,
   transcriptMessage,
 } from '@secagg/schema';
-import { eventually } from '@secagg/sandbox/wait';
+import { eventually } from '@secagg/test-support/wait';
 import { request } from 'undici';
 import { CoordinatorDouble } from './support/coordinator-double';
 import { TestFleet, type TestFleetOptions } from './support/fleet';

@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { DEFAULT_BOUNDS } from '@secagg/gateway-formats/value-counts';
 import { createSignedLayout } from '@secagg/schema/internal';
-import { createPayload } from '@secagg/testbed/mock-gateway';
+import { createPayload } from '@secagg/test-support/mock-gateway';
 import { type ObservationSettings } from '../src/observations/messages';
 import { ORDINARY, SharingStore } from './support/sharing-store';
 

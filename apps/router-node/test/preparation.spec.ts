@@ -7,7 +7,7 @@ import { getPriority } from 'node:os';
 import { join } from 'node:path';
 import { type RouterNodeClient } from '@secagg/client';
 import { buildRegressionReport } from '@secagg/regressions';
-import { eventually } from '@secagg/sandbox/wait';
+import { eventually } from '@secagg/test-support/wait';
 import { build } from 'esbuild';
 import { ObservationService } from '../src/observations/observation-service';
 import { CoordinatorDouble } from './support/coordinator-double';
@@ -132,12 +132,12 @@ it('bundles no code that reads observations into the main thread', async () => {
     'observations/observation-service.ts',
     'observations/intake.ts',
     'observations/open-batch.ts',
-    'libs/gateway-formats/src/json/json-rows.ts',
-    'libs/gateway-formats/src/litellm.ts',
-    'libs/gateway-formats/src/otlp/decode-protobuf.ts',
-    'libs/gateway-formats/src/otlp/gen-ai.ts',
+    'libs/internal/gateway-formats/src/json/json-rows.ts',
+    'libs/internal/gateway-formats/src/litellm.ts',
+    'libs/internal/gateway-formats/src/otlp/decode-protobuf.ts',
+    'libs/internal/gateway-formats/src/otlp/gen-ai.ts',
     'observations/waiting-names.ts',
-    'libs/node-routing/src/worker.ts',
+    'libs/features/node-routing/src/worker.ts',
   ];
   const [main, worker] = await Promise.all([listInputs('main.ts'), listInputs('observations-worker.ts')]);
   expect(worker).toEqual(expect.arrayContaining(ofObservations));

@@ -19,7 +19,7 @@ import {
   signedMessage,
 } from '@secagg/schema';
 import { forwardRequest, TestProxy } from '@secagg/testbed/proxy';
-import { eventually } from '@secagg/sandbox/wait';
+import { eventually } from '@secagg/test-support/wait';
 import { request } from 'undici';
 import { CoordinatorDouble } from './support/coordinator-double';
 import { TestFleet } from './support/fleet';

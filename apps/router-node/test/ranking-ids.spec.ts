@@ -2,7 +2,7 @@
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
-import { eventually } from '@secagg/sandbox/wait';
+import { eventually } from '@secagg/test-support/wait';
 import { type Ranking, type RouterNode } from '../src/handle';
 import { startRouterNode } from '../src/service';
 import { TestFleet } from './support/fleet';

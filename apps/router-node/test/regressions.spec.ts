@@ -10,7 +10,7 @@ import { type Warning } from '@secagg/node-feature/warning';
 import { startRegressions } from '@secagg/node-regressions/main';
 import { openRegressions } from '@secagg/node-regressions/worker';
 import { buildRegressionReport, RETAINED_ROUNDS, summariseRound } from '@secagg/regressions';
-import { until } from '@secagg/sandbox/wait';
+import { until } from '@secagg/test-support/wait';
 import { DEFAULT_ROUND_PLAN, defaultFields } from '@secagg/schema';
 import { pino } from 'pino';
 import { observationMigrations } from '../src/store/observation-migrations';

@@ -3,7 +3,7 @@
  * independent audit.
  */
 import { auditTranscript, publishedResult } from '@secagg/protocol';
-import { eventually } from '@secagg/sandbox/wait';
+import { eventually } from '@secagg/test-support/wait';
 import { CoordinatorDouble } from './support/coordinator-double';
 import { TestFleet } from './support/fleet';
 import { LocalNode } from './support/running-node';

@@ -4,7 +4,7 @@
  */
 import { randomBytes } from 'node:crypto';
 import { type PriorsPack, type RequestRank, type RequestRankAnswer, type RouterNodeStatus } from '@secagg/client';
-import { eventually } from '@secagg/sandbox/wait';
+import { eventually } from '@secagg/test-support/wait';
 import { payload, SECRET } from './support/litellm-payloads';
 import { useTestNode } from './support/running-node';
 

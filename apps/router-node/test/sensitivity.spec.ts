@@ -4,7 +4,7 @@
  */
 import { auditTranscript } from '@secagg/protocol';
 import { defaultFields, type RoundConfig, transcriptMessage } from '@secagg/schema';
-import { eventually } from '@secagg/sandbox/wait';
+import { eventually } from '@secagg/test-support/wait';
 import * as fc from 'fast-check';
 import { request } from 'undici';
 import { CoordinatorDouble } from './support/coordinator-double';

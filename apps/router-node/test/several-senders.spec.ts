@@ -1,5 +1,5 @@
 /** Sends the signals of several workers to a node whose coordinator is unreachable. */
-import { freePort } from '@secagg/sandbox/ports';
+import { freePort } from '@secagg/test-support/ports';
 import { type RequestSignal } from '@secagg/schema';
 import { startRouterNode } from '../src/service';
 import { TestFleet } from './support/fleet';

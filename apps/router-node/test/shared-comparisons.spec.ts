@@ -1,10 +1,10 @@
 /** Shares comparisons from real node processes that have no private candidates. */
 import { writeFileSync } from 'node:fs';
 import { auditTranscript } from '@secagg/protocol';
-import { eventually } from '@secagg/sandbox/wait';
+import { eventually } from '@secagg/test-support/wait';
 import { accumulate, defaultFields, splitSignalKey, transcriptMessage } from '@secagg/schema';
 import { buildWatchKeys } from '@secagg/schema/internal';
-import { createPayload, MOCK_KEY, type MockGateway, startMockGateway } from '@secagg/testbed/mock-gateway';
+import { createPayload, MOCK_KEY, type MockGateway, startMockGateway } from '@secagg/test-support/mock-gateway';
 import { CoordinatorDouble } from './support/coordinator-double';
 import { TestFleet } from './support/fleet';
 import { checkConfig, NodeProcess } from './support/node-process';

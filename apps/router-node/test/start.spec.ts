@@ -1,7 +1,7 @@
 /** Tests that start-up and --check-config report every configuration error immediately and name the setting. */
 import { runConfigCheck, type HostFault, toStartupFault } from '@secagg/host';
-import { random } from '@secagg/sandbox/random';
-import { eventually } from '@secagg/sandbox/wait';
+import { random } from '@secagg/test-support/random';
+import { eventually } from '@secagg/test-support/wait';
 import { chmodSync, readdirSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { readConfig } from './support/read-config';

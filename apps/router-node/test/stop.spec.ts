@@ -5,7 +5,7 @@ import { readFileSync } from 'node:fs';
 import { open } from 'node:fs/promises';
 import { connect, type Socket } from 'node:net';
 import { join } from 'node:path';
-import { until } from '@secagg/sandbox/wait';
+import { until } from '@secagg/test-support/wait';
 import Libsql from 'libsql';
 import { TestFleet } from './support/fleet';
 import { NodeProcess } from './support/node-process';

@@ -1,7 +1,7 @@
 /** Runs a busy node and an idle node in the same rounds, and tests that their observable timing is the same. */
 import { randomInt } from 'node:crypto';
 import { type RewardObservation } from '@secagg/schema';
-import { eventually } from '@secagg/sandbox/wait';
+import { eventually } from '@secagg/test-support/wait';
 import { readConfig } from './support/read-config';
 import { preparationMs } from '../src/rounds/slot';
 import { CoordinatorDouble } from './support/coordinator-double';

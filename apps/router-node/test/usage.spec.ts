@@ -2,7 +2,7 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { usageReportSchema } from '@secagg/routing';
-import { eventually } from '@secagg/sandbox/wait';
+import { eventually } from '@secagg/test-support/wait';
 import { useTestNode } from './support/running-node';
 
 const node = useTestNode();

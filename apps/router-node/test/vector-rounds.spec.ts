@@ -1,6 +1,6 @@
 /** Tests which data a node sends if rounds overlap, or if the coordinator changes the type of its rounds. */
 import { type RoundPlan } from '@secagg/protocol';
-import { eventually } from '@secagg/sandbox/wait';
+import { eventually } from '@secagg/test-support/wait';
 import { type RouterNode } from '../src/handle';
 import { startRouterNode } from '../src/service';
 import { CoordinatorDouble } from './support/coordinator-double';

@@ -4,7 +4,7 @@
  * the projections by inverse variance. Charges do not depend on data, so the ledger behaves identically for both
  * neighbouring inputs.
  */
-import { unsafeSeededRandom } from '@secagg/sandbox/random';
+import { unsafeSeededRandom } from '@secagg/test-support/random';
 import {
   allocateRound,
   applyLedgerEvent,

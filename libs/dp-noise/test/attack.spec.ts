@@ -5,7 +5,7 @@
  * routers' noise, so its best test compares a threshold with the projection of the sum onto the target's contribution.
  * `attack-over-rounds.spec.ts` covers several rounds.
  */
-import { unsafeSeededRandom } from '@secagg/sandbox/random';
+import { unsafeSeededRandom } from '@secagg/test-support/random';
 import {
   addNoise,
   clipToL2Ball,

@@ -5,7 +5,7 @@
  * with fresh randomness would fail one of the 5 tests with probability 5e-6. The seed is fixed, so results are
  * repeatable.
  */
-import { unsafeSeededRandom } from '@secagg/sandbox/random';
+import { unsafeSeededRandom } from '@secagg/test-support/random';
 import { sampleDiscreteGaussian, type Variance } from '../src';
 import { chiSquareTail } from './support/statistics';
 

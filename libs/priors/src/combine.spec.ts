@@ -1,5 +1,5 @@
 import * as fc from 'fast-check';
-import { uniform } from '@secagg/sandbox/random';
+import { uniform } from '@secagg/test-support/random';
 import { HOUR_MS, KEY, NOW_MS, SimulatedFleet } from '../test/simulated-fleet';
 import {
   catalogueOf,

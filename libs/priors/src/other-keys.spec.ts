@@ -1,5 +1,5 @@
 import * as fc from 'fast-check';
-import { uniform } from '@secagg/sandbox/random';
+import { uniform } from '@secagg/test-support/random';
 import { denseOthers } from '../test/dense-reference';
 import { predictFromOtherPairs } from './catalogue';
 import { type KeySums } from './pooling-types';

@@ -1,4 +1,4 @@
-import { uniform } from '@secagg/sandbox/random';
+import { uniform } from '@secagg/test-support/random';
 import { drawnFrom, indexPriors, type Prior, rank, rankRequestSchema } from '.';
 
 const prior = (model: string, alpha: number, beta: number, exploration?: number): Prior => ({

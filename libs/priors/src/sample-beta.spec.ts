@@ -1,6 +1,6 @@
 import { sampleBeta } from './prior';
 import { betaCdf } from './special';
-import { uniform } from '@secagg/sandbox/random';
+import { uniform } from '@secagg/test-support/random';
 
 it.each([
   [1, 1],

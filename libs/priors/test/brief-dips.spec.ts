@@ -1,6 +1,6 @@
 /** Tests the priors that a router with no traffic of its own derives from rounds that contain an outage. */
 import { defaultFields, type RoundLayout } from '@secagg/schema';
-import { gaussianFrom, uniform } from '@secagg/sandbox/random';
+import { gaussianFrom, uniform } from '@secagg/test-support/random';
 import {
   catalogueOf,
   indexPriors,

@@ -3,7 +3,7 @@
  * the model's prior, requests are drawn from those values, and noise is added as in a round. Each posterior interval
  * must then contain the true value at its nominal rate, for any request count and noise level.
  */
-import { uniform } from '@secagg/sandbox/random';
+import { uniform } from '@secagg/test-support/random';
 import { addStatistics, betaCdf, gammaCdf, type OwnBucket, type Prior, priorOf, priorOptionsSchema } from '../src';
 import { FALSE_ALARM_DEVIATIONS, isPlausible, KEY, NOW_MS, type Truth, SimulatedFleet } from './simulated-fleet';
 

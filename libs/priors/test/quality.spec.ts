@@ -1,5 +1,5 @@
 import { DEFAULT_ROUND_PLAN, defaultFields } from '@secagg/schema';
-import { gaussianFrom, uniform } from '@secagg/sandbox/random';
+import { gaussianFrom, uniform } from '@secagg/test-support/random';
 import {
   betaCdf,
   type CataloguedRound,

@@ -1,5 +1,5 @@
 /** Calibration at production success rates, with the catalogue that a node passes to `priorOf`. */
-import { uniform } from '@secagg/sandbox/random';
+import { uniform } from '@secagg/test-support/random';
 import {
   betaCdf,
   catalogueOf,

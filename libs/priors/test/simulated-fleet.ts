@@ -1,6 +1,6 @@
 /** A simulated fleet with known true values, for the coverage tests. */
 import { defaultFields, type FieldName, type RoundLayout } from '@secagg/schema';
-import { gaussianFrom } from '@secagg/sandbox/random';
+import { gaussianFrom } from '@secagg/test-support/random';
 import { noOwnStatistics, type OwnStatistics, type RoundEvidence } from '../src';
 
 export const KEY = 'm:t';

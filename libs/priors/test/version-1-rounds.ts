@@ -1,6 +1,6 @@
 /** Seeded rounds that have everything on which the model versions differ: scores, rare failures and a brief dip. */
 import { defaultFields } from '@secagg/schema';
-import { gaussianFrom, uniform } from '@secagg/sandbox/random';
+import { gaussianFrom, uniform } from '@secagg/test-support/random';
 import { type CataloguedRound } from '../src';
 
 export const NOW_MS = 1_750_000_000_000;

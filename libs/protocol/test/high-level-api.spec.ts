@@ -1,6 +1,6 @@
 /** Tests the high-level API: the basic usage example, and the inputs that it rejects. */
 import { createClusterHash, type FederatedRewardSignal, SecaggError, transcriptMessage } from '@secagg/schema';
-import { unsafeSeededRandom } from '@secagg/sandbox/random';
+import { unsafeSeededRandom } from '@secagg/test-support/random';
 import {
   auditTranscript,
   createSecureAggregationKeys,

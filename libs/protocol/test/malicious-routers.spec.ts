@@ -5,7 +5,7 @@
  */
 import { epsilonToRho } from '@secagg/dp-noise';
 import { type Combination, defaultFields, type RandomBytes, type RoundConfig } from '@secagg/schema';
-import { uniform } from '@secagg/sandbox/random';
+import { uniform } from '@secagg/test-support/random';
 import {
   type AuditedRound,
   auditTranscript,

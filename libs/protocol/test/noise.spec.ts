@@ -6,7 +6,7 @@ import {
   type RewardObservation,
   signalFromObservations,
 } from '@secagg/schema';
-import { unsafeSeededRandom } from '@secagg/sandbox/random';
+import { unsafeSeededRandom } from '@secagg/test-support/random';
 import { publishedResult, LocalFleet } from '../src';
 import { now, Scenario } from './support/scenario';
 

@@ -1,6 +1,6 @@
 /** Tests the high-level API with the privacy unit `request` and default noise. */
 import { SignalAccumulator } from '@secagg/schema';
-import { unsafeSeededRandom } from '@secagg/sandbox/random';
+import { unsafeSeededRandom } from '@secagg/test-support/random';
 import {
   createSecureAggregationKeys,
   parseRouterKeys,

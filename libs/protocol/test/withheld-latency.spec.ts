@@ -1,5 +1,5 @@
 /** Checks the kinds of round in which `latency_samples` needs special treatment. */
-import { unsafeSeededRandom } from '@secagg/sandbox/random';
+import { unsafeSeededRandom } from '@secagg/test-support/random';
 import { defaultFields } from '@secagg/schema';
 import { countsLatencies, encodeAndReport, sumRequestSignal } from '@secagg/schema/internal';
 import {

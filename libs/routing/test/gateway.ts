@@ -1,7 +1,7 @@
 /** A simulated gateway with a seeded generator and its own clock. */
 import { createHmac } from 'node:crypto';
 import { indexPriors, noOwnStatistics, type Prior, priorOf, priorOptionsSchema } from '@secagg/priors';
-import { uniform } from '@secagg/sandbox/random';
+import { uniform } from '@secagg/test-support/random';
 import {
   type CallOutcome,
   type FailureCause,

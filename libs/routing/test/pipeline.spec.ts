@@ -1,5 +1,5 @@
 import { rank, rankRequestSchema } from '@secagg/priors';
-import { uniform } from '@secagg/sandbox/random';
+import { uniform } from '@secagg/test-support/random';
 import { Gateway } from './gateway';
 
 describe('a request without routing fields', () => {

@@ -1,7 +1,7 @@
 /** Seeded traffic that reaches every routing rule. */
 import { indexPriors, noOwnStatistics, type Prior, priorOf, priorOptionsSchema } from '@secagg/priors';
 import { computePublishedPriors } from '@secagg/priors/internal';
-import { uniform } from '@secagg/sandbox/random';
+import { uniform } from '@secagg/test-support/random';
 import { type RouteRequest, routeRequestSchema, type RoutingOptions, RoutingPipeline } from '../src';
 import { BillLedger } from '../src/internal';
 

@@ -1,6 +1,6 @@
 import { indexPriors, type Prior, priorOptionsSchema, type RoundEvidence, sampleNormal } from '@secagg/priors';
 import { computePublishedPriors, type PublishedPriors, tabulateTrial } from '@secagg/priors/internal';
-import { uniform } from '@secagg/sandbox/random';
+import { uniform } from '@secagg/test-support/random';
 import { accumulate, defaultFields, QUALITY_FIELD_OPTIONS } from '@secagg/schema';
 import { type RouteRequest, routeRequestSchema } from '../src';
 import { createPriors, Gateway } from './gateway';

@@ -5,7 +5,7 @@ import { getErrorMessage, shellQuote } from '@secagg/host';
 import { hex } from '@secagg/protocol';
 import { type Scripts } from '@secagg/sandbox/process-fleet';
 import { generateWorkload } from '@secagg/sandbox/quality/generated-workload';
-import { uniform } from '@secagg/sandbox/random';
+import { uniform } from '@secagg/test-support/random';
 import { createProgressPrinter, writeJson } from '@secagg/sandbox/report';
 import { type RewardObservation } from '@secagg/schema';
 import { OBSERVATION_COLUMNS, parseRow, readRows } from '@secagg/sandbox/rows-file';

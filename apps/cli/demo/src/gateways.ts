@@ -6,7 +6,7 @@
 import { callLitellm, deployment, HOOK_CALLBACK, type Litellm } from '@secagg/sandbox/litellm';
 import { type ProviderCall, startProvider } from '@secagg/sandbox/provider';
 import { getMean } from '@secagg/sandbox/statistics';
-import { eventually, forEachConcurrently } from '@secagg/sandbox/wait';
+import { eventually, forEachConcurrently } from '@secagg/test-support/wait';
 import { type ToolContext } from './demo';
 import { DemoFleet } from './demo-fleet';
 import { parseOptions } from './options';

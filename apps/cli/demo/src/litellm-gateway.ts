@@ -3,7 +3,7 @@ import { type RouterNodeClient } from '@secagg/client';
 import { deployment, HOOK_CALLBACK, type Litellm } from '@secagg/sandbox/litellm';
 import { type Scripts } from '@secagg/sandbox/process-fleet';
 import { type Behaviour, type Provider, startProvider } from '@secagg/sandbox/provider';
-import { eventually } from '@secagg/sandbox/wait';
+import { eventually } from '@secagg/test-support/wait';
 import { DemoFleet } from './demo-fleet';
 import { parseOptions } from './options';
 import { makePlan } from './plan';

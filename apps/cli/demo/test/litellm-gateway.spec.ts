@@ -1,7 +1,7 @@
 /** Tests the hook end to end: a real node behind a real LiteLLM proxy with two workers. */
 import { resolve } from 'node:path';
 import { callLitellm, type Litellm, litellmProgram } from '@secagg/sandbox/litellm';
-import { eventually } from '@secagg/sandbox/wait';
+import { eventually } from '@secagg/test-support/wait';
 import { GATEWAY_HEADERS, LitellmGateway } from '../src/litellm-gateway';
 import { formatIncident, MAX_LOST_CALLS, simulateIncident } from '../src/litellm-incident';
 

@@ -6,7 +6,7 @@ import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'no
 import { createServer, type Server, type ServerResponse } from 'node:http';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { listen, getPort } from '@secagg/sandbox/ports';
+import { listen, getPort } from '@secagg/test-support/ports';
 import { DEFAULT_TASKS } from '@secagg/schema';
 import { json, secagg } from '../../test/support/secagg';
 

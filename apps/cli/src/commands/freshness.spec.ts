@@ -8,8 +8,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { freshnessOf, takeFreshness, type VerifiedFreshness, verifyFleet, verifyFreshness } from '@secagg/protocol';
 import { freshnessProofMessage, signedMessage } from '@secagg/schema';
-import { listen } from '@secagg/sandbox/ports';
-import { eventually } from '@secagg/sandbox/wait';
+import { listen } from '@secagg/test-support/ports';
+import { eventually } from '@secagg/test-support/wait';
 import { json, secagg } from '../../test/support/secagg';
 import { runCli } from '../program';
 

@@ -2,7 +2,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { createServer, type Server } from 'node:http';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { listen } from '@secagg/sandbox/ports';
+import { listen } from '@secagg/test-support/ports';
 import { json, secagg } from '../../test/support/secagg';
 
 /** A node's responses, without aliases and with the aliases from the request. */

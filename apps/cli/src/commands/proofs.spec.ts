@@ -16,7 +16,7 @@ import {
   signDocument,
 } from '@secagg/protocol';
 import { decisionProofMessage, defaultFields, receiptMessage, type Signed } from '@secagg/schema';
-import { listen } from '@secagg/sandbox/ports';
+import { listen } from '@secagg/test-support/ports';
 import { runCli } from '../program';
 
 const now = Date.UTC(2026, 0, 1);

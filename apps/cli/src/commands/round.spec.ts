@@ -9,7 +9,7 @@ import {
   roundStatusMessage,
   signedMessage,
 } from '@secagg/schema';
-import { listen, getPort } from '@secagg/sandbox/ports';
+import { listen, getPort } from '@secagg/test-support/ports';
 import { json, secagg } from '../../test/support/secagg';
 
 describe('round start', () => {

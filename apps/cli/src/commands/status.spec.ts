@@ -1,5 +1,5 @@
 import { createServer } from 'node:http';
-import { listen } from '@secagg/sandbox/ports';
+import { listen } from '@secagg/test-support/ports';
 import { runCli } from '../program';
 
 it("strips terminal control characters from a cohort's error", async () => {

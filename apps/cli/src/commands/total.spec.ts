@@ -15,7 +15,7 @@ import {
   type PartyId,
   signedMessage,
 } from '@secagg/schema';
-import { listen } from '@secagg/sandbox/ports';
+import { listen } from '@secagg/test-support/ports';
 import { runCli } from '../program';
 
 const now = Date.UTC(2026, 0, 1);

@@ -1,7 +1,7 @@
 import { Readable } from 'node:stream';
 import { gzipSync } from 'node:zlib';
 import { InvalidValueError } from '@secagg/host';
-import { createPayload } from '@secagg/testbed/mock-gateway';
+import { createPayload } from '@secagg/test-support/mock-gateway';
 import fc from 'fast-check';
 import { parsePrompts } from './prompt-file';
 import { MAX_ROW_LENGTH } from './prompt-row';

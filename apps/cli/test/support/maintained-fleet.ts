@@ -3,7 +3,7 @@ import { cpSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type FleetView, verifyFleet } from '@secagg/protocol';
-import { freePort } from '@secagg/sandbox/ports';
+import { freePort } from '@secagg/test-support/ports';
 import { FleetDirectory } from '../../src/fleet-directory';
 import { withCoordinator } from '../../src/services';
 import { EmbeddedServices } from './embedded-services';

@@ -6,7 +6,7 @@ import { type IngestAnswer, RouterNodeClient } from '@secagg/client';
 import { bundled } from '@secagg/testbed/bundles';
 import { Launcher } from '@secagg/sandbox/launcher';
 import { type ServiceProcess } from '@secagg/sandbox/processes';
-import { eventually } from '@secagg/sandbox/wait';
+import { eventually } from '@secagg/test-support/wait';
 import { secagg } from './secagg';
 
 const home = process.cwd();

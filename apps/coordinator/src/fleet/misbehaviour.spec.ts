@@ -1,6 +1,6 @@
 import { buildContribution, LocalFleet, verifyEvidence } from '@secagg/protocol';
 import { defaultFields, SecaggError } from '@secagg/schema';
-import { random } from '@secagg/sandbox/random';
+import { random } from '@secagg/test-support/random';
 import { pino } from 'pino';
 import { memoryJournal } from '../../test/support/memory-journal';
 import { type RuntimeState } from '../runtime-state';

@@ -3,7 +3,7 @@ import { randomBytes } from 'node:crypto';
 import { Changes } from '@secagg/http';
 import { LocalFleet } from '@secagg/protocol';
 import { type Bytes, defaultFields, type PartyId } from '@secagg/schema';
-import { until } from '@secagg/sandbox/wait';
+import { until } from '@secagg/test-support/wait';
 import { memoryJournal } from '../../test/support/memory-journal';
 import { type RuntimeState } from '../runtime-state';
 import { type StoredContribution } from '../store/journal-log';

@@ -1,6 +1,6 @@
 import { LocalFleet, runCommittee } from '@secagg/protocol';
 import { type Bytes, defaultFields } from '@secagg/schema';
-import { random } from '@secagg/sandbox/random';
+import { random } from '@secagg/test-support/random';
 import { type RuntimeState } from '../runtime-state';
 import { type FinishedRound } from '../store/round-store';
 import { RoundFinisher } from './round-driver';

@@ -29,8 +29,8 @@ import {
   SecaggError,
   type WorkItem,
 } from '@secagg/schema';
-import { random } from '@secagg/sandbox/random';
-import { until } from '@secagg/sandbox/wait';
+import { random } from '@secagg/test-support/random';
+import { until } from '@secagg/test-support/wait';
 import { CoordinatorFleet } from '../support/fleet';
 import { HttpMember, HttpRouter, operatorRequest, buildVector } from '../support/parties';
 import { CoordinatorProcess } from '../support/process';

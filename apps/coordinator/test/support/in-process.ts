@@ -2,7 +2,7 @@
 import { utimesSync } from 'node:fs';
 import { CoordinatorClient } from '@secagg/client';
 import { type HostOptions } from '@secagg/host';
-import { until } from '@secagg/sandbox/wait';
+import { until } from '@secagg/test-support/wait';
 import { pino } from 'pino';
 import { type Service, startCoordinator } from '../../src/service';
 import { type CoordinatorFleet } from './fleet';

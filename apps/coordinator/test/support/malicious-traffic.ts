@@ -3,7 +3,7 @@
  * only on the supplied random numbers.
  */
 import { encodeSignal, type RandomBytes, type RewardSignal, type RoundLayout } from '@secagg/schema';
-import { gaussianFrom, type Uniform } from '@secagg/sandbox/random';
+import { gaussianFrom, type Uniform } from '@secagg/test-support/random';
 
 export type Signals = Record<string, RewardSignal>;
 

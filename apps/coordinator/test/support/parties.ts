@@ -54,7 +54,7 @@ import {
   type Signed,
   type WorkItem,
 } from '@secagg/schema';
-import { random } from '@secagg/sandbox/random';
+import { random } from '@secagg/test-support/random';
 import { type CoordinatorFleet } from './fleet';
 
 export const operatorRequest = (

@@ -209,7 +209,7 @@ function formatRange(min: number | undefined, max: number | undefined, unit: str
   return lower === undefined || lower === 0 ? '' : `at least ${lower}${unit}`;
 }
 
-/** The types below cover the parts of the OpenAPI document that this page shows. See libs/http/src/openapi.ts. */
+/** The types below cover the parts of the OpenAPI document that this page shows. See libs/internal/http/src/openapi.ts. */
 
 type Schema = z.core.JSONSchema.JSONSchema;
 

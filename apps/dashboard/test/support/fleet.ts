@@ -7,7 +7,7 @@ import { rhoToBudgetUnits } from '@secagg/dp-noise';
 import { clusterTerms, type Identity } from '@secagg/protocol';
 import { type RewardObservation, signedMessage } from '@secagg/schema';
 import { DAY_MS, TrialFleetDirectory } from '@secagg/sandbox/fleet';
-import { eventually } from '@secagg/sandbox/wait';
+import { eventually } from '@secagg/test-support/wait';
 import { Launcher } from '@secagg/sandbox/launcher';
 
 const apps = resolve(__dirname, '../../../../dist/apps');

@@ -2,7 +2,7 @@
 import { type PublishedSignal } from '@secagg/client';
 import { serveSignal } from '@secagg/client/internal';
 import { buildRegressionReport, summariseRound } from '@secagg/regressions';
-import { unsafeSeededRandom } from '@secagg/sandbox/random';
+import { unsafeSeededRandom } from '@secagg/test-support/random';
 import {
   createLayout,
   createSignedRoundLayout,

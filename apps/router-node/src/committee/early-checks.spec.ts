@@ -3,7 +3,7 @@ import { randomBytes } from 'node:crypto';
 import { setTimeout as pause } from 'node:timers/promises';
 import { LocalFleet, roundOf } from '@secagg/protocol';
 import { defaultFields, type MemberIndex, type MemberViews, memberViewsMessage } from '@secagg/schema';
-import { eventually } from '@secagg/sandbox/wait';
+import { eventually } from '@secagg/test-support/wait';
 import { type Member } from './member';
 import { EarlyChecks } from './opened-rounds';
 

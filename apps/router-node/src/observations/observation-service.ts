@@ -8,7 +8,8 @@ import { type Aliases, createAliases, isEmpty } from '@secagg/gateway-formats/al
 import { createNames } from '@secagg/gateway-formats/names';
 import { createStoreKey, Jobs, systemRandom, type Urgency } from '@secagg/host';
 import { type WorkerFeature, type WorkerHost } from '@secagg/node-feature/worker';
-import { describeRound, toDrawRules } from '@secagg/pair-draw';
+import { toDrawRules } from '@secagg/node-feature/pair-draw/draw';
+import { describeRound } from '@secagg/node-feature/pair-draw/ledger';
 import { type PriorOptions } from '@secagg/priors';
 import { computePublishedPriorsInSteps, type PublishedPriors } from '@secagg/priors/internal';
 import { deriveEpoch, prepareContribution, readAnnouncement, roundKey } from '@secagg/protocol';

@@ -1,6 +1,6 @@
 import { verifiedRequestNorm } from '@secagg/crypto';
 import { defaultFields, encodeObservation, requestNorm, type RewardObservation } from '@secagg/schema';
-import { uniform } from '@secagg/sandbox/random';
+import { uniform } from '@secagg/test-support/random';
 import { ScoreLimit } from './score-limit';
 
 const fields = defaultFields({ unitsPerRequest: 128, quality: true, weights: { quality: 4, quality_samples: 2 } });

@@ -2,7 +2,7 @@
 import { join } from 'node:path';
 import { aliasedKey, type Aliases, type AliasRules, createAliases } from '@secagg/gateway-formats/aliases';
 import { Database } from '@secagg/journal/sqlite';
-import { type DrawRules } from '@secagg/pair-draw';
+import { type DrawRules } from '@secagg/node-feature/pair-draw/draw';
 import { splitSignalKey } from '@secagg/schema';
 import { isWatchKey } from '@secagg/schema/internal';
 import { HOUR_MS } from '../retention-limits';

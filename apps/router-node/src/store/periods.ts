@@ -1,6 +1,6 @@
 /** Stores the boundaries of periods, and counts the requests that expire (docs/design/protocol.md, "Periods"). */
 import { type Database } from '@secagg/journal/sqlite';
-import { type RoundFacts } from '@secagg/pair-draw';
+import { type RoundFacts } from '@secagg/node-feature/pair-draw/ledger';
 import { checkMark } from '@secagg/protocol/internal';
 import { type RoundConfig } from '@secagg/schema';
 import { type SignedLayout } from '@secagg/schema/internal';

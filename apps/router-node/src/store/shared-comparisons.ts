@@ -6,7 +6,8 @@ import { type ObservationRow, type Row } from '@secagg/gateway-formats/rows';
 import { type Database } from '@secagg/journal/sqlite';
 import { type RowSeal } from '@secagg/node-feature/sealed-rows';
 import { type AdmittedDraw, type PairDraws, type RawReport } from '@secagg/node-feature/worker';
-import * as draws from '@secagg/pair-draw';
+import { type Draw, drawPair, type DrawRules } from '@secagg/node-feature/pair-draw/draw';
+import * as draws from '@secagg/node-feature/pair-draw/ledger';
 import { splitSignalKey } from '@secagg/schema';
 import { drawUniform } from '../secret-random';
 import { type ObservationTable } from './observations';
@@ -21,7 +22,7 @@ const CALLER_HASH_LENGTH = 2;
 
 export class SharedComparisons implements PairDraws {
   /** The eligible reports in progress, with the draw of those that the coin selected. */
-  private readonly eligible = new WeakMap<Row, draws.Draw | undefined>();
+  private readonly eligible = new WeakMap<Row, Draw | undefined>();
   private readonly admitted = new WeakMap<Row, AdmittedDraw>();
 
   /** @param rules undefined unless the owner has opted in */
@@ -29,7 +30,7 @@ export class SharedComparisons implements PairDraws {
     private readonly database: Database,
     private readonly sealed: RowSeal,
     private readonly tables: { observations: ObservationTable; requests: ReportedRequests; routed: RoutedRequests },
-    private readonly rules: draws.DrawRules | undefined,
+    private readonly rules: DrawRules | undefined,
     private readonly now: () => number = Date.now,
   ) {}
 
@@ -37,7 +38,7 @@ export class SharedComparisons implements PairDraws {
   read({ source, value, row }: RawReport): void {
     if (!this.rules || source !== 'litellm' || row.kind !== 'observation') return;
     if (!row.ids || row.observation.ranking_id !== undefined) return;
-    const draw = draws.drawPair(value, this.rules, drawUniform);
+    const draw = drawPair(value, this.rules, drawUniform);
     if (draw !== 'ineligible') this.eligible.set(row, draw === 'not_drawn' ? undefined : draw);
   }
 

@@ -16,8 +16,8 @@ import {
   type RoundConfig,
   type Signed,
 } from '@secagg/schema';
-import { random } from '@secagg/sandbox/random';
-import { eventually } from '@secagg/sandbox/wait';
+import { random } from '@secagg/test-support/random';
+import { eventually } from '@secagg/test-support/wait';
 import { type Attack, expectLayers } from './support/attack';
 import { AttackHarness, HONEST, RejectedError, VICTIM } from './support/attack-harness';
 import { reheaded } from './support/forge';

@@ -18,7 +18,7 @@ import {
   voteBodyMessage,
 } from '@secagg/schema';
 import { deriveRound, signDocument, takeFreshness, type VerifiedRound } from '@secagg/protocol';
-import { pollUntil, eventually } from '@secagg/sandbox/wait';
+import { pollUntil, eventually } from '@secagg/test-support/wait';
 import { type Attack, expectLayers, quietly } from './support/attack';
 import {
   ACCOMPLICE,

@@ -17,8 +17,8 @@ import {
   seatMessage,
   signedMessage,
 } from '@secagg/schema';
-import { random } from '@secagg/sandbox/random';
-import { eventually } from '@secagg/sandbox/wait';
+import { random } from '@secagg/test-support/random';
+import { eventually } from '@secagg/test-support/wait';
 import { type Attack, expectLayers } from './support/attack';
 import { keystreamSum, openSum } from './support/open-sum';
 import { ACCOMPLICE, HONEST, requireSent, AttackHarness, VICTIM } from './support/attack-harness';

@@ -1,7 +1,7 @@
 /** Tests that a coordinator cannot learn how busy a node is from the timing of its polls or contributions. */
 import './support/without-checks';
 import { type RewardObservation, type RoundConfig } from '@secagg/schema';
-import { eventually } from '@secagg/sandbox/wait';
+import { eventually } from '@secagg/test-support/wait';
 import { RejectedError, AttackHarness, HONEST, VICTIM } from './support/attack-harness';
 import { Stopwatch } from '../support/stopwatch';
 import { areDistinguishable } from '../support/rank-test';

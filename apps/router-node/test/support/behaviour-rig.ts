@@ -4,9 +4,9 @@
  */
 import { createServer } from 'node:http';
 import { text } from 'node:stream/consumers';
-import { listen } from '@secagg/sandbox/ports';
+import { listen } from '@secagg/test-support/ports';
 import { type Provider, startProvider } from '@secagg/sandbox/provider';
-import { eventually } from '@secagg/sandbox/wait';
+import { eventually } from '@secagg/test-support/wait';
 import { type BehaviourRow, type Outcome } from './behaviour-table';
 import { TestFleet } from './fleet';
 import { LocalNode } from './running-node';

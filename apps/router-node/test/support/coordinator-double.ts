@@ -31,8 +31,8 @@ import {
   voteMessage,
   workMessage,
 } from '@secagg/schema';
-import { getPort } from '@secagg/sandbox/ports';
-import { pollUntil } from '@secagg/sandbox/wait';
+import { getPort } from '@secagg/test-support/ports';
+import { pollUntil } from '@secagg/test-support/wait';
 import { type TestFleet } from './fleet';
 
 export const catalogue = ['m1:t1', 'm1:t2', 'm2:t1'];

@@ -3,7 +3,7 @@ import { createServer, type IncomingMessage, request as forward, type Server } f
 import { connect } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { getPort } from '@secagg/sandbox/ports';
+import { getPort } from '@secagg/test-support/ports';
 import { type Dispatcher } from 'undici';
 import { parseServiceUrl } from './service-url';
 import { createDispatcher, Transport } from './transport';

@@ -5,7 +5,7 @@ import { createServer as createTlsServer } from 'node:https';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { SecaggError } from '@secagg/schema';
-import { listen, getPort } from '@secagg/sandbox/ports';
+import { listen, getPort } from '@secagg/test-support/ports';
 import { type Request, Transport, type TransportOptions } from './transport';
 
 type Handler = (request: IncomingMessage, response: ServerResponse, count: number) => void;

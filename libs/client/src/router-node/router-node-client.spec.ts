@@ -1,5 +1,5 @@
 import { createServer } from 'node:http';
-import { listen } from '@secagg/sandbox/ports';
+import { listen } from '@secagg/test-support/ports';
 import { RouterNodeClient } from './router-node-client';
 
 it('stops waiting for a vector result when the client closes', async () => {

@@ -1,4 +1,4 @@
-import { unsafeSeededRandom } from '@secagg/sandbox/random';
+import { unsafeSeededRandom } from '@secagg/test-support/random';
 import { sampleDiscreteGaussian } from '../samplers/discrete-gaussian';
 import { addNoise } from './plan-noise';
 

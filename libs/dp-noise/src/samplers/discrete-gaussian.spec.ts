@@ -1,5 +1,5 @@
 import fc from 'fast-check';
-import { unsafeSeededRandom } from '@secagg/sandbox/random';
+import { unsafeSeededRandom } from '@secagg/test-support/random';
 import { DiscreteGaussianSampler, RandomWords, sampleDiscreteGaussian, type Variance } from './discrete-gaussian';
 
 /**

@@ -2,7 +2,7 @@
  * A router's traffic by model–task pair. This file simulates honest traffic and the ways in which malicious routers
  * misreport it.
  */
-import { gaussianFrom, uniform } from '@secagg/sandbox/random';
+import { gaussianFrom, uniform } from '@secagg/test-support/random';
 import { encodeSignal, type RewardSignal, type RoundLayout } from '@secagg/schema';
 
 export type Signals = Record<string, RewardSignal>;

@@ -1,4 +1,4 @@
-import { gaussianFrom, uniform } from '@secagg/sandbox/random';
+import { gaussianFrom, uniform } from '@secagg/test-support/random';
 import { type RewardObservation } from '../signal/observation';
 import { signalFromObservations } from '../signal/aggregate';
 import { accumulate, requestNorm } from './encode';

@@ -4,11 +4,11 @@ import { rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { callLitellm, deployment, type Litellm, startLitellm } from '@secagg/sandbox/litellm';
-import { freePort } from '@secagg/sandbox/ports';
+import { freePort } from '@secagg/test-support/ports';
 import { startProvider } from '@secagg/sandbox/provider';
-import { eventually } from '@secagg/sandbox/wait';
+import { eventually } from '@secagg/test-support/wait';
 import { readGuideBlocks, readGuideCommands } from '@secagg/testbed/guide';
-import { createQuestion, MOCK_KEY, MOCK_MODELS, startMockGateway } from '@secagg/testbed/mock-gateway';
+import { createQuestion, MOCK_KEY, MOCK_MODELS, startMockGateway } from '@secagg/test-support/mock-gateway';
 import { parse } from 'yaml';
 import { environment } from './installed-package';
 

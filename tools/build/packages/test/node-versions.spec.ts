@@ -10,7 +10,7 @@ import { run, SMALL_DEMO } from './installed-package';
 import { usePackedProject } from './packed-project';
 
 const HTTP_SPECS = [
-  'libs/http/src/',
+  'libs/internal/http/src/',
   'libs/client/src/http/',
   'apps/coordinator/test/reads.spec.ts',
   'apps/router-node/test/api.spec.ts',

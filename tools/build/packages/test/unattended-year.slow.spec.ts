@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type PublishedResult } from '@secagg/protocol';
 import { DAY_MS } from '@secagg/sandbox/fleet';
-import { pollUntil } from '@secagg/sandbox/wait';
+import { pollUntil } from '@secagg/test-support/wait';
 import { createProject, packWorkspace } from './installed-package';
 import { UnattendedFleet } from './unattended-fleet';
 

@@ -1,6 +1,6 @@
 /** Sums the routers' requests with the real protocol. */
 import { accumulate } from '@secagg/schema';
-import { getDefaultFields, type RunRound } from '@secagg/sandbox/quality/drawn-rounds';
+import { getDefaultFields, type RunRound } from './quality/drawn-rounds';
 import { CheckedFleet, DELTA_INVERSE } from './checked-fleet';
 
 export interface CheckedRoundsOptions {

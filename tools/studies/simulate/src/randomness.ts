@@ -1,6 +1,6 @@
 /** Supplies the simulator's randomness, and replays it to reconstruct a router's noise when checking a sum. */
 import { type RandomBytes } from '@secagg/schema';
-import { random, unsafeSeededRandom } from '@secagg/sandbox/random';
+import { random, unsafeSeededRandom } from '@secagg/test-support/random';
 
 /**
  * UNSAFE: a random source that can record its output. A router erases its noise after use, so sampling the noise again

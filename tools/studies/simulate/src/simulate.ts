@@ -6,7 +6,7 @@ import { type LocalFleet, publishedResult, type PublishedResult, verifyEvidence 
 import { getMean } from '@secagg/sandbox/statistics';
 import { type ClusterPolicy, layoutDimension, type RoundConfig } from '@secagg/schema';
 import { median } from '@secagg/testbed/measure';
-import { hashSeed, uniform } from '@secagg/sandbox/random';
+import { hashSeed, uniform } from '@secagg/test-support/random';
 import { catalogueFor } from './catalogue';
 import { CheckedFleet, DELTA_INVERSE, type Plan } from './checked-fleet';
 import { sendInvalid } from './invalid-inputs';

@@ -1,6 +1,6 @@
 /** Generates synthetic traffic for the simulated routers. */
 import { accumulate, type RewardObservation, type RoundConfig, splitSignalKey } from '@secagg/schema';
-import { shuffle } from '@secagg/sandbox/random';
+import { shuffle } from '@secagg/test-support/random';
 
 /** Builds one router's vector from `requests` requests to random model–task pairs in the catalogue. */
 export function trafficVector(layout: RoundConfig['layout'], requests: number, next: () => number): Float64Array {

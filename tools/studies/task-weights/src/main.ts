@@ -1,7 +1,7 @@
 /** Trains or evaluates the task classifier in libs/tasks. Run it with `npm run task-weights -- DIRECTORY`. */
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { uniform } from '@secagg/sandbox/random';
+import { uniform } from '@secagg/test-support/random';
 import { Command } from 'commander';
 import { evaluate } from './evaluate';
 import { generatePastedPrompts } from './pasted-prompts';

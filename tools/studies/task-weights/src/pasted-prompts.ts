@@ -4,7 +4,7 @@
  * from other training prompts.
  */
 import { type Task } from '@secagg/tasks';
-import { type Uniform } from '@secagg/sandbox/random';
+import { type Uniform } from '@secagg/test-support/random';
 import { type LabelledPrompt } from './train';
 
 const KINDS = [

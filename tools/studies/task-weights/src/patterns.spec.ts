@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { uniform } from '@secagg/sandbox/random';
+import { uniform } from '@secagg/test-support/random';
 import { expandPattern, generateEverydayPrompts } from './patterns';
 
 it('expands alternatives and nested word lists', () => {

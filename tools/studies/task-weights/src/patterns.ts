@@ -5,7 +5,7 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { LABELS } from '@secagg/tasks';
-import { type Uniform } from '@secagg/sandbox/random';
+import { type Uniform } from '@secagg/test-support/random';
 import { type LabelledPrompt } from './train';
 
 const PROMPTS_PER_PATTERN = 80;

@@ -1,6 +1,6 @@
 /** Trains a multinomial logistic regression model with AdaGrad, and quantizes it for storage. */
 import { FEATURE_BITS, featuresOf, type StoredWeights, type Label, LABELS } from '@secagg/tasks';
-import { shuffle } from '@secagg/sandbox/random';
+import { shuffle } from '@secagg/test-support/random';
 
 export interface LabelledPrompt {
   readonly text: string;

@@ -2,7 +2,7 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { UnsafeDraw } from '@secagg/sandbox/random';
+import { UnsafeDraw } from '@secagg/test-support/random';
 import { createProgressPrinter } from '@secagg/sandbox/report';
 import { type FleetKind } from '@secagg/testbed/crashes/terms';
 import { matrixOrders, randomOrders } from './kills/order';

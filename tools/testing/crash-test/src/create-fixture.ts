@@ -4,7 +4,7 @@ import { writeCoordinatorConfig, writeNodeConfig } from '@secagg/testbed/crashes
 import { type CrashFleet } from '@secagg/testbed/crashes/crash-fleet';
 import { createEmptyFixture, type Fixture } from '@secagg/testbed/crashes/fixture';
 import { forwardRequest, TestProxy } from '@secagg/testbed/proxy';
-import { type UnsafeDraw } from '@secagg/sandbox/random';
+import { type UnsafeDraw } from '@secagg/test-support/random';
 import { Launcher } from '@secagg/sandbox/launcher';
 import { type Ending, type ServiceProcess } from '@secagg/sandbox/processes';
 import { type Role } from './points';

@@ -1,6 +1,6 @@
 /** Runs a short crash test, and checks that it detects services that were patched to break durability. */
 import { bundled } from '@secagg/testbed/bundles';
-import { UnsafeDraw } from '@secagg/sandbox/random';
+import { UnsafeDraw } from '@secagg/test-support/random';
 import { cpSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';

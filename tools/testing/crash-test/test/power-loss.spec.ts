@@ -9,7 +9,7 @@ import { join, resolve } from 'node:path';
 import { headerHash } from '@secagg/protocol';
 import { contributionMessage, decodeCanonical, receiptMessage, signedMessage } from '@secagg/schema';
 import { bundled } from '@secagg/testbed/bundles';
-import { UnsafeDraw } from '@secagg/sandbox/random';
+import { UnsafeDraw } from '@secagg/test-support/random';
 import Database from 'libsql';
 import { crashTest } from '../src/crash-test';
 import { CrashFleet } from '@secagg/testbed/crashes/crash-fleet';

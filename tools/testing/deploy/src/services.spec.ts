@@ -7,8 +7,8 @@ import { connect } from 'node:http2';
 import { connect as open } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { freePort, listen } from '@secagg/sandbox/ports';
-import { until } from '@secagg/sandbox/wait';
+import { freePort, listen } from '@secagg/test-support/ports';
+import { until } from '@secagg/test-support/wait';
 import { findExecutable, run, readDeployText } from './files';
 
 const systemd = findExecutable('systemd-analyze');

@@ -9,7 +9,7 @@ import { epsilonToRho, rhoToBudgetUnits } from '@secagg/dp-noise';
 import { clusterTerms } from '@secagg/protocol';
 import { createClusterHash } from '@secagg/schema';
 import { TrialFleetDirectory } from '@secagg/sandbox/fleet';
-import { freePort } from '@secagg/sandbox/ports';
+import { freePort } from '@secagg/test-support/ports';
 import { ServiceProcess } from '@secagg/sandbox/processes';
 import { helm, releasedValues, renderChart } from '../src/chart';
 import { run, readDeployText, readSystemdNodeConfig, workspace } from '../src/files';

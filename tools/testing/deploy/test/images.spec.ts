@@ -1,7 +1,7 @@
 /** Builds every image in deploy/docker/Dockerfile, and runs the fleet in deploy/compose until it publishes a round. */
 import { createClusterHash } from '@secagg/schema';
 import { type ServiceProcess } from '@secagg/sandbox/processes';
-import { eventually } from '@secagg/sandbox/wait';
+import { eventually } from '@secagg/test-support/wait';
 import { findExecutable } from '../src/files';
 import { getImageEnvironment } from '../src/image-environment';
 import { createBaseImage } from './support/base-image';

@@ -4,7 +4,7 @@
 import { cpSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { eventually } from '@secagg/sandbox/wait';
+import { eventually } from '@secagg/test-support/wait';
 import { CLI_FUNCTION, readCodeBlock, workspace } from '../src/files';
 import { canStartKubernetes, Kubernetes } from './support/kubernetes';
 

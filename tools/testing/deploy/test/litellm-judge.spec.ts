@@ -1,7 +1,7 @@
 /** Tests ROUTER_NODE_JUDGE in a real LiteLLM proxy. The judge is a mock, so these tests do not measure accuracy. */
 import { randomUUID } from 'node:crypto';
 import { deployment, HOOK_CALLBACK } from '@secagg/sandbox/litellm';
-import { eventually } from '@secagg/sandbox/wait';
+import { eventually } from '@secagg/test-support/wait';
 import { describeWithAccounts, loadAccounts } from './support/litellm-accounts';
 import { LitellmRig, MASTER_KEY, promptFor, type Route, ROUTES } from './support/litellm-rig';
 

@@ -4,7 +4,7 @@ import { randomUUID } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { promisify } from 'node:util';
-import { eventually } from '@secagg/sandbox/wait';
+import { eventually } from '@secagg/test-support/wait';
 import { CANDIDATES, configure } from './support/litellm-models';
 import { describeWithLitellm, LitellmRig, MASTER_KEY, promptFor, type Route, ROUTES } from './support/litellm-rig';
 

@@ -5,7 +5,7 @@ import { spawn } from 'node:child_process';
 import { cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { freePort } from '@secagg/sandbox/ports';
+import { freePort } from '@secagg/test-support/ports';
 import { createClusterHash } from '@secagg/schema';
 import { findExecutable, workspace } from '../src/files';
 

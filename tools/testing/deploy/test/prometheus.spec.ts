@@ -9,8 +9,8 @@ import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { RouterNodeClient } from '@secagg/client';
 import { operatorRequestMessage, type PartyId, signedMessage } from '@secagg/schema';
-import { freePort } from '@secagg/sandbox/ports';
-import { eventually } from '@secagg/sandbox/wait';
+import { freePort } from '@secagg/test-support/ports';
+import { eventually } from '@secagg/test-support/wait';
 import { findExecutable, readDeployText, workspace } from '../src/files';
 import { Prometheus } from './support/prometheus';
 

@@ -56,7 +56,7 @@ import {
   voteBodyMessage,
   voteMessage,
 } from '@secagg/schema';
-import { unsafeSeededRandom } from '@secagg/sandbox/random';
+import { unsafeSeededRandom } from '@secagg/test-support/random';
 import { Recorder, recordFleet, recordTotal } from './fleet-messages';
 import { decodeCached, isMessage } from './mutate/message';
 import { listPlaces } from './mutate/values';

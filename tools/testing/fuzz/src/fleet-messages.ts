@@ -38,7 +38,7 @@ import {
   signedMessage,
   totalMessage,
 } from '@secagg/schema';
-import { unsafeSeededRandom } from '@secagg/sandbox/random';
+import { unsafeSeededRandom } from '@secagg/test-support/random';
 
 /** Collects encoded messages by type. */
 export class Recorder {

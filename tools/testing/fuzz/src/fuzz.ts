@@ -1,7 +1,7 @@
 /** Feeds inputs to targets and checks that every failure is a `SecaggError` with a problem code. */
 import { count, type Counts, formatStack } from '@secagg/sandbox/report';
 import { type Bytes, SecaggError } from '@secagg/schema';
-import { UnsafeDraw } from '@secagg/sandbox/random';
+import { UnsafeDraw } from '@secagg/test-support/random';
 import { fingerprint } from './fingerprint';
 import { type Target } from './targets/target';
 

@@ -13,7 +13,7 @@ export const SCRIPT_RUNS: Readonly<Record<string, ScriptRun>> = {
   prepare: { prints: NOTHING },
   'test:services': { args: '--listTests', prints: /one-round\.spec\.ts/ },
   adversary: { args: '--listTests', prints: /malicious-announcements\.slow\.spec\.ts/ },
-  coverage: { args: 'libs/http/src/problem.spec.ts', prints: /Statements +: [1-9]/ },
+  coverage: { args: 'libs/internal/http/src/problem.spec.ts', prints: /Statements +: [1-9]/ },
   simulate: { args: '--routers 10 --dimension 4 --committee 4 --threshold 2', prints: /router_cpu_ms/ },
   bench: { args: '--only accumulation_d100000_ms', prints: /accumulation_d100000_ms +\d/ },
   load: { args: '--routers 4 --seconds 1 --factor 0', prints: /sum verified/ },

@@ -30,7 +30,7 @@ import {
   roundConfigMessage,
   signedMessage,
 } from '@secagg/schema';
-import { random } from '@secagg/sandbox/random';
+import { random } from '@secagg/test-support/random';
 import { audit } from '../audit.mjs';
 
 const NOW = Date.UTC(2026, 0, 1);

@@ -18,7 +18,7 @@ import {
   sumsOfRound,
   verifyAnnouncement,
 } from '@secagg/protocol';
-import { unsafeSeededRandom } from '@secagg/sandbox/random';
+import { unsafeSeededRandom } from '@secagg/test-support/random';
 import {
   accumulate,
   type ClusterPolicy,

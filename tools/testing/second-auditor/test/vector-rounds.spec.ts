@@ -18,7 +18,7 @@ import {
   verifyAnnouncement,
 } from '@secagg/protocol';
 import { encodeVector, type RoundConfig, roundConfigMessage, signedMessage, type VectorLayout } from '@secagg/schema';
-import { random } from '@secagg/sandbox/random';
+import { random } from '@secagg/test-support/random';
 import { audit } from '../audit.mjs';
 
 const NOW = Date.UTC(2026, 0, 1);

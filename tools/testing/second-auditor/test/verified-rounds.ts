@@ -14,7 +14,7 @@ import {
   buildContribution,
 } from '@secagg/protocol';
 import { accumulate, type Bytes, type ClusterPolicy, defaultFields } from '@secagg/schema';
-import { unsafeSeededRandom } from '@secagg/sandbox/random';
+import { unsafeSeededRandom } from '@secagg/test-support/random';
 import { audit } from '../audit.mjs';
 
 export const now = Date.UTC(2026, 0, 1);

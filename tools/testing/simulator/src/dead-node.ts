@@ -5,7 +5,7 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import { CoordinatorClient, RouterNodeClient } from '@secagg/client';
 import { DAY_MS, TrialFleetDirectory } from '@secagg/sandbox/fleet';
-import { UnsafeDraw } from '@secagg/sandbox/random';
+import { UnsafeDraw } from '@secagg/test-support/random';
 import { epochMessage, type PartyId } from '@secagg/schema';
 import { retryUntil } from '@secagg/testbed/crashes/fixture';
 import { type Stage } from './stage';

@@ -17,7 +17,7 @@ import { FORGERS } from '@secagg/testbed/crashes/crash-fleet';
 import { submit, verifyOpenRound } from '@secagg/testbed/crashes/inject';
 import { runRound } from '@secagg/testbed/crashes/run-round';
 import { retryUntil, type Fixture } from '@secagg/testbed/crashes/fixture';
-import { random } from '@secagg/sandbox/random';
+import { random } from '@secagg/test-support/random';
 
 /** Returns the report that a member signs in place of its honest report. */
 export type ReportFilter = (honest: Report, opened: OpenedViews) => Report;

@@ -16,7 +16,7 @@ export const mutations: readonly Mutation[] = [
   {
     name: 'a node commits without syncing to disk',
     formerName: 'a router does not sync its commits',
-    file: 'libs/journal/src/sqlite/database.ts',
+    file: 'libs/internal/journal/src/sqlite/database.ts',
     find: "db.pragma('synchronous=FULL');",
     replace: "db.pragma('synchronous=OFF');",
   },
@@ -96,7 +96,7 @@ export const mutations: readonly Mutation[] = [
   {
     name: 'a node does not persist its contribution before sending it',
     formerName: 'a router does not write down what it is about to send',
-    file: 'libs/journal/src/sqlite/stored-journal.ts',
+    file: 'libs/internal/journal/src/sqlite/stored-journal.ts',
     find: 'for (const event of events)\n          this.database.insert(',
     replace: "for (const event of events)\n          if (event.type !== 'contribution-prepared') this.database.insert(",
   },
@@ -166,7 +166,7 @@ export const mutations: readonly Mutation[] = [
   {
     name: 'a client that never reads is never disconnected',
     formerName: 'a caller that reads nothing is waited for for ever',
-    file: 'libs/http/src/send-reply.ts',
+    file: 'libs/internal/http/src/send-reply.ts',
     find: 'setTimeout(() => response.destroy(), allowedMs)',
     replace: 'setTimeout(() => undefined, allowedMs)',
   },

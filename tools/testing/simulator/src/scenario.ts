@@ -13,7 +13,7 @@ import { fetchEpoch, fillCommittee, renewEpoch, renewFleet } from '@secagg/testb
 import { drainBacklog, runRound, type RoundKind } from '@secagg/testbed/crashes/run-round';
 import { type FleetKind, fleetTerms, isVerified } from '@secagg/testbed/crashes/terms';
 import { createEmptyFixture, retryUntil, fetchStatus, subject, type Fixture } from '@secagg/testbed/crashes/fixture';
-import { UnsafeDraw } from '@secagg/sandbox/random';
+import { UnsafeDraw } from '@secagg/test-support/random';
 import { runDeadNode } from './dead-node';
 import { InputAttacks } from './input-attacks';
 import { periodScenes } from './periods';

@@ -2,7 +2,7 @@
 import { existsSync, mkdtempSync, readdirSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { UnsafeDraw } from '@secagg/sandbox/random';
+import { UnsafeDraw } from '@secagg/test-support/random';
 import { count } from '@secagg/sandbox/report';
 import { type FleetKind, isVerified } from '@secagg/testbed/crashes/terms';
 import { type Witness } from '@secagg/testbed/crashes/witness';

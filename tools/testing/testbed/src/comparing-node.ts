@@ -3,10 +3,10 @@ import { mkdtempSync, readdirSync, readFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { type Recommendations, recommendationsSchema } from '@secagg/comparison';
-import { freePort } from '@secagg/sandbox/ports';
+import { freePort } from '@secagg/test-support/ports';
 import { ServiceProcess } from '@secagg/sandbox/processes';
-import { pollUntil } from '@secagg/sandbox/wait';
-import { createPayload, MOCK_KEY } from './mock-gateway';
+import { pollUntil } from '@secagg/test-support/wait';
+import { createPayload, MOCK_KEY } from '@secagg/test-support/mock-gateway';
 
 export const CLI = resolve(__dirname, '../../../../dist/tools/cli/main.js');
 

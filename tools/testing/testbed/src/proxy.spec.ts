@@ -1,6 +1,6 @@
 import { createServer, type Server } from 'node:http';
 import { request } from 'undici';
-import { listen } from '@secagg/sandbox/ports';
+import { listen } from '@secagg/test-support/ports';
 import { forwardRequest, type ProxiedAnswer, TestProxy } from './proxy';
 
 describe('TestProxy', () => {

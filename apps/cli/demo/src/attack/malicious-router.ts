@@ -9,7 +9,7 @@ import { CoordinatorClient } from '@secagg/client';
 import { type Forgery } from '@secagg/crypto';
 import { buildContribution, verifyAnnouncement, verifyEpoch, verifyFleet } from '@secagg/protocol';
 import { type PartyId, type RoundLayout, SecaggError } from '@secagg/schema';
-import { random } from '@secagg/sandbox/random';
+import { random } from '@secagg/test-support/random';
 
 /** The first argument that makes the demo's script run a malicious router. */
 export const MALICIOUS_ROUTER_COMMAND = 'malicious-router';

@@ -3,7 +3,7 @@
  * usage.
  */
 import { type RewardObservation } from '@secagg/schema';
-import { gaussianFrom, uniform } from '@secagg/sandbox/random';
+import { gaussianFrom, uniform } from '@secagg/test-support/random';
 
 /**
  * For each model: its success rate on an easy task, the seconds to the first token and per token, its USD price per

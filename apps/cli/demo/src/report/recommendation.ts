@@ -3,7 +3,7 @@ import { formatDollars, PAYBACK_DAYS, DEFAULT_RULES, reportContest } from '@seca
 import { recordModels, SimulatedGateway } from '@secagg/sandbox/compare/simulated-gateway';
 import { createJudge, JUDGE_CALL_USD, JUDGES } from '@secagg/sandbox/compare/simulated-judge';
 import { type Workload } from '@secagg/sandbox/quality/workload';
-import { uniform } from '@secagg/sandbox/random';
+import { uniform } from '@secagg/test-support/random';
 
 const DAILY_REQUESTS = 4000;
 const DEFAULT_MODEL = 'large';

@@ -62,8 +62,8 @@ import {
   type WorkItem,
   workMessage,
 } from '@secagg/schema';
-import { random } from '@secagg/sandbox/random';
-import { eventually, pollUntil } from '@secagg/sandbox/wait';
+import { random } from '@secagg/test-support/random';
+import { eventually, pollUntil } from '@secagg/test-support/wait';
 import { CoordinatorDouble } from '../../support/coordinator-double';
 import { TestFleet, type TestFleetOptions } from '../../support/fleet';
 import { type LogLine, NodeProcess } from '../../support/node-process';

@@ -6,7 +6,7 @@ import {
   type RewardSignal,
   type RoundConfig,
 } from '@secagg/schema';
-import { gaussianFrom, uniform } from '@secagg/sandbox/random';
+import { gaussianFrom, uniform } from '@secagg/test-support/random';
 import { combineGroups, type RobustCombination } from './combine';
 import { examineGroups } from './examine';
 import { type GroupSums } from './plausibility';

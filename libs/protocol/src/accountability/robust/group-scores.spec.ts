@@ -1,5 +1,5 @@
 import { type Measure } from '@secagg/schema';
-import { gaussianFrom, uniform } from '@secagg/sandbox/random';
+import { gaussianFrom, uniform } from '@secagg/test-support/random';
 import { type GroupStatistic } from './group-statistics';
 import { FALSE_ALARM_RATE, judgeGroups } from './examine';
 

@@ -9,7 +9,7 @@ import {
   type RoundConfig,
 } from '@secagg/schema';
 import { clipToL2Ball } from '@secagg/dp-noise';
-import { gaussianFrom, uniform } from '@secagg/sandbox/random';
+import { gaussianFrom, uniform } from '@secagg/test-support/random';
 import * as fc from 'fast-check';
 import { type GroupSums, implausibility } from './plausibility';
 

@@ -1,4 +1,4 @@
-import { uniform } from '@secagg/sandbox/random';
+import { uniform } from '@secagg/test-support/random';
 import { evolveSuspicion, noSuspicion, suspects, type SuspicionEvent, type SuspicionState } from './cluster-record';
 
 const random = uniform(4);

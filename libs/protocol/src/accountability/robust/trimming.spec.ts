@@ -1,5 +1,5 @@
 import * as fc from 'fast-check';
-import { gaussianFrom, uniform } from '@secagg/sandbox/random';
+import { gaussianFrom, uniform } from '@secagg/test-support/random';
 import { median, normalQuantile } from './fit';
 import { trimmedMean, trimmingCost, computeTrim } from './combine';
 

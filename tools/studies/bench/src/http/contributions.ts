@@ -2,7 +2,7 @@
 import { addNoise } from '@secagg/dp-noise';
 import { buildContribution, type FleetView, type Identity, verifyAnnouncement, verifyEpoch } from '@secagg/protocol';
 import { accumulate, type OpenRound, type RewardObservation, roundConfigMessage, splitSignalKey } from '@secagg/schema';
-import { unsafeSeededRandom } from '@secagg/sandbox/random';
+import { unsafeSeededRandom } from '@secagg/test-support/random';
 
 export interface Prepared {
   readonly bodies: readonly Uint8Array[];

@@ -8,7 +8,7 @@ import { join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
 import { type RouterNodeClient } from '@secagg/client';
 import { median } from '@secagg/testbed/measure';
-import { eventually } from '@secagg/sandbox/wait';
+import { eventually } from '@secagg/test-support/wait';
 import Libsql from 'libsql';
 import { request } from 'undici';
 import { type HttpCluster, keys } from './cluster';

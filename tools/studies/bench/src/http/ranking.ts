@@ -1,7 +1,7 @@
 /** Measures the server-side time that a node needs to rank twenty models. */
 import { type RouterNodeClient } from '@secagg/client';
 import { median, quantile } from '@secagg/testbed/measure';
-import { eventually } from '@secagg/sandbox/wait';
+import { eventually } from '@secagg/test-support/wait';
 import { request } from 'undici';
 import { type RecordMetric } from '../services';
 import { type HttpCluster } from './cluster';

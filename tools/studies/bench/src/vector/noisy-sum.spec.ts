@@ -1,4 +1,4 @@
-import { gaussianFrom, uniform } from '@secagg/sandbox/random';
+import { gaussianFrom, uniform } from '@secagg/test-support/random';
 import { checkNoisySum } from './noisy-sum';
 
 const LENGTH = 10_000;

@@ -1,5 +1,5 @@
 import { randomUUID } from 'node:crypto';
-import { hashSeed, uniform } from '@secagg/sandbox/random';
+import { hashSeed, uniform } from '@secagg/test-support/random';
 import {
   OBSERVATION_COLUMNS,
   parsePricedRow,

@@ -1,5 +1,5 @@
 /** Generates traffic for the accuracy study if no file is given. */
-import { gaussianFrom, type Uniform } from '@secagg/sandbox/random';
+import { gaussianFrom, type Uniform } from '@secagg/test-support/random';
 import { type RewardObservation } from '@secagg/schema';
 
 const MODELS = 12;

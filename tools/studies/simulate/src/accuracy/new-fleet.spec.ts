@@ -1,4 +1,4 @@
-import { uniform } from '@secagg/sandbox/random';
+import { uniform } from '@secagg/test-support/random';
 import { generateTraffic } from './heavy-tails';
 import { measureNewFleet } from './new-fleet';
 

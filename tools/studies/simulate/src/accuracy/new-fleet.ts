@@ -1,5 +1,5 @@
 /** Measures the errors of one round of a new fleet, with the product's encoding, noise sampler and decoding. */
-import { hashSeed, uniform, unsafeSeededRandom } from '@secagg/sandbox/random';
+import { hashSeed, uniform, unsafeSeededRandom } from '@secagg/test-support/random';
 import {
   ASSUMED_COLLUDERS,
   createLayout,

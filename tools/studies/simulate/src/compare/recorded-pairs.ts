@@ -10,7 +10,7 @@ import {
 } from '@secagg/comparison';
 import { type RecordedModel, SimulatedGateway } from '@secagg/sandbox/compare/simulated-gateway';
 import { getJudgementUsd, type Judge } from '@secagg/sandbox/compare/simulated-judge';
-import { hashSeed, type Uniform, uniform } from '@secagg/sandbox/random';
+import { hashSeed, type Uniform, uniform } from '@secagg/test-support/random';
 import { getMean } from '@secagg/sandbox/statistics';
 import { drawOutcome, type Recording, replayVerdicts, swapModels } from './recordings';
 import { DAYS, type StudyOptions } from './study';

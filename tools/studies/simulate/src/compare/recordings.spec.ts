@@ -1,5 +1,5 @@
 import { JUDGE_CALL_USD } from '@secagg/sandbox/compare/simulated-judge';
-import { uniform } from '@secagg/sandbox/random';
+import { uniform } from '@secagg/test-support/random';
 import { measureRecordedPairs } from './recorded-pairs';
 import { createRecordedJudge } from './recordings';
 

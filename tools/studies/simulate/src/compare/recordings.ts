@@ -3,7 +3,7 @@ import { readFileSync } from 'node:fs';
 import { combineVerdicts, type Outcome, type Preference } from '@secagg/comparison';
 import { decodeTextFile, parseStrictJson } from '@secagg/host';
 import { type Judge } from '@secagg/sandbox/compare/simulated-judge';
-import { type Uniform } from '@secagg/sandbox/random';
+import { type Uniform } from '@secagg/test-support/random';
 import { z } from 'zod';
 
 const PREFERENCES: Record<string, Preference> = { b: 'baseline', c: 'challenger', t: 'tie' };

@@ -1,5 +1,5 @@
 import { generateWorkload } from '@secagg/sandbox/quality/generated-workload';
-import { uniform } from '@secagg/sandbox/random';
+import { uniform } from '@secagg/test-support/random';
 import { recordModels } from '@secagg/sandbox/compare/simulated-gateway';
 import { createJudge, JUDGE_CALL_USD, JUDGES } from '@secagg/sandbox/compare/simulated-judge';
 import { measureDegradation, measureFalseNotices, measureNewcomer, measureSavings } from './study';

@@ -1,6 +1,6 @@
 /** Measures what following the recommendations saves, and how quickly they respond to a change. */
 import { findBest, planNotice } from '@secagg/comparison';
-import { hashSeed, uniform } from '@secagg/sandbox/random';
+import { hashSeed, uniform } from '@secagg/test-support/random';
 import { getMean, getStandardError, sum } from '@secagg/sandbox/statistics';
 import { type GatewayOptions, type RecordedModel, SimulatedGateway } from '@secagg/sandbox/compare/simulated-gateway';
 

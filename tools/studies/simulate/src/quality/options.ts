@@ -3,8 +3,8 @@ import { SCORED_SHARE } from '@secagg/routing';
 import { INITIAL_MAX_COST_RATIO } from '@secagg/routing/internal';
 import { DEFAULT_ROUND_PLAN, getAdaptiveMinimum } from '@secagg/schema';
 import { numberFrom, oneOf, outputFile, toolCommand, wholeNumber } from '@secagg/sandbox/command-line';
-import { type InputLimits } from '@secagg/sandbox/quality/drawn-rounds';
-import { FORGERY_KINDS } from '@secagg/sandbox/quality/forged-scores';
+import { type InputLimits } from './drawn-rounds';
+import { FORGERY_KINDS } from './forged-scores';
 import { InvalidArgumentError } from 'commander';
 import { FOLDS } from './read-workload';
 

@@ -4,7 +4,7 @@ import { readJson, readJsonLines } from '@secagg/sandbox/json-lines';
 import { DEFAULT_TASKS, modelSchema } from '@secagg/schema';
 import { findTask, SAFE_TASKS } from '@secagg/tasks';
 import { type Prompt, type Workload } from '@secagg/sandbox/quality/workload';
-import { hashSeed } from '@secagg/sandbox/random';
+import { hashSeed } from '@secagg/test-support/random';
 import { z } from 'zod';
 
 /** The number of parts into which the prompts are split. One of them is held out for testing. */

@@ -1,5 +1,5 @@
 import { generateWorkload } from '@secagg/sandbox/quality/generated-workload';
-import { uniform } from '@secagg/sandbox/random';
+import { uniform } from '@secagg/test-support/random';
 import { makeEqual, measureReport, runNode } from './report-study';
 import { listSeeds } from './seeds';
 

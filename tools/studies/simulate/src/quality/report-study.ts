@@ -2,11 +2,11 @@
 import { randomUUID } from 'node:crypto';
 import { computePublishedPriors } from '@secagg/priors/internal';
 import { RoutingPipeline, UsageLedger, type UsageReport } from '@secagg/routing';
-import { BatchBuilder } from '@secagg/sandbox/quality/request-batch';
-import { PERIOD_MS, START_MS } from '@secagg/sandbox/quality/run-fleet';
-import { Knowledge, PRIOR_OPTIONS } from '@secagg/sandbox/quality/study-router';
+import { BatchBuilder } from './request-batch';
+import { PERIOD_MS, START_MS } from './run-fleet';
+import { Knowledge, PRIOR_OPTIONS } from './study-router';
 import { createRequest, type Workload } from '@secagg/sandbox/quality/workload';
-import { type Uniform, unsafeSeededRandom } from '@secagg/sandbox/random';
+import { type Uniform, unsafeSeededRandom } from '@secagg/test-support/random';
 import { type QualityOptions } from './options';
 import { listSeeds } from './seeds';
 import { findDefaultModel } from './study';

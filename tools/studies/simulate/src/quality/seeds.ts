@@ -1,5 +1,5 @@
 /** Repeats a policy with several seeds, and reports means with standard errors. */
-import { type FleetResult } from '@secagg/sandbox/quality/run-fleet';
+import { type FleetResult } from './run-fleet';
 import { getMean, getStandardError } from '@secagg/sandbox/statistics';
 
 export interface MeanResult extends FleetResult {

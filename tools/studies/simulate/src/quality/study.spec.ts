@@ -1,14 +1,14 @@
 import { routeRequestSchema } from '@secagg/routing';
 import { DEFAULT_ROUND_PLAN } from '@secagg/schema';
-import { createDrawnRounds, getRho, type RunRound } from '@secagg/sandbox/quality/drawn-rounds';
-import { createFalseReports } from '@secagg/sandbox/quality/false-reports';
-import { createForgedScores } from '@secagg/sandbox/quality/forged-scores';
+import { createDrawnRounds, getRho, type RunRound } from './drawn-rounds';
+import { createFalseReports } from './false-reports';
+import { createForgedScores } from './forged-scores';
 import { generateWorkload } from '@secagg/sandbox/quality/generated-workload';
-import { type FleetSettings } from '@secagg/sandbox/quality/fleet-settings';
-import { runFleet } from '@secagg/sandbox/quality/run-fleet';
-import { Knowledge, StudyRouter } from '@secagg/sandbox/quality/study-router';
+import { type FleetSettings } from './fleet-settings';
+import { runFleet } from './run-fleet';
+import { Knowledge, StudyRouter } from './study-router';
 import { measureModel } from '@secagg/sandbox/quality/workload';
-import { uniform } from '@secagg/sandbox/random';
+import { uniform } from '@secagg/test-support/random';
 import { createCheckedRounds } from '../checked-rounds';
 import { averageRuns, listSeeds } from './seeds';
 

@@ -3,13 +3,13 @@
  * (docs/design/value.md).
  */
 import { randomUUID } from 'node:crypto';
-import { createDrawnRounds } from '@secagg/sandbox/quality/drawn-rounds';
-import { createFalseReports } from '@secagg/sandbox/quality/false-reports';
-import { type FleetSettings } from '@secagg/sandbox/quality/fleet-settings';
-import { createForgedScores } from '@secagg/sandbox/quality/forged-scores';
-import { type FleetResult, runFleet } from '@secagg/sandbox/quality/run-fleet';
+import { createDrawnRounds } from './drawn-rounds';
+import { createFalseReports } from './false-reports';
+import { type FleetSettings } from './fleet-settings';
+import { createForgedScores } from './forged-scores';
+import { type FleetResult, runFleet } from './run-fleet';
 import { measureModel, type StudyModel, type Workload } from '@secagg/sandbox/quality/workload';
-import { hashSeed, uniform } from '@secagg/sandbox/random';
+import { hashSeed, uniform } from '@secagg/test-support/random';
 import { getMean } from '@secagg/sandbox/statistics';
 import { type PolicyName, type QualityOptions } from './options';
 import { averageRuns, listSeeds, type MeanResult } from './seeds';

@@ -6,7 +6,14 @@ import {
   summariseRound,
   trackRegressions,
 } from '@secagg/regressions';
-import { gaussianFrom, hashSeed, shuffle, uniform, type Uniform, unsafeSeededRandom } from '@secagg/sandbox/random';
+import {
+  gaussianFrom,
+  hashSeed,
+  shuffle,
+  uniform,
+  type Uniform,
+  unsafeSeededRandom,
+} from '@secagg/test-support/random';
 import {
   createSignedRoundLayout,
   MIN_PARTICIPANTS,

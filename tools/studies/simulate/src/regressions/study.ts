@@ -1,6 +1,6 @@
 /** Measures how often a fleet detects a degraded model, and how often it raises a false alarm. */
 import { buildRegressionReport, estimateDetection } from '@secagg/regressions';
-import { hashSeed, shuffle, uniform } from '@secagg/sandbox/random';
+import { hashSeed, shuffle, uniform } from '@secagg/test-support/random';
 import { createSignedRoundLayout, MIN_PARTICIPANTS, planShareVariance } from '@secagg/sandbox/regressions/noisy-round';
 import { SimulatedFleet } from '@secagg/sandbox/regressions/simulated-fleet';
 import {

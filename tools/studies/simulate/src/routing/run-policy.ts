@@ -2,11 +2,11 @@
 import { rhoToEpsilon } from '@secagg/dp-noise';
 import { unamplifiedRho } from '@secagg/dp-noise/internal';
 import { SCORED_SHARE } from '@secagg/routing';
-import { createDrawnRounds, getRho, type RunRound, SAMPLING_RATE } from '@secagg/sandbox/quality/drawn-rounds';
-import { type FleetSettings } from '@secagg/sandbox/quality/fleet-settings';
-import { runFleet } from '@secagg/sandbox/quality/run-fleet';
+import { createDrawnRounds, getRho, type RunRound, SAMPLING_RATE } from '../quality/drawn-rounds';
+import { type FleetSettings } from '../quality/fleet-settings';
+import { runFleet } from '../quality/run-fleet';
 import { type Workload } from '@secagg/sandbox/quality/workload';
-import { hashSeed, uniform } from '@secagg/sandbox/random';
+import { hashSeed, uniform } from '@secagg/test-support/random';
 import { DELTA_INVERSE } from '../checked-fleet';
 import { createCheckedRounds } from '../checked-rounds';
 import { findDefaultModel } from '../quality/study';

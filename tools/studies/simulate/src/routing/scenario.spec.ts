@@ -1,6 +1,6 @@
 import { RoutingPipeline } from '@secagg/routing';
 import { generateWorkload } from '@secagg/sandbox/quality/generated-workload';
-import { uniform } from '@secagg/sandbox/random';
+import { uniform } from '@secagg/test-support/random';
 import { RegretMeter } from './regret-meter';
 import { EPSILONS, runPolicy } from './run-policy';
 import { routingReport } from './scenario';

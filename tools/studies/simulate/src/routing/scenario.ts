@@ -1,6 +1,6 @@
 /** Compares learning alone, through rounds and from pooled plaintext, on invented models and prompts. */
 import { generateWorkload } from '@secagg/sandbox/quality/generated-workload';
-import { uniform } from '@secagg/sandbox/random';
+import { uniform } from '@secagg/test-support/random';
 import { compareRegret, type ReplayOptions } from './report';
 import { runPolicy } from './run-policy';
 

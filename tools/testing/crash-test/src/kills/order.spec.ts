@@ -1,4 +1,4 @@
-import { UnsafeDraw } from '@secagg/sandbox/random';
+import { UnsafeDraw } from '@secagg/test-support/random';
 import { type CrashPoint } from '../points';
 import { type Fixture } from '@secagg/testbed/crashes/fixture';
 import { type KillOrder, matrixOrders, randomOrders } from './order';

@@ -1,5 +1,5 @@
 /** Decides which process to kill next, and at which crash point. */
-import { type UnsafeDraw } from '@secagg/sandbox/random';
+import { type UnsafeDraw } from '@secagg/test-support/random';
 import { type CrashPoint, crashPoints } from '../points';
 import { getProcessesByRole } from '../create-fixture';
 import { type Fixture } from '@secagg/testbed/crashes/fixture';

@@ -1,7 +1,7 @@
 /** Simulates a power loss by reverting a dead process's data directory to its last synced state. */
 import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { eventually } from '@secagg/sandbox/wait';
+import { eventually } from '@secagg/test-support/wait';
 
 /** Reads every file in a directory tree into a map keyed by path. */
 export function readFileTree(directory: string): Map<string, Buffer> {

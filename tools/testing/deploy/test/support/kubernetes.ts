@@ -4,8 +4,8 @@ import { generateKeyPairSync } from 'node:crypto';
 import { once } from 'node:events';
 import { openSync, readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { freePort } from '@secagg/sandbox/ports';
-import { pollUntil } from '@secagg/sandbox/wait';
+import { freePort } from '@secagg/test-support/ports';
+import { pollUntil } from '@secagg/test-support/wait';
 import { findExecutable } from '../../src/files';
 
 const START_LIMIT_MS = 120_000;

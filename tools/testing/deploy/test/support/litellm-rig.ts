@@ -6,9 +6,9 @@ import { dirname, join } from 'node:path';
 import { json } from 'node:stream/consumers';
 import { setTimeout as pause } from 'node:timers/promises';
 import { callLitellm, type Litellm, litellmProgram, startLitellm } from '@secagg/sandbox/litellm';
-import { listen } from '@secagg/sandbox/ports';
+import { listen } from '@secagg/test-support/ports';
 import { type Behaviour, type Provider, startProvider } from '@secagg/sandbox/provider';
-import { eventually } from '@secagg/sandbox/wait';
+import { eventually } from '@secagg/test-support/wait';
 import { deployPath, run } from '../../src/files';
 
 if (litellmProgram === undefined) process.stderr.write('SKIPPED: LiteLLM is not installed (.ci/install-programs)\n');

@@ -3,7 +3,7 @@ import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { openSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { pollUntil } from '@secagg/sandbox/wait';
+import { pollUntil } from '@secagg/test-support/wait';
 
 const START_LIMIT_MS = 120_000;
 

@@ -1,5 +1,5 @@
 /** Byte-level mutations that ignore the structure of a message. */
-import { type UnsafeDraw } from '@secagg/sandbox/random';
+import { type UnsafeDraw } from '@secagg/test-support/random';
 
 type Bytes = Uint8Array;
 

@@ -1,5 +1,5 @@
 import { decodeCanonical, encodeCanonical, type SecaggError } from '@secagg/schema';
-import { UnsafeDraw } from '@secagg/sandbox/random';
+import { UnsafeDraw } from '@secagg/test-support/random';
 import fc from 'fast-check';
 import { type Tree } from './values';
 import { encodeTree, someFaults } from './message';

@@ -1,5 +1,5 @@
 /** Mutations of decoded values, which model a peer that sends well-formed but invalid messages. */
-import { type UnsafeDraw } from '@secagg/sandbox/random';
+import { type UnsafeDraw } from '@secagg/test-support/random';
 
 export type Tree = null | boolean | number | string | Uint8Array | Tree[] | { [key: string]: Tree };
 

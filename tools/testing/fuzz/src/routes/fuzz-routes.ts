@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { Launcher } from '@secagg/sandbox/launcher';
 import { type ServiceProcess } from '@secagg/sandbox/processes';
-import { random, UnsafeDraw } from '@secagg/sandbox/random';
+import { random, UnsafeDraw } from '@secagg/test-support/random';
 import {
   type Bytes,
   fleetDocumentsMessage,
@@ -18,7 +18,7 @@ import {
 import { CoordinatorClient } from '@secagg/client';
 import { buildContribution, clusterTerms, verifyAnnouncement, verifyEpoch } from '@secagg/protocol';
 import { TrialFleetDirectory } from '@secagg/sandbox/fleet';
-import { eventually } from '@secagg/sandbox/wait';
+import { eventually } from '@secagg/test-support/wait';
 import { listRoutes, type OpenApiDocument } from '@secagg/testbed/operations';
 import { type Finding, type Result, TargetReport } from '../fuzz';
 import { type Fixture, getMessages } from '../fixture';

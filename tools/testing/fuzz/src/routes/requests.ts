@@ -1,6 +1,6 @@
 /** Generates malformed and unusual HTTP requests. */
 import { type Bytes } from '@secagg/schema';
-import { type UnsafeDraw } from '@secagg/sandbox/random';
+import { type UnsafeDraw } from '@secagg/test-support/random';
 import { mutateMessage } from '../mutate/message';
 import { JSON_BODIES, mutateJson } from '../targets/json';
 

@@ -8,7 +8,7 @@ import {
   signedMessage,
   unlessRefused,
 } from '@secagg/schema';
-import { type UnsafeDraw } from '@secagg/sandbox/random';
+import { type UnsafeDraw } from '@secagg/test-support/random';
 import { envelope, type Fixture, getMessages, recomputeHeader } from '../fixture';
 import { decodeCached, encodeTree, mutateMessage } from '../mutate/message';
 import { listPlaces, type Tree } from '../mutate/values';

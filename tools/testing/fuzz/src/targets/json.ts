@@ -1,6 +1,6 @@
 /** Targets and sample values for JSON inputs, such as signals and observations. */
 import { type Bytes, parseObservation, parseSignal, SecaggError } from '@secagg/schema';
-import { type UnsafeDraw } from '@secagg/sandbox/random';
+import { type UnsafeDraw } from '@secagg/test-support/random';
 import { mutateBytes } from '../mutate/bytes';
 import { mutateValue, type Tree } from '../mutate/values';
 import { type Target, Violation } from './target';

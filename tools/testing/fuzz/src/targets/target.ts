@@ -1,6 +1,6 @@
 /** A function under test that processes messages from a peer. */
 import { type Bytes } from '@secagg/schema';
-import { type UnsafeDraw } from '@secagg/sandbox/random';
+import { type UnsafeDraw } from '@secagg/test-support/random';
 
 export type Make = (draw: UnsafeDraw) => Bytes;
 

@@ -2,7 +2,7 @@
  * Fault types and their rates. Each seed selects its own mix, so a fault that never occurs in one seed may be frequent
  * in another.
  */
-import { UnsafeDraw } from '@secagg/sandbox/random';
+import { UnsafeDraw } from '@secagg/test-support/random';
 
 export interface Mix {
   /** Probability that a message is lost, truncated or duplicated, or that its connection is reset. */

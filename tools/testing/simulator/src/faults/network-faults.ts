@@ -1,5 +1,5 @@
 /** Decides which messages are delayed, lost, truncated or duplicated. */
-import { UnsafeDraw } from '@secagg/sandbox/random';
+import { UnsafeDraw } from '@secagg/test-support/random';
 import { messageKind } from '../coverage';
 import { type Conditions, type Delivery, type NetworkRequest, type NetworkFault } from '../platform/network';
 import { type Mix } from './mix';

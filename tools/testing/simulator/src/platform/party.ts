@@ -1,7 +1,7 @@
 /** A party is one simulated process, from start to exit. A restart creates a new party. */
 import { type RandomBytes } from '@secagg/schema';
 import type Libsql from 'libsql';
-import { unsafeSeededRandom } from '@secagg/sandbox/random';
+import { unsafeSeededRandom } from '@secagg/test-support/random';
 
 /** Random bytes are generated in blocks of this size, because most callers need only a few. */
 const POOL_BYTES = 4096;

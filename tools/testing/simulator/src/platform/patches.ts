@@ -30,7 +30,7 @@ const importTampering = (depth: number): string =>
 export const hooks: readonly Patch[] = [
   // Let the simulator kill the process at crash points.
   {
-    file: 'libs/host/src/failpoint.ts',
+    file: 'libs/internal/host/src/failpoint.ts',
     replace: `export { failpoint } from 'simulator/hooks'; export const enableFailpoints = () => undefined;`,
   },
   // Report phase transitions for coverage.
@@ -60,6 +60,10 @@ export const hooks: readonly Patch[] = [
   // Enlarge the cache, because all parties share one process and each rereads the fleet documents on startup.
   { file: 'libs/protocol/src/core/fleet/fleet-view.ts', find: 'KNOWN_VIEWS = 3;', replace: 'KNOWN_VIEWS = 64;' },
   // The simulation never requests priors, so compute them less often and with less precision.
-  { file: 'libs/node-routing/src/beliefs/prior-cache.ts', find: 'SETTLE_MS = 2_000;', replace: 'SETTLE_MS = 60_000;' },
+  {
+    file: 'libs/features/node-routing/src/beliefs/prior-cache.ts',
+    find: 'SETTLE_MS = 2_000;',
+    replace: 'SETTLE_MS = 60_000;',
+  },
   { file: 'libs/priors/src/special.ts', find: 'NODES = 64;', replace: 'NODES = 8;' },
 ];

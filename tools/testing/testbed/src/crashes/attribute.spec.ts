@@ -1,5 +1,5 @@
 import { type PublishedResult } from '@secagg/protocol';
-import { UnsafeDraw } from '@secagg/sandbox/random';
+import { UnsafeDraw } from '@secagg/test-support/random';
 import { Backlog, type Batch } from './backlog';
 import { attribute } from './run-round';
 

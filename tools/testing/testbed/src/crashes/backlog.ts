@@ -3,7 +3,7 @@
  * unless the node abandoned the round that held it.
  */
 import { type RewardObservation } from '@secagg/schema';
-import { type UnsafeDraw } from '@secagg/sandbox/random';
+import { type UnsafeDraw } from '@secagg/test-support/random';
 import { getSlotKey, LATENCY_BOUND_S, SLOTS } from './terms';
 
 export interface Batch {

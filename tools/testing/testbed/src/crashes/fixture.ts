@@ -5,7 +5,7 @@ import { setTimeout as pause } from 'node:timers/promises';
 import { CoordinatorClient, RouterNodeClient, type RouterNodeStatus } from '@secagg/client';
 import { type PublishedResult } from '@secagg/protocol';
 import { type RoundConfig, SecaggError } from '@secagg/schema';
-import { type UnsafeDraw } from '@secagg/sandbox/random';
+import { type UnsafeDraw } from '@secagg/test-support/random';
 import { Backlog } from './backlog';
 import { type CrashFleet } from './crash-fleet';
 import { Witness } from './witness';

@@ -6,7 +6,7 @@ import { existsSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { setTimeout as pause } from 'node:timers/promises';
 import { generateIdentityKey } from '@secagg/crypto';
 import { type PartyId } from '@secagg/schema';
-import { random } from '@secagg/sandbox/random';
+import { random } from '@secagg/test-support/random';
 import { changeKeys } from './configs';
 import { fetchLatestRound, publishDocuments, renewEpoch } from './operator';
 import { retryUntil, fetchStatus, subject, type Fixture } from './fixture';

@@ -7,7 +7,7 @@ import { enrolmentRequestMessage, type PartyId, receiptMessage } from '@secagg/s
 import { generateIdentityKey } from '@secagg/crypto';
 import { type OpenApiDocument, listRoutes } from '../operations';
 import { type Fixture } from './fixture';
-import { random } from '@secagg/sandbox/random';
+import { random } from '@secagg/test-support/random';
 import { type CrashFleet } from './crash-fleet';
 
 const TIMEOUT_MS = 2000;

@@ -16,7 +16,7 @@ import { type StartedRound, startRound } from './operator';
 import { readRound } from './read-round';
 import { type FleetKind, fleetTerms, getSlotKey, LATENCY_BOUND_S, UNITS_PER_REQUEST } from './terms';
 import { retryUntil, subject, type Fixture } from './fixture';
-import { random } from '@secagg/sandbox/random';
+import { random } from '@secagg/test-support/random';
 import { type Backlog, type Batch } from './backlog';
 
 export type RoundKind = 'ordinary' | 'abort' | 'transfer' | 'observe' | 'signal' | 'undecided' | 'drain' | 'attack';

@@ -1,0 +1,134 @@
+import { Advisor, DEFAULT_LIMITS, DEFAULT_RULES, readSample } from '@secagg/comparison';
+import { GatewayClient } from '@secagg/gateway-client';
+import { random } from '@secagg/test-support/random';
+import { createPayload, MOCK_KEY, type MockGateway, startMockGateway } from '@secagg/test-support/mock-gateway';
+import { z } from 'zod';
+import { checkComparisonSettings, comparisonSettings } from '../src/settings';
+import { Tester } from '../src/tester';
+
+describe('the tester', () => {
+  let mock: MockGateway;
+  let gateway: GatewayClient;
+  let advisor: Advisor;
+  let tester: Tester;
+  let nowMs: number;
+  const save = jest.fn<Promise<boolean>, []>();
+
+  function addSamples(caller: string, count: number): void {
+    const contest = advisor.addTraffic('usual', { requests: 1000, usd: 2, inputTokens: 4e5, outputTokens: 1e5 }, 0, 0);
+    const json = JSON.stringify(readSample(createPayload(5)));
+    for (let i = 0; i < count; i++) {
+      advisor.addSample(contest, caller);
+      tester.pool.add({ contest, served: 'usual', usd: 0.002, caller, addedAtMs: nowMs }, json);
+    }
+  }
+  async function runAll(): Promise<void> {
+    for (tester.startTests(); tester.running.size > 0; tester.startTests()) await Promise.all(tester.running);
+  }
+
+  beforeEach(async () => {
+    nowMs = 0;
+    save.mockResolvedValue(true);
+    mock = await startMockGateway();
+    gateway = new GatewayClient({ url: mock.url, key: MOCK_KEY });
+    await gateway.refreshPrices();
+    advisor = new Advisor({ ...DEFAULT_RULES, ...DEFAULT_LIMITS, judge: 'judge', candidates: ['better'] }, () => nowMs);
+    advisor.prices = gateway.prices;
+    tester = new Tester({ advisor, gateway, save, random, now: () => nowMs });
+  });
+  afterEach(() => gateway.close().then(() => mock.close()));
+
+  it('makes no call if it cannot store the reservation', async () => {
+    save.mockResolvedValue(false);
+    addSamples('app', 3);
+    await runAll();
+    expect([mock.calls, tester.withoutResult]).toEqual([[], { budget: 3 }]);
+  });
+
+  it('pays no candidate while the judge is rate-limited', async () => {
+    mock.override = ({ body }) =>
+      body.model === 'judge' ? { status: 429, headers: { 'retry-after': '60' } } : undefined;
+    addSamples('app', 10);
+    await runAll();
+    mock.override = undefined;
+    nowMs = 59_000;
+    await runAll();
+    expect(mock.calls).toHaveLength(8);
+    nowMs = 60_000;
+    await runAll();
+    expect([tester.outcomes, tester.withoutResult]).toEqual([{ win: 6 }, { rate_limit: 4 }]);
+  });
+
+  it('raises an output limit only within the budget', async () => {
+    const choices = [{ finish_reason: 'length', message: { content: '' } }];
+    mock.override = ({ body }) => ({
+      status: 200,
+      body: { choices, usage: { prompt_tokens: 1, completion_tokens: body.max_tokens } },
+    });
+    addSamples('app', 1);
+    advisor.budget.settle(0, advisor.budget.getAllowance('search') - 0.02);
+    await runAll();
+    expect([mock.calls.length, tester.withoutResult]).toEqual([1, { budget: 1 }]);
+  });
+
+  it('pays no further candidates while the judge rejects its requests', async () => {
+    mock.override = ({ body }) => (body.model === 'judge' ? { status: 400 } : undefined);
+    addSamples('app', 10);
+    await runAll();
+    expect(tester.withoutResult).toEqual({ model_error: 4 });
+  });
+
+  it('lets a flooding caller supply about half of the evidence', async () => {
+    addSamples('quiet', 15);
+    addSamples('flood', 3000);
+    await runAll();
+    const evidence = advisor.listContests()[0].evidence.get('better')!;
+    expect(evidence.get('quiet')).toBe(15);
+    expect(evidence.get('flood')).toBeLessThanOrEqual(23);
+  });
+
+  it('continues with two busy callers among many rare ones', async () => {
+    for (let i = 0; i < 8; i++) addSamples(`rare ${i}`, 1);
+    addSamples('first', 30);
+    addSamples('second', 30);
+    await runAll();
+    expect(advisor.listContests()[0].recommended).toBe('better');
+  });
+
+  it("counts tests without a result towards a caller's share", async () => {
+    mock.override = ({ body }) => (body.model === 'judge' ? 'No verdict.' : undefined);
+    addSamples('flood', 100);
+    for (let i = 0; i < 12; i++) advisor.addSample(advisor.listContests()[0], 'quiet');
+    await runAll();
+    expect(tester.withoutResult).toEqual({ malformed_verdict: 4 });
+  });
+
+  it('holds at most 1,024 samples', () => {
+    addSamples('app', 3000);
+    const visit = jest.fn(() => false);
+    tester.pool.findLatest(visit);
+    expect(visit).toHaveBeenCalledTimes(1024);
+  });
+
+  it('preserves a long sample in a full pool', () => {
+    addSamples('app', 1024);
+    const [{ pool }, text] = [tester, 'aé中😀'.repeat(3000)];
+    pool.add(
+      pool.findLatest(() => true)!,
+      text,
+    );
+    expect(pool.read(pool.findLatest(() => true)!)).toBe(text);
+  });
+
+  it('forgets a sample after an hour', async () => {
+    addSamples('app', 3);
+    nowMs = 3_600_001;
+    await runAll();
+    expect(mock.calls).toEqual([]);
+  });
+});
+
+it('requires a token for comparisons', () => {
+  const schema = z.object({ ...comparisonSettings, groupAccess: z.boolean() }).superRefine(checkComparisonSettings);
+  expect(schema.safeParse({ compareTraffic: ['all'], groupAccess: false }).error?.message).toContain('tokenFile');
+});

@@ -1,0 +1,97 @@
+import { spawnSync } from 'node:child_process';
+import fs, { fstatSync, statSync } from 'node:fs';
+import { join } from 'node:path';
+import { useTestFolder } from '../../test/support/test-directory';
+import { Database, DatabaseInUse, type Migration } from './database';
+
+const directory = useTestFolder();
+const path = () => join(directory(), 'x.db');
+const one: Migration = { number: 1, sql: 'CREATE TABLE a (id INTEGER PRIMARY KEY, body BLOB)' };
+const two: Migration = { number: 2, sql: "ALTER TABLE a ADD COLUMN note TEXT; UPDATE a SET note = 'old'" };
+
+describe('Database', () => {
+  it('migrates once and rejects a file from a newer version', () => {
+    const first = Database.open(path(), [one]);
+    first.run('INSERT INTO a (body) VALUES (?)', Uint8Array.of(1, 2));
+    first.close();
+    for (let i = 0; i < 2; i++) {
+      const migrated = Database.open(path(), [one, two]);
+      expect(migrated.all('SELECT body, note FROM a')).toEqual([[Uint8Array.of(1, 2), 'old']]);
+      migrated.close();
+    }
+    expect(() => Database.open(path(), [one])).toThrow('newer version');
+  });
+
+  it('enables fullfsync, which macOS needs for durability', () => {
+    const database = Database.open(path(), [one]);
+    expect(Number(database.get('PRAGMA fullfsync')?.[0])).toBe(1);
+    database.close();
+  });
+
+  it('rolls back a failed migration', () => {
+    expect(() =>
+      Database.open(path(), [one, { number: 2, sql: 'CREATE TABLE b (id INTEGER); CREATE TABLE a (id INTEGER)' }]),
+    ).toThrow('already exists');
+    const database = Database.open(path(), [one]);
+    expect(database.all("SELECT name FROM sqlite_master WHERE type = 'table'")).toEqual([['a']]);
+    database.close();
+  });
+
+  it('syncs the truncated write-ahead log after a checkpoint', () => {
+    const database = Database.open(path(), [one]);
+    database.run('INSERT INTO a (body) VALUES (?)', Uint8Array.of(1, 2));
+    expect(statSync(`${path()}-wal`).size).toBeGreaterThan(0);
+    const synced: [inode: number, size: number][] = [];
+    const sync = jest.spyOn(fs, 'fsyncSync').mockImplementation((file) => {
+      const { ino, size } = fstatSync(file);
+      synced.push([ino, size]);
+    });
+    database.checkpoint();
+    sync.mockRestore();
+    expect(synced).toEqual([[statSync(`${path()}-wal`).ino, 0]]);
+    database.close();
+  });
+
+  it('restricts the file to its owner and one process', () => {
+    const database = Database.open(path(), [one]);
+    expect(statSync(path()).mode & 0o777).toBe(0o600);
+    const script = `const D = require('libsql'); const db = new D(${JSON.stringify(path())}, { timeout: 50 }); try { db.prepare('SELECT * FROM a').all(); } catch (e) { process.stdout.write(e.code); }`;
+    const other = spawnSync(process.execPath, ['-e', script], {
+      cwd: join(__dirname, '../../../../..'),
+      encoding: 'utf8',
+    });
+    expect(other.stdout).toBe('SQLITE_BUSY');
+    expect(() => Database.open(path(), [one])).toThrow(DatabaseInUse);
+    database.close();
+  });
+
+  it('keeps its lock after a failed second open in readable mode', () => {
+    const database = Database.open(path(), [one], { readable: true });
+    expect(() => Database.open(path(), [one], { readable: true })).toThrow(DatabaseInUse);
+    const script = `const D = require('libsql'); try { new D(${JSON.stringify(`${path()}.lock`)}, { timeout: 50 }).exec('BEGIN EXCLUSIVE'); } catch (e) { process.stdout.write(e.code); }`;
+    const other = spawnSync(process.execPath, ['-e', script], {
+      cwd: join(__dirname, '../../../../..'),
+      encoding: 'utf8',
+    });
+    expect(other.stdout).toBe('SQLITE_BUSY');
+    database.close();
+  });
+
+  it('throws if used after closing', () => {
+    const database = Database.open(path(), [one]);
+    database.close();
+    expect(() => database.durably('late', () => undefined)).toThrow('not open');
+  });
+
+  it('merges nested transactions into one', () => {
+    const database = Database.open(path(), [one]);
+    expect(() =>
+      database.transaction(() => {
+        database.transaction(() => database.run('INSERT INTO a (id) VALUES (1)'));
+        throw new Error('no');
+      }),
+    ).toThrow('no');
+    expect(database.all('SELECT * FROM a')).toEqual([]);
+    database.close();
+  });
+});

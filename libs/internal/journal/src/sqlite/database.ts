@@ -1,0 +1,326 @@
+/** An embedded SQLite database that belongs to one process. Every commit is on disk when it returns. */
+import { closeSync, existsSync, openSync } from 'node:fs';
+import { basename } from 'node:path';
+import { setTimeout as pause } from 'node:timers/promises';
+import { exitCodes, failpoint, toHostFault, HostFault, ensurePrivateDatabase, syncPath } from '@secagg/host';
+import { SecaggError } from '@secagg/schema';
+import Libsql from 'libsql';
+import { closeAfterFailure, release, retryRelease } from './release';
+
+export type SqlValue = string | number | Uint8Array | null;
+/** A row's values in the order of the selected columns. Byte strings are `Uint8Array`s. */
+export type Row = readonly SqlValue[];
+
+export interface Migration {
+  readonly number: number;
+  readonly sql: string;
+}
+
+/** Thrown if another process has the database open. Two nodes that shared a ledger would each spend its budget. */
+export class DatabaseInUse extends HostFault {
+  constructor(message: string) {
+    super(exitCodes.inUse, message);
+  }
+}
+
+export class Database {
+  private readonly statements = new Map<string, Libsql.Statement>();
+  private depth = 0;
+  private isHalted = false;
+  private isClosed = false;
+
+  private constructor(
+    private readonly db: Libsql.Database,
+    private readonly path: string,
+    private readonly unlock: () => void,
+    private readonly isShared: boolean,
+  ) {}
+
+  /**
+   * Opens or creates the file, accessible only to its owner, and applies pending migrations.
+   * @param readable Lets other processes read the open database, for backups. Off by default.
+   * @param groupAccess Lets the file's group read and write it.
+   * @param isLarge For multi-gigabyte files without secrets. Skips the integrity check and secure deletion.
+   * @throws {@link DatabaseInUse} if another process has the file, or a HostFault if a newer version wrote it.
+   */
+  static open(
+    path: string,
+    migrations: readonly Migration[],
+    { readable = false, groupAccess = false, isLarge = false } = {},
+  ): Database {
+    ensurePrivateDatabase(path, groupAccess);
+    retryRelease(path);
+    const unlock = readable ? lock(path) : () => undefined;
+    const db = new Libsql(path, { timeout: OPEN_TIMEOUT_MS });
+    try {
+      // Set this before enabling WAL, so that the first access takes the lock permanently.
+      if (!readable) db.pragma('locking_mode=EXCLUSIVE');
+      const database = new Database(db, path, unlock, readable);
+      if (!isLarge) database.checkIntegrity();
+      // On macOS, a plain fsync does not flush the drive's cache. Other systems ignore this setting.
+      db.pragma('fullfsync=ON');
+      db.pragma('journal_mode=WAL');
+      db.pragma('synchronous=FULL');
+      if (!isLarge) db.pragma('secure_delete=ON');
+      // Checkpoint a large database only every 16 MB, so that checkpoints rarely delay a request.
+      else db.pragma('wal_autocheckpoint=4096');
+      database.migrate(path, migrations);
+      // From now on a statement blocks for at most 10 ms. Callers wait asynchronously with `unlocked` instead.
+      db.pragma('busy_timeout=10');
+      return database;
+    } catch (error) {
+      const fault = toHostFault(error);
+      closeAfterFailure(db, fault.exitCode !== exitCodes.corrupt, readable ? undefined : path);
+      unlock();
+      if (fault.exitCode === exitCodes.inUse) throw new DatabaseInUse(`${path} is in use by another process`);
+      if (fault.exitCode === exitCodes.software || fault === error) throw error;
+      throw new HostFault(fault.exitCode, `${path}: ${fault.message}`, { cause: error });
+    }
+  }
+
+  // Values are passed as one array, because the driver treats a lone object, byte string or null as named parameters.
+
+  run(sql: string, ...values: SqlValue[]): number {
+    const statement = unlessLocked(() => this.prepare(sql));
+    // Do not cache the statement if a value is large, because the driver retains a statement's last parameters until
+    // the statement is garbage-collected.
+    if (values.some((value) => value instanceof Uint8Array && value.length > MAX_CACHED_BYTES))
+      this.statements.delete(sql);
+    return unlessLocked(() => statement.run(values).changes);
+  }
+
+  get(sql: string, ...values: SqlValue[]): Row | undefined {
+    // Avoid the driver's `get`, which leaves the statement and its read transaction open.
+    return this.all(sql, ...values)[0];
+  }
+
+  all(sql: string, ...values: SqlValue[]): Row[] {
+    return unlessLocked(() => this.prepare(sql).raw().all(values) as unknown[][]).map((row) => row.map(fromDriver));
+  }
+
+  /** Like {@link all}, but returns each row as an object keyed by column name. */
+  rows<T>(sql: string, ...values: SqlValue[]): T[] {
+    const found = unlessLocked(() => this.prepare(sql).raw(false).all(values) as Record<string, unknown>[]);
+    return found.map((row) => {
+      for (const name of Object.keys(row)) row[name] = fromDriver(row[name]);
+      return row as T;
+    });
+  }
+
+  /** Returns a statement with the better-sqlite3 interface, for use by a query builder. */
+  statement(sql: string) {
+    return {
+      reader: unlessLocked(() => this.prepare(sql)).reader,
+      all: (values: readonly unknown[]) => this.rows(sql, ...(values as SqlValue[])),
+      run: (values: readonly unknown[]) => ({ changes: this.run(sql, ...(values as SqlValue[])), lastInsertRowid: 0 }),
+      iterate: (values: readonly unknown[]) => this.rows(sql, ...(values as SqlValue[])).values(),
+    };
+  }
+
+  /** Whether a transaction is open. Checks `open` first, because the driver crashes if the database is closed. */
+  get inTransaction(): boolean {
+    return this.db.open && this.db.inTransaction;
+  }
+
+  /**
+   * Inserts a row, given as an object keyed by column name.
+   * @param onConflict An SQL `ON CONFLICT` clause.
+   * @returns The number of rows inserted or updated.
+   */
+  insert(table: string, row: Readonly<Record<string, SqlValue>>, onConflict = ''): number {
+    const columns = Object.keys(row);
+    const places = columns.map(() => '?').join(', ');
+    return this.run(
+      `INSERT INTO ${table} (${columns.join(', ')}) VALUES (${places}) ${onConflict}`,
+      ...Object.values(row),
+    );
+  }
+
+  /** Inserts many rows, each given as its values in the order of `columns`. */
+  insertAll(table: string, columns: readonly string[], rows: readonly Row[]): void {
+    const placeholders = `(${columns.map(() => '?').join(', ')})`;
+    for (let at = 0; at < rows.length;) {
+      // Only three statement sizes are used, because every prepared statement stays in memory.
+      const size = [64, 8, 1].find((candidate) => at + candidate <= rows.length) as number;
+      this.run(
+        `INSERT INTO ${table} (${columns.join(', ')}) VALUES ${Array(size).fill(placeholders).join()}`,
+        ...rows.slice(at, (at += size)).flat(),
+      );
+    }
+  }
+
+  /** Runs a {@link transaction} with crash points before, inside and after it (libs/internal/host/src/failpoint.ts). */
+  durably<T>(name: string, work: () => T): T {
+    failpoint(`before-durable:${name}`);
+    const result = this.transaction(() => {
+      const made = work();
+      failpoint(`in-durable:${name}`);
+      return made;
+    });
+    failpoint(`after-durable:${name}`);
+    return result;
+  }
+
+  /**
+   * Runs `work` atomically; its writes are durable on return. A nested call joins the outer transaction.
+   * @throws `unavailable` if another process has locked the database, as all query methods do. See {@link unlocked}.
+   */
+  transaction<T>(work: () => T): T {
+    this.assertRunning();
+    if (this.depth > 0) return work();
+    this.depth += 1;
+    try {
+      unlessLocked(() => this.db.exec('BEGIN IMMEDIATE'));
+      const result = work();
+      this.db.exec('COMMIT');
+      return result;
+    } catch (error) {
+      // SQLite rolls back automatically if the disk is full. A second rollback would fail and hide the original error.
+      if (this.inTransaction) this.db.exec('ROLLBACK');
+      throw error;
+    } finally {
+      this.depth -= 1;
+    }
+  }
+
+  /**
+   * Waits, without blocking the event loop, until no other process has the database locked. Call it just before a
+   * write.
+   * @throws `unavailable` if the wait exceeds `patienceMs`.
+   */
+  async unlocked(patienceMs = LOCK_TIMEOUT_MS): Promise<void> {
+    if (this.isShared) await whenUnlocked(() => this.transaction(() => undefined), patienceMs);
+  }
+
+  /** Checkpoints and truncates the write-ahead log, so that no copy of deleted content remains. */
+  checkpoint(): void {
+    this.db.pragma('wal_checkpoint(TRUNCATE)');
+    // SQLite does not sync the truncated log, so a power loss could otherwise restore its old contents.
+    syncPath(`${this.path}-wal`);
+  }
+
+  /** Throws if the database is not writable. */
+  checkWritable(): void {
+    const version = Number(this.get('PRAGMA user_version')?.[0] ?? 0);
+    this.durably('check', () => this.db.exec(`PRAGMA user_version = ${version}`));
+  }
+
+  /** Rejects all further statements, so that nothing more is written after a fatal error. You can still close it. */
+  halt(): void {
+    this.isHalted = true;
+  }
+
+  /** @throws `unavailable` after {@link halt} */
+  assertRunning(): void {
+    if (this.isHalted) throw new SecaggError('unavailable', 'the store has stopped after a fatal error');
+  }
+
+  close(): void {
+    if (this.isClosed) return;
+    this.isClosed = true;
+    try {
+      release(this.db, this.isShared ? undefined : this.path);
+    } finally {
+      // The driver closes the file only after every statement has been garbage-collected.
+      this.statements.clear();
+      // A connection that could not release its lock is still open, and must not be used.
+      if (this.db.open) this.halt();
+      this.unlock();
+    }
+  }
+
+  private prepare(sql: string): Libsql.Statement {
+    this.assertRunning();
+    const known = this.statements.get(sql);
+    if (known) return known;
+    const statement = this.db.prepare(sql) as Libsql.Statement;
+    this.statements.set(sql, statement);
+    return statement;
+  }
+
+  /** Checks for corruption before any write can make it worse. */
+  private checkIntegrity(): void {
+    const problem = this.get('PRAGMA quick_check(1)')?.[0];
+    if (problem !== 'ok') throw Object.assign(new Error(String(problem)), { code: 'SQLITE_CORRUPT' });
+  }
+
+  private migrate(path: string, migrations: readonly Migration[]): void {
+    const current = Number(this.get('PRAGMA user_version')?.[0] ?? 0);
+    const latest = migrations.at(-1)?.number ?? 0;
+    if (current > latest)
+      throw new HostFault(
+        exitCodes.config,
+        `${path} was written by a newer version (schema version ${current}; this release supports up to ${latest})`,
+      );
+    if (current === latest) return;
+    this.durably(`${basename(path, '.db')}/migration`, () => {
+      for (const { number, sql } of migrations) if (number > current) this.db.exec(sql);
+      this.db.exec(`PRAGMA user_version = ${latest}`);
+    });
+  }
+}
+
+/**
+ * Excludes other instances of the service until the returned function is called or the process exits for any reason.
+ * The lock is on a separate file, so that the database itself stays readable.
+ */
+function lock(path: string): () => void {
+  const file = `${path}.lock`;
+  // The file stays empty, so it does not matter that earlier releases made it world-readable. Do not open an existing
+  // file here, because closing any descriptor for a file releases all of the process's locks on it (fcntl(2)).
+  if (!existsSync(file)) closeSync(openSync(file, 'a', 0o600));
+  const guard = new Libsql(file, { timeout: OPEN_TIMEOUT_MS });
+  try {
+    guard.exec('BEGIN EXCLUSIVE');
+  } catch (error) {
+    guard.close();
+    if (toHostFault(error).exitCode === exitCodes.inUse)
+      throw new DatabaseInUse(`${path} is in use by another process`);
+    throw error;
+  }
+  return () => {
+    if (guard.inTransaction) guard.exec('ROLLBACK');
+    guard.close();
+  };
+}
+
+/** How long opening waits for another process, in milliseconds. */
+const OPEN_TIMEOUT_MS = 2000;
+/** The polling interval and the timeout for a locked database. */
+const POLL_MS = 25;
+const LOCK_TIMEOUT_MS = 5000;
+/** Statements with larger parameters are not cached. This affects transcripts, which can reach 1 GB. */
+const MAX_CACHED_BYTES = 1024 * 1024;
+
+/**
+ * Retries `act` while another process has the database locked, without blocking the event loop.
+ * @throws `unavailable` if the lock is held for longer than `patienceMs`.
+ */
+export async function whenUnlocked<T>(act: () => T | Promise<T>, patienceMs = LOCK_TIMEOUT_MS): Promise<T> {
+  for (const sinceMs = performance.now(); ; await pause(POLL_MS)) {
+    try {
+      return await act();
+    } catch (error) {
+      if (toHostFault(error).exitCode !== exitCodes.inUse) throw error;
+      if (performance.now() - sinceMs > patienceMs) throw lockedFault(error);
+    }
+  }
+}
+
+/** Runs `act` and converts a lock conflict into a retryable `unavailable` error. */
+function unlessLocked<T>(act: () => T): T {
+  try {
+    return act();
+  } catch (error) {
+    throw toHostFault(error).exitCode === exitCodes.inUse ? lockedFault(error) : error;
+  }
+}
+
+const lockedFault = (cause: unknown): SecaggError =>
+  Object.assign(new SecaggError('unavailable', 'another process has locked the database'), { cause });
+
+/** Converts blobs, which the driver returns as Buffer or ArrayBuffer, to Uint8Array. */
+function fromDriver(value: unknown): SqlValue {
+  if (value instanceof ArrayBuffer) return new Uint8Array(value);
+  return Buffer.isBuffer(value) ? new Uint8Array(value.buffer, value.byteOffset, value.length) : (value as SqlValue);
+}

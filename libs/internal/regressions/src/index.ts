@@ -1,0 +1,14 @@
+/** Detects models that became worse, from published rounds alone (docs/design/regressions.md). */
+export {
+  describeCollapses,
+  describeDetection,
+  MAX_SMALL_FLEET,
+  SMALL_FLEET_ADVICE,
+  describeRegression,
+} from './describe';
+export { estimateDetection } from './plan';
+export { type FollowedReport, RegressionFollower, summariseWithinLimit } from './follower';
+export { getRegressionStatus, listHistoryProblems, listRegressionProblems } from './problems';
+export { buildRegressionReport } from './report';
+export { type RoundSummary, summariseRound, summariseUnusedRound } from './summary';
+export { type RegressionState, RETAINED_ROUNDS, trackRegressions } from './track';
