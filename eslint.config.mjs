@@ -126,14 +126,15 @@ const protocolZones = [
 
 /** The layers of apps/router-node/src, from the lowest to the highest. No module may import from a higher layer. */
 const nodeLayers = [
-  ['config', 'failpoint', 'handle', 'key-files'],
-  ['connection', 'store'],
+  ['config', 'failpoint', 'handle', 'secrets'],
+  ['connection', 'store', 'warnings'],
+  ['worker'],
   ['node'],
-  ['observations', 'signals'],
+  ['ingest'],
   ['fleet'],
   ['committee', 'rounds'],
-  ['feature-host', 'gauges', 'open-stores', 'readiness'],
-  ['direct-calls', 'routes'],
+  ['features/feature-host', 'monitoring', 'recovery'],
+  ['routes'],
   ['features/main', 'features/worker', 'service'],
   ['main', 'observations-worker'],
 ];
@@ -157,7 +158,7 @@ const nodeZones = nodeLayers.slice(0, -1).flatMap((layer, index) => {
       ],
     },
   });
-  return [zone('.ts', '\\./'), zone('/**/*.ts', '(\\.\\./)+')];
+  return [zone('.ts', '\\.\\.?/'), zone('/**/*.ts', '(\\.\\./)+')];
 });
 
 const pureLibraries = [
@@ -323,7 +324,7 @@ export default tseslint.config(
   {
     // The node's core reaches its features only through the lists in `features` (docs/design/adr/0103).
     files: ['apps/router-node/src/**/*.ts'],
-    ignores: ['**/*.spec.ts', 'apps/router-node/src/features/*.ts'],
+    ignores: ['**/*.spec.ts', 'apps/router-node/src/features/{main,settings,worker}.ts'],
     rules: {
       'no-restricted-imports': [
         'error',

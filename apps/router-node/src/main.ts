@@ -13,7 +13,7 @@ async function main(): Promise<void> {
       import('@secagg/host'),
       import('./config'),
       import('./failpoint'),
-      import('./key-files'),
+      import('./secrets/key-files'),
       import('./service'),
     ]);
   enableSendFailpoints(process.env);

@@ -4,7 +4,6 @@ import { rhoToBudgetUnits } from '@secagg/dp-noise';
 import { type Aliases, createAliases } from '@secagg/gateway-formats/aliases';
 import { type Environment, type ServiceContext, systemRandom, type Traces } from '@secagg/host';
 import { createMetrics, type RouterNodeMetrics } from '@secagg/metrics';
-import { Warnings } from '@secagg/node-feature/warning-list';
 import { type Identity, type RouterContext } from '@secagg/protocol';
 import { type RandomBytes } from '@secagg/schema';
 import { TRIAL_SAMPLING_PPM } from '@secagg/schema/internal';
@@ -13,8 +12,9 @@ import { type Config } from './config';
 import { CoordinatorContact } from './connection/coordinator-contact';
 import { FleetTracker } from './connection/fleet-tracker';
 import { NetworkWarnings } from './connection/network-warnings';
-import { OwnIdentity, type StartFiles } from './key-files';
-import { checkSamplingConsent } from './sampling-consent';
+import { OwnIdentity, type StartFiles } from './secrets/key-files';
+import { checkSamplingConsent } from './warnings/sampling-consent';
+import { Warnings } from './warnings/warning-list';
 
 export interface Node {
   readonly config: Config;

@@ -4,7 +4,6 @@ import { parseServiceUrl, pause } from '@secagg/client';
 import { createNames } from '@secagg/gateway-formats/names';
 import { Reports } from '@secagg/gateway-formats/report-counts';
 import {
-  DocumentsDirectory,
   type HostOptions,
   loops,
   type OpenedService,
@@ -24,19 +23,19 @@ import { Committee } from './committee/committee';
 import { type Member } from './committee/member';
 import { type Config, configSchema, named, type RouterNodeSettings } from './config';
 import { isTransient } from './connection/coordinator-contact';
-import { createDirectCalls, type DirectCalls } from './direct-calls';
+import { createDirectCalls, type DirectCalls } from './routes/direct-calls';
 import { startFeatures } from './features/main';
 import { Enrolment } from './fleet/enrolment';
 import { FreshnessWatch } from './fleet/freshness-watch';
 import { Standing } from './fleet/standing';
-import { Gauges } from './gauges';
+import { Gauges } from './monitoring/gauges';
 import { type RouterNode } from './handle';
-import { readStartFiles, type StartFiles } from './key-files';
+import { readStartFiles, type StartFiles } from './secrets/key-files';
 import { createNode, type Node } from './node';
-import { type ObservationStore } from './observations/observation-service';
-import { ValueLog } from './observations/values';
-import { openStores, type Stores, type WorkerOptions } from './open-stores';
-import { Readiness } from './readiness';
+import { type ObservationStore } from './worker/observations/observation-service';
+import { ValueLog } from './ingest/values';
+import { openStores, type Stores, type WorkerOptions } from './recovery/open-stores';
+import { Readiness } from './monitoring/readiness';
 import { Exposure } from './rounds/exposure';
 import { Participant } from './rounds/participant';
 import { enforceRetention } from './rounds/retention';
@@ -48,9 +47,10 @@ import { findExhaustedBudget } from './rounds/vector-budget';
 import { SHAPE_EVERY_MS, VectorService } from './rounds/vector-service';
 import { createOperations } from './routes';
 import { MAX_PAYLOADS_BYTES } from './routes/ingest';
-import { checkExposure, checkRejection, checkValues } from './setup-warnings';
-import { SignalService } from './signals/signal-service';
-import { isSignedTask } from './store/periods';
+import { checkExposure, checkRejection, checkValues } from './monitoring/setup-warnings';
+import { SignalService } from './ingest/signal-service';
+import { isSignedTask } from './store/observations/periods';
+import { DocumentsDirectory } from './fleet/documents-directory';
 
 /** How long a shutdown waits for requests in progress. */
 export const STOP_GRACE_MS = 5000;

@@ -19,17 +19,17 @@ import {
   startMockGateway,
 } from '@secagg/test-support/mock-gateway';
 import { z } from 'zod';
-import { CallMarks } from '../src/observations/call-marks';
+import { CallMarks } from '../src/worker/observations/call-marks';
 import { ORDINARY, PAIR, SharingStore } from './support/sharing-store';
 import { useTestFolder } from './support/test-directory';
 
 let mockCoins: number[] = [];
 let mockDraw = 0;
-jest.mock('../src/secret-random', () => ({
-  ...jest.requireActual('../src/secret-random'),
+jest.mock('../src/secrets/secret-random', () => ({
+  ...jest.requireActual('../src/secrets/secret-random'),
   drawUniform: () => mockCoins.shift(),
 }));
-jest.mock('../src/store/draws', () => ({ createDraws: () => () => mockDraw }));
+jest.mock('../src/store/observations/draws', () => ({ createDraws: () => () => mockDraw }));
 jest.setTimeout(300_000);
 
 const MODELS = ['better', 'usual', 'worse'];

@@ -15,8 +15,8 @@ import { TestFleet } from './support/fleet';
 import { LocalNode } from './support/running-node';
 
 let mockRandom: () => number = Math.random;
-jest.mock('../src/secret-random', () => ({
-  ...jest.requireActual('../src/secret-random'),
+jest.mock('../src/secrets/secret-random', () => ({
+  ...jest.requireActual('../src/secrets/secret-random'),
   drawUniform: () => mockRandom(),
 }));
 let mockRecommended: string | undefined;

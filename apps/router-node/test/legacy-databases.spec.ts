@@ -6,8 +6,8 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { gunzipSync } from 'node:zlib';
 import { createStoreKey } from '@secagg/host';
-import { openCommitteeStore } from '../src/store/committee-store';
-import { openRouterStore } from '../src/store/router-store';
+import { openCommitteeStore } from '../src/store/committee/committee-store';
+import { openRouterStore } from '../src/store/router/router-store';
 import expected from './legacy-databases/expected.json';
 import { useTestFolder } from './support/test-directory';
 

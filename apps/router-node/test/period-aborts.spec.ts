@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { DEFAULT_BOUNDS } from '@secagg/gateway-formats/value-counts';
 import { createSignedLayout } from '@secagg/schema/internal';
 import { createPayload } from '@secagg/test-support/mock-gateway';
-import { type ObservationSettings } from '../src/observations/messages';
+import { type ObservationSettings } from '../src/worker/observations/messages';
 import { ORDINARY, SharingStore } from './support/sharing-store';
 
 const PERIOD_MS = 60_000;

@@ -9,7 +9,7 @@ import { type RouterNodeClient } from '@secagg/client';
 import { buildRegressionReport } from '@secagg/regressions';
 import { eventually } from '@secagg/test-support/wait';
 import { build } from 'esbuild';
-import { ObservationService } from '../src/observations/observation-service';
+import { ObservationService } from '../src/worker/observations/observation-service';
 import { CoordinatorDouble } from './support/coordinator-double';
 import { TestFleet } from './support/fleet';
 import { LocalNode } from './support/running-node';
@@ -125,18 +125,18 @@ it('bundles no code that reads observations into the main thread', async () => {
     return Object.keys(metafile.inputs).map((path) => path.replace('apps/router-node/src/', ''));
   };
   const ofObservations = [
-    'store/observation-tables.ts',
-    'store/observations.ts',
-    'store/claims.ts',
-    'observations/choose-data.ts',
-    'observations/observation-service.ts',
-    'observations/intake.ts',
-    'observations/open-batch.ts',
+    'store/observations/observation-tables.ts',
+    'store/observations/observations.ts',
+    'store/observations/claims.ts',
+    'worker/observations/choose-data.ts',
+    'worker/observations/observation-service.ts',
+    'worker/observations/intake.ts',
+    'worker/observations/open-batch.ts',
     'libs/internal/gateway-formats/src/json/json-rows.ts',
     'libs/internal/gateway-formats/src/litellm.ts',
     'libs/internal/gateway-formats/src/otlp/decode-protobuf.ts',
     'libs/internal/gateway-formats/src/otlp/gen-ai.ts',
-    'observations/waiting-names.ts',
+    'worker/observations/waiting-names.ts',
     'libs/features/node-routing/src/worker.ts',
   ];
   const [main, worker] = await Promise.all([listInputs('main.ts'), listInputs('observations-worker.ts')]);

@@ -13,7 +13,7 @@ import { buildRegressionReport, RETAINED_ROUNDS, summariseRound } from '@secagg/
 import { until } from '@secagg/test-support/wait';
 import { DEFAULT_ROUND_PLAN, defaultFields } from '@secagg/schema';
 import { pino } from 'pino';
-import { observationMigrations } from '../src/store/observation-migrations';
+import { observationMigrations } from '../src/store/observations/observation-migrations';
 
 const FIRST_DEGRADED = 12;
 const fields = defaultFields(DEFAULT_ROUND_PLAN.fields);

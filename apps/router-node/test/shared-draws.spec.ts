@@ -9,16 +9,16 @@ import { uniform } from '@secagg/test-support/random';
 import { defaultFields, splitSignalKey } from '@secagg/schema';
 import { buildWatchKeys, createSignedLayout } from '@secagg/schema/internal';
 import { createPayload, MOCK_KEY, type MockCall, startMockGateway } from '@secagg/test-support/mock-gateway';
-import { CallMarks } from '../src/observations/call-marks';
-import { observationMigrations, OBSERVATIONS_FILE } from '../src/store/observation-migrations';
-import { RankingIds } from '../src/store/ranking-ids';
-import { SharedComparisons } from '../src/store/shared-comparisons';
+import { CallMarks } from '../src/worker/observations/call-marks';
+import { observationMigrations, OBSERVATIONS_FILE } from '../src/store/observations/observation-migrations';
+import { RankingIds } from '../src/store/observations/ranking-ids';
+import { SharedComparisons } from '../src/store/observations/shared-comparisons';
 import { ORDINARY, PAIR, SharingStore } from './support/sharing-store';
 import { useTestFolder } from './support/test-directory';
 
 let mockRandom: () => number;
-jest.mock('../src/secret-random', () => ({
-  ...jest.requireActual('../src/secret-random'),
+jest.mock('../src/secrets/secret-random', () => ({
+  ...jest.requireActual('../src/secrets/secret-random'),
   drawUniform: () => mockRandom(),
 }));
 jest.setTimeout(300_000);

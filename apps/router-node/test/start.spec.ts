@@ -5,7 +5,7 @@ import { eventually } from '@secagg/test-support/wait';
 import { chmodSync, readdirSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { readConfig } from './support/read-config';
-import { readStartFiles } from '../src/key-files';
+import { readStartFiles } from '../src/secrets/key-files';
 import { CoordinatorDouble } from './support/coordinator-double';
 import { TestFleet } from './support/fleet';
 import { checkConfig, NodeProcess } from './support/node-process';

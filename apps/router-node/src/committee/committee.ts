@@ -4,7 +4,6 @@
  */
 import { setImmediate as turn } from 'node:timers/promises';
 import { type CallOptions } from '@secagg/client';
-import { ANSWER_STEP_MS, getStepMs } from '@secagg/client/internal';
 import { failureFields } from '@secagg/host';
 import {
   answer,
@@ -39,6 +38,7 @@ import { type Member, memberState } from './member';
 import { OpenedRounds, type UnverifiedRound } from './opened-rounds';
 import { SeenWork } from '../fleet/unsigned-responses';
 import { audit } from '../fleet/audit';
+import { ANSWER_STEP_MS, getStepMs } from '../connection/step-deadlines';
 
 const MAX_LOGGED_REJECTIONS = 1000;
 

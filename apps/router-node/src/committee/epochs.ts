@@ -2,7 +2,6 @@
  * Manages this member's epochs: seats, signatures, certificates and erasure of secrets (docs/design/protocol.md,
  * "Epochs").
  */
-import { EPOCH_STEP_MS } from '@secagg/client/internal';
 import { failureFields } from '@secagg/host';
 import {
   checkEpochReach,
@@ -15,6 +14,7 @@ import {
 } from '@secagg/protocol';
 import { type EpochCertificate, epochMessage, SecaggError, type WorkItem } from '@secagg/schema';
 import { type Member, memberState } from './member';
+import { EPOCH_STEP_MS } from '../connection/step-deadlines';
 
 export type Item<Kind extends WorkItem['kind']> = Extract<WorkItem, { kind: Kind }>;
 

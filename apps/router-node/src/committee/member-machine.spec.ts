@@ -6,7 +6,7 @@ import { LocalFleet, type MemberEvent, memberRole, takeSeat } from '@secagg/prot
 import { decodeCanonical, defaultFields, encodeCanonical, type WorkItem } from '@secagg/schema';
 import { storedSecret } from '../../test/support/stored-secret';
 import { useTestFolder } from '../../test/support/test-directory';
-import { openCommitteeStore } from '../store/committee-store';
+import { openCommitteeStore } from '../store/committee/committee-store';
 
 const random = (length: number) => new Uint8Array(randomBytes(length));
 const nowMs = 1_800_000_000_000;

@@ -2,7 +2,7 @@
 import { type MemberState } from '@secagg/protocol';
 import { type Standing } from '../fleet/standing';
 import { type Node } from '../node';
-import { type CommitteeStore } from '../store/committee-store';
+import { type CommitteeStore } from '../store/committee/committee-store';
 
 export interface Member extends Node {
   readonly store: CommitteeStore;

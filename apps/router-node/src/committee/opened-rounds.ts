@@ -3,7 +3,6 @@
  * boxes and made its report. Entries exist only in memory. They are wiped when idle and can be rebuilt from the views.
  */
 import { setImmediate as turn } from 'node:timers/promises';
-import { getStepMs, WorkPollTiming } from '@secagg/client/internal';
 import {
   checkClosing,
   checkFresh,
@@ -36,6 +35,7 @@ import {
 import { pause } from '@secagg/client';
 import { getEpochSecrets } from './epochs';
 import { type Member, memberState } from './member';
+import { getStepMs, WorkPollTiming } from '../connection/step-deadlines';
 
 /** A round that is unused for this long is wiped. It is reopened if it is needed again. */
 const IDLE_MS = 60_000;

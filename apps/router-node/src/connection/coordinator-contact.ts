@@ -1,8 +1,8 @@
 /** Adds readiness and failpoints to the node's calls to the coordinator, and classifies their errors. */
-import { ContactTracker } from '@secagg/client/internal';
 import { type ProblemCode, SecaggError } from '@secagg/schema';
 import { failpoint, Polls } from '@secagg/host';
 import { type NetworkWarnings } from './network-warnings';
+import { ContactTracker } from './contact-tracker';
 
 const TRANSIENT = new Set<ProblemCode>(['unavailable', 'overloaded', 'too_slow', 'internal', 'stale_documents']);
 

@@ -4,7 +4,7 @@ import { startSharing } from '@secagg/node-comparison/sharing/main';
 import { type Feature } from '@secagg/node-feature/main';
 import { startRegressions } from '@secagg/node-regressions/main';
 import { startRouting } from '@secagg/node-routing/main';
-import { createFeatureHost } from '../feature-host';
+import { createFeatureHost } from './feature-host';
 import { type Router } from '../rounds/router';
 
 /** Each name must match the name of the feature's other part in worker.ts. */

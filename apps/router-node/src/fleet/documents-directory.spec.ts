@@ -1,9 +1,9 @@
 import { renameSync, symlinkSync, unlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { DocumentsDirectory } from '@secagg/host';
 import { SecaggError, signedMessage } from '@secagg/schema';
 import { pino } from 'pino';
 import { useTestFolder } from '../../test/support/test-directory';
+import { DocumentsDirectory } from './documents-directory';
 
 const directory = useTestFolder();
 const signed = signedMessage.encode({ body: Uint8Array.of(0), signature: new Uint8Array(64) });

@@ -1,8 +1,9 @@
 /** Renews the freshness statement, and logs when this node stops or resumes participating because of its age. */
 import { pause } from '@secagg/client';
-import { type DocumentsDirectory, FreshnessLog } from '@secagg/host';
+import { FreshnessLog } from '@secagg/host';
 import { freshnessProblem, type FreshnessStatus } from '@secagg/protocol';
 import { type Node } from '../node';
+import { type DocumentsDirectory } from './documents-directory';
 
 const CHECK_INTERVAL_MS = 1000;
 /** How many times the node polls the coordinator within the maximum age that the policy allows. */

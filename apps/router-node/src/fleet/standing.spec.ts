@@ -6,8 +6,8 @@ import { type PartyId, receiptMessage, SecaggError } from '@secagg/schema';
 import { pino } from 'pino';
 import { useTestFolder } from '../../test/support/test-directory';
 import { Database } from '@secagg/journal/sqlite';
-import { MisbehaviourTable } from '../store/evidence';
-import { routerMigrations } from '../store/router-migrations';
+import { MisbehaviourTable } from '../store/router/evidence';
+import { routerMigrations } from '../store/router/router-migrations';
 import { Standing } from './standing';
 
 const random = (length: number) => new Uint8Array(randomBytes(length));

@@ -5,7 +5,7 @@ import { canBeAccidental } from '@secagg/protocol/internal';
 import { type EvidenceKind, type PartyId, SecaggError } from '@secagg/schema';
 import { type Logger } from 'pino';
 import { type RouterNodeMetrics } from '@secagg/metrics';
-import { type MisbehaviourTable } from '../store/evidence';
+import { type MisbehaviourTable } from '../store/router/evidence';
 
 const RETRY_MS = 1000;
 

@@ -7,7 +7,7 @@ import {
   sumRows,
 } from '@secagg/sandbox/regressions/noisy-round';
 import { Exposure } from './exposure';
-import { readRequestCounts } from '../observations/request-counts';
+import { readRequestCounts } from '../worker/observations/request-counts';
 
 const START_MS = 1000;
 const roundsExcluded = jest.fn();

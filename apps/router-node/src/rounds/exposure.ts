@@ -5,7 +5,7 @@
 import { type Problem } from '@secagg/node-feature/warning';
 import { type RoundConfig } from '@secagg/schema';
 import { type Node } from '../node';
-import { readRequestCounts, type RequestCounts } from '../observations/request-counts';
+import { readRequestCounts, type RequestCounts } from '../worker/observations/request-counts';
 
 const RECENT_ROUNDS = 28;
 /** The alert SecaggNodeExcluded uses the same number. */

@@ -3,10 +3,10 @@ import { type RouterNodeStatus } from '@secagg/client';
 import { checkMark, findMark } from '@secagg/protocol/internal';
 import { type RoundConfig, roundConfigMessage } from '@secagg/schema';
 import { type Node } from '../node';
-import { type ObservationStore } from '../observations/observation-service';
-import { HOUR_MS } from '../retention-limits';
-import { type Expiry, type PeriodTerms, type StoreAge } from '../store/periods';
-import { type RouterStore } from '../store/router-store';
+import { type ObservationStore } from '../worker/observations/observation-service';
+import { HOUR_MS } from '../store/retention-limits';
+import { type Expiry, type PeriodTerms, type StoreAge } from '../store/observations/periods';
+import { type RouterStore } from '../store/router/router-store';
 
 /** A polled mark must remain acceptable for this long, although the retention limit advances with the clock. */
 const MARK_LIFETIME_MS = 300_000;

@@ -6,7 +6,7 @@ import { ofRoundKey, type OpenedSums, publishedResult, roundEvidence } from '@se
 import { type AttestedOutcome } from '@secagg/schema';
 import { addBounds, omitWatchKeys } from '@secagg/schema/internal';
 import { assertSecaggError } from '../connection/coordinator-contact';
-import { type StoredVectorResult } from '../store/vector-results';
+import { type StoredVectorResult } from '../store/router/vector-results';
 import { showBudget } from './budget';
 import { type Router } from './router';
 import { buildVectorResult } from './vector-rounds';

@@ -1,9 +1,9 @@
 /** Deletes data that is past its retention period, also while the coordinator is unreachable. */
 import { pause } from '@secagg/client';
-import { RetentionClock } from '@secagg/client/internal';
-import { CLEANUP_INTERVAL_MS } from '../retention-limits';
+import { CLEANUP_INTERVAL_MS } from '../store/retention-limits';
 import { bindingBudget } from './budget';
 import { type Router } from './router';
+import { RetentionClock } from '../connection/retention-clock';
 
 /** How often the node checks whether its first request to the coordinator has finished. */
 const STARTUP_POLL_MS = 1000;

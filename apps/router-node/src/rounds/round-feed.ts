@@ -4,9 +4,9 @@ import { type KnownRound } from '@secagg/node-feature/core-types';
 import { TOTALS } from '@secagg/priors';
 import { ofRoundKey, roundKey } from '@secagg/protocol';
 import { type Node } from '../node';
-import { type ObservationStore } from '../observations/observation-service';
-import { MAX_ROUNDS } from '../retention-limits';
-import { type RoundHistory } from '../store/round-history';
+import { type ObservationStore } from '../worker/observations/observation-service';
+import { MAX_ROUNDS } from '../store/retention-limits';
+import { type RoundHistory } from '../store/router/round-history';
 
 const RETRY_MS = 5_000;
 

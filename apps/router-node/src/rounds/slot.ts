@@ -6,7 +6,7 @@ import { pause } from '@secagg/client';
 import { ensure } from '@secagg/protocol';
 import { layoutDimension, type RoundConfig } from '@secagg/schema';
 import { type Config } from '../config';
-import { getRequestLimit } from '../observations/messages';
+import { getRequestLimit } from '../worker/observations/messages';
 
 export interface Slot {
   /** The local time at which this node first saw the round. */

@@ -2,10 +2,13 @@ import { setImmediate as nextTurn } from 'node:timers/promises';
 import { createAliases } from '@secagg/gateway-formats/aliases';
 import { computePublishedPriors } from '@secagg/priors/internal';
 import { type Node } from '../node';
-import { RankingIds } from '../store/ranking-ids';
+import { RankingIds } from '../store/observations/ranking-ids';
 import { TrialService } from './trial-service';
 
-jest.mock('../secret-random', () => ({ ...jest.requireActual('../secret-random'), drawUniform: () => 0.25 }));
+jest.mock('../secrets/secret-random', () => ({
+  ...jest.requireActual('../secrets/secret-random'),
+  drawUniform: () => 0.25,
+}));
 
 it('admits a request only if the feature serves the drawn model', async () => {
   const secretKey = new Uint8Array(32);

@@ -8,9 +8,9 @@ import { type PriorOptions, priorOptionsSchema } from '@secagg/priors';
 import { drawTrial, type PublishedPriors, type TrialRequest } from '@secagg/priors/internal';
 import { SecaggError } from '@secagg/schema';
 import { type Node } from '../node';
-import { type ObservationStore } from '../observations/observation-service';
-import { drawUniform } from '../secret-random';
-import { RankingIds } from '../store/ranking-ids';
+import { type ObservationStore } from '../worker/observations/observation-service';
+import { drawUniform } from '../secrets/secret-random';
+import { RankingIds } from '../store/observations/ranking-ids';
 
 export class TrialService implements Trial {
   readonly priorOptions: PriorOptions;

@@ -2,7 +2,7 @@
 import { pause } from '@secagg/client';
 import { decodeVectorSum, type OpenedResult, type OpenedSums } from '@secagg/protocol';
 import { roundConfigMessage } from '@secagg/schema';
-import { type StoredVectorResult } from '../store/vector-results';
+import { type StoredVectorResult } from '../store/router/vector-results';
 import { getRouterState, type Router } from './router';
 
 /** How long after its deadline an unsettled round is still expected to produce a result. */

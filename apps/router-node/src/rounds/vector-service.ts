@@ -25,8 +25,8 @@ import {
 } from '@secagg/schema';
 import { checkAfter, checkExampleBound } from '@secagg/schema/internal';
 import { type Node } from '../node';
-import { type ObservationStore } from '../observations/observation-service';
-import { type RouterStore } from '../store/router-store';
+import { type ObservationStore } from '../worker/observations/observation-service';
+import { type RouterStore } from '../store/router/router-store';
 
 /** How long a submission waits for the first responses from the coordinator after the node has started. */
 const START_WAIT_MS = 5000;

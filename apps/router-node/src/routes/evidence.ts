@@ -14,7 +14,7 @@ import {
 import { ofRoundKey, roundKey } from '@secagg/protocol';
 import { evidenceMessage, receiptEvidenceMessage, SecaggError } from '@secagg/schema';
 import { z } from 'zod';
-import { type RouterStore } from '../store/router-store';
+import { type RouterStore } from '../store/router/router-store';
 
 export const evidenceRoutes = ({ evidence, misbehaviour }: RouterStore): Operation[] => [
   defineOperation({

@@ -8,7 +8,6 @@ import {
   pageOperations,
   sessionOperations,
 } from '@secagg/http';
-import { postWarnings } from '@secagg/node-feature/client-warnings';
 import { getBudgetHistory } from './budget';
 import { decisionRoutes } from './decisions';
 import { documentRoutes } from './documents';
@@ -19,6 +18,7 @@ import { signalRoutes } from './signal';
 import { getNodeReadiness, getStatus, type StatusSources } from './status';
 import { telemetryRoutes } from './telemetry';
 import { vectorRoutes } from './vector';
+import { postWarnings } from './client-warnings';
 
 export interface OwnerPage {
   /** Undefined if the node requires no authentication. */

@@ -12,7 +12,7 @@ import {
 } from '@secagg/http';
 import { RewardObservation } from '@secagg/schema';
 import { z } from 'zod';
-import { ingestBody, ownBytes } from '../observations/ingest-body';
+import { ingestBody, ownBytes } from '../ingest/ingest-body';
 import { type Router } from '../rounds/router';
 import { describeIdempotencyKey, parseIdempotencyKey } from './idempotency-key';
 

@@ -1,17 +1,17 @@
 import { documentsStatusSchema, type RouterNodeStatus as Status, routerNodeStatusSchema } from '@secagg/client';
 import { defineOperation, describeReply, getReadiness, json, jsonReply, type Operation } from '@secagg/http';
 import { type Feature } from '@secagg/node-feature/main';
-import { listProblems } from '@secagg/node-feature/problems';
 import { documentsReport, isRenewalDue, type Participation, quarantinedUntil } from '@secagg/protocol';
 import { describeMissingPeriods } from '@secagg/protocol/internal';
 import { voteBodyMessage } from '@secagg/schema';
 import { z } from 'zod';
 import { type Member, memberState } from '../committee/member';
-import { type StoreStatus } from '../observations/messages';
-import { type Readiness } from '../readiness';
+import { type StoreStatus } from '../worker/observations/messages';
+import { type Readiness } from '../monitoring/readiness';
 import { routerPrivacy } from '../rounds/budget';
 import { type Participant } from '../rounds/participant';
 import { getRouterState, type Router } from '../rounds/router';
+import { listProblems } from '../warnings/problems';
 
 const PARTICIPATIONS_SHOWN = 20;
 

@@ -14,7 +14,7 @@ import {
   type Reply,
 } from '@secagg/http';
 import { z } from 'zod';
-import { ingestBody, type IngestParts } from '../observations/ingest-body';
+import { ingestBody, type IngestParts } from '../ingest/ingest-body';
 
 /** A protobuf body is buffered in memory. This limit exceeds what the OpenTelemetry Collector itself accepts. */
 const MAX_PROTOBUF_BYTES = 32 * 1024 * 1024;

@@ -1,9 +1,9 @@
 import { idsOfLitellm, idsOfPlain, idsOfSpan, type IncomingRow, scoredRequest } from '@secagg/gateway-formats/rows';
 import { ID_LIFETIME_MS } from '@secagg/node-feature/core-types';
 import { type RewardObservation } from '@secagg/schema';
-import { Intake } from '../../src/observations/intake';
-import { RowAdder } from '../../src/observations/row-adder';
-import { RankingIds } from '../../src/store/ranking-ids';
+import { Intake } from '../../src/worker/observations/intake';
+import { RowAdder } from '../../src/worker/observations/row-adder';
+import { RankingIds } from '../../src/store/observations/ranking-ids';
 import { openRoutingTables, type RoutingTables } from '../support/routing-tables';
 import { useTestFolder } from '../support/test-directory';
 

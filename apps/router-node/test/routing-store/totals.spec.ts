@@ -18,10 +18,10 @@ import {
   type Total,
 } from '@secagg/schema';
 import { pino } from 'pino';
-import { createTotalStore } from '../../src/feature-host';
+import { createTotalStore } from '../../src/features/feature-host';
 import { useTestFolder } from '../support/test-directory';
-import { CountedRounds, RoundHistory } from '../../src/store/round-history';
-import { routerMigrations } from '../../src/store/router-migrations';
+import { CountedRounds, RoundHistory } from '../../src/store/router/round-history';
+import { routerMigrations } from '../../src/store/router/router-migrations';
 
 const directory = useTestFolder();
 const NOW_MS = 1_800_000_000_000;

@@ -9,8 +9,8 @@ import { LocalFleet, type RoundState } from '@secagg/protocol';
 import { defaultFields } from '@secagg/schema';
 import { configSchema } from '../../src/config';
 import { openFeatures } from '../../src/features/worker';
-import { observationSettings } from '../../src/observations/messages';
-import { ObservationService } from '../../src/observations/observation-service';
+import { observationSettings } from '../../src/worker/observations/messages';
+import { ObservationService } from '../../src/worker/observations/observation-service';
 
 const STEP_MS = 600_000;
 const STEPS_PER_ROUND = 36;

@@ -1,5 +1,5 @@
 import { RequestTables } from '@secagg/node-routing/store/request-tables';
-import { type ObservationTables, openObservationTables } from '../../src/store/observation-tables';
+import { type ObservationTables, openObservationTables } from '../../src/store/observations/observation-tables';
 
 export type RoutingTables = ObservationTables & Pick<RequestTables, 'own' | 'compared'>;
 

@@ -10,8 +10,8 @@ import { LocalFleet, type LocalFleetOptions, type RoundPlan, type RoundState } f
 import { random } from '@secagg/test-support/random';
 import { defaultFields } from '@secagg/schema';
 import { buildWatchKeys, getKeyFields } from '@secagg/schema/internal';
-import { type ObservationSettings } from '../../src/observations/messages';
-import { ObservationService, type OpenFeatures } from '../../src/observations/observation-service';
+import { type ObservationSettings } from '../../src/worker/observations/messages';
+import { ObservationService, type OpenFeatures } from '../../src/worker/observations/observation-service';
 
 export const [PAIR] = buildWatchKeys(['better', 'usual']);
 export const ORDINARY = 'usual:general';

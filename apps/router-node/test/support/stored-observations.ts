@@ -1,6 +1,6 @@
 /** Helpers for tests that use the observation tables directly. */
-import { type Release } from '../../src/store/claims';
-import { type ObservationTables } from '../../src/store/observation-tables';
+import { type Release } from '../../src/store/observations/claims';
+import { type ObservationTables } from '../../src/store/observations/observation-tables';
 
 /** Reads the waiting observations of these keys, in the order of arrival. */
 export const readWaiting = (store: ObservationTables, keys: readonly string[]) => [

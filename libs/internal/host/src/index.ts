@@ -1,6 +1,5 @@
 export { collectGarbage, collectRegularly } from './collect-garbage';
 export { closeAll, every, loops, type Part, registration, Watch } from './parts';
-export { DocumentsDirectory } from './documents-directory';
 export { Polls } from './polls';
 export { ignoreBrokenPipe, type OnSignal, runConfigCheck, runService } from './run-service';
 export type { ServiceHandle, ServiceOptions, Settings } from './service-types';
@@ -63,6 +62,7 @@ export {
   watched,
   watchedCertificates,
   watchedLogins,
+  fileVersion,
 } from './public-files';
 export { count, hostNames, listenHost, path, processFields, settingName, toVariableName } from './settings/setting';
 export { commonVariables, ConfigError, type Environment, readSettings, settingRows } from './settings/read-settings';

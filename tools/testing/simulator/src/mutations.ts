@@ -41,7 +41,7 @@ export const mutations: readonly Mutation[] = [
   {
     name: 'a retried batch is counted as a new batch',
     formerName: 'a retried batch is taken for a new one',
-    file: 'apps/router-node/src/store/reported-requests.ts',
+    file: 'apps/router-node/src/store/observations/reported-requests.ts',
     find: 'if (!before) return undefined;',
     replace: 'return undefined;',
   },
@@ -75,7 +75,7 @@ export const mutations: readonly Mutation[] = [
   {
     name: 'a restart releases the observations of open rounds',
     formerName: 'a restart gives back what open rounds have taken',
-    file: 'apps/router-node/src/open-stores.ts',
+    file: 'apps/router-node/src/recovery/open-stores.ts',
     find: '(outcome ? [] : [key])',
     replace: '(outcome ? [] : [`${key}?`])',
   },
@@ -131,7 +131,7 @@ export const mutations: readonly Mutation[] = [
   {
     name: 'contributed observations remain queued',
     formerName: 'what was contributed waits for the next round as well',
-    file: 'apps/router-node/src/observations/observation-service.ts',
+    file: 'apps/router-node/src/worker/observations/observation-service.ts',
     find: 'data.take(roundKey(round.config.cluster, round.config.round));',
     replace: '',
   },
@@ -180,7 +180,7 @@ export const mutations: readonly Mutation[] = [
   {
     name: 'an unconfirmed clock expires observations',
     formerName: 'observations are dropped by a clock that nobody has confirmed',
-    file: 'libs/client/src/coordinator/retention-clock.ts',
+    file: 'apps/router-node/src/connection/retention-clock.ts',
     find: 'return Math.min(systemMs, this.originMs + monotonicMs);',
     replace: 'return systemMs;',
   },

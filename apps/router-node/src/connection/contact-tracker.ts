@@ -1,0 +1,88 @@
+/** Tracks whether the coordinator is reachable and what its clock shows, to inform the operator and to time retries. */
+import { SecaggError } from '@secagg/schema';
+import { backoffDelay, pause, waitAfter } from '@secagg/client';
+
+/** Caps the wait that the coordinator requests, so that setting the clock back cannot stall the node indefinitely. */
+const MAX_REQUESTED_WAIT_MS = 121_000;
+
+/** Stored data expires only if the clock offset, and the time since it was measured, are both within this limit. */
+const CLOCK_TOLERANCE_MS = 3_600_000;
+
+export class ContactTracker {
+  reachable = false;
+  lastContactMs: number | undefined;
+  lastProblem: string | undefined;
+  /** How far the clock of the coordinator, or of its proxy, was ahead of this node's in the last response. */
+  clockOffsetSeconds: number | undefined;
+  /** The earliest time at which the coordinator allows a retry. */
+  private notBeforeMs = 0;
+
+  constructor(
+    private readonly now: () => number,
+    private readonly retryMaxMs: number,
+    private readonly network?: { recordRequest(kind: string, error?: SecaggError): void },
+  ) {}
+
+  /** Records the outcome of a call. Any response from the coordinator counts as contact, even a rejection. */
+  async track<T>(call: Promise<T>, what = 'latest'): Promise<T> {
+    try {
+      const result = await call;
+      this.recordContact();
+      this.lastProblem = undefined;
+      this.network?.recordRequest(what);
+      return result;
+    } catch (error) {
+      if (error instanceof SecaggError) {
+        if (error.details.unreachable === true) this.reachable = false;
+        else this.recordContact();
+        this.lastProblem = `${error.code}: ${error.message}`;
+        this.network?.recordRequest(what, error);
+        this.notBeforeMs = Math.max(this.notBeforeMs, this.now() + waitAfter(error, 0, Math.random()));
+      }
+      throw error;
+    }
+  }
+
+  /** @param atMs the `Date` header of the response that just arrived, truncated to whole seconds */
+  recordResponseDate(atMs: number): void {
+    this.clockOffsetSeconds = (atMs + 500 - this.now()) / 1000;
+  }
+
+  /** Estimates the time on the coordinator's clock. The estimate is unsigned, so use it only to time requests. */
+  get coordinatorNowMs(): number {
+    return this.now() + 1000 * Math.trunc(this.clockOffsetSeconds ?? 0);
+  }
+
+  /** Whether this node's clock agrees with the coordinator's. False until the coordinator has responded. */
+  get isClockConfirmed(): boolean {
+    const { clockOffsetSeconds = Infinity, lastContactMs = -Infinity } = this;
+    const off = [clockOffsetSeconds * 1000, this.now() - lastContactMs];
+    return off.every((ms) => Math.abs(ms) <= CLOCK_TOLERANCE_MS);
+  }
+
+  /**
+   * Waits before a retry. The delay grows with `attempt` (counted from 1) and honours the coordinator's retry delay.
+   * @param beforeMs the deadline for the retry. If the coordinator's delay would miss it, the retry happens at a random
+   * point in the second half of the remaining time.
+   */
+  backOff(attempt: number, signal: AbortSignal, beforeMs = Infinity): Promise<void> {
+    const nowMs = this.now();
+    const ownMs = backoffDelay({ firstMs: 100, mostMs: this.retryMaxMs }, attempt, Math.random());
+    const askedMs = Math.min(MAX_REQUESTED_WAIT_MS, this.notBeforeMs - nowMs);
+    return pause(computeRetryDelay(ownMs, askedMs, beforeMs - nowMs, Math.random()), signal);
+  }
+
+  private recordContact(): void {
+    this.reachable = true;
+    this.lastContactMs = this.now();
+  }
+}
+
+/**
+ * Returns the delay before a retry. All times are in milliseconds from now.
+ * @param uniform a random number in [0, 1)
+ */
+export function computeRetryDelay(ownMs: number, askedMs: number, leftMs: number, uniform: number): number {
+  const inTime = leftMs > 0 && askedMs > leftMs ? leftMs * (0.5 + uniform / 2) : askedMs;
+  return Math.max(ownMs, inTime);
+}

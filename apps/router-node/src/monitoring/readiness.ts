@@ -1,0 +1,154 @@
+/** Determines whether this node is ready (docs/reference/troubleshooting.md, "Readiness and what to do"). */
+import { pause } from '@secagg/client';
+import { ReadinessLog } from '@secagg/host';
+import {
+  certificateProblem,
+  clusterPolicy,
+  clusterUnknown,
+  documentProblems,
+  type FleetView,
+  nameProblems,
+} from '@secagg/protocol';
+import { type NotReady, type RouterNodeReason } from '@secagg/schema';
+import { named } from '../config';
+import { type Participant } from '../rounds/participant';
+import { type Router } from '../rounds/router';
+
+const CHECK_INTERVAL_MS = 1000;
+/** How long to wait for a lock, because another process may hold one briefly. */
+const STORE_LOCK_TIMEOUT_MS = 2000;
+/** The minimum interval between store checks. Each check is a write, so it runs only on demand. */
+const STORE_CHECK_INTERVAL_MS = 1000;
+const FAILED_STORE_CHECK_INTERVAL_MS = 10_000;
+
+type Problem = NotReady<RouterNodeReason>;
+
+export class Readiness {
+  private readonly log: ReadinessLog;
+  private isWritable = true;
+  private isChecking = false;
+  private checkedAtMs = -Infinity;
+
+  constructor(
+    private readonly router: Router,
+    private readonly hasSeats: boolean,
+    private readonly participant: Pick<Participant, 'declined'>,
+  ) {
+    this.log = new ReadinessLog(router.log, router.metrics.notReady);
+  }
+
+  async run(signal: AbortSignal): Promise<void> {
+    for (;;) {
+      await pause(CHECK_INTERVAL_MS, signal);
+      if (!this.isWritable && performance.now() - this.checkedAtMs > FAILED_STORE_CHECK_INTERVAL_MS)
+        void this.checkStore();
+      this.log.report(this.problems());
+    }
+  }
+
+  show(): void {
+    this.log.show(this.problems());
+  }
+
+  /** Returns the known reasons why this node is not ready, without accessing the disk. */
+  problems(): Problem[] {
+    const { config, fleet, contact, now } = this.router;
+    const ofStore = this.isWritable ? [] : [unwritable];
+    if (config.standalone) return ofStore;
+    const { view } = fleet;
+    const freshness = fleet.freshness();
+    return [
+      ...ofStore,
+      ...(view && freshness
+        ? [...documentProblems(view, freshness, now()), ...this.findDocumentProblems(view)]
+        : [withoutDocuments]),
+      ...this.findLimitProblems(),
+      ...contact.polls.problems(),
+    ];
+  }
+
+  /** Returns the result of the last store check. Waiting for a new check would reveal how busy this node is. */
+  storeProblems(): Problem[] {
+    if (performance.now() - this.checkedAtMs > STORE_CHECK_INTERVAL_MS) void this.checkStore();
+    return this.isWritable ? [] : [unwritable];
+  }
+
+  private async checkStore(): Promise<void> {
+    if (this.isChecking) return;
+    this.isChecking = true;
+    this.checkedAtMs = performance.now();
+    const { store, observations } = this.router;
+    try {
+      await store.unlocked(STORE_LOCK_TIMEOUT_MS);
+      // Yield first, so that the pending response is sent before the write.
+      await pause(0);
+      store.check();
+      await observations.check();
+      this.isWritable = true;
+    } catch {
+      this.isWritable = false;
+    } finally {
+      this.isChecking = false;
+    }
+  }
+
+  private findLimitProblems(): Problem[] {
+    const { declined } = this.participant;
+    if (!declined) return [];
+    return [
+      {
+        reason: 'own_limits',
+        detail: `this node's own limits reject the rounds of its cluster: ${declined.problem} (${declined.check})`,
+        action:
+          `plan rounds within these limits, or relax them: ${named('maxRoundRho')}, ${named('minHonestPerGroup')}, ` +
+          `${named('privacyUnit')}, ${named('maxDrawnEpsilon')}`,
+      },
+    ];
+  }
+
+  private findDocumentProblems(view: FleetView): Problem[] {
+    const { config, context, now } = this.router;
+    const { identity } = context;
+    const has = (role: 'router' | 'committee') => certificateProblem(view, identity, role, now());
+    const asRouter = has('router');
+    const asMember = has('committee');
+    const { candidates } = view.policy.committee;
+    const isCandidate = candidates.includes(identity.id);
+    const found: Problem[] = [];
+    // A node that only serves on the committee does not need the router role.
+    if (asRouter && (asMember || !isCandidate)) found.push(asRouter);
+    else if (isCandidate && asMember) found.push(asMember);
+    if (isCandidate && !asMember && !this.hasSeats) found.push(withoutStoreKey());
+    if (asRouter) return found;
+    const cluster = view.policy.clusters.find((entry) => entry.cluster === config.cluster);
+    if (!cluster) return [...found, clusterUnknown(view, config.cluster, named('cluster'))];
+    const { members } = clusterPolicy(view, config.cluster);
+    if (members.length > 0 && !members.includes(identity.id))
+      found.push({
+        reason: 'not_a_member',
+        detail: `the policy (version ${view.policy.version}) does not name ${identity.id} as a member of its cluster`,
+        action:
+          `publish a policy that includes this node (secagg fleet policy --members), or set ${named('cluster')} to ` +
+          'the correct cluster',
+      });
+    return [...found, ...nameProblems(view, cluster, now())];
+  }
+}
+
+const unwritable: Problem = {
+  reason: 'store_unwritable',
+  detail: 'the store cannot be written',
+  action: 'free up disk space or check the disk for errors; observations are rejected until then',
+};
+
+const withoutDocuments: Problem = {
+  reason: 'fleet_unknown',
+  detail: 'this node has no fleet documents yet',
+  action: 'connect the node to its coordinator, or supply the documents (secagg fleet publish, or documentsDir)',
+};
+
+const withoutStoreKey = (): Problem => ({
+  reason: 'store_key_missing',
+  detail: 'the policy names this node as a committee candidate, but it cannot take a seat without a store key',
+  action: `set ${named('storeKeyFile')}, or publish a policy that does not name this node`,
+});

@@ -1,0 +1,45 @@
+/** Detects a lost privacy ledger by the marker next to the identity key, and maintains that marker. */
+import { statSync } from 'node:fs';
+import { rhoToBudgetUnits } from '@secagg/dp-noise';
+import { getErrorMessage, getLedgerMarkerPath, readLedgerMarker, writeLedgerMarker } from '@secagg/host';
+import { type Node } from '../node';
+import { type BackupMark, type RouterStore } from '../store/router/router-store';
+import { LOST_LEDGER_REMEDY } from '../warnings/problems';
+
+/**
+ * If the ledger is lost, returns the mark of a backup that predates all spending.
+ * @throws HostFault if the marker is unreadable or invalid
+ */
+export function detectLostLedger({ config, log }: Node, store: RouterStore): BackupMark | undefined {
+  const marker = config.standalone || store.hasLedger() ? undefined : readLedgerMarker(config.identityKeyFile);
+  if (!marker) return undefined;
+  const { assumedRho: rho } = marker;
+  log.warn(
+    { marker: getLedgerMarkerPath(config.identityKeyFile), data_dir: config.dataDir },
+    'the privacy ledger of this node or its predecessor is missing, so the node starts as if restored from a backup' +
+      (rho === undefined ? `, with its whole budget spent. ${LOST_LEDGER_REMEDY}` : ''),
+  );
+  // Convert to the ledger's units, rounding up.
+  return { assumedUnits: rho ? rhoToBudgetUnits(rho) + 1 : rho };
+}
+
+/**
+ * Writes the marker after the ledger is durable, so that an interrupted first start does not look like a loss. This
+ * also erases the operator's statement, which must not apply to a later loss.
+ */
+export function maintainLedgerMarker({ config, log }: Node, store: RouterStore): void {
+  const path = getLedgerMarkerPath(config.identityKeyFile);
+  const write = (): void => {
+    try {
+      if (statSync(path, { throwIfNoEntry: false })?.size !== 0) writeLedgerMarker(config.identityKeyFile);
+    } catch (error) {
+      log.warn(
+        { detail: getErrorMessage(error) },
+        `cannot write ${path}, so losing the data directory would renew this node's privacy budget; ` +
+          'store the identity key in a writable directory',
+      );
+    }
+  };
+  if (store.hasLedger()) write();
+  else store.journal.onBegun = write;
+}

@@ -1,0 +1,162 @@
+/** Opens the node's databases and recovers the state that the previous run left. */
+import { join } from 'node:path';
+import { unitsToRho } from '@secagg/dp-noise';
+import {
+  checkStoredAuthority,
+  closeAll,
+  createDataDirectory,
+  endStoreKeyChange,
+  exitCodes,
+  HostFault,
+  readStoredState,
+  startStoreThread,
+  type StoreKey,
+  type ThreadHost,
+} from '@secagg/host';
+import { type Participation } from '@secagg/protocol';
+import { SecaggError } from '@secagg/schema';
+import { named } from '../config';
+import { type StartFiles } from '../secrets/key-files';
+import { detectLostLedger, maintainLedgerMarker } from './lost-ledger';
+import { type Node } from '../node';
+import { type ObservationStore } from '../worker/observations/observation-service';
+import { observationSettings, type ObservationStoreOptions } from '../worker/observations/messages';
+import { DataReleases } from '../store/router/data-releases';
+import { type CommitteeStore, openCommitteeStore, removeCommitteeStore } from '../store/committee/committee-store';
+import { type BackupMark, openRouterStore, type RouterStore } from '../store/router/router-store';
+
+export interface WorkerOptions {
+  /** The bundle of observations-worker.ts. By default, it is next to this module. */
+  readonly workerScript?: URL | string;
+  /** Starts only the core, to test that it is independent of the features. */
+  readonly withoutFeatures?: boolean;
+}
+
+export type Stores = Awaited<ReturnType<typeof openStores>>;
+
+/**
+ * Opens all stores. `seats` is undefined without a store key.
+ * @throws HostFault if the data directory is unusable, after closing anything that was opened
+ */
+export async function openStores(
+  node: Node,
+  { authorityKey, storeKey, aliases }: StartFiles,
+  worker: WorkerOptions,
+  host: ThreadHost,
+) {
+  const { config, log } = node;
+  const { onFailure } = host;
+  /** Stores are closed in reverse order of opening. */
+  const closers: (() => unknown)[] = [];
+  const close = () => closeAll(closers);
+  try {
+    createDataDirectory(named('dataDir'), config.dataDir);
+    // Open the committee store first, because its secrets detect a wrong store key before anything is sealed under it.
+    const open = <T>(read: () => Promise<T>) => checkStoredAuthority(named('authorityKeyFile'), config.dataDir, read);
+    let seats = storeKey && (await open(() => openSeats(node, authorityKey, storeKey, onFailure)));
+    closers.unshift(() => seats?.close());
+    const store = await open(() =>
+      readStoredState(join(config.dataDir, 'router.db'), () => openRouterStore(config, authorityKey, onFailure)),
+    );
+    closers.unshift(() => store.close());
+    // Detect an unwritable database now, rather than at the first event.
+    store.check();
+    const observations = await openObservations(node, { storeKey, aliases }, worker, host);
+    closers.unshift(() => observations.close());
+    endStoreKeyChange(storeKey, config, (text) => log.warn(text));
+    const mark = store.mark ?? detectLostLedger(node, store);
+    if (mark && seats && storeKey) {
+      dropSeats(node, seats);
+      seats = await openSeats(node, authorityKey, storeKey, onFailure);
+    }
+    if (mark) await recoverFromBackup(node, mark, store, observations);
+    maintainLedgerMarker(node, store);
+    const releases = new DataReleases(store.releases, observations, log);
+    await recoverClaims(store, observations, releases);
+    return { store, observations, releases, seats, close };
+  } catch (error) {
+    // Report the original error, not an error from closing.
+    await close().catch(() => undefined);
+    throw error;
+  }
+}
+
+function openObservations(
+  { config, context, log }: Node,
+  { storeKey, aliases }: Pick<StartFiles, 'storeKey' | 'aliases'>,
+  { workerScript = new URL('./observations-worker.js', import.meta.url), withoutFeatures }: WorkerOptions,
+  host: ThreadHost,
+): Promise<ObservationStore> {
+  if (!storeKey) log.warn(`observations are stored unencrypted because ${named('storeKeyFile')} is not set`);
+  const { id, secretKey } = context.identity;
+  return startStoreThread<ObservationStore>(
+    workerScript,
+    {
+      config: observationSettings(config),
+      identity: { id, secretKey },
+      storeKey: storeKey?.bytes,
+      previousStoreKey: storeKey?.previous?.bytes,
+      aliases,
+      withoutFeatures,
+      ownsProcess: host.ownsProcess,
+    } satisfies ObservationStoreOptions,
+    host,
+    { accept: ({ body }) => [body], ingest: ({ pieces }) => pieces, parseVectorBody: ({ body }) => [body] },
+  );
+}
+
+/** Releases data that was claimed just before the process exited, unless the journal recorded the contribution. */
+async function recoverClaims(
+  store: RouterStore,
+  observations: ObservationStore,
+  releases: DataReleases,
+): Promise<void> {
+  await releases.releaseAll();
+  const participations = store.journal.hasBegun ? store.journal.state.participations : new Map<string, Participation>();
+  await observations.keepClaims([...participations].flatMap(([key, { outcome }]) => (outcome ? [] : [key])));
+}
+
+/** Opens the committee store. A node without a store key cannot protect epoch secrets, so it takes no seats. */
+async function openSeats(
+  node: Node,
+  authorityKey: Uint8Array,
+  storeKey: StoreKey,
+  onFailure: (error: unknown) => void,
+): Promise<CommitteeStore> {
+  const { config, fleet } = node;
+  try {
+    const store = await readStoredState(join(config.dataDir, 'committee.db'), () =>
+      openCommitteeStore(config, authorityKey, storeKey, onFailure),
+    );
+    fleet.add(store.journal);
+    return store;
+  } catch (error) {
+    if (error instanceof SecaggError && error.code === 'cannot_open')
+      throw new HostFault(exitCodes.config, 'the epoch secrets of this node are sealed under another store key');
+    throw error;
+  }
+}
+
+/** Discards the seats after a restore from backup, because the member cannot know how it has voted since. */
+function dropSeats({ config, fleet, log }: Node, seats: CommitteeStore): void {
+  seats.close();
+  fleet.remove(seats.journal);
+  removeCommitteeStore(config.dataDir);
+  log.warn('restored from a backup: this node has lost its seats until a later epoch');
+}
+
+async function recoverFromBackup(
+  { context, log, now }: Node,
+  mark: BackupMark,
+  store: RouterStore,
+  observations: ObservationStore,
+) {
+  // Clear the observations before removing the backup mark, so that an interrupted recovery is repeated.
+  await observations.clear();
+  const assumedUnits = store.compensateForRestore(mark, context.limits.budget.units, now());
+  log.warn(
+    { made: mark.madeAtMs && new Date(mark.madeAtMs).toISOString(), assumed_spent_rho: unitsToRho(assumedUnits) },
+    'restored from a backup: this node skips the rounds announced so far, treats the budget it may have used as ' +
+      'spent, and has deleted its observations',
+  );
+}

@@ -1,0 +1,45 @@
+import { randomBytes } from 'node:crypto';
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { atRest, identityPublicKey, sealIdentityKey } from '@secagg/crypto';
+import { readIdentityFile } from '@secagg/host';
+import { type FleetView } from '@secagg/protocol';
+import { type PartyId } from '@secagg/schema';
+import { useTestFolder } from '../../test/support/test-directory';
+import { OwnIdentity } from './key-files';
+
+const directory = useTestFolder();
+const id = 'router-0' as PartyId;
+const storeKey = atRest(randomBytes(32), randomBytes);
+
+/** Builds a roster that lists this key for the router. */
+const rosterWith = (secretKey: Uint8Array) =>
+  ({ certificates: new Map([[id, { public_key: identityPublicKey(secretKey) }]]) }) as unknown as FleetView;
+
+it.each([true, false])('generates the next key once and promotes it when certified (sealed: %p)', (isSealed) => {
+  const path = join(directory(), 'identity.key');
+  const first = new Uint8Array(randomBytes(32));
+  writeFileSync(path, isSealed ? sealIdentityKey(storeKey, first, id) : first, { mode: 0o600 });
+  const read = () => readIdentityFile('I', path, id, storeKey);
+  const start = () => new OwnIdentity(id, path, read(), storeKey);
+
+  const second = start().keyAfter(rosterWith(first)).slice();
+  expect(read()).toEqual({ secretKey: first, nextKey: second, sealed: isSealed });
+  const identity = start();
+  expect(identity.keyAfter(rosterWith(first))).toEqual(second);
+
+  const third = identity.keyAfter(rosterWith(second)).slice();
+  expect(third).not.toEqual(second);
+  expect(identity).toMatchObject({ secretKey: second, nextKey: third });
+  expect(read()).toEqual({ secretKey: second, nextKey: third, sealed: isSealed });
+});
+
+it("throws the file system's error if the next key is unwritable", () => {
+  const identity = new OwnIdentity(
+    id,
+    join(directory(), 'missing', 'identity.key'),
+    { secretKey: randomBytes(32), sealed: false },
+    undefined,
+  );
+  expect(() => identity.keyAfter(rosterWith(randomBytes(32)))).toThrow(expect.objectContaining({ code: 'ENOENT' }));
+});

@@ -1,0 +1,131 @@
+/** Reads the keys and other files that the node needs at start-up. Every error names the setting and the file. */
+import { randomFillSync } from 'node:crypto';
+import { readFileSync } from 'node:fs';
+import { type AtRest, generateIdentityKey, sealIdentityKey, secretBytes } from '@secagg/crypto';
+import { type AliasRules, NO_ALIASES, parseAliases } from '@secagg/gateway-formats/aliases';
+import {
+  ConfigError,
+  Faults,
+  type IdentityFile,
+  InvalidValueError,
+  type LoginEntry,
+  parseJsonFile,
+  promoteNextIdentity,
+  readOwnKeys,
+  readPublicKey,
+  type StoreKey,
+  systemRandom,
+  toVariableName,
+  watchedCertificates,
+  writeNextIdentity,
+} from '@secagg/host';
+import { type FleetView, type Identity, ownKey } from '@secagg/protocol';
+import { type PartyId, SecaggError, withoutNulls } from '@secagg/schema';
+import { type Config, named } from '../config';
+import { watchTokenFile } from './token-file';
+
+export interface StartFiles {
+  readonly identity: IdentityFile;
+  readonly authorityKey: Uint8Array;
+  readonly storeKey?: StoreKey;
+  /** Returns the current PEM contents of the certificate authority file. */
+  readonly ca?: () => string;
+  /** Lists the logins that the token file currently allows. */
+  readonly listLogins?: () => readonly LoginEntry[];
+  readonly aliases: AliasRules;
+}
+
+/**
+ * Reads all start-up files and removes the store key from the environment. Throws one error that lists every problem.
+ */
+export async function readStartFiles(
+  config: Config,
+  environment: Record<string, string | undefined>,
+  warn: (problem: string) => void = () => undefined,
+): Promise<StartFiles> {
+  const { authorityKeyFile, coordinatorCaFile, tokenFile } = config;
+  const faults = new Faults();
+  // Read both keys together, because a sealed identity key cannot be checked without the store key.
+  const keys = await faults.attempt(() => readOwnKeys(config, environment, warn));
+  const authorityKey = await faults.attempt(() =>
+    // A standalone node trusts no authority. The private half of this key is discarded, so no document verifies.
+    authorityKeyFile === undefined
+      ? generateIdentityKey(systemRandom).publicKey
+      : readPublicKey(named('authorityKeyFile'), authorityKeyFile),
+  );
+  const ca = await faults.attempt(() =>
+    coordinatorCaFile === undefined
+      ? undefined
+      : watchedCertificates(named('coordinatorCaFile'), coordinatorCaFile, warn),
+  );
+  const listLogins = await faults.attempt(() =>
+    tokenFile === undefined ? undefined : watchTokenFile(tokenFile, config, warn),
+  );
+  const aliases = await faults.attempt(() => readAliases(config.aliasesFile));
+  faults.raise();
+  return {
+    ...(keys as NonNullable<typeof keys>),
+    authorityKey: authorityKey as Uint8Array,
+    ca,
+    listLogins,
+    aliases: aliases as AliasRules,
+  };
+}
+
+/** @throws {@link ConfigError} if the file cannot be read or does not contain valid aliases */
+export function readAliases(path: string | undefined): AliasRules {
+  if (path === undefined) return NO_ALIASES;
+  const where = `aliasesFile (${toVariableName('aliasesFile')})`;
+  try {
+    return parseAliases(withoutNulls(parseJsonFile(readFileSync(path)), 2));
+  } catch (error) {
+    if (error instanceof InvalidValueError) throw new ConfigError(`${where}: ${path} ${error.message}`);
+    if (error instanceof SecaggError)
+      throw new ConfigError(`${where}: ${error.message} (${String(error.details.path)})`);
+    const { code } = error as NodeJS.ErrnoException;
+    if (code !== undefined) throw new ConfigError(`${where}: ${path} cannot be read: ${code}`);
+    throw error;
+  }
+}
+
+const SEED_BYTES = 32;
+
+/**
+ * Holds the node's identity keys. The node generates the next key before its certificate expires, and signs with
+ * whichever key a round's documents name, so that rotation does not miss a round.
+ */
+export class OwnIdentity implements Identity {
+  secretKey: Uint8Array;
+  nextKey?: Uint8Array;
+
+  /** @param storeKey seals the next key if the current key is sealed */
+  constructor(
+    readonly id: PartyId,
+    private readonly path: string,
+    { secretKey, nextKey, sealed }: IdentityFile,
+    storeKey: AtRest | undefined,
+  ) {
+    this.secretKey = secretKey;
+    if (nextKey) this.nextKey = nextKey;
+    this.seal = (seed) => (sealed && storeKey ? sealIdentityKey(storeKey, seed, id) : seed);
+  }
+
+  private readonly seal: (seed: Uint8Array) => Uint8Array;
+
+  /**
+   * Returns the key for the next certificate, after storing it durably. Throws the file system's error if that fails.
+   */
+  keyAfter(view: FleetView): Uint8Array {
+    if (this.nextKey && ownKey(view, this) === this.nextKey) {
+      promoteNextIdentity(this.path);
+      this.secretKey = this.nextKey;
+      delete this.nextKey;
+    }
+    if (!this.nextKey) {
+      const seed = randomFillSync(secretBytes(SEED_BYTES));
+      writeNextIdentity(this.path, this.seal(seed));
+      this.nextKey = seed;
+    }
+    return this.nextKey;
+  }
+}

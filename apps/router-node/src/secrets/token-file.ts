@@ -1,0 +1,30 @@
+/** Follows the node's token file, so that a rotation needs no restart. */
+import { hashToken, HostFault, type LoginEntry, readTokenFile, watched } from '@secagg/host';
+import { type Config, named } from '../config';
+
+/**
+ * Returns a function that lists the current logins. A client that has the token acts as the node's operator. The list
+ * is empty while the file is unusable, because the previous token may have been withdrawn.
+ * @throws HostFault if the file is unusable now
+ */
+export function watchTokenFile(
+  file: string,
+  { id, groupAccess }: Pick<Config, 'id' | 'groupAccess'>,
+  warn: (problem: string) => void,
+): () => readonly LoginEntry[] {
+  const readHash = watched(file, () => hashToken(readTokenFile(named('tokenFile'), file, groupAccess)));
+  readHash();
+  let reported: string | undefined;
+  return () => {
+    try {
+      const tokenHash = readHash();
+      reported = undefined;
+      return [{ name: id, role: 'operator', tokenHash }];
+    } catch (error) {
+      if (!(error instanceof HostFault)) throw error;
+      if (error.message !== reported) warn(`${error.message}; rejecting every token until the file is fixed`);
+      reported = error.message;
+      return [];
+    }
+  };
+}

@@ -1,0 +1,43 @@
+/** Applies the retention periods to every table of `observations.db`. */
+import { type Config } from '../../config';
+import { HOUR_MS } from '../retention-limits';
+import { type ObservationTables } from './observation-tables';
+
+type Retention = Pick<Config, 'observationRetentionHours' | 'requestWindowHours' | 'maxRememberedRequests'>;
+
+/**
+ * Deletes a bounded amount of expired data in one transaction.
+ * @returns the number of deleted observations, and whether any expired data remains
+ */
+export function dropSomeExpired(
+  tables: ObservationTables,
+  retention: Retention,
+  nowMs: number,
+): { readonly observations: number; readonly isDone: boolean } {
+  const { observations, reservoir, requests, batches, features } = tables;
+  const observedBeforeMs = nowMs - retention.observationRetentionHours * HOUR_MS;
+  const reportedBeforeMs = nowMs - retention.requestWindowHours * HOUR_MS;
+  return tables.transaction(() => {
+    const before = observations.counts();
+    const oldestRememberedId = observations.nextId - retention.maxRememberedRequests;
+    batches.dropOlder(observedBeforeMs);
+    tables.localSignal.dropExpired(nowMs);
+    tables.localVector.dropOlder(observedBeforeMs);
+    const isDone = [
+      requests.dropSomeOlder(reportedBeforeMs),
+      requests.dropSomeBefore(oldestRememberedId),
+      observations.unsampled.dropSomeOlder(Math.max(observedBeforeMs, reportedBeforeMs), oldestRememberedId),
+      observations.dropSomeOlder(observedBeforeMs),
+      tables.trial.dropSomeExpired(nowMs),
+      ...features.list().map((feature) => feature.dropSomeExpired?.(nowMs) ?? true),
+    ].every(Boolean);
+    const after = observations.counts();
+    const expired = before.waiting - after.waiting;
+    // Claimed rows are included, because an abort that arrives this late cannot return them.
+    const deleted = expired + before.taken - after.taken;
+    if (tables.periods.terms) tables.periods.countExpired({ retention: deleted });
+    // The sample is uniform, so about the same fraction of the omitted reports has expired.
+    if (expired > 0) reservoir.countOmitted(-Math.round((reservoir.omitted * expired) / before.waiting));
+    return { observations: deleted, isDone };
+  });
+}

@@ -1,0 +1,78 @@
+/** Notifies the observation store of finished rounds, and retries until it has released their data. */
+import { type Database } from '@secagg/journal/sqlite';
+import { type Logger } from 'pino';
+import { type Release } from '../observations/claims';
+
+const RETRY_MS = 1000;
+
+export class DataReleases {
+  private isBusy = false;
+  private isStopped = false;
+  private retry: NodeJS.Timeout | undefined;
+
+  constructor(
+    private readonly table: DataReleaseTable,
+    private readonly observations: { release(ended: DataRelease): Promise<void> },
+    private readonly log: Logger,
+  ) {}
+
+  /**
+   * Records a release, inside the transaction that settles the round or on its own. The store is notified afterwards.
+   */
+  end(roundKey: string, release: Release): void {
+    this.table.put(roundKey, release);
+    queueMicrotask(() => void this.drain());
+  }
+
+  async releaseAll(): Promise<void> {
+    for (let [next] = this.table.all(); next; [next] = this.table.all()) {
+      await this.observations.release(next);
+      this.table.remove(next.roundKey);
+    }
+  }
+
+  stop(): void {
+    clearTimeout(this.retry);
+    this.isStopped = true;
+  }
+
+  private async drain(): Promise<void> {
+    if (this.isBusy || this.isStopped) return;
+    this.isBusy = true;
+    try {
+      await this.releaseAll();
+      this.isBusy = false;
+    } catch (error) {
+      // The release is stored, so the next start repeats it.
+      if (this.isStopped) return;
+      this.log.error({ error }, "failed to release a round's data; retrying");
+      this.retry = setTimeout(() => {
+        this.isBusy = false;
+        void this.drain();
+      }, RETRY_MS).unref();
+    }
+  }
+}
+
+export interface DataRelease {
+  readonly roundKey: string;
+  readonly release: Release;
+}
+
+/** Lists the rounds whose data the observation store has yet to release. A row is written when its round is settled. */
+export class DataReleaseTable {
+  constructor(private readonly database: Database) {}
+
+  /** Runs in the caller's transaction. */
+  put(roundKey: string, release: Release): void {
+    this.database.run('INSERT OR REPLACE INTO data_release (round_key, release) VALUES (?, ?)', roundKey, release);
+  }
+
+  all(): DataRelease[] {
+    return this.database.rows('SELECT round_key AS roundKey, release FROM data_release');
+  }
+
+  remove(roundKey: string): void {
+    this.database.run('DELETE FROM data_release WHERE round_key = ?', roundKey);
+  }
+}

@@ -1,0 +1,118 @@
+/** Stores the node's rounds and privacy ledger in `router.db` in the data directory. */
+import { join } from 'node:path';
+import { Database, StoredJournal } from '@secagg/journal/sqlite';
+import { type RouterEvent, routerRole, type RouterState } from '@secagg/protocol';
+import { type Config } from '../../config';
+import { BudgetHistory } from './budget-history';
+import { DataReleaseTable } from './data-releases';
+import { DecidedRoundTable } from './decided-rounds';
+import { EvidenceTable, MisbehaviourTable } from './evidence';
+import { AggregateTable, CountedRounds, RoundHistory } from './round-history';
+import { routerMigrations } from './router-migrations';
+import { VectorResultTable } from './vector-results';
+
+export type RouterStore = ReturnType<typeof openRouterStore>;
+
+export type StoreSettings = Pick<Config, 'dataDir'> & Partial<Pick<Config, 'eventsPerSnapshot' | 'groupAccess'>>;
+
+/** @param onFailure must stop the service, because the state in memory may be ahead of the disk */
+export function openRouterStore(
+  { dataDir, eventsPerSnapshot = 512, groupAccess = false }: StoreSettings,
+  authorityKey: Uint8Array,
+  onFailure: (error: unknown) => void,
+) {
+  const database = Database.open(join(dataDir, 'router.db'), routerMigrations, { readable: true, groupAccess });
+  try {
+    const options = { name: 'router', eventsPerSnapshot, onFailure };
+    return createStore(database, new RouterJournal(database, routerRole(authorityKey), options));
+  } catch (error) {
+    database.close();
+    throw error;
+  }
+}
+
+const createStore = (database: Database, journal: RouterJournal) => ({
+  journal,
+  releases: new DataReleaseTable(database),
+  aggregates: new AggregateTable(database),
+  history: new RoundHistory(database),
+  vectorResults: new VectorResultTable(database),
+  counted: new CountedRounds(database),
+  evidence: new EvidenceTable(database),
+  misbehaviour: new MisbehaviourTable(database),
+  decided: new DecidedRoundTable(database),
+  budgetHistory: journal.history,
+  /** Set if this store was restored from a backup. Handle it before doing anything else. */
+  mark: backupMark(database),
+  /** The ledger begins with the first fleet documents, or with a charge that is deferred until they arrive. */
+  hasLedger: () => journal.hasBegun || database.get('SELECT 1 FROM restored') !== undefined,
+  /** @returns the number of ledger units that are assumed to be spent */
+  compensateForRestore: (mark: BackupMark, budgetUnits: number, nowMs: number) =>
+    compensateForRestore(database, journal, mark, budgetUnits, nowMs),
+  /** Runs `work` atomically. Its changes are durable when this returns. */
+  transaction: <T>(work: () => T): T => database.transaction(work),
+  /** Like `transaction`, with failpoints. */
+  durably: <T>(name: string, work: () => T): T => database.durably(name, work),
+  /** Waits until no other process has the database locked. Throws `unavailable` after `patienceMs`. */
+  unlocked: (patienceMs?: number) => database.unlocked(patienceMs),
+  check: () => database.checkWritable(),
+  close: () => database.close(),
+});
+/**
+ * The mark that `secagg backup` puts in a backup. A restored node must compensate for the state that it has lost before
+ * it does anything else (docs/design/protocol.md, "Epochs" and "Privacy cost and ledger").
+ */
+export interface BackupMark {
+  /** Undefined if the ledger was lost, and there is no backup. */
+  readonly madeAtMs?: number;
+  /** The operator's upper bound on spending since the backup. If undefined, the whole budget is assumed to be spent. */
+  readonly assumedUnits?: number;
+}
+
+function backupMark(database: Database): BackupMark | undefined {
+  const row = database.get('SELECT made_at_ms, assumed_units FROM backup_mark WHERE id = 1');
+  return row && { madeAtMs: row[0] as number, ...(row[1] === null ? {} : { assumedUnits: row[1] as number }) };
+}
+
+/**
+ * Atomically charges the budget that may have been spent, skips the rounds announced so far, and removes the mark. A
+ * backup can predate the first fleet documents, which start the journal. In that case the charge is deferred until they
+ * arrive.
+ */
+function compensateForRestore(
+  database: Database,
+  journal: RouterJournal,
+  mark: BackupMark,
+  budget: number,
+  nowMs: number,
+) {
+  const units = mark.assumedUnits ?? budget;
+  const isKnown = journal.hasBegun;
+  journal.append(isKnown ? [{ type: 'restored', atMs: nowMs, units }] : [], () => {
+    if (!isKnown) database.insert('restored', { at_ms: nowMs, units });
+    database.run('DELETE FROM data_release');
+    database.run('DELETE FROM backup_mark');
+  });
+  return units;
+}
+
+/** The router's journal. It also records the budget history, and applies deferred restore charges in its first step. */
+export class RouterJournal extends StoredJournal<RouterState, RouterEvent> {
+  readonly history = new BudgetHistory(this.database);
+  /** Called after the first step is durable. */
+  onBegun?: () => void;
+
+  override append(events: readonly RouterEvent[], also?: () => void): void {
+    if (events.length === 0) return super.append(events, also);
+    const { hasBegun } = this;
+    const waiting = hasBegun
+      ? []
+      : this.database.rows<{ atMs: number; units: number }>('SELECT at_ms AS atMs, units FROM restored ORDER BY id');
+    super.append([...events, ...waiting.map((restore) => ({ type: 'restored', ...restore }) as const)], () => {
+      if (waiting.length > 0) this.database.run('DELETE FROM restored');
+      this.history.record(events);
+      also?.();
+    });
+    if (!hasBegun) this.onBegun?.();
+  }
+}

@@ -1,0 +1,12 @@
+import { measureGrowth, measureWorstError, simulateBusyWeek } from '../../../test/support/busy-week';
+import { useTestFolder } from '../../../test/support/test-directory';
+
+const directory = useTestFolder();
+
+describe('over a week at 1/500 of the rate and the limits', () => {
+  it('follows a change within one round, with flat disk use', async () => {
+    const records = await simulateBusyWeek(directory(), 500, 4);
+    expect(measureWorstError(records)).toBeLessThan(6.5);
+    expect(measureGrowth(records, 'diskMb')).toBeLessThan(1.15);
+  });
+});

@@ -1,0 +1,235 @@
+/**
+ * Selects the data that a node contributes to a round (docs/design/protocol.md,
+ * "Layout: from observations to integers").
+ */
+import { clipToL2Ball } from '@secagg/dp-noise';
+import { systemRandom } from '@secagg/host';
+import { type Warning } from '@secagg/node-feature/warning';
+import { type AnnouncedRound } from '@secagg/protocol';
+import { getSampling, PPM } from '@secagg/protocol/internal';
+import { encodeObservation, encodeVector, getVectorShape, type RoundConfig, type VectorLayout } from '@secagg/schema';
+import { encodeAndReport, isWatchKey, selectPairs, sumPairs, TRIAL_SAMPLING_PPM } from '@secagg/schema/internal';
+import { type ObservationTables } from '../../store/observations/observation-tables';
+import { type ExpiredCounts } from '../../store/observations/periods';
+import { findMaxTrialDraw } from '../../store/observations/trial';
+import { ScoreLimit } from './score-limit';
+
+interface ChosenData {
+  /** One integer for each coordinate, in the units of the layout. All zeros if there is no data. */
+  readonly vector: Float64Array;
+  /** The number of observations. In a vector round, 1 if a submitted vector is used and otherwise 0. */
+  readonly observations: number;
+  readonly usesSignals?: boolean;
+  /** In a round with a period, the claimed requests that the round cannot use. They expire if it is published. */
+  readonly expired?: Partial<ExpiredCounts>;
+  /** Describes limits that affected the selection. */
+  readonly warnings?: readonly Warning[];
+  /** Claims the data for the round, in the caller's transaction. */
+  take(roundKey: string): void;
+}
+
+export interface SelectionLimits {
+  readonly requestsPerRequester: number;
+  readonly maxRequests: number;
+  /** The highest draw that the round may select, if the store is nearly full. */
+  readonly maxDraw?: number | undefined;
+  /** The number of rows that the store retains even if it is full. */
+  readonly retainedRows?: number;
+  /** The lowest `after` of a submitted vector that a vector round may use. */
+  readonly minVectorAfter?: number | undefined;
+  readonly nowMs: number;
+}
+
+const REQUESTER_LIMIT_WARNING: Warning = {
+  code: 'requester_limit_in_sampled_rounds',
+  detail:
+    'requestsPerRequester is set, so the amplified epsilon of sampled rounds does not cover a requester who sends ' +
+    'more requests than that; the epsilon for requests that are known to be drawn still applies',
+  action: 'remove requestsPerRequester, or state the larger epsilon to your users',
+};
+
+type Tables = Pick<
+  ObservationTables,
+  'observations' | 'localSignal' | 'localVector' | 'claims' | 'features' | 'trial' | 'periods'
+>;
+
+/**
+ * Selects a uniform random sample of the waiting observations whose keys the round lists. The selection depends on the
+ * rows' secret draws, keys and requesters, and never on their values. A sampled round takes only trial rows. A
+ * waiting local signal is used instead of observations.
+ */
+export function chooseData(
+  tables: Tables,
+  { config }: Pick<AnnouncedRound, 'config'>,
+  rules: SelectionLimits,
+): ChosenData {
+  const { layout, privacy } = config;
+  if (layout.vector) return chooseVector(tables, layout.vector, config.round, rules);
+  // A sampled round takes only requests that the node drew, and proofs and histograms need each request's own values.
+  const takesSignals = privacy.sampling_ppm === undefined && !config.verified_inputs && layout.input !== 'requests';
+  if (config.start_ms !== undefined) return choosePeriod(tables, config, config.start_ms, takesSignals, rules);
+  const isSameUnit = tables.localSignal.scope.isPerRequest === (privacy.unit === 'request');
+  if (takesSignals && isSameUnit && tables.localSignal.hasData(layout))
+    return chooseSignals(tables, config, rules.nowMs);
+  return chooseObservations(tables, config, rules);
+}
+
+/** Uses only what has arrived since `startMs`, but claims everything, so that no backlog remains for a later round. */
+function choosePeriod(
+  tables: Tables,
+  config: RoundConfig,
+  startMs: number,
+  takesSignals: boolean,
+  rules: SelectionLimits,
+): ChosenData {
+  const { localSignal, claims, observations, periods } = tables;
+  periods.checkUnclaimed(config);
+  const { totals, earlier } = localSignal.sumPeriod(startMs);
+  if (!totals || !takesSignals) {
+    const data = chooseObservations(tables, config, rules);
+    const missed = earlier + (data.expired?.missed_period ?? 0);
+    return {
+      ...data,
+      expired: { ...data.expired, missed_period: missed, displaced: totals ? sumPairs(totals, 'requests') : 0 },
+      take: (roundKey) => {
+        data.take(roundKey);
+        localSignal.takeAll(roundKey);
+      },
+    };
+  }
+  const { vector, report } = encodeAndReport(config, totals, systemRandom);
+  const range = claims.findUnclaimedRange();
+  const rows = observations.countByPeriod([], range.after, startMs);
+  const unlisted = sumPairs(selectPairs(totals, config.layout, false), 'requests');
+  return {
+    vector,
+    observations: 0,
+    usesSignals: true,
+    expired: { missed_period: earlier + rows.earlier, unlisted, displaced: rows.unlisted },
+    take: (roundKey) => {
+      claims.put({ roundKey, observations: 0 }, { ...range, keys: null });
+      tables.trial.claim(roundKey, rules.nowMs);
+      localSignal.takeAll(roundKey);
+      localSignal.records.putRound(roundKey, report, rules.nowMs);
+    },
+  };
+}
+
+function chooseObservations(tables: Tables, config: RoundConfig, rules: SelectionLimits): ChosenData {
+  const { layout, privacy, start_ms: startMs } = config;
+  const range = tables.claims.findUnclaimedRange();
+  const announced = getSampling(config);
+  // The node checks a round against the rate that it declares, which a high `scoredShare` would exceed.
+  const rate = announced && Math.min(announced.rate, TRIAL_SAMPLING_PPM / PPM);
+  const capacity = Math.min(rules.maxRequests, rules.retainedRows ?? Infinity);
+  const maxDraw = rate === undefined ? rules.maxDraw : findMaxTrialDraw(rate, tables.trial.countEligible(), capacity);
+  // Comparisons are not drawn at a sampled round's rate. A period counts them only if they were drawn under the
+  // published round at its start, because other nodes may have drawn under other terms.
+  const takesComparisons = rate === undefined && (startMs === undefined || startMs === tables.periods.publishedMs);
+  const keys = takesComparisons ? layout.keys : layout.keys.filter((key) => !isWatchKey(key));
+  const ids = sample(tables, keys, range.after, { ...rules, maxDraw }, startMs);
+  const counts = startMs === undefined ? undefined : tables.observations.countByPeriod(keys, range.after, startMs);
+  const { vector, warnings, rows, comparisons } = sumObservations(tables, config, ids);
+  if (rate !== undefined && rules.requestsPerRequester < rules.maxRequests) warnings.push(REQUESTER_LIMIT_WARNING);
+  // Record the node's own values exactly as they enter the sum. With unit `router`, that means after clipping.
+  const own = vector.slice();
+  if (privacy.unit === 'router') clipToL2Ball(own, privacy.clip_norm);
+  return {
+    vector,
+    observations: rows,
+    warnings,
+    expired: counts && { missed_period: counts.earlier, unlisted: counts.unlisted },
+    take: (roundKey) => {
+      tables.claims.put(
+        { roundKey, observations: rows },
+        { ...range, keys: startMs === undefined ? layout.keys : null, comparisons },
+      );
+      tables.trial.claim(roundKey, rules.nowMs);
+      tables.features.notify({ kind: 'contributed', roundKey, vector: own, nowMs: rules.nowMs });
+    },
+  };
+}
+
+function chooseSignals({ localSignal, claims }: Tables, config: RoundConfig, nowMs: number): ChosenData {
+  const { vector, report } = encodeAndReport(config, localSignal.sumWaiting(config.layout), systemRandom);
+  return {
+    vector,
+    observations: 0,
+    usesSignals: true,
+    take: (roundKey) => {
+      claims.put({ roundKey, observations: 0 });
+      localSignal.take(roundKey, config.layout, report, nowMs);
+    },
+  };
+}
+
+/** Without a suitable vector, the node contributes zeros, so that its participation does not reveal whether it has one. */
+function chooseVector(tables: Tables, layout: VectorLayout, round: number, rules: SelectionLimits): ChosenData {
+  // The coordinator chooses the bound, and a smaller one than the trainer used would mean too little noise.
+  const exampleBound = layout.max_examples === undefined ? undefined : getVectorShape(layout).l2Bound;
+  const waiting = tables.localVector.waiting(rules.minVectorAfter ?? 0, round, exampleBound);
+  // The cluster's length may have changed since the vector was submitted.
+  const values = waiting?.length === layout.length ? waiting : undefined;
+  return {
+    vector: values ? encodeVector(layout, values) : new Float64Array(layout.length),
+    observations: values ? 1 : 0,
+    take: (roundKey) => {
+      tables.claims.put({ roundKey, observations: 0 });
+      if (values) tables.localVector.take(roundKey);
+    },
+  };
+}
+
+function sample(
+  { observations }: Tables,
+  keys: readonly string[],
+  afterId: number,
+  rules: SelectionLimits,
+  startMs?: number,
+): number[] {
+  const { maxRequests, requestsPerRequester } = rules;
+  // Rows from a requester that has reached its limit are read and then skipped. Limit the number of rows read, because
+  // the contribution must be ready by a fixed time.
+  const maxRead = requestsPerRequester >= maxRequests ? maxRequests : 4 * maxRequests + 10_000;
+  const countByRequester = new Map<string, number>();
+  const ids: number[] = [];
+  for (const { id, requester } of observations.ready(keys, maxRead, afterId, rules.maxDraw, startMs)) {
+    if (requester !== null) {
+      const count = countByRequester.get(requester) ?? 0;
+      if (count >= requestsPerRequester) continue;
+      countByRequester.set(requester, count + 1);
+    }
+    if (ids.push(id) === maxRequests) break;
+  }
+  return ids;
+}
+
+/** @param ids The selected rows, in increasing order of their draws. */
+function sumObservations(
+  { observations }: Tables,
+  config: RoundConfig,
+  ids: number[],
+): { vector: Float64Array; warnings: Warning[]; rows: number; comparisons: number } {
+  const { layout, privacy } = config;
+  const scores = new ScoreLimit(config, ids);
+  const width = layout.fields.length;
+  const vector = new Float64Array(layout.keys.length * width);
+  const encoded = new Float64Array(width);
+  const counts = { rows: 0, comparisons: 0 };
+  for (const observation of observations.read(ids)) {
+    const index = encodeObservation(layout, observation, encoded);
+    const isComparison = isWatchKey(layout.keys[index]);
+    // A comparison without a verdict only occupies its place.
+    if (isComparison && observation.quality === undefined) encoded.fill(0);
+    else {
+      counts.rows += 1;
+      counts.comparisons += Number(isComparison);
+    }
+    if (privacy.unit === 'request') clipToL2Ball(encoded, privacy.clip_norm);
+    for (let field = 0; field < width; field++) vector[index * width + field] += encoded[field];
+    scores.note(index, encoded);
+  }
+  // Verdicts have the lowest draws, so only other verdicts can displace them.
+  counts.comparisons = Math.min(counts.comparisons, config.verified_inputs?.max_scored_per_router ?? Infinity);
+  return { ...counts, vector, warnings: scores.removeExcess(vector) };
+}

@@ -1,0 +1,158 @@
+/** Defines the messages between the node's main thread and the observation store's worker thread. */
+import { type IngestAnswer, type NameReport } from '@secagg/client';
+import { type AliasRules } from '@secagg/gateway-formats/aliases';
+import { formatSettings } from '@secagg/gateway-formats/settings';
+import { type BodyFormat } from '@secagg/gateway-formats/sources';
+import { type ValueBounds, type ValueNotes } from '@secagg/gateway-formats/value-counts';
+import { type SerializedError } from '@secagg/host';
+import { type Warning } from '@secagg/node-feature/warning';
+import { type BuiltContribution, type Identity } from '@secagg/protocol';
+import { type OpenRound, type RoundConfig } from '@secagg/schema';
+import { type Config } from '../../config';
+import { type RequestCounts } from './request-counts';
+import { type Claim } from '../../store/observations/claims';
+import { type Expiry } from '../../store/observations/periods';
+import { type Sampling } from '../../store/observations/reservoir';
+import { type TrialCounts } from '../../store/observations/trial';
+import { type ByFeature } from '../../store/observations/worker-features';
+
+export interface Preparation {
+  /** The round, which has already been verified. */
+  readonly open: OpenRound;
+  /** The router's key in the round's roster. It signs the contribution. */
+  readonly secretKey: Uint8Array;
+  /** When the round was announced to this router. The contribution's header contains this time. */
+  readonly seenAtMs: number;
+  /** The lowest `after` of a submitted vector that a vector round may use. */
+  readonly minVectorAfter?: number | undefined;
+}
+
+export interface Prepared extends BuiltContribution {
+  /** The exact counts in the contribution, for local warnings only. */
+  readonly counts: readonly RequestCounts[];
+  readonly observations: number;
+  readonly warnings: readonly Warning[];
+}
+
+export interface StoreStatus {
+  readonly waiting: number;
+  readonly taken: number;
+  readonly sampling: Sampling;
+  readonly trial: TrialCounts;
+  /** The number of waiting observations whose model–task pair is not in the latest catalogue. */
+  readonly unlisted: number;
+  /** Whether the store has reached its limit for unlisted observations and discards new ones. */
+  readonly isFullOfUnlisted: boolean;
+  /** The number of unlisted observations discarded since startup. */
+  readonly unlistedSkipped: number;
+  /** The number of calls that an unverified mark has kept out of rounds since startup. */
+  readonly unverifiedMarks: number;
+  /** The number of retries and fallbacks that have stayed out of rounds since startup. */
+  readonly laterAttempts: number;
+  /** The number of observations that expired before a round used them, counted from startup. */
+  readonly expired: number;
+  /** The requests that have expired while the cluster had periods. */
+  readonly expiry: Expiry;
+  /** The unlisted model–task pairs with the most waiting observations. Empty until a catalogue is known. */
+  readonly missingKeys: Readonly<Record<string, number>>;
+  readonly claims: readonly Claim[];
+  readonly names: NameCounts;
+}
+
+/** Counts the waiting observations that are and are not in the catalogue. */
+export type NameCounts = Pick<NameReport, 'catalogue' | 'listed' | 'unlisted'>;
+
+/** The worker thread parses untrusted input, so it receives only these settings and no URLs with credentials. */
+const SETTINGS = [
+  ...(Object.keys(formatSettings) as (keyof typeof formatSettings)[]),
+  'cluster',
+  'compareCandidates',
+  'compareMaxUsd',
+  'compareTraffic',
+  'dataDir',
+  'groupAccess',
+  'maxObservations',
+  'maxRememberedRequests',
+  'maxRequestsPerRound',
+  'maxUnlistedObservations',
+  'observationRetentionHours',
+  'priorAgeLimitHours',
+  'priorHalfLifeHours',
+  'privacyUnit',
+  'requestsPerRequester',
+  'requestWindowHours',
+  'severalSenders',
+  'shareDailyComparisons',
+  'shareDailyRequests',
+  'shareMaxPriceUsd',
+  'shareModels',
+  'signalClusterHash',
+  'signalPeriodsDisjoint',
+  'signalRateDecimals',
+  'signalMeasures',
+  'signalMaxLatencyS',
+  'signalMaxCostUsdPerToken',
+  'standalone',
+] as const satisfies readonly (keyof Config)[];
+export type ObservationSettings = Pick<Config, (typeof SETTINGS)[number]>;
+
+export const observationSettings = (config: Config): ObservationSettings =>
+  Object.fromEntries(SETTINGS.map((name) => [name, config[name]])) as ObservationSettings;
+
+export interface ObservationStoreOptions {
+  readonly config: ObservationSettings;
+  readonly identity: Identity;
+  readonly storeKey?: Uint8Array | undefined;
+  readonly previousStoreKey?: Uint8Array | undefined;
+  /** Whether the thread may force garbage collections, which needs a V8 flag that applies to the whole process. */
+  readonly ownsProcess?: boolean;
+  readonly aliases: AliasRules;
+  readonly withoutFeatures?: boolean;
+}
+
+/** Returns the maximum number of requests that this router contributes to a round. */
+export const getRequestLimit = ({ layout }: RoundConfig, config: Pick<Config, 'maxRequestsPerRound'>): number =>
+  Math.min(layout.max_requests_per_router, config.maxRequestsPerRound);
+
+export interface IngestStart extends BodyFormat {
+  readonly bounds: ValueBounds;
+}
+
+export interface IngestStep {
+  /** Identifies the request body. The sending thread chooses the id. */
+  readonly id: number;
+  /** Present only in the first step. */
+  readonly start?: IngestStart;
+  readonly pieces: readonly Uint8Array[];
+  /** Present only in the last step. Reports whether the body was complete or interrupted. */
+  readonly end?: 'whole' | 'broken';
+}
+
+/** The fields that the store returns for every kind of report. */
+export interface IntakeState {
+  readonly isFullOfUnlisted: boolean;
+  readonly summaries?: ByFeature;
+  /** The features that failed to read a report. */
+  readonly failures?: readonly string[];
+}
+
+export interface IngestProgress extends IntakeState {
+  /** Notes on the rows that have become durable since the previous step. */
+  readonly notes: readonly ValueNotes[];
+  /** Present after the body has been read or has failed. Every row counted as accepted is durable. */
+  readonly result?: { readonly answer: IngestAnswer; readonly problem?: SerializedError };
+}
+
+export interface RawBatch {
+  readonly contentType: string;
+  readonly body: Uint8Array;
+  /** Batches with the same idempotency key are counted only once. */
+  readonly idempotencyKey?: string;
+  readonly atomic?: boolean;
+  readonly bounds: ValueBounds;
+}
+
+export interface BatchOutcome extends Pick<IntakeState, 'summaries'> {
+  readonly answer: IngestAnswer;
+  readonly notes: ValueNotes;
+}

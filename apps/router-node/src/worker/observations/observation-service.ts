@@ -1,0 +1,379 @@
+/**
+ * Implements the observation store, independently of its thread. It runs one job step at a time, each well under a
+ * second.
+ */
+import { type SignalStatus } from '@secagg/client/internal';
+import { wipe } from '@secagg/crypto';
+import { type Aliases, createAliases, isEmpty } from '@secagg/gateway-formats/aliases';
+import { createNames } from '@secagg/gateway-formats/names';
+import { createStoreKey, Jobs, systemRandom, type Urgency } from '@secagg/host';
+import { type WorkerFeature, type WorkerHost } from '@secagg/node-feature/worker';
+import { toDrawRules } from '@secagg/node-feature/pair-draw/draw';
+import { describeRound } from '@secagg/node-feature/pair-draw/ledger';
+import { type PriorOptions } from '@secagg/priors';
+import { computePublishedPriorsInSteps, type PublishedPriors } from '@secagg/priors/internal';
+import { deriveEpoch, prepareContribution, readAnnouncement, roundKey } from '@secagg/protocol';
+import { type SignalLayout, type SignalReport } from '@secagg/schema/internal';
+import { readRequestCounts } from './request-counts';
+import { acceptSignal } from '../signals/accept-signal';
+import { describeSignals } from '../signals/describe-signals';
+import { type SignalSubmission } from '../../store/observations/accepted-signals';
+import { type Release } from '../../store/observations/claims';
+import { dropSomeExpired } from '../../store/observations/expiry';
+import { type LocalVector, type StoredVectorStatus } from '../../store/observations/local-vector';
+import { type ObservationTables, openObservationTables } from '../../store/observations/observation-tables';
+import { type PeriodTerms, type StoreAge, isSignedTask } from '../../store/observations/periods';
+import { RankingIds } from '../../store/observations/ranking-ids';
+import { countRetainedRows } from '../../store/observations/reservoir';
+import { requesterHash } from '../../store/observations/row-seal';
+import { CallMarks } from './call-marks';
+import { chooseData } from './choose-data';
+import { Intake } from './intake';
+import {
+  type BatchOutcome,
+  getRequestLimit,
+  type IngestProgress,
+  type IngestStep,
+  type ObservationSettings,
+  type ObservationStoreOptions,
+  type Preparation,
+  type Prepared,
+  type RawBatch,
+  type StoreStatus,
+} from './messages';
+import { OpenBatches } from './open-batch';
+import { formatVectorJson, parseVectorBody, type VectorBody, type VectorFields } from './vector-bodies';
+import { type RoundsChange, VerifiedRounds } from './verified-rounds';
+import { WaitingNames } from './waiting-names';
+
+const MIN_DEFAULT_CAPACITY = 100_000;
+const MISSING_KEYS_SHOWN = 100;
+
+export type OpenFeatures = (host: WorkerHost, config: ObservationSettings) => Record<string, WorkerFeature>;
+
+const ignore = (): void => undefined;
+
+export class ObservationService {
+  private readonly jobs = new Jobs();
+  private readonly aliases: Aliases;
+  private readonly intake: Intake;
+  private readonly batches: OpenBatches;
+  private readonly waitingNames: WaitingNames;
+  private isFlushing = false;
+  private expired = 0;
+  private readonly verified = new VerifiedRounds();
+  private readonly maxObservations: number;
+
+  private constructor(
+    private readonly tables: ObservationTables,
+    private readonly options: ObservationStoreOptions,
+    private readonly now: () => number,
+    openFeatures?: OpenFeatures,
+  ) {
+    const aliases = createAliases(options.aliases);
+    this.aliases = aliases;
+    if (openFeatures)
+      tables.features.add(openFeatures({ ...tables.shared, listRounds: () => this.verified }, options.config));
+    const { maxRequestsPerRound, maxUnlistedObservations } = options.config;
+    const maxObservations = options.config.maxObservations ?? Math.max(MIN_DEFAULT_CAPACITY, 2 * maxRequestsPerRound);
+    this.maxObservations = maxObservations;
+    this.intake = new Intake(
+      tables,
+      { maxObservations, maxUnlistedObservations },
+      () => tables.periods.stamp(),
+      isEmpty(options.aliases) ? undefined : aliases,
+    );
+    this.waitingNames = new WaitingNames(tables);
+    const names = createNames(
+      aliases,
+      options.config,
+      (key) => isSignedTask(tables.periods.terms, key) ?? this.waitingNames.isListed(key),
+    );
+    this.batches = new OpenBatches(
+      { ...options.config, hasOwnMark: new CallMarks(options.identity.secretKey).isMarked },
+      names,
+      {
+        acceptRows: (rows) => this.flush(this.intake.acceptRows(rows)),
+        readReport: (report) => tables.pairDraws.read(report),
+      },
+      tables.features,
+    );
+    const renaming = tables.renaming(options.aliases);
+    // Renaming gives rows new ids, which would move them out of a claim that is not marked yet.
+    void this.repeat('other', () => tables.claims.markSome() && renaming.step()).catch(ignore);
+  }
+
+  /** @throws HostFault if the database is sealed under another key or is unusable */
+  static async open(
+    options: ObservationStoreOptions,
+    openFeatures?: OpenFeatures,
+    now = Date.now,
+  ): Promise<ObservationService> {
+    const { config, identity } = options;
+    const storeKey = options.storeKey && createStoreKey(options.storeKey, options.previousStoreKey);
+    const sealing = storeKey && { storeKey, router: identity.id, random: systemRandom };
+    const tables = openObservationTables({
+      ...config,
+      hash: requesterHash(identity.secretKey),
+      rankingIds: new RankingIds(identity.secretKey),
+      sealing,
+      drawRules: toDrawRules(config, createAliases(options.aliases).model),
+      now,
+    });
+    wipe(options.previousStoreKey);
+    return new ObservationService(tables, options, now, openFeatures);
+  }
+
+  /** Takes ownership of the batch's body and resolves when the batch is on disk. Throws like `Intake.accept`. */
+  async accept(batch: RawBatch): Promise<BatchOutcome & Pick<StoreStatus, 'isFullOfUnlisted'>> {
+    return { ...(await this.flush(this.intake.accept(batch))), isFullOfUnlisted: this.intake.rows.isFullOfUnlisted };
+  }
+
+  /** Processes the next part of a streamed body. A storage error becomes the result's `problem`. */
+  async ingest(step: IngestStep): Promise<IngestProgress> {
+    const progress = await this.batches.step(step);
+    return { ...progress, isFullOfUnlisted: this.intake.rows.isFullOfUnlisted };
+  }
+
+  /** Schedules the commit that settles `pending`. */
+  private flush<T>(pending: Promise<T>): Promise<T> {
+    if (this.isFlushing) return pending;
+    this.isFlushing = true;
+    void this.jobs.do('other', () => {
+      this.isFlushing = !this.intake.flush();
+      return this.isFlushing ? undefined : { done: undefined };
+    });
+    return pending;
+  }
+
+  /**
+   * Returns a JSON report of the waiting observations by key.
+   * @throws SecaggError `invalid` or `malformed` if the aliases are invalid
+   */
+  async names(as?: { readonly aliases: Uint8Array }): Promise<Uint8Array> {
+    const step = await this.once('other', () => this.waitingNames.report(as?.aliases));
+    return this.jobs.do('other', step);
+  }
+
+  /**
+   * Records the keys that the coordinator plans for upcoming rounds. They are an unverified hint, used only for
+   * display.
+   */
+  plan(keys: readonly string[]): Promise<void> {
+    return this.once('other', () => {
+      this.waitingNames.planned = new Set(keys);
+    });
+  }
+
+  /** Stores a precomputed signal to use instead of observations. Returns and throws like {@link acceptSignal}. */
+  putSignal(submission: SignalSubmission): Promise<number | 'retry'> {
+    const rules = { ...this.options.config, aliases: this.aliases };
+    return this.once('other', () => acceptSignal(this.tables, submission, rules, this.now()));
+  }
+
+  recordRejectedSignal(message: string): Promise<void> {
+    const { localSignal, transaction } = this.tables;
+    return this.once('other', () => transaction(() => localSignal.records.addRejection(message, this.now())));
+  }
+
+  describeSignals(layout?: SignalLayout): Promise<SignalStatus | undefined> {
+    return this.once('other', () => describeSignals(this.tables, layout, this.now()));
+  }
+
+  /** Returns what a recent round did with this node's signals, or undefined if it used none. */
+  findSignalReport(key: string): Promise<SignalReport | undefined> {
+    return this.once('other', () => this.tables.localSignal.records.getRound(key));
+  }
+
+  /** Takes ownership of the body. Throws like {@link parseVectorBody}. */
+  parseVectorBody(body: VectorBody): Promise<Float64Array> {
+    return this.once('other', () => parseVectorBody(body));
+  }
+
+  formatVectorJson(fields: VectorFields): Promise<Uint8Array> {
+    return this.once('other', () => formatVectorJson(fields));
+  }
+
+  /** Stores a validated vector for the next vector round. */
+  putVector(vector: LocalVector): Promise<StoredVectorStatus> {
+    return this.once('other', () => this.tables.localVector.put(vector, this.now()));
+  }
+
+  /** Applies the policy's terms to later reports, and returns how far back the store's data reaches. */
+  setPeriodTerms(terms: PeriodTerms | undefined): Promise<StoreAge> {
+    return this.once('round', () => {
+      this.tables.periods.setTerms(terms);
+      this.intake.rows.recount();
+      return this.tables.periods.age;
+    });
+  }
+
+  /** Atomically claims the data for a round and builds the contribution. */
+  async prepare(preparation: Preparation): Promise<Prepared> {
+    const built = await this.once('round', () => this.take(preparation));
+    const { catalogue, claims, features, routed } = this.tables;
+    void this.repeat('release', () => claims.markSome()).catch(ignore);
+    void this.once('release', () => {
+      if (catalogue.learn(readRound(preparation).config.layout.keys)) features.notify({ kind: 'catalogueChanged' });
+      if (!this.tables.periods.terms) this.tables.transaction(() => routed.evictUnlistedTrialRows());
+      this.intake.rows.recount();
+    }).catch(ignore);
+    return built;
+  }
+
+  /** Deletes the data of a round, or returns it to the waiting state. The call is idempotent. */
+  release({ roundKey: key, release }: { readonly roundKey: string; readonly release: Release }): Promise<void> {
+    return this.repeat('release', () => {
+      const isDone = this.tables.claims.releaseSome(key, release);
+      // SQLite overwrites deleted rows in the database file, but the write-ahead log still holds their earlier pages.
+      if (isDone && release === 'published') this.tables.checkpoint();
+      return isDone;
+    });
+  }
+
+  /** Releases the claims of all other rounds, which the node never answered, so that their data can be used again. */
+  async keepClaims(roundKeys: readonly string[]): Promise<void> {
+    for (const claim of this.tables.claims.all())
+      if (!roundKeys.includes(claim.roundKey)) await this.release({ roundKey: claim.roundKey, release: 'unused' });
+  }
+
+  /** Counts a request that was eligible for the trial. It skips the job queue, so that it precedes the report. */
+  addEligible(): Promise<void> {
+    return Promise.resolve(this.tables.trial.addEligible());
+  }
+
+  /** Computes the priors that steer the trial. Other jobs run between the steps. */
+  async publishedPriors(options: PriorOptions): Promise<PublishedPriors> {
+    const steps = await this.once('other', () => computePublishedPriorsInSteps(this.verified.rounds, options));
+    for (;;) {
+      const step = await this.once('other', () => steps.next());
+      if (step.done) return step.value;
+    }
+  }
+
+  learnRounds(change: RoundsChange): Promise<void> {
+    return this.once('other', () => this.verified.learn(change));
+  }
+
+  runFeatureJob(call: readonly [feature: string, job: string, argument: unknown]): Promise<unknown> {
+    return this.once('other', () => this.tables.features.runJob(...call));
+  }
+
+  /**
+   * Deletes all data. This is used after a restore, because a backup cannot know which data has since been published.
+   */
+  clear(): Promise<void> {
+    return this.once('other', () => {
+      this.tables.transaction(() => {
+        this.tables.observations.clear();
+        this.tables.localSignal.clear(this.now());
+        this.tables.localVector.clear();
+        this.tables.claims.clear();
+        this.tables.trial.close(this.now());
+        this.tables.features.notify({ kind: 'cleared' });
+        this.tables.reservoir.countOmitted(-this.tables.reservoir.omitted);
+      });
+      this.tables.checkpoint();
+      this.intake.rows.recount();
+    });
+  }
+
+  /** Deletes everything that is past its retention period at `nowMs`. Other jobs run between the steps. */
+  async dropOld(nowMs = this.now()): Promise<void> {
+    for (let isDone = false; !isDone;)
+      isDone = await this.once('other', () => {
+        const step = dropSomeExpired(this.tables, this.options.config, nowMs);
+        this.expired += step.observations;
+        if (step.observations > 0) this.intake.rows.recount();
+        if (step.isDone) this.tables.checkpoint();
+        return step.isDone;
+      });
+  }
+
+  status(): Promise<StoreStatus> {
+    return this.once('other', () => {
+      const { observations, catalogue, claims } = this.tables;
+      const { waiting, taken } = observations.counts();
+      const known = catalogue.isKnown;
+      const missing = known ? this.waitingNames.listUnlisted(MISSING_KEYS_SHOWN) : [];
+      return {
+        waiting,
+        taken,
+        sampling: this.tables.reservoir.describe(
+          Math.min(this.options.config.maxRequestsPerRound, countRetainedRows(this.maxObservations)),
+        ),
+        trial: this.tables.trial.describe(),
+        unlisted: known ? waiting - observations.countListed() : 0,
+        isFullOfUnlisted: this.intake.rows.isFullOfUnlisted,
+        unlistedSkipped: this.intake.rows.unlistedSkipped,
+        unverifiedMarks: this.intake.rows.unverifiedMarks,
+        laterAttempts: this.intake.rows.laterAttempts,
+        expired: this.expired + this.tables.periods.expiredSinceStart,
+        expiry: this.tables.periods.describeExpiry(),
+        missingKeys: Object.fromEntries(missing.sort(([a], [b]) => (a < b ? -1 : 1))),
+        claims: claims.all(),
+        names: this.waitingNames.counts(),
+      };
+    });
+  }
+
+  check(): Promise<void> {
+    return this.once('other', () => this.tables.check());
+  }
+
+  close(): Promise<void> {
+    return this.once('other', () => {
+      try {
+        this.tables.trial.save();
+      } catch {
+        // The disk may be the reason for closing. Only the count of the requests in progress is lost.
+      }
+      this.tables.close();
+      wipe(this.options.storeKey);
+    });
+  }
+
+  private take(preparation: Preparation): Prepared {
+    const round = readRound(preparation);
+    const { identity, config } = this.options;
+    const signer = { id: identity.id, secretKey: preparation.secretKey };
+    return this.tables.durably('observations-taken', () => {
+      const maxRequests = getRequestLimit(round.config, config);
+      if (!round.config.layout.vector) this.tables.reservoir.setRoundLimit(maxRequests);
+      const data = chooseData(this.tables, round, {
+        requestsPerRequester: config.requestsPerRequester ?? Number.MAX_SAFE_INTEGER,
+        maxRequests,
+        maxDraw: this.tables.reservoir.findMaxDraw(this.maxObservations),
+        retainedRows: countRetainedRows(this.maxObservations),
+        minVectorAfter: preparation.minVectorAfter,
+        nowMs: this.now(),
+      });
+      const counts = readRequestCounts(round.config.layout, data.vector);
+      const contribution = prepareContribution(round, signer, data.vector, systemRandom, preparation.seenAtMs);
+      data.take(roundKey(round.config.cluster, round.config.round));
+      const drawTerms = describeRound(round.config, data.usesSignals === true, this.now());
+      this.tables.periods.claim(round.key, round.config, { expired: data.expired ?? {}, drawTerms });
+      // With periods, an announcement that only some nodes see must not change what they draw.
+      if (round.config.start_ms === undefined) this.tables.pairDraws.learnRound(drawTerms);
+      return { ...contribution, counts, observations: data.observations, warnings: data.warnings ?? [] };
+    });
+  }
+
+  /** Repeats a step that modifies the stored rows until it returns true. */
+  private repeat(urgency: Urgency, step: () => boolean): Promise<void> {
+    return this.jobs.do(urgency, () => {
+      const isDone = step();
+      this.intake.rows.recount();
+      return isDone ? { done: undefined } : undefined;
+    });
+  }
+
+  private once<T>(urgency: Urgency, act: () => T): Promise<T> {
+    return this.jobs.do(urgency, () => ({ done: act() }));
+  }
+}
+
+const readRound = ({ open }: Preparation) => readAnnouncement(deriveEpoch(open.epoch_certificate), open.announcement);
+
+/** The interface of the observation store, implemented by the service and by the proxy for its worker thread. */
+export type ObservationStore = Pick<ObservationService, keyof ObservationService>;

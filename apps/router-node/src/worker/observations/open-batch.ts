@@ -1,0 +1,143 @@
+/** Reads request bodies as they stream in, holding only one chunk of each in memory. */
+import { setImmediate as nextTurn } from 'node:timers/promises';
+import { IngestResponseBuilder } from '@secagg/gateway-formats/ingest-response';
+import { type ParsedRow, type RowReader } from '@secagg/gateway-formats/json/json-rows';
+import { type Names } from '@secagg/gateway-formats/names';
+import { Evaluations } from '@secagg/gateway-formats/otlp/evaluations';
+import { type GenAiSettings } from '@secagg/gateway-formats/otlp/gen-ai';
+import { type IncomingRow, MAX_BATCH, type Row, type RowOutcome } from '@secagg/gateway-formats/rows';
+import { type FormatSettings } from '@secagg/gateway-formats/settings';
+import { MAPPERS, openReader } from '@secagg/gateway-formats/sources';
+import { type ValueBounds, type ValueNotes } from '@secagg/gateway-formats/value-counts';
+import { serializeError } from '@secagg/host';
+import { type RawReport, type SettledRow } from '@secagg/node-feature/worker';
+import { SecaggError } from '@secagg/schema';
+import { type ByFeature, WorkerFeatures } from '../../store/observations/worker-features';
+import { type IngestProgress, type IngestStart, type IngestStep } from './messages';
+
+type Mapper = (value: unknown) => Row | readonly Row[];
+
+export interface IngestStore {
+  acceptRows(rows: readonly IncomingRow[]): Promise<readonly RowOutcome[]>;
+  /** Receives each report while its prompt is available. */
+  readReport?(report: RawReport): void;
+}
+
+export class OpenBatches {
+  private readonly open = new Map<number, IngestSession>();
+  private readonly settings: GenAiSettings;
+
+  constructor(
+    config: FormatSettings,
+    names: Names,
+    private readonly store: IngestStore,
+    private readonly features = new WorkerFeatures(),
+  ) {
+    this.settings = { ...config, names, evaluations: new Evaluations(config) };
+  }
+
+  /** Processes the next chunks of a body. */
+  async step({ id, start, pieces, end }: IngestStep): Promise<Omit<IngestProgress, 'isFullOfUnlisted'>> {
+    const session = start ? this.openSession(start) : this.open.get(id);
+    if (!session) throw new Error(`no open batch with id ${id}`);
+    this.open.delete(id);
+    const progress = await session.take(pieces.length === 1 ? pieces[0] : Buffer.concat(pieces), end);
+    if (!progress.result) this.open.set(id, session);
+    const summaries = this.features.summarise(session.settled.splice(0));
+    return { ...progress, summaries, failures: this.features.failures.splice(0) };
+  }
+
+  private openSession(start: IngestStart): IngestSession {
+    const { settings, store, features } = this;
+    const { source, bounds } = start;
+    const map: Mapper = (value) => MAPPERS[source](value, settings);
+    const readNotes = (value: unknown, row: Row) => {
+      const report = { source, value, row, settings };
+      store.readReport?.(report);
+      return features.readReport(report);
+    };
+    return new IngestSession(openReader(start, settings, nextTurn), map, store, bounds, readNotes);
+  }
+}
+
+const ROWS_PER_COMMIT = 1000;
+
+/**
+ * Ingests one request body. Each row is handled independently, and the response reports the outcome of each. Rows take
+ * effect only when the body is complete, or in batches of `MAX_BATCH` if there are more, so that memory is bounded.
+ */
+export class IngestSession {
+  private readonly answer = new IngestResponseBuilder();
+  readonly settled: SettledRow<ByFeature>[] = [];
+  private readonly pending: { readonly row: IncomingRow; readonly note: ByFeature | undefined }[] = [];
+  /** The skipped rows on which a feature has a note. */
+  private readonly skipped: SettledRow<ByFeature>[] = [];
+  private notes: ValueNotes[] = [];
+
+  constructor(
+    private readonly read: RowReader,
+    private readonly map: Mapper,
+    private readonly store: IngestStore,
+    private readonly bounds: ValueBounds,
+    private readonly readNotes?: (value: unknown, row: Row) => ByFeature | undefined,
+  ) {}
+
+  /**
+   * Processes one chunk. Any error becomes part of the result, because the features must still learn of the rows that
+   * were committed before the error. If the gateway sends those rows again, they are only duplicates.
+   */
+  async take(piece: Uint8Array, end?: IngestStep['end']): Promise<Pick<IngestProgress, 'notes' | 'result'>> {
+    if (end === 'broken') return { notes: [], result: { answer: this.answer.build() } };
+    const problem = await this.storeRows(piece, end === 'whole').then(() => undefined, serializeError);
+    const { notes } = this;
+    this.notes = [];
+    if (!end && !problem) return { notes };
+    const answer = this.answer.build();
+    return { notes, result: { answer, ...(problem && { problem }) } };
+  }
+
+  private async storeRows(piece: Uint8Array, isLast: boolean): Promise<void> {
+    try {
+      for await (const rows of this.read(piece, isLast)) {
+        for (const row of rows) this.takeRow(row);
+        if (this.pending.length + this.skipped.length > MAX_BATCH) await this.commit();
+      }
+    } catch (error) {
+      // The rows before a syntax error still count.
+      if (error instanceof SecaggError) await this.commit();
+      throw error;
+    }
+    if (isLast) await this.commit();
+  }
+
+  private takeRow(parsed: ParsedRow): void {
+    const { index } = parsed;
+    try {
+      if ('problem' in parsed) throw parsed.problem;
+      for (const row of [this.map(parsed.value)].flat()) {
+        const note = this.readNotes?.(parsed.value, row);
+        if (row.kind === 'skip' && note) this.skipped.push({ row, note });
+        if (row.kind === 'skip') this.answer.skip(row.reason);
+        else this.pending.push({ row, note });
+      }
+    } catch (error) {
+      if (!(error instanceof SecaggError)) throw error;
+      this.answer.reject(index, error);
+    }
+  }
+
+  private async commit(): Promise<void> {
+    const start = this.settled.length;
+    while (this.pending.length > 0) {
+      const rows = this.pending.splice(0, ROWS_PER_COMMIT);
+      const incoming = rows.map(({ row }) => row);
+      const outcomes = await this.store.acceptRows(incoming);
+      rows.forEach(({ row, note }, i) => this.settled.push({ row, note, outcome: outcomes[i] }));
+      this.notes.push(this.answer.settle(rows, outcomes, this.bounds));
+      // A round that is waiting for this thread has priority.
+      if (this.pending.length > 0) await nextTurn();
+    }
+    // Skipped rows settle only if every write succeeded, because the store cannot recognise them in a retry.
+    this.settled.splice(start, 0, ...this.skipped.splice(0));
+  }
+}

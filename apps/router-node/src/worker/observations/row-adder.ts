@@ -1,0 +1,163 @@
+/**
+ * Adds reported rows to the store, in the caller's transaction. Every new request is passed to the features,
+ * and is also stored for a round if it is sampled. A routed request is stored only if it is in the trial. Keys that
+ * the latest catalogue does not list have a small separate quota, so that they cannot displace usable rows.
+ */
+import { type RequestIds } from '@secagg/gateway-formats/request-ids';
+import { type IncomingRow, type ObservationRow as ReportedRow, type RowOutcome } from '@secagg/gateway-formats/rows';
+import { type AddedRequest } from '@secagg/node-feature/worker';
+import { type RewardObservation, signalKey } from '@secagg/schema';
+import { isWatchKey } from '@secagg/schema/internal';
+import { excludeLaterAttempts } from '../../store/observations/call-attempts';
+import { type ObservationTables } from '../../store/observations/observation-tables';
+import { type ObservationRow } from '../../store/observations/observations';
+import { type UnsampledRequest } from '../../store/observations/unsampled-requests';
+
+export interface IntakeLimits {
+  readonly maxObservations: number;
+  readonly maxUnlistedObservations: number;
+}
+
+export type IntakeTables = Pick<
+  ObservationTables,
+  'observations' | 'reservoir' | 'catalogue' | 'requests' | 'trial' | 'routed' | 'pairDraws' | 'features'
+>;
+
+export class RowAdder {
+  unlistedSkipped = 0;
+  unverifiedMarks = 0;
+  laterAttempts = 0;
+  /** Cached numbers of waiting rows. Undefined if they have to be counted again. */
+  private cachedCounts: { listed: number; unlisted: number } | undefined;
+
+  constructor(
+    private readonly tables: IntakeTables,
+    private readonly limits: IntakeLimits,
+    private readonly now: () => number,
+  ) {}
+
+  get isFullOfUnlisted(): boolean {
+    return this.countWaiting().unlisted >= this.limits.maxUnlistedObservations;
+  }
+
+  /** Discards cached counts. Call this after a rollback, or if the waiting rows or the catalogue change otherwise. */
+  recount(): void {
+    this.cachedCounts = undefined;
+    this.tables.reservoir.reset();
+    this.tables.requests.recount();
+  }
+
+  add(rows: readonly IncomingRow[]): RowOutcome[] {
+    const { observations, reservoir, catalogue, requests, trial, features } = this.tables;
+    const nowMs = this.now();
+    const waiting = this.countWaiting();
+    const reports = requests.reports(rows.flatMap((row) => (row.kind === 'observation' && row.ids) || []));
+    const added: AddedRequest[] = [];
+    const callerHashes = new Map<string, string>();
+    const sampled: ObservationRow[] = [];
+    const routedDuplicates: [RequestIds, ReportedRow][] = [];
+    let omitted = 0;
+    let unwritten: (ObservationRow | UnsampledRequest)[] = [];
+    let id = observations.nextId;
+    const write = (): void => {
+      if (unwritten.length > 0) observations.add(unwritten, nowMs);
+      // Features must know a request before it is scored or withdrawn.
+      if (added.length > 0) features.notify({ kind: 'added', requests: added.splice(0), nowMs });
+      reports.write(nowMs);
+      unwritten = [];
+    };
+    const hashCaller = (caller: string | undefined): string | null => {
+      if (caller === undefined) return null;
+      if (!callerHashes.has(caller)) callerHashes.set(caller, observations.hash(caller));
+      return callerHashes.get(caller) as string;
+    };
+    const outcomes = rows.map((row): RowOutcome => {
+      if (row.kind === 'score') {
+        // The score may refer to an earlier row of this batch.
+        write();
+        return requests.score(row.request, row.quality, nowMs);
+      }
+      const { ids } = row;
+      if (ids && reports.isAgain(ids, row.observation.quality)) {
+        if (row.observation.ranking_id !== undefined) routedDuplicates.push([ids, row]);
+        return 'duplicate';
+      }
+      const key = signalKey(row.observation.model, row.observation.task);
+      if (isWatchKey(key)) return 'reserved_name';
+      const earlyScore = ids && requests.takeScore(ids);
+      const observation = earlyScore === undefined ? row.observation : { quality: earlyScore, ...row.observation };
+      const caller = hashCaller(row.call?.caller ?? observation.requester);
+      added.push({ id: ids && id, key, caller, observation, outputTokens: row.call?.usage?.output });
+
+      const isRouted = observation.ranking_id !== undefined;
+      const draw = isRouted ? this.admitToTrial(observation) : observations.draw();
+      if (draw === undefined) {
+        if (row.hasUnverifiedMark) this.unverifiedMarks += 1;
+        if (ids) {
+          unwritten.push({ key, quality: observation.quality, caller, isRouted });
+          reports.put(ids, id++);
+        }
+        return 'accepted';
+      }
+      const isListed = catalogue.admits(key);
+      const isStored = isListed ? reservoir.admits(draw) : waiting.unlisted < this.limits.maxUnlistedObservations;
+      if (isStored) {
+        const stored = observations.rowOf(observation, draw);
+        unwritten.push(ids ? { ...stored, caller } : stored);
+        if (isListed) sampled.push(stored);
+        else waiting.unlisted += 1;
+      } else {
+        if (ids) unwritten.push({ key, quality: observation.quality, caller, isRouted });
+        if (isListed) omitted += 1;
+        else this.unlistedSkipped += 1;
+      }
+      if (ids) reports.put(ids, id);
+      if (ids || isStored) id += 1;
+      return isListed || isStored ? 'accepted' : 'unlisted';
+    });
+    write();
+    for (const [{ own: name }, row] of routedDuplicates) this.markRouted(reports.first([name]), row);
+    const { later, removed } = excludeLaterAttempts(this.tables, rows, nowMs);
+    this.laterAttempts += removed;
+    if (this.tables.pairDraws.admit(rows, later) > 0) this.cachedCounts = undefined;
+    trial.save();
+    reservoir.countOmitted(omitted);
+    waiting.listed += sampled.length;
+    // Linking reports of one call can withdraw rows that were already counted.
+    if (waiting.listed + waiting.unlisted !== observations.counts().waiting) this.cachedCounts = undefined;
+    const current = this.countWaiting();
+    current.listed = reservoir.trim(current.listed, this.limits.maxObservations, sampled);
+    return outcomes;
+  }
+
+  /** Returns the draw of a routed request's row, or undefined if the request teaches only this node. */
+  private admitToTrial({ model, task, ranking_id: id = '' }: RewardObservation): number | undefined {
+    const { catalogue, trial } = this.tables;
+    const key = signalKey(model, task);
+    return catalogue.admits(key) && !isWatchKey(key) ? trial.admit(id, model, this.now()) : undefined;
+  }
+
+  /** Applies the ranking id of a call's later report, such as a callback whose span arrived first without an id. */
+  private markRouted(id: number | undefined, { observation, hasUnverifiedMark }: ReportedRow): void {
+    const { observations, requests, routed } = this.tables;
+    if (id === undefined) return;
+    if (hasUnverifiedMark && !routed.has(id)) this.unverifiedMarks += 1;
+    const isCompared = routed.mark(id);
+    // The score may have arrived before this report.
+    const quality = observations.unsampled.find(id)?.before ?? observation.quality;
+    this.tables.features.notify({ kind: 'routed', id, observation: { ...observation, quality }, nowMs: this.now() });
+    const draw = isCompared ? undefined : this.admitToTrial(observation);
+    const earlier = draw === undefined ? undefined : observations.unsampled.withdraw(id);
+    if (!earlier) return;
+    const row = observations.rowOf({ ...observation, quality: earlier.before }, draw);
+    requests.move(id, observations.add([{ ...row, caller: earlier.caller }], earlier.receivedAtMs));
+    this.cachedCounts = undefined;
+  }
+
+  private countWaiting(): { listed: number; unlisted: number } {
+    if (this.cachedCounts) return this.cachedCounts;
+    const listed = this.tables.reservoir.size;
+    this.cachedCounts = { listed, unlisted: this.tables.observations.counts().waiting - listed };
+    return this.cachedCounts;
+  }
+}

@@ -1,0 +1,355 @@
+import { join } from 'node:path';
+import { createAliases, NO_ALIASES, parseAliases } from '@secagg/gateway-formats/aliases';
+import { Database } from '@secagg/journal/sqlite';
+import { statisticsOf } from '@secagg/priors';
+import { defaultFields, QUALITY_FIELD_OPTIONS, type RoundConfig, SignalAccumulator } from '@secagg/schema';
+import { openRoutingTables, type RoutingTables } from '../../../test/support/routing-tables';
+import { release } from '../../../test/support/stored-observations';
+import { useTestFolder } from '../../../test/support/test-directory';
+import { chooseData } from '../observations/choose-data';
+import { WaitingNames } from '../observations/waiting-names';
+import { observationMigrations, OBSERVATIONS_FILE } from '../../store/observations/observation-migrations';
+import { acceptSignal } from './accept-signal';
+import { describeSignals } from './describe-signals';
+
+const CLUSTER = 'ab'.repeat(16);
+const DAY_MS = 86_400_000;
+const row = { model: 'm', task: 't', success: true, latency_s: 1 };
+const [directory, legacyDirectory] = [useTestFolder(), useTestFolder()];
+let nowMs: number;
+let store: RoutingTables;
+let accumulator: SignalAccumulator;
+const open = (options = {}) =>
+  (store = openRoutingTables({ dataDir: directory(), cluster: CLUSTER, hash: (text) => text, ...options }));
+function restart(options = {}) {
+  store.close();
+  open(options);
+}
+beforeEach(() => {
+  nowMs = Date.UTC(2026, 0, 1);
+  accumulator = new SignalAccumulator({ clock: () => nowMs });
+  open();
+});
+afterEach(() => store.close());
+
+function takeSignal(requests: number, change = {}) {
+  for (let i = 0; i < requests; i++) accumulator.add({ ...row, ...change });
+  nowMs += 1000;
+  return { ...accumulator.take(), cluster_hash: CLUSTER };
+}
+const createPlainSignal = (aggregation_round: number, entry = {}) => ({
+  schema_version: 1,
+  aggregation_round,
+  cluster_hash: CLUSTER,
+  participant_count: 1,
+  timestamp: new Date((nowMs += 1000)).toISOString(),
+  reward_signals: { 'm:t': { success_rate: 0.9, avg_latency: 1, total_samples: 10, ...entry } },
+});
+const RULES = { aliases: createAliases(NO_ALIASES), maxUnlistedObservations: 10_000 };
+const put = (signal: object, rules = {}) =>
+  acceptSignal(store, { body: Buffer.from(JSON.stringify(signal)) }, { ...RULES, ...rules }, nowMs);
+
+const fields = defaultFields({ ...QUALITY_FIELD_OPTIONS, latencySamples: true });
+const layout = { keys: ['m:t'], fields, max_requests_per_router: 1000 };
+/** Claims the waiting data for a round, and returns the number of requests of its first pair. */
+function contribute(roundKey: string, terms = {}, keys = layout.keys): number {
+  const unit = store.localSignal.scope.isPerRequest ? 'request' : 'router';
+  const privacy = { unit, clip_norm: 1e12, noise_variance_numerator: 1, ...terms };
+  const config = { cluster: CLUSTER, layout: { ...layout, keys }, privacy } as RoundConfig;
+  const chosen = chooseData(store, { config }, { requestsPerRequester: Infinity, maxRequests: 1000, nowMs });
+  chosen.take(roundKey);
+  store.catalogue.learn(keys);
+  return Math.round(chosen.vector[0] / fields[0].scale);
+}
+const getStatus = () => describeSignals(store, layout, nowMs);
+const explain = (code: string) =>
+  [...(getStatus()?.warnings ?? []), ...(getStatus()?.notes ?? [])].find((entry) => entry.code === code)?.detail;
+function observe() {
+  store.observations.add([store.observations.rowOf(row)], nowMs);
+  store.own.addByCaller('m:t', new Map([['', statisticsOf(row)]]), nowMs);
+}
+
+it('adds up the signals of separate periods, across an aborted round', () => {
+  put(takeSignal(1));
+  put(takeSignal(2));
+  expect(contribute('c/1')).toBe(3);
+  put(takeSignal(4));
+  release(store, 'c/1', 'unused');
+  expect(contribute('c/2')).toBe(7);
+  release(store, 'c/2', 'published');
+  expect(contribute('c/3')).toBe(0);
+  expect(getStatus()?.warnings).toEqual([]);
+});
+
+it('rejects a repeated signal, also after a restart', () => {
+  const signal = takeSignal(1);
+  put(signal);
+  restart();
+  expect(() => put(signal)).toThrow(expect.objectContaining({ code: 'duplicate' }));
+  expect(contribute('c/1')).toBe(1);
+});
+
+it('rejects a signal from before a restore', () => {
+  const signal = takeSignal(1);
+  store.localSignal.clear(nowMs);
+  expect(() => put(signal)).toThrow('could count a request twice');
+});
+
+it.each([{ privacyUnit: 'router' }, { cluster: 'cd'.repeat(16) }])('reports the signals that %j orphans', (change) => {
+  put(takeSignal(3));
+  restart(change);
+  expect(contribute('c/1')).toBe(0);
+  store.localSignal.dropExpired(nowMs);
+  expect(explain('signal_discarded')).toMatch(/^3 requests/);
+});
+
+it('keeps signals out of sampled rounds', () => {
+  put(takeSignal(1));
+  expect(contribute('c/1', { sampling_ppm: 25_000 })).toBe(0);
+});
+
+it('reports the scaling of a large signal, also after its round', () => {
+  put(takeSignal(5000));
+  expect(getStatus()).toMatchObject({ requests: 5000, counted: 1000 });
+  expect(contribute('c/1')).toBe(1000);
+  release(store, 'c/1', 'published');
+  restart();
+  expect(explain('signal_scaled_down')).toContain('5000 requests are scaled down to 1000');
+});
+
+it.each([{ ranking_id: 'private' }, { fallback_of: 'ranking' }])('omits and reports requests with %j', (mark) => {
+  put(takeSignal(5, mark));
+  expect(contribute('c/1')).toBe(0);
+  expect(explain('signal_routed_omitted')).toContain('5 requests');
+});
+
+it('gives no count while the layout is unknown', () => {
+  put(takeSignal(1));
+  expect(describeSignals(store, undefined, nowMs)).toMatchObject({ requests: 1, counted: null });
+});
+
+it.each(['request', 'router'])('uses the waiting signal of version 0.4 with the unit %s', (privacyUnit) => {
+  const database = Database.open(join(legacyDirectory(), OBSERVATIONS_FILE), observationMigrations.slice(0, 15), {});
+  database.insert('local_signal', { body: JSON.stringify(takeSignal(3)) });
+  database.run('UPDATE state SET signal_end_ms = ?', privacyUnit === 'request' ? nowMs : null);
+  database.close();
+  restart({ dataDir: legacyDirectory(), privacyUnit });
+  put(takeSignal(4));
+  expect(contribute('c/1')).toBe(7);
+});
+
+describe.each(['request', 'router'])('when version 0.4 stored a watched pair with the unit %s', (privacyUnit) => {
+  it('retains the entry with a warning, and contributes no verdict', () => {
+    const signal = takeSignal(3, { model: '["a","b"]', task: 'secagg.watch', quality: 1 });
+    const keys = Object.keys(signal.reward_signals);
+    const database = Database.open(join(legacyDirectory(), OBSERVATIONS_FILE), observationMigrations.slice(0, 15), {});
+    database.insert('local_signal', { body: JSON.stringify(signal) });
+    database.run('UPDATE state SET signal_end_ms = ?', privacyUnit === 'request' ? nowMs : null);
+    database.close();
+    restart({ dataDir: legacyDirectory(), privacyUnit });
+    expect(contribute('c/1', {}, keys)).toBe(0);
+    release(store, 'c/1', 'published');
+    expect(describeSignals(store, { ...layout, keys }, nowMs)).toMatchObject({
+      requests: 3,
+      warnings: [{ code: 'signal_not_in_catalogue' }],
+    });
+  });
+});
+
+describe('when a round does not list a pair', () => {
+  beforeEach(() => {
+    put(takeSignal(5, { task: 'chat' }));
+    contribute('c/1');
+    release(store, 'c/1', 'published');
+  });
+
+  it('names the pair', () => {
+    expect(explain('signal_not_in_catalogue')).toMatch(/^5 requests.*"m:chat"/);
+    const names = new WaitingNames(store);
+    expect([names.counts().unlisted, names.listUnlisted(10)]).toEqual([5, [['m:chat', 5]]]);
+  });
+
+  it('contributes it once to a later round that lists it', () => {
+    expect([contribute('c/2', {}, ['m:chat']), contribute('c/3', {}, ['m:chat', 'm:t'])]).toEqual([5, 0]);
+  });
+
+  it('applies new aliases to it and to later signals', () => {
+    const rules = parseAliases({ tasks: { chat: 't' } });
+    store.renaming(rules).step();
+    expect(contribute('c/2')).toBe(5);
+    put(takeSignal(2, { task: 'chat' }), { aliases: createAliases(rules) });
+    expect(contribute('c/3')).toBe(2);
+  });
+
+  it('does not defer observations because of it', () => {
+    observe();
+    expect(contribute('c/2')).toBe(1);
+  });
+
+  it('reports its expiry, and retains listed pairs', () => {
+    put(takeSignal(2));
+    store.localSignal.dropExpired((nowMs += 8 * DAY_MS));
+    expect(explain('signal_discarded')).toMatch(/^5 requests/);
+    expect(getStatus()?.requests).toBe(2);
+  });
+
+  it('accepts listed pairs after the quota of unlisted ones is full', () => {
+    accumulator.add({ ...row, task: 'other' });
+    expect(put(takeSignal(2), { maxUnlistedObservations: 1 })).toBe(2);
+    expect(explain('signal_discarded')).toMatch(/^1 requests/);
+  });
+});
+
+it.each([0, 1])('defers observations alike after a signal with %i unlisted requests', (requests) => {
+  put(takeSignal(requests, { task: 'u' }));
+  contribute('c/1');
+  observe();
+  expect(['c/2', 'c/3'].map((key) => contribute(key, {}, ['m:t', 'm:u']))).toEqual([0, 1]);
+});
+
+it.each([0, 1])('accepts both sources with a warning, in order %i', (first) => {
+  const steps = [observe, () => put(takeSignal(5))];
+  steps[first]();
+  steps[1 - first]();
+  expect(explain('signal_and_observations')).toContain('"m:t"');
+  expect([contribute('c/1'), contribute('c/2')]).toEqual([5, 1]);
+});
+
+describe('with an unmodified GAP-371 router', () => {
+  const disjoint = { signalPeriodsDisjoint: true };
+
+  it('names each missing declaration', () => {
+    expect(() => put({ ...createPlainSignal(1), cluster_hash: 'cluster_for_tests_01' })).toThrow('signalClusterHash');
+    expect(() => put(createPlainSignal(1, { success_rate: 0.95 }))).toThrow('signalRateDecimals');
+    put(createPlainSignal(1));
+    expect(() => put(createPlainSignal(2))).toThrow('signalPeriodsDisjoint');
+    expect(getStatus()?.withheld).toEqual([{ field: 'avg_latency', needs: 'request_bounds.latency_s of at most 60' }]);
+  });
+
+  it('adds up signals, also after the router restarts', () => {
+    for (const round of [1, 2, 1]) put(createPlainSignal(round), disjoint);
+    expect(contribute('c/1')).toBe(30);
+    expect(explain('signal_round_decreased')).toBeDefined();
+  });
+
+  it('rejects a late retry, and a retry with a new timestamp', () => {
+    const signals = [1, 2, 2].map((round) => createPlainSignal(round));
+    for (const signal of signals.slice(0, 2)) put(signal, disjoint);
+    for (const signal of signals) expect(() => put(signal, disjoint)).toThrow('could count a request twice');
+  });
+
+  it('scales each rounded signal separately', () => {
+    for (const round of [1, 2])
+      put(createPlainSignal(round, { success_rate: 0.95, total_samples: 150 }), { ...disjoint, signalRateDecimals: 2 });
+    expect(explain('signal_rounded')).toMatch(/^300 requests count as 204/);
+    expect(contribute('c/1')).toBe(204);
+  });
+
+  it('names the fields that it ignores or does not collect', () => {
+    put({ ...createPlainSignal(1, { p99: 3, cost_efficiency: 0.01 }), region: 'eu' });
+    expect(explain('signal_fields_ignored')).toContain('"region", "p99"');
+    expect(explain('signal_field_not_collected')).toContain('cost_efficiency');
+  });
+});
+
+describe.each([
+  ['avg_latency', 'latency', 'latency_s', 60],
+  ['cost_efficiency', 'cost', 'cost_usd_per_token', 0.5],
+])('when %s exceeds its declared bound', (mean, sum, name, bound) => {
+  beforeEach(() => {
+    put({ ...createPlainSignal(1, { [mean]: bound + 0.02, cost_samples: 10 }), request_bounds: { [name]: bound } });
+  });
+
+  it('retains the counts and clamps the mean', () => {
+    expect(store.localSignal.sumWaiting().pairs['m:t']).toMatchObject({ samples: 10, successes: 9, [sum]: 10 * bound });
+  });
+
+  it('warns for 30 days, despite valid signals and a restart', () => {
+    put(createPlainSignal(2), { signalPeriodsDisjoint: true });
+    contribute('c/1');
+    restart();
+    nowMs += 29 * DAY_MS;
+    expect(explain('signal_bound_exceeded')).toContain(name);
+    nowMs += 2 * DAY_MS;
+    expect(getStatus()).toBeUndefined();
+  });
+});
+
+it('ignores a retry after a round has published the original', () => {
+  const signal = takeSignal(3);
+  put(signal, { severalSenders: true });
+  contribute('c/1');
+  release(store, 'c/1', 'published');
+  store.localSignal.dropExpired((nowMs += 400 * DAY_MS));
+  put(signal, { severalSenders: true });
+  expect(contribute('c/2')).toBe(0);
+  expect(explain('signal_repeated')).toContain('3 requests');
+});
+
+describe('when a clock that was a year ahead is corrected', () => {
+  beforeEach(() => {
+    nowMs += 365 * DAY_MS;
+    put(takeSignal(1));
+    store.localSignal.records.addRejection('an error', nowMs);
+    nowMs -= 365 * DAY_MS;
+  });
+
+  it('accepts the signals of a running accumulator again', () => {
+    expect(() => put(takeSignal(2))).toThrow('could count a request twice');
+    expect(put(takeSignal(4))).toBe(4);
+  });
+
+  it('clears a warning after a day', () => {
+    store.localSignal.dropExpired(nowMs);
+    expect(explain('signal_rejected')).toBeDefined();
+    nowMs += DAY_MS + 1;
+    expect(explain('signal_rejected')).toBeUndefined();
+  });
+});
+
+describe('with the unit router', () => {
+  beforeEach(() => restart({ privacyUnit: 'router' }));
+
+  it('reports that a signal replaces the waiting one', () => {
+    for (const total_samples of [10, 30]) put(createPlainSignal(1, { total_samples }));
+    expect(explain('signal_replaced')).toContain('replaced 10');
+    expect(contribute('c/1')).toBe(30);
+  });
+
+  it('does not requeue a signal that a later one includes', () => {
+    put(createPlainSignal(1));
+    contribute('c/1');
+    put(createPlainSignal(2, { total_samples: 30 }));
+    release(store, 'c/1', 'unused');
+    expect(contribute('c/2')).toBe(30);
+    expect(explain('signal_replaced')).toContain('replaced 10');
+  });
+
+  it.each([
+    ['published', true],
+    ['unused', false],
+  ] as const)('reports whether a retry counts twice if its round was %s', (outcome, isReported) => {
+    const signal = createPlainSignal(1);
+    put(signal);
+    contribute('c/1');
+    release(store, 'c/1', outcome);
+    put(signal);
+    expect(explain('signal_overlaps') !== undefined).toBe(isReported);
+  });
+
+  it('reports a period only if it overlaps a contributed one', () => {
+    const first = takeSignal(1);
+    put(first);
+    contribute('c/1');
+    put(takeSignal(1));
+    expect(explain('signal_overlaps')).toBeUndefined();
+    put({ ...takeSignal(3), period_start: first.period_start });
+    expect(explain('signal_overlaps')).toBeDefined();
+  });
+
+  it('reports a clamped latency and a clipped vector', () => {
+    put(createPlainSignal(1, { avg_latency: 1500 }));
+    contribute('c/1', { clip_norm: fields[0].scale });
+    expect([explain('signal_values_clamped'), explain('signal_scaled_down')]).not.toContain(undefined);
+  });
+});

@@ -1,0 +1,138 @@
+/** Validates and stores the body of `PUT /v1/signal`, on the observation store's thread. */
+import { aliasedKey, type Aliases } from '@secagg/gateway-formats/aliases';
+import { decodeText, parseJson } from '@secagg/host';
+import { MAX_LAYOUT_KEYS, type RequestSignal, SecaggError } from '@secagg/schema';
+import {
+  addTotals,
+  checkCluster,
+  checkEntries,
+  clampMeans,
+  describeOmissions,
+  isWatchKey,
+  listUnknownFields,
+  parseRequestSignal,
+  type SignalDeclarations,
+  type SignalTotals,
+  type SignalWarning,
+  sumPairs,
+  sumRequestSignal,
+  sumRouterSignal,
+} from '@secagg/schema/internal';
+import { type SignalSubmission } from '../../store/observations/accepted-signals';
+import { type ObservationTables } from '../../store/observations/observation-tables';
+import { checkPeriodTerms } from './check-period-terms';
+import { checkOrder, findRetry } from './check-repetition';
+import { addDeclaredMeasures, type DeclaredMeasures } from './declared-measures';
+
+type Tables = Pick<ObservationTables, 'localSignal' | 'catalogue' | 'periods' | 'durably' | 'transaction'>;
+
+interface SignalRules extends SignalDeclarations, DeclaredMeasures {
+  readonly severalSenders?: boolean | undefined;
+  readonly aliases: Aliases;
+  readonly maxUnlistedObservations: number;
+}
+
+/**
+ * The effect that one request may have on the successes of a rounded signal. It fits the sensitivity of the fields
+ * that `secagg fleet init` configures. A round with other fields scales the signal further if it has to.
+ */
+const MAX_ROUNDED_EFFECT = 1.7;
+/** Ensures that every count in the status is an exact integer. */
+const MAX_WAITING_REQUESTS = 1e15;
+/** The start of a batch that shares no request with any other signal, whatever their timestamps. */
+const DISJOINT_START_MS = Number.MAX_SAFE_INTEGER;
+
+/**
+ * @returns the number of requests that were stored, or `retry` if one of several senders repeated a signal
+ * @throws SecaggError `policy` if the signal belongs to another cluster, `duplicate` if it could count a request twice,
+ * or `malformed`, `invalid` or `too_large`
+ */
+export function acceptSignal(
+  tables: Tables,
+  submission: SignalSubmission,
+  rules: SignalRules,
+  nowMs: number,
+): number | 'retry' {
+  const { localSignal } = tables;
+  const { records, scope } = localSignal;
+  const input = parseJson(decodeText(submission.body), 'the body', MAX_LAYOUT_KEYS);
+  const signal = parseRequestSignal(input, MAX_LAYOUT_KEYS);
+  checkCluster(signal, rules, scope.cluster, 'policy');
+  const digests = localSignal.accepted.computeDigests(submission, signal);
+  addDeclaredMeasures(signal, rules);
+  // Rejecting a mean above its bound would lose exactly the periods in which a model was slow or timed out.
+  const falseBounds = scope.isPerRequest && rules.signalRateDecimals === undefined ? clampMeans(signal) : [];
+  if (scope.isPerRequest) checkEntries(signal, rules);
+  const reported = scope.isPerRequest ? sumDeclared(signal, rules) : sumRouterSignal(signal);
+
+  const isDisjoint = scope.isPerRequest || rules.signalPeriodsDisjoint === true || rules.severalSenders === true;
+  if (rules.severalSenders) {
+    const retry = findRetry(tables, { signal, digests, nowMs });
+    if (retry === 'body') tables.transaction(() => records.count('repeated', sumPairs(reported, 'requests'), nowMs));
+    if (retry) return 'retry';
+  } else if (isDisjoint) checkOrder(tables, { signal, digests, nowMs }, rules);
+
+  const { previous } = localSignal;
+  checkPeriodTerms(tables, signal, reported, nowMs);
+  const totals = admitPairs(tables, reported, rules);
+  const endMs = Date.parse(signal.timestamp);
+  const startMs = signal.period_start === undefined ? undefined : Date.parse(signal.period_start);
+  const notes = describeOmissions(signal, listUnknownFields(input, signal));
+  if (!rules.severalSenders) notes.push(...describeOrder(tables, signal, isDisjoint));
+
+  return tables.durably('signal-put', () => {
+    localSignal.add({ ...totals, startMs: isDisjoint ? DISJOINT_START_MS : startMs, endMs }, nowMs);
+    // Both checks need every signal, because the owner can change severalSenders between a signal and its retry.
+    if (isDisjoint) {
+      localSignal.accepted.add(digests, endMs, nowMs);
+      if (!previous || endMs >= previous.endMs) localSignal.previous = { endMs, sequence: signal.aggregation_round };
+    } else localSignal.previous = undefined;
+    records.put('latest', { startMs: startMs ?? Math.min(previous?.endMs ?? 0, endMs), notes }, nowMs);
+    records.addFalseBounds(falseBounds, nowMs);
+    const accepted = sumPairs(totals, 'requests');
+    records.count('discarded', sumPairs(reported, 'requests') - accepted, nowMs);
+    return accepted;
+  });
+}
+
+/** Describes the signs that a single sender repeats requests. */
+function describeOrder({ localSignal }: Tables, signal: RequestSignal, isDisjoint: boolean): SignalWarning[] {
+  const { period_start: start, timestamp } = signal;
+  const notes: SignalWarning[] = [];
+  if (start === undefined && signal.aggregation_round < (localSignal.previous?.sequence ?? 0))
+    notes.push({
+      code: 'signal_round_decreased',
+      detail: 'aggregation_round decreased, so the node assumes that the router has restarted',
+      action: 'check that the router does not send old signals with new timestamps',
+    });
+  const claimedUntilMs = localSignal.records.get('claimedUntilMs') ?? -Infinity;
+  if (!isDisjoint && (Date.parse(timestamp) <= claimedUntilMs || Date.parse(start ?? timestamp) < claimedUntilMs))
+    notes.push({
+      code: 'signal_overlaps',
+      detail: 'the latest signal overlaps one that a round has already used, so their common requests count twice',
+      action: 'send only later requests, and set signalPeriodsDisjoint to make the node reject such signals',
+    });
+  return notes;
+}
+
+const sumDeclared = (signal: RequestSignal, { signalRateDecimals: decimals }: SignalDeclarations): SignalTotals =>
+  sumRequestSignal(signal, decimals === undefined ? undefined : { decimals, maxEffect: MAX_ROUNDED_EFFECT });
+
+/** Applies the aliases and the quota of unlisted pairs. An unlisted pair never displaces a listed one. */
+function admitPairs({ localSignal, catalogue }: Tables, totals: SignalTotals, rules: SignalRules): SignalTotals {
+  const stored = localSignal.sumWaiting();
+  if (sumPairs(stored, 'requests') + sumPairs(totals, 'requests') > MAX_WAITING_REQUESTS)
+    throw new SecaggError('too_large', `the waiting signals have too many requests (limit: ${MAX_WAITING_REQUESTS})`);
+  const waiting = Object.keys(stored.pairs);
+  const unlisted = new Set(waiting.filter((key) => !catalogue.admits(key)));
+  const admitted = addTotals([totals], (given) => {
+    const key = aliasedKey(rules.aliases, given);
+    if (isWatchKey(key)) return undefined;
+    if (catalogue.admits(key)) return key;
+    if (unlisted.size < rules.maxUnlistedObservations) unlisted.add(key);
+    return unlisted.has(key) ? key : undefined;
+  });
+  if (!catalogue.hasQuota && new Set([...waiting, ...Object.keys(admitted.pairs)]).size > MAX_LAYOUT_KEYS)
+    throw new SecaggError('too_large', `the waiting signals have too many keys (limit: ${MAX_LAYOUT_KEYS})`);
+  return admitted;
+}

@@ -1,0 +1,44 @@
+/** Rejects the signals that would single out this router in a cluster with periods. */
+import { type RequestSignal, SecaggError } from '@secagg/schema';
+import { getSignedBounds, type SignalTotals } from '@secagg/schema/internal';
+import { type ObservationTables } from '../../store/observations/observation-tables';
+import { PERIOD_STEPS } from '../../store/observations/periods';
+
+type Tables = Pick<ObservationTables, 'localSignal' | 'periods' | 'transaction'>;
+
+/**
+ * The checks use only declarations and times, so that no request decides whether the others count.
+ * @throws SecaggError `policy`
+ */
+export function checkPeriodTerms(tables: Tables, signal: RequestSignal, { bounds }: SignalTotals, nowMs: number): void {
+  const { terms } = tables.periods;
+  if (!terms) return;
+  const maxLatency = getSignedBounds(terms.layout).latency;
+  if (terms.layout.measures.includes('latency') && (bounds.latency ?? Infinity) > maxLatency)
+    throw new SecaggError(
+      'policy',
+      `expected unrounded values and a declared latency bound of at most ${maxLatency} s, got ${bounds.latency ?? 'no usable bound'}; ` +
+        "a signal without latency would reveal this router's volume; declare it with secagg join --signal-measures, or ask the " +
+        "fleet's operator for --measures success",
+      { path: 'request_bounds.latency_s' },
+    );
+  checkSpan(tables, signal, terms.minMs, nowMs);
+}
+
+function checkSpan(tables: Tables, signal: RequestSignal, minMs: number, nowMs: number): void {
+  const { previous, records } = tables.localSignal;
+  const endMs = Date.parse(signal.timestamp);
+  // Without a declared start, a signal begins where the previous one ended. That includes a rejected one, because
+  // otherwise a single pause would make every later signal too long.
+  const rejectedMs = records.get('overlongEndMs') ?? 0;
+  const inferredMs = Math.max(previous?.endMs ?? endMs, rejectedMs < endMs ? rejectedMs : 0);
+  const spanMs = endMs - (signal.period_start === undefined ? inferredMs : Date.parse(signal.period_start));
+  if (spanMs <= minMs + minMs / PERIOD_STEPS) return;
+  tables.transaction(() => records.put('overlongEndMs', endMs, nowMs));
+  throw new SecaggError(
+    'policy',
+    `expected a signal that spans at most one period (${minMs / 1000} s), got ${Math.ceil(spanMs / 1000)} s; ` +
+      'discard its requests and send signals more often, or set period_start if the requests are more recent',
+    { path: 'period_start' },
+  );
+}
