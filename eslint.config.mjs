@@ -255,6 +255,13 @@ export default tseslint.config(
     rules: { '@nx/enforce-module-boundaries': moduleBoundaries(testBoundaries, adversaryDoubles) },
   },
   {
+    // Whole-system specs run the CLI in their own process, and reuse the apps' fixtures.
+    files: ['e2e/**/*.ts'],
+    rules: {
+      '@nx/enforce-module-boundaries': moduleBoundaries(testBoundaries, ['apps/(cli/src|[a-z-]+/test/support)/']),
+    },
+  },
+  {
     // Pure libraries receive time, randomness and storage as arguments (docs/design/adr/0001).
     files: [...pureLibraries.map((path) => `${path}/src/**/*.ts`), 'libs/features/node-feature/src/pair-draw/*.ts'],
     ignores: ['**/*.spec.ts'],

@@ -16,7 +16,7 @@ process.once('exit', () => rmSync(directory, { recursive: true, force: true }));
 module.exports = {
   // The workspace is one Jest project, because each project would transform and resolve the shared libraries again.
   preset: './jest.preset.cjs',
-  roots: ['<rootDir>/apps', '<rootDir>/libs', '<rootDir>/tools'],
+  roots: ['<rootDir>/apps', '<rootDir>/e2e', '<rootDir>/libs', '<rootDir>/tools'],
   // The timeout is meant to catch hangs, so it is long enough for slow tests on a busy machine.
   testTimeout: 300_000,
   // A worker with a large heap can need more than the default 500 ms to exit on a busy machine.

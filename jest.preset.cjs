@@ -10,8 +10,8 @@ const aliases = Object.entries(compilerOptions.paths).map(([name, [path]]) => [
 module.exports = {
   testEnvironment: join(__dirname, 'tools/testing/jest-environment.cjs'),
   setupFilesAfterEnv: [join(__dirname, 'tools/testing/typed-array-equality.cjs')],
-  testMatch: ['**/src/**/*.spec.ts', '**/test/**/*.spec.ts'],
-  coveragePathIgnorePatterns: ['/node_modules/', '/test/', '/tools/testing/', '\\.generated\\.ts$'],
+  testMatch: ['**/{src,test,e2e}/**/*.spec.ts'],
+  coveragePathIgnorePatterns: ['/node_modules/', '/test/', '/e2e/', '/tools/testing/', '\\.generated\\.ts$'],
   moduleFileExtensions: ['ts', 'js', 'mjs', 'json'],
   transform: {
     '^.+\\.(ts|m?js)$': [

@@ -41,7 +41,7 @@ const isDecision = ([, number, name]) =>
 const SPACE = String.raw`(?:\s*\n\s*(?:\*|\/\/)\s*|\s+)`;
 const HEADINGS = String.raw`"[^"\n]+"(?:(?:,| and| to)${SPACE}"[^"\n]+")*`;
 const CITATION = new RegExp(String.raw`(docs\/[\w./-]+\.md)(?:,${SPACE}(${HEADINGS}))?`, 'g');
-const PATH = /`((?:libs|apps|tools|docs|vectors)\/[\w./-]+)`/g;
+const PATH = /`((?:libs|apps|e2e|tools|docs|vectors)\/[\w./-]+)`/g;
 
 /** Each rule has the files that it applies to, the text that it finds, a check of that text, and an error message. */
 const RULES = [

@@ -16,7 +16,7 @@ const slowSpecs = '\\.slow\\.spec\\.ts$';
 const scheduledSpecs = '/(busy-week|year|rlwe/timing)\\.slow\\.spec\\.ts$';
 /** These specs start services as separate processes. */
 const serviceSpecs =
-  '/(apps/[^/]+|cli/demo|tools/[^/]+/(crash-test|deploy|fuzz|packages|repository|second-auditor|simulate))/test/';
+  '/e2e/|/(apps/[^/]+|cli/demo|tools/[^/]+/(crash-test|deploy|fuzz|packages|repository|second-auditor|simulate))/test/';
 const EXTENDED_LIST = 'tools/testing/extended-specs.txt';
 
 /** Returns a pattern that matches the specs in the list of the extended tier. */

@@ -1,0 +1,332 @@
+/**
+ * Tests the dashboard in a real browser against running services: an empty system, a healthy one after several days,
+ * and a failing one. Set SCREENSHOTS to a directory to write the screenshots for docs/reference/monitoring.md there.
+ */
+import { type Browser, type BrowserContext, type Page } from 'playwright-core';
+import { DAY_MS } from '@secagg/sandbox/fleet';
+import { eventually } from '@secagg/test-support/wait';
+import { stubResponses, troubledCoordinator } from './support/responses';
+import { findPageProblems, findChromium, launchBrowser, type OpenedPage, openPage } from './support/browser';
+import { DashboardFleet, ROUND_MS } from './support/fleet';
+import { simulatePooledSignal, simulateRegression } from '../../apps/dashboard/test/support/reports';
+
+const chromium = findChromium();
+const withBrowser = chromium === undefined ? describe.skip : describe;
+if (chromium === undefined)
+  process.stderr.write('SKIPPED: the dashboard needs chromium (apt-get install chromium, or SECAGG_CHROMIUM)\n');
+
+/** Number of rounds to publish, at one per day. */
+const PUBLISHED = 3;
+const HOUR_MS = 3_600_000;
+
+withBrowser('the dashboard', () => {
+  let browser: Browser;
+  let context: BrowserContext;
+  let fleet: DashboardFleet;
+  let coordinator: OpenedPage;
+  let router: OpenedPage;
+  const routerUrls: string[] = [];
+
+  beforeAll(async () => {
+    fleet = new DashboardFleet();
+    const [url] = await Promise.all([
+      fleet.startCoordinator(),
+      launchBrowser(chromium as string).then(async (started) => {
+        browser = started;
+        context = await browser.newContext();
+      }),
+    ]);
+    coordinator = await openPage(context, `${url}/dashboard`);
+  });
+  afterAll(async () => {
+    await browser?.close();
+    await fleet?.stop();
+  });
+
+  const logIn = async (page: Page): Promise<void> => {
+    await page.getByLabel('Your token').fill(fleet.token);
+    await page.keyboard.press('Enter');
+  };
+  /** Logs in after the session has expired, which takes one working day. Expects only 401 errors in the console. */
+  const logInAgain = async ({ page, complaints }: OpenedPage): Promise<void> => {
+    await page.getByLabel('Your token').waitFor();
+    expect(complaints.splice(0).filter((message) => !message.includes('status of 401'))).toEqual([]);
+    await logIn(page);
+    await page.getByRole('button', { name: 'Log out' }).waitFor();
+  };
+  const expectText = async (page: Page, ...texts: string[]): Promise<void> => {
+    for (const text of texts) await page.getByText(text).first().waitFor();
+  };
+
+  /** Opens the collapsed sections of a page, or closes them again. */
+  const toggleDetails = async (page: Page): Promise<void> => {
+    for (const index of [0, 1]) await page.locator('.more > summary').nth(index).click();
+  };
+
+  it('logs in with a valid token', async () => {
+    const { page } = coordinator;
+    await page.getByLabel('Your token').waitFor();
+    expect(await findPageProblems(page, 'login')).toEqual([]);
+    await logIn(page);
+    await page.getByRole('button', { name: 'Log out' }).waitFor();
+
+    // Injected scripts must not run.
+    const isRun = await page.evaluate(`document.head.append(
+      Object.assign(document.createElement('script'), { textContent: 'window.isRun = true' })), window.isRun === true`);
+    expect(isRun).toBe(false);
+    expect(coordinator.complaints.splice(0)).toEqual([expect.stringContaining('Content Security Policy')]);
+
+    // Scripts must not be able to read the session cookie, and the token must not be stored anywhere else.
+    const kept = await page.evaluate('document.cookie + JSON.stringify({ ...localStorage, ...sessionStorage })');
+    expect(kept).toBe('{}');
+    const [cookie] = await context.cookies();
+    expect(cookie).toMatchObject({ httpOnly: true, sameSite: 'Strict' });
+    expect(cookie.value).not.toContain(fleet.token);
+  });
+
+  it('shows the first steps for an empty system', async () => {
+    const { page } = coordinator;
+    await toggleDetails(page);
+    await expectText(page, 'There is no committee, so no round can start.', 'No rounds yet', 'No trends yet');
+    expect(await findPageProblems(page, 'coordinator-empty')).toEqual([]);
+
+    routerUrls.push(await fleet.startRouter('router-0'));
+    router = await openPage(context, `${routerUrls[0]}/dashboard/`);
+    await logIn(router.page);
+    await toggleDetails(router.page);
+    await expectText(
+      router.page,
+      'It has not participated in a round yet.',
+      'No charges yet',
+      'No estimates by task yet',
+    );
+    expect(await findPageProblems(router.page, 'router-empty')).toEqual([]);
+  });
+
+  it('shows the API reference for each service', async () => {
+    for (const [name, { page: dashboard }] of Object.entries({ coordinator, router })) {
+      const { page, complaints } = await openPage(context, new URL('api.html', dashboard.url()).href);
+      await page.getByLabel('Search').fill('put policy');
+      await page.getByText('PUT /v1/fleet').click();
+      await expectText(page, 'content-type: application/cbor', 'fleet-documents', '204');
+      await page.getByLabel('Search').fill('');
+      expect(await findPageProblems(page, `${name}-api`)).toEqual([]);
+      await page.getByRole('link', { name: 'Dashboard' }).click();
+      await page.getByRole('button', { name: 'Log out' }).waitFor();
+      expect(complaints).toEqual([]);
+      await page.close();
+    }
+  });
+
+  it('accepts a signed login link only once', async () => {
+    const link = fleet.loginLink();
+    const first = await openPage(await browser.newContext(), link);
+    await expectText(first.page, 'alice');
+    // The signed request must not remain in the browser history.
+    expect(first.page.url()).toBe(link.slice(0, link.indexOf('#')));
+    expect(first.complaints).toEqual([]);
+    const second = await openPage(await browser.newContext(), link);
+    await expectText(second.page, 'This link has expired or was already used.');
+    for (const { page } of [first, second]) await page.context().close();
+  });
+
+  it('shows the required actions for each cluster', async () => {
+    const elsewhere = await browser.newContext();
+    await stubResponses(elsewhere, troubledCoordinator);
+    const { page, complaints } = await openPage(elsewhere, coordinator.page.url());
+    await expectText(
+      page,
+      'The fleet is running but needs attention',
+      '1 router was flagged in too many rounds: oslo-2.',
+    );
+    await toggleDetails(page);
+    await page.getByLabel('Cluster').selectOption('north');
+    await expectText(
+      page,
+      'Suspect',
+      'Sent an invalid input',
+      'Excluded until it has a new key',
+      'Waiting for approval',
+      'secagg routers approve rome-4=3c3c',
+      'secagg round start',
+    );
+    expect(await findPageProblems(page, 'coordinator-due')).toEqual([]);
+    await page.getByLabel('Cluster').selectOption('south');
+    await expectText(page, 'rome-1', 'The privacy budget is spent', 'The next round can start on');
+    expect(await findPageProblems(page, 'coordinator-second-cluster')).toEqual([]);
+    expect(complaints).toEqual([]);
+    await elsewhere.close();
+  });
+
+  it('hides estimates that are dominated by noise', async () => {
+    const elsewhere = await browser.newContext();
+    await stubResponses(elsewhere, troubledCoordinator);
+    const { page } = await openPage(elsewhere, coordinator.page.url());
+    await toggleDetails(page);
+    const row = page.getByRole('region', { name: 'Latest round' }).getByRole('row', { name: 'open-8b' });
+    await row.waitFor();
+    expect(await row.getByRole('cell').allTextContents()).toEqual([
+      'not known yet',
+      'not known yet',
+      'under 4',
+      'under 49',
+    ]);
+    await elsewhere.close();
+  });
+
+  it('shows the results and privacy cost of a healthy system', async () => {
+    routerUrls.push(...(await Promise.all(['router-1', 'router-2'].map((id) => fleet.startRouter(id)))));
+    await Promise.all(routerUrls.map((url) => fleet.report(url, 0)));
+    // The last router completes the committee, which starts the first round.
+    routerUrls.push(await fleet.startRouter('router-3'));
+    let [round, published] = [0, 0];
+    while (published < PUBLISHED) {
+      if (round > 0) {
+        await Promise.all(routerUrls.map((url) => fleet.report(url, round)));
+        // Until a round has been published, the next round starts without waiting for the interval.
+        if (published > 0) fleet.advanceClock(DAY_MS);
+      }
+      round += 1;
+      if ((await fleet.waitForRound(round, routerUrls)) === 'published') published += 1;
+    }
+    await logInAgain(coordinator);
+    await logInAgain(router);
+    const { page } = coordinator;
+    await toggleDetails(page);
+    await expectText(page, 'The fleet is', 'was published', 'not projected to run out', 'open-70b');
+    await expectText(page, 'Collecting a baseline', '4 of 4', 'Members recompute the result', 'Connected');
+    await page.getByRole('region', { name: 'Cost' }).getByText(`${PUBLISHED} rounds combined`).waitFor();
+    expect(await findPageProblems(page, 'coordinator')).toEqual([]);
+
+    await toggleDetails(router.page);
+    await expectText(
+      router.page,
+      'This router is participating in rounds',
+      'Included',
+      'Corrected to',
+      'open-70b',
+      'europe',
+      'no totals yet',
+      'Models by task',
+      'Collecting a baseline',
+    );
+    expect(await findPageProblems(router.page, 'router')).toEqual([]);
+  });
+
+  it('repaints the chart when the colour scheme changes', async () => {
+    const { page } = coordinator;
+    const pixels = "document.querySelector('canvas').toDataURL()";
+    await page.locator('canvas').first().waitFor();
+    const isDark = await page.evaluate("matchMedia('(prefers-color-scheme: dark)').matches");
+    const before = await page.evaluate(pixels);
+    await page.emulateMedia({ colorScheme: isDark ? 'light' : 'dark' });
+    await eventually('the chart has new colours', async () => (await page.evaluate(pixels)) !== before);
+  });
+
+  it('leads both pages with a model that became worse', async () => {
+    const elsewhere = await browser.newContext();
+    await stubResponses(elsewhere, {
+      '/regressions': simulateRegression(),
+      '/signal?rounds=28': simulatePooledSignal(troubledCoordinator['/signal']),
+    });
+    for (const [name, opened] of Object.entries({ coordinator, router })) {
+      const { page } = await openPage(elsewhere, opened.page.url());
+      await logIn(page);
+      const panel = page.locator('main .panel').first();
+      await panel.getByText('atlas-pro has become worse').waitFor();
+      expect(await panel.textContent()).toMatch(/atlas-pro fell by .*95% interval.*can detect a loss of about/);
+      expect(await panel.getByRole('row', { name: 'worse' }).getByRole('rowheader').textContent()).toMatch(
+        /^atlas-pro/,
+      );
+      const profile = page.getByRole('region', { name: 'Cost and latency' }).getByRole('row', { name: 'atlas-pro' });
+      await profile.getByRole('img', { name: '% near 16 s' }).waitFor();
+      const cells = await profile.getByRole('cell').allTextContents();
+      expect(cells.slice(0, 3).map(parseFloat)).toEqual([expect.closeTo(6, 1), 12, expect.closeTo(45, -1)]);
+      expect(await findPageProblems(page, `${name}-regression`)).toEqual([]);
+      await page.close();
+    }
+    await elsewhere.close();
+  });
+
+  it('combines tasks and rounds for a fleet with little traffic', async () => {
+    const elsewhere = await browser.newContext();
+    await stubResponses(elsewhere, troubledCoordinator);
+    const { page } = await openPage(elsewhere, coordinator.page.url());
+    const panel = page.getByRole('region', { name: 'Models across the fleet' });
+    await panel.getByRole('row', { name: /^All models.*% .*3 rounds/ }).waitFor();
+    expect(await panel.getByRole('row', { name: /^model-.*%/ }).count()).toBeGreaterThan(0);
+    expect(await panel.textContent()).toContain('too few requests for the noise so far: model-');
+    await elsewhere.close();
+  });
+
+  it('shows no estimate for a task without requests', async () => {
+    await fleet.reportRareTask(routerUrls[0]);
+    const map = router.page.getByRole('region', { name: 'Models by task' });
+    await map.getByText('poetry').waitFor();
+    expect(await map.getByRole('row', { name: 'atlas-pro' }).getByRole('cell').allTextContents()).toEqual([
+      expect.stringContaining('±'),
+      'no data',
+      expect.stringContaining('±'),
+    ]);
+  });
+
+  it('warns that no scores are arriving', async () => {
+    await fleet.route(routerUrls[1], 5);
+    const { page } = await openPage(await browser.newContext(), `${routerUrls[1]}/dashboard/`);
+    await logIn(page);
+    await expectText(page, 'No quality scores have arrived', 'ROUTER_NODE_JUDGE');
+    await page.context().close();
+  });
+
+  it('compares routing with the default model', async () => {
+    await fleet.reportScores(routerUrls[0]);
+    for (let hour = 0; hour < 3; hour++) {
+      await fleet.route(routerUrls[0], 150, true);
+      fleet.advanceClock(HOUR_MS);
+    }
+    const { page } = router;
+    const panel = page.getByRole('region', { name: 'Compared with your default model, atlas-pro' });
+    for (const text of [/^Routing has saved/, /±\s[\d.]+ points/, 'With a ceiling of', 'It covers 450 of 450 requests'])
+      await panel.getByText(text).first().waitFor();
+    await expectText(page, "The fleet's rounds contain no scores above their noise.");
+    await toggleDetails(page);
+    expect(await findPageProblems(page, 'router-savings')).toEqual([]);
+    expect(await page.evaluate('document.documentElement.scrollHeight')).toBeLessThan(1800);
+  });
+
+  it('reports failures and the suggested fixes', async () => {
+    const { page } = coordinator;
+    await Promise.all([fleet.kill('router-2'), fleet.kill('router-3')]);
+    fleet.advanceClock(DAY_MS);
+    await logInAgain(coordinator);
+    await toggleDetails(page);
+    await expectText(page, '2 of 4 committee members are not responding: router-2, router-3.', 'Rounds cannot run');
+    await page.locator('.panel.round').getByText('Collecting').first().waitFor();
+    fleet.advanceClock(ROUND_MS);
+    await expectText(page, 'Aborting');
+    fleet.advanceClock(ROUND_MS);
+    await expectText(page, 'the committee did not reach a quorum in time');
+    expect(await findPageProblems(page, 'coordinator-failing')).toEqual([]);
+    expect(coordinator.complaints).toEqual([]);
+
+    await fleet.kill('coordinator');
+    await expectText(page, 'Not responding: showing the last known state');
+    await logInAgain(router);
+    await expectText(router.page, 'This router cannot participate in rounds');
+    expect(await findPageProblems(router.page, 'router-failing')).toEqual([]);
+  });
+
+  it('shows an unhealthy model and the latest routing decisions', async () => {
+    const model = await fleet.simulateOutage(routerUrls[0]);
+    await toggleDetails(router.page);
+    await expectText(router.page, `Routing is avoiding ${model} because of errors or timeouts.`, 'highest score');
+    expect(await findPageProblems(router.page, 'router-outage')).toEqual([]);
+  });
+
+  it('returns to the login form after logging out', async () => {
+    const { page, complaints } = router;
+    await page.getByRole('button', { name: 'Log out' }).click();
+    await page.getByLabel('Your token').waitFor();
+    expect(complaints).toEqual([]);
+  });
+});

@@ -1,0 +1,48 @@
+/**
+ * Tests publishing documents and freshness statements to real services, first manually and then from a long-running
+ * renewal process.
+ */
+import { bundled } from '@secagg/testbed/bundles';
+import { eventually } from '@secagg/test-support/wait';
+import { type ChildProcess, spawn } from 'node:child_process';
+import { TrialFleet } from '../support/trial-fleet';
+
+const fleet = new TrialFleet(['router-0']);
+const plan = { minParticipantsPerGroup: 4, maxParticipants: 4, privacy: { epsilon: 0.5 } };
+let renewing: ChildProcess | undefined;
+
+afterAll(() => {
+  renewing?.kill('SIGKILL');
+  return fleet.remove();
+});
+
+const documents = async () => (await fleet.status('router-0')).documents;
+
+it('publishes freshness statements directly to a coordinator and a node', async () => {
+  await fleet.create(['--committee', '1', '--threshold', '1', '--candidates', 'router-0']);
+  await fleet.startCoordinator(plan);
+  await fleet.startNode('router-0');
+  await eventually('its documents', async () => (await documents())?.freshness === 'fresh');
+  await fleet.secagg('fleet', 'roster');
+  await fleet.secagg('fleet', 'publish', fleet.node('router-0').url);
+  expect(await documents()).toMatchObject({ policy: 1, roster: 2, freshness: 'fresh' });
+  await fleet.secagg('fleet', 'publish', fleet.origin, fleet.node('router-0').url);
+});
+
+it('renews statements repeatedly with an online key', async () => {
+  await fleet.secagg('fleet', 'freshness', 'lend');
+  const before = (await documents())?.issued_at as string;
+  const script = await bundled('cli');
+  renewing = spawn(
+    process.execPath,
+    [script, 'fleet', 'freshness', 'renew', fleet.origin, fleet.node('router-0').url, '--every', '0.0002'],
+    { cwd: fleet.folder, env: { PATH: process.env.PATH ?? '' }, stdio: 'ignore' },
+  );
+  const seen = new Set<string>();
+  await eventually('three newer statements', async () => {
+    const issuedAt = (await documents())?.issued_at as string;
+    if (issuedAt > before) seen.add(issuedAt);
+    return seen.size > 2;
+  });
+  expect(await fleet.secagg('fleet', 'freshness', 'show')).toMatchObject({ statement: { signed_by: 'online key 4' } });
+});

@@ -1,0 +1,132 @@
+/** Six unmodified GAP-371 routers send signals to a fleet with default privacy. One node is behind a faulty proxy. */
+import { execFile } from 'node:child_process';
+import { once } from 'node:events';
+import { join } from 'node:path';
+import { promisify } from 'node:util';
+import { type PublishedSignal, type RouterNodeStatus } from '@secagg/client';
+import { Launcher } from '@secagg/sandbox/launcher';
+import { freePort } from '@secagg/test-support/ports';
+import { eventually } from '@secagg/test-support/wait';
+import { bundled } from '@secagg/testbed/bundles';
+import { forwardRequest, TestProxy } from '@secagg/testbed/proxy';
+import { TrialFleet } from '../support/trial-fleet';
+
+jest.setTimeout(300_000);
+
+const ids = Array.from({ length: 6 }, (_, i) => `router-${i}`);
+const [BEHIND_PROXY, KILLED, ROUNDING] = [0, 1, 5];
+const fleet = new TrialFleet(ids);
+const launcher = new Launcher();
+const joined: Record<string, unknown>[] = [];
+const urls: string[] = [];
+/** The number of attempts of each upload through the proxy. */
+const uploads = new Map<string, number>();
+let proxy: TestProxy;
+
+const run = (line: string) => fleet.secagg(...line.split(' '), '--json');
+const get = async <T>(url: string, path: string) => (await (await fetch(url + path)).json()) as T;
+const waitUntilReady = (url: string) =>
+  eventually(`${url} is ready`, async () => (await fetch(`${url}/readyz`)).ok, 120_000);
+
+async function startNode(i: number) {
+  const environment = { SECAGG_PORT: '0' };
+  urls[i] = await launcher.start(ids[i], await bundled('router-node'), String(joined[i].config), { environment }).url;
+}
+
+beforeAll(async () => {
+  const origin = `http://127.0.0.1:${await freePort()}`;
+  await run(`fleet init acme --cluster eu --coordinator ${origin} --models gpt-4 --tasks chat,code`);
+  const config = fleet.at('fleet/parties/coordinator/coordinator.json');
+  await launcher.start('coordinator', await bundled('coordinator'), config).url;
+  proxy = await TestProxy.start(async (request) => {
+    if (request.method !== 'POST' || !request.path.endsWith('/contributions')) return forwardRequest(request, origin);
+    const attempt = (uploads.get(request.path) ?? 0) + 1;
+    uploads.set(request.path, attempt);
+    if (attempt === 1) return once(request.gone, 'abort').then(() => undefined);
+    return attempt === 2 ? { status: 502, body: Buffer.from('bad gateway') } : forwardRequest(request, origin);
+  });
+  const { invitations } = (await run(`routers invite ${ids.join(' ')}`)) as { invitations: { join: string }[] };
+  for (const [i, invitation] of invitations.entries()) {
+    const line = invitation.join.replace(/^.*?secagg /, '').replace(origin, i === BEHIND_PROXY ? proxy.origin : origin);
+    const rounding = i === ROUNDING ? ' --signal-rate-decimals 2' : '';
+    joined.push(await run(`${line} --signal-cluster-hash production_cluster_EU --signal-periods-disjoint${rounding}`));
+  }
+  await run('routers approve --all');
+  await Promise.all(ids.map((_, i) => startNode(i)));
+  await Promise.all([origin, ...urls].map(waitUntilReady));
+  // A new fleet starts its first round immediately.
+  const isDecided = async () => (await get<RouterNodeStatus>(urls[1], '/v1/status')).participations[0]?.decision;
+  await eventually('the first round is decided', async () => Boolean(await isDecided()), 120_000);
+});
+
+afterAll(async () => {
+  await launcher.killAll();
+  await proxy?.stop();
+  await fleet.remove();
+});
+
+/** Returns a router's successes and requests by pair. They differ between routers and between periods. */
+const countRequests = (i: number, period: number): Record<string, number[]> => ({
+  'gpt-4:chat': i === ROUNDING ? [143 - 15 * period, 150] : [2700 + 50 * i - 300 * period, 3001],
+  'gpt-4:code': i === ROUNDING ? [31 + 10 * period, 103] : [500 + 40 * i + 200 * period, 2003],
+  'gpt-4:poetry': [7, 10],
+});
+
+async function sendSignal(i: number, period: number): Promise<string> {
+  const args = [urls[i], String(period), JSON.stringify(countRequests(i, period)), ...(i === ROUNDING ? ['2'] : [])];
+  return (
+    await promisify(execFile)('python3', [join(__dirname, '../support/gap371_router.py'), ...args])
+  ).stdout.trim();
+}
+
+it.each([1, 2, 3])('gives every node the true success rates of period %i', async (period) => {
+  for (const i of ids.keys())
+    expect(await sendSignal(i, period)).toBe('204 signal_not_in_catalogue, signal_fields_withheld');
+  if (period === 2) {
+    await launcher.get(ids[KILLED]).kill();
+    await startNode(KILLED);
+    await waitUntilReady(urls[KILLED]);
+  }
+  const { round } = await run('round start --force');
+  for (const [i, url] of urls.entries()) {
+    const hasResult = async () => (await get<RouterNodeStatus>(url, '/v1/status')).signal_round === round;
+    await eventually(`${ids[i]} has verified the round`, hasResult, 120_000);
+    const { signal, details, withheld, privacy, local_signal } = await get<PublishedSignal>(url, '/v1/signal');
+    expect(signal.participant_count).toBe(6);
+    expect(privacy.epsilon).toBeLessThanOrEqual(0.5);
+    expect(local_signal?.counted).toBe(i === ROUNDING ? 188 : 5004);
+    for (const key of ['gpt-4:chat', 'gpt-4:code']) {
+      const sum = (column: number) => ids.reduce((total, _, r) => total + countRequests(r, period)[key][column], 0);
+      const error = details[key].standard_errors.success_rate;
+      expect(error).toBeLessThan(0.005);
+      expect(Math.abs(signal.reward_signals[key].success_rate - sum(0) / sum(1))).toBeLessThan(5 * error);
+      expect(withheld).toContainEqual(expect.objectContaining({ key, measure: 'avg_latency' }));
+    }
+  }
+  expect([...uploads.values()].filter((attempts) => attempts >= 3).length).toBeGreaterThanOrEqual(period);
+});
+
+it('names the pair that the catalogue lacks', async () => {
+  expect((await run(`names ${urls[0]}`)).keys).toMatchObject([{ key: 'gpt-4:poetry', waiting: 30 }]);
+});
+
+it('states in join and the status that routed requests are not covered', async () => {
+  const { due } = await get<RouterNodeStatus>(urls[0], '/v1/status');
+  for (const text of [joined[0].signals, due]) expect(JSON.stringify(text)).toContain('routes by its own results');
+});
+
+it('needs attention only for the unlisted pair', async () => {
+  const { due = [] } = await get<RouterNodeStatus>(urls[2], '/v1/status');
+  expect(due.filter(({ severity }) => severity !== 'note')).toMatchObject([{ reason: 'signal_not_in_catalogue' }]);
+});
+
+it('derives no latency for routing from the withheld values', async () => {
+  const { priors } = await get<{ priors: { latency_s: unknown }[] }>(urls[0], '/v1/priors');
+  expect(priors.map(({ latency_s }) => latency_s)).toEqual([null, null]);
+});
+
+it('shows a rejected signal in the status', async () => {
+  await expect(sendSignal(0, 3)).rejects.toThrow('409');
+  const { warnings } = await get<RouterNodeStatus>(urls[0], '/v1/status');
+  expect(warnings?.find(({ code }) => code === 'signal_rejected')?.detail).toContain('aggregation_round 3');
+});

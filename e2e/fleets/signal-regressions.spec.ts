@@ -1,0 +1,204 @@
+/**
+ * A model degrades in a fleet with default privacy whose routers send only precomputed signals. Each change is more
+ * than 20 standard errors, and no assertion depends on the absence of false alarms for the healthy model.
+ */
+import { execFile } from 'node:child_process';
+import { readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { promisify } from 'node:util';
+import { type FleetRegressions, type PublishedSignal, RouterNodeClient } from '@secagg/client';
+import { Launcher } from '@secagg/sandbox/launcher';
+import { freePort } from '@secagg/test-support/ports';
+import { eventually } from '@secagg/test-support/wait';
+import { bundled } from '@secagg/testbed/bundles';
+import { forwardRequest, TestProxy } from '@secagg/testbed/proxy';
+import { secagg } from '../../apps/cli/test/support/secagg';
+import { TrialFleet } from '../support/trial-fleet';
+
+jest.setTimeout(600_000);
+
+const WAIT_MS = 180_000;
+const [HEALTHY, DEGRADED, RECOVERED] = [0.8, 0.5, 0.95];
+/** These settings only shorten the wait before a node sends. */
+const NODE_SETTINGS = { SECAGG_PORT: '0', SECAGG_MAX_REQUESTS_PER_ROUND: '10000', SECAGG_SEND_SPREAD_MS: '0' };
+const METRIC = /^secure_agg_model_regressions\{.*model="large",measure="success"\} 1$/m;
+const SENTENCE = 'model_regressed: the success rate of large fell by';
+
+const ids = Array.from({ length: 7 }, (_, i) => `router-${i}`);
+const OFFLINE = ids[6];
+const fleet = new TrialFleet(ids);
+const launcher = new Launcher();
+const coordinatorConfig = fleet.at('fleet/parties/coordinator/coordinator.json');
+const configs = new Map<string, string>();
+const nodes = new Map<string, string>();
+let origin: string;
+let reportPath: string;
+let round = 0;
+
+const run = (line: string) => fleet.secagg(...line.split(' '), '--json');
+const get = async <T>(url: string) => (await (await fetch(url)).json()) as T;
+const getReport = (url: string) => get<FleetRegressions>(url + (url === origin ? reportPath : '/v1/regressions'));
+const hasMetric = async (url: string) => METRIC.test(await (await fetch(`${url}/metrics`)).text());
+const listServices = () => [origin, ...nodes.values()];
+const isLarge = ({ model }: { model: string }) => model === 'large';
+const startCoordinator = async () => launcher.start('coordinator', await bundled('coordinator'), coordinatorConfig).url;
+
+async function enrol(names: readonly string[]): Promise<void> {
+  const { invitations } = (await run(`routers invite ${names.join(' ')}`)) as { invitations: { join: string }[] };
+  for (const [i, invitation] of invitations.entries()) {
+    const line = invitation.join.replace(/^.*?secagg /, '');
+    const { config } = await run(`${line} --signal-cluster-hash production_cluster_EU --signal-periods-disjoint`);
+    configs.set(names[i], String(config));
+  }
+  await run('routers approve --all');
+}
+
+async function startNode(id: string): Promise<string> {
+  const options = { environment: NODE_SETTINGS };
+  const url = await launcher.start(id, await bundled('router-node'), String(configs.get(id)), options).url;
+  nodes.set(id, url);
+  return url;
+}
+
+async function waitUntilReady(): Promise<void> {
+  for (const url of [...listServices().map((service) => `${service}/readyz`), `${origin}/v1/epochs/current`])
+    await eventually(`${url} succeeds`, async () => (await fetch(url)).ok, WAIT_MS);
+}
+
+async function runRound(successRate: number): Promise<void> {
+  await waitUntilReady();
+  round += 1;
+  const counts = JSON.stringify({ 'large:chat': [4000 * successRate, 4000], 'small:chat': [2800, 4000] });
+  for (const url of nodes.values())
+    await promisify(execFile)('python3', [join(__dirname, '../support/gap371_router.py'), url, String(round), counts]);
+  await run(`round start --force --max-participants ${nodes.size}`);
+  for (const url of listServices())
+    await eventually(`${url} has round ${round}`, async () => (await getReport(url)).rounds.includes(round), WAIT_MS);
+}
+
+beforeAll(async () => {
+  origin = `http://127.0.0.1:${await freePort()}`;
+  const { cluster } = await run(
+    `fleet init acme --cluster eu --coordinator ${origin} --models large,small --tasks chat`,
+  );
+  reportPath = `/v1/clusters/${String(cluster)}/regressions`;
+  const config = JSON.parse(readFileSync(coordinatorConfig, 'utf8')) as { clusters: { trigger: object }[] };
+  config.clusters[0].trigger = { kind: 'manual' };
+  writeFileSync(coordinatorConfig, JSON.stringify(config));
+  await startCoordinator();
+  await enrol(ids);
+  await Promise.all(ids.map(startNode));
+});
+
+afterAll(async () => {
+  await launcher.killAll();
+  await fleet.remove();
+});
+
+describe('before the first round', () => {
+  it('has nothing to audit', async () => {
+    expect((await secagg('audit', '--regressions')).err).toContain('there is nothing to audit yet');
+  });
+
+  it.each([
+    ['--round=1', 'omit the round'],
+    ['fleet', 'needs a coordinator URL'],
+  ])('rejects audit --regressions %s', async (argument, message) => {
+    expect((await secagg('audit', '--regressions', argument)).err).toContain(message);
+  });
+
+  it('retains the transcripts of 120 daily rounds', () => {
+    expect(JSON.parse(readFileSync(coordinatorConfig, 'utf8'))).toHaveProperty(
+      'transcriptRetentionMs',
+      120 * 86_400_000,
+    );
+  });
+});
+
+it('reports an incomplete baseline after six rounds', async () => {
+  while (round < 6) await runRound(HEALTHY);
+  for (const url of listServices()) expect((await secagg('status', url)).out).toContain('baseline is incomplete');
+});
+
+describe('when a model has degraded', () => {
+  let report: FleetRegressions;
+
+  beforeAll(async () => {
+    await launcher.get(OFFLINE).kill();
+    nodes.delete(OFFLINE);
+    while (round < 8) await runRound(DEGRADED);
+    report = await getReport(origin);
+  });
+
+  it('names the model, the start and the change on every service', async () => {
+    expect(report.regressions.filter(isLarge)).toMatchObject([
+      { measure: 'success', start: { round: 7 }, change: { value: expect.closeTo(DEGRADED - HEALTHY, 1) } },
+    ]);
+    for (const url of nodes.values()) {
+      const client = new RouterNodeClient({ url });
+      expect(await client.regressions().finally(() => client.close())).toEqual(report);
+      expect((await get<PublishedSignal>(`${url}/v1/signal`)).privacy.epsilon).toBeLessThanOrEqual(0.5);
+    }
+  });
+
+  it('shows it in the status and the metric, but stays ready', async () => {
+    for (const url of listServices()) {
+      expect(await secagg('status', url)).toMatchObject({ status: 2, out: expect.stringContaining(SENTENCE) });
+      expect(await hasMetric(url)).toBe(true);
+    }
+    await waitUntilReady();
+  });
+
+  it('gives the same report on a node that was offline', async () => {
+    const url = await startNode(OFFLINE);
+    await eventually('the node has caught up', async () => (await getReport(url)).rounds?.length === round, WAIT_MS);
+    expect(await getReport(url)).toEqual(report);
+  });
+
+  it('retains the report after kill -9', async () => {
+    await Promise.all(['coordinator', ids[0]].map((id) => launcher.get(id).kill()));
+    const url = await startNode(ids[0]);
+    expect((await secagg('status', url)).out).toContain(SENTENCE);
+    expect(await getReport(url)).toEqual(report);
+    await startCoordinator();
+    expect(await getReport(origin)).toEqual(report);
+  });
+
+  it('recomputes the same report from the transcripts', async () => {
+    const audit = await run('audit --regressions');
+    expect({ ...(audit.report as object), rounds: audit.rounds, unavailable_rounds: [] }).toEqual(report);
+  });
+
+  it.each([
+    ['hides the regression', '/regressions', 'the transcripts show'],
+    ['has deleted early transcripts', '/rounds/3/transcript', 'up to round 3 have expired'],
+  ])('fails the audit if the coordinator %s', async (_, path, message) => {
+    const proxy = await TestProxy.start(async (request) => {
+      if (!request.path.endsWith(path)) return forwardRequest(request, origin);
+      if (request.path !== reportPath) return forwardRequest({ ...request, path: '/v1/absent' }, origin);
+      const body = Buffer.from(JSON.stringify({ ...report, regressions: [] }));
+      return { status: 200, headers: { 'content-type': 'application/json' }, body };
+    });
+    const result = await secagg('audit', proxy.origin, '--regressions').finally(() => proxy.stop());
+    expect(result).toMatchObject({ status: 1, err: expect.stringContaining(message) });
+  });
+});
+
+it('ends the regression everywhere after the model recovers', async () => {
+  await runRound(RECOVERED);
+  for (const url of listServices()) {
+    expect((await getReport(url)).ended.filter(isLarge)).toMatchObject([{ reason: 'recovered', end: { round } }]);
+    expect((await secagg('status', url)).out).not.toContain(SENTENCE);
+    expect(await hasMetric(url)).toBe(false);
+  }
+});
+
+it('lists the rounds that a new member cannot verify', async () => {
+  await enrol(['newcomer']);
+  const url = await startNode('newcomer');
+  const listsAll = async () => (await getReport(url)).unavailable_rounds?.length === round;
+  await eventually('the node lists every earlier round', listsAll, WAIT_MS);
+  expect(await getReport(url)).toMatchObject({ rounds: [], baseline: { complete: false } });
+  const hasNote = async () => (await secagg('status', url)).out.includes('lacks 9 rounds from 1 to 9');
+  await eventually('the status has a note', hasNote, WAIT_MS);
+});

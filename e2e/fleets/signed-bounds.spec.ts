@@ -1,0 +1,37 @@
+import { readFileSync, writeFileSync } from 'node:fs';
+import { readNodeSettings } from '../../apps/cli/src/enrolment/node-directory';
+import { MaintainedFleet } from '../support/maintained-fleet';
+
+let fleet: MaintainedFleet;
+beforeEach(() => {
+  fleet = new MaintainedFleet();
+});
+afterEach(() => fleet.close());
+
+const readLayout = () => fleet.directory.policy().clusters[0].layout;
+
+it('retains the configured latency bound in the first signed layout', async () => {
+  await fleet.init('--cluster eu');
+  const path = fleet.directory.at('parties', 'coordinator', 'coordinator.json');
+  const config = JSON.parse(readFileSync(path, 'utf8'));
+  config.clusters[0].fields.latencyBoundSeconds = 300;
+  writeFileSync(path, JSON.stringify(config));
+  await fleet.json('fleet policy --cluster eu --periods');
+  expect(readLayout()?.max_latency_ms).toBe(300_000);
+});
+
+it('records the current cost bound when cost is first declared', async () => {
+  await fleet.init('--nodes a,b,c --input signals');
+  await fleet.startCoordinator();
+  await fleet.join('a', '--signal-measures', 'latency');
+  await fleet.json('fleet policy --cluster default --max-usd-per-million-tokens 5000');
+  await fleet.maintain();
+  await fleet.join('a', '--signal-measures', 'all');
+  expect(readNodeSettings(fleet.at('a'))).toMatchObject({ signalMaxCostUsdPerToken: 0.005 });
+});
+
+it('changes the latency bound of a fleet with sampled rounds', async () => {
+  await fleet.init('--nodes a,b,c,d --sampled');
+  await fleet.json('fleet policy --cluster default --max-latency-s 200');
+  expect(readLayout()?.max_latency_ms).toBe(200_000);
+});

@@ -1,0 +1,100 @@
+/** The commands that choose a cluster's input, measures and periods. */
+import { readNodeSettings } from '../../apps/cli/src/enrolment/node-directory';
+import { MaintainedFleet } from '../support/maintained-fleet';
+
+let fleet: MaintainedFleet;
+beforeEach(() => {
+  fleet = new MaintainedFleet();
+});
+afterEach(() => fleet.close());
+
+const ALL = ['success', 'latency', 'quality', 'cost'];
+const readCluster = () => fleet.directory.policy().clusters[0];
+const readMinimum = async () => (await fleet.fetchPublished()).policy.clusters[0].min_participants_per_group;
+async function start(options: string): Promise<void> {
+  await fleet.init(options);
+  await fleet.startCoordinator();
+}
+
+describe('fleet init', () => {
+  it.each([
+    ['--nodes a,b,c', 'requests', 21_600_000],
+    ['--nodes a,b,c --dev', 'requests', undefined],
+    ['--nodes a,b,c --watch m,n', 'requests', 86_400_000],
+    ['--nodes a,b,c --unit router', undefined, undefined],
+    ['--cluster eu', undefined, undefined],
+    ['--cluster eu --input requests', 'requests', undefined],
+    ['--cluster eu --periods --every-s 40', 'signals', 40_000],
+  ])('starts a coordinator with %s', async (options, input, periodMs) => {
+    await start(options);
+    const { layout, periods } = readCluster();
+    expect([layout, periods?.min_ms]).toEqual([input && { input, measures: ALL }, periodMs]);
+  });
+
+  it.each([
+    ['--watch m,n --measures success', 'requires the measure quality'],
+    ['--measures latency', 'expected success'],
+    ['--max-latency-s 30', '--input signals'],
+    ['--input requests --verified-inputs 100,10', '--verified-inputs'],
+    ['--periods --max-groups 3', '--max-groups 1'],
+    ['--dev --min-participants all', '--periods'],
+    ['--every-s 604800', 'a week of data'],
+  ])('rejects %s', async (options, text) => {
+    expect((await fleet.run(`fleet init acme --models m --nodes a,b,c ${options}`)).err).toContain(text);
+    expect(fleet.directory.findRecord()).toBeUndefined();
+  });
+});
+
+describe('the minimum of a cluster with periods', () => {
+  it('counts named nodes until they are revoked, joined or not', async () => {
+    await start('--nodes a,b,c,d,e,f,g,h,i');
+    await fleet.admit('a');
+    expect(await readMinimum()).toBe(7);
+    await fleet.json('routers revoke i');
+    expect(await readMinimum()).toBe(6);
+    await fleet.json('routers revoke h g f');
+    expect(await readMinimum()).toBe(5);
+  });
+
+  it('requires every router with --min-participants all', async () => {
+    await start('--nodes a,b,c,d --min-participants all');
+    await fleet.json('routers invite e --preapprove');
+    expect(await readMinimum()).toBe(4);
+    await fleet.admit('e');
+    expect(await readMinimum()).toBe(5);
+  });
+});
+
+it.each([
+  ['watch m,n', { min_ms: 86_400_000 }],
+  ['add-task writing', { tasks: ['chat', 'writing'] }],
+])('runs cluster %s only after the policy has changed', async (command, periods) => {
+  await start('--nodes a,b,c');
+  const line = `cluster ${command} --config ${fleet.at('server', 'coordinator.json')}`;
+  const [, remedy] = /run secagg (.*), and then/.exec((await fleet.run(line)).err) ?? [];
+  await fleet.json(remedy);
+  await fleet.json('fleet publish');
+  await fleet.json(line);
+  expect(readCluster().periods).toMatchObject(periods);
+});
+
+describe('join with --input signals', () => {
+  beforeEach(() => start('--nodes a,b,c --input signals --max-latency-s 30'));
+
+  it('retains the declared bound if a later policy lowers it', async () => {
+    expect((await fleet.join('a', '--signal-measures', 'latency')).out).toContain('timeouts included');
+    await fleet.json('fleet policy --cluster default --max-latency-s 5');
+    await fleet.maintain();
+    await fleet.join('a', '--signal-measures', 'all');
+    expect(readNodeSettings(fleet.at('a'))).toMatchObject({ signalMaxLatencyS: 30, signalMeasures: ALL.slice(1) });
+  });
+
+  it.each(['--signal-rate-decimals 2', '--signal-measures quality'])('rejects %s', async (options) => {
+    expect((await fleet.join('a', ...options.split(' '))).err).toContain('--measures success');
+  });
+});
+
+it('warns if promoting a router leaves one honest participant', async () => {
+  await fleet.init('--nodes a,b,c,d --candidates w,x,y,z');
+  expect(String((await fleet.json('fleet policy --candidates x,y,z,a')).warnings)).toContain('only one honest router');
+});

@@ -1,0 +1,148 @@
+/**
+ * Follows "Train a model" in docs/reference/vectors.md with ten real nodes. The tests share one fleet and run in order.
+ */
+import { existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { spawn } from 'node:child_process';
+import { homedir, tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { CoordinatorClient, RouterNodeClient } from '@secagg/client';
+import { freePort } from '@secagg/test-support/ports';
+import { eventually } from '@secagg/test-support/wait';
+import { EmbeddedServices } from '../support/embedded-services';
+import { json, secagg } from '../../apps/cli/test/support/secagg';
+
+jest.setTimeout(1_200_000);
+
+const workspace = join(__dirname, '../..');
+const python = join(homedir(), '.cache/secagg-tools/scikit-learn/bin/python');
+if (!existsSync(python)) console.error('scikit-learn is not installed, so the training example is NOT tested');
+
+const ROUNDS = 30;
+const INIT =
+  '--cluster eu --vector-length 641 --l2-bound 1 --unit example --min-participants 8 --max-participants 10 ' +
+  '--budget-epsilon 8 --rounds 30';
+const ids = Array.from({ length: 10 }, (_, i) => `router-${i}`);
+
+(existsSync(python) ? describe : describe.skip)('with ten nodes and a total epsilon of 8', () => {
+  const directory = mkdtempSync(join(tmpdir(), 'secagg-training-'));
+  const dir = ['--dir', join(directory, 'fleet')];
+  const services = new EmbeddedServices();
+  const urls: string[] = [];
+  let coordinator: CoordinatorClient;
+  let node: RouterNodeClient;
+  let cluster: string;
+  let url: string;
+
+  async function invite(id: string): Promise<string[]> {
+    const { invitations } = await json('routers', 'invite', id, ...dir);
+    const invitation = (invitations as { join: string }[])[0].join.split(' ').at(-1) as string;
+    return ['join', url, invitation, '--dir', join(directory, id)];
+  }
+
+  /** Starts rounds until one is published, because the committee may be forming or a node may miss its slot. */
+  async function publishRound(): Promise<void> {
+    await eventually(
+      'a published round',
+      async () => {
+        const { status, out } = await secagg('round', 'start');
+        const round =
+          status === 0 && (await coordinator.roundStatus(cluster, JSON.parse(out).round, { waitMs: 55_000 }));
+        return round !== false && round?.phase === 'published';
+      },
+      300_000,
+    );
+  }
+
+  beforeAll(async () => {
+    process.env.SECAGG_FLEET_DIR = dir[1];
+    url = `http://127.0.0.1:${await freePort()}`;
+    const made = await json('fleet', 'init', 'digits', '--json', '--coordinator', url, ...dir, ...INIT.split(' '));
+    cluster = String(made.cluster);
+    coordinator = new CoordinatorClient({ url });
+    await services.start('coordinator', String(made.coordinator));
+    const configs = [];
+    for (const id of ids) configs.push((await json(...(await invite(id)), '--unit', 'example')).config);
+    await json('routers', 'approve', '--all', ...dir);
+    const environment = { SECAGG_PORT: '0', SECAGG_SEND_SPREAD_MS: '0' };
+    for (const config of configs) urls.push(await services.start('router-node', String(config), environment));
+    node = new RouterNodeClient({ url: urls[0] });
+  });
+
+  afterAll(async () => {
+    delete process.env.SECAGG_FLEET_DIR;
+    await Promise.all([coordinator?.close(), node?.close(), services.close()]);
+    rmSync(directory, { recursive: true, force: true });
+  });
+
+  it('requires the consent of an operator who joins', async () => {
+    expect(await secagg(...(await invite('undecided')))).toMatchObject({
+      status: 1,
+      err: expect.stringContaining('pass --unit example to accept this'),
+    });
+  });
+
+  it("makes the lifetime budget the node's own limit", () => {
+    expect(JSON.parse(readFileSync(join(directory, ids[0], 'router-node.json'), 'utf8'))).toMatchObject({
+      budgetWindowDays: 0,
+    });
+  });
+
+  it.each([undefined, 2])('rejects a vector with the example bound %s', async (exampleBound) => {
+    await expect(node.submitVector(new Float32Array(641), { exampleBound })).rejects.toThrow('at most 1');
+  });
+
+  it('trains the same accurate classifier at every party', async () => {
+    // This round precedes the trainers, so its sum is only noise.
+    await publishRound();
+    const outputs = ids.map(() => '');
+    const trainers = urls.map((nodeUrl, party) => {
+      const env = { PARTY: String(party), ROUTER_NODE_URL: nodeUrl, OPENBLAS_NUM_THREADS: '1' };
+      const trainer = spawn(python, [join(workspace, 'examples/train-digits.py')], { env });
+      for (const stream of [trainer.stdout, trainer.stderr]) stream.on('data', (text) => (outputs[party] += text));
+      return trainer;
+    });
+    const waitForAll = (text: string) =>
+      eventually(
+        `"${text}" from every trainer`,
+        () => {
+          const failed = trainers.findIndex(({ exitCode }) => exitCode);
+          if (failed >= 0) throw new Error(outputs[failed]);
+          return outputs.every((output) => output.includes(text));
+        },
+        300_000,
+      );
+    try {
+      for (let step = 2; step <= ROUNDS; step++) {
+        await waitForAll(`step ${step}: submitted`);
+        await publishRound();
+      }
+      await waitForAll('accuracy');
+    } finally {
+      for (const trainer of trainers) trainer.kill();
+    }
+    const accuracies = new Set(outputs.map((output) => Number(/accuracy: (.*)/.exec(output)?.[1])));
+    console.log('accuracy on the test set:', ...accuracies);
+    for (const output of outputs) expect(output).toMatch(/step 1: round \d+ does not include .*\nstep 1: skipped/);
+    expect(accuracies.size).toBe(1);
+    // The noise is fresh in each run. The accuracy has a mean of 0.949 and a standard deviation of 0.007.
+    expect([...accuracies][0]).toBeGreaterThan(0.905);
+    expect((await node.status()).privacy?.spent_epsilon).toBeLessThanOrEqual(8);
+  });
+
+  it('reports an exhausted budget to a waiting call and in the status', async () => {
+    const { round: after } = (await node.vectorResult()) ?? {};
+    // The 30 rounds have already cost more than the budget of this policy.
+    await json('fleet', 'policy', '--cluster', 'eu', '--budget-epsilon', '2', ...dir);
+    await json('fleet', 'publish', ...dir);
+    const expected = { code: 'budget_exhausted', message: expect.stringMatching(/another round and never refills/) };
+    await expect(node.aggregateVector(new Float32Array(641), { after, exampleBound: 1 })).rejects.toMatchObject(
+      expected,
+    );
+    // The node learns of the cluster's budget with its next poll, within 30 seconds.
+    const wait = async () => {
+      while (!(await node.vectorResult({ after, waitMs: 25_000 })));
+    };
+    await expect(wait()).rejects.toMatchObject({ ...expected, message: expect.stringContaining('of the cluster') });
+    expect((await node.status()).warnings).toContainEqual(expect.objectContaining({ code: 'budget_exhausted' }));
+  });
+});

@@ -1,0 +1,154 @@
+/**
+ * Six gateways learn from sampled rounds, and then one of them sends false scores. The coordinator and the nodes
+ * have the settings of `secagg fleet init --sampled`, including the noise and the secret coins. The test
+ * acts as the gateways, and starts the rounds instead of waiting a day. The tests must run in order.
+ */
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { type PublishedSignal, RouterNodeClient } from '@secagg/client';
+import { freePort } from '@secagg/test-support/ports';
+import { eventually } from '@secagg/test-support/wait';
+import { EmbeddedServices } from '../support/embedded-services';
+import { json, secagg } from '../../apps/cli/test/support/secagg';
+
+jest.setTimeout(900_000);
+
+/** The gaps are more than six standard errors of a round's estimates, so the test does not depend on luck. */
+const TRUE_SCORES: Record<string, number> = { small: 0.3, medium: 0.9, large: 0.3 };
+const FALSE_SCORES: Record<string, number> = { small: 0, medium: 0, large: 1 };
+const REQUEST = { task: 'writing', candidates: Object.keys(TRUE_SCORES), default_model: 'small' };
+const ROUTERS = [0, 1, 2, 3, 4, 5].map((i) => `router-${i}`);
+const BATCH = 50;
+const CALL = { timeoutMs: 120_000 };
+
+const directory = mkdtempSync(join(tmpdir(), 'secagg-trial-rounds-'));
+const dir = ['--dir', join(directory, 'fleet')];
+const services = new EmbeddedServices();
+const nodes: RouterNodeClient[] = [];
+
+/** Ranks and reports requests, with a score whenever the node asks for one. */
+async function sendTraffic(node: RouterNodeClient, count: number, scores: Record<string, number>): Promise<void> {
+  for (let sent = 0; sent < count; sent += BATCH) {
+    const rankings = await Promise.all(
+      Array.from({ length: BATCH }, () => node.rank({ ...REQUEST, can_score: true }, CALL)),
+    );
+    const rows = rankings.map(({ best: model, ranking_id, score_requested: isScored }) => ({
+      ...{ model, task: REQUEST.task, success: true, latency_s: 1, ranking_id },
+      ...(isScored && { quality: scores[model] }),
+    }));
+    await node.postObservations(rows, CALL);
+  }
+}
+
+/** Runs a round and waits until every node has the result. A round aborts if a busy machine delays a node. */
+async function publishRound(): Promise<PublishedSignal> {
+  const size = String(ROUTERS.length);
+  for (;;) {
+    let out = '';
+    const start = ['round', 'start', '--min-participants', size, '--max-participants', size];
+    await eventually('a round to start', async () => ({ out } = await secagg(...start)).status === 0);
+    const { round } = JSON.parse(out) as { round: number };
+    const result = await secagg('round', 'result', '--round', String(round), '--wait-s', '120');
+    if (result.status !== 0) continue;
+    for (const node of nodes)
+      await eventually('the new priors', async () => (await node.priors())?.pack.rounds.at(0)?.round === round);
+    return JSON.parse(result.out) as PublishedSignal;
+  }
+}
+
+const listChoices = (some: readonly RouterNodeClient[]): Promise<string[]> =>
+  Promise.all(some.map(async (node) => (await node.rank(REQUEST, CALL)).best));
+
+async function findPublishedLeader(node: RouterNodeClient): Promise<string | undefined> {
+  const priors = (await node.priors({ kind: 'published' }))?.pack.priors ?? [];
+  const ofTask = priors.filter(({ task }) => task === REQUEST.task);
+  return ofTask.sort((a, b) => (b.quality?.mean ?? 0) - (a.quality?.mean ?? 0)).at(0)?.model;
+}
+
+beforeAll(async () => {
+  process.env.SECAGG_FLEET_DIR = dir[1];
+  const url = `http://127.0.0.1:${await freePort()}`;
+  const options = ['--cluster', 'eu', '--sampled', '--coordinator', url, '--models', REQUEST.candidates.join()];
+  const configFile = String((await json('fleet', 'init', 'trial', ...dir, ...options)).coordinator);
+  const config = JSON.parse(readFileSync(configFile, 'utf8')) as { clusters: { trigger?: object }[] };
+  delete config.clusters[0].trigger;
+  writeFileSync(configFile, JSON.stringify(config));
+  await services.start('coordinator', configFile);
+  const configs: string[] = [];
+  for (const id of ROUTERS) {
+    const { invitations } = await json('routers', 'invite', id, ...dir);
+    const invitation = (invitations as { join: string }[])[0].join.split(' ').at(-1) as string;
+    configs.push(String((await json('join', url, invitation, '--dir', join(directory, id))).config));
+  }
+  await json('routers', 'approve', '--all', ...dir);
+  const settings = { SECAGG_PORT: '0', SECAGG_PREPARE_MS: '5000', SECAGG_SEND_SPREAD_MS: '0' };
+  // The first gateway has no scores of its own, so it can learn only from the others.
+  const started = configs.map((file, i) =>
+    services.start('router-node', file, {
+      ...settings,
+      ...(i === 0 && { SECAGG_FLEET_ADVICE: 'follow' }),
+    }),
+  );
+  for (const nodeUrl of await Promise.all(started)) nodes.push(new RouterNodeClient({ url: nodeUrl }));
+  for (const node of nodes) await eventually('a ready node', async () => !(await node.status()).not_ready?.length);
+});
+
+afterAll(async () => {
+  delete process.env.SECAGG_FLEET_DIR;
+  await Promise.all([...nodes.map((node) => node.close()), services.close()]);
+  rmSync(directory, { recursive: true, force: true });
+});
+
+describe('after a sampled round in an honest fleet', () => {
+  let result: PublishedSignal;
+
+  beforeAll(async () => {
+    await Promise.all(nodes.slice(1).map((node) => sendTraffic(node, 1200, TRUE_SCORES)));
+    expect(await listChoices(nodes.slice(0, 1))).toEqual(['small']);
+    result = await publishRound();
+  });
+
+  it('has used the default epsilon', () => {
+    expect(result.privacy).toMatchObject({ unit: 'request', sampling: { rate: 0.025 } });
+    expect(result.privacy.epsilon).toBeLessThanOrEqual(0.5);
+  });
+
+  it('has taken only about 2.5% of the 6,000 requests', async () => {
+    const statuses = await Promise.all(nodes.map((node) => node.status()));
+    const taken = statuses.reduce((sum, { participations }) => sum + participations[0].observations, 0);
+    expect(Math.abs(taken - 150)).toBeLessThan(70);
+  });
+
+  it('publishes the best model', async () => {
+    expect(await findPublishedLeader(nodes[0])).toBe('medium');
+  });
+
+  it('routes all six gateways to the best model', async () => {
+    expect(await listChoices(nodes)).toEqual(ROUTERS.map(() => 'medium'));
+  });
+
+  it("adds the other gateways' scores to each gateway's own", async () => {
+    for (const node of nodes.slice(1)) {
+      const prior = (await node.priors({ model: 'medium', task: REQUEST.task }))?.pack.priors.at(0);
+      expect(prior?.scores).toBeGreaterThan(Number(prior?.own?.scores));
+    }
+  });
+});
+
+describe('after the first gateway has sent false scores', () => {
+  beforeAll(async () => {
+    await Promise.all(
+      nodes.map((node, i) => sendTraffic(node, i === 0 ? 10_000 : 200, i === 0 ? FALSE_SCORES : TRUE_SCORES)),
+    );
+    await publishRound();
+  });
+
+  it('publishes a wrong model', async () => {
+    expect(await findPublishedLeader(nodes[1])).toBe('large');
+  });
+
+  it('still routes the other gateways to the best model', async () => {
+    expect(await listChoices(nodes.slice(1))).toEqual(ROUTERS.slice(1).map(() => 'medium'));
+  });
+});

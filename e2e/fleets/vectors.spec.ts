@@ -1,0 +1,246 @@
+/** Follows docs/reference/vectors.md with real processes. The tests share one fleet and depend on each other. */
+import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { CoordinatorClient, RouterNodeClient, type VectorResult } from '@secagg/client';
+import { type RoundStatus, vectorToBytes } from '@secagg/schema';
+import { bundled } from '@secagg/testbed/bundles';
+import { extractRelease } from '@secagg/testbed/last-release';
+import { freePort } from '@secagg/test-support/ports';
+import { Launcher } from '@secagg/sandbox/launcher';
+import { eventually } from '@secagg/test-support/wait';
+import { json, secagg } from '../../apps/cli/test/support/secagg';
+
+jest.setTimeout(240_000);
+
+const LENGTH = 10_000;
+/** Every round needs the three current nodes. The large epsilon makes each node's vector visible in the sum. */
+const INIT =
+  `--cluster eu --vector-length ${LENGTH} --l2-bound 1 --min-participants 3 --max-participants 3 --round-s 8 ` +
+  '--candidates a --committee 1 --threshold 1 --assumed-colluders 0 --epsilon 400 --budget-epsilon 4000';
+
+const directory = mkdtempSync(join(tmpdir(), 'secagg-vectors-'));
+const dir = ['--dir', join(directory, 'fleet')];
+const launcher = new Launcher();
+const nodes: Record<string, RouterNodeClient> = {};
+const urls: Record<string, string> = {};
+let coordinator: CoordinatorClient;
+let cluster: string;
+
+async function start(name: string, script: string, environment: Record<string, string>): Promise<void> {
+  await launcher.spawn({ name, script, cwd: directory, environment }).url;
+}
+
+const startNode = async (id: string, script?: string) =>
+  start(id, script ?? (await bundled('router-node')), {
+    SECAGG_CONFIG: join(directory, id, 'router-node.json'),
+    SECAGG_MAX_ROUND_RHO: '1000',
+    SECAGG_BUDGET_RHO: '4000',
+    SECAGG_RETRY_MAX_MS: '300',
+    SECAGG_SEND_SPREAD_MS: '0',
+  });
+
+const kill = (id: string) => launcher.get(id).kill();
+
+async function startRound(): Promise<number> {
+  let out = '';
+  await eventually('a round starts', async () => ({ out } = await secagg('round', 'start')).status === 0);
+  return (JSON.parse(out) as { round: number }).round;
+}
+
+const getStatus = async (round: number, waitMs = 0) =>
+  (await coordinator.roundStatus(cluster, round, { waitMs })) as RoundStatus;
+
+/** Waits until a round has finished and the given nodes have settled it. */
+async function finishRound(round: number, ids = ['a', 'b', 'c']): Promise<string> {
+  const { phase } = await getStatus(round, 55_000);
+  for (const id of ids)
+    await eventually(`${id} settles`, async () => {
+      const { participations } = await nodes[id].status();
+      return participations.every(({ state }) => state !== 'sent' && state !== 'prepared');
+    });
+  return phase;
+}
+
+/** Starts rounds until one is published, because a node on a busy machine may miss its slot. */
+async function publishRound(): Promise<void> {
+  while ((await finishRound(await startRound())) !== 'published');
+}
+
+const spike = (index: number, value: number) => new Float32Array(LENGTH).fill(value, index, index + 1);
+
+/** Returns the elements that stand out from the noise, rounded to halves. */
+const findSpikes = ({ sum, standard_error: error }: VectorResult) =>
+  Object.fromEntries(
+    [...sum].flatMap((value, i) => (Math.abs(value) > 6.5 * error.sum ? [[i, Math.round(2 * value) / 2]] : [])),
+  );
+
+async function put(id: string, query: string, type: string, body: string | Uint8Array) {
+  const response = await fetch(`${urls[id]}/v1/vector${query}`, {
+    method: 'PUT',
+    headers: { 'content-type': type },
+    body,
+  });
+  return { status: response.status, body: (await response.json()) as Record<string, unknown> };
+}
+
+beforeAll(async () => {
+  process.env.SECAGG_FLEET_DIR = dir[1];
+  const url = `http://127.0.0.1:${await freePort()}`;
+  const made = await json('fleet', 'init', 'vectors', '--json', '--coordinator', url, ...dir, ...INIT.split(' '));
+  cluster = String(made.cluster);
+  coordinator = new CoordinatorClient({ url });
+  await start('coordinator', await bundled('coordinator'), { SECAGG_CONFIG: String(made.coordinator) });
+  for (const id of ['a', 'b', 'c', 'old']) {
+    const { invitations } = await json('routers', 'invite', id, ...dir);
+    const invitation = (invitations as { join: string }[])[0].join.split(' ').at(-1) as string;
+    const port = await freePort();
+    await json('join', url, invitation, '--dir', join(directory, id), '--port', String(port));
+    urls[id] = `http://127.0.0.1:${port}`;
+    nodes[id] = new RouterNodeClient({ url: urls[id] });
+  }
+  await json('routers', 'approve', '--all', ...dir);
+  // An earlier release does not know these settings, which today's `join` writes.
+  const oldConfig = join(directory, 'old/router-node.json');
+  writeFileSync(
+    oldConfig,
+    JSON.stringify({ ...JSON.parse(readFileSync(oldConfig, 'utf8')), fleetAdvice: undefined, maxCostRatio: undefined }),
+  );
+  await Promise.all([
+    startNode('a'),
+    startNode('b'),
+    startNode('c'),
+    startNode('old', extractRelease('61420082')('router-node')),
+  ]);
+});
+
+afterAll(async () => {
+  delete process.env.SECAGG_FLEET_DIR;
+  await launcher.killAll();
+  await Promise.all([coordinator, ...Object.values(nodes)].map((client) => client.close()));
+  rmSync(directory, { recursive: true, force: true });
+});
+
+describe('an invalid submission', () => {
+  const zeros = JSON.stringify(new Array(LENGTH).fill(0));
+  it.each<[string, string, string, string | Uint8Array]>([
+    ['expected 10000 elements, got 2', '', 'application/json', '[1, 2]'],
+    ['got NaN', '', 'application/json', '[1, NaN]'],
+    ['at index 1, got Infinity', '', 'application/json', '[1, 1e999]'],
+    ['an array of numbers', '', 'application/json', '{"vector": [1]}'],
+    ['at index 7, got NaN', '?format=float32', 'application/octet-stream', new Uint8Array(spike(7, NaN).buffer)],
+    ['expected 10000 elements, got 5000', '?format=float64', 'application/octet-stream', new Uint8Array(4 * LENGTH)],
+    ['requires ?format=', '', 'application/octet-stream', new Uint8Array(8 * LENGTH)],
+    ['latest round that this node knows is 0, got 9', '?after=9', 'application/json', zeros],
+  ])('is rejected with "%s"', async (detail, query, type, body) => {
+    expect((await put('a', query, type, body)).body).toMatchObject({
+      code: 'invalid',
+      detail: expect.stringContaining(detail),
+    });
+  });
+});
+
+describe('in the first round, for which node c has no vector', () => {
+  let result: VectorResult;
+
+  it('reports clipping and the replacement of a waiting vector', async () => {
+    const first = await put('b', '', 'application/json', JSON.stringify([...spike(5, 0.5)]));
+    expect(first.body).toEqual({ status: 'queued', after: 0, norm: 0.5, l2_bound: 1, clipped: false });
+    const second = await put('b', '?format=float32', 'application/octet-stream', new Uint8Array(spike(1, -30).buffer));
+    expect(second.body).toEqual({ status: 'replaced', after: 0, norm: 30, l2_bound: 1, clipped: true });
+  });
+
+  it('stores the vector sealed', () => {
+    const data = join(directory, 'b', 'data');
+    const plain = Buffer.from(vectorToBytes(Float64Array.of(0, -30, 0))).toString('base64');
+    const files = readdirSync(data).filter((name) => name.startsWith('observations.db'));
+    expect(files.length).toBeGreaterThan(0);
+    expect(files.filter((name) => readFileSync(join(data, name)).includes(plain))).toEqual([]);
+  });
+
+  it('sums the clipped vectors, including one acknowledged before a kill', async () => {
+    await kill('b');
+    await startNode('b');
+    await nodes.a.submitVector(spike(0, 1), { after: 0 });
+    [result] = await Promise.all([nodes.a.aggregateVector(spike(0, 1), { after: 0 }), publishRound()]);
+    expect(findSpikes(result)).toEqual({ 0: 1, 1: -1 });
+    expect(result).toMatchObject({ participants: 3, included: true, skipped_rounds: 0, length: LENGTH });
+    expect(result.privacy.epsilon).toBeCloseTo(400, 1);
+  });
+
+  it('gives node c the same mean, as JSON', async () => {
+    const response = await fetch(`${urls.c}/v1/vector/result?after=0&wait_ms=30000`);
+    expect(await response.json()).toMatchObject({ round: result.round, included: false, mean: [...result.mean] });
+  });
+
+  it('shows the operator a usable result that passes the audit', async () => {
+    expect(await json('round', 'result')).toMatchObject({ vector: { length: LENGTH, l2_bound: 1 } });
+  });
+
+  it('returns the stored result to a caller that repeats the step', async () => {
+    const repeated = await nodes.a.aggregateVector(spike(9, 1), { after: 0 });
+    expect(repeated).toMatchObject({ round: result.round, sum: result.sum, submission: { status: 'too_late' } });
+  });
+
+  it('leaves a node of the last release running and uncharged', async () => {
+    const status = (await (await fetch(`${urls.old}/v1/status`)).json()) as { participations: unknown[] };
+    expect(status.participations).toEqual([]);
+    expect((await nodes.old.budgetHistory()).entries).toEqual([]);
+    expect((await fetch(`${urls.old}/healthz`)).status).toBe(200);
+    await kill('old');
+  });
+});
+
+describe('when a round aborts because a node is down', () => {
+  it('sends the vector once, in the next round, despite a kill', async () => {
+    await kill('c');
+    const { after } = await nodes.b.submitVector(spike(2, 1));
+    const waiting = nodes.b.aggregateVector(spike(2, 1), { after });
+    let round: number;
+    let status: string;
+    do {
+      round = await startRound();
+      await eventually('b has sent or the round has closed', async () => {
+        const { contributions, phase } = await getStatus(round);
+        return contributions === 2 || phase !== 'collecting';
+      });
+      ({ status } = await nodes.b.submitVector(spike(2, 1), { after }));
+    } while (status !== 'already_sent' && (await finishRound(round, ['a', 'b'])));
+    await kill('b');
+    expect(await finishRound(round, ['a'])).toBe('aborted');
+    await Promise.all([startNode('b'), startNode('c')]);
+    await finishRound(round);
+    await publishRound();
+    const result = await waiting;
+    expect(findSpikes(result)).toEqual({ 2: 1 });
+    expect(result).toMatchObject({ included: true, skipped_rounds: 0 });
+  });
+});
+
+describe('after `cluster set-vector` has changed the length', () => {
+  it('contributes zeros instead of a vector of the old length', async () => {
+    const { after } = await nodes.a.submitVector(spike(0, 1));
+    const changed = await json('cluster', 'set-vector', '--vector-length', '4', '--every-s', '86400', ...dir);
+    const warnings = [expect.stringContaining('can run out after 12 rounds (12 days)')];
+    expect(changed).toMatchObject({ cluster: 'eu', vector: { length: 4, l2Bound: 1 }, warnings });
+    await publishRound();
+    const result = (await nodes.a.vectorResult({ after, waitMs: 30_000 })) as VectorResult;
+    expect(result).toMatchObject({ length: 4, included: false });
+    expect(findSpikes(result)).toEqual({});
+  });
+
+  it('accepts vectors of the new length', async () => {
+    expect(await nodes.a.submitVector([0, 0, 0.6, 0.8])).toMatchObject({ clipped: false });
+  });
+});
+
+it.each([
+  ['--vector-length 5', 'requires both --vector-length and --l2-bound'],
+  ['--vector-length 100001 --l2-bound 1', '--vector-length must be from 1 to 100000, got 100001'],
+  ['--vector-length 5 --l2-bound 1 --models m', 'mutually exclusive'],
+  ['--vector-length 5 --l2-bound 1 --unit request', 'requires --unit router'],
+  ['--vector-length 5 --l2-bound 1 --max-participants 4', '--max-participants must be from 5'],
+])('rejects fleet init %s', async (options, problem) => {
+  const common = ['x', '--cluster', 'eu', '--coordinator', 'http://127.0.0.1:8400', '--dry-run'];
+  expect((await secagg('fleet', 'init', ...common, ...options.split(' '))).err).toContain(problem);
+});

@@ -1,0 +1,153 @@
+/** Runs a round with verified inputs between real coordinator and node processes, and two malicious routers. */
+import { RouterNodeClient } from '@secagg/client';
+import { type Forgery } from '@secagg/crypto';
+import { auditTranscript, buildContribution, checkRound, type OpenedRound, verifyEvidence } from '@secagg/protocol';
+import { type OpenRound } from '@secagg/schema';
+import { bundled } from '@secagg/testbed/bundles';
+import { extractRelease } from '@secagg/testbed/last-release';
+import { TestPostgres } from '@secagg/testbed/postgres';
+import { ServiceProcess } from '@secagg/sandbox/processes';
+import { random } from '@secagg/test-support/random';
+import { eventually } from '@secagg/test-support/wait';
+import { CoordinatorFleet, useDatabases } from '../../apps/coordinator/test/support/fleet';
+import { HttpRouter, operatorRequest } from '../../apps/coordinator/test/support/parties';
+import { CoordinatorProcess } from '../../apps/coordinator/test/support/process';
+
+const server = TestPostgres.start();
+if (!server) console.error('PostgreSQL is not installed: skipping verified inputs on replicas');
+const TIMEOUT_MS = 240_000;
+const plan = { fields: { quality: true }, maxParticipants: 5, durationMs: TIMEOUT_MS };
+const timings = {
+  reportGraceMs: 60_000,
+  answerGraceMs: 5000,
+  proposalTimeoutMs: 120_000,
+  undecidedTimeoutMs: TIMEOUT_MS,
+};
+
+let fleet: CoordinatorFleet;
+let coordinators: CoordinatorProcess[] = [];
+let nodes: ServiceProcess[] = [];
+
+function createFleet(): CoordinatorFleet {
+  const verified_inputs = { max_requests_per_router: 8, max_scored_per_router: 3 };
+  const policy = { privacy_units: ['request' as const], verified_inputs, quarantine_rounds: 5 };
+  return new CoordinatorFleet({ routers: 6, committee: { size: 4, threshold: 2 }, policy });
+}
+
+async function startNode(index: number, coordinator: CoordinatorProcess, script: string): Promise<ServiceProcess> {
+  const { id, secretKey } = fleet.routers[index];
+  fleet.write(`${id}.key`, secretKey, 0o600);
+  fleet.writeStoreKey(id);
+  // Allow extra time, because a node that misses its slot on a busy machine skips the round.
+  const settings = { unsafeNoNoise: true, minHonestPerGroup: 1, prepareMs: 20_000, sendSpreadMs: 0, retryMaxMs: 200 };
+  const node = new ServiceProcess({
+    name: id,
+    script,
+    environment: { SECAGG_CONFIG: fleet.configureRouter(id, coordinator.origin, settings) },
+  });
+  nodes.push(node);
+  await node.port;
+  return node;
+}
+
+function forge(index: number, open: OpenRound, forgery: Forgery): Uint8Array {
+  const router = new HttpRouter(fleet.view, fleet.routers[index]);
+  const round = checkRound(router.state, router, open, Date.now());
+  const vector = new Float64Array(round.dimension).fill(1e6);
+  return buildContribution(round, router.identity, vector, random, Date.now(), forgery).bytes;
+}
+
+async function listConvictions({ origin }: CoordinatorProcess): Promise<string[]> {
+  const { evidence } = (await (await fetch(`${origin}/v1/evidence`)).json()) as { evidence: { id: string }[] };
+  const convictions = evidence.map(async ({ id }) => {
+    const bytes = new Uint8Array(await (await fetch(`${origin}/v1/evidence/${id}`)).arrayBuffer());
+    const { kind, party } = verifyEvidence(fleet.authority.publicKey, bytes);
+    return `${kind} ${party}`;
+  });
+  return (await Promise.all(convictions)).sort();
+}
+
+afterEach(async () => {
+  await Promise.all([...nodes, ...coordinators].map((process) => process.kill()));
+  [nodes, coordinators] = [[], []];
+});
+afterAll(() => server?.stop());
+
+it(
+  'makes a node without verified inputs report that it needs an upgrade',
+  async () => {
+    fleet = createFleet();
+    coordinators = [await CoordinatorProcess.start(fleet, fleet.config({}, plan))];
+    const node = await startNode(0, coordinators[0], extractRelease('61420082')('router-node'));
+    await eventually('the reason in the log', () => /Unrecognized key.*verified_inputs/.test(node.lastWords()));
+    const readReadiness = async () => (await fetch(`${await node.url}/readyz`)).text();
+    await eventually('the readiness reason', async () => (await readReadiness()).includes('coordinator_other_release'));
+    expect(await readReadiness()).toMatch(/upgrade/i);
+  },
+  TIMEOUT_MS,
+);
+
+it.each(server ? ['SQLite', 'PostgreSQL replicas'] : ['SQLite'])(
+  'excludes and names malicious routers across a crash on %s',
+  async (store) => {
+    if (server && store !== 'SQLite') useDatabases(() => server.createDatabase());
+    fleet = createFleet();
+    const start = (port = 0) => CoordinatorProcess.start(fleet, fleet.config({ port, timings }, plan));
+    coordinators = [await start()];
+    if (store !== 'SQLite') coordinators.push(await start());
+    const script = await bundled('router-node');
+    await Promise.all([0, 1, 2, 3].map((i) => startNode(i, coordinators[i % coordinators.length], script)));
+    const clients = await Promise.all(nodes.map(async (node) => new RouterNodeClient({ url: await node.url })));
+    // Each node has more requests, and more scores, than the policy allows.
+    const rows = Array.from({ length: 10 }, () => ({
+      model: 'm1',
+      task: 't1',
+      success: true,
+      latency_s: 2,
+      quality: 1,
+    }));
+    for (const client of clients) await client.postObservations(rows);
+    await eventually('an epoch', async () => (await fetch(`${coordinators[0].origin}/v1/epochs/current`)).ok);
+
+    const { cluster, operator } = fleet;
+    const startRound = () =>
+      coordinators[0].client.startRound(cluster, operatorRequest(fleet, operator, { action: 'start-round', cluster }));
+    const open = await startRound();
+    const send = (round: number, bytes: Uint8Array) => coordinators[0].client.contribute(cluster, round, bytes);
+    await expect(send(1, forge(4, open, 'invalid-proof'))).rejects.toMatchObject({ code: 'bad_proof' });
+    await eventually('the first evidence', async () => (await listConvictions(coordinators[0])).length > 0);
+    await send(1, forge(5, open, 'false-share'));
+    await coordinators[0].kill();
+    coordinators[0] = await start(coordinators[0].port);
+
+    for (const client of clients)
+      await eventually(
+        'the node to settle',
+        async () => (await client.status()).participations[0]?.state === 'included',
+      );
+    const transcript = await coordinators[0].client.transcript(cluster, 1);
+    const { round, set, sums } = auditTranscript(fleet.authority.publicKey, transcript) as OpenedRound;
+    const [samples, , , , scored] = round.config.layout.fields.map(({ scale }, field) => sums[0].values[field] / scale);
+    expect({ samples, scored }).toEqual({ samples: 4 * 8, scored: 4 * 3 });
+    expect(set.excluded).toEqual([{ router: 'router-5', reason: 'unusable' }]);
+    expect((await clients[0].signal())?.signal.reward_signals['m1:t1']).toMatchObject({
+      success_rate: 1,
+      avg_latency: 2,
+      quality_score: 1,
+    });
+    for (const coordinator of coordinators)
+      expect(await listConvictions(coordinator)).toEqual(['invalid-input router-4', 'invalid-input router-5']);
+    const metrics = await (await fetch(`${coordinators[0].origin}/metrics`)).text();
+    for (const name of ['invalid_input', 'quarantined'])
+      expect(metrics).toContain(`federation_routers_${name}{cluster="${cluster}"} 2\n`);
+    expect((await coordinators[0].client.overview()).due).toContainEqual(
+      expect.objectContaining({ reason: 'invalid_inputs', detail: expect.stringContaining('router-4, router-5') }),
+    );
+    expect((await coordinators[0].client.catalogue(cluster))?.fields).toEqual(round.config.layout.fields);
+
+    const valid = new HttpRouter(fleet.view, fleet.routers[5]).build(await startRound(), 1);
+    await expect(send(2, valid)).rejects.toMatchObject({ code: 'quarantined' });
+    await Promise.all(clients.map((client) => client.close()));
+  },
+  TIMEOUT_MS,
+);

@@ -1,0 +1,225 @@
+/** Runs the guide's commands for fleets with the packed package. The tests share one fleet and run in order. */
+import { type ChildProcess, execFile, execFileSync, spawn } from 'node:child_process';
+import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join, resolve } from 'node:path';
+import { CoordinatorClient, type PublishedSignal, RouterNodeClient } from '@secagg/client';
+import { freePort } from '@secagg/test-support/ports';
+import { eventually } from '@secagg/test-support/wait';
+import { readGuideBlocks, readGuideCommands } from '@secagg/testbed/guide';
+import { MOCK_KEY, startMockGateway } from '@secagg/test-support/mock-gateway';
+import { FleetDirectory } from '../../apps/cli/src/fleet-directory';
+
+const root = resolve(__dirname, '../..');
+const firstRound = readGuideCommands('reward-signals', 'The first round');
+
+let folder: string;
+const ports = new Map<string, number>();
+const running: ChildProcess[] = [];
+/** The combined log of all services. */
+let logs = '';
+
+beforeAll(async () => {
+  for (const part of ['tools/cli', 'apps/coordinator', 'apps/router-node'])
+    if (!existsSync(join(root, 'dist', part, 'main.js'))) throw new Error('build the CLI and the apps first');
+  folder = mkdtempSync(join(tmpdir(), 'secagg-fleet-page-'));
+  execFileSync(process.execPath, ['tools/build/packages/src/install.mjs', folder, 'secagg'], { cwd: root });
+  for (const port of [8400, 8500, 8501, 8502, 8503, 8504, 8505, 8506]) ports.set(String(port), await freePort());
+});
+afterAll(async () => {
+  // Kill each process group, to include child processes.
+  for (const { pid, exitCode } of running) if (pid !== undefined && exitCode === null) process.kill(-pid, 'SIGKILL');
+  rmSync(folder, { recursive: true, force: true });
+});
+
+/** Adapts a command to use free ports, and to skip the startup time of npx. */
+function adaptCommand(command: string): string {
+  const explicit = command.replace('fleet up demo', '$& --coordinator http://127.0.0.1:8400');
+  const free = explicit.replace(/\b8[45]\d\d\b/g, (port) => String(ports.get(port)));
+  return free.replace(/\bnpx secagg /, `node ${folder}/node_modules/secagg/dist/tools/cli/main.js `);
+}
+
+async function run(command: string): Promise<string> {
+  const line = adaptCommand(command);
+  if (/ &$/m.test(line)) {
+    // A loop starts one service for each of its ports.
+    const loopPorts = /^for node in (.*);/.exec(line)?.[1].split(' ');
+    const script = loopPorts ? `${line}; wait` : `exec ${line.slice(0, -2).replace(/^(\w+=\S+) /, 'env $1 ')}`;
+    const child = spawn('sh', ['-c', script], {
+      cwd: folder,
+      detached: true,
+      stdio: ['ignore', 'pipe', 'pipe'],
+    });
+    running.push(child);
+    let log = '';
+    for (const stream of [child.stdout, child.stderr])
+      stream?.on('data', (chunk: Buffer) => {
+        log += chunk.toString();
+        logs += chunk.toString();
+      });
+    const areListening = () => [...log.matchAll(/listening/g)].length >= (loopPorts?.length ?? 1);
+    await eventually(`${command}\n`, () => areListening() || child.exitCode !== null, 180_000);
+    if (child.exitCode !== null) throw new Error(`${command} exited:\n${log}`);
+    return log;
+  }
+  return new Promise((done, fail) => {
+    execFile('sh', ['-c', line], { cwd: folder }, (error, stdout, stderr) => {
+      if (error) fail(new Error(`${command}: ${stdout}${stderr}`));
+      else done(stdout);
+    });
+  });
+}
+
+/** Runs commands in order, and returns the output of the last one. */
+async function runAll(commands: readonly string[]): Promise<string> {
+  let output = '';
+  for (const command of commands) {
+    output = await run(command);
+  }
+  return output;
+}
+
+const fetchReadinessReasons = async (port: string): Promise<string[]> => {
+  const client = new RouterNodeClient({ url: `http://127.0.0.1:${ports.get(port)}` });
+  const { not_ready } = await client.status();
+  await client.close();
+  return (not_ready ?? []).map(({ reason }) => reason);
+};
+
+it("repeats only the guide's commands in the README", () => {
+  const blocks = [...readFileSync(join(root, 'README.md'), 'utf8').matchAll(/^```sh\n(.*?)\n```$/gms)];
+  const signals = readGuideBlocks('reward-signals', 'The first round', 'sh');
+  const [start] = readGuideBlocks('find-a-cheaper-model', 'Compare live traffic', 'sh');
+  const joinCommand = /npx secagg join .* --start/.exec(signals[1])?.[0];
+  expect(blocks.map(([, block]) => block)).toEqual([signals[0].replace(/ &$/, ''), joinCommand, start]);
+});
+
+it('verifies the signals of six routers that two commands set up', async () => {
+  const { participants = [], signal } = JSON.parse(await runAll(firstRound)) as PublishedSignal;
+  // A node on a busy machine may miss the round. The tolerances exceed six standard errors.
+  expect(participants.length).toBeGreaterThanOrEqual(5);
+  const { total_samples, success_rate } = signal.reward_signals['example-large:writing'];
+  expect(Math.abs(total_samples - 800 * participants.length)).toBeLessThan(250);
+  expect(Math.abs(success_rate - 0.9)).toBeLessThan(0.08);
+}, 600_000);
+
+it("runs a member's checks", async () => {
+  expect(await runAll(readGuideCommands('join-a-fleet', 'Check the node'))).toContain('in the catalogue, 0 not');
+  expect(await runAll(readGuideCommands('privacy', 'Check your budget'))).toContain('spent');
+  const report = await runAll(readGuideCommands('detect-regressions', 'Check for regressions'));
+  expect(JSON.parse(report)).toMatchObject({ regressions: [] });
+});
+
+it('verifies the regressions, and backs up both services', async () => {
+  expect(await runAll(readGuideCommands('detect-regressions', 'Verify the report'))).toMatch(/^VERIFIED/);
+  expect(await runAll(readGuideCommands('run-a-fleet', 'Back up the fleet'))).toContain('"coordinator"');
+  expect(await runAll(readGuideCommands('join-a-fleet', 'Keep it running'))).toContain('"router-node"');
+});
+
+it('predicts the standard errors that the guide states', async () => {
+  expect(JSON.parse(await runAll(readGuideCommands('privacy', 'Plan the noise')))).toMatchObject({
+    standard_errors: { total_samples: expect.closeTo(31, 0), success_rate: expect.closeTo(0.0046, 3) },
+  });
+});
+
+it.each([
+  ['run-a-fleet', 'Choose the policy', { models: ['gpt-4o', 'gpt-4o-mini'] }],
+  ['detect-regressions', 'Watch models with comparisons', { watch: { judge: 'gpt-4o' } }],
+  ['use-the-libraries', 'Compute a private histogram', { vector: { length: 10, l2Bound: 1, maxExamples: 100_000 } }],
+])('creates the fleet of %s', async (page, heading, cluster) => {
+  const init = readGuideCommands(page, heading).find((command) => command.includes('fleet init'));
+  const { coordinator } = JSON.parse(await run(`${init} --dir ${page}`)) as { coordinator: string };
+  expect(JSON.parse(readFileSync(join(folder, coordinator), 'utf8'))).toMatchObject({ clusters: [cluster] });
+});
+
+it('adds a router and maintains the fleet', async () => {
+  const result = await run('npx secagg round result');
+  const additions = readGuideCommands('run-a-fleet', 'Add a router');
+  const [asMember] = readGuideCommands('join-a-fleet', 'Start the node');
+  expect(additions[1].replace(/http\S+ @fleet\//, 'https://secagg.example @')).toContain(asMember);
+  await runAll(additions);
+  await eventually('the new router is ready', async () => (await fetchReadinessReasons('8506')).length === 0);
+  await run(`${readGuideCommands('run-a-fleet', 'Start the maintainer')[0]} --once`);
+
+  const [revoke, epoch, model, handOver, ...rest] = readGuideCommands('run-a-fleet', 'Change the fleet');
+  expect(rest).toEqual([]);
+  await run(revoke);
+  await eventually('it reports the revocation', async () =>
+    (await fetchReadinessReasons('8506')).includes('certificate_revoked'),
+  );
+  expect(JSON.parse(await run('npx secagg fleet renew'))).toMatchObject({
+    renewed: ['coordinator', 'operator', 'router-0', 'router-1', 'router-2', 'router-3', 'router-4', 'router-5'],
+  });
+  expect(JSON.parse(await run(epoch))).toMatchObject({ members: ['router-0', 'router-1', 'router-2', 'router-3'] });
+  expect(JSON.parse(await run(model))).toMatchObject({ models: ['example-large', 'gpt-5'] });
+  expect(await catalogued()).toEqual(['example-large', 'gpt-5']);
+  await clustersHaveNames();
+  const former = readFileSync(join(folder, 'fleet/authority.pub'), 'utf8');
+  const { authority } = JSON.parse(await run(handOver)) as { authority: string };
+  expect(authority).not.toBe(former.trim());
+  expect(readFileSync(join(folder, 'fleet/authority-1.pub'), 'utf8')).toBe(former);
+  // The latest round was announced under the former authority key.
+  expect(JSON.parse(await run('npx secagg round result'))).toEqual(JSON.parse(result));
+  // Restart the coordinator, whose startup files are still signed by the former authority key.
+  running[0].kill('SIGTERM');
+  await eventually('the coordinator has stopped', () => running[0].exitCode !== null);
+  expect(running[0].exitCode).toBe(0);
+  await run(firstRound[0]);
+  // Parties that were set up with the former key must be able to form a new committee.
+  await eventually('an epoch under the new authority', () =>
+    run(epoch).then(
+      () => true,
+      () => false,
+    ),
+  );
+  await plansAreChecked();
+});
+
+it('watches models in the running fleet, and lets a member opt in', async () => {
+  await run(readGuideCommands('detect-regressions', 'Watch models with comparisons')[1]);
+  const gateway = await startMockGateway();
+  const [optIn] = readGuideCommands('detect-regressions', 'Contribute comparisons');
+  const command = optIn.replace('sk-...', MOCK_KEY).replace('http://localhost:4000', gateway.url);
+  expect(await run(command).finally(() => gateway.close())).toContain('About 50 prompts a day from all callers');
+  expect(await runAll(readGuideCommands('detect-regressions', 'Check or stop your comparisons'))).toContain('"off"');
+});
+
+const configuration = () => join(folder, 'fleet/parties/coordinator/coordinator.json');
+
+/** Returns the models in the coordinator's catalogue for future rounds. */
+async function catalogued(): Promise<string[]> {
+  const client = new CoordinatorClient({ url: `http://127.0.0.1:${ports.get('8400')}` });
+  const { clusters } = new FleetDirectory(join(folder, 'fleet')).record();
+  const found = await client.catalogue(clusters.default.hash);
+  await client.close();
+  return [...new Set(found?.keys.map((key) => key.slice(0, key.lastIndexOf(':'))))];
+}
+
+/** Checks that status output, logs and errors show the cluster's name. */
+async function clustersHaveNames(): Promise<void> {
+  const { hash } = new FleetDirectory(join(folder, 'fleet')).record().clusters.default;
+  const router = new RouterNodeClient({ url: `http://127.0.0.1:${ports.get('8500')}` });
+  expect(await router.status()).toMatchObject({ cluster: hash, cluster_name: 'default' });
+  await router.close();
+  expect(await run('npx secagg status || true')).toMatch(/^cluster {4}default {2}round \d published/m);
+  expect(logs).toContain('"cluster":"default"');
+  expect(logs).not.toContain(hash);
+  await expect(run('npx secagg round status --round 99')).rejects.toThrow('cluster default has no round 99');
+}
+
+/** Checks that a plan rejected by the policy changes nothing, and that SIGHUP reloads an edited file. */
+async function plansAreChecked(): Promise<void> {
+  const before = readFileSync(configuration(), 'utf8');
+  const plans = (change: object) => {
+    const { clusters, ...others } = JSON.parse(before) as { clusters: object[] };
+    return JSON.stringify({ ...others, clusters: [{ ...clusters[0], ...change }] });
+  };
+  writeFileSync(join(folder, 'below.json'), plans({ models: ['m'], minParticipantsPerGroup: 1 }));
+  await expect(run('npx secagg cluster apply below.json')).rejects.toThrow(/minParticipantsPerGroup: 1: the policy/);
+  expect(readFileSync(configuration(), 'utf8')).toBe(before);
+  expect(await catalogued()).toHaveLength(2);
+
+  writeFileSync(configuration(), plans({ models: ['by-hand'] }));
+  running.at(-1)?.kill('SIGHUP');
+  await eventually('the file is read again', async () => (await catalogued()).join() === 'by-hand');
+}

@@ -1,0 +1,62 @@
+/** A fleet directory with named nodes, and a real coordinator that runs from a copy of its own directory. */
+import { cpSync, mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { type FleetView, verifyFleet } from '@secagg/protocol';
+import { freePort } from '@secagg/test-support/ports';
+import { FleetDirectory } from '../../apps/cli/src/fleet-directory';
+import { withCoordinator } from '../../apps/cli/src/services';
+import { EmbeddedServices } from './embedded-services';
+import { json, secagg } from '../../apps/cli/test/support/secagg';
+
+export class MaintainedFleet {
+  readonly root = mkdtempSync(join(tmpdir(), 'secagg-maintained-'));
+  readonly directory = new FleetDirectory(this.at('fleet'));
+  readonly file = this.directory.at('invitations.txt');
+  readonly services = new EmbeddedServices();
+  url = '';
+
+  at(...names: string[]): string {
+    return join(this.root, ...names);
+  }
+
+  async init(options: string): Promise<Record<string, unknown>> {
+    this.url ||= `http://127.0.0.1:${await freePort()}`;
+    return this.json(`fleet init acme --models m --tasks chat --coordinator ${this.url} ${options}`);
+  }
+
+  async startCoordinator(): Promise<void> {
+    cpSync(this.directory.at('parties', 'coordinator'), this.at('server'), { recursive: true });
+    await this.services.start('coordinator', this.at('server', 'coordinator.json'));
+  }
+
+  run(command: string, directory = 'fleet'): ReturnType<typeof secagg> {
+    return secagg(...command.split(' '), '--dir', this.at(directory));
+  }
+
+  json(command: string, directory = 'fleet'): ReturnType<typeof json> {
+    return json(...command.split(' '), '--dir', this.at(directory), '--json');
+  }
+
+  join(name: string, ...options: string[]): ReturnType<typeof secagg> {
+    return secagg('join', this.url, `@${this.file}`, '--dir', this.at(name), ...options);
+  }
+
+  async maintain(directory = 'fleet'): Promise<string[]> {
+    return (await this.json('fleet maintain --once', directory)).events as string[];
+  }
+
+  async admit(...names: string[]): Promise<void> {
+    for (const name of names) expect(await this.join(name)).toMatchObject({ status: 0 });
+    expect(await this.maintain()).toEqual(expect.arrayContaining(names.map((name) => `approved ${name}`)));
+  }
+
+  fetchPublished(): Promise<FleetView> {
+    return withCoordinator(this.url, async (client) => verifyFleet(this.directory.publicKey(), await client.fleet()));
+  }
+
+  async close(): Promise<void> {
+    await this.services.close();
+    rmSync(this.root, { recursive: true, force: true });
+  }
+}

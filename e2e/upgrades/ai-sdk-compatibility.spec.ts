@@ -1,0 +1,60 @@
+/** Runs today's `@secagg/ai-sdk` against the node of every release. */
+import { createOpenAI } from '@ai-sdk/openai';
+import { createRoutedModel } from '@secagg/ai-sdk';
+import { extractRelease, RELEASES } from '@secagg/testbed/last-release';
+import { type Behaviour, type Provider, startProvider } from '@secagg/sandbox/provider';
+import { streamText } from 'ai';
+import { TrialFleet } from '../support/trial-fleet';
+
+describe.each(RELEASES)('with the node of %s', (release) => {
+  const fleet = new TrialFleet(['router-0']);
+  const controller = new AbortController();
+  let provider: Provider;
+  const behaviours: Behaviour[] = [{ fault: 'overflow_event', beforeContent: true }, 503, 'abort'];
+
+  beforeAll(async () => {
+    fleet.program = extractRelease(release);
+    await fleet.create([]);
+    await fleet.startNode('router-0', {}, 'http://127.0.0.1:9');
+    provider = await startProvider(({ model, messages }) => {
+      const behaviour = behaviours[Number(/Case (\d)/.exec(JSON.stringify(messages))?.[1])];
+      if (behaviour === 'abort') controller.abort();
+      return model === 'first' ? behaviour : 'Hello';
+    });
+  });
+  afterAll(async () => {
+    provider?.close();
+    await fleet.remove();
+  });
+
+  it('ranks, and does not count an aborted call', async () => {
+    const { url } = fleet.node('router-0');
+    const openai = createOpenAI({ baseURL: `${provider.url}/v1`, apiKey: 'none' });
+    const warnings: string[] = [];
+    const model = createRoutedModel({
+      node: url,
+      models: { first: openai.chat('first'), second: openai.chat('second') },
+      timeoutMs: 60_000,
+      onWarning: (message) => warnings.push(message),
+    });
+    const call = { model, providerOptions: { secagg: { task: 'chat' } }, onError() {} };
+    // Rank all calls concurrently, because the report of one call could change the model of the next.
+    await Promise.all(
+      behaviours.map(async (behaviour, i) => {
+        const abortSignal = behaviour === 'abort' ? controller.signal : undefined;
+        await streamText({ ...call, prompt: `Case ${i}`, abortSignal }).consumeStream();
+      }),
+    );
+    await model.flush(60_000);
+    // The first release also counts the overflow, as it does every reported failure.
+    const expected = { 'first:chat': release === 'f2396c9b' ? 2 : 1, 'second:chat': 2 };
+    if (['5fcc3919', 'd4c6b0b7'].includes(release)) {
+      // These releases store no routed request for rounds, so they list no names.
+      expect((await fleet.status('router-0')).reports?.accepted).toBe(expected['first:chat'] + expected['second:chat']);
+    } else {
+      const names = (await (await fetch(`${url}/v1/names`)).json()) as { keys: { key: string; waiting: number }[] };
+      expect(Object.fromEntries(names.keys.map(({ key, waiting }) => [key, waiting]))).toMatchObject(expected);
+    }
+    expect(warnings.filter((warning) => !warning.includes('too old'))).toEqual([]);
+  });
+});

@@ -1,0 +1,177 @@
+/**
+ * Tests compatibility with every release: each export, command, option, setting and route still exists, and all
+ * stored data can be read.
+ */
+import { spawnSync } from 'node:child_process';
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { bundled } from '@secagg/testbed/bundles';
+import { extractRelease, releasedNames, RELEASES } from '@secagg/testbed/last-release';
+import { freePort } from '@secagg/test-support/ports';
+import { TestPostgres } from '@secagg/testbed/postgres';
+import { eventually } from '@secagg/test-support/wait';
+import { type Running, TrialFleet } from '../support/trial-fleet';
+
+const workspace = join(__dirname, '../..');
+const releases = RELEASES.map((release) => ({ release, before: extractRelease(release) }));
+
+/** Internal exports that may be removed, each with the reason. */
+const RETIRED: Readonly<Record<string, string>> = {};
+
+const print = (script: string, ...args: string[]): string => {
+  const { status, stdout, stderr } = spawnSync(process.execPath, [script, ...args], {
+    cwd: workspace,
+    env: { PATH: process.env.PATH ?? '' },
+    encoding: 'utf8',
+  });
+  if (status !== 0) throw new Error(`${args.join(' ')}: ${stderr}`);
+  return stdout;
+};
+
+let currentNames: Record<string, string[]>;
+beforeAll(() => {
+  const list = `import('./tools/build/exported-names.mjs').then(({ exportedNames }) => console.log(JSON.stringify(exportedNames('.'))))`;
+  currentNames = JSON.parse(print('-e', list)) as Record<string, string[]>;
+});
+
+describe.each(releases)('a program written against $release', ({ release, before }) => {
+  it('finds every export of the libraries, and the members of their types', () => {
+    const missing = Object.entries(releasedNames(release)).flatMap(([library, names]) => {
+      const present = new Set(currentNames[library]);
+      return names.filter((name) => !present.has(name)).map((name) => `${library}: ${name}`);
+    });
+    expect(missing.filter((name) => !Object.hasOwn(RETIRED, name))).toEqual([]);
+  });
+
+  it('finds every command with its options', async () => {
+    const wordsOf = (script: string): Map<string, string[]> =>
+      new Map(
+        [...print(script, 'completion', 'bash').matchAll(/^ {4}'(.*)'\) echo '(.*)' ;;$/gm)].map(
+          ([, command, words]) => [command, words.split(' ')],
+        ),
+      );
+    const today = wordsOf(await bundled('cli'));
+    const missing = [...wordsOf(before('cli'))].flatMap(([command, words]) =>
+      words.filter((word) => !today.get(command)?.includes(word)).map((word) => `secagg ${command} ${word}`),
+    );
+    expect(today.size).toBeGreaterThan(50);
+    expect(missing).toEqual([]);
+  });
+
+  it.each(['coordinator', 'router-node', 'parent'] as const)('finds every setting of the %s', async (service) => {
+    interface Setting {
+      readonly variable: string;
+      readonly field: string;
+    }
+    const settingsOf = (script: string): string[] =>
+      (JSON.parse(print(script, '--settings')) as Setting[]).map(({ variable, field }) => `${variable} ${field}`);
+    const today = new Set(settingsOf(await bundled(service)));
+    expect(today.size).toBeGreaterThan(5);
+    expect(settingsOf(before(service)).filter((setting) => !today.has(setting))).toEqual([]);
+  });
+});
+
+const ids = ['router-0', 'router-1', 'router-2'];
+const plan = { minParticipantsPerGroup: 2, maxParticipants: 3, privacy: { rho: 'unsafe-none' } };
+const environment = { SECAGG_UNSAFE_NO_NOISE: 'true' };
+
+const server = TestPostgres.start();
+if (!server) console.error('PostgreSQL is not installed, so its data from earlier releases is NOT tested');
+afterAll(() => server?.stop());
+
+const fleets = releases.flatMap((release) => ['SQLite', 'PostgreSQL'].map((database) => ({ ...release, database })));
+
+describe.each(fleets)('a fleet of $release with $database', ({ release, before, database }) => {
+  const fleet = new TrialFleet(ids);
+  let authorization = '';
+  afterAll(() => fleet.remove());
+
+  const read = async ({ url }: Running, path: string): Promise<unknown> => {
+    const answer = await fetch(url + path, { headers: { accept: 'application/json', authorization } });
+    const bytes = Buffer.from(await answer.arrayBuffer());
+    if (!answer.ok) throw new Error(`${path}: ${answer.status} ${bytes.toString()}`);
+    // Ignore human-readable text, whose wording may change.
+    const reviver = (name: string, value: unknown): unknown => (name === 'protected' ? undefined : value);
+    const isJson = answer.headers.get('content-type')?.includes('json');
+    return isJson ? JSON.parse(bytes.toString(), reviver) : bytes.toString('hex');
+  };
+  const routesOf = async (service: Running): Promise<string[]> => {
+    const { paths } = (await read(service, '/openapi.json')) as { paths: Record<string, object> };
+    return Object.entries(paths).flatMap(([path, methods]) =>
+      Object.keys(methods).map((method) => `${method} ${path}`),
+    );
+  };
+  /** Fetches the historical data that the services report. */
+  const seen = async (): Promise<unknown[]> => {
+    const { cluster } = fleet;
+    const { coordinator } = fleet;
+    if (!coordinator) throw new Error('there is no coordinator');
+    const ofCluster = `/v1/clusters/${cluster}`;
+    const ofRound = (round: number) => ['outcome', 'transcript'].map((each) => `${ofCluster}/rounds/${round}/${each}`);
+    const kept = ['/v1/fleet', '/v1/epochs/current', ofCluster + '/rounds', ...ofRound(1), ...ofRound(2)];
+    const ofNode = ['/v1/signal', '/v1/history?model=m&task=chat', '/v1/budget/history'];
+    return Promise.all([
+      ...kept.map((path) => read(coordinator, path)),
+      ...ids.flatMap((id) => ofNode.map((path) => read(fleet.node(id), path))),
+    ]);
+  };
+  const start = async (config: object): Promise<void> => {
+    await fleet.startCoordinator(plan, config);
+    await Promise.all(ids.map((id) => fleet.startNode(id, environment)));
+  };
+  const stop = async (): Promise<void> => {
+    await Promise.all(ids.map((id) => fleet.node(id).process.stop()));
+    await fleet.coordinator?.process.stop();
+  };
+  const playRound = async (round: number): Promise<void> => {
+    for (const id of ids) await fleet.observe(id, 10 * round);
+    expect(await fleet.startRound(30_000)).toBe(round);
+    expect(await fleet.outcome(round)).toMatchObject({ phase: 'published', contributions: 3 });
+    for (const id of ids) await fleet.settled(id, round);
+  };
+
+  (database === 'PostgreSQL' && !server ? it.skip : it)(
+    'keeps its data and routes after an upgrade, and continues',
+    async () => {
+      const config = {
+        port: await freePort(),
+        loginsFile: 'logins',
+        ...(database === 'PostgreSQL' && { databaseUrl: server?.createDatabase(), dataDir: undefined }),
+      };
+      fleet.program = before;
+      await fleet.create([
+        ...['--committee', '3', '--threshold', '2', '--min-participants', '2', '--assumed-colluders', '0'],
+        '--unsafe-no-noise',
+      ]);
+      const login = ['login', 'add', 'reader', '--role', 'operator', '--file', 'logins'];
+      authorization = `Bearer ${(await fleet.secagg(...login)).token as string}`;
+      await start(config);
+      await fleet.startEpoch();
+      await playRound(1);
+      await playRound(2);
+      const stored = await seen();
+      await eventually('priors of both rounds', async () => {
+        const found = await fleet.ask(ids[0], (client) => client.priors({ kind: 'published' }));
+        return found?.pack.rounds.length === 2;
+      });
+      writeFileSync(fleet.at('pack.json'), print(before('cli'), 'priors', 'export', fleet.node(ids[0]).url));
+      const routes = [await routesOf(fleet.coordinator as Running), await routesOf(fleet.node(ids[0]))];
+      await stop();
+
+      fleet.program = bundled;
+      await start(config);
+      expect(await seen()).toMatchObject(stored);
+      const today = [await routesOf(fleet.coordinator as Running), await routesOf(fleet.node(ids[0]))];
+      expect(routes.map((each, i) => each.filter((route) => !today[i].includes(route)))).toEqual([[], []]);
+      // The first release computed priors with a model that no later release has, so only its rounds can be verified.
+      const recomputed = release !== 'f2396c9b';
+      const verify = ['priors', 'verify', 'pack.json', '--authority', 'fleet/authority.pub', '--json'];
+      const source = recomputed ? ['--coordinator', fleet.origin] : ['--rounds-only'];
+      expect(await fleet.secagg(...verify, ...source)).toMatchObject({ recomputed });
+      await playRound(3);
+      const report = await read(fleet.coordinator as Running, `/v1/clusters/${fleet.cluster}/regressions`);
+      expect(report).toMatchObject({ rounds: [1, 2, 3], unavailable_rounds: [] });
+      expect(await read(fleet.node(ids[0]), '/v1/regressions')).toEqual(report);
+    },
+  );
+});
