@@ -2,6 +2,7 @@
  * Jest's Node.js environment, with ordinary globals, and with each module compiled once per worker instead of once per
  * spec file. Every spec still evaluates its own copy of each module in its own context.
  */
+const { AsyncLocalStorage } = require('node:async_hooks');
 const { setFlagsFromString } = require('node:v8');
 const vm = require('node:vm');
 const { TestEnvironment } = require('jest-environment-node');
@@ -36,6 +37,18 @@ function compileOnce(code, parameters, options) {
   return entry.script.runInContext(parsingContext);
 }
 
+/**
+ * The instances of AsyncLocalStorage that the current spec has used. Jest creates one for each spec and never disables
+ * it. Before version 24, Node.js updates every enabled instance for each new promise, timer and socket, so a worker
+ * would become slower with every spec.
+ */
+const storages = new Set();
+const { run } = AsyncLocalStorage.prototype;
+AsyncLocalStorage.prototype.run = function (...args) {
+  storages.add(this);
+  return run.apply(this, args);
+};
+
 module.exports = class extends TestEnvironment {
   constructor(config, context) {
     // Jest's own context sends every read of a global, such as `Math` or `Buffer`, through a slow proxy.
@@ -44,5 +57,11 @@ module.exports = class extends TestEnvironment {
     vm.createContext = createContext;
     // Coverage is reported by character offset, which the wrapper would shift.
     if (!config.globalConfig.collectCoverage) vm.compileFunction = compileOnce;
+  }
+
+  async teardown() {
+    await super.teardown();
+    for (const storage of storages) storage.disable();
+    storages.clear();
   }
 };
