@@ -6,9 +6,9 @@ import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { CompilerState } from '@microsoft/api-extractor';
 import { scriptCommand } from './command.mjs';
-import { declare, root } from './declarations.mjs';
+import { declare, locateSources, root } from './declarations.mjs';
 import { configureExtractor, runExtractor } from './extractor.mjs';
-import { libraries as published } from './packages/src/library.mjs';
+import { libraries as published } from './published-libraries.mjs';
 
 /** The journal is not published, but its types are part of the protocol library's API. */
 const libraries = [...published, 'journal'];
@@ -19,7 +19,7 @@ const configure = (name) =>
     apiReport: {
       enabled: true,
       reportFileName: `secagg-${name}`,
-      reportFolder: join(root, 'libs', name),
+      reportFolder: join(root, locateSources(name), '..'),
       reportTempFolder: join(types, 'reports', name),
       includeForgottenExports: false,
     },

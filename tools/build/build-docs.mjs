@@ -3,7 +3,7 @@ import { spawnSync } from 'node:child_process';
 import { cpSync, existsSync, mkdirSync, readdirSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { root } from './declarations.mjs';
-import { libraries } from './packages/src/library.mjs';
+import { libraries } from './published-libraries.mjs';
 import { listPublicExports } from './site/public-api.cjs';
 
 const site = join(root, 'tools/build/site');

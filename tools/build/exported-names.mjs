@@ -2,7 +2,7 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import ts from 'typescript';
-import { libraries } from './packages/src/library.mjs';
+import { libraries } from './published-libraries.mjs';
 
 /**
  * @param root a working tree with its dependencies installed

@@ -1,5 +1,6 @@
 /** Builds one published library into dist/packages, with its type declarations. `nx build LIBRARY` runs this script. */
-import { buildWithTypes, libraries } from './library.mjs';
+import { libraries } from '../../published-libraries.mjs';
+import { buildWithTypes } from './library.mjs';
 
 const name = process.argv[2];
 if (!libraries.includes(name)) throw new Error(`unknown library ${name}: expected one of ${libraries.join(', ')}`);

@@ -7,7 +7,8 @@ import { execFileSync } from 'node:child_process';
 import { existsSync, mkdirSync, readFileSync, symlinkSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
 import { root } from '../../declarations.mjs';
-import { buildLibrary, libraries } from './library.mjs';
+import { libraries } from '../../published-libraries.mjs';
+import { buildLibrary } from './library.mjs';
 
 const [project, ...selected] = process.argv.slice(2);
 const names = selected.length > 0 ? selected : ['secagg', ...libraries];

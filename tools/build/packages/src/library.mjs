@@ -9,6 +9,7 @@ import { build, transform } from 'esbuild';
 import { copyLicences } from '../../bundled-licences.cjs';
 import { declare, root } from '../../declarations.mjs';
 import { NODE_BUNDLE } from '../../node-bundle.mjs';
+import { libraries } from '../../published-libraries.mjs';
 import { listPublicExports } from '../../site/public-api.cjs';
 import { markInternal } from './mark-internal.cjs';
 import { buildBrowserModules } from './browser.mjs';
@@ -16,20 +17,6 @@ import portableLibraries from './portable-libraries.cjs';
 import { asPackages, rollUpTypes } from './types.mjs';
 import { hasSharedInternals, resolveImport } from './internals.mjs';
 import { listImports, libraryManifest, readJson } from './manifest.mjs';
-
-/** The published libraries, in dependency order. */
-export const libraries = [
-  'schema',
-  'dp-noise',
-  'crypto',
-  'protocol',
-  'metrics',
-  'priors',
-  'routing',
-  'tasks',
-  'client',
-  'ai-sdk',
-];
 
 /** ESM-only dependencies are bundled, because Jest and older bundlers cannot load them from CommonJS. */
 const esModulesOnly = /^@noble\//;

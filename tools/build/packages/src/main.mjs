@@ -5,7 +5,8 @@ import { join, resolve } from 'node:path';
 import { scriptCommand } from '../../command.mjs';
 import { root } from '../../declarations.mjs';
 import { checkTarball } from './check.mjs';
-import { buildWithTypes, libraries } from './library.mjs';
+import { libraries } from '../../published-libraries.mjs';
+import { buildWithTypes } from './library.mjs';
 
 const { out } = scriptCommand('pack', 'Writes one tarball for each published package.')
   .option('--out <dir>', 'output directory', 'dist/tarballs')

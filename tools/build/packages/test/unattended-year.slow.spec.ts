@@ -95,7 +95,7 @@ async function expectResultAfter(days: number): Promise<void> {
 
 it('publishes the signals of four workers per node', () => expectResultAfter(1));
 
-it('publishes after a committee member has died for good', async () => {
+it('publishes after a committee member has failed permanently', async () => {
   await fleet.nodes.get('eu-0')?.kill();
   fleet.nodes.delete('eu-0');
   await expectResultAfter(STEP_DAYS);

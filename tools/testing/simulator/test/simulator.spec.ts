@@ -56,7 +56,7 @@ describe('the simulator', () => {
     expect(await run('--seed', '110', '--scene', 'days-off')).toMatchObject({ failures: 0, output: '' });
   }, 600_000);
 
-  it('keeps a default fleet publishing after a candidate dies for good', async () => {
+  it('keeps a default fleet publishing after a candidate fails permanently', async () => {
     expect(await run('--seed', '1', '--scene', 'dead-node')).toMatchObject({ failures: 0, output: '' });
   }, 600_000);
   it.each([

@@ -46,7 +46,7 @@ export function createRequests(key: string, { count = 5000, success = 0.9, quali
 export const createPair = (first: string, second: string, lead = 0): Rows =>
   createRequests(buildWatchKeys([first, second])[0], { success: 1, quality: (1 + lead) / 2 });
 
-const store = <T>(value: T): T => JSON.parse(JSON.stringify(value));
+const store = <T>(value: T): T => JSON.parse(JSON.stringify(value)) as T;
 const HEADER = { aggregation_round: 1, cluster_hash: 'ab'.repeat(16), timestamp: '', participant_count: 6 };
 
 /** The rounds of six routers with seeded noise, stored and pruned as a service does. */
