@@ -428,5 +428,10 @@ describe('command line', () => {
     expect(err).not.toContain('hunter2');
   });
 
-  it('prints help', async () => expect(await secagg('--help')).toMatchObject({ status: 0 }));
+  it('groups the commands in its help, with one line for each', async () => {
+    const { status, out } = await secagg('--help');
+    expect(status).toBe(0);
+    expect(out.match(/^\w+(?=:$)/gm)).toEqual(['Options', 'Start', 'Operate', 'Verify', 'Maintain', 'Services']);
+    expect(out).not.toMatch(/^ {3}/m);
+  });
 });

@@ -31,6 +31,7 @@ import { totalCommand } from './commands/total';
 import { unwatchCommand, watchCommand } from './commands/watch';
 import { describeFailure, USAGE } from './failure';
 import { withClusterNames } from './fleet-lookup';
+import { addGroupedCommands } from './help';
 import { ExitWithStatus, type Output, sanitiseOutput } from './output';
 import { parseText } from './parse';
 
@@ -69,10 +70,9 @@ export function createProgram(output: Output): Command {
     restoreCommand,
     settingsCommand,
     () => completionCommand(program),
-  ];
-  for (const create of commands) program.addCommand(create());
-  configure(program, output);
-  for (const command of programCommands()) program.addCommand(command);
+  ].map((create) => create());
+  addGroupedCommands(program, [...commands, ...programCommands()]);
+  configure(program, output, commands);
   return program;
 }
 
@@ -104,8 +104,9 @@ export async function runCli(args: readonly string[], terminal: Output): Promise
 
 /**
  * Configures a command recursively, because Commander does not pass settings on to subcommands added with `addCommand`.
+ * @param children excludes the commands that parse their own options
  */
-function configure(command: Command, output: Output): void {
+function configure(command: Command, output: Output, children: readonly Command[] = command.commands): void {
   command
     .exitOverride()
     .showHelpAfterError('(use --help to list the options)')
@@ -120,7 +121,7 @@ function configure(command: Command, output: Output): void {
     if (argument.variadic) argument.argParser((text, before: string[] = []) => [...before, parseText(text)]);
     else argument.argParser(parseText);
   }
-  for (const child of command.commands) configure(child, output);
+  for (const child of children) configure(child, output);
   // Every command accepts --json, even if it always prints JSON, so that scripts can pass it unconditionally.
   if (command.commands.length === 0) command.option('--json', 'print output and errors as JSON');
 }

@@ -1,0 +1,64 @@
+/** The overview in `secagg --help`. Each command's own `--help` has its full description. */
+import { type Command } from 'commander';
+
+/** The one-line summary of every top-level command, by heading and in the order of the overview. */
+const SUMMARIES: Readonly<Record<string, Readonly<Record<string, string>>>> = {
+  'Start:': {
+    fleet: 'create and run a fleet (fleet up), and manage its policy',
+    join: 'join a fleet with an invitation, and start the node',
+    round: 'start a round, and show its status or result',
+    start: 'run a node without a fleet',
+    compare: 'find a cheaper model on a file of prompts',
+    demo: 'run a demonstration on this machine',
+  },
+  'Operate:': {
+    status: 'summarise the health of a fleet or a node',
+    doctor: "diagnose a service's setup, and suggest fixes",
+    login: "manage logins to a coordinator's dashboard",
+    routers: 'invite, approve, list and revoke routers',
+    cluster: "change a cluster's models, schedule and plan",
+    watch: 'let your node compare models for its fleet, at your cost',
+    unwatch: "stop your node's comparisons for its fleet",
+    litellm: 'connect a LiteLLM proxy to its node',
+    names: "check a node's model and task names against the catalogue",
+    privacy: 'calculate privacy costs and plan budgets',
+    budget: "inspect a node's privacy budget",
+  },
+  'Verify:': {
+    audit: 'verify a published round',
+    decision: "verify a committee's decision on a round",
+    total: 'verify the totals of several fleets',
+    evidence: 'verify evidence that a party violated the protocol',
+    priors: "export and verify a node's estimates of model performance",
+    suspicion: 'list routers that are suspected of corrupting sums',
+  },
+  'Maintain:': {
+    backup: 'back up a coordinator or a node',
+    restore: 'restore a backup',
+    identity: "manage a party's signing key",
+    epoch: 'manage committee epochs',
+    settings: 'list the environment variables that secagg reads',
+    completion: 'print a shell completion script',
+  },
+  'Services:': {
+    coordinator: 'run a coordinator',
+    'router-node': 'run the node for one gateway',
+    parent: 'run the service that adds up several fleets',
+  },
+};
+
+/**
+ * Adds the commands to the program, under their headings.
+ * @throws Error if a command has no summary
+ */
+export function addGroupedCommands(program: Command, commands: readonly Command[]): void {
+  for (const [heading, summaries] of Object.entries(SUMMARIES))
+    for (const [name, summary] of Object.entries(summaries)) {
+      const command = commands.find((candidate) => candidate.name() === name);
+      if (command) program.addCommand(command.helpGroup(heading).summary(summary));
+    }
+  const missing = commands.find((command) => command.parent === null);
+  if (missing) throw new Error(`the command ${missing.name()} has no summary; add it to apps/cli/src/help.ts`);
+  program.commandsGroup('Start:').helpCommand('help [command]', "show a command's arguments and options");
+  program.configureHelp({ subcommandTerm: (command) => command.name() });
+}
