@@ -38,4 +38,5 @@ it.each([
 it('recovers the complete result from the transcript', async () => {
   const result = await fleet.secagg('round', 'result', fleet.origin, '--cluster', fleet.cluster, '--round', `${round}`);
   expect(result).toHaveProperty(['signal', 'reward_signals', 'm:chat', 'avg_latency']);
+  expect(result).toHaveProperty('withheld_by_services', [{ key: 'm:chat', reason: 'noise' }]);
 });

@@ -202,8 +202,8 @@ describe('after `fleet sampling on`', () => {
     expect({ status, out }).toEqual({ status: 0, out: expect.stringMatching(/epsilon 3\.93\d for a request that/) });
     const published = await coordinator.transcript(cluster, result.signal.aggregation_round);
     const authority = decodeAuthorityKey(readFileSync(join(dir[1], 'authority.pub')));
-    // The command adds the layout's bounds, which signal.json does not contain.
-    const signal = { ...result, bounds: undefined };
+    // The command adds two fields that signal.json does not contain.
+    const signal = { ...result, bounds: undefined, withheld_by_services: undefined };
     for (const [name, content] of splitTranscript(authority, published, signal as unknown as PublishedResult)) {
       mkdirSync(dirname(join(transcript, name)), { recursive: true });
       writeFileSync(join(transcript, name), content);

@@ -28,6 +28,17 @@ export class CommandResult {
   ) {}
 }
 
+/** Returns one line for each row, with the cells padded to the width of their column. */
+export function alignColumns(rows: readonly (readonly string[])[]): string[] {
+  const widths = rows[0].map((_, column) => rows.reduce((width, row) => Math.max(width, row[column].length), 0));
+  return rows.map((row) =>
+    row
+      .map((cell, column) => cell.padEnd(widths[column]))
+      .join('  ')
+      .trimEnd(),
+  );
+}
+
 export interface WithWarnings {
   readonly warnings?: string[];
 }

@@ -14,11 +14,12 @@ import {
   operatorOption,
   urlArgument,
 } from '../fleet-lookup';
-import { CommandError } from '../output';
+import { CommandError, CommandResult, UsageError } from '../output';
 import { delta, positive, positiveCount } from '../parse';
 import { withCoordinator } from '../services';
 import { describeImplausible } from './implausible';
 import { signRequest } from './operator';
+import { formatResultTable, markNoisyValues } from './result-output';
 
 const FINAL = ['published', 'aborted', 'undecided'];
 const numberOption = ['--round <n>', 'round number (default: the latest)', positiveCount] as const;
@@ -87,7 +88,8 @@ export const roundCommand = () =>
       .option('--authority <file>', "trusted authority key (default: the fleet's authority.pub)")
       .option(...numberOption)
       .option('--wait-s <n>', 'wait up to this many seconds for the round to start and finish', positiveCount)
-      .action((url, { cluster = onlyCluster(), authority, round, waitS }, output) =>
+      .option('--table', 'print a table instead of JSON, without the values that are mostly noise')
+      .action((url, { cluster = onlyCluster(), authority, round, waitS, table }, output) =>
         withCoordinator(url, async (client) => {
           const present = readAuthorityKey(authorityFile(authority));
           if (waitS !== undefined) await waitForRound(client, cluster, round, waitS);
@@ -107,7 +109,9 @@ export const roundCommand = () =>
             );
           const published = publishedResult(audited);
           for (const each of published.implausible ?? []) output.err(`round ${number}: ${describeImplausible(each)}`);
-          return addBounds(omitWatchKeys(published), audited.round.config.layout);
+          if (table && published.vector) throw new UsageError(`round ${number} is a vector round; omit --table`);
+          const result = addBounds(omitWatchKeys(published), audited.round.config.layout);
+          return new CommandResult(markNoisyValues(result), table && formatResultTable(result));
         }),
       ),
   );

@@ -5,7 +5,7 @@
 import { type SuspicionReport } from '@secagg/schema';
 import { command } from '../command';
 import { clusterName, clusterOption, onlyCluster, urlArgument } from '../fleet-lookup';
-import { CommandResult } from '../output';
+import { alignColumns, CommandResult } from '../output';
 import { withCoordinator } from '../services';
 
 export const suspicionCommand = () =>
@@ -44,7 +44,4 @@ const formatRow = (entry: SuspicionReport['routers'][number]): string[] => [
   entry.quarantined_until_round === null ? '-' : `round ${entry.quarantined_until_round}`,
 ];
 
-function table(rows: readonly (readonly string[])[]): string[] {
-  const widths = HEADINGS.map((_, column) => Math.max(...rows.map((row) => row[column].length)));
-  return rows.map((row) => `  ${row.map((cell, column) => cell.padEnd(widths[column])).join('  ')}`.trimEnd());
-}
+const table = (rows: readonly (readonly string[])[]): string[] => alignColumns(rows).map((line) => `  ${line}`);
