@@ -93,7 +93,8 @@ withBrowser('the dashboard', () => {
     routerUrls.push(await fleet.startRouter('router-0'));
     router = await openPage(context, `${routerUrls[0]}/dashboard/`);
     await logIn(router.page);
-    await toggleDetails(router.page);
+    await router.page.getByText('Fleet, rounds and privacy').click();
+    expect(await router.page.getByText(/routing/i).count()).toBe(0);
     await expectText(
       router.page,
       'It has not participated in a round yet.',
@@ -198,7 +199,7 @@ withBrowser('the dashboard', () => {
     await page.getByRole('region', { name: 'Cost' }).getByText(`${PUBLISHED} rounds combined`).waitFor();
     expect(await findPageProblems(page, 'coordinator')).toEqual([]);
 
-    await toggleDetails(router.page);
+    await router.page.getByText('Fleet, rounds and privacy').click();
     await expectText(
       router.page,
       'This router is participating in rounds',
@@ -318,7 +319,7 @@ withBrowser('the dashboard', () => {
 
   it('shows an unhealthy model and the latest routing decisions', async () => {
     const model = await fleet.simulateOutage(routerUrls[0]);
-    await toggleDetails(router.page);
+    await router.page.getByText('Model health and latest decisions').click();
     await expectText(router.page, `Routing is avoiding ${model} because of errors or timeouts.`, 'highest score');
     expect(await findPageProblems(router.page, 'router-outage')).toEqual([]);
   });

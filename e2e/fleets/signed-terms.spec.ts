@@ -81,6 +81,10 @@ it.each([
 describe('join with --input signals', () => {
   beforeEach(() => start('--nodes a,b,c --input signals --max-latency-s 30'));
 
+  it('prints no spending ceiling for routing', async () => {
+    expect(JSON.parse((await fleet.join('a')).out)).not.toHaveProperty('spending_ceiling');
+  });
+
   it('retains the declared bound if a later policy lowers it', async () => {
     expect((await fleet.join('a', '--signal-measures', 'latency')).out).toContain('timeouts included');
     await fleet.json('fleet policy --cluster default --max-latency-s 5');
@@ -92,6 +96,10 @@ describe('join with --input signals', () => {
   it.each(['--signal-rate-decimals 2', '--signal-measures quality'])('rejects %s', async (options) => {
     expect((await fleet.join('a', ...options.split(' '))).err).toContain('--measures success');
   });
+});
+
+it.each(['requests', 'signals'])('creates a fleet for %s without a note about routing', async (input) => {
+  expect(await fleet.init(`--nodes a,b,c --input ${input}`)).not.toHaveProperty('routing');
 });
 
 it('warns if promoting a router leaves one honest participant', async () => {

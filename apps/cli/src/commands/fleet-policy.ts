@@ -143,7 +143,7 @@ export function describePolicy({ terms, cluster }: NextPolicy): object {
     periods: meant && describePeriods(meant),
     sampling: meant && describeSampledRounds(terms, meant),
     routing:
-      meant?.privacy_units.includes('request') && meant.layout?.input !== 'signals'
+      meant?.privacy_units.includes('request') && (!meant.layout || describeSampledRounds(terms, meant))
         ? describeRoutingGain(terms, meant)
         : undefined,
     warnings: warnings.length > 0 ? warnings : undefined,

@@ -185,7 +185,6 @@ function updateMember(url: string, directory: string, options: JoinOptions) {
     folder: directory,
     config,
     signals: describeSignalTerms(settings),
-    spending_ceiling: describeCeiling(config),
     ...addWarnings({}, [
       ...markLostLedger(directory, false, options.assumeSpentRho),
       ...(needsFleet(directory, options) ? [warning] : []),
@@ -267,7 +266,7 @@ const join = (url: string, token: InvitationToken, options: JoinOptions) =>
       config,
       ...(policy && { privacy: describeGuarantee(present, policy, settings), periods: describePeriods(policy) }),
       signals: describeSignalTerms(settings),
-      spending_ceiling: describeCeiling(config),
+      ...(policy?.layout?.input !== 'signals' && { spending_ceiling: describeCeiling(config) }),
       ...(await describeSharing(directory, watched)),
       next,
       ...(warnings.length > 0 && { warnings }),

@@ -70,7 +70,9 @@ async function fetchNodeReport(url: string, token?: string): Promise<CommandResu
     ...(status.shared_comparisons ? [status.shared_comparisons.summary, ''] : []),
     `fleet      ${standalone ? 'none' : (status.fleet ?? 'not contacted yet')}`,
     ...formatRegressions(status.regressions),
-    `last day   ${scores?.routed_requests ?? 0} requests routed, ${scores?.received ?? 0} scores received`,
+    ...(standalone || scores?.routed_requests || scores?.received
+      ? [`last day   ${scores?.routed_requests ?? 0} requests routed, ${scores?.received ?? 0} scores received`]
+      : []),
     socketPath === undefined ? `page       ${shown}/dashboard/` : `socket     ${socketPath}`,
     ...formatProblems(problems),
   ]);

@@ -123,10 +123,11 @@ async function describeCluster(
   const declined = sources.routerActivity.declined(cluster, nowMs);
   const { suspects } = suspicionReport(cluster, sources.scores.of(cluster), quarantineRounds(state.view, cluster));
   const routers = eligibleRouters(state.view, cluster).length;
+  // A fleet with a signed layout may not route at all. A node that does route warns its own operator.
   const isTooNoisy =
     published !== undefined &&
     plan !== undefined &&
-    policy.layout?.input !== 'signals' &&
+    policy.layout === undefined &&
     isTooSmallForRouting(state.view, plan, routers);
   const findings = {
     suspects,

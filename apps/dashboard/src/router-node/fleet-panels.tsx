@@ -12,10 +12,11 @@ export const SLOW_POLL_MS = 60_000;
 interface Props {
   readonly status: RouterNodeStatus;
   readonly signal: Polled<PublishedSignal>;
+  readonly showsRouting: boolean;
   readonly now: number;
 }
 
-export function FleetPanels({ status, signal, now }: Props) {
+export function FleetPanels({ status, signal, showsRouting, now }: Props) {
   const [last] = status.participations;
   const ledger = usePolled<BudgetHistoryPage>(
     '/v1/budget/history?limit=20',
@@ -24,7 +25,7 @@ export function FleetPanels({ status, signal, now }: Props) {
   );
   return (
     <>
-      {status.fleet_advice ? <AdvicePanel advice={status.fleet_advice} /> : null}
+      {showsRouting && status.fleet_advice ? <AdvicePanel advice={status.fleet_advice} /> : null}
       <ContributionsPanel status={status} />
       <LedgerPanel privacy={status.privacy} history={ledger} now={now} />
       <Aggregate signal={signal} isEmpty={typeof status.signal_round !== 'number'} />

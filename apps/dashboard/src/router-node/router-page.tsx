@@ -87,13 +87,15 @@ export function RouterPage({ session, onLogOut, onExpired }: PageProps) {
               {showsRouting ? <TrafficPanel usage={usage} /> : null}
               <EstimatesPanel latest={latest} isStandalone={status.standalone === true} />
             </div>
-            <Details title="Model health and latest decisions">
-              <HealthPanel models={status.routing?.models ?? []} now={now} />
-              <DecisionsPanel decisions={decisions} />
-            </Details>
+            {showsRouting || status.routing?.models.length || decisions.data?.decisions.length ? (
+              <Details title="Model health and latest decisions">
+                <HealthPanel models={status.routing?.models ?? []} now={now} />
+                <DecisionsPanel decisions={decisions} />
+              </Details>
+            ) : null}
             {status.standalone ? null : (
               <Details title="Fleet, rounds and privacy">
-                <FleetPanels status={status} signal={signal} now={now} />
+                <FleetPanels status={status} signal={signal} showsRouting={showsRouting} now={now} />
               </Details>
             )}
           </>

@@ -30,3 +30,7 @@ it('warns about a noisy fleet only after a week of rounds', () => {
   expect(listCodes('verify', { fleetScores: 100 })).toEqual(['fleet_too_noisy']);
   expect(listCodes('verify', { fleetScores: 100 }, { days: 2 })).toEqual([]);
 });
+
+it('reports a noisy fleet only to a gateway that routes', () => {
+  expect(listCodes('verify', { fleetScores: 100 }, { isRouting: false })).toEqual([]);
+});

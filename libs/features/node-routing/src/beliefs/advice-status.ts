@@ -42,7 +42,8 @@ export function listAdviceWarnings(
           (mode === 'follow' ? '; set fleetAdvice to verify' : ''),
       },
     ];
-  if (mode === 'verify' && isRouting && own === 0 && fleet > 0)
+  if (!isRouting) return [];
+  if (mode === 'verify' && own === 0 && fleet > 0)
     return [
       {
         code: 'fleet_unverified',
