@@ -1,5 +1,6 @@
 """Submits a router's federated reward signal to its node, and prints the fleet's latest result.
 
+Usage: reward-signal.py [MODEL:TASK]
 Set ROUTER_NODE_URL, and ROUTER_NODE_TOKEN if the node has a token.
 """
 import json
@@ -9,6 +10,7 @@ from datetime import datetime, timezone
 from urllib.error import HTTPError, URLError
 from urllib.request import Request, urlopen
 
+PAIR = sys.argv[1] if len(sys.argv) > 1 else "example-large:writing"
 NODE_URL = os.environ.get("ROUTER_NODE_URL", "http://127.0.0.1:8500")
 HEADERS = {"Content-Type": "application/json"}
 if os.environ.get("ROUTER_NODE_TOKEN"):
@@ -34,7 +36,7 @@ LATENCY_BOUND_S, COST_BOUND_USD_PER_TOKEN = 60, 1e-4
 totals = {}
 # Omit the requests that your router routes by its own results, because the privacy guarantee cannot cover them.
 for i in range(800):  # Replace these invented requests with your router's.
-    pair, success, latency_s, quality = "example-large:writing", i % 10 > 0, 4.5, 0.8 if i % 4 == 0 else None
+    pair, success, latency_s, quality = PAIR, i % 10 > 0, 4.5, 0.8 if i % 4 == 0 else None
     usd, tokens = 0.012, 1000
     total = totals.setdefault(pair, {"requests": 0, "successes": 0, "seconds": 0, "scores": 0, "quality": 0, "cost": 0})
     total["requests"] += 1

@@ -1,4 +1,4 @@
-/** Runs the guide's commands for fleets with the packed package. The tests share one fleet and run in order. */
+/** Runs the fleet commands of the README and guide from the package. The tests share one fleet and run in order. */
 import { type ChildProcess, execFile, execFileSync, spawn } from 'node:child_process';
 import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -11,13 +11,13 @@ import { MOCK_KEY, startMockGateway } from '@secagg/test-support/mock-gateway';
 import { FleetDirectory } from '../../apps/cli/src/fleet-directory';
 
 const root = resolve(__dirname, '../..');
-const firstRound = readGuideCommands('reward-signals', 'The first round');
+const MODELS = ['small', 'large', 'reasoning'];
+const firstRound = readGuideCommands('README', 'Start a fleet');
 
 let folder: string;
+/** Maps the documented ports to free ones. */
 const ports = new Map<string, number>();
 const running: ChildProcess[] = [];
-/** The combined log of all services. */
-let logs = '';
 
 beforeAll(async () => {
   for (const part of ['tools/cli', 'apps/coordinator', 'apps/router-node'])
@@ -36,15 +36,17 @@ afterAll(async () => {
 function adaptCommand(command: string): string {
   const explicit = command.replace('fleet up demo', '$& --coordinator http://127.0.0.1:8400');
   const free = explicit.replace(/\b8[45]\d\d\b/g, (port) => String(ports.get(port)));
-  return free.replace(/\bnpx secagg /, `node ${folder}/node_modules/secagg/dist/tools/cli/main.js `);
+  const nodePorts = [0, 1, 2, 3, 4, 5].map((n) => ports.get(`850${n}`)).join(' ');
+  const looped = free.replace('850$n', () => `$(set -- ${nodePorts}; shift $n; echo $1)`);
+  return looped.replace(/\bnpx secagg /, `node ${folder}/node_modules/secagg/dist/tools/cli/main.js `);
 }
 
 async function run(command: string): Promise<string> {
   const line = adaptCommand(command);
   if (/ &$/m.test(line)) {
-    // A loop starts one service for each of its ports.
-    const loopPorts = /^for node in (.*);/.exec(line)?.[1].split(' ');
-    const script = loopPorts ? `${line}; wait` : `exec ${line.slice(0, -2).replace(/^(\w+=\S+) /, 'env $1 ')}`;
+    const script = line.startsWith('for ')
+      ? `${line}; wait`
+      : `exec ${line.slice(0, -2).replace(/^(\w+=\S+) /, 'env $1 ')}`;
     const child = spawn('sh', ['-c', script], {
       cwd: folder,
       detached: true,
@@ -55,15 +57,15 @@ async function run(command: string): Promise<string> {
     for (const stream of [child.stdout, child.stderr])
       stream?.on('data', (chunk: Buffer) => {
         log += chunk.toString();
-        logs += chunk.toString();
       });
-    const areListening = () => [...log.matchAll(/listening/g)].length >= (loopPorts?.length ?? 1);
-    await eventually(`${command}\n`, () => areListening() || child.exitCode !== null, 180_000);
+    // The README's services log to files, and its own commands must wait for them, as in a user's script.
+    if (command.includes('.log &')) return '';
+    await eventually(`${command}\n`, () => log.includes('listening') || child.exitCode !== null, 180_000);
     if (child.exitCode !== null) throw new Error(`${command} exited:\n${log}`);
     return log;
   }
   return new Promise((done, fail) => {
-    execFile('sh', ['-c', line], { cwd: folder }, (error, stdout, stderr) => {
+    execFile('sh', ['-c', line], { cwd: folder, timeout: 400_000 }, (error, stdout, stderr) => {
       if (error) fail(new Error(`${command}: ${stdout}${stderr}`));
       else done(stdout);
     });
@@ -86,22 +88,29 @@ const fetchReadinessReasons = async (port: string): Promise<string[]> => {
   return (not_ready ?? []).map(({ reason }) => reason);
 };
 
-it("repeats only the guide's commands in the README", () => {
-  const blocks = [...readFileSync(join(root, 'README.md'), 'utf8').matchAll(/^```sh\n(.*?)\n```$/gms)];
-  const signals = readGuideBlocks('reward-signals', 'The first round', 'sh');
+it("repeats the guide's command for LiteLLM in the README", () => {
   const [start] = readGuideBlocks('find-a-cheaper-model', 'Compare live traffic', 'sh');
-  const joinCommand = /npx secagg join .* --start/.exec(signals[1])?.[0];
-  expect(blocks.map(([, block]) => block)).toEqual([signals[0].replace(/ &$/, ''), joinCommand, start]);
+  expect(readGuideBlocks('README', 'Find a cheaper model with LiteLLM', 'sh')).toEqual([start]);
 });
 
-it('verifies the signals of six routers that two commands set up', async () => {
-  const { participants = [], signal } = JSON.parse(await runAll(firstRound)) as PublishedSignal;
+it("ends the README's first start with a table of all four measures", async () => {
+  const table = await runAll(firstRound);
+  expect(table).toMatch(/^model:task +requests +success % +quality +latency s +USD\/1M tokens$/m);
+  expect(table.match(/^\w+:writing( +[\d.]+ ±[\d.]+){5}$/gm)).toHaveLength(MODELS.length);
+}, 600_000);
+
+it('publishes the means of the example traffic', async () => {
+  const output = await runAll(readGuideCommands('reward-signals', 'Read the result'));
+  const { participants = [], signal } = JSON.parse(output) as PublishedSignal;
   // A node on a busy machine may miss the round. The tolerances exceed six standard errors.
   expect(participants.length).toBeGreaterThanOrEqual(5);
-  const { total_samples, success_rate } = signal.reward_signals['example-large:writing'];
-  expect(Math.abs(total_samples - 800 * participants.length)).toBeLessThan(250);
-  expect(Math.abs(success_rate - 0.9)).toBeLessThan(0.08);
-}, 600_000);
+  const entry = signal.reward_signals['large:writing'];
+  expect(Math.abs(entry.total_samples - 800 * participants.length)).toBeLessThan(250);
+  expect(entry.success_rate).toBeCloseTo(0.98, 1);
+  expect(entry.quality_score).toBeCloseTo(0.8, 1);
+  expect(Math.abs(entry.avg_latency - 4.5)).toBeLessThan(2);
+  expect(entry.cost_efficiency).toBeCloseTo(6e-6, 5);
+});
 
 it("runs a member's checks", async () => {
   expect(await runAll(readGuideCommands('join-a-fleet', 'Check the node'))).toContain('in the catalogue, 0 not');
@@ -151,8 +160,8 @@ it('adds a router and maintains the fleet', async () => {
     renewed: ['coordinator', 'operator', 'router-0', 'router-1', 'router-2', 'router-3', 'router-4', 'router-5'],
   });
   expect(JSON.parse(await run(epoch))).toMatchObject({ members: ['router-0', 'router-1', 'router-2', 'router-3'] });
-  expect(JSON.parse(await run(model))).toMatchObject({ models: ['example-large', 'gpt-5'] });
-  expect(await catalogued()).toEqual(['example-large', 'gpt-5']);
+  expect(JSON.parse(await run(model))).toMatchObject({ models: [...MODELS, 'gpt-5'] });
+  expect(await catalogued()).toEqual([...MODELS, 'gpt-5'].sort());
   await clustersHaveNames();
   const former = readFileSync(join(folder, 'fleet/authority.pub'), 'utf8');
   const { authority } = JSON.parse(await run(handOver)) as { authority: string };
@@ -164,7 +173,7 @@ it('adds a router and maintains the fleet', async () => {
   running[0].kill('SIGTERM');
   await eventually('the coordinator has stopped', () => running[0].exitCode !== null);
   expect(running[0].exitCode).toBe(0);
-  await run(firstRound[0]);
+  await run(firstRound[0].replace('>fleet.log ', ''));
   // Parties that were set up with the former key must be able to form a new committee.
   await eventually('an epoch under the new authority', () =>
     run(epoch).then(
@@ -202,6 +211,7 @@ async function clustersHaveNames(): Promise<void> {
   expect(await router.status()).toMatchObject({ cluster: hash, cluster_name: 'default' });
   await router.close();
   expect(await run('npx secagg status || true')).toMatch(/^cluster {4}default {2}round \d published/m);
+  const logs = ['fleet.log', 'router-0.log'].map((name) => readFileSync(join(folder, name), 'utf8')).join('');
   expect(logs).toContain('"cluster":"default"');
   expect(logs).not.toContain(hash);
   await expect(run('npx secagg round status --round 99')).rejects.toThrow('cluster default has no round 99');
@@ -217,7 +227,7 @@ async function plansAreChecked(): Promise<void> {
   writeFileSync(join(folder, 'below.json'), plans({ models: ['m'], minParticipantsPerGroup: 1 }));
   await expect(run('npx secagg cluster apply below.json')).rejects.toThrow(/minParticipantsPerGroup: 1: the policy/);
   expect(readFileSync(configuration(), 'utf8')).toBe(before);
-  expect(await catalogued()).toHaveLength(2);
+  expect(await catalogued()).toHaveLength(MODELS.length + 1);
 
   writeFileSync(configuration(), plans({ models: ['by-hand'] }));
   running.at(-1)?.kill('SIGHUP');

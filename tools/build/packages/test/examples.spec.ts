@@ -10,7 +10,7 @@ import { runScript, usePackedProject } from './packed-project';
 import { useStandaloneNode } from './standalone-node';
 
 /** These examples use no package and call a running node. */
-const NEEDS_NODE = ['http-gateway.mjs', 'reward-signal.py', 'train-digits.py'];
+const NEEDS_NODE = ['http-gateway.mjs', 'reward-signal.py', 'traffic.mjs', 'train-digits.py'];
 /** These examples have their own tests, which run the guide's commands. */
 const IN_GUIDE = ['private-histogram', 'contribution-time.mjs'];
 const directory = join(workspace, 'examples');
@@ -86,6 +86,10 @@ describe('with a running node', () => {
       stdout: expect.stringContaining('example-large (no ranking): Paris.'),
       stderr: expect.stringContaining('status 401'),
     });
+  });
+
+  it('traffic.mjs fails if the node rejects its requests', async () => {
+    await expect(run(process.execPath, 'traffic.mjs', 'wrong')).rejects.toThrow('status 401');
   });
 
   it('reward-signal.py submits a signal with the latency in seconds', async () => {

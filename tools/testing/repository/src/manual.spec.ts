@@ -25,8 +25,8 @@ describe('the guide', () => {
     expect(pages.length).toBeLessThanOrEqual(10);
   });
 
-  it('has at most 10,000 words', () => {
-    expect(countWords(pages)).toBeLessThanOrEqual(10_000);
+  it('has at most 8,000 words', () => {
+    expect(countWords(pages)).toBeLessThanOrEqual(8000);
   });
 });
 

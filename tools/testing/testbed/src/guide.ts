@@ -1,10 +1,14 @@
-/** Reads the code blocks of the pages in docs/guide, so that specs run exactly what a user would copy. */
+/** Reads the code blocks of the README and docs/guide, so that specs run exactly what a user would copy. */
 import { readFileSync } from 'node:fs';
 import { resolve } from 'node:path';
 
-/** @throws Error if the section has no block in this language */
+/**
+ * @param page `README`, or the name of a page of the guide
+ * @throws Error if the section has no block in this language
+ */
 export function readGuideBlocks(page: string, heading: string, language: string): string[] {
-  const text = readFileSync(resolve(__dirname, `../../../../docs/guide/${page}.md`), 'utf8');
+  const path = page === 'README' ? page : `docs/guide/${page}`;
+  const text = readFileSync(resolve(__dirname, `../../../../${path}.md`), 'utf8');
   const section = text.split(/^## /m).find((part) => part.startsWith(`${heading}\n`)) ?? '';
   const blocks = [...section.matchAll(new RegExp(`^\`\`\`${language}\n(.*?)\n\`\`\`$`, 'gms'))];
   if (blocks.length === 0) throw new Error(`${page}.md has no ${language} block under "${heading}"`);

@@ -1,0 +1,48 @@
+// Stands in for your gateways: reports invented requests, with scores and costs, to the nodes of a trial fleet.
+// Usage: node traffic.mjs [PORT or URL ...]. The default is ROUTER_NODE_URL, or else port 8500.
+// Set ROUTER_NODE_TOKEN if the nodes have a token.
+const { ROUTER_NODE_URL = '8500', ROUTER_NODE_TOKEN: token } = process.env;
+const nodes = process.argv.length > 2 ? process.argv.slice(2) : [ROUTER_NODE_URL];
+const headers = { 'content-type': 'application/json', ...(token && { authorization: `Bearer ${token}` }) };
+
+const REQUESTS_PER_MODEL = 800;
+/** The true means, which you can compare with the fleet's result. */
+const MODELS = [
+  { model: 'small', successRate: 0.9, quality: 0.6, latencyS: 0.8, usdPerMillionTokens: 0.4 },
+  { model: 'large', successRate: 0.98, quality: 0.8, latencyS: 4.5, usdPerMillionTokens: 6 },
+  { model: 'reasoning', successRate: 0.95, quality: 0.9, latencyS: 40, usdPerMillionTokens: 30 },
+];
+
+/** Draws from a log-normal distribution, which has a long tail like real latencies. */
+function drawLogNormal(mean, sigma) {
+  const normal = Math.sqrt(-2 * Math.log(1 - Math.random())) * Math.cos(2 * Math.PI * Math.random());
+  return mean * Math.exp(sigma * normal - sigma ** 2 / 2);
+}
+
+function inventRequest({ model, successRate, quality, latencyS, usdPerMillionTokens }) {
+  const tokens = Math.ceil(drawLogNormal(1000, 0.5));
+  return {
+    model,
+    task: 'writing',
+    success: Math.random() < successRate,
+    quality: quality + 0.2 * (Math.random() - 0.5),
+    latency_s: drawLogNormal(latencyS, 0.6),
+    tokens,
+    cost_usd: (tokens * drawLogNormal(usdPerMillionTokens, 0.2)) / 1e6,
+  };
+}
+
+for (const node of nodes) {
+  const url = /^\d+$/.test(node) ? `http://127.0.0.1:${node}` : node.replace(/\/$/, '');
+  const requests = MODELS.flatMap((model) => Array.from({ length: REQUESTS_PER_MODEL }, () => inventRequest(model)));
+  try {
+    const response = await fetch(`${url}/v1/observations`, { method: 'POST', headers, body: JSON.stringify(requests) });
+    const reply = await response.text();
+    if (!response.ok || JSON.parse(reply).accepted !== requests.length)
+      throw new Error(`status ${response.status}: ${reply}`);
+    console.log(`${url} accepted ${requests.length} requests`);
+  } catch (error) {
+    console.error(`cannot report all requests to ${url}: ${error.cause?.message ?? error.message}`);
+    process.exitCode = 1;
+  }
+}
