@@ -9,9 +9,12 @@ trap 'kill $(jobs -p); wait' EXIT
 export SECAGG_MONITOR_HOST=127.0.0.1
 
 # The coordinator would otherwise reject its `data` directory as ambiguous, because there is also one here.
-mkdir -p -m 700 fleet/parties/coordinator/data
+data=fleet/parties/coordinator/data
+mkdir -p -m 700 $data
+# A trial from before version 0.6 has its data here instead.
+if [ -d data/coordinator ]; then data=data/coordinator; fi
 SECAGG_CONFIG=fleet/parties/coordinator/coordinator.json SECAGG_LOGINS_FILE=fleet/parties/coordinator/logins \
-  SECAGG_MONITOR_PORT=9400 secagg coordinator > coordinator.log &
+  SECAGG_DATA_DIR=$data SECAGG_PORT=8400 SECAGG_MONITOR_PORT=9400 secagg coordinator > coordinator.log &
 secagg fleet maintain > maintainer.log 2>&1 &
 
 # The nodes share one machine, so they need more time to prepare their contributions.
@@ -19,8 +22,8 @@ prepare_ms=6000
 nodes=()
 # Arguments: the router's id, its port and its port for metrics.
 start_node() {
-  SECAGG_ID=$1 SECAGG_MONITOR_PORT=$3 SECAGG_PREPARE_MS=$prepare_ms \
-    secagg join http://127.0.0.1:8400 @fleet/invitations.txt --dir "data/$1" --port "$2" --start > "$1.log" 2>&1 &
+  SECAGG_ID=$1 SECAGG_PORT=$2 SECAGG_MONITOR_PORT=$3 SECAGG_PREPARE_MS=$prepare_ms \
+    "$deploy/compose/node.sh" http://127.0.0.1:8400 fleet "data/$1" --port "$2" > "$1.log" 2>&1 &
   nodes+=("http://127.0.0.1:$2")
 }
 start_node router-0 8500 9500

@@ -16,10 +16,10 @@ x-router: &router
   # Only router-0 builds this image, because concurrent builds of one tag can fail. It is never pulled from a registry.
   image: secagg/router-node
   pull_policy: never
-  entrypoint: [node, /app/dist/tools/cli/main.js]
-  command: [join, 'http://coordinator:8400', '@/etc/secagg/invitations.txt', --dir, /var/lib/secagg/node, --start]
+  entrypoint: [sh, /node.sh, 'http://coordinator:8400', /etc/secagg, /var/lib/secagg]
 
 x-router-environment: &router-environment
+  SECAGG: node /app/dist/tools/cli/main.js
   SECAGG_DATA_DIR: /var/lib/secagg/node/data
   # The nodes share one machine, so they need more time to prepare their contributions.
   SECAGG_PREPARE_MS: '6000'
@@ -62,7 +62,7 @@ services:
     <<: *router
     build: { context: ../.., dockerfile: deploy/docker/Dockerfile, target: router-node }
     ports: ['127.0.0.1:8500:8500']
-    volumes: ['invitations:/etc/secagg:ro', 'router-0:/var/lib/secagg']
+    volumes: ['invitations:/etc/secagg:ro', 'router-0:/var/lib/secagg', './node.sh:/node.sh:ro']
     environment:
       <<: *router-environment
       SECAGG_ID: router-0
@@ -70,7 +70,7 @@ services:
 
   router-1:
     <<: *router
-    volumes: ['invitations:/etc/secagg:ro', 'router-1:/var/lib/secagg']
+    volumes: ['invitations:/etc/secagg:ro', 'router-1:/var/lib/secagg', './node.sh:/node.sh:ro']
     environment:
       <<: *router-environment
       SECAGG_ID: router-1
@@ -78,7 +78,7 @@ services:
 
   router-2:
     <<: *router
-    volumes: ['invitations:/etc/secagg:ro', 'router-2:/var/lib/secagg']
+    volumes: ['invitations:/etc/secagg:ro', 'router-2:/var/lib/secagg', './node.sh:/node.sh:ro']
     environment:
       <<: *router-environment
       SECAGG_ID: router-2
@@ -86,7 +86,7 @@ services:
 
   router-3:
     <<: *router
-    volumes: ['invitations:/etc/secagg:ro', 'router-3:/var/lib/secagg']
+    volumes: ['invitations:/etc/secagg:ro', 'router-3:/var/lib/secagg', './node.sh:/node.sh:ro']
     environment:
       <<: *router-environment
       SECAGG_ID: router-3

@@ -6,19 +6,51 @@
 set -eu
 : "${SECAGG:=secagg}"
 directory=$1
+url=${2:-http://127.0.0.1:8400}
 coordinator=$directory/parties/coordinator
 umask 077
 
-if [ -e "$directory/parties/router-0/store.key" ]; then
-  echo "$directory contains a trial from an earlier release; run it with that release's deploy directory, or" \
-    'delete it and its data (in Compose: docker compose down --volumes)' >&2
-  exit 78
-fi
+# Before version 0.6, this script issued the nodes' keys, and the coordinator had no configuration in the directory.
+has_issued_keys() { [ -e "$directory/parties/router-0/store.key" ]; }
 
-# Reuse the existing fleet after a restart. A round every two minutes fits the default budget at this epsilon.
-if [ ! -e "$directory/invitations.txt" ]; then
+# Adds that configuration, with the plan that the trial has always used. No keys or data are moved.
+upgrade_trial() {
+  $SECAGG fleet coordinator "$url" --dir "$directory"
+  for file in policy.cbor roster.cbor freshness.cbor logins; do ln -sf "../../$file" "$coordinator/$file"; done
+  cat > "$coordinator/coordinator.json.new" << 'END'
+{
+  "identityKeyFile": "identity.key",
+  "authorityKeyFile": "authority.pub",
+  "policyFile": "policy.cbor",
+  "rosterFile": "roster.cbor",
+  "freshnessFile": "freshness.cbor",
+  "clusters": [
+    {
+      "cluster": "128c8605f9adf78804d41607bbf54e7c614fd40b5b54e2fc5e241a0aa6bd762c",
+      "models": ["small", "large"],
+      "tasks": ["writing", "general"],
+      "minParticipantsPerGroup": 3,
+      "maxParticipants": 4,
+      "fields": { "latencyBoundSeconds": 10 },
+      "privacy": { "epsilon": 0.034 },
+      "sendDelayMs": 6000,
+      "durationMs": 60000,
+      "trigger": { "kind": "interval", "everyMs": 120000, "maxSkippedIntervals": 0 }
+    }
+  ]
+}
+END
+  mv "$coordinator/coordinator.json.new" "$coordinator/coordinator.json"
+  echo "upgraded the trial in $directory; it retains its keys, plan and data" >&2
+}
+
+# Reuse the existing fleet after a restart.
+if has_issued_keys; then
+  [ -e "$coordinator/coordinator.json" ] || upgrade_trial
+elif [ ! -e "$directory/invitations.txt" ]; then
+  # A round every two minutes fits the default budget at this epsilon.
   $SECAGG fleet init trial --dev --dir "$directory" --cluster trial --salt trial \
-    --coordinator "${2:-http://127.0.0.1:8400}" --nodes router-0,router-1,router-2,router-3 \
+    --coordinator "$url" --nodes router-0,router-1,router-2,router-3 \
     --models small,large --tasks writing,general --every-s 120 --epsilon 0.034
 fi
 
@@ -30,5 +62,10 @@ fi
 if [ $# -ge 3 ]; then
   mkdir -p "$3/coordinator" "$3/invitations"
   cp "$coordinator"/* "$3/coordinator"
-  cp "$directory/invitations.txt" "$3/invitations"
+  if has_issued_keys; then
+    mkdir -p "$3/invitations/parties"
+    cp -R "$directory"/parties/router-* "$3/invitations/parties"
+  else
+    cp "$directory/invitations.txt" "$3/invitations"
+  fi
 fi

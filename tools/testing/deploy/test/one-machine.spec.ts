@@ -37,7 +37,7 @@ const [[start], checks] = page
     change('deploy/one-machine.sh', (text) => remapPorts(text.replace('prepare_ms=6000', 'prepare_ms=12000')));
     change('deploy/prometheus/prometheus.yml', (text) => remapPorts(text.replace(/_interval: 30s/g, '_interval: 1s')));
     const [result, query, status, end] = checks.map(remapPorts);
-    const doctor = 'SECAGG_CONFIG=data/router-0/router-node.json secagg doctor --json';
+    const doctor = 'SECAGG_CONFIG=data/router-0/node/router-node.json secagg doctor --json';
     const script = [
       start,
       // Poll with curl first, because starting the CLI repeatedly would take CPU time from the nodes.

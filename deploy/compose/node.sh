@@ -1,0 +1,22 @@
+#!/bin/sh
+# Runs the trial's node SECAGG_ID, which joins the fleet on its first start.
+#   deploy/compose/node.sh COORDINATOR_URL FLEET_FILES DIRECTORY [JOIN_OPTION...]
+# FLEET_FILES is the directory that fleet.sh wrote for the nodes, and DIRECTORY holds the node's own state.
+# Set SECAGG to the command if `secagg` is not on PATH.
+set -eu
+secagg=${SECAGG:-secagg}
+url=$1 files=$2 directory=$3
+shift 3
+keys=$files/parties/$SECAGG_ID
+
+# A trial from before version 0.6 has issued keys instead of invitations, and continues with its original settings.
+if [ -e "$keys/store.key" ]; then
+  unset SECAGG_PREPARE_MS
+  export SECAGG_COORDINATOR_URL="$url" SECAGG_DATA_DIR="$directory" SECAGG_AUTHORITY_KEY_FILE="$keys/authority.pub" \
+    SECAGG_IDENTITY_KEY_FILE="$keys/identity.key" SECAGG_STORE_KEY_FILE="$keys/store.key" \
+    SECAGG_CLUSTER=128c8605f9adf78804d41607bbf54e7c614fd40b5b54e2fc5e241a0aa6bd762c \
+    SECAGG_MAX_COST_RATIO="${SECAGG_MAX_COST_RATIO:-2}" SECAGG_FLEET_ADVICE="${SECAGG_FLEET_ADVICE:-verify}"
+  exec $secagg router-node
+fi
+
+exec $secagg join "$url" "@$files/invitations.txt" --dir "$directory/node" --start "$@"
