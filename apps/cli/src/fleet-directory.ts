@@ -4,6 +4,7 @@
  * - authority.pub: its public key in hexadecimal, for configuring new parties. Former keys are authority-1.pub and so
  *   on.
  * - fleet.json: the fleet's name, next serial number, revoked serial numbers, and cluster ids with their salts
+ * - fleet-extra.json: the fields of that record that earlier releases reject, unless the fleet has `init_options`
  * - invitations.txt: the preapproved invitations, with mode 0600
  * - policy.cbor, roster.cbor: the latest signed documents
  * - .lock: an empty file that a command locks while it changes the directory
@@ -85,6 +86,9 @@ const recordSchema = z.strictObject({
   hand_overs: z.array(z.string()).optional(),
 });
 export type FleetRecord = z.infer<typeof recordSchema>;
+
+const EXTRA_FILE = 'fleet-extra.json';
+const extraSchema = recordSchema.pick({ invitations: true, policy_validity: true });
 
 const authorityKeyText = (key: Uint8Array) => Buffer.from(`${hex(key)}\n`);
 
@@ -186,15 +190,26 @@ export class FleetDirectory {
   /** Like {@link record}, but returns undefined if the directory contains no fleet. */
   findRecord(): FleetRecord | undefined {
     const path = this.at('fleet.json');
-    return existsSync(path) ? recordSchema.parse(readJson(path)) : undefined;
+    return existsSync(path) ? { ...this.readExtra(), ...recordSchema.parse(readJson(path)) } : undefined;
+  }
+
+  private readExtra(): z.infer<typeof extraSchema> {
+    return existsSync(this.at(EXTRA_FILE)) ? extraSchema.parse(readJson(this.at(EXTRA_FILE))) : {};
   }
 
   private createNoFleetError(): CommandError {
     return new CommandError(`${this.path} contains no fleet; create one with secagg fleet init`);
   }
 
+  /**
+   * Releases before 0.6 reject unknown fields in fleet.json, so the fields that ordinary commands add go to a second
+   * file. Those releases cannot read a fleet with `init_options` anyway, and its copies need the invitations.
+   */
   writeRecord(record: FleetRecord): void {
-    replaceFile(this.at('fleet.json'), jsonText(record));
+    const { invitations, policy_validity, ...compatible } = record;
+    const extra = jsonText(record.init_options ? {} : { invitations, policy_validity });
+    if (Buffer.compare(extra, jsonText(this.readExtra())) !== 0) replaceFile(this.at(EXTRA_FILE), extra);
+    replaceFile(this.at('fleet.json'), jsonText(record.init_options ? record : compatible));
   }
 
   /** Returns undefined if the document has not been signed yet. */

@@ -1,0 +1,50 @@
+/** Tests how a fleet directory records its invitations. */
+import { execFileSync } from 'node:child_process';
+import fs from 'node:fs';
+import { extractRelease } from '@secagg/testbed/last-release';
+import { MaintainedFleet } from '../support/maintained-fleet';
+
+let fleet: MaintainedFleet;
+beforeEach(() => {
+  fleet = new MaintainedFleet();
+});
+afterEach(() => {
+  jest.restoreAllMocks();
+  return fleet.close();
+});
+
+describe('in a fleet without named nodes', () => {
+  beforeEach(() => fleet.init('--cluster eu'));
+
+  it('shares the directory with a released CLI', async () => {
+    await fleet.startCoordinator();
+    await fleet.json('routers invite a');
+    await fleet.json('fleet hand-over');
+    const command = ['fleet', 'issue', 'b', '--roles', 'router', '--dir', fleet.directory.path];
+    execFileSync(process.execPath, [extractRelease('d4c6b0b7')('cli'), ...command]);
+    const { invitations = {}, policy_validity: validity } = fleet.directory.record();
+    expect(Object.values(invitations)).toMatchObject([{ id: 'a' }]);
+    expect(validity).toBeDefined();
+  });
+
+  it('invites from a read-only directory without writing to it', async () => {
+    fs.rmSync(fleet.directory.at('.lock'), { force: true });
+    const readState = (): unknown[] => [fs.readdirSync(fleet.directory.path), fleet.directory.record()];
+    const before = readState();
+    // File modes would not restrict a test that runs as root.
+    jest.spyOn(fs, 'accessSync').mockImplementation(() => {
+      throw new Error('EROFS');
+    });
+    expect(await fleet.json('routers invite a')).toMatchObject({ invitations: [{ id: 'a' }] });
+    expect(readState()).toEqual(before);
+  });
+});
+
+it('warns about expired invitations until they are replaced', async () => {
+  const invite = async (names: string): Promise<string> =>
+    String((await fleet.json(`routers invite ${names} --preapprove`)).warnings);
+  await fleet.init('--nodes a,b,c,d');
+  jest.spyOn(Date, 'now').mockReturnValue(Date.now() + 73 * 3_600_000);
+  expect(await invite('a b c')).toContain('still counts d, whose invitations or certificates have expired');
+  expect(await invite('d')).not.toContain('expired');
+});
