@@ -23,7 +23,9 @@ export const comparisonSettings = {
   compareGatewayUrl: gatewayUrl
     .meta({ description: 'URL of the OpenAI-compatible gateway through which the node calls models.', kind: 'secret' })
     .optional(),
-  compareKeyFile: path("File with the node's key for the gateway (mode 0600 or 0400).").optional(),
+  compareKeyFile: path(
+    "File with the node's key for the gateway (mode 0600 or 0400). Restart after a rotation.",
+  ).optional(),
   compareJudge: model.describe('Model that compares two answers. Changing it discards all verdicts.').optional(),
   compareCandidates: z.array(model).min(1).max(64).describe("Models to test, by the gateway's names.").optional(),
   compareGoal: z
@@ -67,7 +69,8 @@ export const comparisonSettings = {
     .describe('Shared comparisons a day at the expected traffic.'),
   shareMaxPriceUsd: z.number().positive().max(100).default(0.5).describe('Cap in dollars on one shared comparison.'),
   shareKeyFile: path(
-    'File with a separate gateway key for shared comparisons. Required if compareCandidates is also set.',
+    'File with a separate gateway key for shared comparisons. Required if compareCandidates is also set. ' +
+      'Restart after a rotation.',
   ).optional(),
 };
 
