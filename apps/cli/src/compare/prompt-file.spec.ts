@@ -209,7 +209,7 @@ describe('a large file', () => {
 
   it.each(['prompts', 'bytes'])('yields the same sample in any order, within a limit on %s', (limit) => {
     const all = Array.from({ length: 50 }, (_, i) => ({ id: String(100 + i), request: { messages: [] } }));
-    const max = limit === 'bytes' ? 10 * JSON.stringify(all[0]).length : 10;
+    const max = limit === 'bytes' ? 10 * JSON.stringify({ request: all[0].request }).length : 10;
     fc.assert(
       fc.property(fc.shuffledSubarray(all, { minLength: all.length }), (shuffled) => {
         const sample = new PromptSample({ prompts: Infinity, bytes: Infinity, [limit]: max });

@@ -1,5 +1,5 @@
 /** Retains the prompts with the lowest hashes, which are a random sample that does not depend on the file's order. */
-import { type Sample } from '@secagg/comparison';
+import { parseSample, type Sample, serializeSample } from '@secagg/comparison';
 
 const LIMITS = { prompts: 20_000, bytes: 24 * 1024 * 1024 };
 /** The sample may exceed its limits by this factor, so that it is rarely sorted. */
@@ -29,7 +29,7 @@ export class PromptSample {
       this.unsampled += 1;
       return;
     }
-    const json = JSON.stringify(prompt);
+    const json = serializeSample(prompt);
     // Unlike `Buffer.from`, this does not use a shared pool, which would keep dropped entries in memory.
     const entry = Buffer.alloc(Buffer.byteLength(json), json);
     this.entries.set(prompt.id, entry);
@@ -38,7 +38,7 @@ export class PromptSample {
   }
 
   finish(): { prompts: Prompt[]; unsampled: number } {
-    const prompts = this.trim().map((id) => JSON.parse(this.entries.get(id)!.toString()) as Prompt);
+    const prompts = this.trim().map((id) => ({ ...parseSample(this.entries.get(id)!.toString()), id }));
     return { prompts, unsampled: this.unsampled };
   }
 

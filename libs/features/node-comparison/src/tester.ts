@@ -9,6 +9,7 @@ import {
   listExpectedCalls,
   type LiveContest,
   type Pairing,
+  parseSample,
   runComparison,
   type Sample,
   sumBy,
@@ -103,7 +104,7 @@ export class Tester {
     const pooled = this.pool.findLatest((entry) => isRelevant(entry) && advisor.acceptsCaller(test, entry.caller));
     if (!pooled) return this.pool.findLatest(isRelevant) ? 'caller_share' : 'no_samples';
 
-    const { request, logged } = JSON.parse(this.pool.read(pooled)) as Required<Sample>;
+    const { request, logged } = parseSample(this.pool.read(pooled)) as Required<Sample>;
     const listedInputTokens = logged.answer.usd > 0 ? undefined : logged.answer.tokens?.inputTokens;
     const answer = { ...logged.answer, usd: pooled.usd, listedInputTokens };
     const sample = { request, logged: { model: served, answer } };

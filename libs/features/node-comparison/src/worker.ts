@@ -9,6 +9,7 @@ import {
   readCaller,
   readSample,
   serializeLostState,
+  serializeSample,
   type SkipReason,
   TESTED_SHARE,
   toFields,
@@ -129,7 +130,7 @@ class LogSampler {
     const bill = { ...readBill(payload), calledAtMs: 1000 * epochSeconds(payload.startTime)! };
     if (typeof sample === 'string') return { bill, skip: sample };
     if (Math.random() >= TESTED_SHARE || !this.hasCredit(caller)) return { bill };
-    const json = JSON.stringify(sample);
+    const json = serializeSample(sample);
     // The limits on the prompt and the answer do not cover the definitions of tools.
     if (json.length > 2 * MAX_REQUEST_BYTES) return { bill, skip: 'too_large' };
     this.credit.characters -= json.length;

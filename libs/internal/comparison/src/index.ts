@@ -59,6 +59,7 @@ export { computeCost, computeMaxCost, getRequestPrice, type Price, type Prices, 
 export { reportContest } from './report';
 export { type Recommendation, type Recommendations, recommendationsSchema } from './report-schema';
 export { judgeAnswers, type JudgedComparison, listExpectedCalls, type Pairing, runComparison } from './run-comparison';
+export { parseSample, serializeSample } from './sample-json';
 export { listProspects } from './search';
 export { describeSkips, type SkipReason } from './skip-reasons';
 export { type Outcome } from './tally';

@@ -16,6 +16,8 @@ export interface Endpoint {
   /** Returns whether a payload is a call to this endpoint, and its log cannot have lost a part of the prompt. */
   isLogComplete(payload: JsonObject): boolean;
   readRequest(messages: readonly unknown[], parameters: JsonObject): EndpointRequest | RequestProblem;
+  /** Splits a body that a test would send into the arguments of `readRequest`. */
+  splitBody(body: JsonObject): { readonly messages: unknown; readonly parameters: JsonObject };
   readCompletion(response: unknown): Completion | undefined;
 }
 

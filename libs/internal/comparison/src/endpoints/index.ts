@@ -48,6 +48,14 @@ export function readNativeRequest(endpoint: EndpointName, payload: JsonObject): 
   }
 }
 
+/** Reverses {@link toBody} for a request that {@link readNativeRequest} has accepted. */
+export function restoreNativeRequest(endpoint: EndpointName, body: JsonObject): ChatRequest {
+  const { messages, parameters } = ENDPOINTS[endpoint].splitBody(body);
+  const request = readNativeRequest(endpoint, { messages, model_parameters: parameters });
+  if (typeof request === 'string') throw new Error(`cannot restore a sample of /v1/${endpoint}: ${request}`);
+  return request;
+}
+
 /** Returns the name under which a request's output limit is sent. */
 export function getLimitField({ native, max_tokens: tokens }: ChatRequest): string {
   if (native) return ENDPOINTS[native.endpoint].limitField;

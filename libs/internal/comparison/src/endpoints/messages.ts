@@ -1,4 +1,5 @@
 /** Reads Anthropic's Messages API. */
+import { asList } from '@secagg/gateway-formats/json-values';
 import { z } from 'zod';
 import {
   cacheMark,
@@ -96,6 +97,11 @@ export const messagesEndpoint: Endpoint = {
       },
     };
   },
+
+  splitBody: ({ system, messages, ...parameters }) => ({
+    messages: system === undefined ? messages : [{ role: 'system', content: system }, ...asList(messages)],
+    parameters,
+  }),
 
   readCompletion(response) {
     const message = responseSchema.safeParse(response).data;

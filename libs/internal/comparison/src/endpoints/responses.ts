@@ -79,6 +79,8 @@ export const responsesEndpoint: Endpoint = {
     };
   },
 
+  splitBody: ({ input, ...parameters }) => ({ messages: input, parameters }),
+
   readCompletion(value) {
     const response = responseSchema.safeParse(value).data;
     if (!response) return undefined;
