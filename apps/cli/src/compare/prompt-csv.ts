@@ -2,64 +2,21 @@
 import { pipeline } from 'node:stream/promises';
 import { InvalidValueError } from '@secagg/host';
 import { CsvError, parse } from 'csv-parse';
-import { normaliseName, PROMPT_COLUMNS, splitNames } from './prompt-columns';
+import { type CsvHeader, findHeader } from './csv-header';
+import { normaliseName } from './prompt-columns';
 import { type FileRow, MAX_ROW_LENGTH } from './prompt-row';
 
-const DELIMITERS = [',', ';', '\t', '|'];
-/** A title or other notes may precede the header. */
-const MAX_HEADER_LINE = 20;
+/** The parser needs a delimiter even for a file with one column, in which a comma is part of the prompt. */
+const NO_DELIMITER = '\0';
 
-const countCells = (row: string, delimiter: string): number =>
-  row.split(delimiter).filter((cell) => cell.trim() !== '').length;
-
-/** A column's name can contain a comma if the header has another delimiter. */
-const hasWholeName = (text: string, name: string): boolean =>
-  text.split('\n', MAX_HEADER_LINE).some(
-    (row) =>
-      /[;\t|]/.test(row) &&
-      row
-        .split(/[;\t|]/)
-        .map(normaliseName)
-        .includes(name),
-  );
-
-function findHeader(text: string, columns: readonly string[]): { line: number; offset: number; delimiter: string } {
-  const headers = [];
-  let offset = 0;
-  const rows = text.split('\n', MAX_HEADER_LINE);
-  for (const [i, row] of rows.entries()) {
-    const delimiter = DELIMITERS.find((mark) => {
-      // Below another row of a table, a common word such as "question" is more likely a value than a column's name.
-      const width = Math.max(2, countCells(row.replace(/"[^"]*"?/g, 'quoted'), mark));
-      const isInTable = rows.slice(0, i).some((earlier) => countCells(earlier, mark) >= width);
-      const accepted = isInTable ? columns.slice(0, 1) : columns;
-      return row.split(mark).some((name) => accepted.includes(normaliseName(name)));
-    });
-    const names = delimiter === undefined ? 0 : countCells(row, delimiter);
-    if (delimiter !== undefined)
-      headers.push({ line: i + 1, offset, delimiter, names, isTitle: /^\W*prompts\W*$/i.test(row) });
-    offset += row.length + 1;
-  }
-  // A line that contains only "Prompts" is a title if a header with several columns follows it.
-  if (headers.length > 0) return headers[0].isTitle && headers[1]?.names > 1 ? headers[1] : headers[0];
-  throw new InvalidValueError(
-    `is neither JSON nor CSV with a column named ${columns.join(', ')}; name the prompt column with --column`,
-  );
+interface ColumnNames {
+  /** The normalised cells of the header. */
+  readonly names: readonly string[];
+  /** The unique key of each column in a row's object. */
+  readonly keys: readonly string[];
 }
 
-async function* skipCharacters(text: AsyncIterable<string>, count: number): AsyncGenerator<string> {
-  let remaining = count;
-  for await (const chunk of text) {
-    if (chunk.length > remaining) yield chunk.slice(remaining);
-    remaining = Math.max(0, remaining - chunk.length);
-  }
-}
-
-/** Names a blank or repeated column by its position, so that it does not hide another column. */
-function makeUnique(names: readonly string[]): string[] {
-  const lastIndex = new Map(names.map((name, i) => [name, i]));
-  return names.map((name, i) => (name !== '' && lastIndex.get(name) === i ? name : `column_${i + 1}`));
-}
+const isBlank = (cell: string): boolean => cell.trim() === '';
 
 /**
  * Reports each row as an object with the normalised column names.
@@ -74,41 +31,38 @@ export async function readCsvRows(
   named: readonly string[],
   onRow: (row: FileRow) => void,
 ): Promise<void> {
-  const columns = named.length > 0 ? splitNames(named, (name) => hasWholeName(head, name)) : PROMPT_COLUMNS;
-  const header = findHeader(head, columns);
-  const hasOneColumn = !head.slice(header.offset).split('\n', 1)[0].includes(header.delimiter);
-  let keys: string[] | undefined;
-  let names: string[] | undefined;
-  let nextLine = header.line;
-  const addRow = (cells: string[], { lines }: { lines: number }): null => {
-    const place = `line ${nextLine}`;
-    nextLine = header.line + lines;
-    if (cells.every((cell) => cell.trim() === '')) return null;
-    const known = (names ??= cells.map(normaliseName));
-    const repeated = columns.find((name) => known.indexOf(name) !== known.lastIndexOf(name));
-    if (repeated) throw new InvalidValueError(`has two columns named ${repeated}; rename one`);
+  const header = findHeader(head, named);
+  let columns: ColumnNames | undefined;
+  await parseRecords(text, header, (cells, place) => {
+    if (cells.every(isBlank)) return;
+    columns ??= readColumnNames(cells, header.promptColumns);
     // Files that were joined repeat their header.
-    if (cells.every((cell, i) => normaliseName(cell) === known[i])) return null;
-    if (cells.slice(known.length).some((cell) => cell.trim() !== ''))
-      throw new InvalidValueError(
-        `has ${cells.length} columns instead of ${known.length} in ${place}; put double quotes around the prompt`,
-      );
-    keys ??= makeUnique(known);
-    onRow({ place, value: Object.fromEntries(keys.map((name, i) => [name, cells[i] ?? ''])) });
-    return null;
-  };
+    if (!isHeader(cells, columns)) onRow(toRow(cells, columns, place));
+  });
+}
+
+/** Reports the cells and the location of each record, starting with the header. A record can span several lines. */
+async function parseRecords(
+  text: AsyncIterable<string>,
+  header: CsvHeader,
+  onRecord: (cells: string[], place: string) => void,
+): Promise<void> {
+  let nextLine = header.line;
+  const parser = parse({
+    delimiter: header.text.includes(header.delimiter) ? header.delimiter : NO_DELIMITER,
+    record_delimiter: '\n',
+    ltrim: true,
+    relax_quotes: true,
+    relax_column_count: true,
+    max_record_size: MAX_ROW_LENGTH,
+    on_record: (cells: string[], { lines }: { lines: number }): null => {
+      onRecord(cells, `line ${nextLine}`);
+      nextLine = header.line + lines;
+      // The parser does not need to buffer the record.
+      return null;
+    },
+  });
   try {
-    // In a file with one column, a comma is part of the prompt.
-    const delimiter = hasOneColumn ? '\0' : header.delimiter;
-    const parser = parse({
-      delimiter,
-      record_delimiter: '\n',
-      ltrim: true,
-      relax_quotes: true,
-      relax_column_count: true,
-      max_record_size: MAX_ROW_LENGTH,
-      on_record: addRow,
-    });
     await pipeline(skipCharacters(text, header.offset), parser.resume());
   } catch (error) {
     if (!(error instanceof CsvError)) throw error;
@@ -116,4 +70,36 @@ export async function readCsvRows(
       error.code === 'CSV_MAX_RECORD_SIZE' ? 'an unclosed quote or more than 4 MiB' : 'an unclosed or misplaced quote';
     throw new InvalidValueError(`has ${problem} in the row that starts in line ${nextLine}`);
   }
+}
+
+async function* skipCharacters(text: AsyncIterable<string>, count: number): AsyncGenerator<string> {
+  let remaining = count;
+  for await (const chunk of text) {
+    if (chunk.length > remaining) yield chunk.slice(remaining);
+    remaining = Math.max(0, remaining - chunk.length);
+  }
+}
+
+function readColumnNames(cells: readonly string[], promptColumns: readonly string[]): ColumnNames {
+  const names = cells.map(normaliseName);
+  const repeated = promptColumns.find((name) => names.indexOf(name) !== names.lastIndexOf(name));
+  if (repeated) throw new InvalidValueError(`has two columns named ${repeated}; rename one`);
+
+  // A blank or repeated column is named by its position, so that it does not hide another column.
+  const lastIndex = new Map(names.map((name, i) => [name, i]));
+  const keys = names.map((name, i) => (name !== '' && lastIndex.get(name) === i ? name : `column_${i + 1}`));
+  return { names, keys };
+}
+
+function isHeader(cells: readonly string[], { names }: ColumnNames): boolean {
+  return cells.every((cell, i) => normaliseName(cell) === names[i]);
+}
+
+function toRow(cells: readonly string[], { keys }: ColumnNames, place: string): FileRow {
+  const extraCells = cells.slice(keys.length);
+  if (!extraCells.every(isBlank))
+    throw new InvalidValueError(
+      `has ${cells.length} columns instead of ${keys.length} in ${place}; put double quotes around the prompt`,
+    );
+  return { place, value: Object.fromEntries(keys.map((key, i) => [key, cells[i] ?? ''])) };
 }
