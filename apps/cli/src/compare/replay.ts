@@ -89,7 +89,7 @@ export class Replay {
     const results = await Promise.allSettled(prompts.map((prompt) => this.compareOrRepeat(prompt, challenger)));
     for (const [i, result] of results.entries()) {
       if (result.status === 'rejected') throw result.reason;
-      if ('problem' in result.value) this.addFailure(result.value, challenger);
+      if ('problem' in result.value) this.addFailure(result.value, challenger, prompts[i]);
       else this.addResult({ ...result.value, prompt: prompts[i], challenger });
     }
     updateRecommendation(this.contest, this.options.rules);
@@ -171,8 +171,8 @@ export class Replay {
     this.failures.clear();
   }
 
-  private addFailure(failure: CallFailure, challenger: string): void {
-    addUnfinishedTest(this.contest, challenger, failure);
+  private addFailure(failure: CallFailure, challenger: string, { logged }: Prompt): void {
+    addUnfinishedTest(this.contest, challenger, failure, logged && { served: logged.model, usd: logged.answer.usd });
     const { problem, model } = failure;
     this.withoutResult[problem] = (this.withoutResult[problem] ?? 0) + 1;
     if (isVerdictProblem(problem)) addVerdictProblem(this.contest, problem);

@@ -54,6 +54,10 @@ export class SamplePool {
     return this.samples.findLast(isUsable);
   }
 
+  listLatestFirst(isUsable: (sample: PooledSample) => boolean): PooledSample[] {
+    return this.samples.filter(isUsable).reverse();
+  }
+
   read({ blocks, bytes }: PooledSample): string {
     return Buffer.concat(blocks, bytes).toString();
   }

@@ -1,5 +1,6 @@
 /** Runs the tests that the advisor plans. A call starts only after its highest cost has been reserved on disk. */
 import {
+  addUnaffordableTest,
   addUnfinishedTest,
   type Advisor,
   type CallFailure,
@@ -19,6 +20,7 @@ import { type GatewayClient } from '@secagg/gateway-client';
 import { type RandomBytes } from '@secagg/schema';
 import { ModelPauses } from './model-pauses';
 import { type PooledSample, SamplePool } from './sample-pool';
+import { SampleSelector } from './sample-selector';
 
 const CONCURRENCY = 4;
 
@@ -37,7 +39,7 @@ export interface TesterParts {
 interface ReservedTest {
   readonly test: Test;
   readonly sample: Sample;
-  readonly caller: string;
+  readonly pooled: PooledSample;
   readonly pairing: Pairing;
   readonly reservedUsd: number;
 }
@@ -50,6 +52,7 @@ export class Tester {
   /** The tests since the node started, by outcome and by the reason why there was none. */
   readonly outcomes: Record<string, number> = {};
   readonly withoutResult: Record<string, number> = {};
+  private readonly selector = new SampleSelector();
 
   constructor(private readonly parts: TesterParts) {
     this.pauses = new ModelPauses(parts.now);
@@ -100,26 +103,62 @@ export class Tester {
       const failure = this.pauses.find(model);
       if (failure || !gateway.prices.has(model)) return failure ?? { problem: 'unpriced', model, usd: 0 };
     }
-    const isRelevant = (pooled: PooledSample) => pooled.contest === contest && pooled.served === served;
-    const pooled = this.pool.findLatest((entry) => isRelevant(entry) && advisor.acceptsCaller(test, entry.caller));
-    if (!pooled) return this.pool.findLatest(isRelevant) ? 'caller_share' : 'no_samples';
+    const samples = this.pool.listLatestFirst((pooled) => pooled.contest === contest && pooled.served === served);
+    const withinShare: PooledSample[] = [];
+    const overShare: PooledSample[] = [];
+    for (const pooled of samples) (advisor.acceptsCaller(test, pooled.caller) ? withinShare : overShare).push(pooled);
+    if (withinShare.length === 0) return overShare.length > 0 ? 'caller_share' : 'no_samples';
 
+    const pairing = { baseline, challenger, judge, nonce: Buffer.from(random(6)).toString('hex') };
+    const { budget } = advisor;
+    // An omitted sample counts towards its caller's share, which gives another caller the next turn.
+    const reserved = this.reserveSample(test, pairing, [withinShare, overShare]);
+    return reserved ?? (budget.getAllowance('watch') >= budget.capUsd ? 'cap' : 'budget');
+  }
+
+  /** Returns undefined if the test must wait for the budget. */
+  private reserveSample(test: Test, pairing: Pairing, groups: readonly PooledSample[][]): ReservedTest | undefined {
+    const { advisor, gateway } = this.parts;
+    const { budget } = advisor;
+    const computeUsd = (sample: Sample): number =>
+      sumBy(listExpectedCalls(sample, pairing), ({ model, request }) => gateway.getMaxCost(model, request));
+    const funds = {
+      advanceUsd: budget.advanceUsd,
+      availableUsd: budget.getAvailableUsd(test.purpose),
+      reservedUsd: budget.ledger.reservedUsd,
+    };
+    const selection = this.selector.select(groups, test.challenger, funds, (pooled) =>
+      computeUsd(this.readSample(pooled)),
+    );
+    if (!selection) return undefined;
+
+    const sample = this.readSample(selection.selected);
+    const reservedUsd = computeUsd(sample);
+    if (!advisor.reserve(test, reservedUsd)) return undefined;
+    this.pool.remove(selection.selected);
+    for (const pooled of selection.omitted) {
+      this.pool.remove(pooled);
+      this.countWithoutResult('budget');
+      addUnaffordableTest(test.contest, test.challenger, pooled);
+      advisor.addToShare(test, pooled.caller);
+    }
+    return { test, sample, pooled: selection.selected, pairing, reservedUsd };
+  }
+
+  private readSample(pooled: PooledSample): Sample {
     const { request, logged } = parseSample(this.pool.read(pooled)) as Required<Sample>;
     const listedInputTokens = logged.answer.usd > 0 ? undefined : logged.answer.tokens?.inputTokens;
     const answer = { ...logged.answer, usd: pooled.usd, listedInputTokens };
-    const sample = { request, logged: { model: served, answer } };
-    const pairing = { baseline, challenger, judge, nonce: Buffer.from(random(6)).toString('hex') };
-    const reservedUsd = sumBy(listExpectedCalls(sample, pairing), (call) =>
-      gateway.getMaxCost(call.model, call.request),
-    );
-    if (!advisor.reserve(test, reservedUsd))
-      return advisor.budget.getAllowance('watch') >= advisor.budget.capUsd ? 'cap' : 'budget';
-    this.pool.remove(pooled);
-    return { test, sample, caller: pooled.caller, pairing, reservedUsd };
+    return { request, logged: { model: pooled.served, answer } };
   }
 
-  private async run({ test, sample, caller, pairing, reservedUsd }: ReservedTest): Promise<void> {
+  private countWithoutResult(problem: CallFailure['problem']): void {
+    this.withoutResult[problem] = (this.withoutResult[problem] ?? 0) + 1;
+  }
+
+  private async run({ test, sample, pooled, pairing, reservedUsd }: ReservedTest): Promise<void> {
     const { advisor, gateway, save } = this.parts;
+    const { caller } = pooled;
     let remainingUsd = reservedUsd;
     let isDurable = await save();
     const call: CallModel = async (model, request) => {
@@ -143,9 +182,10 @@ export class Tester {
     const result = await runComparison(sample, pairing, call, gateway.prices);
     advisor.settle(test, remainingUsd, 0);
     if ('problem' in result) {
-      this.withoutResult[result.problem] = (this.withoutResult[result.problem] ?? 0) + 1;
+      this.countWithoutResult(result.problem);
       advisor.addToShare(test, caller);
-      addUnfinishedTest(test.contest, test.challenger, result);
+      if (result.problem === 'budget' && isDurable) addUnaffordableTest(test.contest, test.challenger, pooled);
+      else addUnfinishedTest(test.contest, test.challenger, result, pooled);
       // A rejected or truncated call pauses its model only if the test could not recover from it.
       if (result.rejection || isCausedByTest(result)) this.pauses.addFailure(result);
       if (isVerdictProblem(result.problem)) advisor.addVerdictProblem(test, result.problem);

@@ -1,4 +1,4 @@
-import { Advisor, DEFAULT_LIMITS, DEFAULT_RULES, readSample } from '@secagg/comparison';
+import { Advisor, DEFAULT_LIMITS, DEFAULT_RULES, readSample, reportContest } from '@secagg/comparison';
 import { GatewayClient } from '@secagg/gateway-client';
 import { random } from '@secagg/test-support/random';
 import { createPayload, MOCK_KEY, type MockGateway, startMockGateway } from '@secagg/test-support/mock-gateway';
@@ -14,9 +14,9 @@ describe('the tester', () => {
   let nowMs: number;
   const save = jest.fn<Promise<boolean>, []>();
 
-  function addSamples(caller: string, count: number): void {
+  function addSamples(caller: string, count: number, maxTokens?: number): void {
     const contest = advisor.addTraffic('usual', { requests: 1000, usd: 2, inputTokens: 4e5, outputTokens: 1e5 }, 0, 0);
-    const json = JSON.stringify(readSample(createPayload(5)));
+    const json = JSON.stringify(readSample({ ...createPayload(5), model_parameters: { max_tokens: maxTokens } }));
     for (let i = 0; i < count; i++) {
       advisor.addSample(contest, caller);
       tester.pool.add({ contest, served: 'usual', usd: 0.002, caller, addedAtMs: nowMs }, json);
@@ -69,6 +69,58 @@ describe('the tester', () => {
     advisor.budget.settle(0, advisor.budget.getAllowance('search') - 0.02);
     await runAll();
     expect([mock.calls.length, tester.withoutResult]).toEqual([1, { budget: 1 }]);
+    expect(advisor.listContests()[0].findings.get('better')?.sums.omittedUsd).toBe(0.002);
+  });
+
+  describe('when the budget covers only the cheaper samples', () => {
+    function setCap(maxUsd: number): void {
+      advisor = new Advisor({ ...advisor.rules, maxUsd }, () => nowMs);
+      advisor.prices = gateway.prices;
+      tester = new Tester({ advisor, gateway, save, random, now: () => nowMs });
+    }
+    function report(): ReturnType<typeof reportContest> {
+      const { rules, prices } = advisor;
+      const context = { rules, prices, serving: 'usual', paybackRequests: Infinity, overrideName: '' };
+      return reportContest(advisor.listContests()[0], context);
+    }
+    beforeEach(() => setCap(0.1));
+
+    it('continues, and excludes the omitted requests from the saving', async () => {
+      addSamples('app', 54);
+      addSamples('app', 6, 100_000);
+      await runAll();
+      expect(report().summary).toMatch(/^Switch.*applies to 90%.*omit 6 of the tests, because.*remaining budget/);
+      expect(mock.calls.filter(({ body }) => body.max_tokens === 100_000)).toEqual([]);
+    });
+
+    it('reports an expensive sample that a newer sample overtakes', async () => {
+      addSamples('app', 1, 100_000);
+      await runAll();
+      expect(tester.withoutResult).toEqual({});
+      addSamples('app', 1);
+      await runAll();
+      expect(report().tested).toMatchObject([{ comparisons: 1, unfinished: [{ count: 1 }] }]);
+    });
+
+    it('continues if all samples of one caller are too expensive', async () => {
+      addSamples('agent', 60, 100_000);
+      addSamples('app', 60);
+      await runAll();
+      expect(report().summary).toMatch(/^Switch.*omit \d+ of the tests/);
+    });
+
+    it('waits for an ordinary sample instead of preferring cheaper ones', async () => {
+      setCap(1);
+      addSamples('app', 1, 50_000);
+      advisor.budget.settle(0, advisor.budget.getAllowance('search') - 0.02);
+      await runAll();
+      addSamples('app', 3);
+      await runAll();
+      expect(mock.calls).toEqual([]);
+      advisor.budget.settle(0, -0.1);
+      await runAll();
+      expect([tester.outcomes, tester.withoutResult]).toEqual([{ win: 4 }, {}]);
+    });
   });
 
   it('pays no further candidates while the judge rejects its requests', async () => {

@@ -64,6 +64,11 @@ export class Budget {
     return Math.max(0, this.limits.maxUsd - (this.ledger.assumedUsd ?? 0));
   }
 
+  /** The budget of the first 28 days at the current daily bill. */
+  get advanceUsd(): number {
+    return Math.min(this.capUsd, ADVANCE_DAYS * this.limits.budgetShare * this.dailyBillUsd);
+  }
+
   addBill(loggedUsd: number, baselineUsd: number, calledAtMs: number): void {
     const { ledger } = this;
     ledger.period ??= { startMs: this.now(), earliestMs: calledAtMs, latestMs: calledAtMs };
@@ -80,6 +85,10 @@ export class Budget {
     const dailyUsd = limits.budgetShare * this.dailyBillUsd;
     const allowedUsd = Math.min(this.capUsd, dailyUsd * Math.max(ADVANCE_DAYS, days));
     return purpose === 'watch' ? allowedUsd : allowedUsd * (1 - WATCH_PART * Math.max(0, 1 - days / ADVANCE_DAYS));
+  }
+
+  getAvailableUsd(purpose: Purpose): number {
+    return this.getAllowance(purpose) - this.ledger.spentUsd - this.ledger.reservedUsd;
   }
 
   /** Returns false, and reserves nothing, if the amount would exceed the allowance. */

@@ -32,10 +32,11 @@ export function estimateSaving(contest: Contest, winner: TestedModel | undefined
   };
 }
 
-/** A model saves nothing on the requests that it cannot answer. */
+/** A model saves nothing on the requests that it cannot answer, and its saving on omitted requests is unknown. */
 function getAnsweredShare({ tallies, findings }: Contest, model: string): number {
   const { baselineUsd } = tallies.get(model)!;
-  return baselineUsd / (baselineUsd + (findings.get(model)?.sums.failedUsd ?? 0));
+  const { failedUsd = 0, omittedUsd = 0 } = findings.get(model)?.sums ?? {};
+  return baselineUsd / (baselineUsd + failedUsd + omittedUsd);
 }
 
 export function describeSaving(baseline: string, saving: Saving, pace: Pace | undefined): string {
@@ -71,7 +72,8 @@ export function listDrawbacks(tested: TestedModel): string[] {
     sentences.push(`It is slower: an answer takes ${formatDuration(ms)} instead of ${formatDuration(baselineMs)}.`);
   if (unfinished.length > 0) {
     const total = sumBy(unfinished, ({ count }) => count);
-    sentences.push(`The lead and the cost omit ${total} of the tests, because ${unfinished[0].cause}.`);
+    const reason = `${unfinished.length > 1 ? 'most often ' : ''}because ${unfinished[0].cause}`;
+    sentences.push(`The lead and the cost omit ${total} of the tests, ${reason}.`);
   }
   if (estimates.length > 0) sentences.push(`The cost is an estimate, because ${estimates.join(', and ')}.`);
   return sentences;

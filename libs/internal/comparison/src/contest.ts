@@ -83,9 +83,32 @@ function openFindings({ findings }: Contest, challenger: string): Findings {
   return findings.get(challenger)!;
 }
 
-/** Records a test without a result if an added field is the cause, because such tests are not a random sample. */
-export function addUnfinishedTest(contest: Contest, challenger: string, failure: CallFailure): void {
-  if (isCausedByTest(failure)) addCount(openFindings(contest, challenger).unfinished, describeCallFailure(failure));
+/** The model that answered a logged request, and what it billed. */
+interface RequestBill {
+  readonly served: string;
+  readonly usd: number;
+}
+
+/** Omitted tests are not a random sample, so the saving does not apply to their part of the bill. */
+function addOmission(contest: Contest, challenger: string, cause: string, bill: RequestBill | undefined): void {
+  const { unfinished, sums } = openFindings(contest, challenger);
+  addCount(unfinished, cause);
+  if (bill) sums.omittedUsd += bill.usd / (getBilledRatio(contest.tallies.get(bill.served)) || 1);
+}
+
+/** Records a test without a result if an added field is the cause. */
+export function addUnfinishedTest(
+  contest: Contest,
+  challenger: string,
+  failure: CallFailure,
+  bill?: RequestBill,
+): void {
+  if (isCausedByTest(failure)) addOmission(contest, challenger, describeCallFailure(failure), bill);
+}
+
+/** Records a test that the budget did not cover, although cheaper tests continue. */
+export function addUnaffordableTest(contest: Contest, challenger: string, bill: RequestBill): void {
+  addOmission(contest, challenger, 'the calls could have cost more than the remaining budget', bill);
 }
 
 export function addComparison(contest: Contest, challenger: string, comparison: Comparison): void {

@@ -19,6 +19,8 @@ const EMPTY_SUMS = {
   forfeits: 0,
   /** The baseline's bill for the requests on which the challenger failed. */
   failedUsd: 0,
+  /** The baseline's bill for the requests of the `unfinished` tests. */
+  omittedUsd: 0,
   /** The comparisons in which both latencies are known. */
   timed: 0,
   baselineMs: 0,
@@ -29,7 +31,7 @@ export interface Findings {
   readonly sums: typeof EMPTY_SUMS;
   readonly errors: Counts;
   readonly estimates: Counts;
-  /** The tests that had no result because of a field that they added, by cause. */
+  /** The tests that had no result because of the budget or a field that they added, by cause. */
   readonly unfinished: Counts;
 }
 

@@ -15,6 +15,7 @@ export {
 } from './chat';
 export {
   addComparison,
+  addUnaffordableTest,
   addUnfinishedTest,
   addVerdictProblem,
   checkJudge,

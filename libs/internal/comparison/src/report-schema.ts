@@ -18,7 +18,7 @@ const testedModelSchema = z.object({
   cost_ratio: z.number().nullable().describe("The model's bill divided by the baseline's bill for the same requests"),
   cost_estimates: z.array(z.string()).default([]).describe('Why the cost ratio is an estimate. Empty if it was billed'),
   errors: causesSchema.describe('The causes of the failures in tests, with the most frequent first'),
-  unfinished: causesSchema.describe('The tests that had no result because of a field that they added'),
+  unfinished: causesSchema.describe('The tests that had no result because of the budget or a field that they added'),
   latency_ms: measurement.describe('The mean time until the answer was complete'),
   baseline_latency_ms: measurement.describe("The baseline's mean time for the same requests"),
 });
