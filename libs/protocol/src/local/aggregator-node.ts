@@ -1,6 +1,7 @@
 /** The node's side of the high-level API. A node encrypts its signal and verifies the published result. */
 import {
   type Bytes,
+  type OpenRound,
   openRoundMessage,
   receiptMessage,
   type RequestSignal,
@@ -31,6 +32,8 @@ import {
 } from '@secagg/schema/internal';
 import { type PublishedResult } from '../core/result/published-result';
 import { roundKey } from '../core/round/verified-round';
+import { checkRound } from '../core/router/check-round';
+import { sameBytes } from '../core/wire/documents';
 import { type CoordinatorConnection, CoordinatorLink } from './coordinator-link';
 import { readBytes, toBase64 } from './json';
 import { type RouterKeys } from './party-keys';
@@ -79,6 +82,7 @@ export class SecureRewardAggregatorNode {
   private missing: readonly string[] = [];
   private report: SignalReport | undefined;
   private readonly declared: SignalDeclarations;
+  private epochBody: Bytes | undefined;
   private isParticipating = false;
 
   /**
@@ -126,9 +130,7 @@ export class SecureRewardAggregatorNode {
   encryptRewardSignal(signal: LocalSignal): EncryptedRewardContribution {
     if (this.coordinator instanceof CoordinatorLink)
       throw new SecaggError('invalid', 'this node has an asynchronous connection, so you must use participate');
-    return toEncryptedContribution(
-      this.encrypt(this.parse(signal), readBytes(this.coordinator.openRound(), 'open round')),
-    );
+    return toEncryptedContribution(this.encrypt(this.parse(signal), this.decodeRound(this.coordinator.openRound())));
   }
 
   /**
@@ -179,8 +181,8 @@ export class SecureRewardAggregatorNode {
     signal: ParsedSignal,
     abortSignal?: AbortSignal,
   ): Promise<ScreenedResult<PublishedResult> | undefined> {
-    const open = readBytes(await link.pollUntil((response) => response.open, undefined, abortSignal), 'open round');
-    const key = getRoundKey(openRoundMessage.decode(open));
+    const open = this.decodeRound(await link.pollUntil((response) => response.open, undefined, abortSignal));
+    const key = getRoundKey(open);
     // A rejected contribution that was charged is still settled, which refunds the charge.
     let isCharged = false;
     let rejection: SecaggError | undefined;
@@ -212,23 +214,33 @@ export class SecureRewardAggregatorNode {
 
   private parse(local: LocalSignal): ParsedSignal {
     const header = {
-      schema_version: 1,
       aggregation_round: (this.keys.party.lastSignal?.sequence ?? 0) + 1,
       participant_count: 1,
       cluster_hash: this.keys.party.state.view.policy.clusters[0].cluster,
       timestamp: new Date(this.keys.clock()).toISOString(),
     };
-    const input = typeof local === 'object' && local !== null ? { ...header, ...local } : local;
+    const input = typeof local === 'object' && local !== null ? { schema_version: 1, ...header, ...local } : local;
     const signal = parseRequestSignal(input);
     return { signal, notes: describeOmissions(signal, listUnknownFields(input, signal)) };
   }
 
-  private encrypt({ signal, notes }: ParsedSignal, open: Bytes): Bytes {
-    const config = roundConfigMessage.decode(openRoundMessage.decode(open).announcement.body);
+  /**
+   * Decodes a private copy of the open round. An unchanged epoch reuses the previous round's array, whose decoded form
+   * is memoised. `checkRound` still checks the epoch in every round.
+   */
+  private decodeRound(encoded: Bytes | string): OpenRound {
+    const open = openRoundMessage.decode(readBytes(encoded, 'open round'));
+    const { body, signatures } = open.epoch_certificate;
+    if (!this.epochBody || !sameBytes(this.epochBody, body)) this.epochBody = body;
+    return { ...open, epoch_certificate: { body: this.epochBody, signatures } };
+  }
+
+  private encrypt({ signal, notes }: ParsedSignal, open: OpenRound): Bytes {
+    const config = roundConfigMessage.decode(open.announcement.body);
     checkCluster(signal, this.declared, config.cluster, 'invalid');
     const { party, clock } = this.keys;
     const nowMs = clock();
-    const round = party.check(open, nowMs);
+    const round = checkRound(party.state, party, open, nowMs);
     const isPerRequest = config.privacy.unit === 'request';
     const previous = this.findPreviousSignal();
     if (isPerRequest) {

@@ -1,5 +1,6 @@
 /** The JSON form of a contribution, and the checks that its fields match the signed header. */
 import { type Bytes, contributionMessage, headerMessage, SecaggError } from '@secagg/schema';
+import { toBase64 } from './json';
 
 /**
  * A contribution as plain JSON. Only `encrypted_signal` is authoritative. The other fields repeat its signed header for
@@ -17,12 +18,12 @@ export interface EncryptedRewardContribution {
 }
 
 export function toEncryptedContribution(bytes: Bytes): EncryptedRewardContribution {
-  const { header } = contributionMessage.decode(bytes);
-  const { router, round, timestamp_ms } = headerMessage.decode(header.body);
+  const { header } = contributionMessage.view(bytes);
+  const { router, round, timestamp_ms } = headerMessage.view(header.body);
   return {
     router_id: router,
-    encrypted_signal: Buffer.from(bytes).toString('base64'),
-    signature: Buffer.from(header.signature).toString('base64'),
+    encrypted_signal: toBase64(bytes),
+    signature: toBase64(header.signature),
     timestamp: new Date(timestamp_ms).toISOString(),
     aggregation_round: round,
   };

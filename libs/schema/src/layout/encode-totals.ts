@@ -2,13 +2,13 @@
 import { type RandomBytes } from '../ids';
 import { CONTINUOUS_MEASURES, type ContinuousMeasure } from '../signal/measures';
 import { type RewardSignal } from '../signal/signal';
-import { type PairTotals, type SignalTotals, sumPairs } from '../signal/totals';
+import { COUNT_NAMES, type PairTotals, type SignalTotals, sumPairs } from '../signal/totals';
 import { encodeSignal, requestNorm } from './encode';
-import { countsLatencies, fieldMagnitude, type FieldName, type FieldSpec, getDenominator } from './fields';
+import { countsLatencies, fieldMagnitude, type FieldSpec, getDenominator } from './fields';
 import { keyIndex, layoutDimension, type RoundLayout } from './layout';
 
-/** The number of requests that have a field, the sum of their values, and the declared bound of one value. */
-type Total = readonly [count: number, sum: number, bound?: number];
+/** Returns one coordinate of a pair in units. `samples` is the pair's number of requests at the round's weight. */
+type FieldEncoder = (pair: PairTotals, samples: number) => number;
 
 /** Exceeds the norm of rounding three coordinates by one unit each. */
 const ROUNDING_UNITS = 2;
@@ -50,23 +50,37 @@ export function findScales(
   return { rounded, limit: Math.min(1, maxRequests / weight), weight };
 }
 
-function getTotals(
+function createFieldEncoder(
+  field: FieldSpec,
   fields: readonly FieldSpec[],
   totals: SignalTotals,
-  pair: PairTotals,
   roundedScale: number,
-): Record<FieldName, Total> {
-  const samples = (pair.samples ?? 0) + roundedScale * (pair.rounded_samples ?? 0);
-  const byField = {} as Record<FieldName, Total>;
-  byField.samples = [samples, samples];
-  byField.successes = [samples, (pair.successes ?? 0) + roundedScale * (pair.rounded_successes ?? 0)];
-  for (const { name } of CONTINUOUS_MEASURES) {
-    const [count = 0, sum = 0] = fitsBound(fields, name, totals) ? [pair[`${name}_samples`], pair[name]] : [];
-    // Without a count of its own, a withheld value has to count as a constant.
-    byField[name] = [getDenominator(name, fields) === 'samples' ? samples : count, sum, totals.bounds[name]];
-    byField[`${name}_samples`] = [count, count];
-  }
-  return byField;
+): FieldEncoder {
+  const { scale, centre_units: centre } = field;
+  if (field.name === 'samples') return (_, samples) => samples * scale;
+  if (field.name === 'successes')
+    return (pair, samples) =>
+      ((pair.successes ?? 0) + roundedScale * (pair.rounded_successes ?? 0)) * scale - samples * centre;
+  const measure = CONTINUOUS_MEASURES.find(
+    ({ name }) => field.name === name || field.name === COUNT_NAMES[name].samples,
+  );
+  // Totals cannot fill a histogram.
+  if (!measure) return () => 0;
+  const { name } = measure;
+  const countName = COUNT_NAMES[name].samples;
+  const isSent = fitsBound(fields, name, totals);
+  const read = (pair: PairTotals, sum: keyof PairTotals): number => (isSent ? (pair[sum] ?? 0) : 0);
+  if (field.name === countName) return (pair) => read(pair, countName) * scale;
+
+  // The field's bound was rounded to whole units, and a request at the declared bound must not exceed it.
+  const bound = totals.bounds[name];
+  const boundedScale = bound ? Math.min(scale, field.bound_units / bound) : scale;
+  // Leave a quarter of a unit for floating-point error, so that rounding cannot add a unit to a request's effect.
+  const margin = 1 - 0.25 / fieldMagnitude(field);
+  // Without a count of its own, a withheld value has to count as a constant.
+  const hasCount = getDenominator(name, fields) !== 'samples';
+  return (pair, samples) =>
+    (read(pair, name) * boundedScale - (hasCount ? read(pair, countName) : samples) * centre) * margin;
 }
 
 /**
@@ -83,18 +97,17 @@ export function encodeRequestTotals(
   const { fields } = layout;
   const { rounded, limit } = findScales(layout, listed);
   const vector = new Float64Array(layoutDimension(layout));
+  const encoders = fields.map((field) => createFieldEncoder(field, fields, listed, rounded));
   for (const [key, pair] of Object.entries(listed.pairs)) {
     const start = keyIndex(layout, key) * fields.length;
-    // Totals cannot fill a histogram.
-    const totals: Record<string, Total> = getTotals(fields, listed, pair, rounded);
-    const [samples] = totals.samples;
+    const samples = (pair.samples ?? 0) + rounded * (pair.rounded_samples ?? 0);
     if (samples === 0) continue;
     // Without noise, the plausibility check tolerates no rounding error, so each count must be a whole number.
     const scale = random ? limit : Math.floor(samples * limit + 1e-6) / samples;
     // One request changes the scale of every key. Rounding to the nearest integer could then change them all together.
     const offsets = random && limit < 1 ? drawOffsets(fields.length, random) : undefined;
-    fields.forEach((field, f) => {
-      const units = toUnits(field, totals[field.name] ?? [0, 0]) * scale;
+    encoders.forEach((encode, f) => {
+      const units = encode(pair, samples) * scale;
       // Adding 0 turns -0 into 0.
       vector[start + f] = (offsets ? Math.floor(units + offsets[f]) : Math.round(units)) + 0;
     });
@@ -112,7 +125,7 @@ export function encodeRouterTotals(layout: RoundLayout, listed: SignalTotals): F
       avg_latency: 0,
     };
     for (const { name, mean } of CONTINUOUS_MEASURES) {
-      const count = pair[`${name}_samples`];
+      const count = pair[COUNT_NAMES[name].samples];
       if (count) entry[mean] = (pair[name] ?? 0) / count;
     }
     return entry;
@@ -124,12 +137,3 @@ export function encodeRouterTotals(layout: RoundLayout, listed: SignalTotals): F
 /** Draws uniform numbers in [0, 1). */
 const drawOffsets = (count: number, random: RandomBytes): number[] =>
   Array.from(new Uint32Array(Uint8Array.from(random(4 * count)).buffer), (word) => word / 2 ** 32);
-
-function toUnits(field: FieldSpec, [count, sum, bound]: Total): number {
-  // The field's bound was rounded to whole units, and a request at the declared bound must not exceed it.
-  const scale = bound ? Math.min(field.scale, field.bound_units / bound) : field.scale;
-  const isExact = field.name === 'successes' || field.name.endsWith('samples');
-  // Leave a quarter of a unit for floating-point error, so that rounding cannot add a unit to a request's effect.
-  const margin = isExact ? 1 : 1 - 0.25 / fieldMagnitude(field);
-  return (sum * scale - count * field.centre_units) * margin;
-}

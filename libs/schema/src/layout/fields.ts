@@ -94,8 +94,8 @@ export const getKeyFields = (fields: readonly FieldSpec[], key: string): readonl
 
 /** Returns the fields that bound the norm of each kind of row. A histogram counts once, because its knots share a scale. */
 export const listRowKinds = (fields: readonly FieldSpec[]): Record<'request' | 'comparison', FieldSpec[]> => ({
-  request: fields.filter(({ name }, f) => !getKnots(name) || fields[f - 1]?.name !== name),
-  comparison: fields.flatMap((field) => toComparisonField(field) ?? []),
+  request: fields.filter(({ name }, f) => f === 0 || fields[f - 1].name !== name || !getKnots(name)),
+  comparison: fields.map(toComparisonField).filter((field) => field !== undefined),
 });
 
 /** Returns the largest value of a measure that a layout represents, or undefined if it lacks the measure. */

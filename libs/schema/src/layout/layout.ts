@@ -59,7 +59,7 @@ export const roundLayoutSchema = z
       context.addIssue({ code: 'custom', path: [problem.path], message: problem.message, input: undefined });
       return;
     }
-    const needed = wordBitsFor({ ...layout, noiseStdDevUnits: 0 });
+    const needed = wordBitsFor({ noiseStdDevUnits: 0, ...layout });
     const message = `must be at least ${needed} to hold the sums`;
     if (layout.word_bits < needed) context.addIssue({ code: 'custom', path: ['word_bits'], message, input: undefined });
   });
@@ -126,8 +126,9 @@ export interface WordBitsInput {
  * layout.
  */
 export function wordBitsFor(input: WordBitsInput): number {
+  const getMagnitude = (fields: readonly FieldSpec[]): number => Math.max(...fields.map(fieldMagnitude));
   const magnitude =
-    input.vector?.bound_units ?? Math.max(...Object.values(listRowKinds(input.fields)).flat().map(fieldMagnitude));
+    input.vector?.bound_units ?? Math.max(...Object.values(listRowKinds(input.fields)).map(getMagnitude));
   const terms = input.vector?.max_examples ?? input.max_requests_per_router;
   const signal = BigInt(input.max_participants) * BigInt(terms) * BigInt(magnitude);
   const largest = signal + BigInt(NOISE_TAIL_STD_DEVS) * BigInt(input.noiseStdDevUnits);

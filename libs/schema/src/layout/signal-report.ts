@@ -2,7 +2,7 @@
 import { type RandomBytes } from '../ids';
 import { CONTINUOUS_MEASURES, type ContinuousMeasure } from '../signal/measures';
 import { type RequestSignal } from '../signal/request-signal';
-import { addTotals, type SignalTotals, sumPairs } from '../signal/totals';
+import { COUNT_NAMES, type SignalTotals, sumPairs } from '../signal/totals';
 import { isWatchKey } from '../signal/watch-keys';
 import { encodeRequestTotals, encodeRouterTotals, findScales, fitsBound } from './encode-totals';
 import { countsLatencies, type FieldSpec } from './fields';
@@ -51,9 +51,17 @@ export function formatNames(names: readonly string[]): string {
 const listsPair = (layout: Pick<RoundLayout, 'keys'>, key: string): boolean =>
   keyIndex(layout as RoundLayout, key) >= 0 && !isWatchKey(key);
 
-/** Returns the totals of the pairs that are, or are not, in the catalogue. */
-export const selectPairs = (totals: SignalTotals, layout: Pick<RoundLayout, 'keys'>, isListed: boolean): SignalTotals =>
-  addTotals([totals], (key) => (listsPair(layout, key) === isListed ? key : undefined));
+/** Returns the totals of the pairs that are, or are not, in the catalogue. The result shares its sums with `totals`. */
+export function selectPairs(
+  { pairs, bounds }: SignalTotals,
+  layout: Pick<RoundLayout, 'keys'>,
+  isListed: boolean,
+): SignalTotals {
+  const keys = Object.keys(pairs);
+  const selected = keys.filter((key) => listsPair(layout, key) === isListed);
+  if (selected.length === keys.length) return { pairs, bounds };
+  return { pairs: Object.fromEntries(selected.map((key) => [key, pairs[key]])), bounds };
+}
 
 const getBound = ({ bound_units: units, scale }: FieldSpec): number => Number((units / scale).toPrecision(3));
 
@@ -66,7 +74,10 @@ function reportFields(report: SignalReport, fields: readonly FieldSpec[], listed
   const { withheld, warnings, notes } = report;
   for (const measure of CONTINUOUS_MEASURES) {
     const { name, mean } = measure;
-    const [sent, discarded] = [sumPairs(listed, `${name}_samples`), sumPairs(listed, `${name}_withheld`)];
+    const [sent, discarded] = [
+      sumPairs(listed, COUNT_NAMES[name].samples),
+      sumPairs(listed, COUNT_NAMES[name].withheld),
+    ];
     if (sent + discarded === 0) continue;
     const field = fields.find((candidate) => candidate.name === name);
     if (!field)
@@ -98,15 +109,17 @@ function reportFields(report: SignalReport, fields: readonly FieldSpec[], listed
 
 /** With the privacy unit `router`, a mean may exceed its bound. */
 function checkMeans({ name, mean }: ContinuousMeasure, field: FieldSpec, { pairs }: SignalTotals): SignalWarning[] {
-  const clamped = Object.entries(pairs)
-    .filter(([, pair]) => (pair[name] ?? 0) * field.scale > (pair[`${name}_samples`] ?? 0) * (field.bound_units + 1))
-    .map(([key]) => key);
+  const count = COUNT_NAMES[name].samples;
+  const clamped = Object.keys(pairs).filter(
+    (key) => (pairs[key][name] ?? 0) * field.scale > (pairs[key][count] ?? 0) * (field.bound_units + 1),
+  );
+  if (clamped.length === 0) return [];
   const warning = {
     code: 'signal_values_clamped',
     detail: `the ${mean} of ${formatNames(clamped)} counts as the fleet's bound of ${getBound(field)}`,
     action: 'check that latencies are in seconds and costs are in USD per token',
   };
-  return clamped.length > 0 ? [warning] : [];
+  return [warning];
 }
 
 /**

@@ -1,6 +1,7 @@
-import { compile, type z } from 'zod';
+import { type z } from 'zod';
 import { type Bytes, decodeCanonical, encodeCanonical, viewCanonical } from '../codec/canonical-cbor';
 import { type ItemLimits, computeItemLimits } from '../codec/item-limits';
+import { LazilyCompiled } from '../compiled-schema';
 import { describeFirstIssue } from '../input';
 import { SecaggError } from '../problems';
 
@@ -29,8 +30,6 @@ export interface Message<T> {
  */
 const MIN_OBJECT_BYTES = 8;
 
-/** A schema is compiled after this many uses. Compiling takes 2 ms and saves 2 to 10 microseconds per use. */
-const COMPILE_AFTER_USES = 200;
 /** Each this many bytes of a message count as one more use, because a long catalogue is slow to validate. */
 const BYTES_PER_USE = 1024;
 
@@ -48,16 +47,13 @@ export function defineMessage<T>(
   maxBytes: number,
   options: MessageOptions = {},
 ): Message<T> {
-  let checker = schema;
-  let uses = 0;
+  const checker = new LazilyCompiled(schema);
   const countUse = (bytes: Bytes): Bytes => {
-    const wasCompiled = uses >= COMPILE_AFTER_USES;
-    uses += 1 + Math.floor(bytes.length / BYTES_PER_USE);
-    if (!wasCompiled && uses >= COMPILE_AFTER_USES) checker = compile(schema);
+    checker.countUses(1 + Math.floor(bytes.length / BYTES_PER_USE));
     return bytes;
   };
   const check = (value: unknown): T => {
-    const result = checker.safeParse(value);
+    const result = checker.schema.safeParse(value);
     if (result.success) return result.data;
     const { path, message } = describeFirstIssue(result.error);
     throw new SecaggError('invalid', `${type}${path ? `.${path}` : ''}: ${message}`, { path });

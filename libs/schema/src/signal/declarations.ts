@@ -92,16 +92,14 @@ export function checkPeriod(
   const startMs = signal.period_start === undefined ? undefined : Date.parse(signal.period_start);
   if (endMs > nowMs + MAX_SIGNAL_SKEW_MS) throw invalid('timestamp', 'is in the future; check its time zone');
   if (startMs !== undefined && startMs >= endMs) throw invalid('period_start', 'must be earlier than timestamp');
-  if (!previous) return;
+  if (!previous || (startMs !== undefined && startMs >= previous.endMs)) return;
 
   const details = endMs === previous.endMs && signal.aggregation_round === previous.sequence && { reason: 'retry' };
   const duplicate = (path: string, problem: string): SecaggError =>
     new SecaggError('duplicate', `the signal could count a request twice: ${problem}`, { path, ...details });
   const covered = `the previous signal covers the requests up to ${new Date(previous.endMs).toISOString()}`;
-  if (startMs !== undefined) {
-    if (startMs >= previous.endMs) return;
+  if (startMs !== undefined)
     throw duplicate('period_start', `${covered}; send only later requests, with a period_start that is not earlier`);
-  }
   if (!declared.signalPeriodsDisjoint)
     throw duplicate(
       'period_start',
@@ -126,24 +124,24 @@ export function checkPeriod(
 export function checkEntries(signal: RequestSignal, declared: SignalDeclarations): void {
   // A rounded signal contributes only counts and success rates, and every rate in [0, 1] is then valid.
   if (declared.signalRateDecimals !== undefined) return;
-  for (const [key, entry] of Object.entries(signal.reward_signals))
-    checkEntry(`reward_signals[${JSON.stringify(key)}]`, entry, signal.request_bounds);
+  for (const [key, entry] of Object.entries(signal.reward_signals)) checkEntry(key, entry, signal.request_bounds);
 }
 
-function checkEntry(path: string, entry: SignalEntry, bounds: RequestSignal['request_bounds'] = {}): void {
+function checkEntry(key: string, entry: SignalEntry, bounds: RequestSignal['request_bounds'] = {}): void {
+  const getPath = (field: string): string => `reward_signals[${JSON.stringify(key)}].${field}`;
   const successes = entry.success_rate * entry.total_samples;
   // One request can change a rounded or smoothed rate by much more than 1 / total_samples.
   if (Math.abs(successes - Math.round(successes)) > SUCCESS_TOLERANCE)
     throw invalid(
-      `${path}.success_rate`,
+      getPath('success_rate'),
       'must be the successes divided by total_samples; if your router rounds its rates, declare the decimal places ' +
         'as signalRateDecimals (secagg join --signal-rate-decimals)',
     );
   for (const { count } of OPTIONAL_MEASURES)
-    if ((entry[count] ?? 0) > entry.total_samples) throw invalid(`${path}.${count}`, 'must not exceed total_samples');
+    if ((entry[count] ?? 0) > entry.total_samples) throw invalid(getPath(count), 'must not exceed total_samples');
   for (const { mean, bound } of BOUNDED_MEASURES)
     if (exceedsBound(entry[mean], bounds[bound.declared]))
-      throw invalid(`${path}.${mean}`, `exceeds request_bounds.${bound.declared}; clamp each request before averaging`);
+      throw invalid(getPath(mean), `exceeds request_bounds.${bound.declared}; clamp each request before averaging`);
 }
 
 /**

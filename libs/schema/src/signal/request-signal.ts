@@ -3,6 +3,7 @@
  * "Precomputed signals"). The privacy unit `request` needs these declarations, and the unit `router` ignores them.
  */
 import { z } from 'zod';
+import { LazilyCompiled } from '../compiled-schema';
 import { withoutNulls } from '../input';
 import { BOUNDED_MEASURES, OPTIONAL_MEASURES, toRecord } from './measures';
 import { isoTimestamp, quantity, wholeNumber } from './numbers';
@@ -31,25 +32,28 @@ export const createRequestSignalSchema = (maxKeys: number) =>
 export type RequestSignal = z.infer<ReturnType<typeof createRequestSignalSchema>>;
 export type SignalEntry = RequestSignal['reward_signals'][string];
 
-/** Compiling a schema takes longer than encrypting a signal. */
-const schemaByMaxKeys = new Map<number, ReturnType<typeof createRequestSignalSchema>>();
+/** Creating a schema takes longer than encrypting a signal. */
+const schemaByMaxKeys = new Map<number, LazilyCompiled<ReturnType<typeof createRequestSignalSchema>>>();
 
 /** @throws SecaggError `invalid`, with the offending field in `details.path` */
 export function parseRequestSignal(value: unknown, maxKeys = MAX_SIGNAL_KEYS): RequestSignal {
-  const schema = schemaByMaxKeys.get(maxKeys) ?? createRequestSignalSchema(maxKeys);
-  schemaByMaxKeys.set(maxKeys, schema);
-  return parseOrRefuse(schema, withoutNulls(value, 3), 'signal');
+  const checker = schemaByMaxKeys.get(maxKeys) ?? new LazilyCompiled(createRequestSignalSchema(maxKeys));
+  schemaByMaxKeys.set(maxKeys, checker);
+  const signal = parseOrRefuse(checker.schema, withoutNulls(value, 3), 'signal');
+  checker.countUses(1 + Object.keys(signal.reward_signals).length);
+  return signal;
 }
 
 /** Returns the names of the fields that {@link parseRequestSignal} removed from `input`. */
 export function listUnknownFields(input: unknown, signal: RequestSignal): string[] {
   const names = new Set<string>();
-  const compare = (given: object, parsed: object): void => {
-    for (const [name, value] of Object.entries(given))
-      if (value !== null && value !== undefined && !Object.hasOwn(parsed, name)) names.add(name);
+  const compare = (given: Record<string, unknown>, parsed: object): void => {
+    for (const name of Object.keys(given))
+      if (!Object.hasOwn(parsed, name) && given[name] !== null && given[name] !== undefined) names.add(name);
   };
   const original = input as RequestSignal;
   compare(original, signal);
-  for (const [key, entry] of Object.entries(signal.reward_signals)) compare(original.reward_signals[key], entry);
+  for (const key of Object.keys(signal.reward_signals))
+    compare(original.reward_signals[key], signal.reward_signals[key]);
   return [...names];
 }

@@ -20,6 +20,12 @@ type Name = ContinuousMeasure['name'];
 /** The sums of one model–task pair. An absent sum is 0. */
 export type PairTotals = Partial<Record<Sum, number>>;
 
+/** The names of each measure's counts. Building a property name for every pair would cost more than the arithmetic. */
+export const COUNT_NAMES = toRecord(CONTINUOUS_MEASURES, ({ name }) => [
+  name,
+  { samples: `${name}_samples`, withheld: `${name}_withheld` } as const,
+]);
+
 /** The sums of one or more signals. Nodes store this type as JSON. */
 export interface SignalTotals {
   readonly pairs: Readonly<Record<string, PairTotals>>;
@@ -51,14 +57,15 @@ function sumEntries(
   getCount?: typeof getDeclaredCount,
 ): SignalTotals['pairs'] {
   const sumEntry = (entry: SignalEntry): PairTotals => {
-    const sums: PairTotals = { requests: entry.total_samples, ...sumSuccesses(entry) };
+    const sums = sumSuccesses(entry);
+    sums.requests = entry.total_samples;
     for (const measure of CONTINUOUS_MEASURES) {
       const [mean, count] = [entry[measure.mean], getCount?.(entry, measure)];
       if (mean === undefined) continue;
-      if (count === undefined) sums[`${measure.name}_withheld`] = entry.total_samples;
+      if (count === undefined) sums[COUNT_NAMES[measure.name].withheld] = entry.total_samples;
       else {
         sums[measure.name] = Math.min(mean * count, Number.MAX_SAFE_INTEGER);
-        sums[`${measure.name}_samples`] = count;
+        sums[COUNT_NAMES[measure.name].samples] = count;
       }
     }
     return sums;

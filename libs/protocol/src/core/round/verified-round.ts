@@ -142,7 +142,7 @@ export function openAnnouncement(view: FleetView, announcement: Signed): RoundCo
 export function deriveRound(known: FleetView, epoch: VerifiedEpoch, announcement: Signed): VerifiedRound {
   const round = readAnnouncement(epoch, announcement);
   const view = namedView(known, round.config) ?? known;
-  return { ...round, view, policy: clusterPolicy(view, round.config.cluster) };
+  return { view, policy: clusterPolicy(view, round.config.cluster), ...round };
 }
 
 /**
@@ -221,7 +221,7 @@ function checkPolicy(view: FleetView, policy: ClusterPolicy, config: RoundConfig
     numerator: privacy.noise_variance_numerator,
     denominator: privacy.noise_variance_denominator,
   });
-  const wide = layout.word_bits >= wordBitsFor({ ...layout, noiseStdDevUnits: noise });
+  const wide = layout.word_bits >= wordBitsFor({ noiseStdDevUnits: noise, ...layout });
   allow('policy.word_width', wide, 'the word size is too small for the noise, so sums could wrap around');
   const dimension = layoutDimension(layout);
   const fitsSuite = suiteHasRoom(config.suite, dimension, layout.word_bits, most);

@@ -133,10 +133,11 @@ export function decideRoundCharge(
 ): LedgerEvent | undefined {
   if (!withNoise(round.config)) return undefined;
   const request = {
-    ...chargeKey(round),
     units: worstCaseUnits(round.config),
     carriedUnits,
     endMs: chargeEndMs(round.epoch.body),
+    // In Node.js 20, adding properties after a leading spread is many times slower.
+    ...chargeKey(round),
   };
   const decision = decideCharge(state.ledger, effectiveBudget(context.limits, round.policy), request, nowMs);
   if (decision.outcome === 'charged') return decision.event;

@@ -117,7 +117,7 @@ export function buildContribution(
         ? proofs.unsafeForge(context, { vector, forgery: unsafeForgery }, seeds, random)
         : proofs.prove(context, { vector, noise }, seeds, random));
     } else ciphertext = round.cipher().encrypt(round.pad(identity.id), vector, seeds, random);
-    boxes = sealSeeds(round, { ...sender, proof }, seeds, random);
+    boxes = sealSeeds(round, { proof, ...sender }, seeds, random);
   } finally {
     vector.fill(0);
     noise?.fill(0);
