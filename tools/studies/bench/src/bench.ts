@@ -3,6 +3,7 @@ import { type RoundConfig } from '@secagg/schema';
 import { median } from '@secagg/testbed/measure';
 import { TestPostgres } from '@secagg/testbed/postgres';
 import { HttpCluster } from './http/cluster';
+import { type EncryptionTimes } from './original-classes';
 import { replicaRatio } from './postgres/replicas';
 import { getProfilingOptions } from './profile';
 import { type RecordMetric, type Scripts } from './services';
@@ -28,7 +29,7 @@ export class Bench {
   readonly note: RecordMetric = (name, value) => void this.notes.push({ name, value });
   private readonly simulations = new Map<string, SimulatorFigures>();
 
-  constructor(readonly scripts: Scripts & { readonly simulate: string }) {}
+  constructor(readonly scripts: Scripts & { readonly simulate: string; readonly bench: string }) {}
 
   simulate(args: readonly string[]): SimulatorFigures {
     const name = args.join(' ');
@@ -44,6 +45,16 @@ export class Bench {
     }
     this.verifyMs = figures.reference_verify_ms;
     return figures;
+  }
+
+  /** Measures a warm call to `encryptRewardSignal` in a fresh process, and records the first call as a note. */
+  timeEncryption(pairs: number): number {
+    const args = ['encrypt', String(pairs)];
+    const nodeOptions = getProfilingOptions(this.scripts.profiles, args.join(' '));
+    const { firstMs, warmMs, verifyMs } = measureInSubprocess<EncryptionTimes>(this.scripts.bench, args, nodeOptions);
+    this.note(`encrypt_reward_signal_pairs${pairs}_first_ms`, firstMs);
+    this.verifyMs = verifyMs;
+    return warmMs;
   }
 
   /** Returns how much slower the processor was in the median simulation than in the fastest one, if any ran. */

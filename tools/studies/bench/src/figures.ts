@@ -46,8 +46,18 @@ const replicaTargets = { target: availableParallelism() >= 4 ? 1.2 : 1, stretch:
 /** By default, a node waits five to six seconds before it sends a vector of this length. */
 const vectorTargets: Targets = { target: 9, stretch: 6.5 };
 
+const defineEncryption = (pairs: number, targetRatio: number, stretchRatio: number): Benchmark => ({
+  name: `encrypt_reward_signal_pairs${pairs}_ms`,
+  reference: 'router_contribution_d1024_ms',
+  targetRatio,
+  stretchRatio,
+  measure: (bench) => bench.timeEncryption(pairs),
+});
+
 export const figures: readonly Benchmark[] = [
   simulated('router_contribution_d1024_ms', n300, 'build_cpu_ms', routerTargets),
+  defineEncryption(1, 1.1, 1),
+  defineEncryption(84, 2, 1.5),
   simulated('router_contribution_nonoise_d1024_ms', [...n300, '--unsafe-no-noise'], 'build_cpu_ms', routerTargets),
   // A new fleet's layout has this dimension with 84 model–task pairs.
   simulated(

@@ -11,6 +11,7 @@ import { type Benchmark } from './benchmark';
 import { figures } from './figures';
 import { getFloors } from './floors';
 import { load, parseLoadOptions } from './load/command';
+import { measureEncryption } from './original-classes';
 import { measureInSubprocess } from './subprocess';
 import { describeProfiles } from './profile';
 import { cells, header, isWorse, line, noteLine } from './table';
@@ -19,6 +20,7 @@ import { createResult, getUnit, judge, type Result } from './targets';
 const self = fileURLToPath(import.meta.url);
 const dist = join(dirname(self), '..', '..');
 const scripts = {
+  bench: self,
   simulate: join(dist, 'tools', 'simulate', 'main.js'),
   coordinator: join(dist, 'apps', 'coordinator', 'main.js'),
   routerNode: join(dist, 'apps', 'router-node', 'main.js'),
@@ -44,9 +46,18 @@ function readPreviousResults(file: string | undefined): ReadonlyMap<string, numb
   return new Map(results.map(({ name, value }) => [name, value]));
 }
 
+/** Measures a benchmark in signature verifications, because the processor's speed changes between benchmarks. */
+async function measureReference(bench: Bench, reference: string): Promise<number> {
+  const figure = figures.find(({ name }) => name === reference) as Benchmark;
+  return (await figure.measure(bench)) / (bench.verifyMs as number);
+}
+
 async function measure(bench: Bench, figure: Benchmark, only: string | undefined): Promise<Result> {
-  if (only === figure.name || !figure.alone)
-    return createResult(figure, await figure.measure(bench), () => getFloors(bench.verifyMs ?? measureVerifyMs()));
+  if (only === figure.name || !figure.alone) {
+    const referenceCost = 'reference' in figure ? await measureReference(bench, figure.reference) : undefined;
+    const value = await figure.measure(bench);
+    return createResult(figure, value, () => getFloors(bench.verifyMs ?? measureVerifyMs()), referenceCost);
+  }
   const args = ['--only', figure.name, ...(bench.scripts.profiles ? ['--profile', bench.scripts.profiles] : [])];
   const { results, notes } = measureInSubprocess<{ results: Result[]; notes: Note[] }>(self, args);
   bench.notes.push(...notes);
@@ -101,4 +112,6 @@ async function run({ json, only, compare, profile }: ReturnType<typeof parseOpti
 const args = process.argv.slice(2);
 const parseLoad = () => parseLoadOptions(args.slice(1));
 if (args[0] === 'load') process.exitCode = await runTool(parseLoad, (options) => load(options, scripts));
+// `Bench.timeEncryption` starts this script as `encrypt PAIRS --json FILE`.
+else if (args[0] === 'encrypt') writeJson(args[3], measureEncryption(Number(args[1])));
 else process.exitCode = await runTool(() => parseOptions(args), run);

@@ -15,12 +15,14 @@ const createFloors = (slowdown: number): Floors => ({
 function measure(name: string, value: number, slowdown = 1) {
   const benchmark = figures.find((figure) => figure.name === name);
   if (!benchmark) throw new Error(`unknown benchmark ${name}`);
-  return createResult(benchmark, value, () => createFloors(slowdown));
+  return createResult(benchmark, value, () => createFloors(slowdown), 12);
 }
 
 describe.each([
   ['router_contribution_d1024_ms', 3, 1.5],
   ['router_contribution_nonoise_d1024_ms', 3, 1.5],
+  ['encrypt_reward_signal_pairs1_ms', 1.1, 1],
+  ['encrypt_reward_signal_pairs84_ms', 2, 1.5],
   ['coordinator_contribution_d1024_ms', 2.1, 1.25],
   ['round_coordinator_cpu_n300_d1024_drop0_s', 3.1, 1.5],
   ['round_coordinator_cpu_n300_d1024_drop10_s', 3.1, 1.5],

@@ -18,8 +18,16 @@ interface RelativeTargets {
   readonly floor: Floor;
 }
 
+/** Targets as multiples of another benchmark's result, which takes the place of the floor. */
+interface ReferenceTargets {
+  readonly targetRatio: number;
+  readonly stretchRatio: number;
+  /** The name of the other benchmark, which must be a simulation. */
+  readonly reference: string;
+}
+
 /** The target is a limit that guards against regressions, and the stretch is a goal. */
-export type Targets = AbsoluteTargets | RelativeTargets;
+export type Targets = AbsoluteTargets | RelativeTargets | ReferenceTargets;
 
 export interface Result {
   readonly name: string;
@@ -43,11 +51,15 @@ export const getUnit = (name: string): string => {
   return { per_s: '1/s', mb: 'MB' }[unit] ?? unit;
 };
 
-/** @param getFloors called only if the benchmark has a floor, because measuring the floors takes time */
+/**
+ * @param getFloors called only if the benchmark has a floor, because measuring the floors takes time
+ * @param referenceCost the result of the benchmark's reference, if it has one, in signature verifications
+ */
 export function createResult(
   benchmark: Targets & { readonly name: string },
   value: number,
   getFloors: () => Floors,
+  referenceCost: number = NaN,
 ): Result {
   const measured = { name: benchmark.name, value, unit: getUnit(benchmark.name) };
   if ('target' in benchmark) {
@@ -55,7 +67,7 @@ export function createResult(
     return { ...measured, target, stretch, ...(floor && { floor: floor(getFloors()) }), checked: true };
   }
   const { targetRatio, stretchRatio } = benchmark;
-  const floor = benchmark.floor(getFloors());
+  const floor = 'reference' in benchmark ? referenceCost * getFloors().verify : benchmark.floor(getFloors());
   return {
     ...measured,
     target: targetRatio * floor,

@@ -1,0 +1,78 @@
+/** Measures `encryptRewardSignal` as an application calls it: with noise, the default committee and every measure. */
+import {
+  createSecureAggregationKeys,
+  SecureRewardAggregatorCoordinator,
+  SecureRewardAggregatorNode,
+} from '@secagg/protocol';
+import { type FederatedRewardSignal, type RequestSignal } from '@secagg/schema';
+import { median } from '@secagg/testbed/measure';
+import { measureVerifyMs } from '@secagg/testbed/pace';
+
+export interface EncryptionTimes {
+  /** The CPU time of the first call in the process, after the keys were created and the round was announced. */
+  readonly firstMs: number;
+  /** The median CPU time of a call after the warm-up. */
+  readonly warmMs: number;
+  /** The mean time to verify one signature during the warm calls, as in a simulation. */
+  readonly verifyMs: number;
+}
+
+const ROUTERS = 50;
+/** This gives 1,500 calls, which is also the warm-up of `router_contribution_d1024_ms`. */
+const WARM_UP_ROUNDS = 30;
+const MEASURED_ROUNDS = 30;
+const REQUESTS = 5000;
+/** The noise moves a mean by far less than this fraction, and a missing contribution moves the count by twice as much. */
+const TOLERANCE = 0.01;
+const MEANS = { success_rate: 0.9, avg_latency: 15, quality_score: 0.8, cost_efficiency: 5e-5 } as const;
+
+type LocalSignal = Pick<RequestSignal, 'reward_signals' | 'request_bounds' | 'period_start' | 'timestamp'>;
+
+function createSignal(catalogue: readonly string[], endMs: number): LocalSignal {
+  const counts = { total_samples: REQUESTS, quality_samples: REQUESTS, cost_samples: REQUESTS };
+  const signal: LocalSignal = {
+    reward_signals: Object.fromEntries(catalogue.map((pair) => [pair, { ...MEANS, ...counts }])),
+    request_bounds: { latency_s: 60, cost_usd_per_token: 1e-4 },
+    period_start: new Date(endMs - 1).toISOString(),
+    timestamp: new Date(endMs).toISOString(),
+  };
+  return JSON.parse(JSON.stringify(signal)) as LocalSignal;
+}
+
+function checkSum(catalogue: readonly string[], sum: FederatedRewardSignal | null): void {
+  for (const pair of catalogue) {
+    const entry: Record<string, number | undefined> = sum?.reward_signals[pair] ?? {};
+    for (const [name, expected] of Object.entries({ ...MEANS, total_samples: ROUTERS * REQUESTS }))
+      if (Math.abs((entry[name] ?? 0) / expected - 1) > TOLERANCE)
+        throw new Error(`incorrect sum: expected ${expected} as the ${name} of ${pair}, got ${entry[name]}`);
+  }
+}
+
+/** Run this in a fresh process. Every call receives a new signal, and a round that its node has not seen. */
+export function measureEncryption(pairs: number): EncryptionTimes {
+  const catalogue = Array.from({ length: pairs }, (_, i) => `model-${i}:code`);
+  const keys = createSecureAggregationKeys(ROUTERS, { catalogue, unit: 'request' });
+  const coordinator = new SecureRewardAggregatorCoordinator(keys);
+  const nodes = keys.routers.map((router) => new SecureRewardAggregatorNode(router, coordinator));
+  const startMs = Date.now();
+  const times: number[] = [];
+  const verifyTimes: number[] = [];
+  for (let round = 0; round < WARM_UP_ROUNDS + MEASURED_ROUNDS; round++) {
+    coordinator.openRound();
+    for (const [i, node] of nodes.entries()) {
+      if (round >= WARM_UP_ROUNDS && i % 10 === 0) verifyTimes.push(measureVerifyMs());
+      const signal = createSignal(catalogue, startMs + round);
+      const before = process.cpuUsage();
+      const contribution = node.encryptRewardSignal(signal);
+      const { user, system } = process.cpuUsage(before);
+      times.push((user + system) / 1000);
+      coordinator.collectContribution(contribution);
+    }
+    checkSum(catalogue, coordinator.performSecureAggregation({ minParticipants: ROUTERS }).signal);
+  }
+  return {
+    firstMs: times[0],
+    warmMs: median(times.slice(WARM_UP_ROUNDS * ROUTERS)),
+    verifyMs: verifyTimes.reduce((sum, ms) => sum + ms, 0) / verifyTimes.length,
+  };
+}
