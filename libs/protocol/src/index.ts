@@ -20,6 +20,7 @@ export {
 } from './local/aggregator-coordinator';
 export { type EncryptedRewardContribution } from './local/contribution-json';
 export { type CoordinatorConnection } from './local/coordinator-link';
+export { type AggregationMetrics, type FailureMetrics } from './local/metrics';
 export { type SaveKeys } from './local/json';
 export { type PublishedResult } from './core/result/published-result';
 export { LocalVectorFleet, type LocalVectorFleetOptions, type LocalVectorResult } from './local/local-vector-fleet';

@@ -3,9 +3,9 @@ import {
   type AbortReason,
   type Bytes,
   type ProblemCode,
+  type RoundConfig,
   type ScreenedResult,
   SecaggError,
-  signedMessage,
   transcriptMessage,
 } from '@secagg/schema';
 import { type ImplausibleGroup } from '../accountability/robust/plausibility';
@@ -20,6 +20,7 @@ import { CoordinatorEndpoint } from './coordinator-endpoint';
 import { createSaver, type SaveKeys, withBase64Json } from './json';
 import { type LocalFleet } from './local-fleet';
 import { runCommittee } from './local-member';
+import { type AggregationMetrics, checkMetrics, getAbortCode, getErrorCode } from './metrics';
 import { type CoordinatorKeys } from './party-keys';
 import { type SecureAggregationKeys } from './secure-aggregation-keys';
 import { type EncryptedRewardContribution, fromEncryptedContribution } from './contribution-json';
@@ -101,18 +102,27 @@ export class SecureRewardAggregatorCoordinator implements RoundSource {
   private readonly fleet: LocalFleet | undefined;
   private readonly endpoint: CoordinatorEndpoint;
   private readonly save: () => Promise<void>;
+  private readonly metrics: AggregationMetrics | undefined;
   private current: string | undefined;
   private finished: string | undefined;
   private isRunning = false;
 
-  /** Creates a coordinator whose committee runs in this process. */
-  constructor(keys: SecureAggregationKeys);
+  /**
+   * Creates a coordinator whose committee runs in this process.
+   * @param options `metrics` is the result of `createMetrics({ app: 'coordinator' })` from `@secagg/metrics`. It
+   * records failures, contributions and completed rounds.
+   */
+  constructor(keys: SecureAggregationKeys, options?: { readonly metrics?: AggregationMetrics });
   /**
    * Creates a coordinator whose committee runs in the nodes.
    * @param options `save` stores the coordinator's keys, so that it never reuses a round number after a restart.
+   * `metrics` records failures, contributions and completed rounds.
    */
-  constructor(keys: CoordinatorKeys, options: { readonly save: SaveKeys });
-  constructor(keys: SecureAggregationKeys | CoordinatorKeys, options?: { readonly save: SaveKeys }) {
+  constructor(keys: CoordinatorKeys, options: { readonly save: SaveKeys; readonly metrics?: AggregationMetrics });
+  constructor(
+    keys: SecureAggregationKeys | CoordinatorKeys,
+    options?: { readonly save?: SaveKeys; readonly metrics?: AggregationMetrics },
+  ) {
     if ('fleet' in keys) {
       this.fleet = keys.fleet;
       this.keys = { clusterHash: keys.clusterHash, party: keys.fleet.coordinator, plan: keys.plan, clock: keys.clock };
@@ -123,7 +133,9 @@ export class SecureRewardAggregatorCoordinator implements RoundSource {
     } else {
       this.keys = keys;
     }
-    this.endpoint = new CoordinatorEndpoint(this.keys);
+    this.metrics = options?.metrics;
+    checkMetrics(this.metrics, 'coordinator');
+    this.endpoint = new CoordinatorEndpoint(this.keys, this.metrics);
     this.save = createSaver(this.keys, options?.save ?? (() => undefined));
   }
 
@@ -157,7 +169,11 @@ export class SecureRewardAggregatorCoordinator implements RoundSource {
     try {
       if (await this.formCommittee(committeeMs))
         outcome = await this.collectAndOpen({ minParticipants, collectMs, committeeMs });
+      else this.metrics?.roundFailed('committee_unavailable');
       return outcome;
+    } catch (error) {
+      this.metrics?.roundFailed(getErrorCode(error));
+      throw error;
     } finally {
       this.endpoint.finishRound(outcome.published);
       this.isRunning = false;
@@ -174,8 +190,13 @@ export class SecureRewardAggregatorCoordinator implements RoundSource {
     if (this.current === undefined) {
       const fleet = this.requireFleet();
       const nowMs = clock();
-      if (this.needsEpoch()) fleet.startEpoch(nowMs);
-      this.current = fleet.announce(plan, nowMs).key;
+      try {
+        if (this.needsEpoch()) fleet.startEpoch(nowMs);
+        this.current = fleet.announce(plan, nowMs).key;
+      } catch (error) {
+        this.metrics?.roundFailed(getErrorCode(error));
+        throw error;
+      }
     }
     return withBase64Json(party.open(this.current));
   }
@@ -187,9 +208,10 @@ export class SecureRewardAggregatorCoordinator implements RoundSource {
   collectContribution(contribution: EncryptedRewardContribution): CollectOutcome {
     try {
       const { bytes, cluster } = fromEncryptedContribution(contribution);
-      const receipt = this.keys.party.contribute(roundKey(cluster, contribution.aggregation_round), bytes);
-      return { accepted: true, receipt: withBase64Json(signedMessage.encode(receipt)) };
+      const receipt = this.endpoint.receiveContribution(roundKey(cluster, contribution.aggregation_round), bytes);
+      return { accepted: true, receipt: withBase64Json(receipt) };
     } catch (error) {
+      this.metrics?.messageRefused(getErrorCode(error));
       if (error instanceof SecaggError) return { accepted: false, reason: error.code, message: error.message };
       throw error;
     }
@@ -204,7 +226,11 @@ export class SecureRewardAggregatorCoordinator implements RoundSource {
   performSecureAggregation({ minParticipants }: { readonly minParticipants: number }): AggregationOutcome {
     const { coordinator, members } = this.requireFleet();
     const key = this.current;
-    if (key === undefined) return { signal: null, reason: 'no_round' };
+    if (key === undefined) {
+      // The first contribution opens a round, so no router has contributed.
+      this.metrics?.roundFailed('insufficient_participants');
+      return { signal: null, reason: 'no_round' };
+    }
     const nowMs = this.keys.clock();
     this.closeRound(key, minParticipants, nowMs);
     runCommittee(coordinator, members, nowMs);
@@ -284,18 +310,30 @@ export class SecureRewardAggregatorCoordinator implements RoundSource {
     // Retain the latest round, so that a resent contribution still gets its receipt.
     if (this.finished !== undefined) coordinator.forget(this.finished);
     this.finished = key;
-    if (!round.decision || (round.phase !== 'published' && round.phase !== 'aborted'))
+    if (!round.decision || (round.phase !== 'published' && round.phase !== 'aborted')) {
+      this.metrics?.roundFailed('committee_unavailable');
       return { signal: null, reason: 'committee_unavailable' };
+    }
     const transcript = coordinator.transcript(key);
     const published = withBase64Json(transcriptMessage.encode(transcript));
     const audited = auditTranscript(coordinator.state.view.authorityKey, transcript);
     if (audited.kind === 'opened') {
       const result = screenResult(audited);
+      this.recordResult(result, round.verified.config);
       const { implausible } = result;
       if (implausible) return { signal: null, reason: 'implausible', implausible, published };
       return { ...result, ...explainEmptySignal(result, round.verified.config), published };
     }
     const { body } = audited.decision;
-    return { signal: null, reason: body.kind === 'abort' ? body.reason : 'committee_unavailable', published };
+    const reason = body.kind === 'abort' ? body.reason : 'committee_unavailable';
+    this.metrics?.roundFailed(getAbortCode(reason));
+    return { signal: null, reason, published };
+  }
+
+  private recordResult({ signal, implausible }: ScreenedResult<PublishedResult>, config: RoundConfig): void {
+    const { participant_count: participants } = signal;
+    const seconds = Math.max(0, this.keys.clock() - config.round_time_ms) / 1000;
+    this.metrics?.roundCompleted(config.cluster, seconds, participants, participants / config.max_participants);
+    if (implausible) this.metrics?.roundImplausible(config.cluster);
   }
 }

@@ -11,6 +11,7 @@ import {
   type Signed,
   signedMessage,
   transcriptMessage,
+  voteBodyMessage,
 } from '@secagg/schema';
 import {
   checkCluster,
@@ -36,6 +37,7 @@ import { checkRound } from '../core/router/check-round';
 import { sameBytes } from '../core/wire/documents';
 import { type CoordinatorConnection, CoordinatorLink } from './coordinator-link';
 import { readBytes, toBase64 } from './json';
+import { checkMetrics, type FailureMetrics, getAbortCode, getErrorCode } from './metrics';
 import { type RouterKeys } from './party-keys';
 import { sleep, systemRandom } from './system';
 import { type EncryptedRewardContribution, toEncryptedContribution } from './contribution-json';
@@ -82,22 +84,29 @@ export class SecureRewardAggregatorNode {
   private missing: readonly string[] = [];
   private report: SignalReport | undefined;
   private readonly declared: SignalDeclarations;
+  private readonly metrics: FailureMetrics | undefined;
   private epochBody: Bytes | undefined;
   private isParticipating = false;
 
   /**
-   * @param declarations what the signals of an existing GAP-371 router cannot show
-   * @throws SecaggError `invalid` if the keys or the declarations are invalid
+   * @param options The declarations state what the signals of an existing GAP-371 router cannot show. `metrics` is the
+   * result of `createMetrics({ app: 'router-node' })` from `@secagg/metrics`, and counts this node's failures.
+   * @throws SecaggError `invalid` if the keys or the options are invalid
    */
   constructor(
     private readonly keys: RouterKeys,
     coordinator: RoundSource | CoordinatorConnection,
-    declarations: SignalDeclarations = {},
+    options: SignalDeclarations & { readonly metrics?: FailureMetrics } = {},
   ) {
+    if (typeof options !== 'object' || options === null)
+      throw new SecaggError('invalid', 'invalid options: expected an object');
+    const { metrics, ...declarations } = options;
+    checkMetrics(metrics, 'router-node');
+    this.metrics = metrics;
     this.declared = parseDeclarations(declarations);
     if (!keys.party) throw new SecaggError('invalid', 'invalid keys: pass stored keys to parseRouterKeys first');
     this.routerId = keys.id;
-    this.coordinator = 'openRound' in coordinator ? coordinator : new CoordinatorLink(keys, coordinator);
+    this.coordinator = 'openRound' in coordinator ? coordinator : new CoordinatorLink(keys, coordinator, metrics);
   }
 
   /**
@@ -128,9 +137,12 @@ export class SecureRewardAggregatorNode {
    * one, or `policy` or `budget_exhausted` if it must not take part.
    */
   encryptRewardSignal(signal: LocalSignal): EncryptedRewardContribution {
-    if (this.coordinator instanceof CoordinatorLink)
+    const { coordinator } = this;
+    if (coordinator instanceof CoordinatorLink)
       throw new SecaggError('invalid', 'this node has an asynchronous connection, so you must use participate');
-    return toEncryptedContribution(this.encrypt(this.parse(signal), this.decodeRound(this.coordinator.openRound())));
+    return this.countErrors(() =>
+      toEncryptedContribution(this.encrypt(this.parse(signal), this.decodeRound(coordinator.openRound()))),
+    );
   }
 
   /**
@@ -147,12 +159,15 @@ export class SecureRewardAggregatorNode {
     { abortSignal }: { readonly abortSignal?: AbortSignal } = {},
   ): Promise<ScreenedResult<PublishedResult> | undefined> {
     const link = this.requireLink();
-    const valid = this.parse(signal);
+    const valid = this.countErrors(() => this.parse(signal));
     if (this.isParticipating) throw new SecaggError('round_open', 'another call to participate is in progress');
     this.isParticipating = true;
     this.report = undefined;
     try {
       return await this.runRound(link, valid, abortSignal);
+    } catch (error) {
+      if (error !== abortSignal?.reason) this.metrics?.messageRefused(getErrorCode(error));
+      throw error;
     } finally {
       this.isParticipating = false;
     }
@@ -167,7 +182,18 @@ export class SecureRewardAggregatorNode {
     try {
       await this.requireLink().pollUntil(() => undefined, undefined, abortSignal);
     } catch (error) {
-      if (error !== abortSignal.reason) throw error;
+      if (error === abortSignal.reason) return;
+      this.metrics?.messageRefused(getErrorCode(error));
+      throw error;
+    }
+  }
+
+  private countErrors<T>(run: () => T): T {
+    try {
+      return run();
+    } catch (error) {
+      this.metrics?.messageRefused(getErrorCode(error));
+      throw error;
     }
   }
 
@@ -199,6 +225,7 @@ export class SecureRewardAggregatorNode {
     }
 
     const { transcript } = await link.pollUntil((response) => response.finished, key, abortSignal);
+    if (transcript === undefined) this.metrics?.roundFailed('committee_unavailable');
     const result = isCharged && transcript !== undefined ? this.settle(transcript, key) : undefined;
     await link.save();
     if (rejection) throw rejection;
@@ -279,9 +306,11 @@ export class SecureRewardAggregatorNode {
    * @throws SecaggError `bad_signature`, `wrong_config` or `no_round`.
    */
   keepReceipt(receipt: Bytes | string): void {
-    const signed = signedMessage.decode(readBytes(receipt, 'receipt'));
-    const { cluster, round } = receiptMessage.decode(signed.body);
-    this.keys.party.keepReceipt(roundKey(cluster, round), signed);
+    this.countErrors(() => {
+      const signed = signedMessage.decode(readBytes(receipt, 'receipt'));
+      const { cluster, round } = receiptMessage.decode(signed.body);
+      this.keys.party.keepReceipt(roundKey(cluster, round), signed);
+    });
   }
 
   /**
@@ -291,7 +320,7 @@ export class SecureRewardAggregatorNode {
    * @throws SecaggError with the code of the check that fails.
    */
   receiveResult(published: Bytes | string): ScreenedResult<PublishedResult> | undefined {
-    return this.settle(published);
+    return this.countErrors(() => this.settle(published));
   }
 
   private settle(published: Bytes | string, expectedKey?: string): ScreenedResult<PublishedResult> | undefined {
@@ -299,7 +328,11 @@ export class SecureRewardAggregatorNode {
     const key = getRoundKey(transcript);
     if (key !== (expectedKey ?? key)) throw new SecaggError('wrong_config', 'the transcript is for a different round');
     const settled = this.keys.party.settleBy(transcript, key, this.keys.clock());
-    return settled?.audited.kind === 'opened' ? screenResult(settled.audited) : undefined;
+    const decision = voteBodyMessage.decode(transcript.decision.body);
+    if (decision.kind === 'abort') this.metrics?.roundFailed(getAbortCode(decision.reason));
+    const result = settled?.audited.kind === 'opened' ? screenResult(settled.audited) : undefined;
+    if (result?.implausible) this.metrics?.roundImplausible(decision.cluster);
+    return result;
   }
 }
 

@@ -12,8 +12,9 @@ import {
 import { roundOf } from '../core/coordinator/state';
 import { roundKey } from '../core/round/verified-round';
 import { parseJson, readBytes, toBase64 } from './json';
+import { type AggregationMetrics, getErrorCode } from './metrics';
 import { type CoordinatorKeys } from './party-keys';
-import { sleep } from './system';
+import { sleep, startStopwatch } from './system';
 import { type PollRequest, requestSchema, type StatementRequest, type TransportResponse } from './transport-messages';
 
 /** The longest delay of a poll. Some committee work becomes due with time alone, so members must poll this often. */
@@ -30,7 +31,10 @@ export class CoordinatorEndpoint {
   private readonly waitingPolls = new Set<AbortController>();
   private revision = 0;
 
-  constructor(private readonly keys: CoordinatorKeys) {}
+  constructor(
+    private readonly keys: CoordinatorKeys,
+    private readonly metrics?: AggregationMetrics,
+  ) {}
 
   /** Returns the response to a message. A rejected message yields an error response and changes nothing. */
   async handle(message: unknown): Promise<string> {
@@ -40,12 +44,29 @@ export class CoordinatorEndpoint {
       if (request.type === 'poll' && request.after === this.revision) await this.waitForChange();
       if (request.type === 'poll') response = this.poll(request);
       else if (request.type === 'statement') response = this.receiveStatement(request);
-      else response = this.receiveContribution(request.round, readBytes(request.body, 'body'));
+      else response = { receipt: toBase64(this.receiveContribution(request.round, readBytes(request.body, 'body'))) };
     } catch (error) {
+      this.metrics?.messageRefused(getErrorCode(error));
       if (!(error instanceof SecaggError)) throw error;
       response = { error: { code: error.code, message: error.message.slice(0, 2000) } };
     }
     return JSON.stringify({ revision: this.revision, ...response });
+  }
+
+  /** Verifies and adds a contribution, and returns the encoded receipt. The caller counts a rejection. */
+  receiveContribution(key: string, contribution: Bytes): Bytes {
+    const { party, clusterHash } = this.keys;
+    const { steps } = party;
+    const getSeconds = startStopwatch();
+    try {
+      const receipt = signedMessage.encode(party.contribute(key, contribution));
+      const isRetry = party.steps === steps;
+      if (!isRetry) this.metrics?.contributionAccepted(clusterHash, getSeconds());
+      return receipt;
+    } catch (error) {
+      this.metrics?.contributionChecked(getSeconds());
+      throw error;
+    }
   }
 
   /** Offers a round to the nodes. */
@@ -103,10 +124,6 @@ export class CoordinatorEndpoint {
       views[key] ??= toBase64(party.views(key, index as MemberIndex));
     }
     return { body: toBase64(body), views };
-  }
-
-  private receiveContribution(key: string, contribution: Bytes): Response {
-    return { receipt: toBase64(signedMessage.encode(this.keys.party.contribute(key, contribution))) };
   }
 
   private receiveStatement({ kind, round, body }: StatementRequest): Response {

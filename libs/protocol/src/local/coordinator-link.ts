@@ -13,6 +13,7 @@ import {
 import { epochsToErase, ownEpoch } from '../core/member/epochs';
 import { createSaver, parseJson, readBytes, type SaveKeys, toBase64 } from './json';
 import { type CommitteeDesk, type LocalMember } from './local-member';
+import { type FailureMetrics } from './metrics';
 import { type RouterKeys } from './party-keys';
 import { sleep } from './system';
 import {
@@ -48,6 +49,7 @@ export class CoordinatorLink {
   constructor(
     private readonly keys: RouterKeys,
     private readonly connection: CoordinatorConnection,
+    private readonly metrics?: FailureMetrics,
   ) {
     if (typeof connection.save !== 'function')
       throw new SecaggError('invalid', 'a connection needs a `save` function, or a restart would reset the budget');
@@ -109,7 +111,7 @@ export class CoordinatorLink {
         member.work(createDesk(work, views, statements), nowMs);
       } catch (error) {
         if (!(error instanceof SecaggError)) throw error;
-        this.connection.onCommitteeError?.(error);
+        this.reportCommitteeError(error);
       }
     }
     for (const key of Object.keys(views)) member.forget(key);
@@ -118,8 +120,13 @@ export class CoordinatorLink {
     await this.save();
     for (const statement of statements) {
       const { error } = await this.request(statement, abortSignal);
-      if (error) this.connection.onCommitteeError?.(new SecaggError(error.code, error.message));
+      if (error) this.reportCommitteeError(new SecaggError(error.code, error.message));
     }
+  }
+
+  private reportCommitteeError(error: SecaggError): void {
+    this.metrics?.messageRefused(error.code);
+    this.connection.onCommitteeError?.(error);
   }
 }
 

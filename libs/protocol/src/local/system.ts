@@ -7,6 +7,12 @@ export const systemRandom: RandomBytes = (length) => randomFillSync(new Uint8Arr
 // eslint-disable-next-line no-restricted-properties -- the high-level API has a default clock
 export const systemClock = (): number => Date.now();
 
+/** Returns a function that reports the seconds since this call. */
+export function startStopwatch(): () => number {
+  const startMs = performance.now();
+  return () => (performance.now() - startMs) / 1000;
+}
+
 /** Resolves after `ms`, or as soon as the signal is aborted. */
 export function sleep(ms: number, abortSignal?: AbortSignal): Promise<void> {
   return new Promise((resolve) => {
