@@ -1,6 +1,14 @@
 /** Generates the test vectors for signed layouts. */
 import { encodeObservation, requestNorm, splitSignalKey } from '@secagg/schema';
-import { buildSignedFields, buildWatchKeys, createSignedLayout, decodeHistogram, estimateQuantile, KNOTS, type SignedLayout } from '@secagg/schema/internal';
+import {
+  buildSignedFields,
+  buildWatchKeys,
+  createSignedLayout,
+  decodeHistogram,
+  estimateQuantile,
+  KNOTS,
+  type SignedLayout,
+} from '@secagg/schema/internal';
 
 const VALUES = { success: true, latency_s: 5.3, quality: 1, cost_usd: 0.003, tokens: 1000 };
 
@@ -20,11 +28,20 @@ function describeHistogram(counts: number[], error: number) {
   const estimate = decodeHistogram(KNOTS.latency, counts, error);
   if (!estimate) throw new Error('the test histogram has no selected knot');
   const [p50, p95] = [0.5, 0.95].map((fraction) => estimateQuantile(KNOTS.latency, estimate.shares, fraction));
-  return { counts, error, mean: estimate.mean, standard_error: estimate.standardError, highest: estimate.highestKnot, p50, p95 };
+  return {
+    counts,
+    error,
+    mean: estimate.mean,
+    standard_error: estimate.standardError,
+    highest: estimate.highestKnot,
+    p50,
+    p95,
+  };
 }
 
 export const generateLayoutVectors = () => ({
-  about: 'layouts: the fields that follow from signed terms, and the encoding of `values`; histograms: latency estimates',
+  about:
+    'layouts: the fields that follow from signed terms, and the encoding of `values`; histograms: latency estimates',
   values: VALUES,
   layouts: [
     describeLayout(createSignedLayout()),
@@ -34,7 +51,13 @@ export const generateLayoutVectors = () => ({
   ],
   histograms: [
     describeHistogram([3, -20, 41, 700, 2100, 900, 60, 39, 80, -5, 0, 12, 150, 45, -31, 7, 99, 2], 20),
-    describeHistogram(KNOTS.latency.map((knot) => (knot === 0 ? 500 : 0)), 20),
-    describeHistogram(KNOTS.latency.map((knot) => Number(knot > 2000)), 0),
+    describeHistogram(
+      KNOTS.latency.map((knot) => (knot === 0 ? 500 : 0)),
+      20,
+    ),
+    describeHistogram(
+      KNOTS.latency.map((knot) => Number(knot > 2000)),
+      0,
+    ),
   ],
 });

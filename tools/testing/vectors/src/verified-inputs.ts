@@ -13,8 +13,8 @@ import {
   verifiedWordBits,
 } from '@secagg/crypto';
 import { type FieldSpec } from '@secagg/schema';
+import { hex } from './bytes';
 
-const hex = (bytes: Uint8Array): string => Buffer.from(bytes).toString('hex');
 const expand = (label: string) => (length: number) =>
   new Uint8Array(createHash('shake128', { outputLength: length }).update(label).digest());
 
@@ -72,7 +72,7 @@ function buildCase(name: 'valid' | 'invalid-proof' | 'false-share') {
   };
 }
 
-export const verifiedInputVectors = () => ({
+export const generateVerifiedInputVectors = () => ({
   about:
     'docs/design/verified-inputs.md, for a 2-of-3 committee. `seeds` and `piece_sums` are in the order of `pieces`. ' +
     '`verifies` is the result of the public verification, and `false_shares` lists the pieces whose verifier shares ' +

@@ -10,7 +10,7 @@ interface File {
 const file = JSON.parse(readFileSync(join(__dirname, '../../../../vectors/messages.json'), 'utf8')) as File;
 const bytes = (text: string) => new Uint8Array(Buffer.from(text, 'hex'));
 
-describe("the protocol roles", () => {
+describe('the protocol roles', () => {
   it.each([
     ['config_hash', ([body]) => configHash(body)],
     ['epoch_hash', ([body]) => epochHash(body)],
@@ -24,14 +24,19 @@ describe("the protocol roles", () => {
           { body: second, signature: signature2 },
         ]),
     ],
-  ] satisfies [string, (parts: Uint8Array[]) => Uint8Array][])("compute %s as in messages.json", (name, hashed) => {
+  ] satisfies [string, (parts: Uint8Array[]) => Uint8Array][])('compute %s as in messages.json', (name, hashed) => {
     const found = file.hashes.find((vector) => vector.name === name);
     expect(Buffer.from(hashed((found?.parts ?? []).map(bytes))).toString('hex')).toBe(found?.digest);
   });
 
-  it("assign groups as in messages.json", () => {
+  it('assign groups as in messages.json', () => {
     for (const vector of file.groups) {
-      const config = { cluster: vector.cluster as ClusterHash, round: vector.round as RoundNumber, groups: vector.groups, epoch_hash: bytes(vector.epoch_hash) };
+      const config = {
+        cluster: vector.cluster as ClusterHash,
+        round: vector.round as RoundNumber,
+        groups: vector.groups,
+        epoch_hash: bytes(vector.epoch_hash),
+      };
       expect(groupOf(config, vector.router as PartyId)).toBe(vector.group);
     }
   });

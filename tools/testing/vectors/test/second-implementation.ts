@@ -9,7 +9,11 @@ export const unhex = (text: string): Buffer => Buffer.from(text, 'hex');
 export const sha256 = (...parts: Uint8Array[]): Buffer => createHash('sha256').update(Buffer.concat(parts)).digest();
 
 export function bigEndian(value: number | bigint, length: number): Buffer {
-  return unhex(BigInt(value).toString(16).padStart(2 * length, '0'));
+  return unhex(
+    BigInt(value)
+      .toString(16)
+      .padStart(2 * length, '0'),
+  );
 }
 
 /** A hash input, in the format used by the vector files. */
@@ -71,16 +75,31 @@ export interface PadContext {
   config_hash: string;
 }
 
-export function keystream(context: PadContext, router: string, piece: number, seed: string, bits: number, dimension: number, width = 6) {
+export function keystream(
+  context: PadContext,
+  router: string,
+  piece: number,
+  seed: string,
+  bits: number,
+  dimension: number,
+  width = 6,
+) {
   const info = Buffer.concat([
     message('pad/keystream', [
-      { text: context.suite }, { text: context.fleet }, { text: context.cluster }, { number: context.round },
-      { hex: context.config_hash }, { text: router }, { hex: bigEndian(piece, 4).toString('hex') },
+      { text: context.suite },
+      { text: context.fleet },
+      { text: context.cluster },
+      { number: context.round },
+      { hex: context.config_hash },
+      { text: router },
+      { hex: bigEndian(piece, 4).toString('hex') },
     ]),
   ]);
   const key = Buffer.from(hkdfSync('sha256', unhex(seed), Buffer.alloc(0), info, 32));
   const stream = createCipheriv('aes-256-ctr', key, Buffer.alloc(16)).update(Buffer.alloc(width * dimension));
-  const words = Array.from({ length: dimension }, (_, i) => BigInt.asUintN(bits, BigInt(stream.readUIntLE(width * i, width))));
+  const words = Array.from({ length: dimension }, (_, i) =>
+    BigInt.asUintN(bits, BigInt(stream.readUIntLE(width * i, width))),
+  );
   return { info, key, words };
 }
 
@@ -103,8 +122,16 @@ export function assignment(m: number, all: number[], live: number): number[] | n
  */
 export function silentTolerated(m: number, t: number): number {
   const stillWorks = (silent: number) =>
-    2 * (m - ones(silent)) >= m + t && m - ones(silent) >= Math.min(m, 2 * t - 1) && listSubsets(m, t).every((piece) => m - ones(piece | silent) >= t);
+    2 * (m - ones(silent)) >= m + t &&
+    m - ones(silent) >= Math.min(m, 2 * t - 1) &&
+    listSubsets(m, t).every((piece) => m - ones(piece | silent) >= t);
   let tolerated = 0;
-  while (allMasks(m).filter((mask) => ones(mask) === tolerated + 1).every(stillWorks) && tolerated < m) tolerated++;
+  while (
+    allMasks(m)
+      .filter((mask) => ones(mask) === tolerated + 1)
+      .every(stillWorks) &&
+    tolerated < m
+  )
+    tolerated++;
   return tolerated;
 }
