@@ -1,0 +1,102 @@
+/** Passes the real metrics to the original design's classes. Neither library may import the other. */
+import { createMetrics } from '@secagg/metrics';
+import {
+  createSecureAggregationKeys,
+  type SecureAggregationOptions,
+  SecureRewardAggregatorCoordinator,
+  SecureRewardAggregatorNode,
+} from '@secagg/protocol';
+
+const signal = { reward_signals: { 'gpt-4:code': { success_rate: 0.9, avg_latency: 1.5, total_samples: 500 } } };
+const save = (): void => undefined;
+
+function createFleet(options: Partial<SecureAggregationOptions> = {}) {
+  const keys = createSecureAggregationKeys(2, { catalogue: ['gpt-4:code'], ...options });
+  const metrics = createMetrics({ app: 'coordinator', processMetrics: false });
+  const nodeMetrics = createMetrics({ app: 'router-node', processMetrics: false });
+  const coordinator = new SecureRewardAggregatorCoordinator(keys, { metrics });
+  const nodes = keys.routers.map(
+    (router) => new SecureRewardAggregatorNode(router, coordinator, { metrics: nodeMetrics }),
+  );
+  return { keys, metrics, nodeMetrics, coordinator, nodes };
+}
+
+async function readFailures(metrics: { exposition(): Promise<string> }): Promise<Record<string, number>> {
+  const series = (await metrics.exposition()).matchAll(/^secure_agg_failures_total\{reason="(\w+)"\} ([1-9]\d*)$/gm);
+  return Object.fromEntries([...series].map(([, reason, count]) => [reason, Number(count)]));
+}
+
+describe('with all parties in one process', () => {
+  it("counts the original design's three reasons", async () => {
+    const { metrics, coordinator, nodes } = createFleet();
+    const contribution = nodes[0].encryptRewardSignal(signal);
+    const bytes = Buffer.from(contribution.encrypted_signal, 'base64');
+    const signature = Buffer.alloc(64, 1);
+    bytes.set(signature, bytes.indexOf(contribution.signature, 0, 'base64'));
+    const corrupted = { encrypted_signal: bytes.toString('base64'), signature: signature.toString('base64') };
+    coordinator.collectContribution({ ...contribution, ...corrupted });
+    coordinator.collectContribution({ ...contribution, encrypted_signal: '?' });
+    coordinator.performSecureAggregation({ minParticipants: 2 });
+    expect(await readFailures(metrics)).toEqual({ unauthorized: 1, validation_error: 1, insufficient_participants: 1 });
+  });
+
+  it('counts an aggregation without any contribution', async () => {
+    const { metrics, coordinator } = createFleet();
+    coordinator.performSecureAggregation({ minParticipants: 2 });
+    expect(await readFailures(metrics)).toEqual({ insufficient_participants: 1 });
+  });
+
+  it('records a completed round, and each contribution once', async () => {
+    const { metrics, coordinator, nodes } = createFleet();
+    const contributions = nodes.map((node) => node.encryptRewardSignal(signal));
+    for (const contribution of [...contributions, ...contributions]) coordinator.collectContribution(contribution);
+    coordinator.performSecureAggregation({ minParticipants: 2 });
+    const text = await metrics.exposition();
+    expect(text).toMatch(/^federated_rounds_completed_total\S+ 1$/m);
+    expect(text).toMatch(/^federated_reward_batches_total\S+ 2$/m);
+    expect(text).toMatch(/^secure_agg_participants\S+ 2$/m);
+    expect(await readFailures(metrics)).toEqual({});
+  });
+
+  it("counts a node's errors and aborted rounds", async () => {
+    const { nodeMetrics, coordinator, nodes } = createFleet({ privacy: { rounds: 1 } });
+    const [node] = nodes;
+    node.encryptRewardSignal(signal);
+    const { published = '' } = coordinator.performSecureAggregation({ minParticipants: 2 });
+    expect(() => node.encryptRewardSignal(signal)).toThrow('budget');
+    expect(() => node.keepReceipt('?')).toThrow('base64');
+    expect(() => node.receiveResult('?')).toThrow('base64');
+    node.receiveResult(published);
+    expect(await readFailures(nodeMetrics)).toEqual({
+      budget_exhausted: 1,
+      validation_error: 2,
+      insufficient_participants: 1,
+    });
+  });
+
+  it("rejects a node's metrics for a coordinator", () => {
+    const { keys, nodeMetrics } = createFleet();
+    expect(() => new SecureRewardAggregatorCoordinator(keys, { metrics: nodeMetrics as never })).toThrow(
+      "app: 'coordinator'",
+    );
+  });
+});
+
+describe('with separate parties', () => {
+  it('counts an invalid message and a committee that does not form', async () => {
+    const { keys, metrics } = createFleet();
+    const coordinator = new SecureRewardAggregatorCoordinator(keys.coordinator, { save, metrics });
+    await coordinator.handle('{');
+    await coordinator.runRound({ committeeMs: 1 });
+    expect(await readFailures(metrics)).toEqual({ validation_error: 1, committee_unavailable: 1 });
+  });
+
+  it('counts an unreachable coordinator, but not a cancelled call', async () => {
+    const { keys, nodeMetrics: metrics } = createFleet();
+    const connection = { send: () => Promise.reject(new Error('offline')), save, retryMs: 1 };
+    const node = new SecureRewardAggregatorNode(keys.routers[0], connection, { metrics });
+    await expect(node.participate(signal, { abortSignal: AbortSignal.abort('cancelled') })).rejects.toBe('cancelled');
+    await expect(node.participate(signal)).rejects.toThrow('offline');
+    expect(await readFailures(metrics)).toEqual({ unavailable: 1 });
+  });
+});
