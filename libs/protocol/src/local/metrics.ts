@@ -1,4 +1,4 @@
-/** The metrics of the high-level API. The types are structural, so that this library does not depend on prom-client. */
+/** The metrics of the high-level API. The types are structural, so this library does not depend on prom-client. */
 import { type AbortReason, type ProblemCode, SecaggError } from '@secagg/schema';
 
 /** The functions that count failures. Every result of `createMetrics` from `@secagg/metrics` has them. */

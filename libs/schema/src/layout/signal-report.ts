@@ -2,7 +2,7 @@
 import { type RandomBytes } from '../ids';
 import { CONTINUOUS_MEASURES, type ContinuousMeasure } from '../signal/measures';
 import { type RequestSignal } from '../signal/request-signal';
-import { COUNT_NAMES, type SignalTotals, sumPairs } from '../signal/totals';
+import { COUNT_NAMES, type PairTotals, type SignalTotals, sumPairs } from '../signal/totals';
 import { isWatchKey } from '../signal/watch-keys';
 import { encodeRequestTotals, encodeRouterTotals, findScales, fitsBound } from './encode-totals';
 import { countsLatencies, type FieldSpec } from './fields';
@@ -51,7 +51,7 @@ export function formatNames(names: readonly string[]): string {
 const listsPair = (layout: Pick<RoundLayout, 'keys'>, key: string): boolean =>
   keyIndex(layout as RoundLayout, key) >= 0 && !isWatchKey(key);
 
-/** Returns the totals of the pairs that are, or are not, in the catalogue. The result shares its sums with `totals`. */
+/** Returns the totals of the pairs that are, or are not, in the catalogue. The sums are shared, not copied. */
 export function selectPairs(
   { pairs, bounds }: SignalTotals,
   layout: Pick<RoundLayout, 'keys'>,
@@ -110,10 +110,10 @@ function reportFields(report: SignalReport, fields: readonly FieldSpec[], listed
 /** With the privacy unit `router`, a mean may exceed its bound. */
 function checkMeans({ name, mean }: ContinuousMeasure, field: FieldSpec, { pairs }: SignalTotals): SignalWarning[] {
   const count = COUNT_NAMES[name].samples;
-  const clamped = Object.keys(pairs).filter(
-    (key) => (pairs[key][name] ?? 0) * field.scale > (pairs[key][count] ?? 0) * (field.bound_units + 1),
-  );
-  if (clamped.length === 0) return [];
+  const isClamped = (pair: PairTotals): boolean =>
+    (pair[name] ?? 0) * field.scale > (pair[count] ?? 0) * (field.bound_units + 1);
+  if (!Object.values(pairs).some(isClamped)) return [];
+  const clamped = Object.keys(pairs).filter((key) => isClamped(pairs[key]));
   const warning = {
     code: 'signal_values_clamped',
     detail: `the ${mean} of ${formatNames(clamped)} counts as the fleet's bound of ${getBound(field)}`,

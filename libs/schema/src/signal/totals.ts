@@ -20,7 +20,7 @@ type Name = ContinuousMeasure['name'];
 /** The sums of one model–task pair. An absent sum is 0. */
 export type PairTotals = Partial<Record<Sum, number>>;
 
-/** The names of each measure's counts. Building a property name for every pair would cost more than the arithmetic. */
+/** The names of each measure's counts. Building a property name for every pair costs more than the arithmetic. */
 export const COUNT_NAMES = toRecord(CONTINUOUS_MEASURES, ({ name }) => [
   name,
   { samples: `${name}_samples`, withheld: `${name}_withheld` } as const,

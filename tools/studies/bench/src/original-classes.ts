@@ -13,7 +13,7 @@ export interface EncryptionTimes {
   readonly firstMs: number;
   /** The median CPU time of a call after the warm-up. */
   readonly warmMs: number;
-  /** The mean time to verify one signature during the warm calls, as in a simulation. */
+  /** The median time to verify one signature during the warm calls. */
   readonly verifyMs: number;
 }
 
@@ -22,7 +22,7 @@ const ROUTERS = 50;
 const WARM_UP_ROUNDS = 30;
 const MEASURED_ROUNDS = 30;
 const REQUESTS = 5000;
-/** The noise moves a mean by far less than this fraction, and a missing contribution moves the count by twice as much. */
+/** The noise is far below this relative error, and a missing contribution causes twice this error. */
 const TOLERANCE = 0.01;
 const MEANS = { success_rate: 0.9, avg_latency: 15, quality_score: 0.8, cost_efficiency: 5e-5 } as const;
 
@@ -73,6 +73,6 @@ export function measureEncryption(pairs: number): EncryptionTimes {
   return {
     firstMs: times[0],
     warmMs: median(times.slice(WARM_UP_ROUNDS * ROUTERS)),
-    verifyMs: verifyTimes.reduce((sum, ms) => sum + ms, 0) / verifyTimes.length,
+    verifyMs: median(verifyTimes),
   };
 }

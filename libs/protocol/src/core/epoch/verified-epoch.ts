@@ -11,7 +11,7 @@ import {
 import { ensure, under } from '../checks/check';
 import { type CheckName } from '../checks/names';
 import { allowsVersion, certificateOf, type FleetView } from '../fleet/fleet-view';
-import { hex, isSignedBy } from '../wire/documents';
+import { hex, isSignedBy, sameBytes } from '../wire/documents';
 
 export interface VerifiedEpoch {
   readonly body: Epoch;
@@ -88,7 +88,9 @@ export function checkEpochTerms(view: FleetView, epoch: Epoch, atMs: number): vo
   allow('epoch.committee', isSuiteAllowed(view, epoch), 'the sealing suite does not match the policy');
   const isShort = epoch.not_after_ms <= atMs + committee.max_epoch_ms + clock_tolerance_ms;
   allow('epoch.lifetime', isShort, 'lasts longer than the policy allows');
-  const distinct = (keys: Bytes[]) => new Set(keys.map(hex)).size === keys.length;
+  // Comparing the first bytes avoids a native call for nearly every pair of keys.
+  const distinct = (keys: Bytes[]): boolean =>
+    keys.every((key, i) => keys.findIndex((other) => other[0] === key[0] && sameBytes(other, key)) === i);
   // A member that copied another member's key could present that member's boxes or votes as its own.
   const keysDiffer =
     distinct(members.map((member) => member.kem_key)) && distinct(members.map((member) => member.vote_key));
@@ -120,8 +122,9 @@ export function verifyEpoch(view: FleetView, certificate: EpochCertificate, atMs
   const problem =
     `epoch ${epoch.epoch}: expected signatures from all ${length} members, ` + `got ${certificate.signatures.length}`;
   ensure('epoch.signed_by_all', certificate.signatures.length === length, 'bad_signature', problem, at);
-  checkSignatures(view, certificate, epoch);
-  return deriveEpoch(certificate);
+  const derived = deriveEpoch(certificate);
+  checkSignatures(view, derived);
+  return derived;
 }
 
 /**
@@ -131,8 +134,9 @@ export function verifyEpoch(view: FleetView, certificate: EpochCertificate, atMs
  */
 const verified = new WeakMap<FleetView, Set<string>>();
 
-function checkSignatures(view: FleetView, { body, signatures }: EpochCertificate, epoch: Epoch): void {
-  const name = [epochHash(body), ...signatures].map(hex).join();
+function checkSignatures(view: FleetView, { certificate, body: epoch, hash }: VerifiedEpoch): void {
+  const { body, signatures } = certificate;
+  const name = [hash, ...signatures].map(hex).join();
   const known = verified.get(view) ?? new Set<string>();
   if (known.has(name)) return;
   epoch.members.forEach(({ id: party }, index) => {
