@@ -39,7 +39,8 @@ for (const pairs of [1, 84]) {
     const [period_start, timestamp] = [i, i + 1].map((second) => new Date(startMs + second * 1000).toISOString());
     return runRound(coordinator, nodes, { reward_signals, period_start, timestamp, request_bounds: { latency_s: 60 } });
   });
-  // The median discards the first rounds, in which the nodes verify the committee and the engine compiles the code.
+  // The median discards the slow first round. The JIT compiler remains active in the other rounds, and its CPU
+  // time is included. `npm run bench` measures a warm process.
   const getMedian = (role) => rounds.toSorted((a, b) => a[role] - b[role])[ROUNDS >> 1][role].toFixed(2);
   const times = `router ${getMedian('router')} ms, coordinator ${getMedian('coordinator')} ms`;
   console.log(`catalogue of ${pairs}: ${times}, ${rounds[0].bytes} bytes`);

@@ -7,10 +7,13 @@ export const systemRandom: RandomBytes = (length) => randomFillSync(new Uint8Arr
 // eslint-disable-next-line no-restricted-properties -- the high-level API has a default clock
 export const systemClock = (): number => Date.now();
 
+// eslint-disable-next-line no-restricted-globals -- the high-level API measures durations for its metrics
+const readMonotonicMs = (): number => performance.now();
+
 /** Returns a function that reports the seconds since this call. */
 export function startStopwatch(): () => number {
-  const startMs = performance.now();
-  return () => (performance.now() - startMs) / 1000;
+  const startMs = readMonotonicMs();
+  return () => (readMonotonicMs() - startMs) / 1000;
 }
 
 /** Resolves after `ms`, or as soon as the signal is aborted. */
