@@ -290,7 +290,7 @@ withBrowser('the dashboard', () => {
     for (const text of [/^Routing has saved/, /±\s[\d.]+ points/, 'With a ceiling of', 'It covers 450 of 450 requests'])
       await panel.getByText(text).first().waitFor();
     await expectText(page, "The fleet's rounds contain no scores above their noise.");
-    await toggleDetails(page);
+    await page.getByText('Fleet, rounds and privacy').click();
     expect(await findPageProblems(page, 'router-savings')).toEqual([]);
     expect(await page.evaluate('document.documentElement.scrollHeight')).toBeLessThan(1800);
   });
