@@ -2,7 +2,9 @@
 import { DEFAULT_RULES, GOALS, type Rules } from '@secagg/comparison';
 import { getErrorMessage } from '@secagg/host';
 import { oneOf, outputFile, toolCommand, wholeNumber } from '@secagg/sandbox/command-line';
+import { generateWorkload } from '@secagg/sandbox/quality/generated-workload';
 import { writeJson } from '@secagg/sandbox/report';
+import { uniform } from '@secagg/test-support/random';
 import { readWorkload } from '../quality/read-workload';
 import { type RecordedModel, recordModels } from '@secagg/sandbox/compare/simulated-gateway';
 import { createJudge, JUDGE_CALL_USD, JUDGES } from '@secagg/sandbox/compare/simulated-judge';
@@ -12,7 +14,7 @@ import { measureDegradation, measureFalseNotices, measureNewcomer, measureSaving
 
 export const parseCompareOptions = (args: readonly string[]) =>
   toolCommand('simulate --scenario compare', 'Measures 28 days of following the recommendations of comparisons.')
-    .requiredOption('--data <dir>', 'directory with models.json and open.jsonl.gz')
+    .option('--data <dir>', 'directory with models.json and open.jsonl.gz (default: generated answers)')
     .option('--test <file>', 'prompts to use instead of open.jsonl.gz, in the same format')
     .option('--verdicts <file>', 'recorded verdicts to use instead of a simulated judge')
     .option('--judge <name>', 'the recorded judge with which to measure the savings', (name) => name, 'gpt-4')
@@ -42,7 +44,9 @@ export function runCompare({
       recordings = readRecordings(verdicts);
       judge = createRecordedJudge(recordings, judgeName);
     }
-    const workload = readWorkload({ data, test, fold: 0, without: [] });
+    if (data === undefined && test !== undefined) throw new Error('--test requires --data');
+    const workload =
+      data === undefined ? generateWorkload(uniform(1)) : readWorkload({ data, test, fold: 0, without: [] });
     models = recordModels(
       workload.models,
       test === undefined ? [...workload.traffic, ...workload.test] : workload.test,
