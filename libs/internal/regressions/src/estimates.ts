@@ -38,7 +38,7 @@ function estimateMean(table: Table, points: readonly Totals[], from: number, to:
   const totals = addTotals(points, from, to);
   const minErrors = MIN_COUNT_ERRORS[table.measure];
   if (!hasTraffic(totals, minErrors)) return undefined;
-  const { sum, count } = totals;
+  const { sum, count, hiddenSum = 0 } = totals;
   const mean = sum / count;
   // Smoothing gives a rate of 0 or 1 a margin. It also covers comparisons, however many of them are decisive.
   const perRequest =
@@ -53,7 +53,7 @@ function estimateMean(table: Table, points: readonly Totals[], from: number, to:
   const margin = Math.sqrt(Math.max(0, b * b - a * c)) / a;
   // Clamp the middle first, so that an estimate outside the range does not appear to be exact.
   const middle = clamp(b / a, 0, 1);
-  const [value, low, high] = [mean, middle - margin, middle + margin].map(
+  const [value, low, high] = [mean, middle - margin, middle + margin + hiddenSum / count].map(
     (fraction) => table.offset + table.scale * clamp(fraction, 0, 1),
   );
   const period = { from: formatRound(table.rounds[from]), to: formatRound(table.rounds[to - 1]), rounds: to - from };

@@ -6,7 +6,7 @@ import { type Totals } from './totals';
 
 const FRACTIONS = KNOTS.latency.map((knot) => knot / Math.max(...KNOTS.latency));
 
-/** A high knot that noise selects would raise an alarm by itself, so a peak needs six standard errors instead of five. */
+/** A high knot that noise selects can cause a false alarm, so a peak needs six standard errors instead of five. */
 const SELECTION_MARGIN = 1.2;
 
 /**
@@ -29,7 +29,13 @@ export function readKnotPoints(rounds: readonly { column: KnotColumn; index: num
         (isSelected, i) => (selected[i] ||= isSelected),
       );
   }
+  // The next knot is twice as high, and typically hides one standard error of requests over all rounds.
+  const nextKnot = 2 * (FRACTIONS[selected.lastIndexOf(true)] ?? 0);
+  const hiddenSum =
+    (nextKnot * SELECTION_MARGIN * Math.sqrt(variance)) / rounds.filter(({ index }) => index >= 0).length;
   return rounds.map(({ column, index }) =>
-    index < 0 ? undefined : sumKnots(FRACTIONS, column.knotCounts[index], column.countVariance, selected),
+    index < 0
+      ? undefined
+      : { hiddenSum, ...sumKnots(FRACTIONS, column.knotCounts[index], column.countVariance, selected) },
   );
 }

@@ -9,13 +9,15 @@ export interface Totals {
   sumVariance: number;
   countVariance: number;
   covariance: number;
+  /** An allowance for the slow requests that a histogram's noise hides, in the units of `sum`. */
+  hiddenSum?: number;
 }
 
 /** The half-width of a 95% interval, in standard errors. */
 export const INTERVAL_ERRORS = 1.96;
 
 export function addTotals(items: readonly (Totals | undefined)[], from = 0, to = items.length): Totals {
-  const totals = { sum: 0, count: 0, sumVariance: 0, countVariance: 0, covariance: 0 };
+  const totals = { sum: 0, count: 0, sumVariance: 0, countVariance: 0, covariance: 0, hiddenSum: 0 };
   for (let i = from; i < to; i++) {
     const item = items[i];
     if (!item) continue;
@@ -24,6 +26,7 @@ export function addTotals(items: readonly (Totals | undefined)[], from = 0, to =
     totals.sumVariance += item.sumVariance;
     totals.countVariance += item.countVariance;
     totals.covariance += item.covariance;
+    totals.hiddenSum += item.hiddenSum ?? 0;
   }
   return totals;
 }

@@ -1,0 +1,25 @@
+import { createSignedLayout } from '@secagg/schema/internal';
+import { gaussianFrom, uniform } from '@secagg/test-support/random';
+import { createRequests, History } from './history';
+
+const RUNS = 100;
+const SPREAD = 0.6;
+
+describe.each([1000, 4800])('with %i log-normal latencies in a histogram', (count) => {
+  it('displays an interval that covers the true mean', () => {
+    const random = uniform(1);
+    const gaussian = gaussianFrom(random);
+    let covered = 0;
+    for (let run = 0; run < RUNS; run++) {
+      const median = 4 * 2 ** random();
+      const rows = Array.from({ length: count }, () => median * Math.exp(SPREAD * gaussian())).flatMap((latency) =>
+        createRequests('a:chat', { count: 1, success: 1, latency }),
+      );
+      const { all_models } = new History(`run ${run}`).add(1, rows, { signed: createSignedLayout() }).report;
+      const current = all_models.measures.find(({ measure }) => measure === 'latency')?.current;
+      const mean = median * Math.exp(SPREAD ** 2 / 2);
+      if (current && current.low <= mean && mean <= current.high) covered++;
+    }
+    expect(covered).toBeGreaterThanOrEqual(0.9 * RUNS);
+  });
+});
