@@ -96,7 +96,8 @@ function reportFields(report: SignalReport, fields: readonly FieldSpec[], listed
     code: 'signal_fields_withheld',
     detail:
       `a signal does not bound the effect of one request on ${withheld.map(({ field }) => field).join(', ')}, so ` +
-      'these values are not sent; counts and success rates are sent',
+      'these values are not sent; counts and success rates are sent, so a result reveals the volume of this router ' +
+      'if it alone omits these values',
     action: `make the router send ${withheld.map(({ needs }) => needs).join('; ')}`,
   });
   if (withheld[0].field === 'avg_latency' && !countsLatencies(fields))

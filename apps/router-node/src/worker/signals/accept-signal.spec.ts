@@ -226,6 +226,12 @@ describe('with an unmodified GAP-371 router', () => {
     expect(getStatus()?.withheld).toEqual([{ field: 'avg_latency', needs: 'request_bounds.latency_s of at most 60' }]);
   });
 
+  it("warns that a withheld latency can reveal the router's volume", () => {
+    put(createPlainSignal(1));
+    const warning = getStatus()?.warnings.find(({ code }) => code === 'signal_fields_withheld');
+    expect(warning?.detail).toContain('reveals the volume');
+  });
+
   it('adds up signals, also after the router restarts', () => {
     for (const round of [1, 2, 1]) put(createPlainSignal(round), disjoint);
     expect(contribute('c/1')).toBe(30);
