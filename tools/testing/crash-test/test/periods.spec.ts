@@ -15,6 +15,8 @@ const launcher = new Launcher();
 const EVERY_ROUTER = { min_participants_per_group: ROUTERS.length };
 let findProgram: (app: 'coordinator' | 'router-node') => string | Promise<string> = extractRelease('d4c6b0b7');
 let fleet: PeriodFleet;
+/** The point at which each process kills itself after its next start. */
+const crashPoints = new Map<string, string>();
 
 /** Repeats a round that a busy machine has aborted. */
 async function publishRound(): Promise<PublishedCounts> {
@@ -27,8 +29,12 @@ beforeAll(async () => {
     const subject = {
       url: undefined as string | undefined,
       start: async (): Promise<void> => {
-        subject.url = await launcher.start(name, await findProgram(name === 'coordinator' ? name : 'router-node'), file)
-          .url;
+        const script = await findProgram(name === 'coordinator' ? name : 'router-node');
+        const point = crashPoints.get(name);
+        crashPoints.delete(name);
+        subject.url = await launcher.start(name, script, file, {
+          environment: point ? { SECAGG_UNSAFE_CRASH_AT: point } : {},
+        }).url;
       },
       kill: async (): Promise<void> => void (await launcher.get(name).kill()),
       lastWords: (): string => launcher.get(name).lastWords(12),
@@ -65,5 +71,30 @@ it('accounts for every observation after kills during a round', async () => {
   await fleet.start(killed);
   await fleet.readRound(round);
   await publishRound();
+  expect(await fleet.checkAccounts()).toEqual([]);
+});
+
+it('accounts for every observation after kills around each durable write', async () => {
+  // The kills that lose a contribution come last, because those routers are not on the committee.
+  const points = ['accepted', 'released', 'taken'].flatMap((write) =>
+    ['in', 'after'].map((when) => `${when}-durable:observations-${write}`),
+  );
+  // A round needs five routers, so the second of those kills waits for the next round.
+  points[5] += '#2';
+  await fleet.kill(ROUTERS);
+  ROUTERS.forEach((id, i) => crashPoints.set(id, points[i]));
+  await fleet.start(ROUTERS);
+  const signals: unknown[] = [];
+  const restarts = ROUTERS.map(async (id) => {
+    signals.push((await launcher.get(id).ended).signal);
+    await fleet.start([id]);
+  });
+  while (signals.length < ROUTERS.length) {
+    await fleet.report();
+    await fleet.report(ROUTERS, 'unlisted');
+    await fleet.runRound();
+  }
+  await Promise.all(restarts);
+  expect(signals).toEqual(ROUTERS.map(() => 'SIGKILL'));
   expect(await fleet.checkAccounts()).toEqual([]);
 });
