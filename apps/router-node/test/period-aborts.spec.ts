@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import { DEFAULT_BOUNDS } from '@secagg/gateway-formats/value-counts';
 import { createSignedLayout } from '@secagg/schema/internal';
 import { createPayload } from '@secagg/test-support/mock-gateway';
+import { RankingIds } from '../src/store/observations/ranking-ids';
 import { type ObservationSettings } from '../src/worker/observations/messages';
 import { ORDINARY, SharingStore } from './support/sharing-store';
 
@@ -62,5 +63,43 @@ describe.each([
     await store.service.dropOld();
     await store.service.release(release.mock.calls[0][0]);
     expect(await store.service.status()).toMatchObject({ waiting: 0, expiry: { counts: { retention: 3 } } });
+  });
+});
+
+it('counts a trial request that an aborted round interrupted, once', async () => {
+  await openStore();
+  const id = new RankingIds(store.identity.secretKey).create('usual', 0.01, store.nowMs);
+  await endPeriod(store.nowMs, 'unused');
+  await report([{ ranking_id: id }, { ranking_id: id }, { ranking_id: 'private' }]);
+  await store.restart();
+  expect(await store.service.status()).toMatchObject({ waiting: 0, expiry: { counts: { late: 1 }, lastAtMs: null } });
+});
+
+it('counts the requests outside the sample once, despite an abort', async () => {
+  await openStore({ maxObservations: 10, maxRequestsPerRound: 4 });
+  const startMs = store.nowMs;
+  await report(Array<object>(30).fill({}));
+  await endPeriod(startMs, 'unused');
+  expect((await endPeriod(startMs))[ORDINARY].samples).toBe(4);
+  expect(await store.service.status()).toMatchObject({
+    expired: 0,
+    expiry: { counts: { unsampled: 26 }, lastAtMs: null },
+  });
+});
+
+describe('with requestsPerRequester, after a stall', () => {
+  beforeEach(async () => {
+    await openStore({ requestsPerRequester: 5 });
+    await report(Array<object>(500).fill({ requester: 'busy' }));
+    store.nowMs += PERIOD_MS;
+    await report(Array<object>(5).fill({ requester: 'busy' }));
+  });
+
+  it('lets no older request displace those of the period', async () => {
+    expect((await endPeriod(store.nowMs))[ORDINARY]?.samples).toBe(5);
+  });
+
+  it('applies the limit to the whole of a long period', async () => {
+    expect((await endPeriod(store.nowMs - PERIOD_MS))[ORDINARY].samples).toBe(5);
   });
 });

@@ -46,7 +46,7 @@ function putSignal(requests: number, change: object = {}): Promise<unknown> {
   return store.service.putSignal({ body: Buffer.from(JSON.stringify(signal)) });
 }
 
-function endPeriod(startMs: number, release?: 'unused', keys = [ORDINARY]) {
+function endPeriod(startMs: number, release?: 'unused' | 'abandoned', keys = [ORDINARY]) {
   store.nowMs += PERIOD_MS;
   return store.runRound({ startMs, keys, minParticipantsPerGroup: 3 }, release);
 }
@@ -92,7 +92,7 @@ describe('signals', () => {
     await putSignal(200);
     await report(3);
     await endPeriod(store.nowMs);
-    expect(await readExpired()).toEqual({ missed_period: 100, unlisted: 0, displaced: 3, retention: 0 });
+    expect(await readExpired()).toMatchObject({ missed_period: 100, unlisted: 0, displaced: 3, retention: 0 });
   });
 
   it.each([undefined, { latency_s: 61 }])('are rejected with the bounds %j', async (bounds) => {
@@ -109,9 +109,18 @@ describe('signals', () => {
   });
 });
 
-it('takes the terms of comparisons only from a published round', async () => {
+it.each([
+  ['observations', report],
+  ['signals', putSignal],
+])('counts the %s of an abandoned round', async (_, send) => {
+  await send(5);
+  await endPeriod(store.nowMs, 'abandoned');
+  expect(await store.service.status()).toMatchObject({ waiting: 0, taken: 0, expiry: { counts: { abandoned: 5 } } });
+});
+
+it.each(['unused', 'abandoned'] as const)('takes no terms of comparisons from an %s round', async (release) => {
   const startMs = store.nowMs;
-  await endPeriod(startMs, 'unused');
+  await endPeriod(startMs, release);
   expect(await store.jobs.describe()).not.toHaveProperty('round.atMs');
   await endPeriod(startMs);
   expect(await store.jobs.describe()).toHaveProperty('round.atMs');

@@ -26,7 +26,11 @@ export const fleetPolicyCommand = () =>
       command('policy', 'sign the next version of the policy; settings that you omit stay unchanged'),
     )
       .option('--every-s <n>', "seconds in a period (initially the interval of the cluster's schedule)", positiveCount)
-      .option('--tasks <names>', "with periods, the tasks that nodes may detect (initially the cluster's tasks)", list)
+      .option(
+        '--tasks <names>',
+        "with periods, the tasks that nodes may detect (initially the cluster's tasks); a change discards the current period",
+        list,
+      )
       .option('--new', 'add --cluster as a new cluster even if it may duplicate an existing one')
       .addOption(fleetDir()),
     'next',

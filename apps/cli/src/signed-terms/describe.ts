@@ -5,7 +5,9 @@ import { getSignedBounds } from '@secagg/schema/internal';
 
 export const REMAINING_EXPOSURE =
   'A sum can still reveal a router that alone uses a model or task, alone omits quality or cost, or alone occupies a ' +
-  "range of latency or price. A coordinator that keeps excluding a router can learn that router's long-run averages.";
+  "range of latency or price. A coordinator that keeps excluding a router can learn that router's long-run averages. " +
+  "Even with periods, it can isolate a router's shared comparisons, or its totals if the other routers send only one " +
+  'signal per period or have full stores.';
 
 export const formatPeriod = (ms: number): string => (ms % 3_600_000 === 0 ? `${ms / 3_600_000} h` : `${ms / 1000} s`);
 

@@ -43,6 +43,7 @@ export async function enterRound(
   if (layout.vector) router.vectors.learn(layout.vector, round);
   else router.values.learn(layout);
   const slot = chooseSlot(checked.config, router.config, seenAtMs);
+  router.periods.admitAttempt(checked.config, checkedAtMs);
   begun(prepareRound(router, { open, round: checked, checkedAtMs }, slot, signal), slot);
 }
 

@@ -1,19 +1,28 @@
 /** Adds the limits of this node's store to its mark, and tells the store the policy's terms for periods. */
 import { type RouterNodeStatus } from '@secagg/client';
+import { ensure } from '@secagg/protocol';
 import { checkMark, findMark } from '@secagg/protocol/internal';
 import { type RoundConfig, roundConfigMessage } from '@secagg/schema';
 import { type Node } from '../node';
 import { type ObservationStore } from '../worker/observations/observation-service';
 import { HOUR_MS } from '../store/retention-limits';
-import { type Expiry, type PeriodTerms, type StoreAge } from '../store/observations/periods';
+import { type Expiry, haveSameTasks, type PeriodTerms, type StoreAge } from '../store/observations/periods';
 import { type RouterStore } from '../store/router/router-store';
 
 /** A polled mark must remain acceptable for this long, although the retention limit advances with the clock. */
 const MARK_LIFETIME_MS = 300_000;
+/**
+ * The most rounds that a node prepares within the length of one period. Each claim loses the trial reports, scores and
+ * verdicts that are in progress, and an abort costs no budget, so unlimited aborts could suppress all of them.
+ */
+const MAX_ATTEMPTS = 20;
 
 export class PeriodService {
   private age: StoreAge | undefined;
   private storedTerms: string | undefined;
+  private latestTerms: PeriodTerms | undefined;
+  private tasksChangedAtMs: number | undefined;
+  private attemptTimesMs: number[] = [];
 
   constructor(
     private readonly node: Pick<Node, 'config' | 'now'>,
@@ -26,7 +35,8 @@ export class PeriodService {
     const { terms } = this;
     const text = JSON.stringify(terms ?? null);
     if (text === this.storedTerms) return;
-    this.age = await this.observations.setPeriodTerms(terms);
+    const tasksSinceMs = this.trackTaskChange() ?? this.node.now();
+    this.age = await this.observations.setPeriodTerms(terms && { ...terms, tasksSinceMs });
     this.storedTerms = text;
   }
 
@@ -35,6 +45,19 @@ export class PeriodService {
     if (config.start_ms === undefined) return;
     checkMark(config, this.findCreationTime(), 'its store was created later; it joins after its first full period');
     checkMark(config, nowMs - this.retentionMs, 'observationRetentionHours is shorter than the period');
+    checkMark(config, this.findTaskMark(), 'it received the signed tasks later; it joins after its next full period');
+  }
+
+  /** Counts a round that the node is about to prepare. Throws `policy` if it has prepared too many recently. */
+  admitAttempt({ round, start_ms: startMs }: RoundConfig, nowMs: number): void {
+    const { terms } = this;
+    if (!terms || startMs === undefined) return;
+    const recent = this.attemptTimesMs.filter((atMs) => Math.abs(nowMs - atMs) < terms.minMs);
+    const problem =
+      `the node has reached its limit of ${MAX_ATTEMPTS} rounds in ${terms.minMs / 1000} s; ` +
+      "ask the fleet's operator why rounds abort";
+    ensure('period.attempts', recent.length < MAX_ATTEMPTS, 'policy', problem, { round });
+    this.attemptTimesMs = [...recent, nowMs];
   }
 
   /** Returns the mark to send with a poll, or undefined if the cluster has no periods. */
@@ -48,7 +71,12 @@ export class PeriodService {
         outcome !== undefined || roundConfigMessage.decode(announcement.body).deadline_ms < nowMs,
     );
     return Math.ceil(
-      Math.max(findMark(state, closed), this.findCreationTime(), nowMs - this.retentionMs + MARK_LIFETIME_MS),
+      Math.max(
+        findMark(state, closed),
+        this.findCreationTime(),
+        this.findTaskMark(),
+        nowMs - this.retentionMs + MARK_LIFETIME_MS,
+      ),
     );
   }
 
@@ -75,6 +103,19 @@ export class PeriodService {
 
   private get retentionMs(): number {
     return this.node.config.observationRetentionHours * HOUR_MS;
+  }
+
+  /** The coordinator decides when each node receives a policy, so a period must not span a change of the tasks. */
+  private findTaskMark(): number {
+    return this.trackTaskChange() ?? this.age?.tasksSinceMs ?? 0;
+  }
+
+  /** Returns when the tasks last changed since startup. The store's speed must not affect a time that polls reveal. */
+  private trackTaskChange(): number | undefined {
+    const { terms, latestTerms } = this;
+    if (terms && latestTerms && !haveSameTasks(terms, latestTerms)) this.tasksChangedAtMs = this.node.now();
+    this.latestTerms = terms;
+    return this.tasksChangedAtMs;
   }
 
   /** Earlier releases recorded no creation time, but their store existed at the oldest round that the journal retains. */

@@ -9,7 +9,11 @@ const CAUSES: Readonly<Record<string, string>> = {
   unlisted: 'had a model–task pair that the round did not count',
   displaced: 'were observations in a round of signals, or the reverse',
   retention: 'waited longer than observationRetentionHours',
+  abandoned: 'were sent to a round whose outcome the node never learned',
 };
+
+/** Returns true for the reasons that a healthy node also has, which therefore cause no warning. */
+export const isRoutineExpiry = (reason: string): boolean => reason === 'unsampled' || reason === 'late';
 
 export function checkPeriods({ periods, now }: RouterNodeStatus): Problem[] {
   if (!periods) return [];
@@ -24,7 +28,9 @@ export function checkPeriods({ periods, now }: RouterNodeStatus): Problem[] {
     ];
   const { expired, last_expired_at: lastAt } = periods;
   if (lastAt === null || Date.parse(now ?? lastAt) - Date.parse(lastAt) > RECENT_MS) return [];
-  const causes = Object.entries(expired).flatMap(([reason, count]) => (count > 0 ? `${count} ${CAUSES[reason]}` : []));
+  const causes = Object.entries(expired).flatMap(([reason, count]) =>
+    count > 0 && !isRoutineExpiry(reason) ? `${count} ${CAUSES[reason]}` : [],
+  );
   return [
     {
       reason: 'requests_expired',

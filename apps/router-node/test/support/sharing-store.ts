@@ -10,6 +10,7 @@ import { LocalFleet, type LocalFleetOptions, type RoundPlan, type RoundState } f
 import { random } from '@secagg/test-support/random';
 import { defaultFields } from '@secagg/schema';
 import { buildWatchKeys, getKeyFields } from '@secagg/schema/internal';
+import { type Release } from '../../src/store/observations/claims';
 import { type ObservationSettings } from '../../src/worker/observations/messages';
 import { ObservationService, type OpenFeatures } from '../../src/worker/observations/observation-service';
 
@@ -100,7 +101,7 @@ export class SharingStore {
   };
 
   /** Returns the sums of each key that has rows, in natural units. */
-  async runRound(change: Partial<RoundPlan> = {}, release: 'published' | 'unused' = 'published') {
+  async runRound(change: Partial<RoundPlan> = {}, release: Release = 'published') {
     const plan: Omit<RoundPlan, 'cluster' | 'round'> = {
       keys: [PAIR, ORDINARY],
       fields: defaultFields({ quality: true, cost: true }),

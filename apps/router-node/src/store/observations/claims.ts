@@ -14,8 +14,8 @@ import { type IdRange, type ObservationTable } from './observations';
 import { type Reservoir } from './reservoir';
 import { type WorkerFeatures } from './worker-features';
 
-/** Data that is `published`, or may be, is deleted. Data that is `unused` waits for the next round. */
-export type Release = 'published' | 'unused';
+/** Data that is `unused` waits for the next round. Other data is deleted, because an `abandoned` round may be public. */
+export type Release = 'published' | 'abandoned' | 'unused';
 
 export interface Claim {
   readonly roundKey: string;
@@ -39,8 +39,8 @@ export class Claims {
     /** The tables of precomputed data, which a round claims instead of observations. */
     private readonly precomputed: readonly Pick<LocalSignalTable, 'remove' | 'requeue'>[],
     private readonly features: WorkerFeatures,
-    /** Called in the transaction that deletes a published claim. */
-    private readonly onPublished: (roundKey: string) => void,
+    /** Called in the transaction that deletes a published or abandoned claim. */
+    private readonly onConsumed: (roundKey: string, isPublished: boolean) => void,
   ) {}
 
   /** Returns the ids that a new round may use. The range excludes claimed rows that are not marked yet. */
@@ -113,7 +113,7 @@ export class Claims {
           this.features.notify({ kind: 'returned', roundKey });
         } else {
           for (const table of this.precomputed) table.remove(roundKey);
-          this.onPublished(roundKey);
+          this.onConsumed(roundKey, release === 'published');
           const claimed = 'SELECT total(comparisons) FROM claim WHERE round_key = ?';
           this.database.run(`UPDATE state SET comparisons = comparisons + (${claimed})`, roundKey);
         }

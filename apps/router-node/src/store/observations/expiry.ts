@@ -35,9 +35,10 @@ export function dropSomeExpired(
     const expired = before.waiting - after.waiting;
     // Claimed rows are included, because an abort that arrives this late cannot return them.
     const deleted = expired + before.taken - after.taken;
-    if (tables.periods.terms) tables.periods.countExpired({ retention: deleted });
     // The sample is uniform, so about the same fraction of the omitted reports has expired.
-    if (expired > 0) reservoir.countOmitted(-Math.round((reservoir.omitted * expired) / before.waiting));
+    const unsampled = expired > 0 ? Math.round((reservoir.omitted * expired) / before.waiting) : 0;
+    reservoir.countOmitted(-unsampled);
+    if (tables.periods.terms) tables.periods.countExpired({ retention: deleted, unsampled });
     return { observations: deleted, isDone };
   });
 }

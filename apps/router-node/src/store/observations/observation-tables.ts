@@ -51,8 +51,8 @@ export function openObservationTables({ dataDir, cluster = '', hash, groupAccess
     const observations = new ObservationTable(database, hash, sealed, options.draw);
     const periods = new PeriodTable(database, options.now);
     const catalogue = new Catalogue(database, cluster, periods);
-    const reservoir = new Reservoir(database, observations, catalogue, options.requestsPerRequester);
-    const trial = new TrialTable(database, options.rankingIds);
+    const reservoir = new Reservoir(database, observations, catalogue, periods, options.requestsPerRequester);
+    const trial = new TrialTable(database, periods, options.rankingIds);
     const features = new WorkerFeatures();
     const localSignal = new LocalSignalTable(
       database,
@@ -71,9 +71,9 @@ export function openObservationTables({ dataDir, cluster = '', hash, groupAccess
     const pairDraws = new SharedComparisons(database, sealed, { observations, requests, routed }, drawRules, () =>
       periods.stamp(),
     );
-    const onPublished = (roundKey: string): void => {
+    const onConsumed = (roundKey: string, isPublished: boolean): void => {
       trial.settle(roundKey);
-      const drawTerms = periods.settle(roundKey);
+      const drawTerms = periods.settle(roundKey, isPublished);
       if (drawTerms) pairDraws.learnRound(drawTerms);
     };
     const readTicket = (id: string, model: string) => options.rankingIds?.read(id, model);
@@ -90,7 +90,7 @@ export function openObservationTables({ dataDir, cluster = '', hash, groupAccess
       trial,
       routed,
       pairDraws,
-      claims: new Claims(database, observations, reservoir, [localSignal, localVector], features, onPublished),
+      claims: new Claims(database, observations, reservoir, [localSignal, localVector], features, onConsumed),
       periods,
       catalogue,
       requests,

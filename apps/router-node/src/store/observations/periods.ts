@@ -1,9 +1,11 @@
 /** Stores the boundaries of periods, and counts the requests that expire (docs/design/protocol.md, "Periods"). */
+import { isDeepStrictEqual } from 'node:util';
 import { type Database } from '@secagg/journal/sqlite';
 import { type RoundFacts } from '@secagg/node-feature/pair-draw/ledger';
 import { checkMark } from '@secagg/protocol/internal';
 import { type RoundConfig } from '@secagg/schema';
 import { type SignedLayout } from '@secagg/schema/internal';
+import { isRoutineExpiry } from '../../warnings/period-problems';
 
 /** Signals are dated to this fraction of the shortest period, which limits the number of rows. */
 export const PERIOD_STEPS = 60;
@@ -13,7 +15,12 @@ export interface PeriodTerms {
   readonly minMs: number;
   readonly layout: SignedLayout;
   readonly tasks?: readonly string[] | undefined;
+  /** When the node received these tasks. The store retains its earlier value unless the tasks have changed. */
+  readonly tasksSinceMs?: number | undefined;
 }
+
+export const haveSameTasks = (a: PeriodTerms, b: PeriodTerms): boolean =>
+  isDeepStrictEqual(new Set(a.tasks), new Set(b.tasks));
 
 /**
  * Returns whether the node may detect a pair's task, or undefined without periods. If announced catalogues decided
@@ -26,17 +33,23 @@ export interface StoreAge {
   readonly createdAtMs: number;
   /** True if an earlier release created the store, at an unknown time before `createdAtMs`. */
   readonly isOlder: boolean;
+  /** When the signed tasks last changed, if they ever have. */
+  readonly tasksSinceMs?: number | undefined;
 }
 
-export type ExpiredCounts = Record<'missed_period' | 'unlisted' | 'displaced' | 'retention', number>;
+const NONE_EXPIRED = { missed_period: 0, unlisted: 0, displaced: 0, retention: 0, abandoned: 0, unsampled: 0, late: 0 };
+export type ExpiredCounts = typeof NONE_EXPIRED;
 
 export interface Expiry {
   readonly counts: ExpiredCounts;
+  /** Ignores the reasons that are part of normal operation. */
   readonly lastAtMs: number | null;
 }
 
-/** The changes that take effect if the round of a claim is published. */
+/** The changes that take effect if the round of a claim is published or abandoned. */
 interface ClaimedPeriod {
+  /** The number of requests in the contribution. */
+  readonly requests: number;
   readonly expired: Partial<ExpiredCounts>;
   readonly drawTerms: RoundFacts;
 }
@@ -45,7 +58,7 @@ interface ClaimedPeriod {
 export class PeriodTable {
   /** Undefined if the cluster has no periods. */
   terms: PeriodTerms | undefined;
-  /** The requests that publications have expired since startup. */
+  /** The requests that rounds have expired since startup, except for routine reasons. */
   expiredSinceStart = 0;
 
   constructor(
@@ -59,7 +72,11 @@ export class PeriodTable {
   }
 
   get age(): StoreAge {
-    return { createdAtMs: this.read('created_at_ms'), isOlder: this.read('is_older') === 1 };
+    return {
+      createdAtMs: this.read('created_at_ms'),
+      isOlder: this.read('is_older') === 1,
+      tasksSinceMs: this.terms?.tasksSinceMs,
+    };
   }
 
   /** The time of the latest round with a period that has claimed data. */
@@ -67,12 +84,13 @@ export class PeriodTable {
     return this.read('claimed_ms');
   }
 
-  /** The time of the latest round that has consumed its claim. */
+  /** The time of the latest published round that included this node. */
   get publishedMs(): number {
     return this.read('published_ms');
   }
 
-  setTerms(terms: PeriodTerms | undefined): void {
+  setTerms(received: PeriodTerms | undefined): void {
+    const terms = received && { ...received, tasksSinceMs: this.findTaskChange(received) };
     this.database.run('UPDATE period_state SET terms = ?1 WHERE terms IS NOT ?1', terms ? JSON.stringify(terms) : null);
     this.terms = terms;
   }
@@ -95,16 +113,21 @@ export class PeriodTable {
     if (startMs !== undefined) this.database.run('UPDATE period_state SET claimed_ms = max(claimed_ms, ?)', timeMs);
   }
 
-  /** Counts what a published claim has expired. @returns the terms for drawing comparisons, if they change now */
-  settle(roundKey: string): RoundFacts | undefined {
-    const row = this.database.get('SELECT round_time_ms, period FROM claim WHERE round_key = ?', roundKey);
-    const [timeMs, body] = (row ?? [0, null]) as [number, string | null];
-    const isLatest = this.database.run('UPDATE period_state SET published_ms = ?1 WHERE published_ms < ?1', timeMs) > 0;
+  /** Counts what a consumed claim has expired. @returns the terms for drawing comparisons, if they change now */
+  settle(roundKey: string, isPublished: boolean): RoundFacts | undefined {
+    const row = this.database.get('SELECT round_time_ms, omitted, period FROM claim WHERE round_key = ?', roundKey);
+    const [timeMs, omitted, body] = (row ?? [0, 0, null]) as [number, number, string | null];
+    // The coordinator may have shown an abandoned round to this node alone.
+    const isLatest =
+      isPublished && this.database.run('UPDATE period_state SET published_ms = ?1 WHERE published_ms < ?1', timeMs) > 0;
     if (body === null) return undefined;
-    const { expired, drawTerms } = JSON.parse(body) as ClaimedPeriod;
+    const period = JSON.parse(body) as ClaimedPeriod;
+    const unsampled = omitted + (period.expired.unsampled ?? 0);
+    const expired = { ...period.expired, unsampled, abandoned: isPublished ? 0 : period.requests };
     this.countExpired(expired);
-    for (const requests of Object.values(expired)) this.expiredSinceStart += requests;
-    return isLatest ? drawTerms : undefined;
+    for (const [reason, requests] of Object.entries(expired))
+      if (!isRoutineExpiry(reason)) this.expiredSinceStart += requests;
+    return isLatest ? period.drawTerms : undefined;
   }
 
   countExpired(expired: Partial<ExpiredCounts>): void {
@@ -115,10 +138,20 @@ export class PeriodTable {
   }
 
   describeExpiry(): Expiry {
-    const counts: ExpiredCounts = { missed_period: 0, unlisted: 0, displaced: 0, retention: 0 };
-    for (const [reason, requests] of this.database.all('SELECT reason, requests FROM expired_count'))
+    const counts: ExpiredCounts = { ...NONE_EXPIRED };
+    let lastAtMs: number | null = null;
+    for (const [reason, requests, atMs] of this.database.all('SELECT reason, requests, at_ms FROM expired_count')) {
       counts[reason as keyof ExpiredCounts] = requests as number;
-    return { counts, lastAtMs: this.database.get('SELECT max(at_ms) FROM expired_count')?.[0] as number | null };
+      if (!isRoutineExpiry(reason as string)) lastAtMs = Math.max(lastAtMs ?? 0, atMs as number);
+    }
+    return { counts, lastAtMs };
+  }
+
+  /** A cluster's first terms are no change, so that its first period can start at its last round. */
+  private findTaskChange(received: PeriodTerms): number | undefined {
+    if (!this.terms) return undefined;
+    const { tasksSinceMs } = haveSameTasks(this.terms, received) ? this.terms : received;
+    return tasksSinceMs && Math.min(tasksSinceMs, this.now());
   }
 
   private read(column: 'created_at_ms' | 'is_older' | 'claimed_ms' | 'published_ms'): number {

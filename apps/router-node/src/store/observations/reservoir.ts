@@ -9,10 +9,16 @@
 import { type RouterNodeStatus } from '@secagg/client';
 import { type Database } from '@secagg/journal/sqlite';
 import { CHUNK, type ObservationRow, type ObservationTable } from './observations';
+import { type PeriodTable } from './periods';
 
 /** Finding the highest draws reads the whole sample, so each eviction also frees this fraction of the capacity. */
 const SPARE_FRACTION = 0.05;
 const MAX_SPARE_ROWS = 10_000;
+/**
+ * With periods, a requester's rows displace each other only within this fraction of the shortest period. Otherwise, the
+ * coordinator could stall the rounds until older rows had displaced those of the period that it then announces.
+ */
+const REQUESTER_STEPS = 4;
 
 const countSpareRows = (capacity: number): number => Math.min(Math.floor(capacity * SPARE_FRACTION), MAX_SPARE_ROWS);
 
@@ -30,6 +36,7 @@ export class Reservoir {
     private readonly database: Database,
     private readonly observations: ObservationTable,
     private readonly catalogue: { readonly hasQuota: boolean },
+    private readonly periods: Pick<PeriodTable, 'terms'>,
     private readonly requestsPerRequester: number | undefined,
   ) {
     // The index slows down every insert, and only the requester limit needs it.
@@ -87,10 +94,11 @@ export class Reservoir {
    *
    * @param size the current {@link size}, which the caller tracks because counting is slow for a large catalogue
    * @param added the rows of listed keys that were just stored
+   * @param addedAtMs the arrival time of those rows
    * @returns the new size
    */
-  trim(size: number, capacity: number, added: readonly ObservationRow[]): number {
-    const overLimit = this.findOverRequesterLimit(added);
+  trim(size: number, capacity: number, added: readonly ObservationRow[], addedAtMs: number): number {
+    const overLimit = this.findOverRequesterLimit(added, addedAtMs);
     this.observations.evict(overLimit);
     const excess = size - overLimit.length - capacity;
     const spare = countSpareRows(capacity);
@@ -122,9 +130,11 @@ export class Reservoir {
   }
 
   /** Finds rows that no round could select, so that one busy requester does not displace the others. */
-  private findOverRequesterLimit(added: readonly ObservationRow[]): number[] {
+  private findOverRequesterLimit(added: readonly ObservationRow[], addedAtMs: number): number[] {
     const limit = this.requestsPerRequester;
     if (limit === undefined) return [];
+    const stepMs = Math.ceil((this.periods.terms?.minMs ?? 0) / REQUESTER_STEPS);
+    const sinceMs = stepMs > 0 ? addedAtMs - (addedAtMs % stepMs) : null;
     const groups = new Map(added.map((row) => [`${row.requester} ${row.key}`, row]));
     return [...groups.values()].flatMap(({ key, requester }) =>
       requester === null
@@ -132,9 +142,11 @@ export class Reservoir {
         : this.database
             .all(
               `SELECT id FROM observation INDEXED BY observation_by_requester
-               WHERE key = ? AND requester = ? AND taken_by IS NULL ORDER BY draw LIMIT ? OFFSET ?`,
+               WHERE key = ?1 AND requester = ?2 AND taken_by IS NULL AND (?3 IS NULL OR received_at_ms >= ?3)
+               ORDER BY draw LIMIT ?4 OFFSET ?5`,
               key,
               requester,
+              sinceMs,
               added.length + CHUNK,
               limit,
             )

@@ -6,6 +6,7 @@
  */
 import { type Database } from '@secagg/journal/sqlite';
 import { ID_LIFETIME_MS } from '@secagg/node-feature/core-types';
+import { type PeriodTable } from './periods';
 import { COIN_RANGE, type RankingIds } from './ranking-ids';
 
 const ROWS_PER_STEP = 5000;
@@ -25,6 +26,7 @@ export class TrialTable {
 
   constructor(
     private readonly database: Database,
+    private readonly periods: Pick<PeriodTable, 'terms' | 'countExpired'>,
     private readonly ids: RankingIds | undefined,
   ) {
     this.eligible = database.get('SELECT eligible FROM state')?.[0] as number;
@@ -49,9 +51,11 @@ export class TrialTable {
     if (ticket?.coin === undefined) return undefined;
     const { nonce, coin, rankedAtMs } = ticket;
     const closedAtMs = this.database.get('SELECT trial_closed_at_ms FROM state')?.[0] as number;
-    if (rankedAtMs <= Math.max(closedAtMs, nowMs - ID_LIFETIME_MS)) return undefined;
+    const isLate = rankedAtMs <= Math.max(closedAtMs, nowMs - ID_LIFETIME_MS);
+    if (isLate && !this.periods.terms) return undefined;
     const isFirst = this.database.run('INSERT OR IGNORE INTO trial_ticket VALUES (?, ?)', nonce, rankedAtMs) > 0;
-    return isFirst ? coin - COIN_RANGE : undefined;
+    if (isFirst && isLate) this.periods.countExpired({ late: 1 });
+    return isFirst && !isLate ? coin - COIN_RANGE : undefined;
   }
 
   /**

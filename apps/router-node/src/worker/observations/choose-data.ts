@@ -19,7 +19,8 @@ interface ChosenData {
   readonly vector: Float64Array;
   /** The number of observations. In a vector round, 1 if a submitted vector is used and otherwise 0. */
   readonly observations: number;
-  readonly usesSignals?: boolean;
+  /** The number of requests in the listed pairs of signals. Undefined unless the round uses signals. */
+  readonly signalRequests?: number;
   /** In a round with a period, the claimed requests that the round cannot use. They expire if it is published. */
   readonly expired?: Partial<ExpiredCounts>;
   /** Describes limits that affected the selection. */
@@ -104,7 +105,7 @@ function choosePeriod(
   return {
     vector,
     observations: 0,
-    usesSignals: true,
+    signalRequests: report.requests - unlisted,
     expired: { missed_period: earlier + rows.earlier, unlisted, displaced: rows.unlisted },
     take: (roundKey) => {
       claims.put({ roundKey, observations: 0 }, { ...range, keys: null });
@@ -138,7 +139,11 @@ function chooseObservations(tables: Tables, config: RoundConfig, rules: Selectio
     vector,
     observations: rows,
     warnings,
-    expired: counts && { missed_period: counts.earlier, unlisted: counts.unlisted },
+    expired: counts && {
+      missed_period: counts.earlier,
+      unlisted: counts.unlisted,
+      unsampled: counts.listed - ids.length,
+    },
     take: (roundKey) => {
       tables.claims.put(
         { roundKey, observations: rows },
@@ -151,11 +156,12 @@ function chooseObservations(tables: Tables, config: RoundConfig, rules: Selectio
 }
 
 function chooseSignals({ localSignal, claims }: Tables, config: RoundConfig, nowMs: number): ChosenData {
-  const { vector, report } = encodeAndReport(config, localSignal.sumWaiting(config.layout), systemRandom);
+  const totals = localSignal.sumWaiting(config.layout);
+  const { vector, report } = encodeAndReport(config, totals, systemRandom);
   return {
     vector,
     observations: 0,
-    usesSignals: true,
+    signalRequests: sumPairs(selectPairs(totals, config.layout, true), 'requests'),
     take: (roundKey) => {
       claims.put({ roundKey, observations: 0 });
       localSignal.take(roundKey, config.layout, report, nowMs);

@@ -226,7 +226,7 @@ export class ObservationService {
     return this.repeat('release', () => {
       const isDone = this.tables.claims.releaseSome(key, release);
       // SQLite overwrites deleted rows in the database file, but the write-ahead log still holds their earlier pages.
-      if (isDone && release === 'published') this.tables.checkpoint();
+      if (isDone && release !== 'unused') this.tables.checkpoint();
       return isDone;
     });
   }
@@ -351,8 +351,9 @@ export class ObservationService {
       const counts = readRequestCounts(round.config.layout, data.vector);
       const contribution = prepareContribution(round, signer, data.vector, systemRandom, preparation.seenAtMs);
       data.take(roundKey(round.config.cluster, round.config.round));
-      const drawTerms = describeRound(round.config, data.usesSignals === true, this.now());
-      this.tables.periods.claim(round.key, round.config, { expired: data.expired ?? {}, drawTerms });
+      const drawTerms = describeRound(round.config, data.signalRequests !== undefined, this.now());
+      const requests = data.signalRequests ?? data.observations;
+      this.tables.periods.claim(round.key, round.config, { requests, expired: data.expired ?? {}, drawTerms });
       // With periods, an announcement that only some nodes see must not change what they draw.
       if (round.config.start_ms === undefined) this.tables.pairDraws.learnRound(drawTerms);
       return { ...contribution, counts, observations: data.observations, warnings: data.warnings ?? [] };

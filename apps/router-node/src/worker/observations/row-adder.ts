@@ -126,7 +126,7 @@ export class RowAdder {
     // Linking reports of one call can withdraw rows that were already counted.
     if (waiting.listed + waiting.unlisted !== observations.counts().waiting) this.cachedCounts = undefined;
     const current = this.countWaiting();
-    current.listed = reservoir.trim(current.listed, this.limits.maxObservations, sampled);
+    current.listed = reservoir.trim(current.listed, this.limits.maxObservations, sampled, nowMs);
     return outcomes;
   }
 
