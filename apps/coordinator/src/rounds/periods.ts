@@ -89,6 +89,8 @@ export function requireStart(
     throw new SecaggError('insufficient_participants', problem);
   }
   if (nowMs >= period.dueMs) return period.startMs;
-  const problem = `the current period is still shorter than the policy requires; the next round is due at ${new Date(period.dueMs).toISOString()}`;
+  const problem =
+    'the current period is still shorter than the policy requires; the next round is due at ' +
+    `${new Date(period.dueMs).toISOString()} at the earliest; retry then, or see the schedule with secagg status`;
   throw new SecaggError('policy', problem, { check: 'period.length', availableAtMs: period.dueMs });
 }
