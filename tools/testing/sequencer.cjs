@@ -6,6 +6,8 @@ const LONGEST = [
   /\.slow\.spec\.ts$/,
   /[\\/](one-package|last-release|crash-test|crash|power-loss|gateways|simulator|dashboard|kubernetes)\.spec\.ts$/,
   /(litellm[\w-]*|signal-regressions|gap371-routers|fleet-page)\.spec\.ts$/,
+  /[\\/](hook-proxy|hook-package|ai-sdk-7|closed-loop-periods|busy-week|command-lines)\.spec\.ts$/,
+  /on-postgres\.spec\.ts$/,
 ];
 
 const getRank = ({ path }) => [...LONGEST, /./].findIndex((pattern) => pattern.test(path));
