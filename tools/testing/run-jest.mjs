@@ -6,9 +6,9 @@
  * `unit` also runs service specs if the arguments name them. `--tier` selects one of CI's tiers, which contain both
  * unit and service specs. Without a tier, slow specs run only if an argument contains `slow`.
  */
-import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { run } from 'jest';
+import { readSpecList } from './spec-lists.cjs';
 
 /** These specs take minutes each. */
 const slowSpecs = '\\.slow\\.spec\\.ts$';
@@ -17,15 +17,7 @@ const scheduledSpecs = '/(busy-week|year|rlwe/timing)\\.slow\\.spec\\.ts$';
 /** These specs start services as separate processes. */
 const serviceSpecs =
   '/e2e/|/(apps/[^/]+|cli/demo|tools/[^/]+/(crash-test|deploy|fuzz|packages|repository|second-auditor|simulate))/test/';
-const EXTENDED_LIST = 'tools/testing/extended-specs.txt';
-
-/** Returns a pattern that matches the specs in the list of the extended tier. */
-function readExtendedSpecs() {
-  const paths = readFileSync(EXTENDED_LIST, 'utf8').match(/^[^#\s]+/gm);
-  const missing = paths.filter((path) => !existsSync(path));
-  if (missing.length > 0) throw new Error(`${EXTENDED_LIST} lists files that do not exist: ${missing.join(', ')}`);
-  return `/(${paths.join('|').replaceAll('.', '\\.')})$`;
-}
+const readExtendedSpecs = () => readSpecList('extended-specs.txt');
 
 /** For each tier, returns the patterns of the specs outside it. Ignoring those lets path arguments narrow the tier. */
 const ignoredByTier = {
@@ -58,6 +50,7 @@ await run([
   '--config=jest.config.cjs',
   // Service specs mostly wait, but with more than three workers they miss their deadlines on two cores.
   ...(args.some((arg) => /^(-w|-i$|--maxWorkers|--runInBand)/.test(arg)) ? [] : [`--maxWorkers=${unitOnly ? 2 : 3}`]),
+  ...(tier === 'all' || tier === 'extended' ? ['--runner=<rootDir>/tools/testing/runner.cjs'] : []),
   ...(suite === 'services' ? [`--testPathPatterns=${serviceSpecs}`] : []),
   ...args,
   // This option must come last, because Jest treats any following arguments as more patterns.
