@@ -103,3 +103,21 @@ describe('with requestsPerRequester, after a stall', () => {
     expect((await endPeriod(store.nowMs - PERIOD_MS))[ORDINARY].samples).toBe(5);
   });
 });
+
+describe('when claimed rows exceed the retention time', () => {
+  it.each([
+    ['published', { retention: 0, unsampled: 2, abandoned: 0 }],
+    ['abandoned', { retention: 0, unsampled: 2, abandoned: 4 }],
+    ['unused', { retention: 6, unsampled: 0, abandoned: 0 }],
+  ] as const)('counts each request once if the claim is %s', async (outcome, counts) => {
+    await openStore({ maxRequestsPerRound: 4 });
+    await report(Array<object>(6).fill({}));
+    const release = jest.spyOn(store.service, 'release').mockResolvedValueOnce(undefined);
+    await endPeriod(store.nowMs);
+    store.nowMs += 169 * 3_600_000;
+    await store.service.dropOld();
+    await store.restart();
+    await store.service.release({ ...release.mock.calls[0][0], release: outcome });
+    expect((await store.service.status()).expiry.counts).toMatchObject(counts);
+  });
+});

@@ -39,8 +39,8 @@ export class Claims {
     /** The tables of precomputed data, which a round claims instead of observations. */
     private readonly precomputed: readonly Pick<LocalSignalTable, 'remove' | 'requeue'>[],
     private readonly features: WorkerFeatures,
-    /** Called in the transaction that deletes a published or abandoned claim. */
-    private readonly onConsumed: (roundKey: string, isPublished: boolean) => void,
+    /** Called in the transaction that deletes a claim. */
+    private readonly onReleased: (roundKey: string, release: Release) => void,
   ) {}
 
   /** Returns the ids that a new round may use. The range excludes claimed rows that are not marked yet. */
@@ -113,10 +113,10 @@ export class Claims {
           this.features.notify({ kind: 'returned', roundKey });
         } else {
           for (const table of this.precomputed) table.remove(roundKey);
-          this.onConsumed(roundKey, release === 'published');
           const claimed = 'SELECT total(comparisons) FROM claim WHERE round_key = ?';
           this.database.run(`UPDATE state SET comparisons = comparisons + (${claimed})`, roundKey);
         }
+        this.onReleased(roundKey, release);
         this.database.run('DELETE FROM claim WHERE round_key = ?', roundKey);
       }
       return done;

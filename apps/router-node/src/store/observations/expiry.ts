@@ -7,7 +7,7 @@ type Retention = Pick<Config, 'observationRetentionHours' | 'requestWindowHours'
 
 /**
  * Deletes a bounded amount of expired data in one transaction.
- * @returns the number of deleted observations, and whether any expired data remains
+ * @returns the number of observations that count as expired now, and whether any expired data remains
  */
 export function dropSomeExpired(
   tables: ObservationTables,
@@ -23,18 +23,20 @@ export function dropSomeExpired(
     batches.dropOlder(observedBeforeMs);
     tables.localSignal.dropExpired(nowMs);
     tables.localVector.dropOlder(observedBeforeMs);
+    let deferred = 0;
     const isDone = [
       requests.dropSomeOlder(reportedBeforeMs),
       requests.dropSomeBefore(oldestRememberedId),
       observations.unsampled.dropSomeOlder(Math.max(observedBeforeMs, reportedBeforeMs), oldestRememberedId),
-      observations.dropSomeOlder(observedBeforeMs),
+      observations.dropSomeOlder(observedBeforeMs, (roundKey, rows) => {
+        if (tables.periods.deferExpiry(roundKey, rows)) deferred += rows;
+      }),
       tables.trial.dropSomeExpired(nowMs),
       ...features.list().map((feature) => feature.dropSomeExpired?.(nowMs) ?? true),
     ].every(Boolean);
     const after = observations.counts();
     const expired = before.waiting - after.waiting;
-    // Claimed rows are included, because an abort that arrives this late cannot return them.
-    const deleted = expired + before.taken - after.taken;
+    const deleted = expired + before.taken - after.taken - deferred;
     // The sample is uniform, so about the same fraction of the omitted reports has expired.
     const unsampled = expired > 0 ? Math.round((reservoir.omitted * expired) / before.waiting) : 0;
     reservoir.countOmitted(-unsampled);

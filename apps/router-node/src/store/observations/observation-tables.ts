@@ -6,7 +6,7 @@ import { type DrawRules } from '@secagg/node-feature/pair-draw/draw';
 import { splitSignalKey } from '@secagg/schema';
 import { isWatchKey } from '@secagg/schema/internal';
 import { HOUR_MS } from '../retention-limits';
-import { Claims } from './claims';
+import { Claims, type Release } from './claims';
 import { LocalSignalTable } from './local-signal';
 import { LocalVectorTable } from './local-vector';
 import { observationMigrations, OBSERVATIONS_FILE } from './observation-migrations';
@@ -71,9 +71,10 @@ export function openObservationTables({ dataDir, cluster = '', hash, groupAccess
     const pairDraws = new SharedComparisons(database, sealed, { observations, requests, routed }, drawRules, () =>
       periods.stamp(),
     );
-    const onConsumed = (roundKey: string, isPublished: boolean): void => {
+    const onReleased = (roundKey: string, release: Release): void => {
+      if (release === 'unused') return periods.settleUnused(roundKey);
       trial.settle(roundKey);
-      const drawTerms = periods.settle(roundKey, isPublished);
+      const drawTerms = periods.settle(roundKey, release === 'published');
       if (drawTerms) pairDraws.learnRound(drawTerms);
     };
     const readTicket = (id: string, model: string) => options.rankingIds?.read(id, model);
@@ -90,7 +91,7 @@ export function openObservationTables({ dataDir, cluster = '', hash, groupAccess
       trial,
       routed,
       pairDraws,
-      claims: new Claims(database, observations, reservoir, [localSignal, localVector], features, onConsumed),
+      claims: new Claims(database, observations, reservoir, [localSignal, localVector], features, onReleased),
       periods,
       catalogue,
       requests,

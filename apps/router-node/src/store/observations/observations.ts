@@ -302,11 +302,15 @@ export class ObservationTable {
   /**
    * Deletes some of the observations that arrived before `beforeMs`. This includes those of a round whose outcome the
    * node has not learned, because the node already built that round's contribution.
+   * @param onClaimed called with the number of rows that each claim loses
    * @returns whether none remain
    */
-  dropSomeOlder(beforeMs: number): boolean {
+  dropSomeOlder(beforeMs: number, onClaimed?: (roundKey: string, rows: number) => void): boolean {
     const deleted = ['IS NULL', 'IS NOT NULL'].map((state) => {
       const old = `SELECT id FROM observation WHERE taken_by ${state} AND received_at_ms < ? LIMIT ?`;
+      const byClaim = `SELECT taken_by, count(*) FROM observation NOT INDEXED WHERE id IN (${old}) GROUP BY taken_by`;
+      for (const [roundKey, rows] of this.database.all(byClaim, beforeMs, CHUNK))
+        if (roundKey !== null) onClaimed?.(roundKey as string, rows as number);
       return this.database.run(`DELETE FROM observation WHERE id IN (${old})`, beforeMs, CHUNK);
     });
     return deleted.every((count) => count < CHUNK);

@@ -113,6 +113,24 @@ export class PeriodTable {
     if (startMs !== undefined) this.database.run('UPDATE period_state SET claimed_ms = max(claimed_ms, ?)', timeMs);
   }
 
+  /**
+   * Records that retention has deleted rows of a claim. The round's outcome decides how they count.
+   * @returns false if the round has no period
+   */
+  deferExpiry(roundKey: string, rows: number): boolean {
+    const sql = `UPDATE claim SET period = json_set(period, '$.deleted', coalesce(period ->> 'deleted', 0) + ?)
+                 WHERE round_key = ? AND period IS NOT NULL`;
+    return this.database.run(sql, rows, roundKey) > 0;
+  }
+
+  /** Counts the rows that an unused claim cannot return, because retention has deleted them. */
+  settleUnused(roundKey: string): void {
+    const sql = "SELECT total(period ->> 'deleted') FROM claim WHERE round_key = ?";
+    const [retention] = this.database.get(sql, roundKey) as [number];
+    this.countExpired({ retention });
+    this.expiredSinceStart += retention;
+  }
+
   /** Counts what a consumed claim has expired. @returns the terms for drawing comparisons, if they change now */
   settle(roundKey: string, isPublished: boolean): RoundFacts | undefined {
     const row = this.database.get('SELECT round_time_ms, omitted, period FROM claim WHERE round_key = ?', roundKey);
