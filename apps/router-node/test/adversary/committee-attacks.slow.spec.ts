@@ -88,7 +88,10 @@ const attacks: Record<string, Attack> = {
     run: async () => {
       const { round, expected } = await victimsRound({ groups: 2 });
       const group = groupOf(round.config, VICTIM as PartyId);
-      const steered = own(6).map((identity, i) =>
+      // Move routers from the other group first. Otherwise, every claimed group could be the assigned one by chance.
+      const isWithVictim = (id: PartyId) => Number(groupOf(round.config, id) === group);
+      const routers = own(6).toSorted((a, b) => isWithVictim(a.id) - isWithVictim(b.id));
+      const steered = routers.map((identity, i) =>
         reheaded(emptyContribution(round, identity), identity, { group: i < 2 ? group : 1 - group }),
       );
       const answers = await openAll(harness, round, [harness.getContribution(round), ...steered]);
