@@ -56,6 +56,19 @@ describe.each([
     expect(() => periods.check({ ...round, start_ms: changedAtMs }, store.nowMs)).not.toThrow();
   });
 
+  it('does not reveal the time of a status request', () => {
+    periods.describe({ counts: {} as never, lastAtMs: null });
+    store.nowMs += 1000;
+    expect(periods.findPolledMark()).toBe(store.nowMs);
+  });
+
+  it('recovers after a fast clock is corrected', () => {
+    store.nowMs += 100 * PERIOD_MS;
+    periods.findPolledMark();
+    store.nowMs -= 100 * PERIOD_MS;
+    expect(periods.findPolledMark()).toBe(store.nowMs);
+  });
+
   it('notices the change after a restart', async () => {
     await restart();
     expect(() => periods.check(round, store.nowMs)).toThrow('signed tasks');

@@ -43,6 +43,7 @@ export class PeriodService {
   /** Throws `policy` if the store cannot have all the data of the round's period. */
   check(config: RoundConfig, nowMs: number): void {
     if (config.start_ms === undefined) return;
+    this.trackTaskChange();
     checkMark(config, this.findCreationTime(), 'its store was created later; it joins after its first full period');
     checkMark(config, nowMs - this.retentionMs, 'observationRetentionHours is shorter than the period');
     checkMark(config, this.findTaskMark(), 'it received the signed tasks later; it joins after its next full period');
@@ -62,6 +63,12 @@ export class PeriodService {
 
   /** Returns the mark to send with a poll, or undefined if the cluster has no periods. */
   findPolledMark(): number | undefined {
+    this.trackTaskChange();
+    return this.readMark();
+  }
+
+  /** Changes no state, so that a later poll cannot reveal when a local client requested the status. */
+  private readMark(): number | undefined {
     if (!this.terms) return undefined;
     const { state } = this.journal;
     const nowMs = this.node.now();
@@ -81,7 +88,7 @@ export class PeriodService {
   }
 
   describe({ counts, lastAtMs }: Expiry): RouterNodeStatus['periods'] {
-    const [terms, markMs] = [this.terms, this.findPolledMark()];
+    const [terms, markMs] = [this.terms, this.readMark()];
     if (!terms || markMs === undefined) return undefined;
     return {
       min_ms: terms.minMs,
@@ -107,13 +114,15 @@ export class PeriodService {
 
   /** The coordinator decides when each node receives a policy, so a period must not span a change of the tasks. */
   private findTaskMark(): number {
-    return this.trackTaskChange() ?? this.age?.tasksSinceMs ?? 0;
+    return this.tasksChangedAtMs ?? this.age?.tasksSinceMs ?? 0;
   }
 
   /** Returns when the tasks last changed since startup. The store's speed must not affect a time that polls reveal. */
   private trackTaskChange(): number | undefined {
     const { terms, latestTerms } = this;
     if (terms && latestTerms && !haveSameTasks(terms, latestTerms)) this.tasksChangedAtMs = this.node.now();
+    // A time from a clock that was ahead would exclude the node from rounds until that time.
+    this.tasksChangedAtMs &&= Math.min(this.tasksChangedAtMs, this.node.now());
     this.latestTerms = terms;
     return this.tasksChangedAtMs;
   }
