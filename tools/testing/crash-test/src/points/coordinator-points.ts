@@ -5,7 +5,7 @@ import { around, type CrashPoint, type Need, points, serving } from './crash-poi
 /**
  * Events that this test does not trigger. `contributions-listed` is written only by coordinators that share a database
  * (see apps/coordinator/test/replicas.spec.ts), and `restored` only after restoring a backup (see
- * apps/coordinator/test/restored.spec.ts).
+ * e2e/fleets/backup.spec.ts).
  */
 type Elsewhere = 'contributions-listed' | 'restored';
 
