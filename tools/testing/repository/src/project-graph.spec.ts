@@ -1,5 +1,6 @@
 /** Checks that `nx affected` selects the tests that a change can break, and skips unrelated libraries. */
 import { execFileSync } from 'node:child_process';
+import { posix } from 'node:path';
 import { root, readText, trackedFiles } from './tree';
 
 function runNx(...args: string[]) {
@@ -8,8 +9,18 @@ function runNx(...args: string[]) {
   return JSON.parse(execFileSync(process.execPath, command, { cwd: root, env, encoding: 'utf8' }));
 }
 
+interface Target {
+  readonly cache?: boolean;
+  readonly inputs?: readonly unknown[];
+  readonly options?: { readonly command?: string; readonly esbuildConfig?: string };
+}
+
+/** Sources also use these names for files outside the root directory. */
+const GENERIC_NAMES = ['README.md', 'tsconfig.json', '.gitignore'];
+const files = new Set(trackedFiles());
+const namedInputs: Record<string, unknown[]> = JSON.parse(readText('nx.json')).namedInputs;
 let dependencies: Record<string, { target: string }[]>;
-let projects: { name: string; data: { root: string; targets: object } }[];
+let projects: { name: string; data: { root: string; targets: Record<string, Target> } }[];
 
 beforeAll(() => {
   const { graph } = runNx('graph', '--print');
@@ -27,7 +38,40 @@ function listDependencies(name: string): string[] {
 const findOwner = (path: string): string =>
   projects
     .filter(({ data }) => path.startsWith(`${data.root}/`))
-    .sort((a, b) => b.data.root.length - a.data.root.length)[0].name;
+    .sort((a, b) => b.data.root.length - a.data.root.length)[0]?.name ?? '';
+
+/** Returns whether the inputs list a file by its path in the workspace. */
+function isInput(path: string, inputs: readonly unknown[] = []): boolean {
+  return inputs.some((input) => {
+    if (typeof input !== 'string') return false;
+    if (input in namedInputs) return isInput(path, namedInputs[input]);
+    const [, pattern] = input.split('{workspaceRoot}/');
+    return pattern !== undefined && posix.matchesGlob(path, pattern);
+  });
+}
+
+/** Returns the tracked files that a source names in string literals. Computed paths are not found. */
+function listNamedFiles(source: string): string[] {
+  return [...readText(source).matchAll(/'([\w./-]+)'/g)]
+    .map(([, path]) => (/^\.\.?\//.test(path) ? posix.join(source, '..', path) : path))
+    .filter((path) => files.has(path) && !GENERIC_NAMES.includes(path));
+}
+
+/** Returns the given files and, recursively, the files that the build scripts among them name. */
+function followScripts(paths: readonly string[]): string[] {
+  const found = new Set(paths);
+  for (const path of found)
+    if (/^tools\/build\/.*\.[cm]js$/.test(path)) for (const next of listNamedFiles(path)) found.add(next);
+  return [...found];
+}
+
+/** Returns the files that are outside a project, its dependencies and the inputs of one of its targets. */
+function listUndeclared(name: string, { inputs }: Target, paths: readonly string[]): string[] {
+  const owners = [name, ...listDependencies(name)];
+  return followScripts(paths)
+    .filter((path) => !owners.includes(findOwner(path)) && !isInput(path, inputs))
+    .map((path) => `${name}: ${path}`);
+}
 
 it('has no cycle', () => {
   expect(Object.keys(dependencies).filter((name) => listDependencies(name).includes(name))).toEqual([]);
@@ -52,6 +96,25 @@ it('declares every program that a spec starts', () => {
   expect(started.length).toBeGreaterThan(20);
   const undeclared = started.filter(
     ({ path, program }) => findOwner(path) !== program && !listDependencies(findOwner(path)).includes(program),
+  );
+  expect(undeclared).toEqual([]);
+});
+
+it('declares every file that a spec names', () => {
+  const specs = trackedFiles('*.spec.ts', '*/test/*.ts', 'e2e/*.ts').map((path) => ({ path, owner: findOwner(path) }));
+  const undeclared = projects.flatMap(({ name, data }) => {
+    const paths = specs.filter(({ owner }) => owner === name).flatMap(({ path }) => listNamedFiles(path));
+    return listUndeclared(name, data.targets.test ?? {}, paths);
+  });
+  expect(undeclared).toEqual([]);
+});
+
+it('declares every file that a cached build script names', () => {
+  const undeclared = projects.flatMap(({ name, data }) =>
+    Object.values(data.targets).flatMap((target) => {
+      const script = /tools\/build\/\S+js/.exec(target.options?.command ?? target.options?.esbuildConfig ?? '');
+      return target.cache && script ? listUndeclared(name, target, [script[0]]) : [];
+    }),
   );
   expect(undeclared).toEqual([]);
 });
