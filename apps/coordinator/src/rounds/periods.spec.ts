@@ -1,21 +1,28 @@
 import { randomBytes } from 'node:crypto';
 import { LocalFleet, pastRounds } from '@secagg/protocol';
 import { createSignedLayout } from '@secagg/schema/internal';
+import { memoryJournal } from '../../test/support/memory-journal';
 import { type ClusterPlan } from '../cluster-config';
-import { RouterActivity } from '../fleet/routers';
+import { RouterActivity, WaitingRouters } from '../fleet/routers';
+import { type RuntimeState } from '../runtime-state';
 import { findNextPeriod } from './periods';
+import { RoundTriggers } from './start-rounds';
 
 const HOUR_MS = 3_600_000;
+const START_MS = Date.UTC(2026, 0, 1);
 
-/** Returns the start for a cluster of four routers whose last announcement was at time 50. */
-function findStart(marks: readonly (number | undefined)[], publishedMs?: number): number | undefined {
-  const { cluster, coordinator, routers } = new LocalFleet({
+const createFleet = () =>
+  new LocalFleet({
     routers: 4,
     committee: { size: 1, threshold: 1 },
     random: randomBytes,
-    nowMs: Date.UTC(2026, 0, 1),
+    nowMs: START_MS,
     cluster: { periods: { min_ms: 6 * HOUR_MS }, layout: createSignedLayout(), privacy_units: ['request'] },
   });
+
+/** Returns the start for a cluster of four routers whose last announcement was at time 50. */
+function findStart(marks: readonly (number | undefined)[], publishedMs?: number): number | undefined {
+  const { cluster, coordinator, routers } = createFleet();
   const { state } = coordinator;
   const published = publishedMs !== undefined && { period: { endMs: publishedMs, participants: 4 } };
   state.pastRounds.set(cluster, { ...pastRounds(state, cluster), announcedAtMs: 50, ...published });
@@ -33,6 +40,50 @@ describe('the start of the next period', () => {
     ['is the last announcement if nodes lack the new policy', [undefined, undefined, undefined], undefined, 50],
   ])('%s', (_, marks, publishedMs, expected) => {
     expect(findStart(marks, publishedMs)).toBe(expected);
+  });
+});
+
+describe('when a round needs three of four routers', () => {
+  /** Returns a function that connects some routers at a time after the start, and returns the round's delay. */
+  function createSchedule() {
+    const { cluster, coordinator, routers } = createFleet();
+    const plan = { cluster, groups: 1, minParticipantsPerGroup: 2 } as ClusterPlan;
+    const trigger = { kind: 'interval', everyMs: 6 * HOUR_MS, maxSkippedIntervals: 0, spreadBudget: false } as const;
+    const waiting = new WaitingRouters();
+    let marks = new Map<string, number>();
+    let nowMs = START_MS;
+    const runtime = { journal: memoryJournal(coordinator.state), now: () => nowMs } as RuntimeState;
+    const triggers = new RoundTriggers(runtime, [{ plan, trigger }], waiting, jest.fn(), jest.fn(), () => marks);
+    return (elapsedMs: number, connected: number): number => {
+      nowMs = START_MS + elapsedMs;
+      marks = new Map(routers.slice(0, connected).map(({ identity }) => [identity.id, START_MS]));
+      waiting.setElsewhere(cluster, [...marks.keys()]);
+      return (triggers.next(cluster)?.atMs ?? Infinity) - nowMs;
+    };
+  }
+
+  it('waits ten minutes for the fourth', () => {
+    expect(createSchedule()(6 * HOUR_MS, 3)).toBe(600_000);
+  });
+
+  it('waits 45 seconds for the fourth after an outage', () => {
+    const findDelay = createSchedule();
+    findDelay(6 * HOUR_MS, 3);
+    expect(findDelay(7 * HOUR_MS, 2)).toBe(Infinity);
+    expect([0, 30_000, 45_000].map((ms) => findDelay(24 * HOUR_MS + ms, 3))).toEqual([45_000, 15_000, 0]);
+  });
+
+  it('waits for the fourth after the coordinator was suspended', () => {
+    const findDelay = createSchedule();
+    findDelay(HOUR_MS, 4);
+    expect(findDelay(24 * HOUR_MS, 3)).toBe(45_000);
+    expect(findDelay(24 * HOUR_MS + 1000, 4)).toBe(0);
+  });
+
+  it('does not wait longer after the clock is set back', () => {
+    const findDelay = createSchedule();
+    findDelay(48 * HOUR_MS, 3);
+    expect([0, 45_000].map((ms) => findDelay(24 * HOUR_MS + ms, 3))).toEqual([45_000, 0]);
   });
 });
 

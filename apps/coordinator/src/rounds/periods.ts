@@ -11,7 +11,7 @@ import { isFinal } from './live-rounds';
 
 /** The longest delay of a round for the sake of nodes that it does not need. */
 const MAX_WAIT_MS = 600_000;
-/** The time that nodes get to reconnect if a round is overdue when the coordinator starts. */
+/** The time that the remaining nodes get to reconnect once an overdue round has enough nodes. */
 const RECONNECT_MS = 45_000;
 
 /** The connected routers, each with its mark if it has reported one. */
@@ -67,9 +67,12 @@ export function findNextPeriod(state: CoordinatorState, plan: ClusterPlan, marks
   return { startMs, dueMs: startMs + minMs, routers, expected, maxWaitMs };
 }
 
-/** Returns until when a round that is due at `dueMs` waits for absent routers, which would lose their period. */
-export const findWaitEnd = ({ maxWaitMs }: NextPeriod, dueMs: number, startedAtMs: number): number =>
-  Math.max(dueMs + maxWaitMs, startedAtMs + Math.min(maxWaitMs, RECONNECT_MS));
+/**
+ * Returns until when a round that is due at `dueMs` waits for absent routers, which would lose their period.
+ * @param readyAtMs When the round became possible. After an outage, that is later than `dueMs`.
+ */
+export const findWaitEnd = ({ maxWaitMs }: NextPeriod, dueMs: number, readyAtMs: number): number =>
+  Math.max(dueMs + maxWaitMs, readyAtMs + Math.min(maxWaitMs, RECONNECT_MS));
 
 /**
  * Returns the start of a round that is announced now, or undefined if the cluster has no periods.

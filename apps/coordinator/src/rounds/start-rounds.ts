@@ -26,6 +26,8 @@ export class RoundTriggers extends Watch {
   /** How many routers were waiting at each cluster's last announcement. Unknown for rounds before startup. */
   private readonly waitedAtAnnouncement = new Map<string, number>();
   private readonly reportedDeferrals = new Map<string, Deferral['reason'] | undefined>();
+  /** When each cluster's due round first had enough routers, and the end of the published period before that round. */
+  private readonly readiness = new Map<string, { readonly atMs: number; readonly afterMs: number | undefined }>();
   private readonly startedAtMs: number;
 
   constructor(
@@ -119,13 +121,27 @@ export class RoundTriggers extends Watch {
   private delayForPeriod(state: CoordinatorState, plan: ClusterPlan, atMs: number): number {
     if (!hasPeriods(state.view, plan)) return atMs;
     const period = findNextPeriod(state, plan, this.listMarks(plan.cluster));
-    if (!period) return Infinity;
+    if (!period) {
+      this.readiness.delete(plan.cluster);
+      return Infinity;
+    }
     const dueMs = Math.max(atMs, period.dueMs);
     if (this.runtime.now() < dueMs) return dueMs;
     const present = period.routers.filter((router) => this.waiting.isWaiting(plan.cluster, router)).length;
     // The wait counts from the end of the period, so that a retry does not wait for the same routers again.
     const isRetry = pastRounds(state, plan.cluster).aborted !== undefined;
-    return present >= period.expected ? dueMs : findWaitEnd(period, isRetry ? period.dueMs : dueMs, this.startedAtMs);
+    const readyAtMs = this.recordReadiness(state, plan.cluster);
+    return present >= period.expected ? dueMs : findWaitEnd(period, isRetry ? period.dueMs : dueMs, readyAtMs);
+  }
+
+  /** Records that a cluster's due round has enough routers, and returns since when. */
+  private recordReadiness(state: CoordinatorState, cluster: string): number {
+    const nowMs = this.runtime.now();
+    const afterMs = pastRounds(state, cluster).period?.endMs;
+    const known = this.readiness.get(cluster);
+    const atMs = known && known.afterMs === afterMs ? Math.min(known.atMs, nowMs) : nowMs;
+    this.readiness.set(cluster, { atMs, afterMs });
+    return atMs;
   }
 
   private async run(plan: ClusterPlan, trigger: Trigger): Promise<void> {

@@ -59,14 +59,19 @@ async function sendSignals(): Promise<void> {
     expect([response.status, await response.text()]).toEqual([204, '']);
 }
 
-/** Waits until no round is due or in progress. Skips the rest of a round's duration once every node has contributed. */
+/**
+ * Waits until no round is due or in progress. Skips the wait for a dead node, and the rest of a round's duration once
+ * every node has contributed.
+ */
 const finishRounds = (): Promise<void> =>
   waitFor('the rounds to finish', async () => {
     const { epoch, routers, clusters } = await fleet.overview();
     const [{ latest, next }] = clusters;
     if (latest?.phase === 'collecting' && latest.contributions === fleet.nodes.size) fleet.advance(2000);
-    const isIdle = latest?.finished_at !== null && Date.parse(next ?? '') > fleet.nowMs + 60_000;
-    return epoch !== null && routers === NODES.length && isIdle;
+    if (epoch === null || routers < NODES.length || latest?.finished_at === null) return false;
+    const dueInMs = Date.parse(next ?? '') - fleet.nowMs;
+    if (dueInMs > 0 && dueInMs <= 60_000 && fleet.nodes.size < NODES.length) fleet.advance(dueInMs);
+    return dueInMs > 60_000;
   });
 
 /** Sends signals, lets days pass, and checks the result of the next scheduled round at every node. */
@@ -86,6 +91,7 @@ async function expectResultAfter(days: number): Promise<void> {
   });
   const requests = fleet.nodes.size * WORKER_SUCCESS_RATES.length * REQUESTS_PER_WORKER;
   for (const { signal } of results) {
+    expect(signal?.participant_count).toBe(fleet.nodes.size);
     const { total_samples: count = 0, success_rate: rate } = signal?.reward_signals['a:chat'] ?? {};
     // The tolerance is about seven standard errors, and less than one worker's requests.
     expect(Math.abs(count - requests)).toBeLessThan(250);
