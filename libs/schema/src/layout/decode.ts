@@ -7,6 +7,7 @@ import {
   decodeHistogram,
   estimateQuantile,
   findHistogram,
+  type Histogram,
   type HistogramEstimate,
   KNOTS,
   readKnotCounts,
@@ -177,48 +178,70 @@ interface DecodedKey {
   readonly published?: EntryBuilder;
 }
 
+interface LocatedField {
+  readonly field: FieldSpec;
+  readonly offset: number;
+}
+
+/** The position of each measure among a key's coordinates, which is the same for all keys of a layout. */
+interface KeyPositions {
+  readonly samples: LocatedField | undefined;
+  readonly means: readonly {
+    readonly measure: Mean;
+    readonly sum: LocatedField | undefined;
+    readonly denominator: LocatedField | undefined;
+    readonly histogram: Histogram | undefined;
+  }[];
+}
+
+function locateMeasures(fields: readonly FieldSpec[]): KeyPositions {
+  const locate = (name: FieldName): LocatedField | undefined => {
+    const offset = fields.findIndex((field) => field.name === name);
+    return offset < 0 ? undefined : { field: fields[offset], offset };
+  };
+  return {
+    samples: locate('samples'),
+    means: MEASURES.map(({ name, mean }) => ({
+      measure: mean,
+      sum: locate(name),
+      denominator: locate(getDenominator(name, fields)),
+      histogram: findHistogram(fields, name),
+    })),
+  };
+}
+
+function readCount({ field, offset }: LocatedField, sums: Float64Array, noise: number): Count {
+  return { units: sums[offset], requests: sums[offset] / field.scale, standardError: noise / field.scale };
+}
+
 /** @param sums This key's coordinates. */
 function decodeKey(
   key: string,
-  fields: readonly FieldSpec[],
+  positions: KeyPositions,
   sums: Float64Array,
   noise: number,
   withholdBelow: number,
 ): DecodedKey {
-  // Such a key has only verdicts, which the format of a signal cannot express.
-  if (isWatchKey(key) && separatesComparisons(fields)) return { withheld: [] };
-  const getSum = (name: FieldName) => {
-    const offset = fields.findIndex((field) => field.name === name);
-    return offset < 0 ? undefined : { field: fields[offset], sum: sums[offset] };
-  };
-  const getCount = (name: FieldName): Count | undefined => {
-    const found = getSum(name);
-    return (
-      found && { units: found.sum, requests: found.sum / found.field.scale, standardError: noise / found.field.scale }
-    );
-  };
-  const samples = getCount('samples');
+  const samples = positions.samples && readCount(positions.samples, sums, noise);
   const reason = samples === undefined ? 'no_samples' : unusable(samples, withholdBelow);
   if (samples === undefined || reason !== undefined) return { withheld: [{ key, reason: reason ?? 'no_samples' }] };
   const published = new EntryBuilder(samples.requests, samples.standardError);
   const withheld: Withheld[] = [];
-  for (const { name, mean: measure } of MEASURES) {
-    const found = getSum(name);
-    const count = getCount(getDenominator(name, fields));
-    const histogram = findHistogram(fields, name);
+  for (const { measure, sum, denominator, histogram } of positions.means) {
     let why: Withheld['reason'] | undefined;
     if (histogram) {
       const estimate = decodeHistogram(histogram.knots, readKnotCounts(histogram, sums, 0), noise / histogram.scale);
       if (estimate) published.addHistogram(measure, estimate);
       else why = noise > 0 ? 'noise' : 'no_samples';
-    } else if (found && count) {
-      const { value, standardError } = ratio(found.field, found.sum, count, noise);
+    } else if (sum && denominator) {
+      const count = readCount(denominator, sums, noise);
+      const { value, standardError } = ratio(sum.field, sums[sum.offset], count, noise);
       why = unusable(count, withholdBelow);
-      if (why === undefined) published.add(measure, found.field, value, standardError);
+      if (why === undefined) published.add(measure, sum.field, value, standardError);
     } else if (measure === 'avg_latency') why = 'no_samples';
     if (why === undefined || measure === 'success_rate') continue;
     withheld.push({ key, measure, reason: why });
-    if (measure === 'avg_latency') published.withholdLatency(found?.field);
+    if (measure === 'avg_latency') published.withholdLatency(sum?.field);
   }
   return { withheld, published };
 }
@@ -242,19 +265,23 @@ export function decodeSums(layout: RoundLayout, sums: Float64Array, options: Dec
   checkInput(layout, sums, noiseVariance, withholdBelow);
   const noise = Math.sqrt(noiseVariance);
   const width = layout.fields.length;
-  const decoded = layout.keys.map((key, k) =>
-    decodeKey(key, layout.fields, sums.subarray(k * width, (k + 1) * width), noise, withholdBelow),
-  );
-  const published = decoded.flatMap(({ published }, k) =>
-    published === undefined ? [] : [{ key: layout.keys[k], entry: published.entry, details: published.details }],
-  );
+  const positions = locateMeasures(layout.fields);
+  const hasComparisonKeys = separatesComparisons(layout.fields);
+  const entries: [string, RewardSignal][] = [];
+  const details: [string, KeyDetails][] = [];
+  const withheld: Withheld[] = [];
+  layout.keys.forEach((key, k) => {
+    // Such a key has only verdicts, which the format of a signal cannot express.
+    if (hasComparisonKeys && isWatchKey(key)) return;
+    const decoded = decodeKey(key, positions, sums.subarray(k * width, (k + 1) * width), noise, withholdBelow);
+    withheld.push(...decoded.withheld);
+    if (!decoded.published) return;
+    entries.push([key, decoded.published.entry]);
+    details.push([key, decoded.published.details]);
+  });
   return {
-    signal: {
-      schema_version: 1,
-      ...header,
-      reward_signals: Object.fromEntries(published.map(({ key, entry }) => [key, entry])),
-    },
-    details: Object.fromEntries(published.map(({ key, details }) => [key, details])),
-    withheld: decoded.flatMap(({ withheld }) => withheld),
+    signal: { schema_version: 1, ...header, reward_signals: Object.fromEntries(entries) },
+    details: Object.fromEntries(details),
+    withheld,
   };
 }

@@ -79,10 +79,12 @@ export function implausibility(config: RoundConfig, { size, values }: GroupSums)
   };
   const samples = layout.fields.findIndex((field) => field.name === 'samples');
   const requestChecks = createChecks(layout.fields, 'samples');
+  const hasComparisonKeys = separatesComparisons(layout.fields);
   let requests = 0;
   let variances = 0;
-  for (const [k, key] of layout.keys.entries()) {
-    const isComparison = isWatchKey(key) && separatesComparisons(layout.fields);
+  for (let k = 0; k < layout.keys.length; k++) {
+    const key = layout.keys[k];
+    const isComparison = hasComparisonKeys && isWatchKey(key);
     const checks = isComparison ? createChecks(getKeyFields(layout.fields, key), 'quality_samples') : requestChecks;
     const outside = checks.range(values, k * width);
     if (outside !== undefined) return { reason: 'out_of_range', key, field: outside };
