@@ -1,11 +1,14 @@
 // Stands in for your gateways: reports invented requests, with scores and costs, to the nodes of a trial fleet.
 // Usage: node traffic.mjs [PORT or URL ...]. The default is ROUTER_NODE_URL, or else port 8500.
 // Set ROUTER_NODE_TOKEN if the nodes have a token.
+import { setTimeout as sleep } from 'node:timers/promises';
+
 const { ROUTER_NODE_URL = '8500', ROUTER_NODE_TOKEN: token } = process.env;
 const nodes = process.argv.length > 2 ? process.argv.slice(2) : [ROUTER_NODE_URL];
 const headers = { 'content-type': 'application/json', ...(token && { authorization: `Bearer ${token}` }) };
 
 const REQUESTS_PER_MODEL = 800;
+const STARTUP_WAIT_S = 60;
 /** The true means, which you can compare with the fleet's result. */
 const MODELS = [
   { model: 'small', successRate: 0.9, quality: 0.6, latencyS: 0.8, usdPerMillionTokens: 0.4 },
@@ -32,11 +35,24 @@ function inventRequest({ model, successRate, quality, latencyS, usdPerMillionTok
   };
 }
 
+/** Waits for a node that is still starting. A refused connection delivers nothing, so no request counts twice. */
+async function report(url, requests) {
+  for (let attempt = 0; ; attempt++) {
+    try {
+      return await fetch(`${url}/v1/observations`, { method: 'POST', headers, body: JSON.stringify(requests) });
+    } catch (error) {
+      if (error.cause?.code !== 'ECONNREFUSED' || process.uptime() > STARTUP_WAIT_S) throw error;
+      if (attempt === 0) console.error(`waiting up to ${STARTUP_WAIT_S} s for ${url} to start`);
+      await sleep(500);
+    }
+  }
+}
+
 for (const node of nodes) {
   const url = /^\d+$/.test(node) ? `http://127.0.0.1:${node}` : node.replace(/\/$/, '');
   const requests = MODELS.flatMap((model) => Array.from({ length: REQUESTS_PER_MODEL }, () => inventRequest(model)));
   try {
-    const response = await fetch(`${url}/v1/observations`, { method: 'POST', headers, body: JSON.stringify(requests) });
+    const response = await report(url, requests);
     const reply = await response.text();
     if (!response.ok || JSON.parse(reply).accepted !== requests.length)
       throw new Error(`status ${response.status}: ${reply}`);

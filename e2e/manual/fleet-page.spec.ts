@@ -42,9 +42,10 @@ function adaptCommand(command: string): string {
 }
 
 async function run(command: string): Promise<string> {
-  const line = adaptCommand(command);
+  // Each command has its own shell, which does not know the previous background job.
+  const line = adaptCommand(command).replaceAll('$!', String(running.at(-1)?.pid));
   if (/ &$/m.test(line)) {
-    const script = line.startsWith('for ')
+    const script = line.endsWith('\ndone')
       ? `${line}; wait`
       : `exec ${line.slice(0, -2).replace(/^(\w+=\S+) /, 'env $1 ')}`;
     const child = spawn('sh', ['-c', script], {
