@@ -3,11 +3,12 @@ import { execFile } from 'node:child_process';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
-import { type PublishedSignal } from '@secagg/client';
+import { type PublishedSignal, type RouterNodeStatus } from '@secagg/client';
 import { Launcher } from '@secagg/sandbox/launcher';
 import { freePort } from '@secagg/test-support/ports';
 import { eventually } from '@secagg/test-support/wait';
 import { bundled } from '@secagg/testbed/bundles';
+import { isSettled } from '@secagg/testbed/crashes/fixture';
 import { extractRelease } from '@secagg/testbed/last-release';
 import { TrialFleet } from '../support/trial-fleet';
 
@@ -17,6 +18,7 @@ const fleet = new TrialFleet(IDS);
 const launcher = new Launcher();
 const released = extractRelease('d4c6b0b7');
 const coordinatorConfig = fleet.at('fleet/parties/coordinator/coordinator.json');
+const publishedRounds: number[] = [];
 let joinCommands: string[];
 
 const exec = async (command: string, ...args: string[]) =>
@@ -54,8 +56,17 @@ async function observe(): Promise<void> {
     ).toBe(true);
 }
 
-async function runRound(round: number): Promise<PublishedSignal> {
+/** Repeats a round that a busy machine has aborted. */
+async function publishRound(): Promise<PublishedSignal> {
+  // The data of an aborted round is available again only after the node has verified the abort.
+  for (const id of IDS)
+    await eventually(`${id} to settle its rounds`, async () =>
+      isSettled((await (await call(id, '/v1/status')).json()) as RouterNodeStatus),
+    );
   await runEventually('round start --max-participants 3');
+  const { round, phase } = (await run('round status --wait-s 120')) as { round: number; phase: string };
+  if (phase === 'aborted') return publishRound();
+  publishedRounds.push(round);
   const read = async (id: string) => (await (await call(id, '/v1/signal')).json()) as PublishedSignal;
   for (const id of IDS)
     await eventually(`round ${round}`, async () => (await read(id)).signal?.aggregation_round === round, 120_000);
@@ -77,7 +88,7 @@ beforeAll(async () => {
   await runReleased('routers approve --all');
   await Promise.all(IDS.map((id) => start(id, released)));
   await observe();
-  await runRound(1);
+  await publishRound();
   await observe();
 });
 afterAll(async () => {
@@ -95,17 +106,18 @@ it('names the parties that are too old', async () => {
 it('publishes the waiting requests as histograms in the next round', async () => {
   await start('router-2');
   await runEventually('fleet upgrade --input requests');
-  const { signal, details } = await runRound(2);
+  const { signal, details } = await publishRound();
   expect(signal.reward_signals[PAIR].total_samples / 9000).toBeCloseTo(1, 1);
   expect(signal.reward_signals[PAIR].avg_latency / 400).toBeCloseTo(1, 0.5);
   expect(details[PAIR].latency_p95).toBeGreaterThan(256);
 });
 
 it('retains the earlier transcript and the regression history', async () => {
-  expect(await run('round result --round 1')).toMatchObject({ signal: { aggregation_round: 1 } });
+  const [first, second] = publishedRounds;
+  expect(await run(`round result --round ${first}`)).toMatchObject({ signal: { aggregation_round: first } });
   const readRounds = async () =>
     ((await (await call(IDS[0], '/v1/regressions')).json()) as { rounds: number[] }).rounds;
-  await eventually('both rounds', async () => (await readRounds()).join() === '1,2');
+  await eventually('both rounds', async () => (await readRounds()).join() === `${first},${second}`);
 });
 
 it('rejects signals while the input is requests', async () => {
@@ -124,7 +136,7 @@ it('publishes all four measures from unmodified GAP-371 signals', async () => {
     await start(id);
     await eventually('the new policy', () => sendSignal(id).then(Boolean, () => false));
   }
-  const { signal, details } = await runRound(3);
+  const { signal, details } = await publishRound();
   expect(signal.cluster_hash).toBe('production_cluster_EU');
   const truth = { success_rate: 0.9, avg_latency: 4, quality_score: 0.8, cost_efficiency: 0.002 };
   for (const name of Object.keys(truth) as (keyof typeof truth)[]) {
