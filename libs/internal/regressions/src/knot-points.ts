@@ -31,11 +31,13 @@ export function readKnotPoints(rounds: readonly { column: KnotColumn; index: num
   }
   // The next knot is twice as high, and typically hides one standard error of requests over all rounds.
   const nextKnot = 2 * (FRACTIONS[selected.lastIndexOf(true)] ?? 0);
-  const hiddenSum =
-    (nextKnot * SELECTION_MARGIN * Math.sqrt(variance)) / rounds.filter(({ index }) => index >= 0).length;
-  return rounds.map(({ column, index }) =>
-    index < 0
-      ? undefined
-      : { hiddenSum, ...sumKnots(FRACTIONS, column.knotCounts[index], column.countVariance, selected) },
+  const hiddenSum = nextKnot * SELECTION_MARGIN * Math.sqrt(variance);
+  const points = rounds.map(({ column, index }) =>
+    index < 0 ? undefined : sumKnots(FRACTIONS, column.knotCounts[index], column.countVariance, selected),
   );
+  // Each round's share of the hidden requests follows its traffic, because an empty round hides none.
+  const getRequests = (point: Totals | undefined): number => Math.max(0, point?.count ?? 0);
+  const requests = points.reduce((sum, point) => sum + getRequests(point), 0);
+  const hiddenPerRequest = requests > 0 ? hiddenSum / requests : 0;
+  return points.map((point) => point && { hiddenSum: hiddenPerRequest * getRequests(point), ...point });
 }

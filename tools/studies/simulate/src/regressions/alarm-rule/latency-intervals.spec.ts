@@ -5,7 +5,11 @@ import { createRequests, History } from './history';
 const RUNS = 100;
 const SPREAD = 0.6;
 
-describe.each([1000, 4800])('with %i log-normal latencies in a histogram', (count) => {
+describe.each([
+  [1000, 0],
+  [4800, 0],
+  [4800, 6],
+])('with %i log-normal latencies after %i empty rounds', (count, emptyRounds) => {
   it('displays an interval that covers the true mean', () => {
     const random = uniform(1);
     const gaussian = gaussianFrom(random);
@@ -15,11 +19,12 @@ describe.each([1000, 4800])('with %i log-normal latencies in a histogram', (coun
       const rows = Array.from({ length: count }, () => median * Math.exp(SPREAD * gaussian())).flatMap((latency) =>
         createRequests('a:chat', { count: 1, success: 1, latency }),
       );
-      const { all_models } = new History(`run ${run}`).add(1, rows, { signed: createSignedLayout() }).report;
+      const options = { signed: createSignedLayout(), extraKeys: ['a:chat'] };
+      const { all_models } = new History(`run ${run}`).add(emptyRounds, [], options).add(1, rows, options).report;
       const current = all_models.measures.find(({ measure }) => measure === 'latency')?.current;
       const mean = median * Math.exp(SPREAD ** 2 / 2);
       if (current && current.low <= mean && mean <= current.high) covered++;
     }
-    expect(covered).toBeGreaterThanOrEqual(0.9 * RUNS);
+    expect(covered).toBeGreaterThanOrEqual(0.95 * RUNS);
   });
 });
