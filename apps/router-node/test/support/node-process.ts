@@ -9,8 +9,10 @@ import { withoutChecks } from '../../../../libs/protocol/test/support/doubles';
 /** Selects the production build, or a build whose checks a test can disable. */
 export type Build = 'as-shipped' | 'with-switches';
 
+const NODE_DOUBLES = ['apps/router-node/src', 'apps/router-node/test/adversary/without-checks'] as const;
+
 export const program = (kind: Build = 'as-shipped'): Promise<string> =>
-  kind === 'as-shipped' ? bundled('router-node') : bundled('router-node', kind, [withoutChecks()]);
+  kind === 'as-shipped' ? bundled('router-node') : bundled('router-node', kind, [withoutChecks(NODE_DOUBLES)]);
 
 export const observationProgram = async (kind: Build = 'as-shipped'): Promise<string> =>
   join(dirname(await program(kind)), 'observations-worker.js');

@@ -9,7 +9,6 @@ import { type Plugin } from 'esbuild';
 
 const workspace = join(__dirname, '../../../..');
 const PROTOCOL = ['libs/protocol/src', 'libs/protocol/test/without-checks'] as const;
-const ROUTER_NODE = ['apps/router-node/src', 'apps/router-node/test/adversary/without-checks'] as const;
 
 /** Returns pairs of a source module's path and its double's path. */
 function doublesIn([source, folder]: readonly [string, string]): [string, string][] {
@@ -27,8 +26,8 @@ const listExports = (file: string): string[] =>
   [...readFileSync(file, 'utf8').matchAll(/^export (?:const|function|class) (\w+)/gm)].map(([, name]) => name);
 
 /** Returns an esbuild plugin that substitutes the doubles. A double may import the module that it replaces. */
-export function withoutChecks(): Plugin {
-  const doubles = new Map([PROTOCOL, ROUTER_NODE].flatMap(doublesIn));
+export function withoutChecks(...directories: (readonly [source: string, doubles: string])[]): Plugin {
+  const doubles = new Map([PROTOCOL, ...directories].flatMap(doublesIn));
   return {
     name: 'without-checks',
     setup: ({ onResolve, onLoad }) => {
