@@ -80,6 +80,13 @@ describe('when a round needs three of four routers', () => {
     expect(findDelay(24 * HOUR_MS + 1000, 4)).toBe(0);
   });
 
+  it('does not restart the wait if a router briefly appears absent', () => {
+    const findDelay = createSchedule();
+    findDelay(24 * HOUR_MS, 3);
+    findDelay(24 * HOUR_MS + 20_000, 2);
+    expect(findDelay(24 * HOUR_MS + 45_000, 3)).toBe(0);
+  });
+
   it('does not wait longer after the clock is set back', () => {
     const findDelay = createSchedule();
     findDelay(48 * HOUR_MS, 3);

@@ -5,7 +5,7 @@ import { announceRound, type CoordinatorEvent, type CoordinatorState, pastRounds
 import { type OpenRound, type ProblemCode, roundConfigMessage, type SecaggError, type Signed } from '@secagg/schema';
 import { type ClusterPlan, type Trigger, type TriggeredCluster } from '../cluster-config';
 import { type RuntimeState } from '../runtime-state';
-import { type WaitingRouters } from '../fleet/routers';
+import { ACTIVE_WINDOW_MS, type WaitingRouters } from '../fleet/routers';
 import { type UsedNonce } from '../store/journal-log';
 import { withAdaptiveMinimum } from './adaptive-minimum';
 import { withCost } from './budget';
@@ -26,8 +26,8 @@ export class RoundTriggers extends Watch {
   /** How many routers were waiting at each cluster's last announcement. Unknown for rounds before startup. */
   private readonly waitedAtAnnouncement = new Map<string, number>();
   private readonly reportedDeferrals = new Map<string, Deferral['reason'] | undefined>();
-  /** When each cluster's due round first had enough routers, and the end of the published period before that round. */
-  private readonly readiness = new Map<string, { readonly atMs: number; readonly afterMs: number | undefined }>();
+  /** When each cluster's due round first and last had enough routers. */
+  private readonly readiness = new Map<string, { readonly firstMs: number; readonly lastMs: number }>();
   private readonly startedAtMs: number;
 
   constructor(
@@ -121,27 +121,26 @@ export class RoundTriggers extends Watch {
   private delayForPeriod(state: CoordinatorState, plan: ClusterPlan, atMs: number): number {
     if (!hasPeriods(state.view, plan)) return atMs;
     const period = findNextPeriod(state, plan, this.listMarks(plan.cluster));
-    if (!period) {
-      this.readiness.delete(plan.cluster);
-      return Infinity;
-    }
+    if (!period) return Infinity;
     const dueMs = Math.max(atMs, period.dueMs);
     if (this.runtime.now() < dueMs) return dueMs;
     const present = period.routers.filter((router) => this.waiting.isWaiting(plan.cluster, router)).length;
     // The wait counts from the end of the period, so that a retry does not wait for the same routers again.
     const isRetry = pastRounds(state, plan.cluster).aborted !== undefined;
-    const readyAtMs = this.recordReadiness(state, plan.cluster);
+    const readyAtMs = this.recordReadiness(plan.cluster);
     return present >= period.expected ? dueMs : findWaitEnd(period, isRetry ? period.dueMs : dueMs, readyAtMs);
   }
 
-  /** Records that a cluster's due round has enough routers, and returns since when. */
-  private recordReadiness(state: CoordinatorState, cluster: string): number {
+  /**
+   * Records that a cluster's due round has enough routers, and returns since when. Short gaps are ignored, because a
+   * forged poll for another cluster hides a router until its next poll, and must not restart the wait.
+   */
+  private recordReadiness(cluster: string): number {
     const nowMs = this.runtime.now();
-    const afterMs = pastRounds(state, cluster).period?.endMs;
     const known = this.readiness.get(cluster);
-    const atMs = known && known.afterMs === afterMs ? Math.min(known.atMs, nowMs) : nowMs;
-    this.readiness.set(cluster, { atMs, afterMs });
-    return atMs;
+    const firstMs = known && nowMs - known.lastMs <= ACTIVE_WINDOW_MS ? Math.min(known.firstMs, nowMs) : nowMs;
+    this.readiness.set(cluster, { firstMs, lastMs: nowMs });
+    return firstMs;
   }
 
   private async run(plan: ClusterPlan, trigger: Trigger): Promise<void> {
