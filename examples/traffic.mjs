@@ -35,7 +35,7 @@ function inventRequest({ model, successRate, quality, latencyS, usdPerMillionTok
   };
 }
 
-/** Waits for a node that is still starting. A refused connection delivers nothing, so no request counts twice. */
+/** Waits for a node that is still starting. Retries only if it could not connect, so no request counts twice. */
 async function report(url, requests) {
   for (let attempt = 0; ; attempt++) {
     try {

@@ -1,3 +1,4 @@
+// This file is long because it lists every public export of the package by name.
 // The documented API comes first. Start with `createSecureAggregationKeys` and the two aggregator classes.
 export {
   createSecureAggregationKeys,
