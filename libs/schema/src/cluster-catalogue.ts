@@ -13,6 +13,7 @@ export const clusterCatalogueSchema = z.looseObject({
   input: roundLayoutSchema.shape.input,
   /** Absent for a vector cluster, and before version 0.5. Verified inputs can have a lower limit. */
   max_requests_per_router: roundLayoutSchema.shape.max_requests_per_router.optional(),
+  max_requests_per_pair: roundLayoutSchema.shape.max_requests_per_pair,
   /** Present only for a vector cluster, which has no keys and no fields. */
   vector: roundLayoutSchema.shape.vector,
 });

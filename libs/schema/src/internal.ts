@@ -38,7 +38,7 @@ export { getVectorSensitivity, MAX_EXAMPLES, parseGradient } from './layout/vect
 export { checkAfter, checkExampleBound } from './layout/vector-options';
 export { describeFirstIssue } from './input';
 export { type PrivacyUnit } from './messages/fields';
-export { getRoundVersion, SAMPLED_ROUND_VERSION, SIGNED_ROUND_VERSION } from './messages/round';
+export { getRoundVersion, PAIRS_ROUND_VERSION, SAMPLED_ROUND_VERSION, SIGNED_ROUND_VERSION } from './messages/round';
 export { getChangedRequestFactor } from './layout/request-distance';
 export { isPlaceholder } from './layout/decode';
 export {
@@ -62,6 +62,17 @@ export {
   sumKnots,
 } from './layout/histogram';
 export { buildSignedFields, createSignedLayout, getSignedBounds, type SignedLayout } from './layout/signed-layout';
+export {
+  GENERAL_TASK,
+  getMaxPairLimit,
+  getPairLimit,
+  listSignedKeys,
+  MAX_REQUESTS_PER_PAIR,
+  REQUESTS_PER_PAIR,
+  ROWS_PER_NODE,
+  type SignedPairs,
+  sumPairLimits,
+} from './layout/signed-pairs';
 export { buildWatchKeys, isWatchKey, parseWatchKeys, type WatchedPair, type WatchList } from './signal/watch-keys';
 export {
   addRounds,

@@ -45,7 +45,7 @@ function encodeRequest(fields: readonly FieldSpec[], observation: RewardObservat
   for (let f = 0; f < fields.length;) {
     const field = fields[f];
     const { name, isCount, knots } = getSource(field, f);
-    const value = readMeasure(name, observation);
+    const value = field.successes_only && !observation.success ? undefined : readMeasure(name, observation);
     if (knots) encodeKnots({ offset: f, scale: field.scale, knots }, value, out);
     else out[f] = value === undefined ? 0 : encodeValue(field, isCount ? 1 : value);
     f += knots?.length ?? 1;

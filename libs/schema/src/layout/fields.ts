@@ -59,6 +59,12 @@ export const fieldSpecSchema = z
     centre_units: z.int().min(0).max(MAX_UNITS),
     /** Replaces `scale` for a shared comparison. Only the two quality fields of a signed layout have it. */
     comparison_scale: z.int().min(2).max(MAX_UNITS).optional(),
+    /** Makes a failed request add nothing to this field. Only the latency knots of signed pairs have it. */
+    successes_only: z.literal(true).optional(),
+  })
+  .refine((field) => !field.successes_only || field.name === 'latency_knot', {
+    error: 'is allowed only for latency_knot',
+    path: ['successes_only'],
   })
   .refine((field) => field.centre_units <= field.bound_units, {
     error: 'must not exceed bound_units',

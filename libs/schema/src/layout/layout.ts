@@ -12,6 +12,7 @@ import {
   separatesComparisons,
 } from './fields';
 import { clusterInputSchema } from './signed-layout';
+import { getMaxPairLimit, MAX_REQUESTS_PER_PAIR } from './signed-pairs';
 import { type VectorLayout, vectorLayoutSchema } from './vector';
 
 /** The maximum width of a word (a vector element). It needs six bytes of keystream, and sums stay exact in float64. */
@@ -45,6 +46,8 @@ export const roundLayoutSchema = z
       .int()
       .min(1)
       .max(2 ** 30),
+    /** The limit for each key. Present exactly if the policy signs pairs, and the limit above then does not apply. */
+    max_requests_per_pair: z.int().min(1).max(MAX_REQUESTS_PER_PAIR).optional(),
     /** The maximum number of contributions in one sum, from 1 to 10^6. */
     max_participants: z.int().min(1).max(1_000_000),
     /**
@@ -113,6 +116,7 @@ export interface WordBitsInput {
   readonly fields: readonly FieldSpec[];
   readonly vector?: VectorLayout | undefined;
   readonly max_requests_per_router: number;
+  readonly max_requests_per_pair?: number | undefined;
   readonly max_participants: number;
   /**
    * The standard deviation of the noise in a sum of `max_participants` contributions, in units and rounded up. Use 0
@@ -129,7 +133,7 @@ export function wordBitsFor(input: WordBitsInput): number {
   const getMagnitude = (fields: readonly FieldSpec[]): number => Math.max(...fields.map(fieldMagnitude));
   const magnitude =
     input.vector?.bound_units ?? Math.max(...Object.values(listRowKinds(input.fields)).map(getMagnitude));
-  const terms = input.vector?.max_examples ?? input.max_requests_per_router;
+  const terms = input.vector?.max_examples ?? getMaxPairLimit(input);
   const signal = BigInt(input.max_participants) * BigInt(terms) * BigInt(magnitude);
   const largest = signal + BigInt(NOISE_TAIL_STD_DEVS) * BigInt(input.noiseStdDevUnits);
   return largest.toString(2).length + 2;

@@ -1,8 +1,10 @@
 /** Derives a round's fields from the terms that the policy signs (docs/design/protocol.md, "Signed layouts"). */
 import { z } from 'zod';
 import { SecaggError } from '../problems';
+import { compareKeys } from '../signal/key';
 import { type FieldName, type FieldSpec, fieldMagnitude, LAYOUT_FIELD_NAMES } from './fields';
 import { getKnots } from './histogram';
+import { GENERAL_TASK, type SignedPairs, signedPairsSchema } from './signed-pairs';
 
 /** What a cluster's routers report: individual requests, or precomputed signals. */
 export const clusterInputSchema = z.enum(['requests', 'signals']);
@@ -34,6 +36,8 @@ export const signedLayoutSchema = z.strictObject({
   max_cost_nano_usd_per_token: z.int().min(1).max(NANO).optional(),
   /** The integer units of a field with weight 1. Fewer units shorten the words. Defaults to 12,800. */
   units_per_request: z.int().min(100).max(DEFAULT_UNITS).optional(),
+  /** Signs the catalogue, limits each pair instead of each router, and omits the latency of failed requests. */
+  pairs: signedPairsSchema.optional(),
 });
 /** The input, measures and bounds of a cluster, which determine the fields of its rounds. */
 export type SignedLayout = z.infer<typeof signedLayoutSchema>;
@@ -47,6 +51,25 @@ interface SignedLayoutOptions {
   readonly costBoundUsdPerToken?: number;
   /** The cipher suites that the policy allows. If `rlwe-2048` is the only one, the units fit its 36-bit words. */
   readonly suites?: readonly string[];
+  readonly pairs?: PairOptions;
+}
+
+interface PairOptions {
+  readonly models: readonly string[];
+  /** The task `general` is always added. */
+  readonly tasks?: readonly string[];
+  readonly maxRequests: number;
+  /** Defaults to true. */
+  readonly proofs?: boolean;
+}
+
+function createSignedPairs({ models, tasks = [], maxRequests, proofs = true }: PairOptions): SignedPairs {
+  const sort = (names: readonly string[]): string[] => [...new Set(names)].sort(compareKeys);
+  const pairs = { models: sort(models), tasks: sort([...tasks, GENERAL_TASK]), max_requests: maxRequests, proofs };
+  const issue = signedPairsSchema.safeParse(pairs).error?.issues[0];
+  if (!issue) return pairs;
+  const path = String(issue.path[0] ?? 'pairs');
+  throw new SecaggError('invalid', `invalid ${path}: ${issue.message}`, { path });
 }
 
 const NARROW_WORD_UNITS = 400;
@@ -60,7 +83,7 @@ function toWholeUnits(value: number, perOne: number, max: number, name: string, 
 
 /**
  * Returns the `layout` of a cluster's policy. Without options, these are the settings of a new fleet.
- * @throws `invalid` if a measure is unknown, if success is missing, or if a bound is out of range.
+ * @throws `invalid` if a measure is unknown, if success is missing, or if a bound, limit or name is invalid.
  */
 export function createSignedLayout(options: SignedLayoutOptions = {}): SignedLayout {
   const { input = 'requests', latencyBoundSeconds: latency, costBoundUsdPerToken: cost } = options;
@@ -73,6 +96,7 @@ export function createSignedLayout(options: SignedLayoutOptions = {}): SignedLay
   if (latency !== undefined) layout.max_latency_ms = toWholeUnits(latency, 1000, MAX_LATENCY_MS, 'latency', 's');
   if (cost !== undefined) layout.max_cost_nano_usd_per_token = toWholeUnits(cost, NANO, NANO, 'cost', 'USD per token');
   if (options.suites?.every((suite) => suite === 'rlwe-2048')) layout.units_per_request = NARROW_WORD_UNITS;
+  if (options.pairs) layout.pairs = createSignedPairs(options.pairs);
   return layout;
 }
 
@@ -128,7 +152,10 @@ export function buildSignedFields(layout: SignedLayout, isSampled = false): Fiel
   if (isSampled) return linear;
   const histograms = (['latency', 'cost'] as const)
     .filter((measure) => input === 'requests' && measures.includes(measure))
-    .map((measure) => createCount(`${measure}_knot`, Math.round(units * KNOT_WEIGHTS[measure])));
+    .map((measure): FieldSpec => ({
+      ...createCount(`${measure}_knot`, Math.round(units * KNOT_WEIGHTS[measure])),
+      ...(measure === 'latency' && layout.pairs && { successes_only: true }),
+    }));
   return addComparisonScales([...linear, ...histograms]).flatMap(
     (field) => getKnots(field.name)?.map(() => ({ ...field })) ?? field,
   );

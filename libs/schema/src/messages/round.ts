@@ -54,10 +54,12 @@ export type Combination = z.infer<typeof combination>;
 export const SAMPLED_ROUND_VERSION = 2;
 /** The version of an announcement that has a signed layout or a period. Such a round may also be sampled. */
 export const SIGNED_ROUND_VERSION = 3;
+/** The version of an announcement whose policy signs its pairs and their limit. */
+export const PAIRS_ROUND_VERSION = 4;
 
 const roundConfigFields = z.strictObject({
   ...ofRound,
-  v: z.literal([protocolVersion, SAMPLED_ROUND_VERSION, SIGNED_ROUND_VERSION]),
+  v: z.literal([protocolVersion, SAMPLED_ROUND_VERSION, SIGNED_ROUND_VERSION, PAIRS_ROUND_VERSION]),
   /** Present if the cluster has periods. Routers contribute only the data that has arrived since this time. */
   start_ms: timeMs.optional(),
   round_time_ms: timeMs,
@@ -83,7 +85,8 @@ const roundConfigFields = z.strictObject({
 type VersionedFields = Pick<z.infer<typeof roundConfigFields>, 'start_ms' | 'layout' | 'privacy'>;
 
 /** Returns the only version that an announcement with these fields may have. */
-export function getRoundVersion({ start_ms, layout, privacy }: VersionedFields): 1 | 2 | 3 {
+export function getRoundVersion({ start_ms, layout, privacy }: VersionedFields): 1 | 2 | 3 | 4 {
+  if (layout.max_requests_per_pair !== undefined) return PAIRS_ROUND_VERSION;
   if (start_ms !== undefined || layout.input !== undefined) return SIGNED_ROUND_VERSION;
   return privacy.sampling_ppm === undefined ? protocolVersion : SAMPLED_ROUND_VERSION;
 }
@@ -91,7 +94,8 @@ export function getRoundVersion({ start_ms, layout, privacy }: VersionedFields):
 const roundConfigSchema = roundConfigFields.refine((config) => config.v === getRoundVersion(config), {
   path: ['v'],
   error:
-    'must be 3 with start_ms or layout.input; without them, it must be 2 if privacy.sampling_ppm is present, and 1 otherwise',
+    'must be 4 with layout.max_requests_per_pair; otherwise, it must be 3 with start_ms or layout.input; ' +
+    'without them, it must be 2 if privacy.sampling_ppm is present, and 1 otherwise',
 });
 /** A round's announcement, signed by the coordinator. Its hash is the `config_hash` in other messages. */
 export type RoundConfig = z.infer<typeof roundConfigSchema>;

@@ -123,10 +123,11 @@ export function planRound(
   nowMs: number,
 ): VerifiedRound {
   const policy = clusterPolicy(view, requested.cluster);
-  const inputs = planInputs(view.policy, policy, requested);
   const isSampled = requested.privacy.samplingPpm !== undefined;
   const fields = isSampled ? omitLatencyCount(requested.fields) : requested.fields;
-  const plan = applySignedLayout(policy, { ...requested, fields, ...inputs?.changes }, isSampled);
+  const signed = applySignedLayout(policy, { ...requested, fields }, isSampled);
+  const inputs = planInputs(view.policy, policy, signed);
+  const plan = { ...signed, ...inputs?.changes };
   const { shape, dimension, clipNorm: requestClipNorm } = planLayout(plan);
   const clipNorm = inputs?.clipNorm ?? requestClipNorm;
   const { unit, rho, samplingPpm, deltaInverse } = plan.privacy;

@@ -21,6 +21,8 @@ export interface LayoutPlan {
   readonly vector?: VectorShape;
   /** Ignored in a vector round. */
   readonly maxRequestsPerRouter: number;
+  /** Set from the policy, if it signs pairs. */
+  readonly maxRequestsPerPair?: number;
   readonly maxParticipants: number;
 }
 
@@ -53,6 +55,7 @@ export function planLayout(plan: LayoutPlan & { readonly privacy: PlannedPrivacy
     ...(plan.input && { input: plan.input }),
     ...(vector && { vector }),
     max_requests_per_router: vector ? 1 : plan.maxRequestsPerRouter,
+    ...(plan.maxRequestsPerPair && { max_requests_per_pair: plan.maxRequestsPerPair }),
     max_participants: plan.maxParticipants,
   };
   const clipNorm = vector ? getVectorSensitivity(vector) : unit === 'request' ? requestNorm(shape) : routerClipNorm;

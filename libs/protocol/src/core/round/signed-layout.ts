@@ -1,27 +1,37 @@
 /** Applies and enforces the layout that a cluster's policy signs (docs/design/protocol.md, "Signed layouts"). */
 import { type ClusterPolicy, encodeCanonical, type RoundConfig } from '@secagg/schema';
-import { buildSignedFields } from '@secagg/schema/internal';
+import { buildSignedFields, isWatchKey, listSignedKeys, sumPairLimits } from '@secagg/schema/internal';
 import { sameBytes } from '../wire/documents';
 import { type LayoutPlan } from './planned-layout';
 import { allowIn } from './privacy';
 
-/** Replaces a plan's fields if the policy signs a layout, so that a new policy alone switches a cluster. */
-export const applySignedLayout = <Plan extends LayoutPlan>(
+/** Replaces what the policy signs in a plan, so that a new policy alone switches a cluster. */
+export function applySignedLayout<Plan extends LayoutPlan>(
   policy: ClusterPolicy | undefined,
   plan: Plan,
   isSampled: boolean,
-): Plan =>
-  policy?.layout && !plan.vector
-    ? { ...plan, input: policy.layout.input, fields: buildSignedFields(policy.layout, isSampled) }
-    : plan;
+): Plan {
+  if (!policy?.layout || plan.vector) return plan;
+  const { input, pairs } = policy.layout;
+  const signed = { ...plan, input, fields: buildSignedFields(policy.layout, isSampled) };
+  if (!pairs) return signed;
+  const keys = [...listSignedKeys(pairs), ...plan.keys.filter(isWatchKey)].sort();
+  const limit = pairs.max_requests;
+  return { ...signed, keys, maxRequestsPerPair: limit, maxRequestsPerRouter: sumPairLimits(keys, limit) };
+}
 
-/** Throws `policy` unless the round has exactly the input and the fields that the policy signs. */
+/** Throws `policy` unless the round has exactly the input, fields, pairs and limit that the policy signs. */
 export function checkSignedLayout({ layout: signed }: ClusterPolicy, config: RoundConfig): void {
   const { layout, privacy, combination } = config;
   const allow = (isMet: boolean, problem: string): void => allowIn(config)('policy.layout', isMet, problem);
   allow(
     layout.input === signed?.input,
     `its input is ${layout.input ?? 'absent'}, but the policy signs ${signed?.input ?? 'none'}`,
+  );
+  const [limit, signedLimit] = [layout.max_requests_per_pair, signed?.pairs?.max_requests];
+  allow(
+    limit === signedLimit,
+    `its limit per pair is ${limit ?? 'absent'}, but the policy signs ${signedLimit ?? 'none'}`,
   );
   if (!signed) return;
   const expected = buildSignedFields(signed, privacy.sampling_ppm !== undefined);
@@ -30,5 +40,16 @@ export function checkSignedLayout({ layout: signed }: ClusterPolicy, config: Rou
     'its fields differ from the measures and bounds that the policy signs',
   );
   allow(combination === 'sum', `a signed layout requires the combination sum, got ${combination}`);
-  allow(!config.verified_inputs, 'a signed layout cannot verify inputs');
+  if (!signed.pairs) return allow(!config.verified_inputs, 'a signed layout cannot verify inputs');
+  allow(privacy.sampling_ppm === undefined, 'signed pairs cannot be combined with sampled rounds');
+  // A key cannot contain a line break, so the joined lists are unambiguous.
+  allow(
+    layout.keys.filter((key) => !isWatchKey(key)).join('\n') === listSignedKeys(signed.pairs).join('\n'),
+    'its pairs differ from the models and tasks that the policy signs',
+  );
+  const [total, expectedTotal] = [
+    layout.max_requests_per_router,
+    sumPairLimits(layout.keys, signed.pairs.max_requests),
+  ];
+  allow(total === expectedTotal, `expected ${expectedTotal} requests per router, the sum of the limits, got ${total}`);
 }

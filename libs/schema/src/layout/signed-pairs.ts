@@ -1,0 +1,66 @@
+/**
+ * The signed lists of models and tasks, and the limit on the requests of each model–task pair (docs/design/protocol.md,
+ * "Signed pairs"). Wilson et al., "Differentially Private SQL with Bounded User Contribution" (PETS 2020), bound the
+ * contributions to each partition in the same way.
+ */
+import { z } from 'zod';
+import { isStrictlyIncreasing } from '../messages/fields';
+import { compareKeys, joinKey, MAX_KEY_LENGTH, modelSchema, taskSchema } from '../signal/key';
+import { isWatchKey } from '../signal/watch-keys';
+
+/** The recommended limit per pair, by the number of the routers' owners. */
+export const REQUESTS_PER_PAIR = { one: 100_000, several: 2500 } as const;
+export const MAX_REQUESTS_PER_PAIR = 1_000_000;
+/** The rows that a node of such a fleet contributes to a round by default, across all pairs. */
+export const ROWS_PER_NODE = 100_000;
+/** The task that signed lists always contain. */
+export const GENERAL_TASK = 'general';
+const COMPARISONS_PER_PAIR = 200;
+const MAX_PAIRS = 65_536;
+
+const sortedNames = (name: z.ZodString) =>
+  z.array(name).min(1).max(MAX_PAIRS).refine(isStrictlyIncreasing, 'must be sorted, without duplicates');
+const getMaxLength = (names: readonly string[]): number => names.reduce((max, { length }) => Math.max(max, length), 0);
+
+export const signedPairsSchema = z
+  .strictObject({
+    models: sortedNames(modelSchema),
+    tasks: sortedNames(taskSchema)
+      .refine((tasks) => tasks.includes(GENERAL_TASK), `must include ${GENERAL_TASK}`)
+      .refine((tasks) => !tasks.some((task) => isWatchKey(joinKey('', task))), 'must not include a reserved task'),
+    /** The maximum number of requests that one router counts for one pair in a round. */
+    max_requests: z.int().min(1).max(MAX_REQUESTS_PER_PAIR),
+    /** Requires each router to prove that its contribution is valid. */
+    proofs: z.boolean(),
+  })
+  .refine(({ models, tasks }) => models.length * tasks.length <= MAX_PAIRS, `must form at most ${MAX_PAIRS} pairs`)
+  .refine(
+    ({ models, tasks }) => getMaxLength(models) + getMaxLength(tasks) < MAX_KEY_LENGTH,
+    `each model:task must have at most ${MAX_KEY_LENGTH} characters`,
+  );
+export type SignedPairs = z.infer<typeof signedPairsSchema>;
+
+/** Returns the sorted keys of all signed pairs. A round lists exactly these, and any watched pairs. */
+export const listSignedKeys = ({ models, tasks }: Pick<SignedPairs, 'models' | 'tasks'>): string[] =>
+  models.flatMap((model) => tasks.map((task) => joinKey(model, task))).sort(compareKeys);
+
+interface RequestLimits {
+  readonly max_requests_per_router: number;
+  readonly max_requests_per_pair?: number | undefined;
+}
+
+/** Returns the maximum number of rows that one router counts under a key. */
+export function getPairLimit(layout: RequestLimits, key: string): number {
+  if (layout.max_requests_per_pair === undefined) return layout.max_requests_per_router;
+  return isWatchKey(key) ? COMPARISONS_PER_PAIR : layout.max_requests_per_pair;
+}
+
+/** Returns an upper bound on {@link getPairLimit} for any key, from which the word size follows. */
+export const getMaxPairLimit = ({ max_requests_per_pair: limit, max_requests_per_router }: RequestLimits): number =>
+  limit === undefined ? max_requests_per_router : Math.max(limit, COMPARISONS_PER_PAIR);
+
+/** Returns the `max_requests_per_router` of a round with signed pairs, which adds no limit of its own. */
+export function sumPairLimits(keys: readonly string[], requestsPerPair: number): number {
+  const total = keys.reduce((sum, key) => sum + (isWatchKey(key) ? COMPARISONS_PER_PAIR : requestsPerPair), 0);
+  return Math.min(total, 2 ** 30);
+}
