@@ -1,11 +1,12 @@
 /** Builds the response of the signal routes, so that the node and the coordinator serve the same values. */
-import { type DecodeOptions, withholdNoisyValues } from '@secagg/schema';
+import { type DecodeOptions } from '@secagg/schema';
 import {
   addBounds,
   addRounds,
   decodeTotals,
   hasSums,
   type PoolableRound,
+  presentResult,
   profileModels,
   selectCompatible,
   type StoredRound,
@@ -39,17 +40,23 @@ const listRounds = (recent: readonly StoredRound[], used: number[]): NonNullable
  * Pools rounds if they are given, and withholds the values that are mostly noise.
  * @param stored the latest usable result
  * @param recent the rounds to pool, latest first. If the latest has no sums, `stored` is served alone.
+ * @param source the round of `stored`, if the service still has it
  */
-export function serveSignal(stored: PublishedSignal, recent?: readonly StoredRound[]): PublishedSignal {
-  if (!recent) return withholdNoisyValues(stored);
+export function serveSignal(
+  stored: PublishedSignal,
+  recent?: readonly StoredRound[],
+  source?: StoredRound,
+): PublishedSignal {
+  const serveAlone = (): PublishedSignal => presentResult(stored, source ? [source] : []);
+  if (!recent) return serveAlone();
   const rounds = stored.vector ? [] : selectCompatible(recent);
-  if (rounds.length === 0)
-    return { ...withholdNoisyValues(stored), pooled: listRounds(recent, [stored.signal.aggregation_round]) };
+  if (rounds.length === 0) return { ...serveAlone(), pooled: listRounds(recent, [stored.signal.aggregation_round]) };
   const [{ layout }] = rounds;
   const { privacy } = stored;
   const header = buildHeader(stored.signal.cluster_hash, rounds);
-  const result = withholdNoisyValues(
+  const result = presentResult(
     addBounds({ ...decodeTotals(layout, addRounds(rounds), header), privacy }, layout),
+    rounds,
   );
   const used = rounds.map(({ round }) => round);
   const pooled = { ...listRounds(recent, used), models: profileModels(rounds, header) };

@@ -42,7 +42,7 @@ it('publishes a robust success rate without a latency', () => {
   });
 });
 
-it('replaces a noisy latency with its bound in the classes', () => {
+it('replaces a noisy latency with a rough estimate in the classes', () => {
   const keys = createSecureAggregationKeys(3, { catalogue: ['m:t'], unit: 'request', random });
   const coordinator = new SecureRewardAggregatorCoordinator(keys);
   const signal = {
@@ -52,7 +52,8 @@ it('replaces a noisy latency with its bound in the classes', () => {
   for (const router of keys.routers)
     coordinator.collectContribution(new SecureRewardAggregatorNode(router, coordinator).encryptRewardSignal(signal));
   expect(coordinator.performSecureAggregation({ minParticipants: 2 })).toMatchObject({
-    signal: { reward_signals: { 'm:t': { avg_latency: 60 } } },
+    signal: { reward_signals: { 'm:t': { avg_latency: expect.closeTo(5, -1) } } },
+    details: { 'm:t': { latency_withheld: true } },
     bounds: { latency_s: 60 },
     noisy: { 'm:t': {} },
   });

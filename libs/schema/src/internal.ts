@@ -84,6 +84,7 @@ export {
   type StoredRound,
 } from './layout/pool-rounds';
 export { type ModelProfile, modelProfileSchema, profileModels } from './layout/model-profiles';
+export { presentResult } from './layout/present-result';
 export { addBounds } from './layout/result-bounds';
 export { signalClusterHash } from './signal/signal';
 export { omitWatchKeys } from './layout/omit-watch-keys';

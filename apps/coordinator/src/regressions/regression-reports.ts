@@ -68,6 +68,14 @@ export class RegressionReports implements Part {
     return latest.map(([round, summary]) => (typeof summary === 'string' ? undefined : summary.poolable) ?? { round });
   }
 
+  /** Returns a round with its sums if they are stored, without waiting for the report. */
+  async findRound(cluster: string, round: number): Promise<StoredRound | undefined> {
+    const cached = this.cached.get(cluster)?.summaries.get(round);
+    if (typeof cached === 'object') return cached.poolable;
+    const text = await this.runtime.store.summaries.read(roundKey(cluster, round));
+    return text === undefined || text === NO_SUMMARY ? undefined : (JSON.parse(text) as StoredSummary).poolable;
+  }
+
   /** Whether the first report after an upgrade is waiting for transcripts to be read, which can take minutes. */
   isRecovering(cluster: string): boolean {
     return this.recovering.has(cluster) && !this.cached.has(cluster);

@@ -337,8 +337,10 @@ export const roundRoutes = (
       if (signal === undefined) throw new SecaggError('not_found', `cluster ${cluster} has no published signal yet`);
       const { rounds } = call.query;
       const recent = rounds === undefined ? undefined : await regressions.listLatestRounds(cluster, rounds);
+      const stored = JSON.parse(signal) as PublishedSignal;
+      const source = await regressions.findRound(cluster, stored.signal.aggregation_round);
       return jsonReply({
-        ...serveSignal(JSON.parse(signal) as PublishedSignal, recent),
+        ...serveSignal(stored, recent, source),
         newer_implausible: findNewerImplausible(signal, await store.newestSignal(cluster)),
       });
     },

@@ -39,7 +39,11 @@ export const signalRoutes = (router: Router): Operation[] => [
             : 'no round has been verified yet',
         );
       const recent = rounds === undefined ? undefined : history.getLatest(cluster, rounds);
-      const aggregate = serveSignal(JSON.parse(latest.json) as PublishedSignal, recent);
+      const aggregate = serveSignal(
+        JSON.parse(latest.json) as PublishedSignal,
+        recent,
+        history.get(cluster, latest.round),
+      );
       return jsonReply({
         ...aggregate,
         signal: { ...aggregate.signal, cluster_hash: servedClusterHash },

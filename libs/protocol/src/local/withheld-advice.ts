@@ -1,8 +1,8 @@
 /** Withholds what a result of the high-level API cannot support, and explains an empty signal. */
-import { DEFAULT_WITHHOLD_BELOW, type RoundConfig, type ScreenedResult, withholdNoisyValues } from '@secagg/schema';
-import { addBounds } from '@secagg/schema/internal';
+import { DEFAULT_WITHHOLD_BELOW, type RoundConfig, type ScreenedResult } from '@secagg/schema';
+import { addBounds, presentResult } from '@secagg/schema/internal';
 import { type OpenedRound } from '../core/result/audited-round';
-import { type PublishedResult, publishedResult } from '../core/result/published-result';
+import { type PublishedResult, publishedResult, roundEvidence } from '../core/result/published-result';
 import { honestQuorum } from '../core/round/privacy';
 
 /** A count with this many standard errors passes the threshold in 98% of rounds. */
@@ -17,8 +17,11 @@ const RELIABLE_LATENCY = (MIN_LATENCY_ERRORS + 2) / Math.SQRT2;
 const format = (value: number): string => Math.ceil(value).toLocaleString('en-US');
 
 /** Decodes a round, and withholds the values that are mostly noise by the same rule as the services. */
-export const screenResult = (audited: OpenedRound): ScreenedResult<PublishedResult> =>
-  withholdNoisyValues(addBounds(publishedResult(audited), audited.round.config.layout));
+export function screenResult(audited: OpenedRound): ScreenedResult<PublishedResult> {
+  const result = publishedResult(audited);
+  const evidence = roundEvidence(audited, result);
+  return presentResult(addBounds(result, audited.round.config.layout), evidence ? [evidence] : []);
+}
 
 /** If the signal is empty, lists the changes that would produce a result, with the values that they need. */
 export function explainEmptySignal(

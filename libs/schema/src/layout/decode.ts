@@ -28,12 +28,20 @@ export interface KeyDetails {
   readonly unclamped: RewardSignal;
   /** The means that were clamped. */
   readonly clamped: readonly Mean[];
-  /** Present if `avg_latency` was not measured. Its value and standard error are then the latency bound. */
+  /**
+   * Present if `avg_latency` was not measured. Its value and standard error are then the latency bound, except that a
+   * served signal contains a rough estimate.
+   */
   readonly latency_withheld?: true;
   /** The estimated median latency in seconds. Present if the latency was decoded from a histogram. */
   readonly latency_p50?: number;
   /** The estimated 95th percentile of the latency in seconds. Present together with `latency_p50`. */
   readonly latency_p95?: number;
+  /**
+   * The 95% intervals of a latency histogram in seconds, where `high` is null if only a lower bound is known. They are
+   * added when a result is served, and are not part of `signal.json`.
+   */
+  readonly latency_intervals?: Readonly<Record<'mean' | 'p50' | 'p95', { low: number; high: number | null }>>;
   /** For each mean that was decoded from a histogram, the value above which it omits rare requests. */
   readonly highest_knots?: Readonly<Partial<Record<Mean, number>>>;
 }

@@ -5,6 +5,7 @@
  */
 import { isWatchKey } from '../signal/watch-keys';
 import { type DecodedSums, type DecodeOptions, decodeSums } from './decode';
+import { findHistogram, readKnotCounts } from './histogram';
 import { type RoundLayout } from './layout';
 
 /** A sum has at most 46 bits, so the total of this many rounds is still an exact integer. */
@@ -91,4 +92,26 @@ export function decodeTotals(
     details: Object.fromEntries(parts.flatMap(({ details }) => Object.entries(details))),
     withheld: parts.flatMap(({ withheld }) => withheld),
   };
+}
+
+export interface LatencyCounts {
+  /** The noisy number of requests at each knot. */
+  readonly counts: readonly number[];
+  /** The standard error of each count. */
+  readonly error: number;
+}
+
+/** Returns the latency histogram of each total. The map is empty if the layout has no such histogram. */
+export function readLatencyCounts(
+  { fields }: PoolableRound['layout'],
+  totals: ReadonlyMap<string, NoisySums>,
+): Map<string, LatencyCounts> {
+  const histogram = findHistogram(fields, 'latency');
+  if (!histogram) return new Map();
+  return new Map(
+    [...totals].map(([key, { sums, noiseVariance }]) => [
+      key,
+      { counts: readKnotCounts(histogram, sums, 0), error: Math.sqrt(noiseVariance) / histogram.scale },
+    ]),
+  );
 }

@@ -3,8 +3,6 @@ import { isDeepStrictEqual } from 'node:util';
 import { type RouterNodeStatus } from '@secagg/client';
 import { DAY_MS, unitsToRho } from '@secagg/dp-noise';
 import { roundCost, withNoise, worstCaseUnits } from '@secagg/protocol';
-import { withholdNoisyValues } from '@secagg/schema';
-import { addBounds } from '@secagg/schema/internal';
 import { type FinishedRound, retryUntil, fetchStatus, type Fixture } from './fixture';
 import { readRound } from './read-round';
 
@@ -117,15 +115,14 @@ const latestPublished = ({ rounds }: Fixture): FinishedRound | undefined =>
 /** Checks that every node has independently verified the latest round and obtained the same result. */
 async function checkRouterResults(fixture: Fixture): Promise<void> {
   const latest = latestPublished(fixture);
-  if (!latest?.result || !latest.config) return;
-  const expected = withholdNoisyValues(addBounds(latest.result, latest.config.layout));
+  if (!latest) return;
   await Promise.all(
     fixture.fleet.routers.map(async (router) => {
       const own = await retryUntil(`${router} to verify round ${latest.round}`, SETTLE_LIMIT_MS, async () => {
         const signal = await fixture.node(router)?.signal();
         return signal && signal.signal.aggregation_round >= latest.round ? signal : undefined;
       });
-      if (!isDeepStrictEqual(own.signal, expected.signal))
+      if (!isDeepStrictEqual(own.signal, latest.served))
         fixture.fail(`${router} has a different result for round ${latest.round}`);
     }),
   );

@@ -27,6 +27,8 @@ export interface FinishedRound {
   readonly outcome: 'published' | 'aborted' | 'undecided';
   readonly config?: RoundConfig;
   readonly result?: PublishedResult;
+  /** The signal that the services must serve for this round. */
+  readonly served?: PublishedResult['signal'];
   readonly participants: readonly string[];
   /** Sizes of the groups that the committee decided to decrypt. */
   readonly sizes: readonly number[];

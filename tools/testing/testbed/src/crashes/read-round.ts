@@ -1,6 +1,7 @@
 /** Verifies a finished round as a third party would, using only its transcript and the authority's key. */
 import { domainHash } from '@secagg/crypto';
 import { auditFiles, auditTranscript, hex, publishedResult, splitTranscript } from '@secagg/protocol';
+import { screenResult } from '@secagg/protocol/internal';
 import {
   encodeCanonical,
   type RoundConfig,
@@ -80,5 +81,6 @@ function verifyRound(
     listed: new Set(opened ? transcript.contributions.map(({ header }) => hex(opened.hashOf(header))) : []),
     decision: hex(transcript.decision.body),
     result,
+    served: opened && screenResult(opened).signal,
   };
 }

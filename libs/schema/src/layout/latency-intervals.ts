@@ -1,0 +1,66 @@
+/**
+ * Derives 95% intervals from a noisy latency histogram. The rules are empirical, because noise can hide an arbitrarily
+ * slow tail. docs/reference/measures.md, "Intervals", states their measured coverage.
+ */
+import { type DecodedSums, type KeyDetails } from './decode';
+import { decodeHistogram, estimateQuantile, type HistogramEstimate, KNOTS } from './histogram';
+import { type LatencyCounts } from './pool-rounds';
+
+type Intervals = NonNullable<KeyDetails['latency_intervals']>;
+type Interval = Intervals['mean'];
+
+/** With fewer requests, the noise hides so much of the tail that the mean has only a lower bound. */
+const MIN_REQUESTS = 2000;
+/** The same threshold in standard errors of a knot, for pooled rounds and for fleets with more noise. */
+const MIN_KNOT_ERRORS = 100;
+const LAST_KNOT = Math.max(...KNOTS.latency);
+/** The knots double, except in the step from 0. */
+const HALF_FIRST_STEP = KNOTS.latency[1] / 2;
+/** Rounded shares can add up to slightly less than 1. */
+const MAX_RANK = 1 - 1e-9;
+
+function boundMean({ mean, standardError, count, shares, highestKnot }: HistogramEstimate, error: number): Interval {
+  const showsTail = error === 0 || count >= Math.max(MIN_REQUESTS, MIN_KNOT_ERRORS * error);
+  if (showsTail && highestKnot < LAST_KNOT)
+    return { low: Math.max(0, mean - 2 * standardError), high: mean + 2 * standardError };
+  // The standard error mostly allows for hidden slow requests. A lower bound allows for hidden fast ones instead.
+  const distances = KNOTS.latency.filter((_, i) => shares[i] > 0).map((knot) => knot - mean);
+  const lowerError = (error / count) * Math.hypot(...distances, 2 * mean);
+  return { low: Math.max(0, mean - 2 * lowerError), high: null };
+}
+
+/** Moves the rank by two standard errors in each direction, and widens the result by half a knot. */
+function boundQuantile({ count, shares }: HistogramEstimate, error: number, rank: number): Interval {
+  const selected = shares.filter((share) => share > 0).length;
+  const margin = (2 * error * Math.sqrt(selected * rank * (1 - rank) + 1)) / count;
+  const lower = rank > margin ? estimateQuantile(KNOTS.latency, shares, rank - margin) : 0;
+  const upper = rank + margin < MAX_RANK ? estimateQuantile(KNOTS.latency, shares, rank + margin) : Infinity;
+  const high = Math.max(upper * Math.SQRT2, upper + HALF_FIRST_STEP);
+  return {
+    low: Math.max(0, Math.min(lower / Math.SQRT2, lower - HALF_FIRST_STEP)),
+    high: high < LAST_KNOT ? high : null,
+  };
+}
+
+function computeIntervals({ counts, error }: LatencyCounts): Intervals | undefined {
+  const estimate = decodeHistogram(KNOTS.latency, counts, error);
+  if (!estimate) return undefined;
+  return {
+    mean: boundMean(estimate, error),
+    p50: boundQuantile(estimate, error, 0.5),
+    p95: boundQuantile(estimate, error, 0.95),
+  };
+}
+
+/** Adds `latency_intervals` to the details of each pair that has percentiles. */
+export function addLatencyIntervals<Result extends DecodedSums>(
+  result: Result,
+  histograms: ReadonlyMap<string, LatencyCounts>,
+): Result {
+  const details = Object.entries(result.details).map(([key, known]) => {
+    const histogram = histograms.get(key);
+    const intervals = histogram && computeIntervals(histogram);
+    return [key, intervals ? { ...known, latency_intervals: intervals } : known] as const;
+  });
+  return { ...result, details: Object.fromEntries(details) };
+}
