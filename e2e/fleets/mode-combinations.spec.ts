@@ -47,6 +47,14 @@ it('retains the combinations of fleet init', async () => {
   expect(verdicts).toMatchSnapshot();
 }, 120_000);
 
+it.each([
+  ['--input signals --sampled', '--input signals should not be combined with sampled rounds'],
+  ['--sealing xwing --suites rlwe-4096', 'no post-quantum claim'],
+])('warns about %s', async (options, warning) => {
+  const { out } = await secagg(...`fleet init acme --nodes a,b,c,d,e,f --models m --dry-run ${options}`.split(' '));
+  expect(out).toContain(warning);
+});
+
 it("retains the combinations of a coordinator's plan", async () => {
   const base = { cluster: createClusterHash('eu', 'a-salt-for-tests-only'), models: ['m'], privacy: { epsilon: 1 } };
   const settings: Record<string, object> = {

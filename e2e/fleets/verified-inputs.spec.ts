@@ -36,7 +36,7 @@ it('warns that loose limits do not protect routing', async () => {
 it.each([
   ['--unit router', 'requires --unit request'],
   ['--unit both', 'requires --unit request'],
-  ['--coordinator http://127.0.0.1:1 --vector-length 8 --l2-bound 1', 'a vector cluster does not support'],
+  ['--coordinator http://127.0.0.1:1 --vector-length 8 --l2-bound 1', 'cannot be combined with vectors'],
 ])('rejects a new fleet with %s', async (options, message) => {
   const { err } = await secagg(...toArguments(`init demo --cluster eu --verified-inputs 10000,1000 ${options}`));
   expect(err).toContain(message);

@@ -1,4 +1,4 @@
-/** Generates the lists of commands and of the node's routes in docs/reference. Run it with `npm run reference`. */
+/** Generates the lists of commands, the node's routes and conflicting modes in docs/reference. Run it with `npm run reference`. */
 import { randomBytes } from 'node:crypto';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -56,4 +56,17 @@ async function listRoutes() {
   return `Router-node, by default port 8500 on 127.0.0.1:\n\n${items.join('\n')}`;
 }
 
-await writeParts('reference', { 'docs/reference/cli.md': listCommands, 'docs/reference/api.md': listRoutes });
+async function listModeConflicts() {
+  const { MODE_CONFLICTS, MODE_NAMES } = await importSource('libs/schema/src/modes.ts');
+  const rows = MODE_CONFLICTS.map(
+    ({ mode, excluded, reason, isTolerated }) =>
+      `| ${MODE_NAMES[mode]} | ${MODE_NAMES[excluded]}${isTolerated ? ' (warning)' : ''} | ${reason} |`,
+  );
+  return ['| Mode | Excludes | Because |', '|---|---|---|', ...rows].join('\n');
+}
+
+await writeParts('reference', {
+  'docs/reference/rounds.md': listModeConflicts,
+  'docs/reference/cli.md': listCommands,
+  'docs/reference/api.md': listRoutes,
+});

@@ -24,7 +24,14 @@ import {
   taskSchema,
   unitsPerRequest,
 } from '@secagg/schema';
-import { buildWatchKeys, isWatchKey, LAYOUT_FIELD_NAMES, MAX_EXAMPLES } from '@secagg/schema/internal';
+import {
+  buildWatchKeys,
+  isWatchKey,
+  LAYOUT_FIELD_NAMES,
+  MAX_EXAMPLES,
+  findConflict,
+  getModes,
+} from '@secagg/schema/internal';
 import { z } from 'zod';
 
 export const DAY_MS = 86_400_000;
@@ -217,14 +224,18 @@ export const cluster = z
     if (plan.sendDelayMs >= plan.durationMs)
       reject(['sendDelayMs'], `must be less than durationMs (${plan.durationMs})`);
     if (plan.maxRounds !== undefined && !plan.vector) reject(['maxRounds'], 'is allowed only in a vector cluster');
-    if (plan.watch && (plan.vector || (terms.unit ?? 'request') !== 'request' || plan.sampled))
-      reject(['watch'], 'requires the privacy unit `request`, and rounds that are not sampled');
+    for (const [field, mode] of [
+      ['watch', 'watch'],
+      ['groups', 'vectors'],
+    ] as const) {
+      const conflict = findConflict(getModes(plan), mode);
+      if (conflict) reject([field], conflict);
+    }
     if (plan.vector) {
       if ((plan.keys ?? plan.models ?? plan.tasks) || Object.keys(plan.fields).length > 0)
         reject(['vector'], 'a vector cluster cannot have keys, models, tasks or fields');
       const unit = getVectorUnit(plan.vector);
       if ((terms.unit ?? unit) !== unit) reject(['privacy', 'unit'], `must be \`${unit}\` in this vector cluster`);
-      if (groups !== 1) reject(['groups'], `must be 1 in a vector cluster, got ${groups}`);
     } else if (terms.unit === 'example') reject(['privacy', 'unit'], 'can be `example` only in a vector cluster');
     else if ((terms.unit === 'router') !== (terms.routerClipNorm !== undefined))
       reject(['privacy'], 'routerClipNorm is required if unit is `router`, and not allowed otherwise');

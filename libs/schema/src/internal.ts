@@ -36,6 +36,7 @@ export {
 export { MIN_ROUTERS_WITHOUT_SAMPLING, SAMPLED_ROUND_INTERVAL_MS, TRIAL_SAMPLING_PPM } from './layout/default-fields';
 export { getVectorSensitivity, MAX_EXAMPLES, parseGradient } from './layout/vector';
 export { checkAfter, checkExampleBound } from './layout/vector-options';
+export { describeConflict, findConflict, getModes, listConflicts, type Mode, MODE_NAMES, type Modes } from './modes';
 export { describeFirstIssue } from './input';
 export { type PrivacyUnit } from './messages/fields';
 export { getRoundVersion, PAIRS_ROUND_VERSION, SAMPLED_ROUND_VERSION, SIGNED_ROUND_VERSION } from './messages/round';

@@ -2,7 +2,7 @@
 import { type OptionsOf, systemRandom } from '@secagg/host';
 import { createAuthority, type PolicyTerms } from '@secagg/protocol';
 import { DEFAULT_TASKS, type PartyId, partyId, DEFAULT_ROUND_PLAN } from '@secagg/schema';
-import { SAMPLED_ROUND_INTERVAL_MS } from '@secagg/schema/internal';
+import { SAMPLED_ROUND_INTERVAL_MS, findConflict } from '@secagg/schema/internal';
 import { type Command, command } from '../command';
 import { collectModels, groupedCount } from '../compare/options';
 import { addCoordinator } from '../enrolment/first-coordinator';
@@ -135,14 +135,15 @@ export async function initFleet(name: string, given: InitOptions, isMaintained: 
   });
 }
 
-/** Verified inputs, groups, vectors and the unit `router` need the released layout, and have no periods. */
+/** Omits the signed layout and the periods if another option excludes either. */
 function chooseSignedDefaults({
   unit = 'request',
   verifiedInputs = 'off',
   maxGroups = 1,
   dev,
 }: InitOptions): SignedTermOptions {
-  if (unit !== 'request' || verifiedInputs !== 'off' || maxGroups > 1) return {};
+  const modes = { otherUnit: unit !== 'request', verified: verifiedInputs !== 'off', groups: maxGroups > 1 };
+  if (findConflict({ ...modes, layout: true, periods: true }, 'layout', 'periods')) return {};
   return { input: 'requests', ...(!dev && { periods: true }) };
 }
 

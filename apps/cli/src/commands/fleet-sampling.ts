@@ -10,6 +10,7 @@ import { coordinatorOption, fleetDir } from '../fleet-lookup';
 import { UsageError } from '../output';
 import { oneOf } from '../parse';
 import { signAndPublish } from '../publish';
+import { warnAboutConflicts } from '../signed-terms/conflicts';
 
 const DELTA_INVERSE = 1_000_000;
 const MIN_DAILY_SCORES = 2000;
@@ -92,11 +93,12 @@ export const fleetSamplingCommand = () =>
         changePolicy(directory, directory.authority(), { protocol_versions: versions });
         const policy = directory.policy();
         const statements = new Set(policy.clusters.flatMap((cluster) => describeSampledRounds(policy, cluster) ?? []));
+        const conflicts = new Set(policy.clusters.flatMap((cluster) => warnAboutConflicts(policy, cluster)));
         return {
           version: policy.version,
           sampling: state === 'on' ? [...statements].join('\n') : 'off',
           statement: refreshStatement(directory),
-          ...(state === 'on' && { warnings: [warnAboutConsent(policy)] }),
+          ...(state === 'on' && { warnings: [warnAboutConsent(policy), ...conflicts] }),
         };
       };
       return publish ? signAndPublish(directory, coordinator, sign) : directory.withLock(sign);

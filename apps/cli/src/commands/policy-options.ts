@@ -3,9 +3,11 @@ import { epsilonToRho, rhoToBudgetUnits } from '@secagg/dp-noise';
 import { type OptionsOf } from '@secagg/host';
 import { type ClusterTerms, clusterTerms, corruptCandidates, type PolicyTerms, policyTerms } from '@secagg/protocol';
 import { type ClusterHash, type ClusterPolicy, type PartyId } from '@secagg/schema';
+import { getModes } from '@secagg/schema/internal';
 import { DAY_MS, HOUR_MS } from '../authority';
 import { type Command } from '../command';
 import { UsageError } from '../output';
+import { rejectConflicts, warnAboutConflicts } from '../signed-terms/conflicts';
 import { type Committee, HONEST_BY_DEFAULT, countOtherColluders, withColluders } from './colluders';
 import { count, delta, inputLimits, list, membersOrAll, nonNegative, oneOf, positive, positiveCount } from '../parse';
 
@@ -189,11 +191,6 @@ function updateClusters(
       '--budget-protects event requires --unit request, because a router is in every round and must be ' +
         'protected over the whole window',
     );
-  if (withOtherUnits.some(({ verified_inputs }) => verified_inputs))
-    throw new UsageError(
-      '--verified-inputs requires --unit request, because its proofs count requests; the units router and both, ' +
-        'and vector clusters, are not supported',
-    );
   return after;
 }
 
@@ -225,12 +222,14 @@ export function warnAboutRefill({ privacy_units: privacyUnits, budget_window_day
 }
 
 /** Returns warnings for settings that are allowed but rarely intended. */
-export function policyWarnings({ committee, clusters }: PolicyTerms, cluster: ClusterHash | undefined): string[] {
+export function policyWarnings(policy: PolicyTerms, cluster: ClusterHash | undefined): string[] {
+  const { committee, clusters } = policy;
   const terms = clusters.find((entry) => entry.cluster === cluster);
   if (!terms) return [];
   const scoreLimit = terms.verified_inputs?.max_scored_per_router ?? 0;
   return [
     ...warnAboutRefill(terms),
+    ...warnAboutConflicts(policy, terms),
     terms.budget_protects === 'event' &&
       'each request is protected individually, so protection weakens with the number of requests that a ' +
         'user sends; a node participates only if its own SECAGG_BUDGET_PROTECTS is event',
@@ -268,8 +267,8 @@ export function nextPolicy(
     ...(maxPerOrganisation > 0 ? { max_per_organisation: maxPerOrganisation } : {}),
   };
   const clusters = updateClusters(before, cluster, options, committee);
-  if (suites && !suites.includes('pad') && clusters.some(({ verified_inputs }) => verified_inputs))
-    throw new UsageError(`--verified-inputs requires the suite pad, but the policy allows only ${suites.join(', ')}`);
+  // The signed terms are checked later, once their own options have been applied.
+  for (const entry of clusters) rejectConflicts(getModes({ ...entry, layout: undefined, suites }));
   return policyTerms({
     version: (before?.version ?? 0) + 1,
     issued_at_ms: nowMs,

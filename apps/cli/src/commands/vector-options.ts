@@ -5,6 +5,7 @@ import { MAX_EXAMPLES } from '@secagg/schema/internal';
 import { type Command } from '../command';
 import { UsageError } from '../output';
 import { positive, positiveCount } from '../parse';
+import { rejectConflicts } from '../signed-terms/conflicts';
 import { DAILY_TRIGGER, type WatchSettings } from '../watch/fleet-watch';
 import { checkCatalogue } from './catalogue-names';
 
@@ -116,8 +117,7 @@ export function chooseFirstContent(
   );
   if (coordinator === undefined) throw new UsageError('--vector-length requires --coordinator');
   if (models.length > 0) throw new UsageError('--vector-length and --models are mutually exclusive');
-  if (options.verifiedInputs !== undefined && options.verifiedInputs !== 'off')
-    throw new UsageError('a vector cluster does not support --verified-inputs, because its proofs count requests');
+  rejectConflicts({ vectors: true, verified: (options.verifiedInputs ?? 'off') !== 'off' });
   if (unit !== 'router' && unit !== 'example')
     throw new UsageError(`a vector cluster requires --unit router or --unit example, got ${unit}`);
   if (unit === 'router' && options.maxExamples !== undefined)

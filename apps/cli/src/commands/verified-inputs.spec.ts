@@ -17,5 +17,5 @@ it.each(['10,000', '5,6', '0,0', '100', 'on'])('rejects the limits %s', (text) =
 
 it('rejects the unit router and a policy without the suite pad', () => {
   expect(() => change({ unit: 'router' })).toThrow('requires --unit request');
-  expect(() => change({ suites: ['rlwe-4096'] })).toThrow('requires the suite pad');
+  expect(() => change({ suites: ['rlwe-4096'] })).toThrow('require the suite pad');
 });

@@ -3,6 +3,7 @@ import { existsSync } from 'node:fs';
 import { isDeepStrictEqual } from 'node:util';
 import { shellQuote } from '@secagg/host';
 import { type ClusterPolicy, DEFAULT_TASKS, type FieldOptions } from '@secagg/schema';
+import { findConflict, getModes } from '@secagg/schema/internal';
 import { readJson } from '../files';
 import { type FleetDirectory } from '../fleet-directory';
 import { clusterName } from '../fleet-lookup';
@@ -32,8 +33,8 @@ export function checkPlanFits({ layout }: ClusterPolicy, plan: Pick<Plan, 'watch
   if (!layout || !plan) return;
   if (plan.watch && !layout.measures.includes('quality'))
     throw new CommandError('watching models requires the measure quality; add it to --measures in the policy');
-  if ((plan.combination ?? 'sum') !== 'sum')
-    throw new CommandError(`--input requires the combination sum, got ${plan.combination}; change the plan first`);
+  const conflict = findConflict(getModes({ layout, combination: plan.combination ?? undefined }), 'layout');
+  if (conflict) throw new CommandError(`${conflict}; change the plan first`);
 }
 
 const listDetectable = (tasks: readonly string[] = DEFAULT_TASKS): string =>

@@ -7,10 +7,12 @@ import {
   SIGNED_ROUND_VERSION,
   type SignedLayout,
   SAMPLED_ROUND_VERSION,
+  getModes,
 } from '@secagg/schema/internal';
 import { type Command } from '../command';
 import { UsageError } from '../output';
 import { list, oneOf, positive } from '../parse';
+import { rejectConflicts } from './conflicts';
 
 export const addSignedTermOptions = <Arguments extends unknown[], Options>(command: Command<Arguments, Options>) =>
   command
@@ -59,7 +61,7 @@ export function applySignedTerms(
     const layout = updateLayout(cluster.layout, isSampled ? { ...given, sampled: true } : given, terms.suites);
     return { ...cluster, layout, ...updatePeriods(cluster, given) };
   });
-  for (const cluster of clusters) checkCombination(cluster, clusters.length);
+  for (const cluster of clusters) checkCombination(cluster, terms);
   if (!clusters.some(({ layout }) => layout)) return terms;
   return {
     ...terms,
@@ -100,14 +102,9 @@ function updatePeriods({ periods }: ClusterPolicy, options: SignedTermOptions): 
   };
 }
 
-function checkCombination(cluster: ClusterPolicy, clusters: number): void {
-  if (cluster.layout && (cluster.verified_inputs || cluster.privacy_units.some((unit) => unit !== 'request')))
-    throw new UsageError(
-      '--input, --measures and --periods require --unit request, and cannot be combined with --verified-inputs or vectors',
-    );
-  if (cluster.periods && cluster.max_groups > 1)
-    throw new UsageError(`periods require --max-groups 1, because groups open smaller sums, got ${cluster.max_groups}`);
-  if (cluster.periods && clusters > 1 && cluster.members.length === 0)
+function checkCombination(cluster: ClusterPolicy, { clusters, suites }: PolicyTerms): void {
+  rejectConflicts(getModes({ ...cluster, suites }));
+  if (cluster.periods && clusters.length > 1 && cluster.members.length === 0)
     throw new UsageError(
       'in a fleet with several clusters, a cluster with periods must list its routers; run secagg fleet policy --cluster <id> --members <ids> first',
     );

@@ -5,6 +5,7 @@ import { buildWatchKeys } from '@secagg/schema/internal';
 import { DAY_MS } from '../authority';
 import { oneModel } from '../compare/options';
 import { UsageError } from '../output';
+import { rejectConflicts } from '../signed-terms/conflicts';
 
 export interface WatchSettings {
   readonly models: readonly string[];
@@ -48,9 +49,8 @@ export function chooseFirstWatch(options: {
   if (!watch && judge !== undefined) throw new UsageError('--judge requires --watch');
   if (!watch) return undefined;
   if (options.coordinator === undefined) throw new UsageError('--watch requires --coordinator');
-  if (options.sampled) throw new UsageError('--watch requires ordinary rounds; omit --sampled');
-  if (options.vectorLength !== undefined) throw new UsageError('--watch and --vector-length are mutually exclusive');
-  if (unit !== 'request' && unit !== 'both') throw new UsageError(`--watch requires --unit request, got ${unit}`);
+  const otherUnit = unit !== 'request' && unit !== 'both';
+  rejectConflicts({ watch: true, sampled: options.sampled, vectors: options.vectorLength !== undefined, otherUnit });
   return createWatchSettings(watch, judge);
 }
 

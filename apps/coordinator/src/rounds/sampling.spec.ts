@@ -66,7 +66,7 @@ describe('if the policy allows sampled rounds', () => {
 
   it('warns about a cluster that cannot be sampled', () => {
     const { state, configured, announce } = setUp({}, { budget_rho_units: rhoToBudgetUnits(0.05) });
-    expect(listWarnings(state, configured)[0]).toContain('rounds are not sampled, because the budget');
+    expect(listWarnings(state, configured)[0]).toContain('rounds are not sampled: the budget');
     expect(announce().config.v).toBe(1);
   });
 });

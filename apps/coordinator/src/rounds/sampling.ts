@@ -1,7 +1,13 @@
 /** Decides whether a cluster's rounds are sampled. This follows the active policy, so it can change without a reload. */
 import { type FleetView } from '@secagg/protocol';
 import { allowsSampledRounds, applySignedLayout, findSamplingObstacle } from '@secagg/protocol/internal';
-import { MIN_ROUTERS_WITHOUT_SAMPLING, SAMPLED_ROUND_INTERVAL_MS, TRIAL_SAMPLING_PPM } from '@secagg/schema/internal';
+import {
+  MIN_ROUTERS_WITHOUT_SAMPLING,
+  SAMPLED_ROUND_INTERVAL_MS,
+  TRIAL_SAMPLING_PPM,
+  findConflict,
+  getModes,
+} from '@secagg/schema/internal';
 import { type ClusterPlan, type Trigger } from '../cluster-config';
 
 type View = Pick<FleetView, 'policy'>;
@@ -11,7 +17,8 @@ const wantsSampling = (view: View, { sampled, privacy }: ClusterPlan): boolean =
   allowsSampledRounds(view) && sampled !== false && privacy.unit === 'request';
 
 function findObstacle({ policy: fleet }: View, { cluster, privacy, watch }: ClusterPlan): string | undefined {
-  if (watch) return 'the cluster watches models';
+  const conflict = findConflict(getModes({ watch, sampled: true }), 'watch');
+  if (conflict) return conflict;
   const policy = fleet.clusters.find((entry) => entry.cluster === cluster);
   if (!policy) return 'the cluster is not in the policy';
   return findSamplingObstacle(policy, { ...privacy, hasNoise: privacy.rho !== 'unsafe-none' });
@@ -30,7 +37,7 @@ export function withActiveFields(view: View, plan: ClusterPlan): ClusterPlan {
 /** Warns if the policy enables sampled rounds, but the cluster has to run ordinary rounds. */
 export function listSamplingWarnings(view: View, plan: ClusterPlan): string[] {
   const obstacle = wantsSampling(view, plan) ? findObstacle(view, plan) : undefined;
-  return obstacle === undefined ? [] : [`rounds are not sampled, because ${obstacle}; set \`sampled\` to false`];
+  return obstacle === undefined ? [] : [`rounds are not sampled: ${obstacle}; set \`sampled\` to false`];
 }
 
 /** Returns the trigger with the interval that applies to the cluster's type of round. */

@@ -5,6 +5,7 @@ import { type Warning } from '@secagg/node-feature/warning';
 import { type FleetView } from '@secagg/protocol';
 import { allowsSampledRounds } from '@secagg/protocol/internal';
 import { SecaggError, type ClusterPolicy } from '@secagg/schema';
+import { findConflict, getModes } from '@secagg/schema/internal';
 import { type Node } from '../node';
 import { type ObservationStore } from '../worker/observations/observation-service';
 import { type ValueLog } from './values';
@@ -96,7 +97,8 @@ function findObstacle(config: Node['config'], view: FleetView | undefined): stri
   if (!view || config.privacyUnit !== 'request') return undefined;
   const policy = findPolicy(config, view);
   if (policy?.layout?.input === 'requests') return WRONG_INPUT;
-  return allowsSampledRounds(view) || policy?.verified_inputs !== undefined
-    ? 'the fleet has sampled rounds or verified inputs, and such rounds cannot use a precomputed signal'
-    : undefined;
+  const modes = { ...getModes(policy ?? {}), signals: true };
+  const sampled = allowsSampledRounds(view) && !findConflict({ ...modes, sampled: true }, 'pairs');
+  const conflict = findConflict({ ...modes, sampled }, 'signals');
+  return conflict && `the fleet's rounds cannot use a precomputed signal: ${conflict}`;
 }

@@ -4,6 +4,7 @@
  */
 import { z } from 'zod';
 import { signedLayoutSchema } from '../layout/signed-layout';
+import { findConflict, getModes } from '../modes';
 import { defineMessage } from './define';
 import {
   bytesOf,
@@ -114,13 +115,15 @@ const clusterPolicySchema = z
       .strictObject({ max_requests_per_router: integer(1, 2 ** 30), max_scored_per_router: integer(0, 2 ** 30) })
       .optional(),
   })
-  .refine(
-    ({ verified_inputs, privacy_units }) => !verified_inputs || privacy_units.every((unit) => unit === 'request'),
-    {
-      path: ['verified_inputs'],
-      error: 'must be absent with unit `router` or `example`, because a clipped vector is not a sum of requests',
-    },
-  )
+  .superRefine((policy, context) => {
+    for (const [field, mode] of [
+      ['verified_inputs', 'verified'],
+      ['layout', 'layout'],
+    ] as const) {
+      const conflict = findConflict(getModes(policy), mode);
+      if (conflict) context.addIssue({ code: 'custom', path: [field], message: `must be absent: ${conflict}` });
+    }
+  })
   .refine(
     ({ budget_protects, privacy_units }) =>
       budget_protects !== 'event' || privacy_units.every((unit) => unit === 'request'),
@@ -130,11 +133,6 @@ const clusterPolicySchema = z
         'must not be `event` with unit `router`: a router is in every round, so a per-round guarantee ' +
         'gives it no lasting protection',
     },
-  )
-  .refine(
-    ({ layout, verified_inputs, privacy_units }) =>
-      !layout || (!verified_inputs && privacy_units.every((unit) => unit === 'request')),
-    { path: ['layout'], error: 'must be absent with verified inputs, and with the unit `router` or `example`' },
   )
   .refine(({ periods, layout }) => !periods || layout !== undefined, {
     path: ['periods'],

@@ -3,7 +3,9 @@
  * participation reveals individual inputs across rounds (So et al., arXiv:2106.03328), so the minimum is high.
  */
 import { type ClusterPolicy, type RoundConfig } from '@secagg/schema';
+import { findConflict, getModes } from '@secagg/schema/internal';
 import { type FleetView } from '../fleet/fleet-view';
+import { checkModes } from './modes';
 import { allowIn } from './privacy';
 
 /** Returns how many of a cluster's routers must take part in a round with a period. */
@@ -24,12 +26,12 @@ export function getPeriodMinimum(view: FleetView, policy: ClusterPolicy): number
 /** Throws `policy` unless the round has the period and the minimum of participants that the policy requires. */
 export function checkPeriodTerms(view: FleetView, policy: ClusterPolicy, config: RoundConfig): void {
   const allow = allowIn(config);
-  const { start_ms: startMs, groups, min_participants_per_group: announced } = config;
+  const { start_ms: startMs, min_participants_per_group: announced } = config;
   if (!policy.periods) return allow('period.length', startMs === undefined, 'it has a period, but the policy has none');
   const { min_ms: minMs } = policy.periods;
   const lengthMs = startMs === undefined ? 0 : config.round_time_ms - startMs;
   allow('period.length', lengthMs >= minMs, `expected a period of at least ${minMs} ms, got ${lengthMs} ms`);
-  allow('period.participants', groups === 1, `periods require one group, got ${groups}`);
+  checkModes('period.participants', config, 'periods');
   const minimum = getPeriodMinimum(view, policy);
   allow(
     'period.participants',
@@ -43,11 +45,12 @@ export function describeMissingPeriods(
   policy: ClusterPolicy | undefined,
 ): { reason: string; detail: string; action: string; severity: 'note' } | undefined {
   if (!policy || policy.periods || !policy.privacy_units.includes('request')) return undefined;
+  const conflict = findConflict({ ...getModes(policy), layout: true, periods: true }, 'layout', 'periods');
   return {
     reason: 'no_periods',
     detail: "the cluster has no periods, so an extra round can publish one router's own totals",
-    action: policy.verified_inputs
-      ? 'periods prevent this, but cannot be combined with verified inputs'
+    action: conflict
+      ? `periods and their signed layout prevent this, but ${conflict}`
       : "the fleet's operator can prevent this with secagg fleet upgrade --periods",
     severity: 'note',
   };

@@ -4,9 +4,16 @@
 import { type Budget, rhoToBudgetUnits, rhoToEpsilon, unitsToRho } from '@secagg/dp-noise';
 import { coversSampledRounds, sampledEpsilon, sampledWindowEpsilon, unamplifiedRho } from '@secagg/dp-noise/internal';
 import { type ClusterPolicy, type RoundConfig } from '@secagg/schema';
-import { SAMPLED_ROUND_VERSION, type PrivacyUnit, TRIAL_SAMPLING_PPM } from '@secagg/schema/internal';
+import {
+  SAMPLED_ROUND_VERSION,
+  type PrivacyUnit,
+  TRIAL_SAMPLING_PPM,
+  findConflict,
+  getModes,
+} from '@secagg/schema/internal';
 import { allowsVersion, type FleetView } from '../fleet/fleet-view';
 import { clusterBudget, type RouterLimits, type SampledRounds } from './budget';
+import { checkModes } from './modes';
 import { allowIn, getSampling, PPM, unamplifiedUnits, withNoise, withPrivacyErrors, worstCaseRho } from './privacy';
 
 /** A larger delta would let a coordinator announce less noise for the same charge. */
@@ -26,9 +33,9 @@ export function findSamplingObstacle(
   policy: ClusterPolicy,
   terms: { readonly unit: PrivacyUnit; readonly hasNoise: boolean; readonly deltaInverse: number },
 ): string | undefined {
-  if (terms.unit !== 'request') return 'sampled rounds require the privacy unit request';
+  const conflict = findConflict(getModes({ ...policy, privacy: terms, sampled: true }), 'sampled', 'pairs');
+  if (conflict) return conflict;
   if (!terms.hasNoise) return 'sampled rounds require noise';
-  if (policy.verified_inputs) return 'sampled rounds cannot verify inputs';
   if (terms.deltaInverse < MIN_DELTA_INVERSE) return 'sampled rounds require a delta of at most 1e-6';
   return isCovered(clusterBudget(policy), 1 / terms.deltaInverse) ? undefined : SMALL_BUDGET;
 }
@@ -37,9 +44,8 @@ export function findSamplingObstacle(
 export function checkSampling(policy: ClusterPolicy, config: RoundConfig): void {
   if (!getSampling(config)) return;
   const { unit, delta_inverse: deltaInverse } = config.privacy;
-  const obstacle = config.verified_inputs
-    ? 'sampled rounds cannot verify inputs'
-    : findSamplingObstacle(policy, { unit, hasNoise: withNoise(config), deltaInverse });
+  checkModes('policy.sampling', config, 'sampled');
+  const obstacle = findSamplingObstacle(policy, { unit, hasNoise: withNoise(config), deltaInverse });
   allowIn(config)('policy.sampling', obstacle === undefined, obstacle ?? '');
 }
 

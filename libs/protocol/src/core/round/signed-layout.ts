@@ -2,6 +2,7 @@
 import { type ClusterPolicy, encodeCanonical, type RoundConfig } from '@secagg/schema';
 import { buildSignedFields, isWatchKey, listSignedKeys, sumPairLimits } from '@secagg/schema/internal';
 import { sameBytes } from '../wire/documents';
+import { checkModes } from './modes';
 import { type LayoutPlan } from './planned-layout';
 import { allowIn } from './privacy';
 
@@ -22,7 +23,7 @@ export function applySignedLayout<Plan extends LayoutPlan>(
 
 /** Throws `policy` unless the round has exactly the input, fields, pairs and limit that the policy signs. */
 export function checkSignedLayout({ layout: signed }: ClusterPolicy, config: RoundConfig): void {
-  const { layout, privacy, combination } = config;
+  const { layout, privacy } = config;
   const allow = (isMet: boolean, problem: string): void => allowIn(config)('policy.layout', isMet, problem);
   allow(
     layout.input === signed?.input,
@@ -39,9 +40,8 @@ export function checkSignedLayout({ layout: signed }: ClusterPolicy, config: Rou
     sameBytes(encodeCanonical(layout.fields), encodeCanonical(expected)),
     'its fields differ from the measures and bounds that the policy signs',
   );
-  allow(combination === 'sum', `a signed layout requires the combination sum, got ${combination}`);
-  if (!signed.pairs) return allow(!config.verified_inputs, 'a signed layout cannot verify inputs');
-  allow(privacy.sampling_ppm === undefined, 'signed pairs cannot be combined with sampled rounds');
+  checkModes('policy.layout', config, 'layout', 'pairs');
+  if (!signed.pairs) return;
   // A key cannot contain a line break, so the joined lists are unambiguous.
   allow(
     layout.keys.filter((key) => !isWatchKey(key)).join('\n') === listSignedKeys(signed.pairs).join('\n'),

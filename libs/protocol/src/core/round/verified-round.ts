@@ -37,6 +37,7 @@ import { namedView, viewOfRound } from '../fleet/view-of-round';
 import { checkInputTerms, createProofs } from '../verified-inputs/terms';
 import { createPad } from '../wire/bindings';
 import { sameBytes } from '../wire/documents';
+import { checkModes } from './modes';
 import { checkPeriodTerms } from './periods';
 import { allowIn, checkClipNorm, noiseStdDevUnits, withNoise, worstCaseRho } from './privacy';
 import { allowsSampledRounds, checkSampling } from './sampling';
@@ -205,7 +206,7 @@ function checkPolicy(view: FleetView, policy: ClusterPolicy, config: RoundConfig
   const withstands = config.combination === 'sum' || groups >= MIN_ROBUST_GROUPS;
   const robust = `a ${config.combination} needs at least ${MIN_ROBUST_GROUPS} groups to tolerate a malicious router`;
   allow('policy.groups', withstands, robust);
-  allow('policy.groups', !layout.vector || groups === 1, 'a vector round must have exactly one group');
+  checkModes('policy.groups', config, 'vectors');
   const required = policy.min_assumed_colluders;
   const few = `the policy requires at least ${required} assumed colluders per group, got ${colluders}`;
   allow('policy.colluders', colluders >= required, few);

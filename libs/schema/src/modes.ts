@@ -1,0 +1,142 @@
+/**
+ * The modes of a round, and the table of those that cannot be combined. Every party applies the table for itself, and
+ * `npm run reference` copies it to docs/reference/rounds.md. The second auditor has its own rules.
+ */
+
+export const MODE_NAMES = {
+  layout: 'a signed layout',
+  signals: 'precomputed signals',
+  pairs: 'signed pairs',
+  proofs: 'proofs for signed pairs',
+  periods: 'periods',
+  sampled: 'sampled rounds',
+  verified: 'verified inputs with limits per router',
+  groups: 'several groups',
+  robust: 'a robust combination',
+  vectors: 'vectors',
+  otherUnit: 'the privacy unit router or example',
+  watch: 'watched models',
+  lattice: 'a lattice suite',
+  xwing: 'X-Wing',
+} as const;
+export type Mode = keyof typeof MODE_NAMES;
+export type Modes = Readonly<Partial<Record<Mode, boolean>>>;
+
+export interface ModeConflict {
+  /** The mode whose check reports the conflict. */
+  readonly mode: Mode;
+  readonly excluded: Mode;
+  readonly reason: string;
+  /** Marks a useless combination that earlier releases accept, and that therefore causes only a warning. */
+  readonly isTolerated: boolean;
+}
+
+type Reasons = Partial<Record<Mode, Partial<Record<Mode, string>>>>;
+
+const NO_REQUESTS = 'a vector contains no requests';
+const CLIPPED = 'a clipped vector is not a sum of requests';
+const NEEDS_PAD = 'the proofs require the suite pad';
+
+const REJECTED: Reasons = {
+  layout: {
+    vectors: NO_REQUESTS,
+    otherUnit: 'its fields are scaled for one request',
+    verified: 'these proofs cover only the fields of an unsigned layout',
+    robust: 'it requires the combination sum',
+  },
+  pairs: { sampled: 'the analysis of sampling does not cover a limit per pair' },
+  proofs: { lattice: NEEDS_PAD },
+  periods: { groups: 'groups open smaller sums' },
+  sampled: {
+    vectors: NO_REQUESTS,
+    otherUnit: 'they require the privacy unit request',
+    verified: 'the analysis of sampling covers neither truncated noise nor a limit on scores',
+  },
+  verified: { vectors: NO_REQUESTS, otherUnit: CLIPPED, lattice: NEEDS_PAD },
+  vectors: { groups: 'a vector round must have exactly one group' },
+  watch: { sampled: 'comparisons are not sampled', vectors: NO_REQUESTS, otherUnit: CLIPPED },
+};
+
+const TOLERATED: Reasons = {
+  signals: {
+    sampled: 'such rounds contain only the requests that nodes draw',
+    verified: 'such rounds contain only individual requests',
+  },
+  xwing: { lattice: 'the lattice suites make no post-quantum claim' },
+};
+
+const listRows = (reasons: Reasons, isTolerated: boolean): ModeConflict[] =>
+  Object.entries(reasons).flatMap(([mode, others]) =>
+    Object.entries(others).map(([excluded, reason]) => ({
+      mode: mode as Mode,
+      excluded: excluded as Mode,
+      reason,
+      isTolerated,
+    })),
+  );
+
+export const MODE_CONFLICTS: readonly ModeConflict[] = [...listRows(REJECTED, false), ...listRows(TOLERATED, true)];
+
+/** The fields that select modes. A cluster's policy, a plan and an announcement each have some of them. */
+interface ModeTerms {
+  readonly layout?: {
+    readonly input?: string;
+    readonly pairs?: { readonly proofs: boolean };
+    readonly max_requests_per_pair?: number;
+    readonly vector?: object;
+  };
+  readonly periods?: object;
+  readonly start_ms?: number;
+  readonly verified_inputs?: object;
+  readonly privacy_units?: readonly string[];
+  readonly privacy?: { readonly unit?: string; readonly sampling_ppm?: number };
+  readonly sampled?: boolean;
+  readonly max_groups?: number;
+  readonly groups?: number;
+  readonly combination?: string;
+  readonly vector?: object;
+  readonly watch?: object;
+  readonly suite?: string;
+  readonly suites?: readonly string[];
+  readonly sealing_suites?: readonly string[];
+}
+
+/** Returns the modes of a policy, plan or announcement. A round's unit, groups and suite override a policy's. */
+export function getModes(terms: ModeTerms): Modes {
+  const { layout, privacy, combination = 'sum' } = terms;
+  const announcesPairs = layout?.max_requests_per_pair !== undefined;
+  const verifiesInputs = terms.verified_inputs !== undefined;
+  const units = privacy?.unit === undefined ? terms.privacy_units : [privacy.unit];
+  const suites = terms.suite === undefined ? terms.suites : [terms.suite];
+  return {
+    layout: layout?.input !== undefined,
+    signals: layout?.input === 'signals',
+    pairs: announcesPairs || layout?.pairs !== undefined,
+    proofs: announcesPairs ? verifiesInputs : layout?.pairs?.proofs,
+    periods: (terms.periods ?? terms.start_ms) !== undefined,
+    sampled: terms.sampled === true || privacy?.sampling_ppm !== undefined,
+    verified: verifiesInputs && !announcesPairs,
+    groups: (terms.groups ?? terms.max_groups ?? 1) > 1,
+    robust: combination !== 'sum',
+    vectors: (terms.vector ?? layout?.vector) !== undefined,
+    otherUnit: units?.some((unit) => unit !== 'request'),
+    watch: terms.watch !== undefined,
+    lattice: suites?.every((suite) => suite !== 'pad'),
+    xwing: terms.sealing_suites?.some((suite) => suite.includes('xwing')),
+  };
+}
+
+export const listConflicts = (modes: Modes): ModeConflict[] =>
+  MODE_CONFLICTS.filter(({ mode, excluded }) => modes[mode] && modes[excluded]);
+
+export const describeConflict = (
+  { mode, excluded, reason, isTolerated }: ModeConflict,
+  names: Readonly<Record<Mode, string>> = MODE_NAMES,
+): string =>
+  `${names[mode]} ${isTolerated ? 'should not' : 'cannot'} be combined with ${names[excluded]}, because ${reason}`;
+
+/** Describes the first conflict that the check of one of the `checked` modes reports, if there is one. */
+export function findConflict(modes: Modes, ...checked: readonly Mode[]): string | undefined {
+  const conflict = listConflicts(modes).find(({ mode }) => checked.includes(mode));
+  return conflict && describeConflict(conflict);
+}
