@@ -109,7 +109,7 @@ function noiseProblems(
   const { privacy, maxParticipants } = requested;
   const field = `privacy.${privacy.givenAs ?? 'rho'}`;
   try {
-    const inputs = planInputs(fleet, policy, requested);
+    const inputs = planInputs(fleet, policy, withActiveFields({ policy: fleet }, requested));
     const plan = withActiveFields({ policy: fleet }, { ...requested, ...inputs?.changes });
     const units = targetUnits(privacy);
     const samplingPpm = getSamplingPpm({ policy: fleet }, plan);

@@ -7,11 +7,18 @@
  */
 import { fieldMagnitude, type FieldSpec, type RoundLayout } from '@secagg/schema';
 import { CONTINUOUS_MEASURES } from '@secagg/schema/internal';
+import { ceilSqrt } from './ceil-sqrt';
+import { OVERSHOOT } from './circuit';
 import { MODULUS } from './field';
+import { findRangesProblem, getCoordinateReach } from './pair-ranges';
 
 /** The parts of an announcement that determine the statement. */
 export interface InputTerms {
-  readonly layout: Pick<RoundLayout, 'keys' | 'fields' | 'max_requests_per_router' | 'max_participants'>;
+  readonly layout: Pick<
+    RoundLayout,
+    'keys' | 'fields' | 'max_requests_per_router' | 'max_requests_per_pair' | 'max_participants'
+  >;
+  /** Ignored if the layout has a limit per pair. */
   readonly maxScored: number;
   /** The variance of one router's noise. */
   readonly variance: { readonly numerator: number; readonly denominator: number };
@@ -31,13 +38,8 @@ export interface VectorBounds {
   readonly norm: number;
 }
 
-/** Returns the smallest integer whose square is at least `square`. */
-function ceilSqrt(square: bigint): number {
-  let root = BigInt(Math.floor(Math.sqrt(Number(square))));
-  while (root * root < square) root++;
-  while (root > 0n && (root - 1n) ** 2n >= square) root--;
-  return Number(root);
-}
+/** Returns whether the terms select the statement for signed pairs. */
+export const hasSignedPairs = ({ layout }: InputTerms): boolean => layout.max_requests_per_pair !== undefined;
 
 const getDimension = ({ layout }: InputTerms): number => layout.keys.length * layout.fields.length;
 
@@ -62,19 +64,20 @@ export function offsetBounds(terms: InputTerms): VectorBounds {
   };
 }
 
-/** An offset's digits can encode this much more than its coordinate bound. */
-const OVERSHOOT = 14;
+/** Returns an upper bound on the magnitude of every coordinate of a valid contribution. */
+function getLargestCoordinate(terms: InputTerms): bigint {
+  if (hasSignedPairs(terms)) return BigInt(getCoordinateReach(terms.layout, noiseBounds(terms).coordinate));
+  const { fields, max_requests_per_router } = terms.layout;
+  const requests = BigInt(max_requests_per_router) * BigInt(Math.max(...fields.map(fieldMagnitude)));
+  return requests + BigInt(offsetBounds(terms).coordinate + OVERSHOOT);
+}
 
 /** Returns the smallest word size that holds the sum of any valid contributions, including malicious ones. */
 export function verifiedWordBits(terms: InputTerms): number {
-  const { fields, max_requests_per_router, max_participants } = terms.layout;
-  const requests = BigInt(max_requests_per_router) * BigInt(Math.max(...fields.map(fieldMagnitude)));
-  const largest = BigInt(max_participants) * (requests + BigInt(offsetBounds(terms).coordinate + OVERSHOOT));
-  return largest.toString(2).length + 1;
+  return (BigInt(terms.layout.max_participants) * getLargestCoordinate(terms)).toString(2).length + 1;
 }
 
-/** Describes why inputs cannot be verified under these terms, or returns undefined if they can. */
-export function findTermsProblem(terms: InputTerms): string | undefined {
+function findOffsetsProblem(terms: InputTerms): string | undefined {
   const dimension = getDimension(terms);
   if (dimension > MAX_VERIFIED_DIMENSION)
     return (
@@ -88,6 +91,15 @@ export function findTermsProblem(terms: InputTerms): string | undefined {
       'the noise is too large for verified inputs; ' +
       'lower fields.latencyBoundSeconds or fields.unitsPerRequest, or raise epsilon'
     );
+  return undefined;
+}
+
+/** Describes why inputs cannot be verified under these terms, or returns undefined if they can. */
+export function findTermsProblem(terms: InputTerms): string | undefined {
+  const problem = hasSignedPairs(terms)
+    ? findRangesProblem(terms.layout, noiseBounds(terms).coordinate)
+    : findOffsetsProblem(terms);
+  if (problem) return problem;
   const bits = verifiedWordBits(terms);
   if (bits > MAX_SUM_BITS)
     return `verified sums need ${bits} bits (limit: ${MAX_SUM_BITS}); reduce the requests or participants`;

@@ -51,7 +51,7 @@ class OutputMaskSum extends FieldSum implements KeystreamSum {
     field: Field,
     private readonly shape: Shape,
   ) {
-    super(field, shape.statement.dimension);
+    super(field, shape.statement.outputs.length);
   }
 
   addKeystreams(keys: readonly Uint8Array[]): void {
@@ -62,7 +62,12 @@ class OutputMaskSum extends FieldSum implements KeystreamSum {
 
 /** Maps digits to the d words of the vector. See {@link computeValues} for `constant`. */
 function computeOutputs(field: Field, { statement, outputMatrix }: Shape, digits: Address, constant: number): Address {
-  return field.applyMatrix(outputMatrix, statement.dimension, computeValues(field, statement, digits, constant), 1);
+  return field.applyMatrix(
+    outputMatrix,
+    statement.outputs.length,
+    computeValues(field, statement, digits, constant),
+    1,
+  );
 }
 
 /**
@@ -70,7 +75,7 @@ function computeOutputs(field: Field, { statement, outputMatrix }: Shape, digits
  * @param bits The word size of the opened sum.
  */
 export function fieldCipher(field: Field, shape: Shape, length: number, bits: number): VectorCipher<KeystreamSum> {
-  const { dimension } = shape.statement;
+  const dimension = shape.statement.outputs.length;
   return {
     keyDimension: dimension,
     keyBits: 8 * WORD_BYTES,

@@ -1,5 +1,5 @@
 /**
- * Lets a router prove that its hidden vector is a sum of a bounded number of valid requests, plus noise of bounded norm
+ * Lets a router prove that its hidden vector is a sum of a bounded number of valid requests, plus bounded noise
  * (docs/design/verified-inputs.md). The rest of the protocol uses the proofs only through {@link InputProofs}.
  *
  * The ciphertext includes one verifier share for each piece, so any party can verify the proof. Each committee member
@@ -16,10 +16,11 @@ import { type Seeds } from '../replication/seeds';
 import { type KeystreamSum, type VectorCipher } from '../suites/vector-cipher';
 import { domainHash } from '../transcript/hashing';
 import { wipe } from '../wipe';
-import { findTermsProblem, type InputTerms } from './bounds';
+import { findTermsProblem, hasSignedPairs, type InputTerms } from './bounds';
 import { challengeSeed, digestPart, listParts, type ProofContext } from './challenges';
 import { fieldCipher } from './cipher';
 import { Field, MODULUS, WORD, WORD_BYTES } from './field';
+import { buildPairStatement, type PairStatement } from './pair-statement';
 import { proveMasked } from './prover';
 import { Query } from './query';
 import { buildShape, type Shape } from './shape';
@@ -70,12 +71,13 @@ export class InputProofs {
   static create(terms: InputTerms, committee: ProofCommittee, bits: number): InputProofs {
     const problem = findTermsProblem(terms);
     if (problem) throw new SecaggError('invalid', problem);
-    return new InputProofs(buildStatement(terms), committee, bits);
+    const statement = hasSignedPairs(terms) ? buildPairStatement(terms) : buildStatement(terms);
+    return new InputProofs(statement, committee, bits);
   }
 
   /** Use {@link InputProofs.create}. Tests pass a modified statement or a specific kernel. */
   constructor(
-    private readonly statement: Statement,
+    private readonly statement: Statement | PairStatement,
     private readonly committee: ProofCommittee,
     bits: number,
     private readonly field = new Field(),

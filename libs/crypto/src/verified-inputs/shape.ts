@@ -1,7 +1,7 @@
 /** The arrangement of a statement's words into polynomials (docs/design/verified-inputs.md, "The proof"). */
 import { type Address } from '../kernel';
+import { type Circuit } from './circuit';
 import { type Field, type SparseMatrix, WORD } from './field';
-import { type Statement } from './statement';
 
 /** The number of words in a row. Each row defines one polynomial of the first level. */
 export const ROW = 16;
@@ -13,7 +13,7 @@ export const QUOTIENT_LENGTH = DIGIT_DEGREE * (ROW - 1) - ROW + 1;
 export const SQUARES_LENGTH = 2 * ROW - 1;
 
 export interface Shape {
-  readonly statement: Statement;
+  readonly statement: Circuit;
   /** The number of points that define a polynomial of the second level: one for each row of a block, and a blind. */
   readonly points: number;
   readonly blockRows: number;
@@ -44,7 +44,7 @@ export interface Shape {
 /** Above this number of digits, larger blocks save more in the verifier shares than they add to the proof. */
 const SMALL_STATEMENT_DIGITS = 4096;
 
-export function buildShape(statement: Statement): Shape {
+export function buildShape(statement: Circuit): Shape {
   const { digitCount, dimension } = statement;
   const points = digitCount <= SMALL_STATEMENT_DIGITS ? 16 : 32;
   const blockWords = ROW * (points - 1);
@@ -71,7 +71,7 @@ export function buildShape(statement: Statement): Shape {
   };
 }
 
-function buildOutputMatrix({ outputs }: Statement): SparseMatrix {
+function buildOutputMatrix({ outputs }: Circuit): SparseMatrix {
   const entries: number[] = [];
   outputs.forEach((terms, coordinate) => {
     for (const [value, coefficient] of terms) entries.push(coordinate, value, coefficient);
@@ -80,7 +80,7 @@ function buildOutputMatrix({ outputs }: Statement): SparseMatrix {
 }
 
 /** Weighs the slack's equation with chi^2, and linear constraint c with chi^(3 + c). */
-function buildConstraintMatrix({ constraints, valueCount, squaredNorm }: Statement): SparseMatrix {
+function buildConstraintMatrix({ constraints, valueCount, squaredNorm }: Circuit): SparseMatrix {
   const norm = { terms: [[valueCount - 1, 1] as const], equals: squaredNorm };
   const entries: number[] = [];
   [norm, ...constraints].forEach(({ terms, equals }, index) => {
@@ -95,7 +95,7 @@ function buildConstraintMatrix({ constraints, valueCount, squaredNorm }: Stateme
  * @param constant The number of ciphertexts that the digits are the sum of, or 0 for keystreams. The constants of the
  * statement are added this many times, so that they remain after the keystreams are subtracted.
  */
-export function computeValues(field: Field, statement: Statement, digits: Address, constant: number): Address {
+export function computeValues(field: Field, statement: Circuit, digits: Address, constant: number): Address {
   const { runs, valueCount, dimension, shift } = statement;
   const values = field.words(valueCount + 1);
   let [from, to] = [digits, values];

@@ -5,24 +5,7 @@
  */
 import { DENOMINATOR, type FieldSpec } from '@secagg/schema';
 import { type InputTerms, offsetBounds } from './bounds';
-
-/** Consecutive values that have the same number of digits. */
-export interface Run {
-  readonly count: number;
-  readonly width: number;
-  /** The weight of the last digit. The other digits have the weights 1, 16, 256 and so on. */
-  readonly topWeight: number;
-}
-
-/** A linear combination of values. */
-export type Terms = readonly (readonly [value: number, coefficient: number])[];
-
-export interface Constraint {
-  /** Identifies the constraint in tests. */
-  readonly name: string;
-  readonly terms: Terms;
-  readonly equals: number;
-}
+import { type Circuit, type Constraint, countDigits, plainRun, type Run, type Terms, tightRun } from './circuit';
 
 /** The indices of the counters of one averaged field of one model–task pair. */
 export interface Counters {
@@ -38,39 +21,14 @@ export interface Counters {
   readonly missing?: number;
 }
 
-export interface Statement {
+export interface Statement extends Circuit {
   readonly terms: InputTerms;
-  readonly dimension: number;
   /** The offsets, the counters and the slack, in this order. */
   readonly runs: readonly [Run, Run, Run];
-  readonly valueCount: number;
-  readonly digitCount: number;
-  /** The digits of an offset encode the offset plus this number. */
-  readonly shift: number;
-  /** The squares of the offsets and the slack, which is the last value, add up to this number. */
-  readonly squaredNorm: number;
   /** The counters of each model–task pair, starting with those of `successes`. */
   readonly counters: readonly (readonly Counters[])[];
-  /** The constraints on totals. The last term of each is a counter of the unused allowance. */
+  /** The final constraints, on totals. The last term of each is a counter of the unused allowance. */
   readonly limits: readonly Constraint[];
-  /** All linear constraints, ending with `limits`. */
-  readonly constraints: readonly Constraint[];
-  /** Each coordinate of the contributed vector, in terms of the values. */
-  readonly outputs: readonly Terms[];
-}
-
-/** Returns the number of base-16 digits of a non-negative integer. */
-const countDigits = (largest: number): number => largest.toString(16).length;
-
-function plainRun(count: number, largest: number): Run {
-  const width = countDigits(largest);
-  return { count, width, topWeight: 16 ** (width - 1) };
-}
-
-/** Returns a run whose last digit has the smallest weight with which the digits reach `largest`. */
-function tightRun(count: number, largest: number): Run {
-  const { width, topWeight } = plainRun(count, largest);
-  return { count, width, topWeight: Math.max(1, Math.ceil((largest - (topWeight - 1)) / 15)) };
 }
 
 const countRequests = ({ high, low }: Counters, coefficient = 1): Terms => [
@@ -113,7 +71,7 @@ export function buildStatement(terms: InputTerms): Statement {
     dimension,
     runs,
     valueCount: nextValue + 1,
-    digitCount: runs.reduce((sum, { count, width }) => sum + count * width, 0),
+    digitCount: countDigits(runs),
     shift,
     squaredNorm: norm ** 2,
     counters,

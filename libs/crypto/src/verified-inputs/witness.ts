@@ -1,11 +1,14 @@
 /** Converts a router's vector and noise to the digits that it proves a statement about. */
 import { SecaggError } from '@secagg/schema';
 import { noiseBounds } from './bounds';
-import { type Statement, type Terms } from './statement';
+import { type Circuit, evaluate } from './circuit';
+import { assignPairValues, isWithinAllowances, type PairStatement } from './pair-statement';
+import { type Statement } from './statement';
 
 /** Returns whether a router may use this noise. The result does not depend on the router's data. */
-export function isNoiseWithinBounds({ terms }: Statement, noise: Float64Array): boolean {
-  const { coordinate, norm } = noiseBounds(terms);
+export function isNoiseWithinBounds(statement: Statement | PairStatement, noise: Float64Array): boolean {
+  if ('ranges' in statement) return isWithinAllowances(statement, noise);
+  const { coordinate, norm } = noiseBounds(statement.terms);
   let [largest, squares] = [0, 0];
   for (const sample of noise) {
     largest = Math.max(largest, Math.abs(sample));
@@ -14,14 +17,16 @@ export function isNoiseWithinBounds({ terms }: Statement, noise: Float64Array): 
   return largest <= coordinate && squares <= norm * norm;
 }
 
-const evaluate = (terms: Terms, values: Float64Array): number =>
-  terms.reduce((sum, [value, coefficient]) => sum + coefficient * values[value], 0);
-
 /**
  * Computes the values of a statement, which the caller must wipe. If the vector is not a sum of valid requests, some
  * values are out of range or the constraints are not met.
  */
-export function assignValues(statement: Statement, vector: Float64Array, noise: Float64Array): Float64Array {
+export function assignValues(
+  statement: Statement | PairStatement,
+  vector: Float64Array,
+  noise: Float64Array,
+): Float64Array {
+  if ('ranges' in statement) return assignPairValues(statement, vector, noise);
   const { fields } = statement.terms.layout;
   const values = new Float64Array(statement.valueCount);
   const readCount = (coordinate: number): number =>
@@ -51,7 +56,7 @@ export function assignValues(statement: Statement, vector: Float64Array, noise: 
  * Writes values as digits, which the caller must wipe. The digits of a value always add up to it, so a value that is
  * out of range has a first or last digit outside 0 to 15.
  */
-export function toDigits({ runs, digitCount, dimension, shift }: Statement, values: Float64Array): Float64Array {
+export function toDigits({ runs, digitCount, dimension, shift }: Circuit, values: Float64Array): Float64Array {
   const digits = new Float64Array(digitCount);
   let [index, at] = [0, 0];
   for (const { count, width, topWeight } of runs) {
@@ -76,15 +81,25 @@ export function toDigits({ runs, digitCount, dimension, shift }: Statement, valu
  * Returns the digits for a router's vector and noise, which the caller must wipe.
  * @throws SecaggError `invalid` if the vector is not a sum of requests within the round's limits.
  */
-export function buildWitness(statement: Statement, vector: Float64Array, noise: Float64Array): Float64Array {
-  if (vector.length !== statement.dimension)
-    throw new SecaggError('invalid', `invalid vector: expected ${statement.dimension} values, got ${vector.length}`);
+export function buildWitness(
+  statement: Statement | PairStatement,
+  vector: Float64Array,
+  noise: Float64Array,
+): Float64Array {
+  const dimension = statement.outputs.length;
+  if (vector.length !== dimension)
+    throw new SecaggError('invalid', `invalid vector: expected ${dimension} values, got ${vector.length}`);
   const values = assignValues(statement, vector, noise);
   const digits = toDigits(statement, values);
   values.fill(0);
   if (digits.every((digit) => (digit & 15) === digit)) return digits;
   digits.fill(0);
   const { layout, maxScored } = statement.terms;
+  if ('ranges' in statement)
+    throw new SecaggError(
+      'invalid',
+      `the vector is not a sum of at most ${layout.max_requests_per_pair} valid requests per pair`,
+    );
   throw new SecaggError(
     'invalid',
     `the vector is not a sum of at most ${layout.max_requests_per_router} valid requests, ` +

@@ -3,7 +3,7 @@
  * It shares no arithmetic or hashing with the product.
  */
 import { createCipheriv, createHash } from 'node:crypto';
-import { type Statement, type Terms } from '../../src/verified-inputs/statement';
+import { type Circuit, type Terms } from '../../src/verified-inputs/circuit';
 
 export const P = 2n ** 48n - 2n ** 20n + 1n;
 export type Element = readonly [bigint, bigint, bigint];
@@ -80,11 +80,7 @@ const toElements = (words: readonly bigint[]): Element[] =>
   range(words.length / 3).map((i) => [words[3 * i], words[3 * i + 1], words[3 * i + 2]]);
 
 /** @param constant 1 for digits or a ciphertext, and 0 for a keystream. */
-export function readValues(
-  { runs, dimension, shift }: Statement,
-  words: readonly bigint[],
-  constant: bigint,
-): bigint[] {
+export function readValues({ runs, dimension, shift }: Circuit, words: readonly bigint[], constant: bigint): bigint[] {
   let at = 0;
   const weigh = (width: number, top: number) =>
     range(width).reduce((value, j) => value + words[at++] * (j === width - 1 ? BigInt(top) : 16n ** BigInt(j)), 0n);
@@ -97,7 +93,7 @@ const combine = (terms: Terms, values: readonly bigint[]): bigint =>
   terms.reduce((total, [value, coefficient]) => total + BigInt(coefficient) * values[value], 0n);
 
 /** Returns the names of the conditions that the digits violate, by evaluating the statement in the clear. */
-export function listViolations(statement: Statement, digits: readonly bigint[]): string[] {
+export function listViolations(statement: Circuit, digits: readonly bigint[]): string[] {
   const values = readValues(statement, digits, 1n);
   const squares = values.slice(0, statement.dimension).reduce((total, e) => total + e * e, values[values.length - 1]);
   return [
@@ -116,7 +112,7 @@ export class Oracle {
   private readonly partDigests: Buffer[] = [];
 
   constructor(
-    private readonly statement: Statement,
+    private readonly statement: Circuit,
     private readonly context: { configHash: Uint8Array; router: string; commitmentsDigest: Uint8Array },
   ) {
     this.rows = statement.digitCount <= 4096 ? 15 : 31;

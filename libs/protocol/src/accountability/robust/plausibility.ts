@@ -1,6 +1,13 @@
 /** Detects groups whose sums could not have come from honest routers (docs/design/protocol.md, "The signal"). */
 import { computeUnitNorm, DENOMINATOR, type FieldSpec, NOISE_TAIL_STD_DEVS, type RoundConfig } from '@secagg/schema';
-import { findHistogram, getDenominator, getKeyFields, isWatchKey, separatesComparisons } from '@secagg/schema/internal';
+import {
+  findHistogram,
+  getDenominator,
+  getKeyFields,
+  getPairLimit,
+  isWatchKey,
+  separatesComparisons,
+} from '@secagg/schema/internal';
 import { noiseVariance } from '../../core/round/privacy';
 import { provenDeviation } from '../../core/verified-inputs/terms';
 
@@ -15,7 +22,7 @@ export interface GroupSums {
  * The reason why a group's sums are impossible:
  * - `out_of_range`: a coordinate is outside the range that `size` routers can send, or the sum of a vector round is
  *   longer than their bounds allow.
- * - `too_many_requests`: the total over all model–task pairs exceeds the request limit.
+ * - `too_many_requests`: the total over all model–task pairs exceeds the request limit. Signed pairs have no such limit.
  * - `inconsistent`: a sum contradicts its count, such as more successes than samples.
  * - `spoiled`: the ciphertexts do not decrypt under the keys sent with them, so the sum is unknown.
  */
@@ -45,14 +52,17 @@ type Check = (values: Float64Array, start: number) => FieldName | undefined;
 /**
  * Returns the first reason why a group's sums are impossible, or undefined if they are plausible.
  *
- * Each router sends at most `max_requests_per_router` requests, each within its field's range. With unit `router`, no
- * coordinate exceeds the clip norm either. Every comparison allows for 12 standard deviations of noise, so an honest
- * group fails a comparison with probability below 4e-33.
+ * Each router sends a limited number of requests, in total or for each pair, and each is within its field's range. With
+ * unit `router`, no coordinate exceeds the clip norm either. Every comparison allows for 12 standard deviations of
+ * noise, so an honest group fails a comparison with probability below 4e-33.
  */
 export function implausibility(config: RoundConfig, { size, values }: GroupSums): Implausibility | undefined {
   const { layout, privacy } = config;
   if (config.suite !== 'pad' && values.every((value) => value === -(2 ** (layout.word_bits - 1))))
     return { reason: 'spoiled' };
+  const hasPairs = layout.max_requests_per_pair !== undefined;
+  // Every contribution has proven these checks with its own allowance, so repeating them could only void a valid sum.
+  if (hasPairs && config.verified_inputs) return undefined;
   // With verified inputs, use the bound that the proofs enforce, so that a sum of valid inputs is never implausible.
   const noise = provenDeviation(config, size) ?? NOISE_TAIL_STD_DEVS * Math.sqrt(noiseVariance(config, size));
   if (layout.vector) {
@@ -67,10 +77,10 @@ export function implausibility(config: RoundConfig, { size, values }: GroupSums)
   // With unit `router`, the whole signal is encoded and clipped, and both steps round. With unit `request`, each
   // request is encoded separately and stays exactly within its range.
   const rounding = privacy.unit === 'router' ? 2 * size : 0;
-  const createChecks = (fields: readonly FieldSpec[], rowCount: FieldName) => {
+  const createChecks = (fields: readonly FieldSpec[], rowCount: FieldName, maxRows: number) => {
     const rows = fields.findIndex(({ name }) => name === rowCount);
     return {
-      range: rangeCheck(config, fields, size, noise + rounding),
+      range: rangeCheck(config, fields, maxRows, size, noise + rounding),
       consistent: consistencyCheck(fields, rowCount, noise, rounding),
       histograms: histogramCheck(fields, noise),
       rows,
@@ -78,14 +88,19 @@ export function implausibility(config: RoundConfig, { size, values }: GroupSums)
     };
   };
   const samples = layout.fields.findIndex((field) => field.name === 'samples');
-  const requestChecks = createChecks(layout.fields, 'samples');
-  const hasComparisonKeys = separatesComparisons(layout.fields);
+  const requestChecks = createChecks(
+    layout.fields,
+    'samples',
+    layout.max_requests_per_pair ?? layout.max_requests_per_router,
+  );
+  const watchedCount = separatesComparisons(layout.fields) ? 'quality_samples' : 'samples';
   let requests = 0;
   let variances = 0;
   for (let k = 0; k < layout.keys.length; k++) {
     const key = layout.keys[k];
-    const isComparison = hasComparisonKeys && isWatchKey(key);
-    const checks = isComparison ? createChecks(getKeyFields(layout.fields, key), 'quality_samples') : requestChecks;
+    const checks = isWatchKey(key)
+      ? createChecks(getKeyFields(layout.fields, key), watchedCount, getPairLimit(layout, key))
+      : requestChecks;
     const outside = checks.range(values, k * width);
     if (outside !== undefined) return { reason: 'out_of_range', key, field: outside };
     const wrong = checks.consistent(values, k * width) ?? checks.histograms(values, k * width);
@@ -93,6 +108,7 @@ export function implausibility(config: RoundConfig, { size, values }: GroupSums)
     requests += values[k * width + checks.rows] * checks.toSamples;
     variances += checks.toSamples * checks.toSamples;
   }
+  if (hasPairs) return undefined;
   const limit = size * layout.max_requests_per_router * layout.fields[samples].scale;
   // Converting comparisons to the units of `samples` is inexact.
   return Math.round(requests) > limit + rounding * layout.keys.length + noise * Math.sqrt(variances)
@@ -114,13 +130,14 @@ function histogramCheck(fields: readonly FieldSpec[], noise: number): Check {
 }
 
 function rangeCheck(
-  { layout, privacy }: RoundConfig,
+  { privacy }: RoundConfig,
   fields: readonly FieldSpec[],
+  maxRows: number,
   size: number,
   margin: number,
 ): Check {
   const limit = (units: number): number =>
-    size * Math.min(layout.max_requests_per_router * units, privacy.unit === 'router' ? privacy.clip_norm : Infinity);
+    size * Math.min(maxRows * units, privacy.unit === 'router' ? privacy.clip_norm : Infinity);
   const ranges = fields.map((field) => ({
     name: field.name,
     low: -limit(field.centre_units) - margin,

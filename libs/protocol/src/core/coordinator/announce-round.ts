@@ -15,11 +15,13 @@ import { clusterPolicy, type FleetView, leastColluders, ownKey } from '../fleet/
 import { checkFresh } from '../fleet/freshness';
 import { type Step } from '../role';
 import { chooseSuite } from '../round/choose-suite';
+import { countRouters } from '../round/periods';
 import { type LayoutPlan, planLayout } from '../round/planned-layout';
 import { noiseStdDevUnits, withPrivacyErrors } from '../round/privacy';
 import { getNoiseUnits } from '../round/sampling';
 import { applySignedLayout } from '../round/signed-layout';
 import { type VerifiedRound, verifyAnnouncement } from '../round/verified-round';
+import { fitParticipants } from '../verified-inputs/capacity';
 import { planInputs } from '../verified-inputs/terms';
 import { type Identity, signDocument } from '../wire/documents';
 import { epochInForce } from './epochs';
@@ -145,10 +147,15 @@ export function planRound(
     requiredWordBits({ ...shape, noiseStdDevUnits: noiseStdDevUnits(plan.maxParticipants, variance) }),
     inputs?.wordBits(variance, epoch) ?? 0,
   );
+  // A new policy can enlarge the proofs, and must not stop the rounds of a fleet that still fits in a transcript.
+  const proven = { layout: shape, maxScored: plan.maxRequestsPerRouter, variance };
+  const maxParticipants = policy.layout?.pairs?.proofs
+    ? fitParticipants(proven, epoch, countRouters(view, policy))
+    : plan.maxParticipants;
   const suite = chooseSuite(plan.suite === undefined ? view.policy.suites : [plan.suite], {
     dimension,
     bits: wordBits,
-    maxParticipants: plan.maxParticipants,
+    maxParticipants,
     groups: plan.groups,
     members: epoch.body.members.length,
     pieces: epoch.pieces.length,
@@ -167,7 +174,7 @@ export function planRound(
     policy_version: view.policy.version,
     roster_version: view.roster.version,
     suite,
-    layout: { ...shape, word_bits: wordBits },
+    layout: { ...shape, max_participants: maxParticipants, word_bits: wordBits },
     privacy: {
       unit,
       clip_norm: clipNorm,
@@ -180,7 +187,7 @@ export function planRound(
     groups: plan.groups,
     combination: plan.combination ?? 'sum',
     min_participants_per_group: plan.minParticipantsPerGroup,
-    max_participants: plan.maxParticipants,
+    max_participants: maxParticipants,
     ...(inputs && { verified_inputs: inputs.announced }),
   };
   const config: RoundConfig = { v: getRoundVersion(terms), ...terms };

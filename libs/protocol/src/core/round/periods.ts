@@ -11,8 +11,8 @@ import { allowIn } from './privacy';
 /** Returns how many of a cluster's routers must take part in a round with a period. */
 export const getPeriodQuorum = (routers: number): number => Math.ceil((3 * routers) / 4);
 
-/** Returns the lowest minimum of participants that a round with a period may announce. */
-export function getPeriodMinimum(view: FleetView, policy: ClusterPolicy): number {
+/** Returns the number of routers that the roster assigns to a cluster. */
+export function countRouters(view: FleetView, policy: ClusterPolicy): number {
   const members = new Set(policy.members);
   // If several clusters admit every router, the roster does not show which routers belong to this one.
   const hasAllRouters = members.size === 0 && view.policy.clusters.length === 1;
@@ -20,8 +20,12 @@ export function getPeriodMinimum(view: FleetView, policy: ClusterPolicy): number
     ({ id, roles, serial }) =>
       roles.includes('router') && !view.revoked.has(serial) && (hasAllRouters || members.has(id)),
   );
-  return Math.max(policy.min_participants_per_group, getPeriodQuorum(routers.length));
+  return routers.length;
 }
+
+/** Returns the lowest minimum of participants that a round with a period may announce. */
+export const getPeriodMinimum = (view: FleetView, policy: ClusterPolicy): number =>
+  Math.max(policy.min_participants_per_group, getPeriodQuorum(countRouters(view, policy)));
 
 /** Throws `policy` unless the round has the period and the minimum of participants that the policy requires. */
 export function checkPeriodTerms(view: FleetView, policy: ClusterPolicy, config: RoundConfig): void {

@@ -13,9 +13,18 @@ import {
   verifiedRequestNorm,
   verifiedWordBits,
 } from '@secagg/crypto';
-import { type ClusterPolicy, type FieldSpec, type FleetPolicy, type RoundConfig, SecaggError } from '@secagg/schema';
+import { PAIR_TRUNCATION_PROBABILITY } from '@secagg/crypto/internal';
+import {
+  type ClusterPolicy,
+  type FieldSpec,
+  type FleetPolicy,
+  requestNorm,
+  type RoundConfig,
+  SecaggError,
+} from '@secagg/schema';
 import { countsLatencies, omitLatencyCount, type PrivacyUnit } from '@secagg/schema/internal';
 import { ensure } from '../checks/check';
+import { fitParticipants } from './capacity';
 
 /** Returns the terms of the round's statement, or undefined if the round does not verify inputs. */
 export const readInputTerms = ({ verified_inputs, layout, privacy }: RoundConfig): InputTerms | undefined =>
@@ -34,28 +43,34 @@ export function createProofs(config: RoundConfig, committee: ProofCommittee): In
 const unitProblem = (unit: string): string => `verified inputs require the privacy unit request, got ${unit}`;
 const suiteProblem = (suites: string): string => `verified inputs require the suite pad, got ${suites}`;
 
+const requiresProofs = ({ verified_inputs, layout }: ClusterPolicy): boolean =>
+  verified_inputs !== undefined || layout?.pairs?.proofs === true;
+
 /** Throws `policy` unless the round verifies inputs exactly if the policy requires it, and within the policy's limits. */
-export function checkInputTerms({ verified_inputs: required }: ClusterPolicy, config: RoundConfig): void {
+export function checkInputTerms(policy: ClusterPolicy, config: RoundConfig): void {
+  const limits = policy.verified_inputs;
   const { round, layout, privacy, suite } = config;
   const allow = (isAllowed: boolean, problem: string): void =>
     ensure('policy.verified_inputs', isAllowed, 'policy', `round ${round}: ${problem}`, { round });
   const terms = readInputTerms(config);
-  if (!required) return allow(!terms, 'it verifies inputs, which the policy does not enable for this cluster');
+  if (!requiresProofs(policy))
+    return allow(!terms, 'it verifies inputs, which the policy does not enable for this cluster');
   if (!terms) return allow(false, 'the policy requires verified inputs, but the round does not verify them');
   allow(privacy.unit === 'request', unitProblem(privacy.unit));
   allow(suite === 'pad', suiteProblem(suite));
-  allow(!countsLatencies(layout.fields), 'verified inputs do not support the field latency_samples');
-  const [requests, maxRequests] = [layout.max_requests_per_router, required.max_requests_per_router];
-  allow(requests <= maxRequests, `expected at most ${maxRequests} requests per router, got ${requests}`);
-  const maxScored = Math.min(requests, required.max_scored_per_router);
-  allow(
-    terms.maxScored <= maxScored,
-    `expected at most ${maxScored} scored requests per router, got ${terms.maxScored}`,
-  );
+  const [requests, scored] = [layout.max_requests_per_router, terms.maxScored];
+  if (limits) {
+    allow(!countsLatencies(layout.fields), 'verified inputs do not support the field latency_samples');
+    const maxRequests = limits.max_requests_per_router;
+    allow(requests <= maxRequests, `expected at most ${maxRequests} requests per router, got ${requests}`);
+    const maxScored = Math.min(requests, limits.max_scored_per_router);
+    allow(scored <= maxScored, `expected at most ${maxScored} scored requests per router, got ${scored}`);
+  } else allow(scored === requests, `signed pairs have no limit on scores: expected ${requests}, got ${scored}`);
   const problem = findTermsProblem(terms);
   if (problem) return allow(false, problem);
   const bits = verifiedWordBits(terms);
   allow(layout.word_bits >= bits, `valid contributions need words of ${bits} bits, got ${layout.word_bits}`);
+  if (!limits) return;
   const norm = verifiedRequestNorm(terms);
   allow(privacy.clip_norm >= norm, `the limit on scores needs a clip norm of ${norm}, got ${privacy.clip_norm}`);
 }
@@ -65,6 +80,7 @@ interface InputPlan {
   readonly fields: readonly FieldSpec[];
   readonly vector?: object;
   readonly maxRequestsPerRouter: number;
+  readonly maxRequestsPerPair?: number;
   readonly maxParticipants: number;
   readonly suite?: RoundConfig['suite'];
   readonly privacy: { readonly unit: PrivacyUnit };
@@ -82,26 +98,48 @@ export interface PlannedInputs {
   wordBits(variance: InputTerms['variance'], committee: ProofCommittee): number;
 }
 
-/** The share of the 1 GB limit on a stored transcript that ciphertexts and their headers may use. */
-const MAX_CONTRIBUTIONS_BYTES = 800_000_000;
-const HEADER_BYTES = 4096;
+/** Signed pairs retain their fields and limits. `planRound` fits the participants, because it knows the roster. */
+function planPairInputs(plan: InputPlan): PlannedInputs {
+  const { fields, maxRequestsPerRouter } = plan;
+  const layout = {
+    keys: [...plan.keys],
+    fields: [...fields],
+    max_requests_per_router: maxRequestsPerRouter,
+    max_requests_per_pair: plan.maxRequestsPerPair,
+    max_participants: plan.maxParticipants,
+  };
+  return {
+    changes: { fields, maxRequestsPerRouter, suite: 'pad' },
+    clipNorm: requestNorm(layout),
+    announced: { max_scored_per_router: maxRequestsPerRouter },
+    wordBits(variance) {
+      const terms = { layout, maxScored: maxRequestsPerRouter, variance };
+      const problem = findTermsProblem(terms);
+      if (problem) throw new SecaggError('invalid', problem);
+      return verifiedWordBits(terms);
+    },
+  };
+}
 
 /**
  * Adapts a plan to a policy that requires verified inputs, or returns undefined if the policy does not.
+ * @param plan If the policy signs pairs, the plan must already have the signed keys, fields and limits.
  * @throws SecaggError `invalid` if the plan is for vectors, or its privacy unit or suite does not support them.
  */
 export function planInputs(
   { suites }: Pick<FleetPolicy, 'suites'>,
-  { verified_inputs: limits }: ClusterPolicy,
+  policy: ClusterPolicy,
   plan: InputPlan,
 ): PlannedInputs | undefined {
-  if (!limits) return undefined;
+  if (!requiresProofs(policy)) return undefined;
   if (plan.vector)
     throw new SecaggError('invalid', 'verified inputs do not support vector clusters', { path: 'vector' });
   const { unit } = plan.privacy;
   if (unit !== 'request') throw new SecaggError('invalid', unitProblem(unit), { path: 'privacy.unit' });
   const offered = plan.suite ? [plan.suite] : suites;
   if (!offered.includes('pad')) throw new SecaggError('invalid', suiteProblem(offered.join(', ')), { path: 'suite' });
+  const limits = policy.verified_inputs;
+  if (!limits) return planPairInputs(plan);
   const fields = coarsenFields(omitLatencyCount(plan.fields));
   const maxRequests = Math.min(plan.maxRequestsPerRouter, limits.max_requests_per_router);
   const maxScored = Math.min(maxRequests, limits.max_scored_per_router);
@@ -113,12 +151,8 @@ export function planInputs(
     announced: { max_scored_per_router: maxScored },
     wordBits(variance, committee) {
       const terms = { layout, maxScored, variance };
-      const bits = verifiedWordBits(terms);
-      const { ciphertextBytes } = InputProofs.create(terms, committee, bits).cipher;
-      const capacity = Math.floor(MAX_CONTRIBUTIONS_BYTES / (ciphertextBytes + HEADER_BYTES));
-      if (maxParticipants <= capacity) return bits;
-      const problem = `a transcript can store ${capacity} contributions with proofs of this size, got ${maxParticipants}`;
-      throw new SecaggError('invalid', problem, { path: 'maxParticipants' });
+      fitParticipants(terms, committee, maxParticipants);
+      return verifiedWordBits(terms);
     },
   };
 }
@@ -127,8 +161,11 @@ export function planInputs(
  * Returns the amount by which truncating the noise of this many contributions increases delta, or 0 if the round does
  * not verify inputs.
  */
-export const truncationDelta = (config: RoundConfig, epsilon: number, contributions: number): number =>
-  config.verified_inputs ? (1 + Math.exp(epsilon)) * contributions * TRUNCATION_PROBABILITY : 0;
+export function truncationDelta(config: RoundConfig, epsilon: number, contributions: number): number {
+  if (!config.verified_inputs) return 0;
+  const hasPairs = config.layout.max_requests_per_pair !== undefined;
+  return (1 + Math.exp(epsilon)) * contributions * (hasPairs ? PAIR_TRUNCATION_PROBABILITY : TRUNCATION_PROBABILITY);
+}
 
 /**
  * Returns how far a sum of this many valid contributions can be from a sum of requests, in the Euclidean norm. Returns
