@@ -4,6 +4,7 @@ import { generateLatticeVectors } from './lattice';
 import { generateLayoutVectors } from './layouts';
 import { generateEncryptionVectors, generateKeystreamVectors, generatePackingVectors } from './pad';
 import { generateSealingVectors } from './sealing';
+import { generateSignedPairVectors } from './signed-pairs';
 import { generateVerifiedInputVectors } from './verified-inputs';
 
 /** Generates the contents of all vector files, keyed by file name. The output is identical on every run and machine. */
@@ -21,6 +22,7 @@ export function generate(): Map<string, string> {
       'lattice.json': generateLatticeVectors(),
       'messages.json': generateMessageHashVectors(),
       'sealing.json': generateSealingVectors(),
+      'signed-pairs.json': generateSignedPairVectors(),
       'verified-inputs.json': generateVerifiedInputVectors(),
     }).map(([name, content]) => [name, `${format(content)}\n`]),
   );

@@ -5,6 +5,7 @@ import {
   domainHash,
   drawSeeds,
   InputProofs,
+  type InputTerms,
   offsetBounds,
   padContext,
   pieces,
@@ -32,16 +33,18 @@ const round = { suite: 'pad', fleet: 'fleet-1', cluster: 'c0ffee00c0ffee00', rou
 const configHash = new Uint8Array(32).fill(0x11);
 const router = 'router-1';
 
-function buildCase(name: 'valid' | 'invalid-proof' | 'false-share') {
+export const CASE_NAMES = ['valid', 'invalid-proof', 'false-share'] as const;
+type CaseName = (typeof CASE_NAMES)[number];
+/** The members of a vector file that identify the contribution and the committee. */
+export const caseContext = { ...round, config_hash: hex(configHash), router, pieces: committee.pieces };
+
+export function proveCase(terms: InputTerms, name: CaseName, vector: Float64Array, noise: Float64Array): object {
   const bits = verifiedWordBits(terms);
   const proofs = InputProofs.create(terms, committee, bits);
   const seeds = drawSeeds(committee.pieces, expand(`${name}/seeds`));
   const commitments = commitmentList({ pieces: committee.pieces, configHash, routerId: router }, seeds);
   const commitmentsDigest = domainHash('commitments-digest', commitments);
   const context = { configHash, router, commitmentsDigest, pad: padContext({ ...round, configHash })(router) };
-  const requests = name === 'valid' ? 7 : 700;
-  const vector = Float64Array.of(128 * requests, 384, -700, 300, 512, 0, 0, 0, 0, 0);
-  const noise = name === 'valid' ? Float64Array.of(12, -40, 3, 0, 55, -1, 20, -33, 7, 2) : new Float64Array(10);
   const random = expand(`${name}/blinds`);
   const proven =
     name === 'valid'
@@ -72,16 +75,20 @@ function buildCase(name: 'valid' | 'invalid-proof' | 'false-share') {
   };
 }
 
+function buildCase(name: CaseName): object {
+  const requests = name === 'valid' ? 7 : 700;
+  const vector = Float64Array.of(128 * requests, 384, -700, 300, 512, 0, 0, 0, 0, 0);
+  const noise = name === 'valid' ? Float64Array.of(12, -40, 3, 0, 55, -1, 20, -33, 7, 2) : new Float64Array(10);
+  return proveCase(terms, name, vector, noise);
+}
+
 export const generateVerifiedInputVectors = () => ({
   about:
     'docs/design/verified-inputs.md, for a 2-of-3 committee. `seeds` and `piece_sums` are in the order of `pieces`. ' +
     '`verifies` is the result of the public verification, and `false_shares` lists the pieces whose verifier shares ' +
     'do not follow from their seeds. `opened` is vector + noise, packed at `word_bits`. The keystream of ' +
     '`skipping_key` has a group that is p or more at index `skipped_group`',
-  ...round,
-  config_hash: hex(configHash),
-  router,
-  pieces: committee.pieces,
+  ...caseContext,
   layout: { ...layout, word_bits: verifiedWordBits(terms) },
   max_scored_per_router: terms.maxScored,
   variance: terms.variance,
@@ -90,5 +97,5 @@ export const generateVerifiedInputVectors = () => ({
   clip_norm: verifiedRequestNorm(terms),
   skipping_key: '1d568'.padStart(64, '0'),
   skipped_group: 1603,
-  cases: (['valid', 'invalid-proof', 'false-share'] as const).map(buildCase),
+  cases: CASE_NAMES.map(buildCase),
 });

@@ -1,0 +1,48 @@
+/** Generates the test vectors of docs/design/verified-inputs.md, "The statement for signed pairs". */
+import { verifiedWordBits } from '@secagg/crypto';
+import { listRanges } from '@secagg/crypto/internal';
+import { accumulate } from '@secagg/schema';
+import { buildSignedFields, buildWatchKeys, createSignedLayout, sumPairLimits } from '@secagg/schema/internal';
+import { CASE_NAMES, caseContext, proveCase } from './verified-inputs';
+
+const LIMIT = 2500;
+const STD_DEV = 1000;
+const ROWS = [
+  { model: 'm', task: 'general', success: true, latency_s: 1.3, quality: 0.8, cost_usd: 0.002, tokens: 1000 },
+  { model: 'm', task: 'general', success: false, latency_s: 30 },
+  { model: '["m","n"]', task: 'secagg.watch', success: true, latency_s: 0, quality: 1 },
+];
+
+function buildStatement(input: 'requests' | 'signals'): object {
+  const signed = createSignedLayout({ input, pairs: { models: ['m'], maxRequests: LIMIT } });
+  const keys = [...buildWatchKeys(['m', 'n']), 'm:general'];
+  const total = sumPairLimits(keys, LIMIT);
+  const limits = { max_requests_per_router: total, max_requests_per_pair: LIMIT, max_participants: 8 };
+  const shape = { keys, fields: buildSignedFields(signed), input, ...limits };
+  const terms = { layout: shape, maxScored: total, variance: { numerator: 2 * STD_DEV ** 2 - 1, denominator: 2 } };
+  const layout = { ...shape, word_bits: verifiedWordBits(terms) };
+  const { vector } = accumulate(layout, ROWS);
+  const noise = vector.map((_, i) => ((i * 733) % (2 * STD_DEV)) - STD_DEV);
+  const negated = vector.map((value) => 0 - value);
+  return {
+    policy_layout: signed,
+    layout,
+    max_scored_per_router: total,
+    variance: terms.variance,
+    ranges: listRanges(layout, 10 * STD_DEV),
+    cases: CASE_NAMES.map((name) =>
+      name === 'valid'
+        ? proveCase(terms, name, vector, noise)
+        : proveCase(terms, name, negated, new Float64Array(noise.length)),
+    ),
+  };
+}
+
+export const generateSignedPairVectors = (): object => ({
+  about:
+    'docs/design/verified-inputs.md, "The statement for signed pairs", for a 2-of-3 committee. `ranges` lists the ' +
+    'forms of each key, whose `terms` are pairs of a field index and a coefficient. `word_bits` is b_min. `cases` ' +
+    'have the format of verified-inputs.json',
+  ...caseContext,
+  statements: [buildStatement('requests'), buildStatement('signals')],
+});
