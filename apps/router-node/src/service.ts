@@ -128,7 +128,11 @@ function wire(node: Node, stores: Stores, { listLogins }: StartFiles, context: S
     releases,
     standing,
     values,
-    names: createNames(node.aliases, config, (key) => isSignedTask(router.periods.terms, key) ?? values.isListed(key)),
+    names: createNames(
+      node.aliases,
+      config,
+      (key) => isSignedTask(router.periods.terms ?? router.periods.pairs, key) ?? values.isListed(key),
+    ),
     reports: new Reports(metrics),
     trial,
     exposure: new Exposure(node),

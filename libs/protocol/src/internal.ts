@@ -5,6 +5,7 @@ export { minCommitteeSize } from './core/epoch/verified-epoch';
 export { DEFAULT_NODE_LIMITS, whileCounted } from './core/round/budget';
 export { isCheaperThanPad } from './core/round/choose-suite';
 export { isSameDecision } from './core/round/decision';
+export { PREPARATION_MS } from './core/round/preparation-time';
 export { getSampling, PPM } from './core/round/privacy';
 export {
   allowsSampledRounds,

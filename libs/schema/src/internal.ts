@@ -86,6 +86,7 @@ export {
 } from './layout/pool-rounds';
 export { type ModelProfile, modelProfileSchema, profileModels } from './layout/model-profiles';
 export { presentResult } from './layout/present-result';
+export { type DrawnRow, selectRows, trimLargest } from './layout/select-rows';
 export { addBounds } from './layout/result-bounds';
 export { signalClusterHash } from './signal/signal';
 export { omitWatchKeys } from './layout/omit-watch-keys';

@@ -97,6 +97,7 @@ function findObstacle(config: Node['config'], view: FleetView | undefined): stri
   if (!view || config.privacyUnit !== 'request') return undefined;
   const policy = findPolicy(config, view);
   if (policy?.layout?.input === 'requests') return WRONG_INPUT;
+  if (policy?.layout?.pairs) return undefined;
   const modes = { ...getModes(policy ?? {}), signals: true };
   const sampled = allowsSampledRounds(view) && !findConflict({ ...modes, sampled: true }, 'pairs');
   const conflict = findConflict({ ...modes, sampled }, 'signals');

@@ -73,8 +73,8 @@ export class ValueLog {
   ): void {
     if (from === 'planned' && this.isAnnounced) return;
     this.isAnnounced = from === 'announced';
-    const { keys, fields, max_requests_per_router = Infinity } = layout;
-    this.layout = { keys, fields, max_requests_per_router };
+    const { keys, fields, max_requests_per_router = Infinity, max_requests_per_pair } = layout;
+    this.layout = { keys, fields, max_requests_per_router, max_requests_per_pair };
     const bounds = getBounds(layout);
     // A change of resolution moves a bound slightly, which does not outdate the sums.
     for (const { field } of BOUNDED_VALUES)

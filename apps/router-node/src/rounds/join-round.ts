@@ -73,7 +73,7 @@ async function prepareRound(router: Router, accepted: AcceptedRound, slot: Slot,
   const key = roundKey(cluster, number);
   await pause(POLL_FIRST_MS, signal);
   if (round.config.layout.vector) await waitForEarlierRounds(router, slot.sendAtMs, signal);
-  if (round.config.start_ms !== undefined) {
+  if (round.config.start_ms !== undefined || router.periods.pairs) {
     await router.periods.sync();
     // A retry needs all the data of the aborted round, which the store may not have returned yet.
     await router.releases.releaseAll();

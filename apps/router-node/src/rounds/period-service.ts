@@ -1,8 +1,9 @@
-/** Adds the limits of this node's store to its mark, and tells the store the policy's terms for periods. */
+/** Adds the limits of this node's store to its mark, and tells the store the policy's periods and pairs. */
 import { type RouterNodeStatus } from '@secagg/client';
 import { ensure } from '@secagg/protocol';
 import { checkMark, findMark } from '@secagg/protocol/internal';
-import { type RoundConfig, roundConfigMessage } from '@secagg/schema';
+import { type ClusterPolicy, type RoundConfig, roundConfigMessage } from '@secagg/schema';
+import { type SignedPairs } from '@secagg/schema/internal';
 import { type Node } from '../node';
 import { type ObservationStore } from '../worker/observations/observation-service';
 import { HOUR_MS } from '../store/retention-limits';
@@ -27,15 +28,16 @@ export class PeriodService {
   constructor(
     private readonly node: Pick<Node, 'config' | 'now'>,
     private readonly journal: RouterStore['journal'],
-    private readonly observations: Pick<ObservationStore, 'setPeriodTerms'>,
+    private readonly observations: Pick<ObservationStore, 'setPeriodTerms' | 'setSignedPairs'>,
   ) {}
 
   /** Sends the terms of the latest policy to the store, if they have changed. */
   async sync(): Promise<void> {
-    const { terms } = this;
-    const text = JSON.stringify(terms ?? null);
+    const { terms, pairs } = this;
+    const text = JSON.stringify({ terms, pairs });
     if (text === this.storedTerms) return;
     const tasksSinceMs = this.trackTaskChange() ?? this.node.now();
+    await this.observations.setSignedPairs(pairs);
     this.age = await this.observations.setPeriodTerms(terms && { ...terms, tasksSinceMs });
     this.storedTerms = text;
   }
@@ -100,12 +102,17 @@ export class PeriodService {
   }
 
   get terms(): PeriodTerms | undefined {
+    const { periods, layout } = this.policy ?? {};
+    return periods && layout && { minMs: periods.min_ms, layout, tasks: periods.tasks ?? layout.pairs?.tasks };
+  }
+
+  get pairs(): SignedPairs | undefined {
+    return this.policy?.layout?.pairs;
+  }
+
+  private get policy(): ClusterPolicy | undefined {
     if (!this.journal.hasBegun) return undefined;
-    const policy = this.journal.state.view.policy.clusters.find(({ cluster }) => cluster === this.node.config.cluster);
-    return (
-      policy?.periods &&
-      policy.layout && { minMs: policy.periods.min_ms, layout: policy.layout, tasks: policy.periods.tasks }
-    );
+    return this.journal.state.view.policy.clusters.find(({ cluster }) => cluster === this.node.config.cluster);
   }
 
   private get retentionMs(): number {
@@ -120,7 +127,7 @@ export class PeriodService {
   /** Returns when the tasks last changed since startup. The store's speed must not affect a time that polls reveal. */
   private trackTaskChange(): number | undefined {
     const { terms, latestTerms } = this;
-    if (terms && latestTerms && !haveSameTasks(terms, latestTerms)) this.tasksChangedAtMs = this.node.now();
+    if (terms && latestTerms && !haveSameTasks(latestTerms, terms)) this.tasksChangedAtMs = this.node.now();
     // A time from a clock that was ahead would exclude the node from rounds until that time.
     this.tasksChangedAtMs &&= Math.min(this.tasksChangedAtMs, this.node.now());
     this.latestTerms = terms;

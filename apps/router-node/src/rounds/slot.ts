@@ -4,6 +4,7 @@
  */
 import { pause } from '@secagg/client';
 import { ensure } from '@secagg/protocol';
+import { PREPARATION_MS } from '@secagg/protocol/internal';
 import { layoutDimension, type RoundConfig } from '@secagg/schema';
 import { type Config } from '../config';
 import { getRequestLimit } from '../worker/observations/messages';
@@ -17,25 +18,15 @@ export interface Slot {
 
 type SlotConfig = Pick<Config, 'prepareMs' | 'sendSpreadMs' | 'maxRequestsPerRound'>;
 
-/** These allowances are ten times the cost on an idle machine, so that a busy machine is still on time. */
-const MS_PER_REQUEST = 0.2;
-const MS_PER_COORDINATE = 0.01;
-const MS_PER_PROVEN_COORDINATE = 0.25;
-/**
- * A vector round has no allowance for requests to absorb a cold start. After a start, 100,000 elements take about
- * 450 ms instead of 60 ms, because the noise sampler has not been compiled yet.
- */
-const MS_PER_VECTOR_ELEMENT = 0.03;
-
 function getMsPerCoordinate({ verified_inputs, layout }: RoundConfig): number {
-  if (verified_inputs) return MS_PER_PROVEN_COORDINATE;
-  return layout.vector ? MS_PER_VECTOR_ELEMENT : MS_PER_COORDINATE;
+  if (verified_inputs) return PREPARATION_MS.perProvenCoordinate;
+  return layout.vector ? PREPARATION_MS.perVectorElement : PREPARATION_MS.perCoordinate;
 }
 
 /** Returns an upper bound on the preparation time. It depends on the round's limits, never on the node's data. */
 export const preparationMs = (config: RoundConfig, limits: SlotConfig): number =>
   limits.prepareMs +
-  MS_PER_REQUEST * getRequestLimit(config, limits) +
+  PREPARATION_MS.perRequest * getRequestLimit(config, limits) +
   getMsPerCoordinate(config) * layoutDimension(config.layout);
 
 /**

@@ -153,6 +153,9 @@ const convertWarnings = ({ warnings = [] }: Status): Problem[] =>
       : '';
     // An unmodified GAP-371 router always has withheld fields, and its node works as intended.
     // A client without the token must not be able to make the node look unhealthy.
-    const severity = code === 'signal_fields_withheld' || code === 'reports_unauthorized' ? 'note' : 'due';
+    // A busy node that samples its requests is also healthy.
+    const severity = ['signal_fields_withheld', 'reports_unauthorized', 'node_limit_reached'].includes(code)
+      ? 'note'
+      : 'due';
     return { reason: code, detail: origin + detail + occurrences, action, severity };
   });

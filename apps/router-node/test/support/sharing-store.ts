@@ -54,7 +54,7 @@ export class SharingStore {
   ) {
     this.fleet = new LocalFleet({
       routers: 3,
-      policy: { protocol_versions: [1, 2, 3] },
+      policy: { protocol_versions: [1, 2, 3, 4] },
       cluster,
       committee: { size: 1, threshold: 1 },
       random,

@@ -35,19 +35,30 @@ export function findMaxRoundedEffect(fields: readonly FieldSpec[]): number {
   return Math.max(1, Math.sqrt(Math.max(0, spare)) / fields[1].scale);
 }
 
+const getWeight = (pair: PairTotals, roundedScale: number): number =>
+  (pair.samples ?? 0) + roundedScale * (pair.rounded_samples ?? 0);
+
 /**
  * Returns the factors by which a round reduces the weight of the listed pairs. `rounded` fits the declared effect of a
- * rounded signal into the sensitivity, whichever fields the coordinator chose. `limit` enforces the request limit.
+ * rounded signal into the sensitivity, whichever fields the coordinator chose. `getLimit` enforces the limit of the
+ * pair or the router, which reduces the total from `weight` to `counted`.
  */
 export function findScales(
-  { fields, max_requests_per_router: maxRequests }: Pick<RoundLayout, 'fields' | 'max_requests_per_router'>,
+  layout: Pick<RoundLayout, 'fields' | 'max_requests_per_router' | 'max_requests_per_pair'>,
   listed: SignalTotals,
-): { rounded: number; limit: number; weight: number } {
+): { rounded: number; getLimit: (pair: PairTotals) => number; weight: number; counted: number } {
+  const { fields, max_requests_per_router: perRouter, max_requests_per_pair: perPair } = layout;
   const { scale, centre_units: centre } = fields[1];
   const effect = Math.hypot(getCountNorm(fields), scale * (listed.bounds.rounded ?? 0) + Math.abs(scale / 2 - centre));
   const rounded = Math.min(1, Math.max(0, requestNorm({ fields }) - ROUNDING_UNITS) / effect);
   const weight = sumPairs(listed, 'samples') + rounded * sumPairs(listed, 'rounded_samples');
-  return { rounded, limit: Math.min(1, maxRequests / weight), weight };
+  if (perPair === undefined)
+    return { rounded, getLimit: () => Math.min(1, perRouter / weight), weight, counted: Math.min(weight, perRouter) };
+  const counted = Object.values(listed.pairs).reduce(
+    (sum, pair) => sum + Math.min(perPair, getWeight(pair, rounded)),
+    0,
+  );
+  return { rounded, getLimit: (pair) => Math.min(1, perPair / getWeight(pair, rounded)), weight, counted };
 }
 
 function createFieldEncoder(
@@ -95,16 +106,17 @@ export function encodeRequestTotals(
   random: RandomBytes | undefined,
 ): Float64Array {
   const { fields } = layout;
-  const { rounded, limit } = findScales(layout, listed);
+  const { rounded, getLimit } = findScales(layout, listed);
   const vector = new Float64Array(layoutDimension(layout));
   const encoders = fields.map((field) => createFieldEncoder(field, fields, listed, rounded));
   for (const [key, pair] of Object.entries(listed.pairs)) {
     const start = keyIndex(layout, key) * fields.length;
-    const samples = (pair.samples ?? 0) + rounded * (pair.rounded_samples ?? 0);
+    const samples = getWeight(pair, rounded);
     if (samples === 0) continue;
+    const limit = getLimit(pair);
     // Without noise, the plausibility check tolerates no rounding error, so each count must be a whole number.
     const scale = random ? limit : Math.floor(samples * limit + 1e-6) / samples;
-    // One request changes the scale of every key. Rounding to the nearest integer could then change them all together.
+    // One request rescales many coordinates. Rounding to the nearest integer could then change them all together.
     const offsets = random && limit < 1 ? drawOffsets(fields.length, random) : undefined;
     encoders.forEach((encode, f) => {
       const units = encode(pair, samples) * scale;

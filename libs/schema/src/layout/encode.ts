@@ -7,6 +7,7 @@ import { isWatchKey } from '../signal/watch-keys';
 import { fieldMagnitude, type FieldSpec, listRowKinds, separatesComparisons, toComparisonField } from './fields';
 import { encodeKnots, getKnots } from './histogram';
 import { keyIndex, layoutDimension, type RoundLayout } from './layout';
+import { getPairLimit } from './signed-pairs';
 
 /** The measure that a field sums or counts. A count is 1 for each request that has a value for its measure. */
 function findSource({ name: field }: FieldSpec) {
@@ -63,7 +64,10 @@ export interface EncodedSignal {
   readonly vector: Float64Array;
   /** The signal's keys that are not in the catalogue, in their original order. Show them only to the local operator. */
   readonly missing: readonly string[];
-  /** The factor applied to all counts to fit `max_requests_per_router`, or 1 if no scaling was needed. */
+  /**
+   * The factor applied to all counts to fit `max_requests_per_router`, or 1 if no scaling was needed. With a limit per
+   * pair, each pair has its own factor, and this is the smallest.
+   */
   readonly scaledBy: number;
 }
 
@@ -87,24 +91,27 @@ export function encodeSignal(
   const width = layout.fields.length;
   const vector = new Float64Array(layoutDimension(layout));
   const missing: string[] = [];
-  const known: { start: number; entry: RewardSignal }[] = [];
+  const known: { key: string; start: number; entry: RewardSignal }[] = [];
   let total = 0;
   for (const [key, entry] of Object.entries(signal.reward_signals)) {
     const index = keyIndex(layout, key);
     if (index < 0) {
       missing.push(key);
     } else {
-      known.push({ start: index * width, entry });
+      known.push({ key, start: index * width, entry });
       total += entry.total_samples;
     }
   }
-  const scaledBy = total > layout.max_requests_per_router ? layout.max_requests_per_router / total : 1;
-  for (const { start, entry } of known) {
+  let scaledBy = 1;
+  for (const { key, start, entry } of known) {
+    const limited = layout.max_requests_per_pair === undefined ? total : entry.total_samples;
+    const factor = Math.min(1, getPairLimit(layout, key) / limited);
+    scaledBy = Math.min(scaledBy, factor);
     layout.fields.forEach((field, f) => {
       const { mean, isCount, knots } = getSource(field, f);
       const value = entry[mean];
       if (value !== undefined && !knots)
-        vector[start + f] = encodeSum(field, isCount ? 1 : value, entry.total_samples * scaledBy);
+        vector[start + f] = encodeSum(field, isCount ? 1 : value, entry.total_samples * factor);
     });
   }
   return { vector, missing, scaledBy };
@@ -121,8 +128,8 @@ export interface Accumulated {
 
 /**
  * Builds a router's vector for a round from its valid observations.
- * @throws `invalid` if more than `max_requests_per_router` observations match the catalogue. The caller must select
- * which ones to send.
+ * @throws `invalid` if more than `max_requests_per_router` observations match the catalogue, or if a pair exceeds
+ * `max_requests_per_pair`. The caller must select which ones to send.
  */
 export function accumulate(layout: RoundLayout, observations: Iterable<RewardObservation>): Accumulated {
   const { max_requests_per_router: most } = layout;
@@ -130,6 +137,7 @@ export function accumulate(layout: RoundLayout, observations: Iterable<RewardObs
   const vector = new Float64Array(layoutDimension(layout));
   const one = new Float64Array(width);
   const missing = new Map<string, number>();
+  const remaining = layout.max_requests_per_pair && layout.keys.map((key) => getPairLimit(layout, key));
   let taken = 0;
   for (const observation of observations) {
     const index = encodeObservation(layout, observation, one);
@@ -137,6 +145,11 @@ export function accumulate(layout: RoundLayout, observations: Iterable<RewardObs
       const key = joinKey(observation.model, observation.task);
       missing.set(key, (missing.get(key) ?? 0) + 1);
       continue;
+    }
+    if (remaining && --remaining[index] < 0) {
+      const key = layout.keys[index];
+      const problem = `too many observations of ${key} for one round (limit: ${getPairLimit(layout, key)})`;
+      throw new SecaggError('invalid', problem, { path: 'observations' });
     }
     if (++taken > most)
       throw new SecaggError('invalid', `too many observations for one round (limit: ${most})`, {

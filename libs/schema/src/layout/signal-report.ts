@@ -34,7 +34,7 @@ export interface SignalReport {
   notes: SignalWarning[];
 }
 
-export type SignalLayout = Pick<RoundLayout, 'keys' | 'fields' | 'max_requests_per_router'>;
+export type SignalLayout = Pick<RoundLayout, 'keys' | 'fields' | 'max_requests_per_router' | 'max_requests_per_pair'>;
 
 const NAMES_SHOWN = 3;
 const MAX_NAME_LENGTH = 80;
@@ -129,8 +129,8 @@ function checkMeans({ name, mean }: ContinuousMeasure, field: FieldSpec, { pairs
  */
 export function reportTotals(layout: SignalLayout, totals: SignalTotals, clippedBy = 1): SignalReport {
   const [listed, unlisted] = [selectPairs(totals, layout, true), selectPairs(totals, layout, false)];
-  const { weight, limit } = findScales(layout, listed);
-  const counted = Math.round(weight * limit * clippedBy);
+  const { weight, getLimit, counted: limited } = findScales(layout, listed);
+  const counted = Math.round(limited * clippedBy);
   const report: SignalReport = {
     requests: sumPairs(totals, 'requests'),
     counted,
@@ -154,7 +154,18 @@ export function reportTotals(layout: SignalLayout, totals: SignalTotals, clipped
       detail: `${requests} requests count as ${Math.round(weight)}, because one request can move a rounded rate by a step`,
       action: 'to give them more weight, send more decimal places or more frequent signals',
     });
-  if (limit * clippedBy < 1)
+  const scaled = Object.keys(listed.pairs).filter((key) => getLimit(listed.pairs[key]) < 1);
+  // A busy pair is meant to reach its limit, so its owner has nothing to fix.
+  if (scaled.length > 0 && layout.max_requests_per_pair !== undefined)
+    report.notes.push({
+      code: 'signal_scaled_down',
+      detail:
+        `signals with ${requests} requests are scaled down to ${counted}, because a round counts at most ` +
+        `${layout.max_requests_per_pair} requests per pair from each router; this lowers the total_samples of ` +
+        `${formatNames(scaled)}, but not their rates and means`,
+      action: "if you need complete counts, ask the fleet's operator to raise --requests-per-pair",
+    });
+  else if (scaled.length > 0 || clippedBy < 1)
     report.warnings.push({
       code: 'signal_scaled_down',
       detail:

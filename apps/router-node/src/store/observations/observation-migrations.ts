@@ -257,4 +257,8 @@ export const observationMigrations: readonly Migration[] = [
       ALTER TABLE claim ADD COLUMN round_time_ms INTEGER NOT NULL DEFAULT 0;
       ALTER TABLE claim ADD COLUMN period TEXT;
     `,
+  `
+      -- The pairs that the policy signs (JSON), with or without periods.
+      ALTER TABLE period_state ADD COLUMN signed_pairs TEXT;
+    `,
 ].map((sql, before) => ({ number: before + 1, sql }));

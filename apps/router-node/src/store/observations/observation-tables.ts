@@ -11,6 +11,7 @@ import { LocalSignalTable } from './local-signal';
 import { LocalVectorTable } from './local-vector';
 import { observationMigrations, OBSERVATIONS_FILE } from './observation-migrations';
 import { ObservationTable } from './observations';
+import { PairBuckets } from './pair-buckets';
 import { PeriodTable } from './periods';
 import { type RankingIds } from './ranking-ids';
 import { AcceptedBatches, ReportedRequests } from './reported-requests';
@@ -50,8 +51,9 @@ export function openObservationTables({ dataDir, cluster = '', hash, groupAccess
     const sealed = openRowSeal(database, options.sealing);
     const observations = new ObservationTable(database, hash, sealed, options.draw);
     const periods = new PeriodTable(database, options.now);
-    const catalogue = new Catalogue(database, cluster, periods);
-    const reservoir = new Reservoir(database, observations, catalogue, periods, options.requestsPerRequester);
+    const buckets = new PairBuckets(database);
+    const catalogue = new Catalogue(database, cluster, () => Boolean(periods.terms ?? buckets.signed));
+    const reservoir = new Reservoir(database, observations, catalogue, periods, buckets, options.requestsPerRequester);
     const trial = new TrialTable(database, periods, options.rankingIds);
     const features = new WorkerFeatures();
     const localSignal = new LocalSignalTable(
@@ -88,6 +90,7 @@ export function openObservationTables({ dataDir, cluster = '', hash, groupAccess
       localVector,
       batches: new AcceptedBatches(database, sealed),
       reservoir,
+      buckets,
       trial,
       routed,
       pairDraws,
@@ -117,7 +120,8 @@ class Catalogue {
   constructor(
     private readonly database: Database,
     cluster: string,
-    private readonly periods: Pick<PeriodTable, 'terms'>,
+    /** Returns true with periods or signed pairs, which let only the policy decide what the node stores. */
+    readonly followsPolicy: () => boolean,
   ) {
     database.transaction(() => {
       // Discard the catalogue if the node has moved to another cluster.
@@ -133,9 +137,9 @@ class Catalogue {
     return this.keys.size > 0;
   }
 
-  /** Whether unlisted rows wait in their own quota. With periods they do not, or a false catalogue could empty a node. */
+  /** Whether unlisted rows wait in their own quota, in which case a false catalogue can empty a node. */
   get hasQuota(): boolean {
-    return this.isKnown && !this.periods.terms;
+    return this.isKnown && !this.followsPolicy();
   }
 
   /** Returns true if the rows of a key enter the sample, and false if they count against the quota of unlisted rows. */

@@ -3,7 +3,7 @@ import { type Database, type SqlValue } from '@secagg/journal/sqlite';
 import { type ScoredRequest } from '@secagg/node-feature/core-types';
 import { nextId, type RowSeal, unsealed } from '@secagg/node-feature/sealed-rows';
 import { type RewardObservation, signalKey } from '@secagg/schema';
-import { isWatchKey } from '@secagg/schema/internal';
+import { type DrawnRow, isWatchKey } from '@secagg/schema/internal';
 import { createDraws } from './draws';
 import { COIN_RANGE } from './ranking-ids';
 import { type RequesterHash } from './row-seal';
@@ -208,6 +208,27 @@ export class ObservationTable {
       startMs ?? null,
     ) as [string];
     return JSON.parse(json) as ReadyObservation[];
+  }
+
+  /** Lists the waiting rows above `afterId` without their values. It reads only an index. */
+  listDraws(afterId = 0, withRequesters = false): DrawnRow[] {
+    const groups = this.database.all(
+      `SELECT key, json_group_array(id), json_group_array(draw), ${withRequesters ? 'json_group_array(requester)' : "'[]'"}
+       FROM observation INDEXED BY observation_by_key WHERE taken_by IS NULL AND id > ? GROUP BY key`,
+      afterId,
+    ) as unknown as string[][];
+    const rows: DrawnRow[] = [];
+    for (const [key, ...columns] of groups) {
+      const [ids, draws, requesters] = JSON.parse(`[${columns.join()}]`) as [number[], number[], (string | null)[]];
+      ids.forEach((id, i) => rows.push({ id, key, draw: draws[i], requester: requesters[i] }));
+    }
+    return rows;
+  }
+
+  /** Lists the ids above `afterId` of the waiting rows that arrived before `startMs`. */
+  listEarlier(afterId: number, startMs: number): number[] {
+    const sql = `SELECT json_group_array(id) FROM (${selectEarlier('?')}) WHERE id > ?`;
+    return JSON.parse(this.database.get(sql, startMs, afterId)?.[0] as string) as number[];
   }
 
   /** Divides the waiting rows above `afterId` into those before a period, and the period's listed and unlisted rows. */

@@ -4,7 +4,7 @@ import { type Database } from '@secagg/journal/sqlite';
 import { type RoundFacts } from '@secagg/node-feature/pair-draw/ledger';
 import { checkMark } from '@secagg/protocol/internal';
 import { type RoundConfig } from '@secagg/schema';
-import { type SignedLayout } from '@secagg/schema/internal';
+import { GENERAL_TASK, type SignedLayout } from '@secagg/schema/internal';
 import { isRoutineExpiry } from '../../warnings/period-problems';
 
 /** Signals are dated to this fraction of the shortest period, which limits the number of rows. */
@@ -19,14 +19,18 @@ export interface PeriodTerms {
   readonly tasksSinceMs?: number | undefined;
 }
 
-export const haveSameTasks = (a: PeriodTerms, b: PeriodTerms): boolean =>
-  isDeepStrictEqual(new Set(a.tasks), new Set(b.tasks));
+/** Signed pairs add the task `general`, which the node never detects, so that upgrading to them retains the period. */
+export function haveSameTasks(before: PeriodTerms, after: PeriodTerms): boolean {
+  const implied = after.layout.pairs ? [GENERAL_TASK] : [];
+  const listTasks = ({ tasks = [] }: PeriodTerms): Set<string> => new Set([...tasks, ...implied]);
+  return isDeepStrictEqual(listTasks(before), listTasks(after));
+}
 
 /**
- * Returns whether the node may detect a pair's task, or undefined without periods. If announced catalogues decided
+ * Returns whether the node may detect a pair's task, or undefined without terms. If announced catalogues decided
  * this, the coordinator could switch off the detection at all nodes but one.
  */
-export const isSignedTask = (terms: PeriodTerms | undefined, key: string): boolean | undefined =>
+export const isSignedTask = (terms: Pick<PeriodTerms, 'tasks'> | undefined, key: string): boolean | undefined =>
   terms && (terms.tasks ?? []).includes(key.slice(key.lastIndexOf(':') + 1));
 
 export interface StoreAge {

@@ -5,10 +5,15 @@
  * Cohen and Kaplan, "Summarizing data using bottom-k sketches", PODC 2007). The lowest draws of such a sample are again
  * a uniform sample, and so are the lowest draws of two samples combined. A round can therefore select fewer rows than
  * the store holds, and an aborted round can return its rows. The selection never depends on a row's values.
+ *
+ * If the policy signs pairs, each bucket is such a sample, and a full store evicts from the largest bucket.
  */
+import { isDeepStrictEqual } from 'node:util';
 import { type RouterNodeStatus } from '@secagg/client';
 import { type Database } from '@secagg/journal/sqlite';
+import { type DrawnRow, getPairLimit, type SignedPairs } from '@secagg/schema/internal';
 import { CHUNK, type ObservationRow, type ObservationTable } from './observations';
+import { type PairBuckets } from './pair-buckets';
 import { type PeriodTable } from './periods';
 
 /** Finding the highest draws reads the whole sample, so each eviction also frees this fraction of the capacity. */
@@ -28,15 +33,18 @@ export const countRetainedRows = (capacity: number): number => capacity - countS
 export type Sampling = NonNullable<RouterNodeStatus['sampling']>;
 
 export class Reservoir {
-  /** The lowest draw that was evicted. A report with this draw or a higher one is not stored at all. */
-  private threshold = Infinity;
+  /** The number of reports outside the signed pairs that a full store has discarded since startup. */
+  unlistedDiscarded = 0;
+  /** The lowest draw that each bucket has evicted. A report with this draw or a higher one is not stored at all. */
+  private readonly thresholds = new Map<string, number>();
 
   /** @param requestsPerRequester maximum number of requests of one requester in a round, if there is a limit */
   constructor(
     private readonly database: Database,
     private readonly observations: ObservationTable,
     private readonly catalogue: { readonly hasQuota: boolean },
-    private readonly periods: Pick<PeriodTable, 'terms'>,
+    private readonly periods: Pick<PeriodTable, 'terms' | 'countExpired'>,
+    private readonly buckets: PairBuckets,
     private readonly requestsPerRequester: number | undefined,
   ) {
     // The index slows down every insert, and only the requester limit needs it.
@@ -48,16 +56,23 @@ export class Reservoir {
     );
   }
 
-  admits(draw: number): boolean {
-    return draw < this.threshold;
+  admits(key: string, draw: number): boolean {
+    return draw < (this.thresholds.get(this.buckets.getBucket(key)) ?? Infinity);
   }
 
   /** Admits every report again. Call this whenever anything other than {@link trim} changes the waiting rows. */
   reset(): void {
-    this.threshold = Infinity;
+    this.thresholds.clear();
   }
 
-  /** Counts the waiting rows that a round can select. With periods or before the first round, that is all of them. */
+  /** Adopts the policy's pairs. It first evicts the spare rows, which new buckets would otherwise expose to a round. */
+  setSignedPairs(signed: SignedPairs | undefined, capacity: number): void {
+    if (isDeepStrictEqual(signed, this.buckets.signed)) return;
+    this.database.transaction(() => this.evict(this.findExcess(this.size - countRetainedRows(capacity))));
+    this.buckets.set(signed);
+  }
+
+  /** Counts the waiting rows that a round can select. Without a quota of unlisted rows, that is all of them. */
   get size(): number {
     return this.catalogue.hasQuota ? this.observations.countListed() : this.observations.counts().waiting;
   }
@@ -72,6 +87,20 @@ export class Reservoir {
     if (change !== 0) this.database.run('UPDATE state SET omitted = max(0, omitted + ?)', change);
   }
 
+  /** Counts the reports that the sample has no space for, given their keys, in the caller's transaction. */
+  countDiscarded(keys: readonly string[]): void {
+    const unlisted = keys.filter((key) => this.buckets.isUnlisted(key)).length;
+    this.countOmitted(keys.length - unlisted);
+    this.unlistedDiscarded += unlisted;
+    if (this.periods.terms) this.periods.countExpired({ unlisted });
+  }
+
+  /** Removes rows from the sample and counts them, in the caller's transaction. */
+  evict(rows: readonly Pick<DrawnRow, 'id' | 'key'>[]): void {
+    this.observations.evict(rows.map(({ id }) => id));
+    this.countDiscarded(rows.map(({ key }) => key));
+  }
+
   /** Records how many requests the latest round could take, in the caller's transaction. */
   setRoundLimit(maxRequests: number): void {
     this.database.run('UPDATE state SET round_limit = ?', maxRequests);
@@ -82,9 +111,8 @@ export class Reservoir {
    * @param maxRequests the node's own limit for a round
    */
   describe(maxRequests: number): Sampling {
-    const { size, omitted } = this;
-    const roundLimit = (this.database.get('SELECT round_limit FROM state')?.[0] as number | null) ?? Infinity;
-    const [reported, sampled] = [size + omitted, Math.min(size, maxRequests, roundLimit)];
+    const { listed, allowed } = this.countUsable();
+    const [reported, sampled] = [listed + this.omitted, Math.min(allowed, maxRequests)];
     return { reported, sampled, rate: reported === 0 ? 1 : sampled / reported };
   }
 
@@ -99,13 +127,13 @@ export class Reservoir {
    */
   trim(size: number, capacity: number, added: readonly ObservationRow[], addedAtMs: number): number {
     const overLimit = this.findOverRequesterLimit(added, addedAtMs);
-    this.observations.evict(overLimit);
+    this.evict(overLimit);
     const excess = size - overLimit.length - capacity;
     const spare = countSpareRows(capacity);
-    const highest = excess > 0 ? this.findHighest(Math.min(excess, added.length + CHUNK) + spare) : [];
-    this.observations.evict(highest.map(([id]) => id));
-    this.threshold = highest.at(-1)?.[1] ?? this.threshold;
-    this.countOmitted(overLimit.length + highest.length);
+    const highest = excess > 0 ? this.findExcess(Math.min(excess, added.length + CHUNK) + spare) : [];
+    this.evict(highest);
+    for (const { key, draw } of highest)
+      if (this.admits(key, draw)) this.thresholds.set(this.buckets.getBucket(key), draw);
     return size - overLimit.length - highest.length;
   }
 
@@ -113,24 +141,51 @@ export class Reservoir {
    * Returns the highest draw that a round may select, or undefined if there is no limit. A round must ignore the rows
    * that the next eviction would remove. Otherwise, the one request that triggers an eviction would remove many
    * requests from the round's sum, and the periods before and after an aborted round would have different weights.
+   * Signed pairs have no common limit, so their rounds use `PairBuckets.divide` instead.
    */
   findMaxDraw(capacity: number): number | undefined {
     const spare = this.size - countRetainedRows(capacity);
-    return spare > 0 ? this.findHighest(1, spare)[0][1] : undefined;
+    return spare > 0 && !this.buckets.signed ? this.findHighest(1, spare)[0].draw : undefined;
   }
 
-  private findHighest(count: number, offset = 0): [id: number, draw: number][] {
-    return this.database.all(
-      `SELECT id, draw FROM observation INDEXED BY observation_by_key
+  /** Counts the waiting rows that a round can select, and how many of them the fleet's limit allows. */
+  private countUsable(): { listed: number; allowed: number } {
+    const { signed } = this.buckets;
+    if (!signed) {
+      const { size } = this;
+      const roundLimit = (this.database.get('SELECT round_limit FROM state')?.[0] as number | null) ?? Infinity;
+      return { listed: size, allowed: Math.min(size, roundLimit) };
+    }
+    const limits = { max_requests_per_router: Infinity, max_requests_per_pair: signed.max_requests };
+    const counts = { listed: 0, allowed: 0 };
+    for (const [key, waiting] of this.observations.waitingByKey(-1)) {
+      if (this.buckets.isUnlisted(key)) continue;
+      counts.listed += waiting;
+      counts.allowed += Math.min(waiting, getPairLimit(limits, key));
+    }
+    return counts;
+  }
+
+  /** Finds the rows that give way first. */
+  private findExcess(count: number): readonly DrawnRow[] {
+    if (count <= 0) return [];
+    if (!this.buckets.signed) return this.findHighest(count);
+    const rows = this.observations.listDraws();
+    return this.buckets.divide(rows, rows.length - count).spare;
+  }
+
+  private findHighest(count: number, offset = 0): DrawnRow[] {
+    return this.database.rows<DrawnRow>(
+      `SELECT id, key, draw FROM observation INDEXED BY observation_by_key
        WHERE taken_by IS NULL ${this.catalogue.hasQuota ? 'AND key IN (SELECT key FROM catalogue)' : ''}
        ORDER BY draw DESC LIMIT ? OFFSET ?`,
       count,
       offset,
-    ) as unknown as [number, number][];
+    );
   }
 
   /** Finds rows that no round could select, so that one busy requester does not displace the others. */
-  private findOverRequesterLimit(added: readonly ObservationRow[], addedAtMs: number): number[] {
+  private findOverRequesterLimit(added: readonly ObservationRow[], addedAtMs: number): Pick<DrawnRow, 'id' | 'key'>[] {
     const limit = this.requestsPerRequester;
     if (limit === undefined) return [];
     const stepMs = Math.ceil((this.periods.terms?.minMs ?? 0) / REQUESTER_STEPS);
@@ -150,7 +205,7 @@ export class Reservoir {
               added.length + CHUNK,
               limit,
             )
-            .map(([id]) => id as number),
+            .map(([id]) => ({ id: id as number, key })),
     );
   }
 }

@@ -12,6 +12,7 @@ import { encodeAndReport, isWatchKey, selectPairs, sumPairs, TRIAL_SAMPLING_PPM 
 import { type ObservationTables } from '../../store/observations/observation-tables';
 import { type ExpiredCounts } from '../../store/observations/periods';
 import { findMaxTrialDraw } from '../../store/observations/trial';
+import { type RowLimits, type Sample, samplePairs } from './sample-pairs';
 import { ScoreLimit } from './score-limit';
 
 interface ChosenData {
@@ -29,13 +30,7 @@ interface ChosenData {
   take(roundKey: string): void;
 }
 
-export interface SelectionLimits {
-  readonly requestsPerRequester: number;
-  readonly maxRequests: number;
-  /** The highest draw that the round may select, if the store is nearly full. */
-  readonly maxDraw?: number | undefined;
-  /** The number of rows that the store retains even if it is full. */
-  readonly retainedRows?: number;
+export interface SelectionLimits extends RowLimits {
   /** The lowest `after` of a submitted vector that a vector round may use. */
   readonly minVectorAfter?: number | undefined;
   readonly nowMs: number;
@@ -51,7 +46,7 @@ const REQUESTER_LIMIT_WARNING: Warning = {
 
 type Tables = Pick<
   ObservationTables,
-  'observations' | 'localSignal' | 'localVector' | 'claims' | 'features' | 'trial' | 'periods'
+  'observations' | 'localSignal' | 'localVector' | 'claims' | 'features' | 'trial' | 'periods' | 'buckets' | 'reservoir'
 >;
 
 /**
@@ -66,8 +61,10 @@ export function chooseData(
 ): ChosenData {
   const { layout, privacy } = config;
   if (layout.vector) return chooseVector(tables, layout.vector, config.round, rules);
-  // A sampled round takes only requests that the node drew, and proofs and histograms need each request's own values.
-  const takesSignals = privacy.sampling_ppm === undefined && !config.verified_inputs && layout.input !== 'requests';
+  // A sampled round takes only requests that the node drew. Histograms need each request's own values, and so do the
+  // proofs of a layout without signed pairs.
+  const provesRows = config.verified_inputs !== undefined && layout.max_requests_per_pair === undefined;
+  const takesSignals = privacy.sampling_ppm === undefined && !provesRows && layout.input !== 'requests';
   if (config.start_ms !== undefined) return choosePeriod(tables, config, config.start_ms, takesSignals, rules);
   const isSameUnit = tables.localSignal.scope.isPerRequest === (privacy.unit === 'request');
   if (takesSignals && isSameUnit && tables.localSignal.hasData(layout))
@@ -128,9 +125,10 @@ function chooseObservations(tables: Tables, config: RoundConfig, rules: Selectio
   // published round at its start, because other nodes may have drawn under other terms.
   const takesComparisons = rate === undefined && (startMs === undefined || startMs === tables.periods.publishedMs);
   const keys = takesComparisons ? layout.keys : layout.keys.filter((key) => !isWatchKey(key));
-  const ids = sample(tables, keys, range.after, { ...rules, maxDraw }, startMs);
-  const counts = startMs === undefined ? undefined : tables.observations.countByPeriod(keys, range.after, startMs);
+  const sample = layout.max_requests_per_pair === undefined ? sampleUniformly : samplePairs;
+  const { ids, counts, warning, leftovers = [] } = sample(tables, config, keys, range.after, { ...rules, maxDraw });
   const { vector, warnings, rows, comparisons } = sumObservations(tables, config, ids);
+  if (warning) warnings.push(warning);
   if (rate !== undefined && rules.requestsPerRequester < rules.maxRequests) warnings.push(REQUESTER_LIMIT_WARNING);
   // Record the node's own values exactly as they enter the sum. With unit `router`, that means after clipping.
   const own = vector.slice();
@@ -145,6 +143,7 @@ function chooseObservations(tables: Tables, config: RoundConfig, rules: Selectio
       unsampled: counts.listed - ids.length,
     },
     take: (roundKey) => {
+      tables.reservoir.evict(leftovers);
       tables.claims.put(
         { roundKey, observations: rows },
         { ...range, keys: startMs === undefined ? layout.keys : null, comparisons },
@@ -186,13 +185,13 @@ function chooseVector(tables: Tables, layout: VectorLayout, round: number, rules
   };
 }
 
-function sample(
+function sampleUniformly(
   { observations }: Tables,
+  { start_ms: startMs }: RoundConfig,
   keys: readonly string[],
   afterId: number,
-  rules: SelectionLimits,
-  startMs?: number,
-): number[] {
+  rules: RowLimits,
+): Sample {
   const { maxRequests, requestsPerRequester } = rules;
   // Rows from a requester that has reached its limit are read and then skipped. Limit the number of rows read, because
   // the contribution must be ready by a fixed time.
@@ -207,10 +206,10 @@ function sample(
     }
     if (ids.push(id) === maxRequests) break;
   }
-  return ids;
+  return { ids, counts: startMs === undefined ? undefined : observations.countByPeriod(keys, afterId, startMs) };
 }
 
-/** @param ids The selected rows, in increasing order of their draws. */
+/** @param ids The selected rows. If the round limits scores, they must be in increasing order of their draws. */
 function sumObservations(
   { observations }: Tables,
   config: RoundConfig,

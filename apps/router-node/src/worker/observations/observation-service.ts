@@ -13,7 +13,7 @@ import { describeRound } from '@secagg/node-feature/pair-draw/ledger';
 import { type PriorOptions } from '@secagg/priors';
 import { computePublishedPriorsInSteps, type PublishedPriors } from '@secagg/priors/internal';
 import { deriveEpoch, prepareContribution, readAnnouncement, roundKey } from '@secagg/protocol';
-import { type SignalLayout, type SignalReport } from '@secagg/schema/internal';
+import { type SignalLayout, type SignalReport, type SignedPairs } from '@secagg/schema/internal';
 import { readRequestCounts } from './request-counts';
 import { acceptSignal } from '../signals/accept-signal';
 import { describeSignals } from '../signals/describe-signals';
@@ -87,7 +87,7 @@ export class ObservationService {
     const names = createNames(
       aliases,
       options.config,
-      (key) => isSignedTask(tables.periods.terms, key) ?? this.waitingNames.isListed(key),
+      (key) => isSignedTask(tables.periods.terms ?? tables.buckets.signed, key) ?? this.waitingNames.isListed(key),
     );
     this.batches = new OpenBatches(
       { ...options.config, hasOwnMark: new CallMarks(options.identity.secretKey).isMarked },
@@ -208,6 +208,13 @@ export class ObservationService {
     });
   }
 
+  setSignedPairs(pairs: SignedPairs | undefined): Promise<void> {
+    return this.once('round', () => {
+      this.intake.rows.recount();
+      this.tables.reservoir.setSignedPairs(pairs, this.maxObservations);
+    });
+  }
+
   /** Atomically claims the data for a round and builds the contribution. */
   async prepare(preparation: Preparation): Promise<Prepared> {
     const built = await this.once('round', () => this.take(preparation));
@@ -215,7 +222,7 @@ export class ObservationService {
     void this.repeat('release', () => claims.markSome()).catch(ignore);
     void this.once('release', () => {
       if (catalogue.learn(readRound(preparation).config.layout.keys)) features.notify({ kind: 'catalogueChanged' });
-      if (!this.tables.periods.terms) this.tables.transaction(() => routed.evictUnlistedTrialRows());
+      if (!catalogue.followsPolicy()) this.tables.transaction(() => routed.evictUnlistedTrialRows());
       this.intake.rows.recount();
     }).catch(ignore);
     return built;
@@ -305,7 +312,7 @@ export class ObservationService {
         trial: this.tables.trial.describe(),
         unlisted: known ? waiting - observations.countListed() : 0,
         isFullOfUnlisted: this.intake.rows.isFullOfUnlisted,
-        unlistedSkipped: this.intake.rows.unlistedSkipped,
+        unlistedSkipped: this.intake.rows.unlistedSkipped + this.tables.reservoir.unlistedDiscarded,
         unverifiedMarks: this.intake.rows.unverifiedMarks,
         laterAttempts: this.intake.rows.laterAttempts,
         expired: this.expired + this.tables.periods.expiredSinceStart,

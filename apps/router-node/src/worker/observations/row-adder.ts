@@ -56,7 +56,7 @@ export class RowAdder {
     const callerHashes = new Map<string, string>();
     const sampled: ObservationRow[] = [];
     const routedDuplicates: [RequestIds, ReportedRow][] = [];
-    let omitted = 0;
+    const omittedKeys: string[] = [];
     let unwritten: (ObservationRow | UnsampledRequest)[] = [];
     let id = observations.nextId;
     const write = (): void => {
@@ -100,7 +100,7 @@ export class RowAdder {
         return 'accepted';
       }
       const isListed = catalogue.admits(key);
-      const isStored = isListed ? reservoir.admits(draw) : waiting.unlisted < this.limits.maxUnlistedObservations;
+      const isStored = isListed ? reservoir.admits(key, draw) : waiting.unlisted < this.limits.maxUnlistedObservations;
       if (isStored) {
         const stored = observations.rowOf(observation, draw);
         unwritten.push(ids ? { ...stored, caller } : stored);
@@ -108,7 +108,7 @@ export class RowAdder {
         else waiting.unlisted += 1;
       } else {
         if (ids) unwritten.push({ key, quality: observation.quality, caller, isRouted });
-        if (isListed) omitted += 1;
+        if (isListed) omittedKeys.push(key);
         else this.unlistedSkipped += 1;
       }
       if (ids) reports.put(ids, id);
@@ -121,7 +121,7 @@ export class RowAdder {
     this.laterAttempts += removed;
     if (this.tables.pairDraws.admit(rows, later) > 0) this.cachedCounts = undefined;
     trial.save();
-    reservoir.countOmitted(omitted);
+    reservoir.countDiscarded(omittedKeys);
     waiting.listed += sampled.length;
     // Linking reports of one call can withdraw rows that were already counted.
     if (waiting.listed + waiting.unlisted !== observations.counts().waiting) this.cachedCounts = undefined;

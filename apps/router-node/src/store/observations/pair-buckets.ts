@@ -1,0 +1,43 @@
+/** Stores the pairs that the policy signs. They divide the waiting rows into the buckets that share a full store. */
+import { type Database } from '@secagg/journal/sqlite';
+import { type DrawnRow, isWatchKey, listSignedKeys, type SignedPairs, trimLargest } from '@secagg/schema/internal';
+
+/** All names outside the signed lists share this bucket, so that inventing names gains no space. */
+const UNLISTED = '';
+
+export class PairBuckets {
+  /** Undefined unless the policy signs pairs. All rows are then in one bucket. */
+  signed: SignedPairs | undefined;
+  private keys: ReadonlySet<string> = new Set();
+
+  constructor(private readonly database: Database) {
+    const [text] = database.get('SELECT signed_pairs FROM period_state') as [string | null];
+    if (text !== null) this.adopt(JSON.parse(text) as SignedPairs);
+  }
+
+  set(signed: SignedPairs | undefined): void {
+    this.database.run('UPDATE period_state SET signed_pairs = ?', signed ? JSON.stringify(signed) : null);
+    this.adopt(signed);
+  }
+
+  getBucket(key: string): string {
+    return this.signed && (this.keys.has(key) || isWatchKey(key)) ? key : UNLISTED;
+  }
+
+  isUnlisted(key: string): boolean {
+    return this.signed !== undefined && this.getBucket(key) === UNLISTED;
+  }
+
+  /** Divides rows into those that a store of this size retains, and those that it evicts. */
+  divide(rows: readonly DrawnRow[], size: number): Record<'retained' | 'spare', readonly DrawnRow[]> {
+    if (rows.length <= size) return { retained: rows, spare: [] };
+    const retained = trimLargest(rows, size, (key) => this.getBucket(key));
+    const ids = new Set(retained.map(({ id }) => id));
+    return { retained, spare: rows.filter(({ id }) => !ids.has(id)) };
+  }
+
+  private adopt(signed: SignedPairs | undefined): void {
+    this.signed = signed;
+    this.keys = new Set(signed && listSignedKeys(signed));
+  }
+}
