@@ -18,6 +18,7 @@ import {
   SecaggError,
   signedMessage,
 } from '@secagg/schema';
+import { createSignedLayout } from '@secagg/schema/internal';
 import { eventually } from '@secagg/test-support/wait';
 import { pino } from 'pino';
 import { LocalCohort, NOW_MS } from '../test/support/local-cohort';
@@ -89,6 +90,17 @@ it('counts each round once, even after a coordinator rollback', async () => {
   store.closeTotals(NOW_MS);
   store.closeTotals(NOW_MS);
   expect(requests()).toEqual([2, 20]);
+});
+
+it('adds cohorts with signed pairs separately from released layouts', async () => {
+  const signed = [1000, 2500].map((maxRequests) => createSignedLayout({ pairs: { models: ['m'], maxRequests } }));
+  for (const [i, layout] of [...signed, createSignedLayout()].entries()) {
+    const cohort = new LocalCohort(`cohort-${i}`, ['m:general'], layout);
+    cohort.publish(10 ** i);
+    await follow(cohort, hasRound(1));
+  }
+  store.closeTotals(NOW_MS);
+  expect(requests()).toEqual([22, 200]);
 });
 
 it('recovers from a false latest round number', async () => {

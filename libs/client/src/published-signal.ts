@@ -89,6 +89,8 @@ export const publishedSignalSchema = z.looseObject({
     .optional(),
   /** The bounds to which each request was clipped. A mean is too low if requests exceed its bound. */
   bounds: z.object({ latency_s: z.number().optional(), cost_usd_per_token: z.number().optional() }).optional(),
+  /** `successes` if latencies cover only successful requests. Absent if they cover all requests. */
+  latency_of: z.string().optional(),
   /** Only present if the request has the parameter `rounds`. */
   pooled: z
     .looseObject({

@@ -14,6 +14,7 @@ import {
 } from './evidence';
 import { mixQualities } from './fleet-weight';
 import { resolveHistograms } from './histogram-evidence';
+import { hasSuccessLatency, readSuccessLatency, usesSuccessLatency } from './latency-definition';
 import { type Moments, computeMoments } from './special';
 import { type Beta, type Prior, type PriorOptions, type PriorState, selectEstimates } from './prior';
 import {
@@ -67,10 +68,11 @@ export const cellOf = ({ source }: RoundEvidence, key: string): CellEvidence | u
  * ```
  */
 export function priorOf(key: string, evidence: KeyEvidence, options: PriorOptions): Prior {
-  const prior = estimatePair(key, evidence, options);
+  const isSuccessLatency = usesSuccessLatency(evidence.rounds);
+  const prior = estimatePair(key, evidence, options, isSuccessLatency);
   const { own, rounds, catalogue } = evidence;
   if (!own || rounds.length === 0) return prior;
-  const alone = estimatePair(key, { ...evidence, rounds: [], catalogue: catalogue?.alone }, options);
+  const alone = estimatePair(key, { ...evidence, rounds: [], catalogue: catalogue?.alone }, options, isSuccessLatency);
   if (prior.quality && alone.quality && catalogue?.agreement) {
     const mixture = fitBeta(mixQualities(alone.quality, prior.quality, catalogue.agreement.weight));
     prior.quality = { ...summariseBeta(mixture), ...capMass(mixture, options.max_mass) };
@@ -79,7 +81,7 @@ export function priorOf(key: string, evidence: KeyEvidence, options: PriorOption
   return prior;
 }
 
-function estimatePair(key: string, evidence: KeyEvidence, options: PriorOptions): Prior {
+function estimatePair(key: string, evidence: KeyEvidence, options: PriorOptions, isSuccessLatency: boolean): Prior {
   const { nowMs, isListed, catalogue, exploration = EXPLORATION } = evidence;
   const others = catalogue?.others.get(key);
   const limitMs = nowMs - options.age_limit_hours * 3_600_000;
@@ -88,14 +90,15 @@ function estimatePair(key: string, evidence: KeyEvidence, options: PriorOptions)
   const freshOwn = buckets.filter(({ timeMs }) => timeMs >= limitMs);
   const isOwnFresh = freshOwn.length > 0;
   // The router's own requests are subtracted from every round, so use all of them, however old, if any round is used.
-  const own = sumOwnStatistics(used.length === 0 && isOwnFresh ? freshOwn : buckets, nowMs, options);
+  const own = sumOwnStatistics(used.length === 0 && isOwnFresh ? freshOwn : buckets, nowMs, options, isSuccessLatency);
   // Recent local requests only prevent expiry if there are enough of them to be usable on their own.
-  const freshRequests = sumOwnStatistics(freshOwn, nowMs, options).count;
+  const freshRequests = sumOwnStatistics(freshOwn, nowMs, options, isSuccessLatency).count;
   const hasEnoughOwnData = freshRequests > 0 && freshRequests >= options.min_mass;
   const isExpired = !isFresh && !hasEnoughOwnData && (all.some(isMeasured) || !isOwnFresh);
 
   const dips = catalogue?.dips?.get(key);
   const typical = dips ? used.filter(({ round }) => !dips.has(round)) : used;
+  const comparable = typical.filter(({ round }) => hasSuccessLatency(round) === isSuccessLatency);
   const before = others ? { prior_alpha: others.success.alpha, prior_beta: others.success.beta } : options;
   const success = successPosterior({ count: own.count, sum: own.successes }, poolRatios(typical, 'success'), before);
   const mass = getMass(success, options) - (others?.addedMass ?? 0);
@@ -111,7 +114,7 @@ function estimatePair(key: string, evidence: KeyEvidence, options: PriorOptions)
     listed: isListed,
     success: capMass(success, options.max_mass),
     ...(others && { draw: drawnFrom(capMass(success, options.max_mass), exploration, others) }),
-    latency_s: estimatePositiveMean(own, typical, 'latency', options),
+    latency_s: estimatePositiveMean(own, comparable, 'latency', options),
     cost_usd_per_token: estimatePositiveMean(own, used, 'cost', options),
     ...estimateQuality(key, evidence, options),
     ...(outputTokens !== undefined && { output_tokens: outputTokens }),
@@ -183,14 +186,19 @@ function collectCells(key: string, { rounds, nowMs, catalogue }: KeyEvidence, op
 }
 
 /** Adds up the measures other than scores and lengths, which age more slowly. It runs often, so it copies nothing. */
-function sumOwnStatistics(buckets: readonly OwnBucket[], nowMs: number, options: PriorOptions): OwnStatistics {
+function sumOwnStatistics(
+  buckets: readonly OwnBucket[],
+  nowMs: number,
+  options: PriorOptions,
+  isSuccessLatency: boolean,
+): OwnStatistics {
   const [latency, cost] = [{ ...noOwnStatistics.latency }, { ...noOwnStatistics.cost }];
   let [count, successes] = [0, 0];
   for (const { timeMs, statistics } of buckets) {
     const weight = weightAt(nowMs - timeMs, options);
     count += weight * statistics.count;
     successes += weight * statistics.successes;
-    addSummary(latency, statistics.latency, weight);
+    addSummary(latency, isSuccessLatency ? readSuccessLatency(statistics) : statistics.latency, weight);
     addSummary(cost, statistics.cost, weight);
   }
   return { count, successes, latency, cost, quality: noOwnStatistics.quality };

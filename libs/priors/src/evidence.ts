@@ -90,6 +90,8 @@ export const ownStatisticsSchema = z.strictObject({
   count: finite.min(0),
   successes: finite.min(0),
   latency: summary,
+  /** The latencies of the successful requests. Earlier releases did not record them. */
+  success_latency: summary.optional(),
   quality: summary,
   cost: summary,
   /** The lengths of successful answers, by the size class of the prompt. */
@@ -133,6 +135,7 @@ export const statisticsOf = (observation: Outcome): OwnStatistics => ({
   count: 1,
   successes: Number(observation.success),
   latency: summariseValue(observation.latency_s),
+  success_latency: observation.success ? summariseValue(observation.latency_s) : undefined,
   quality: summariseValue(observation.quality),
   cost: summariseValue(costPerToken(observation)),
   output_tokens: summariseOutput(observation),
@@ -162,6 +165,9 @@ export const addStatistics = (a: OwnStatistics, b: OwnStatistics, weight = 1): O
   count: a.count + weight * b.count,
   successes: a.successes + weight * b.successes,
   latency: addSummaries(a.latency, b.latency, weight),
+  success_latency: b.success_latency
+    ? addSummaries(a.success_latency ?? NO_VALUES, b.success_latency, weight)
+    : a.success_latency,
   quality: addSummaries(a.quality, b.quality, weight),
   cost: addSummaries(a.cost, b.cost, weight),
   output_tokens: addOutputs(a, b, weight),

@@ -27,3 +27,4 @@ export { estimateQualities, type QualityBelief } from './trial/quality-beliefs';
 export { recomputePriors } from './pack';
 export { clamp, groupBy, sum } from './helpers';
 export { getNoiseVariance, QUALITY_HALF_LIFE_FACTOR } from './score-evidence';
+export { readSuccessLatency, usesSuccessLatency } from './latency-definition';

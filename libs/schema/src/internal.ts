@@ -49,6 +49,7 @@ export {
   getKeyFields,
   LAYOUT_FIELD_NAMES,
   omitLatencyCount,
+  omitsFailedLatencies,
   separatesComparisons,
   toComparisonField,
 } from './layout/fields';

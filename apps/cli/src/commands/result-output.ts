@@ -4,7 +4,9 @@ import { type KeyDetails, type RewardSignal, type Withheld, withholdNoisyValues 
 import { isPlaceholder } from '@secagg/schema/internal';
 import { alignColumns } from '../output';
 
-type Result = Pick<PublishedResult, 'signal' | 'details' | 'withheld' | 'privacy'>;
+type Result = Pick<PublishedResult, 'signal' | 'details' | 'withheld' | 'privacy'> & {
+  readonly latency_of?: 'successes';
+};
 
 /** Each column's heading, and the factor that converts a signal's value to its unit. */
 const COLUMNS: Readonly<Record<keyof RewardSignal, readonly [heading: string, factor: number]>> = {
@@ -37,6 +39,7 @@ export function formatResultTable(result: Result): string {
   if (rows.length > 0) {
     lines.push(...alignColumns([['model:task', ...measures.map((measure) => COLUMNS[measure][0])], ...rows]));
     if (epsilon !== undefined) lines.push('± is one standard error.');
+    if (result.latency_of) lines.push('Latency covers only successful requests.');
     if (rows.some((row) => row.includes('-'))) lines.push('- marks a value that is withheld or not collected.');
   }
   return [...lines, ...describeWithheldPairs(withheld)].join('\n');

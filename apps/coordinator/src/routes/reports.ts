@@ -5,12 +5,10 @@ import {
   clusterRoutersSchema,
   documentsStatusSchema,
   overviewSchema,
-  type PublishedSignal,
   type RoundList,
   roundListSchema,
   roundProgressSchema,
   trendMeasures,
-  type Trends,
   trendsSchema,
 } from '@secagg/client';
 import { fleetRegressionsSchema } from '@secagg/client/internal';
@@ -28,7 +26,7 @@ import {
 import { coarsenFields } from '@secagg/crypto';
 import { documentsReport, epochInForce, isRenewalDue, planLayout, roundKey } from '@secagg/protocol';
 import { clusterCatalogueSchema, suspicionReportSchema } from '@secagg/schema';
-import { isPlaceholder, omitLatencyCount } from '@secagg/schema/internal';
+import { omitLatencyCount } from '@secagg/schema/internal';
 import { z } from 'zod';
 import { withActiveFields } from '../rounds/sampling';
 import { type RuntimeState } from '../runtime-state';
@@ -40,7 +38,7 @@ import { budgetReport } from '../rounds/budget';
 import { plannedCluster } from '../rounds/clusters';
 import { liveRound, getRoundStatus } from '../rounds/live-rounds';
 import { listWarnings } from '../rounds/plan-problems';
-import { type RoundStore } from '../store/round-store';
+import { buildTrends } from '../rounds/trends';
 import { type RouteParts } from './route';
 import { describeProgress } from '../rounds/results';
 
@@ -242,36 +240,3 @@ export function reportRoutes(runtime: RuntimeState, parts: RouteParts): Operatio
 }
 
 const iso = (ms: number): string => new Date(ms).toISOString();
-
-async function buildTrends(
-  store: Pick<RoundStore, 'finishedRounds' | 'signal'>,
-  cluster: string,
-  measure: Trends['measure'],
-  limit: number,
-): Promise<Trends> {
-  const rounds: Trends['rounds'] = [];
-  const keys: Trends['keys'] = {};
-  const requests: Required<Trends>['requests'] = {};
-  const records = await store.finishedRounds(cluster, Number.MAX_SAFE_INTEGER, limit);
-  // Read sequentially, because signals may be large.
-  for (const { key, round, finishedAtMs } of records.reverse()) {
-    const text = await store.signal(key);
-    if (text === undefined) continue;
-    const { signal, details, robust } = JSON.parse(text) as PublishedSignal;
-    for (const [name, entry] of Object.entries(signal.reward_signals)) {
-      const value = entry[measure];
-      if (value === undefined || isPlaceholder(details[name], measure)) continue;
-      const series = (keys[name] ??= []);
-      const counts = (requests[name] ??= []);
-      while (series.length < rounds.length) series.push(null);
-      while (counts.length < rounds.length) counts.push(null);
-      series.push([value, details[name]?.standard_errors[measure] ?? 0]);
-      // Omit the count for a robust combination, because its standard errors already include the sampling error.
-      counts.push(robust ? null : entry.total_samples);
-    }
-    rounds.push({ round, at: new Date(finishedAtMs).toISOString() });
-  }
-  for (const series of [...Object.values(keys), ...Object.values(requests)])
-    while (series.length < rounds.length) series.push(null);
-  return { cluster, measure, rounds, keys, requests };
-}

@@ -98,7 +98,7 @@ export function CoordinatorPage({ session, onLogOut, onExpired }: PageProps) {
       <main id="content">
         {isFailing ? headline : null}
         {path ? <ModelsPanel report={report} /> : null}
-        <ProfilesPanel pooled={pooled.data?.pooled} />
+        <ProfilesPanel pooled={pooled.data?.pooled} latencyOf={pooled.data?.latency_of} />
         {isFailing ? null : headline}
         <Details title="Results by task">
           {path && published && pooled.data ? (

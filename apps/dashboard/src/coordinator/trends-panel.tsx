@@ -38,6 +38,8 @@ export function TrendsPanel({ path, latest }: { path: string | undefined; latest
   );
   const tasks = [...new Set(Object.keys(trends.data?.keys ?? {}).map((key) => splitPair(key).task))].sort();
   const task = chosen !== undefined && tasks.includes(chosen) ? chosen : tasks[0];
+  const isOfSuccesses = trends.data?.latency_of === 'successes';
+  const labels = isOfSuccesses ? { ...MEASURE_LABELS, avg_latency: 'Latency of successes' } : MEASURE_LABELS;
   return (
     <Panel
       id="trends"
@@ -45,7 +47,7 @@ export function TrendsPanel({ path, latest }: { path: string | undefined; latest
       aside={
         latest === undefined ? undefined : (
           <>
-            <Select name="Metric" value={measure} options={MEASURE_LABELS} onChange={setMeasure} />
+            <Select name="Metric" value={measure} options={labels} onChange={setMeasure} />
             {tasks.length > 1 ? (
               <Select
                 name="Task"

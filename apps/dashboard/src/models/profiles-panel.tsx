@@ -34,7 +34,7 @@ function buildLatencyColumns(distributions: readonly Bars[]): Column<ModelProfil
 }
 
 /** Renders nothing if the fleet has published neither a cost nor a histogram. */
-export function ProfilesPanel({ pooled }: { pooled: PublishedSignal['pooled'] }) {
+export function ProfilesPanel({ pooled, latencyOf }: { pooled: PublishedSignal['pooled']; latencyOf?: string }) {
   if (!pooled?.models) return null;
   const rows = pooled.models.slice(0, MAX_MODELS).sort((a, b) => a.model.localeCompare(b.model));
   const distributions = rows.map((row) => row.latency_distribution).filter((bars) => bars !== undefined);
@@ -56,6 +56,7 @@ export function ProfilesPanel({ pooled }: { pooled: PublishedSignal['pooled'] })
       />
       <p class="note">
         {hasCost ? 'Margins are two standard errors of the noise. ' : ''}
+        {hasLatency && latencyOf === 'successes' ? 'Latency covers only successful requests. ' : ''}
         {hasLatency ? 'Percentiles are estimated from the bars. The noise can hide rare slow requests. ' : ''}
         {pooled.models.length > MAX_MODELS ? `The table shows the ${MAX_MODELS} busiest models.` : ''}
       </p>

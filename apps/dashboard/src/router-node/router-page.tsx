@@ -82,7 +82,7 @@ export function RouterPage({ session, onLogOut, onExpired }: PageProps) {
               {describeMembership(status, now)}
             </Verdict>
             {isMember ? <ModelsPanel report={report} /> : null}
-            <ProfilesPanel pooled={pooled.data?.pooled} />
+            <ProfilesPanel pooled={pooled.data?.pooled} latencyOf={pooled.data?.latency_of} />
             <div class="grid">
               {showsRouting ? <TrafficPanel usage={usage} /> : null}
               <EstimatesPanel latest={latest} isStandalone={status.standalone === true} />

@@ -4,6 +4,7 @@ import { createServer, type Server } from 'node:http';
 import { LocalFleet, roundKey, runCommittee } from '@secagg/protocol';
 import {
   attestedOutcomeMessage,
+  type ClusterPolicy,
   createClusterHash,
   decisionProofMessage,
   defaultFields,
@@ -24,6 +25,7 @@ export class LocalCohort {
   constructor(
     name: string,
     private readonly keys: readonly string[] = ['m:t'],
+    layout?: ClusterPolicy['layout'],
   ) {
     this.fleet = new LocalFleet({
       name,
@@ -32,7 +34,8 @@ export class LocalCohort {
       committee: { size: 1, threshold: 1 },
       random: (length) => new Uint8Array(randomBytes(length)),
       nowMs: NOW_MS,
-      cluster: { unsafe_no_noise: true },
+      cluster: { unsafe_no_noise: true, ...(layout && { layout, privacy_units: ['request'] }) },
+      ...(layout && { policy: { protocol_versions: [1, 3, 4] } }),
       limits: { unsafeNoNoise: true },
     });
     const { cluster, authority } = this.fleet;

@@ -118,6 +118,7 @@ describe('when a failure is removed with its outage and then withdrawn as a dupl
         count: successes,
         successes,
         latency: { count: successes, sum: 0, squares: 0 },
+        success_latency: successes > 0 ? { count: successes, sum: 0, squares: 0 } : undefined,
       });
     } finally {
       tables.close();

@@ -249,6 +249,8 @@ export type TrendMeasure = (typeof trendMeasures)[number];
 export const trendsSchema = z.looseObject({
   cluster: z.string(),
   measure: z.enum(trendMeasures),
+  /** The latest round's `latency_of`, in a trend of latency. Entries from before it last changed are null. */
+  latency_of: z.string().optional(),
   /** Oldest first. */
   rounds: z.array(z.looseObject({ round: z.int().min(1), at: time })),
   /** One entry per round for each `model:task`. An entry is null if the pair was withheld or not in the catalogue. */

@@ -5,6 +5,7 @@ import {
   getDenominator,
   isPlaceholder,
   isWatchKey,
+  omitsFailedLatencies,
   readKnotCounts,
   separatesComparisons,
   toComparisonField,
@@ -115,7 +116,7 @@ function readLatencyKnots({ layout: { keys, fields }, source }: Evidence): KnotC
   const histogram = findHistogram(fields, 'latency');
   if (!histogram || source.kind !== 'sums') return undefined;
   return {
-    settings: 'knots',
+    settings: omitsFailedLatencies(fields) ? 'knots,successes' : 'knots',
     bound: Math.max(...histogram.knots),
     countVariance: source.noiseVariance / histogram.scale ** 2,
     knotCounts: keys.map((_, k) => readKnotCounts(histogram, source.sums, k * fields.length).map(shorten)),

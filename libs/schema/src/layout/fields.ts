@@ -30,6 +30,10 @@ export const DENOMINATOR = toRecord(MEASURES, ({ name, count }) => [name, count]
 export const countsLatencies = (fields: readonly FieldSpec[]): boolean =>
   fields.some(({ name }) => name === 'latency_samples');
 
+/** Returns true if a layout's latency covers only successful requests. */
+export const omitsFailedLatencies = (fields: readonly FieldSpec[]): boolean =>
+  fields.some((field) => field.successes_only);
+
 /** Returns the count that is the denominator of a field's mean. */
 export const getDenominator = (name: keyof typeof DENOMINATOR, fields: readonly FieldSpec[]): FieldName =>
   name === 'latency' && countsLatencies(fields) ? 'latency_samples' : DENOMINATOR[name];

@@ -8,7 +8,8 @@ import { getKnots } from './histogram';
 
 /**
  * Returns the largest squared distance between two requests' vectors, divided by the squared sensitivity. The rho of
- * Gaussian noise grows by this factor (Bun and Steinke 2016, proposition 1.6). It is at most 4.
+ * Gaussian noise grows by this factor (Bun and Steinke 2016, proposition 1.6). It is at most 4. If failures have no
+ * latency, it is an upper bound, because a request cannot both change its outcome and move between knots.
  * @param pairs the number of model–task pairs in the catalogue
  * @param kind the kind of row, which matters only in a signed layout
  */

@@ -1,6 +1,6 @@
 /** Reads the counts in a vector that can single out a router. */
 import { type RoundLayout } from '@secagg/schema';
-import { isWatchKey } from '@secagg/schema/internal';
+import { isWatchKey, omitsFailedLatencies } from '@secagg/schema/internal';
 
 export interface RequestCounts {
   /** The measure that these requests lack, or undefined if all requests are counted. */
@@ -17,6 +17,8 @@ export function readRequestCounts(
   vector: ArrayLike<number>,
 ): RequestCounts[] {
   return [undefined, 'latency', 'quality', 'cost'].flatMap((without) => {
+    // These requests are the failures, whose latency every router omits.
+    if (without === 'latency' && omitsFailedLatencies(fields)) return [];
     const terms = fields.flatMap(({ name, scale }, offset) => {
       if (name === 'samples') return { offset, weight: 1 / scale };
       return name === `${without}_samples` || name === `${without}_knot` ? { offset, weight: -1 / scale } : [];

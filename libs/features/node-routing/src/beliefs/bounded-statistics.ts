@@ -1,6 +1,6 @@
 /** Reads the node's own statistics with each caller's weight bounded (docs/reference/priors.md, "Callers"). */
 import { type OwnBucket, type OwnStatistics, type PriorOptions, type Summary } from '@secagg/priors';
-import { addSummaries, NO_VALUES, QUALITY_HALF_LIFE_FACTOR } from '@secagg/priors/internal';
+import { addSummaries, NO_VALUES, QUALITY_HALF_LIFE_FACTOR, readSuccessLatency } from '@secagg/priors/internal';
 import { MIN_OTHER_CALLS } from '@secagg/routing/internal';
 import { isAttributed, isGroup, sumParts, UNATTRIBUTED } from '../store/caller-parts';
 import { type OwnRequests, type SplitBucket } from '../store/own-requests';
@@ -35,6 +35,8 @@ export class BoundedStatistics {
     private readonly own: Pick<OwnRequests, 'readSplitBuckets'>,
     private readonly nowMs: number,
     private readonly options: PriorOptions,
+    /** Whether the priors use only the latency of successes, by which callers must then be weighed. */
+    private readonly isSuccessLatency = false,
   ) {}
 
   /** Counts the recent callers of a pair. Call this for every pair before you read any. */
@@ -107,7 +109,7 @@ export class BoundedStatistics {
       }
     }
     const isChanged = [...weights.values()].some((weighted) => [...weighted.values()].some((weight) => weight < 1));
-    return isChanged ? buckets.map((bucket) => applyWeights(bucket, weights)) : undefined;
+    return isChanged ? buckets.map((bucket) => applyWeights(bucket, weights, this.isSuccessLatency)) : undefined;
   }
 
   /** Adds up the buckets, weighted by age. The latest bucket has the weight 1. */
@@ -117,7 +119,7 @@ export class BoundedStatistics {
     for (const { timeMs, parts } of buckets) {
       const halfLives = (latestMs - timeMs) / (this.options.half_life_hours * HOUR_MS);
       for (const [caller, statistics] of parts)
-        for (const [quantity, summary] of listQuantities(statistics)) {
+        for (const [quantity, summary] of listQuantities(statistics, this.isSuccessLatency)) {
           const weight = 2 ** -(quantity === 'quality' ? halfLives / QUALITY_HALF_LIFE_FACTOR : halfLives);
           const callers = totals.get(quantity) ?? new Map<string, Summary>();
           totals.set(quantity, callers.set(caller, addSummaries(callers.get(caller) ?? NO_VALUES, summary, weight)));
@@ -133,9 +135,9 @@ const sumBuckets = (buckets: readonly SplitBucket[]): OwnBucket[] =>
 const getScale = (quantity: Quantity): Scale =>
   quantity === 'success' || quantity === 'quality' ? quantity : 'amount';
 
-const listQuantities = (statistics: OwnStatistics): [Quantity, Summary][] => [
+const listQuantities = (statistics: OwnStatistics, isSuccessLatency: boolean): [Quantity, Summary][] => [
   ['success', { count: statistics.count, sum: statistics.successes, squares: statistics.successes }],
-  ['latency', statistics.latency],
+  ['latency', isSuccessLatency ? readSuccessLatency(statistics) : statistics.latency],
   ['quality', statistics.quality],
   ['cost', statistics.cost],
   ...(Object.entries(statistics.output_tokens ?? {}) as [Quantity, Summary][]),
@@ -144,15 +146,24 @@ const listQuantities = (statistics: OwnStatistics): [Quantity, Summary][] => [
 function applyWeights(
   { timeMs, parts }: SplitBucket,
   weights: ReadonlyMap<Quantity, ReadonlyMap<string, number>>,
+  isSuccessLatency: boolean,
 ): OwnBucket {
   const sums = { success: NO_VALUES, latency: NO_VALUES, quality: NO_VALUES, cost: NO_VALUES };
   const all: typeof sums & Partial<Record<Quantity, Summary>> = sums;
   for (const [caller, statistics] of parts)
-    for (const [quantity, summary] of listQuantities(statistics))
+    for (const [quantity, summary] of listQuantities(statistics, isSuccessLatency))
       all[quantity] = addSummaries(all[quantity] ?? NO_VALUES, summary, weights.get(quantity)?.get(caller));
   const { success, latency, quality, cost, ...outputs } = sums;
   return {
     timeMs,
-    statistics: { count: success.count, successes: success.sum, latency, quality, cost, output_tokens: outputs },
+    statistics: {
+      count: success.count,
+      successes: success.sum,
+      latency,
+      success_latency: isSuccessLatency ? latency : undefined,
+      quality,
+      cost,
+      output_tokens: outputs,
+    },
   };
 }

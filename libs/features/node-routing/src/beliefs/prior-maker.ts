@@ -16,7 +16,7 @@ import {
   type RoundSource,
   type TaskChoice,
 } from '@secagg/priors';
-import { type FleetAgreement, getNoiseVariance } from '@secagg/priors/internal';
+import { type FleetAgreement, getNoiseVariance, usesSuccessLatency } from '@secagg/priors/internal';
 import { roundKey } from '@secagg/protocol';
 import { DEFAULT_WITHHOLD_BELOW, signalKeySchema, splitSignalKey } from '@secagg/schema';
 import { isWatchKey } from '@secagg/schema/internal';
@@ -90,7 +90,7 @@ export class PriorMaker {
   /** Computes the private priors of a few keys quickly, by ignoring what the other keys imply about them. */
   computeProvisional({ keys, nowMs, options, exploration }: ProvisionalRequest): Prior[] {
     const rounds = this.listEvidence();
-    const bounded = new BoundedStatistics(this.own, nowMs, options);
+    const bounded = new BoundedStatistics(this.own, nowMs, options, usesSuccessLatency(rounds));
     for (const key of keys) bounded.survey(key);
     return keys
       .filter((key) => signalKeySchema.safeParse(key).success)
@@ -118,7 +118,7 @@ export class PriorMaker {
     const buckets = new Map<string, readonly OwnBucket[]>();
     const sharedBuckets = new Map<string, readonly OwnBucket[]>();
     const ownKeys = this.own.keys().filter((key) => signalKeySchema.safeParse(key).success);
-    const bounded = new BoundedStatistics(this.own, nowMs, options);
+    const bounded = new BoundedStatistics(this.own, nowMs, options, usesSuccessLatency(rounds));
     for (const [index, key] of ownKeys.entries()) {
       bounded.survey(key);
       if (index % KEYS_PER_SURVEY_PART === 0) yield { published: [], private: [] };

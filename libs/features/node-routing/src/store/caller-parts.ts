@@ -1,5 +1,5 @@
 /** Splits the statistics of one model–task pair and time bucket by caller, in a bounded number of parts. */
-import { addStatistics, noOwnStatistics, type OwnStatistics } from '@secagg/priors';
+import { addStatistics, noOwnStatistics, type OwnStatistics, type Summary } from '@secagg/priors';
 
 /** Statistics by the keyed hash of a caller, by group, or under `ANONYMOUS` or `UNATTRIBUTED`. */
 export type CallerParts = Map<string, OwnStatistics>;
@@ -60,5 +60,12 @@ function clamp(statistics: OwnStatistics): OwnStatistics {
     ...statistics,
     count: count + excess,
     latency: { count: latency.count + excess, sum: Math.max(0, latency.sum), squares: Math.max(0, latency.squares) },
+    success_latency: clampSuccessLatency(statistics.success_latency),
   };
+}
+
+/** A withdrawn request may have been added by a release that did not record the latency of successes. */
+function clampSuccessLatency(latency: Summary | undefined): Summary | undefined {
+  if (!latency || latency.count <= 0) return undefined;
+  return { count: latency.count, sum: Math.max(0, latency.sum), squares: Math.max(0, latency.squares) };
 }
