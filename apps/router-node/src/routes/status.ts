@@ -49,7 +49,7 @@ async function buildStatus({ router, participant, readiness, member, features }:
     ...(config.standalone && { standalone: true }),
     now: new Date(router.now()).toISOString(),
     not_ready: readiness.problems().map((problem) => ({ ...problem })),
-    warnings: router.warnings.list(),
+    warnings: router.warnings.list(held.warnings),
     documents: documentsReport(router.fleet.known, router.now()),
     observations: { waiting: held.waiting, taken: held.taken },
     signals,

@@ -47,7 +47,8 @@ export class Warnings {
     this.checks.push(check);
   }
 
-  list(): ListedWarning[] {
+  /** @param found current warnings that the caller has fetched from another thread */
+  list(found: readonly Warning[] = []): ListedWarning[] {
     this.dropExpired(this.now());
     const raised = Array.from(this.raised.values(), ({ firstMs, lastMs, ...warning }) => ({
       ...warning,
@@ -56,6 +57,7 @@ export class Warnings {
     }));
     const current = this.checks
       .flatMap((check) => check())
+      .concat(found)
       .map(({ code, detail, action }) => ({ code, source: NODE, detail: toLine(detail), action: toLine(action) }));
     return [...raised, ...current];
   }

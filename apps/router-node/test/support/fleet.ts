@@ -55,7 +55,7 @@ export class TestFleet extends TrialFleetDirectory {
           }),
         ],
         committee: { ...committee, candidates: this.routers.slice(0, committee.size).map(({ id }) => id) },
-        ...(cluster?.layout && { protocol_versions: [1, 3] }),
+        ...(cluster?.layout && { protocol_versions: cluster.layout.pairs ? [1, 3, 4] : [1, 3] }),
         ...(freshness ? { freshness } : {}),
         ...(suite ? { suites: [suite] } : {}),
       },

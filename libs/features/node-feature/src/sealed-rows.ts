@@ -16,6 +16,7 @@ export const SEALED_TABLES = [
   'compared_request',
   'comparison_state',
   'shared_comparisons',
+  'contributed_pairs',
 ] as const;
 export type SealedTable = (typeof SEALED_TABLES)[number];
 

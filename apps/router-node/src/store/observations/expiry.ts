@@ -23,6 +23,7 @@ export function dropSomeExpired(
     batches.dropOlder(observedBeforeMs);
     tables.localSignal.dropExpired(nowMs);
     tables.localVector.dropOlder(observedBeforeMs);
+    tables.contributed.dropOlder(observedBeforeMs);
     let deferred = 0;
     const isDone = [
       requests.dropSomeOlder(reportedBeforeMs),

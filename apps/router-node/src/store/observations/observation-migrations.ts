@@ -261,4 +261,8 @@ export const observationMigrations: readonly Migration[] = [
       -- The pairs that the policy signs (JSON), with or without periods.
       ALTER TABLE period_state ADD COLUMN signed_pairs TEXT;
     `,
+  `
+      -- The busy pairs of this node's recent contributions, which it compares with the published sums.
+      CREATE TABLE contributed_pairs (id INTEGER PRIMARY KEY AUTOINCREMENT, round_key TEXT NOT NULL UNIQUE, body TEXT NOT NULL, at_ms INTEGER NOT NULL);
+    `,
 ].map((sql, before) => ({ number: before + 1, sql }));

@@ -7,6 +7,7 @@ import { splitSignalKey } from '@secagg/schema';
 import { isWatchKey } from '@secagg/schema/internal';
 import { HOUR_MS } from '../retention-limits';
 import { Claims, type Release } from './claims';
+import { ContributedPairs } from './contributed-pairs';
 import { LocalSignalTable } from './local-signal';
 import { LocalVectorTable } from './local-vector';
 import { observationMigrations, OBSERVATIONS_FILE } from './observation-migrations';
@@ -73,8 +74,12 @@ export function openObservationTables({ dataDir, cluster = '', hash, groupAccess
     const pairDraws = new SharedComparisons(database, sealed, { observations, requests, routed }, drawRules, () =>
       periods.stamp(),
     );
+    const contributed = new ContributedPairs(database, sealed);
     const onReleased = (roundKey: string, release: Release): void => {
-      if (release === 'unused') return periods.settleUnused(roundKey);
+      if (release === 'unused') {
+        contributed.remove(roundKey);
+        return periods.settleUnused(roundKey);
+      }
       trial.settle(roundKey);
       const drawTerms = periods.settle(roundKey, release === 'published');
       if (drawTerms) pairDraws.learnRound(drawTerms);
@@ -94,6 +99,7 @@ export function openObservationTables({ dataDir, cluster = '', hash, groupAccess
       trial,
       routed,
       pairDraws,
+      contributed,
       claims: new Claims(database, observations, reservoir, [localSignal, localVector], features, onReleased),
       periods,
       catalogue,

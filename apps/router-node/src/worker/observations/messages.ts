@@ -57,6 +57,8 @@ export interface StoreStatus {
   readonly missingKeys: Readonly<Record<string, number>>;
   readonly claims: readonly Claim[];
   readonly names: NameCounts;
+  /** Reports if this node's latest published contribution differs grossly from those of the other routers. */
+  readonly warnings: readonly Warning[];
 }
 
 /** Counts the waiting observations that are and are not in the catalogue. */

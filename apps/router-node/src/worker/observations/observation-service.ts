@@ -28,6 +28,7 @@ import { countRetainedRows } from '../../store/observations/reservoir';
 import { requesterHash } from '../../store/observations/row-seal';
 import { CallMarks } from './call-marks';
 import { chooseData } from './choose-data';
+import { checkAgainstFleet, selectComparablePairs } from './fleet-differences';
 import { Intake } from './intake';
 import {
   type BatchOutcome,
@@ -276,6 +277,7 @@ export class ObservationService {
         this.tables.localSignal.clear(this.now());
         this.tables.localVector.clear();
         this.tables.claims.clear();
+        this.tables.contributed.clear();
         this.tables.trial.close(this.now());
         this.tables.features.notify({ kind: 'cleared' });
         this.tables.reservoir.countOmitted(-this.tables.reservoir.omitted);
@@ -320,6 +322,7 @@ export class ObservationService {
         missingKeys: Object.fromEntries(missing.sort(([a], [b]) => (a < b ? -1 : 1))),
         claims: claims.all(),
         names: this.waitingNames.counts(),
+        warnings: checkAgainstFleet(this.verified.rounds, this.tables.contributed),
       };
     });
   }
@@ -356,6 +359,8 @@ export class ObservationService {
         nowMs: this.now(),
       });
       const counts = readRequestCounts(round.config.layout, data.vector);
+      const pairs = selectComparablePairs(round.config.layout, data.vector);
+      if (pairs) this.tables.contributed.put(round.key, pairs, this.now());
       const contribution = prepareContribution(round, signer, data.vector, systemRandom, preparation.seenAtMs);
       data.take(roundKey(round.config.cluster, round.config.round));
       const drawTerms = describeRound(round.config, data.signalRequests !== undefined, this.now());
