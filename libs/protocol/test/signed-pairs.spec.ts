@@ -87,6 +87,12 @@ describe.each(['requests', 'signals'] as const)('with proofs, periods and the in
     expect((cost.delta - 1e-6) / ((1 + Math.exp(cost.epsilon)) * 6 * 2 ** -56)).toBeCloseTo(1, 4);
   });
 
+  it.each([-1, 1])('publishes a sum without noise if every coordinate is off by %i', (value) => {
+    const scenario = start({ input });
+    for (const router of scenario.fleet.routers) expect(scenario.forge(router, value)).toBeUndefined();
+    expect(sumsOfRound(scenario.finish().audit()).sums[0]).toBe(6 * value);
+  });
+
   it.each([100_000, 1_000_000])('plans %i requests per pair for 1,000 participants', (limit) => {
     expect(start({ input, limit, maxParticipants: 1000, ...noisy }).config.max_participants).toBe(1000);
   });
