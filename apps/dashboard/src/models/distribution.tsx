@@ -8,7 +8,7 @@ const MAX_LABELS = 6;
 /** The percentage of the height that keeps a measured tail visible. */
 const MIN_HEIGHT = 4;
 
-export const formatSeconds = (seconds: number): string =>
+const formatSeconds = (seconds: number): string =>
   `${seconds.toLocaleString('en', seconds < 100 ? { maximumSignificantDigits: 2 } : { maximumFractionDigits: 0 })} s`;
 
 /** Returns the slice of the bars that contains every model's requests, with one empty bar on each side. */

@@ -1,5 +1,6 @@
 /** Shows each model's current means and their trends. */
 import { type RegressionReport } from '@secagg/schema/internal';
+import { LIMIT_NOTE } from '../parts/format';
 import { type Column, Table } from '../parts/table';
 import { Sparkline } from './sparkline';
 import { formatCurrent, formatRequests, MEASURE_TITLES, type Series } from './wording';
@@ -30,7 +31,7 @@ export function ModelsTable({ report: { models, all_models, regressions } }: { r
         columns={[{ title: 'Model', kind: 'head', cell: (row) => <Name {...row} /> }, ...columns]}
       />
       <p class="note">
-        Each value combines all tasks, and more rounds if traffic is low. Ranges and bands are 95% intervals.
+        Each value combines all tasks, and more rounds if traffic is low. Ranges and bands are 95% intervals. Latency is a mean, which can omit rare slow requests. {LIMIT_NOTE}
         {models.some(({ watched }) => watched)
           ? ' The net win rate is wins minus losses per comparison with the other watched models.'
           : ''}

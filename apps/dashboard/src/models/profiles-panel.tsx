@@ -1,11 +1,11 @@
 /** Shows each model's cost and latency distribution, from the same pooled signal that routers can request. */
 import { type PublishedSignal } from '@secagg/client';
-import { type ModelProfile } from '@secagg/schema/internal';
+import { COST_NOTE, formatRange, LOWER_BOUND_NOTE, type ModelProfile, readPercentile } from '@secagg/schema/internal';
 import { formatEstimate, formatRounds } from '../parts/format';
 import { MEASURE_LABELS, toEstimate } from '../parts/measures';
 import { Panel } from '../parts/panel';
 import { type Column, Table } from '../parts/table';
-import { type Bars, Distribution, findRange, formatSeconds } from './distribution';
+import { type Bars, Distribution, findRange } from './distribution';
 
 /** This is one week at the default interval. */
 export const POOLED_ROUNDS = 28;
@@ -19,12 +19,19 @@ const costColumn: Column<ModelProfile> = {
     cost ? formatEstimate(toEstimate('cost_efficiency', [cost.value, cost.standard_error]), Infinity) : unmeasured,
 };
 
+const buildPercentileColumn = (title: string, name: 'p50' | 'p95'): Column<ModelProfile> => ({
+  title,
+  cell: (profile) => {
+    const percentile = readPercentile(profile, name);
+    return percentile ? formatRange(percentile) : unmeasured;
+  },
+});
+
 function buildLatencyColumns(distributions: readonly Bars[]): Column<ModelProfile>[] {
   const range = findRange(distributions);
-  const showSeconds = (seconds?: number) => (seconds === undefined ? unmeasured : formatSeconds(seconds));
   return [
-    { title: 'p50', cell: ({ latency_p50 }) => showSeconds(latency_p50) },
-    { title: 'p95', cell: ({ latency_p95 }) => showSeconds(latency_p95) },
+ buildPercentileColumn('Median (s)', 'p50'),
+ buildPercentileColumn('p95 (s)', 'p95'),
     {
       title: 'Latency distribution',
       kind: 'plot',
@@ -55,9 +62,9 @@ export function ProfilesPanel({ pooled, latencyOf }: { pooled: PublishedSignal['
         ]}
       />
       <p class="note">
-        {hasCost ? 'Margins are two standard errors of the noise. ' : ''}
+        Margins and ranges are 95% intervals. {hasCost ? `${COST_NOTE} ` : ''}
         {hasLatency && latencyOf === 'successes' ? 'Latency covers only successful requests. ' : ''}
-        {hasLatency ? 'Percentiles are estimated from the bars. The noise can hide rare slow requests. ' : ''}
+        {hasLatency ? `Percentiles are estimated from the bars. ${LOWER_BOUND_NOTE} ` : ''}
         {pooled.models.length > MAX_MODELS ? `The table shows the ${MAX_MODELS} busiest models.` : ''}
       </p>
     </Panel>

@@ -1,7 +1,8 @@
 /** Shows the fleet's aggregated results for each model and task, with their uncertainty. */
 import { type PublishedSignal } from '@secagg/client';
+import { COST_NOTE, formatRange, LOWER_BOUND_NOTE, readDisplayedValue } from '@secagg/schema/internal';
 import { type Polled } from '../api/request';
-import { type Estimate, formatEstimate, isKnown, RATE_LIMIT } from './format';
+import { type Estimate, formatEstimate, isKnown, LIMIT_NOTE, RATE_LIMIT } from './format';
 import { getBounds, MEASURE_LABELS, type Quantity, readEstimate, splitPair } from './measures';
 import { Empty, Loaded, Panel } from './panel';
 import { type Column, Table } from './table';
@@ -10,7 +11,7 @@ export const Aggregate = ({ signal, isEmpty }: { signal: Polled<PublishedSignal>
   <Panel
     id="aggregate"
     title="Latest round"
-    aside={signal.data ? `round ${signal.data.signal.aggregation_round}, ± 2 standard errors` : undefined}
+    aside={signal.data ? `round ${signal.data.signal.aggregation_round}, 95% intervals` : undefined}
   >
     {isEmpty ? emptyState : <Loaded from={signal}>{(published) => <Models signal={published} />}</Loaded>}
   </Panel>
@@ -29,7 +30,8 @@ function listRows(published: PublishedSignal) {
   const rows = Object.keys(published.signal.reward_signals).map((key) => {
     const read = (measure: Quantity): Estimate | undefined => readEstimate(published, key, measure);
     const success = read('success_rate') as Estimate;
-    return { ...splitPair(key), read, success, rank: isKnown(success, RATE_LIMIT) ? success.value : -Infinity };
+    const median = readDisplayedValue(published, key, 'latency_p50');
+    return { ...splitPair(key), read, success, median, rank: isKnown(success, RATE_LIMIT) ? success.value : -Infinity };
   });
   return rows.sort((a, b) => (a.task === b.task ? b.rank - a.rank : a.task < b.task ? -1 : 1));
 }
@@ -43,6 +45,11 @@ function buildColumn(rows: readonly Row[], measure: Quantity, title: string): Co
     return estimate ? formatEstimate(estimate, limit, max) : '–';
   };
   return estimates.some(Boolean) ? [{ title, kind: 'number', cell }] : [];
+}
+
+function buildMedianColumn(rows: readonly Row[]): Column<Row>[] {
+  const cell = ({ median }: Row): string => (median ? formatRange(median) : '–');
+  return rows.some(({ median }) => median) ? [{ title: 'Median latency (s)', kind: 'number', cell }] : [];
 }
 
 const OTHER_MEASURES = Object.entries(MEASURE_LABELS).filter(([name]) => name !== 'success_rate');
@@ -75,7 +82,7 @@ function Models({ signal }: { signal: PublishedSignal }) {
         columns={[
           { title: 'Model', kind: 'head', cell: ({ model }) => model },
           { title: 'Success', under: axis, kind: 'lead', cell: ({ success }) => <ErrorBar {...success} {...scale} /> },
-          ...OTHER_MEASURES.flatMap(([name, title]) => buildColumn(rows, name as Quantity, title)),
+          ...OTHER_MEASURES.flatMap(([name, title]) => [...(name === 'avg_latency' ? buildMedianColumn(rows) : []), ...buildColumn(rows, name as Quantity, title)]),
           ...buildColumn(rows, 'total_samples', 'Requests'),
         ]}
       />
@@ -83,6 +90,9 @@ function Models({ signal }: { signal: PublishedSignal }) {
         {signal.robust
           ? 'Errors include the noise and the variation between groups.'
           : 'Success rate errors include noise and sampling error. All other errors include only noise.'}
+        {` ${LIMIT_NOTE}`}
+        {rows.some(({ read }) => read('cost_efficiency')) ? ` ${COST_NOTE}` : ''}
+        {rows.some(({ read }) => read('avg_latency')?.atLeast !== undefined) ? ` ${LOWER_BOUND_NOTE}` : ''}
         {withheld > 0
           ? ` ${withheld} model–task ${withheld === 1 ? 'pair was' : 'pairs were'} withheld ` +
             'because of too few requests relative to the noise.'

@@ -1,4 +1,5 @@
 /** Shared formatting of numbers and times, so that all pages display them consistently. */
+import { formatRange } from '@secagg/schema/internal';
 
 const MINUTE = 60_000;
 const HOUR = 60 * MINUTE;
@@ -14,6 +15,8 @@ export const formatNumber = (value: number): string =>
 
 export const formatRounds = (count: number): string => (count === 1 ? '1 round' : `${count} rounds combined`);
 
+export const LIMIT_NOTE = 'Each router counts a limited number of requests, so counts can be lower than the traffic.';
+
 export const formatPercent = (share: number): string => `${Math.round(100 * share)}%`;
 
 /** Formats an amount in cents, or to two significant digits if it is less than ten cents. */
@@ -28,6 +31,8 @@ export interface Estimate {
   readonly value: number;
   /** One standard error. */
   readonly error: number;
+  /** Present for a mean latency of which only this lower bound is known. */
+  readonly atLeast?: number;
 }
 
 /** If two standard errors exceed this limit, the interval is wider than a rate's whole range of 0 to 1. */
@@ -43,7 +48,8 @@ export const isKnown = ({ error }: Estimate, limit: number): boolean => 2 * erro
  * Formats a non-negative estimate as value ± two standard errors, rounded to the precision of the error.
  * @param max The largest possible value, such as 1 for a rate.
  */
-export function formatEstimate({ value, error }: Estimate, limit: number, max = Infinity): string {
+export function formatEstimate({ value, error, atLeast }: Estimate, limit: number, max = Infinity): string {
+  if (atLeast !== undefined) return formatRange({ value, low: atLeast, high: Infinity });
   if (!isKnown({ value, error }, limit)) return 'not known yet';
   const spread = 2 * error;
   const decimals = error > 0 ? Math.min(12, Math.max(0, -Math.floor(Math.log10(error)))) : 3;

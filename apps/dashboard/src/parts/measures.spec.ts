@@ -1,6 +1,7 @@
 import { type PublishedSignal } from '@secagg/client';
+import { rateError } from '@secagg/schema/internal';
 import { formatEstimate, RATE_LIMIT } from './format';
-import { combineEstimates, estimateSuccess, rateError, readEstimate } from './measures';
+import { combineEstimates, estimateSuccess, readEstimate } from './measures';
 
 describe('combineEstimates', () => {
   it('halves the error with four rounds that agree', () => {
@@ -84,6 +85,18 @@ describe('when the latency is a placeholder', () => {
       error: 1,
     });
   });
+});
+
+it('shows only the lower bound of a mean with a hidden tail', () => {
+  const details = {
+    unclamped: { avg_latency: 3 },
+    standard_errors: { avg_latency: 2 },
+    highest_knots: { avg_latency: 8 },
+    latency_intervals: { mean: { low: 2.18, high: null } },
+  };
+  const published = { signal: { reward_signals: { 'm:t': details.unclamped } }, details: { 'm:t': details } };
+  const estimate = readEstimate(published as unknown as PublishedSignal, 'm:t', 'avg_latency');
+  expect(estimate && formatEstimate(estimate, 0)).toBe('at least 2.1');
 });
 
 it.each([

@@ -1,5 +1,6 @@
 /** Converts published measures to the estimates that tables, charts and heat maps show. */
 import { type Prior, type PublishedSignal, type TrendMeasure, type Trends } from '@secagg/client';
+import { rateError, readDisplayedValue } from '@secagg/schema/internal';
 import { type Estimate, isKnown, RATE_LIMIT } from './format';
 
 export type Quantity = TrendMeasure | 'total_samples';
@@ -7,7 +8,7 @@ export type Quantity = TrendMeasure | 'total_samples';
 export const MEASURE_LABELS: Readonly<Record<TrendMeasure, string>> = {
   quality_score: 'Quality',
   success_rate: 'Success',
-  avg_latency: 'Latency (s)',
+  avg_latency: 'Mean latency (s)',
   cost_efficiency: 'USD per 1M tokens',
 };
 
@@ -28,17 +29,6 @@ export function getBounds(measure: Quantity, estimates: readonly (Estimate | nul
   if (isRate(measure)) return { max: 1, limit: RATE_LIMIT };
   const known = estimates.map((item) => (item && isKnown(item, item.value) ? item.value : 0));
   return { max: Infinity, limit: Math.max(0, ...known) };
-}
-
-/**
- * Returns the standard error of a success rate, combining noise and sampling error. The sampling error is computed
- * after adding two successes and two failures (Agresti and Coull, 1998), because it would otherwise be 0 for a rate of
- * 0 or 1.
- */
-export function rateError(rate: number, noiseError: number, requests: number): number {
-  const count = Math.max(1, requests);
-  const adjusted = (rate * count + 2) / (count + 4);
-  return Math.sqrt(noiseError ** 2 + (adjusted * (1 - adjusted)) / count);
 }
 
 /** Avoids the Beta distribution's own standard deviation, which is almost 0 until the first failure. */
@@ -69,19 +59,11 @@ export function toEstimate(
  * Reads a published pair's estimate, which is never a placeholder. The pages show margins, so they can also use a value
  * that the signal withholds as mostly noise. Only the error of a success rate includes sampling error.
  */
-export function readEstimate(
-  { signal, details, noisy, robust }: PublishedSignal,
-  key: string,
-  measure: Quantity,
-): Estimate | undefined {
-  const entry = signal.reward_signals[key];
-  const { unclamped, standard_errors: errors, latency_withheld: isUnmeasured } = noisy?.[key] ?? details[key];
-  if (measure === 'avg_latency' && isUnmeasured) return undefined;
-  const isPlaceholder = measure === 'avg_latency' && details[key].latency_withheld;
-  const value = (isPlaceholder ? undefined : entry[measure]) ?? unclamped[measure];
-  if (value === undefined) return undefined;
-  // With robust aggregation, the variation between groups already includes both noise and sampling error.
-  return toEstimate(measure, [Math.max(0, value), errors[measure] ?? 0], robust ? null : entry.total_samples);
+export function readEstimate(published: PublishedSignal, key: string, measure: Quantity): Estimate | undefined {
+  const shown = readDisplayedValue(published, key, measure);
+  if (!shown) return undefined;
+  const estimate = toEstimate(measure, [shown.value, shown.error ?? 0]);
+  return shown.high === Infinity ? { ...estimate, atLeast: shown.low } : estimate;
 }
 
 /**

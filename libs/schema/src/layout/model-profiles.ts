@@ -1,9 +1,12 @@
 /** Summarises each model's cost and latency distribution over all tasks and several rounds. */
 import { z } from 'zod';
 import { type DecodeOptions } from './decode';
-import { decodeHistogram, findHistogram, readKnotCounts } from './histogram';
+import { decodeHistogram, KNOTS } from './histogram';
+import { addLatencyIntervals } from './latency-intervals';
 import { withholdNoisyValues } from './noisy-values';
-import { addRounds, decodeTotals, type NoisySums, type PoolableRound } from './pool-rounds';
+import { addRounds, decodeTotals, type LatencyCounts, type PoolableRound, readLatencyCounts } from './pool-rounds';
+
+const interval = z.object({ low: z.number(), high: z.number().nullable() });
 
 export const modelProfileSchema = z.object({
   model: z.string(),
@@ -11,6 +14,7 @@ export const modelProfileSchema = z.object({
   cost: z.object({ value: z.number(), standard_error: z.number() }).optional().describe('In USD per token.'),
   latency_p50: z.number().optional(),
   latency_p95: z.number().optional(),
+  latency_intervals: z.object({ mean: interval, p50: interval, p95: interval }).optional().describe('The 95% intervals in seconds. `high` is null if only a lower bound is known.'),
   latency_distribution: z
     .array(z.object({ latency_s: z.number(), share: z.number() }))
     .optional()
@@ -20,15 +24,9 @@ export type ModelProfile = z.infer<typeof modelProfileSchema>;
 
 const getModel = (key: string): string => key.slice(0, key.lastIndexOf(':'));
 
-function decodeDistribution(
-  { fields }: PoolableRound['layout'],
-  { sums, noiseVariance }: NoisySums,
-): ModelProfile['latency_distribution'] {
-  const histogram = findHistogram(fields, 'latency');
-  if (!histogram) return undefined;
-  const { knots, scale } = histogram;
-  const estimate = decodeHistogram(knots, readKnotCounts(histogram, sums, 0), Math.sqrt(noiseVariance) / scale);
-  return estimate?.shares.map((share, i) => ({ latency_s: knots[i], share }));
+function decodeDistribution(histogram: LatencyCounts | undefined): ModelProfile['latency_distribution'] {
+  const estimate = histogram && decodeHistogram(KNOTS.latency, histogram.counts, histogram.error);
+  return estimate?.shares.map((share, i) => ({ latency_s: KNOTS.latency[i], share }));
 }
 
 /** Lists the models that have enough requests in these compatible rounds, with the busiest first. */
@@ -37,19 +35,20 @@ export function profileModels(rounds: readonly PoolableRound[], header: DecodeOp
   const totals = addRounds(rounds, (key) => `${getModel(key)}:all`);
   // With this unit, a noisy latency does not also remove the model's cost.
   const privacy = { unit: 'request' };
-  const { signal, details } = withholdNoisyValues({ ...decodeTotals(layout, totals, header), privacy });
-  const profiles = [...totals]
-    .filter(([key]) => key in details)
-    .map(([key, total]): ModelProfile => {
+  const histograms = readLatencyCounts(layout, totals);
+  const decoded = addLatencyIntervals(decodeTotals(layout, totals, header), histograms);
+  const { signal, details } = withholdNoisyValues({ ...decoded, privacy });
+  const profiles = Object.keys(details).map((key): ModelProfile => {
       const { total_samples, cost_efficiency: value } = signal.reward_signals[key];
-      const { latency_p50, latency_p95, standard_errors: errors } = details[key];
+      const { latency_p50, latency_p95, latency_intervals, standard_errors: errors } = details[key];
       return {
         model: getModel(key),
         total_samples,
         cost: value === undefined ? undefined : { value, standard_error: errors.cost_efficiency ?? 0 },
         latency_p50,
         latency_p95,
-        latency_distribution: decodeDistribution(layout, total),
+latency_intervals,
+ latency_distribution: decodeDistribution(histograms.get(key)),
       };
     });
   return profiles.sort((a, b) => b.total_samples - a.total_samples);

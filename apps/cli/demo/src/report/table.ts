@@ -26,7 +26,7 @@ function cell(column: Column, key: string, { result, truth: exact }: Finished): 
   const truth = exact.reward_signals[key];
   if (!entry) return `withheld (${number(truth[column.measure], column)})`;
   const error = result.details[key]?.standard_errors[column.measure] ?? 0;
-  const spread = error > 0 ? ` ±${number(error, column)}` : '';
+  const spread = error > 0 ? ` ±${number(2 * error, column)}` : '';
   return `${number(entry[column.measure], column)}${spread} (${number(truth[column.measure], column)})`;
 }
 
@@ -38,7 +38,7 @@ export function layOut(rows: readonly (readonly string[])[]): string[] {
 }
 
 /**
- * Formats each aggregate with the standard error of its noise and the true value. The busiest model–task pairs come
+ * Formats each aggregate with the 95% margin of its noise and the true value. The busiest model–task pairs come
  * first.
  */
 export function table(report: Finished): string[] {
@@ -56,7 +56,7 @@ export function table(report: Finished): string[] {
   ]);
   const rest = keys.length - shown.length;
   return [
-    'aggregate ± standard error of the noise (true value)',
+    'aggregate ± 95% margin of the noise (true value)',
     ...lines,
     ...(rest > 0 ? [`... and ${rest} more model–task pairs`] : []),
   ];

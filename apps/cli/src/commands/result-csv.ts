@@ -1,0 +1,46 @@
+/** Writes verified results as CSV, with one row for each round and model–task pair. */
+import { type PublishedSignal } from '@secagg/client';
+import { splitKey } from '@secagg/schema';
+import { type DisplayedValue } from '@secagg/schema/internal';
+import { readCell, RESULT_COLUMNS } from './result-columns';
+
+const VALUE_HEADINGS = RESULT_COLUMNS.flatMap(({ csvName }) => [csvName, `${csvName}_low`, `${csvName}_high`]);
+const HEADINGS = ['round', 'time', 'routers', 'model', 'task', ...VALUE_HEADINGS, 'withheld'];
+const MAX_DECIMALS = 6;
+
+/** A spreadsheet can read these names as a formula, a number, a truth value or a date, even in quotes. */
+const CONVERTIBLE_NAMES = [
+  /^\P{L}/u,
+  /^(true|false)$/i,
+  /^(jan|feb|mar|apr|may|jun|jul|aug|sep|oct|nov|dec)[a-z]*[-\d ,./]+$/i,
+];
+
+function quoteName(name: string): string {
+  const prefix = CONVERTIBLE_NAMES.some((pattern) => pattern.test(name)) ? "'" : '';
+  return `"${prefix}${name.replaceAll('"', '""')}"`;
+}
+
+const formatNumber = (value: number): string => String(Number(value.toFixed(MAX_DECIMALS)));
+
+function formatCells(cell: DisplayedValue | undefined): string[] {
+  if (!cell) return ['', '', ''];
+  const { value, low, high } = cell;
+  return high === Infinity ? ['', formatNumber(low), ''] : [value, low, high].map(formatNumber);
+}
+
+function formatRows(result: PublishedSignal): string[] {
+  const { aggregation_round: round, timestamp, participant_count: routers, reward_signals: entries } = result.signal;
+  const reasons = new Map(result.withheld.filter(({ measure }) => !measure).map(({ key, reason }) => [key, reason]));
+  return [...Object.keys(entries), ...reasons.keys()].sort().map((key) => {
+    const { model, task } = splitKey(key);
+    const values = RESULT_COLUMNS.flatMap((column) => formatCells(readCell(result, key, column)));
+    return [round, timestamp, routers, quoteName(model), quoteName(task), ...values, reasons.get(key) ?? ''].join(',');
+  });
+}
+
+/** @param results the served result of each round, in the order of the rows */
+export function formatResultCsv(results: readonly PublishedSignal[]): string {
+  const text = [HEADINGS.join(','), ...results.flatMap(formatRows)].join('\n');
+  // Excel needs a byte order mark to recognise UTF-8.
+  return /\P{ASCII}/u.test(text) ? `\ufeff${text}` : text;
+}

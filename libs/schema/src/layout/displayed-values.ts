@@ -1,0 +1,96 @@
+/**
+ * Computes the values and 95% intervals that people read, so that every display of a result agrees. The pages bundle
+ * this module, so it imports only types.
+ */
+import { type DecodedSums, type KeyDetails, type Measure } from './decode';
+import { type ScreenedResult } from './noisy-values';
+
+/** A value and its 95% interval, in the units of a signal. */
+export interface DisplayedValue {
+  readonly value: number;
+  readonly low: number;
+  /** Infinity if only a lower bound is known. Show `low` in that case, because `value` tends to be too low. */
+  readonly high: number;
+  /** One standard error. A percentile has none, because its interval is asymmetric. */
+  readonly error?: number;
+  /** Whether the signal withholds the value as mostly noise. Never show such a value without its interval. */
+  readonly isWithheld?: boolean;
+}
+
+export type DisplayedQuantity = Measure | 'latency_p50' | 'latency_p95';
+
+type PresentedResult = ScreenedResult<DecodedSums> & { readonly robust?: unknown };
+type Percentiles = Pick<KeyDetails, 'latency_p50' | 'latency_p95' | 'latency_intervals'>;
+
+export const COST_NOTE = 'Cost is a mean over requests, not the bill divided by the tokens.';
+export const LOWER_BOUND_NOTE = '"At least" means that slower requests may be hidden.';
+
+/**
+ * Returns the standard error of a success rate, combining noise and sampling error. The sampling error is computed
+ * after adding two successes and two failures (Agresti and Coull, 1998), because it would otherwise be 0 for a rate of
+ * 0 or 1.
+ */
+export function rateError(rate: number, noiseError: number, requests: number): number {
+  const count = Math.max(1, requests);
+  const adjusted = (rate * count + 2) / (count + 4);
+  return Math.sqrt(noiseError ** 2 + (adjusted * (1 - adjusted)) / count);
+}
+
+/** Reads a percentile of a pair's details or of a model's profile. A percentile without an interval is not shown. */
+export function readPercentile(source: Percentiles, name: 'p50' | 'p95'): DisplayedValue | undefined {
+  const [value, interval] = [source[`latency_${name}`], source.latency_intervals?.[name]];
+  return value === undefined || !interval ? undefined : { value, low: interval.low, high: interval.high ?? Infinity };
+}
+
+function readMeasure(result: PresentedResult, key: string, measure: Measure): DisplayedValue | undefined {
+  const entry = result.signal.reward_signals[key];
+  const decoded = result.noisy?.[key] ?? result.details[key];
+  const isLatency = measure === 'avg_latency';
+  if (isLatency && decoded.latency_withheld) return undefined;
+  const published = isLatency && result.details[key].latency_withheld ? undefined : entry[measure];
+  const estimate = published ?? decoded.unclamped[measure];
+  if (estimate === undefined) return undefined;
+
+  const max = measure === 'success_rate' || measure === 'quality_score' ? 1 : Infinity;
+  const clamp = (part: number): number => Math.min(max, Math.max(0, part));
+  const value = clamp(estimate);
+  const noise = decoded.standard_errors[measure] ?? 0;
+  // With robust aggregation, the variation between groups already includes both noise and sampling error.
+  const error = measure === 'success_rate' && !result.robust ? rateError(value, noise, entry.total_samples) : noise;
+  const [low, high] = [clamp(value - 2 * error), clamp(value + 2 * error)];
+  const symmetric = { value, error, low, high, isWithheld: published === undefined };
+  if (!isLatency || decoded.highest_knots?.avg_latency === undefined) return symmetric;
+  const interval = decoded.latency_intervals?.mean;
+  return { ...symmetric, low: interval?.low ?? low, high: interval?.high ?? Infinity };
+}
+
+/**
+ * Reads one quantity of a model–task pair. The value is never a placeholder or a rough estimate.
+ * @param result the output of `presentResult`, or the response of a signal route
+ * @returns undefined if the whole pair is withheld, or if the quantity was not measured
+ */
+export function readDisplayedValue(
+  result: PresentedResult,
+  key: string,
+  quantity: DisplayedQuantity,
+): DisplayedValue | undefined {
+  if (!Object.hasOwn(result.signal.reward_signals, key)) return undefined;
+  if (quantity === 'latency_p50') return readPercentile(result.details[key], 'p50');
+  if (quantity === 'latency_p95') return readPercentile(result.details[key], 'p95');
+  return readMeasure(result, key, quantity);
+}
+
+function formatTwoDigits(value: number, round: (scaled: number) => number): string {
+  if (value === 0) return '0';
+  const step = 10 ** (Math.floor(Math.log10(value)) - 1);
+  // Without toFixed, 0.3 / 0.01 could be rounded down to 29.
+  const digits = round(Number((value / step).toFixed(6)));
+  return String(Number((digits * step).toPrecision(2)));
+}
+
+/** Formats an asymmetric interval as "4.1 (2.8–6)" or "at least 2.8". The bounds are rounded outwards. */
+export function formatRange({ value, low, high }: DisplayedValue): string {
+  const from = formatTwoDigits(low, Math.floor);
+  if (high === Infinity) return `at least ${from}`;
+  return `${formatTwoDigits(value, Math.round)} (${from}–${formatTwoDigits(high, Math.ceil)})`;
+}
