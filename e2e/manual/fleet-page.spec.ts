@@ -96,8 +96,9 @@ it("repeats the guide's command for LiteLLM in the README", () => {
 
 it("ends the README's first start with a table of all four measures", async () => {
   const table = await runAll(firstRound);
-  expect(table).toMatch(/^model:task +requests +success % +quality +latency s +USD\/1M tokens$/m);
-  expect(table.match(/^\w+:writing( +[\d.]+ ±[\d.]+){5}$/gm)).toHaveLength(MODELS.length);
+  expect(table).toMatch(/^model:task +requests +success % +quality +median s +p95 s +mean latency s +USD\/1M tokens$/m);
+  const row = /^\w+:writing( +[\d.]+ ±[\d.]+){3}( +[\d.]+ \([\d.]+–[\d.]+\)){2}( +[\d.]+ ±[\d.]+){2}$/gm;
+  expect(table.match(row)).toHaveLength(MODELS.length);
 }, 600_000);
 
 it('publishes the means of the example traffic', async () => {
@@ -111,6 +112,11 @@ it('publishes the means of the example traffic', async () => {
   expect(entry.quality_score).toBeCloseTo(0.8, 1);
   expect(Math.abs(entry.avg_latency - 4.5)).toBeLessThan(2);
   expect(entry.cost_efficiency).toBeCloseTo(6e-6, 5);
+});
+
+it('pools rounds, and exports them for a spreadsheet', async () => {
+  const output = await runAll(readGuideCommands('reward-signals', 'Read several rounds'));
+  expect(output).toMatch(/^\d+,[^,]+,[56],"large","writing",\d{4},/m);
 });
 
 it("runs a member's checks", async () => {

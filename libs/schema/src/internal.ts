@@ -86,7 +86,16 @@ export {
   type StoredRound,
 } from './layout/pool-rounds';
 export { type ModelProfile, modelProfileSchema, profileModels } from './layout/model-profiles';
-export { COST_NOTE, type DisplayedQuantity, type DisplayedValue, formatRange, LOWER_BOUND_NOTE, rateError, readDisplayedValue, readPercentile } from './layout/displayed-values';
+export {
+  COST_NOTE,
+  type DisplayedQuantity,
+  type DisplayedValue,
+  formatRange,
+  LOWER_BOUND_NOTE,
+  rateError,
+  readDisplayedValue,
+  readPercentile,
+} from './layout/displayed-values';
 export { presentResult } from './layout/present-result';
 export { type DrawnRow, selectRows, trimLargest } from './layout/select-rows';
 export { addBounds } from './layout/result-bounds';

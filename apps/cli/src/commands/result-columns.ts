@@ -27,7 +27,11 @@ export const RESULT_COLUMNS: readonly ResultColumn[] = Object.entries(DEFINITION
 }));
 
 /** Returns a value in its column's unit, or undefined if it is withheld or not collected. */
-export function readCell(result: PublishedSignal, key: string, { quantity, factor }: ResultColumn): DisplayedValue | undefined {
+export function readCell(
+  result: PublishedSignal,
+  key: string,
+  { quantity, factor }: ResultColumn,
+): DisplayedValue | undefined {
   const cell = readDisplayedValue(result, key, quantity);
   if (!cell || cell.isWithheld) return undefined;
   const { value, low, high, error } = cell;

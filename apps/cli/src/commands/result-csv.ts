@@ -1,6 +1,6 @@
 /** Writes verified results as CSV, with one row for each round and model–task pair. */
 import { type PublishedSignal } from '@secagg/client';
-import { splitKey } from '@secagg/schema';
+import { splitSignalKey } from '@secagg/schema';
 import { type DisplayedValue } from '@secagg/schema/internal';
 import { readCell, RESULT_COLUMNS } from './result-columns';
 
@@ -32,7 +32,7 @@ function formatRows(result: PublishedSignal): string[] {
   const { aggregation_round: round, timestamp, participant_count: routers, reward_signals: entries } = result.signal;
   const reasons = new Map(result.withheld.filter(({ measure }) => !measure).map(({ key, reason }) => [key, reason]));
   return [...Object.keys(entries), ...reasons.keys()].sort().map((key) => {
-    const { model, task } = splitKey(key);
+    const { model, task } = splitSignalKey(key);
     const values = RESULT_COLUMNS.flatMap((column) => formatCells(readCell(result, key, column)));
     return [round, timestamp, routers, quoteName(model), quoteName(task), ...values, reasons.get(key) ?? ''].join(',');
   });

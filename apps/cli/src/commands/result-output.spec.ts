@@ -1,12 +1,17 @@
-import { type RewardSignal } from '@secagg/schema';
+import { type PublishedSignal } from '@secagg/client';
+import { serveSignal } from '@secagg/client/internal';
+import { accumulate, defaultFields, type RewardSignal, type RoundLayout } from '@secagg/schema';
+import { buildSignedFields, createSignedLayout } from '@secagg/schema/internal';
+import { formatResultCsv } from './result-csv';
 import { formatResultTable, markNoisyValues } from './result-output';
 
-type Result = Parameters<typeof formatResultTable>[0];
+const formatTable = (result: PublishedSignal): string =>
+  formatResultTable(serveSignal(result), { fields: defaultFields(), max_requests_per_router: 10_000 });
 
 const ENTRY = { total_samples: 4800, success_rate: 0.9, quality_score: 0.8, avg_latency: 4.5, cost_efficiency: 12e-6 };
 const ERRORS = { total_samples: 31, success_rate: 0.004, quality_score: 0.02, avg_latency: 0.3, cost_efficiency: 2e-7 };
 
-const createResult = (errors: Partial<RewardSignal> = {}): Result => ({
+const createResult = (errors: Partial<RewardSignal> = {}): PublishedSignal => ({
   signal: {
     schema_version: 1,
     aggregation_round: 2,
@@ -18,15 +23,17 @@ const createResult = (errors: Partial<RewardSignal> = {}): Result => ({
   },
   details: { 'm:chat': { standard_errors: { ...ERRORS, ...errors }, unclamped: ENTRY, clamped: [] } },
   withheld: [{ key: 'idle:chat', reason: 'no_samples' }],
-  privacy: { unit: 'request' } as Result['privacy'],
+  privacy: { unit: 'request' } as PublishedSignal['privacy'],
 });
 
 it('shows all four measures with their units and errors', () => {
-  expect(formatResultTable(createResult()).split('\n')).toEqual([
+  expect(formatTable(createResult()).split('\n')).toEqual([
     'Round 2, verified: 6 routers, epsilon 0.43',
-    'model:task  requests  success %  quality     latency s  USD/1M tokens',
-    'm:chat      4800 ±31  90.0 ±0.4  0.80 ±0.02  4.5 ±0.3   12.0 ±0.2',
-    '± is one standard error.',
+    'model:task  requests  success %  quality     mean latency s  USD/1M tokens',
+    'm:chat      4800 ±62  90.0 ±1.2  0.80 ±0.04  4.5 ±0.6        12.0 ±0.4',
+    'Margins and ranges are 95% intervals.',
+    'Each router counts at most 10,000 requests per round, so counts can be lower than the traffic.',
+    'Cost is a mean over requests, not the bill divided by the tokens.',
     '1 model–task pair is withheld: too few requests.',
   ]);
 });
@@ -36,14 +43,14 @@ it('adds nothing to the JSON of an accurate result', () => {
 });
 
 describe.each([
-  ['avg_latency', /±0.02 +- +12.0/],
-  ['quality_score', /±0.4 +- +4.5/],
-  ['cost_efficiency', /±0.3 +-\n/],
+  ['avg_latency', /±0.04 +- +12.0/],
+  ['quality_score', /±1.2 +- +4.5/],
+  ['cost_efficiency', /±0.6 +-\n/],
 ])('when %s is mostly noise', (measure, row) => {
   const result = createResult({ [measure]: 3 });
 
   it('omits the value from the table', () => {
-    expect(formatResultTable(result)).toMatch(row);
+    expect(formatTable(result)).toMatch(row);
   });
 
   it('marks the value in the JSON, and changes no released field', () => {
@@ -54,8 +61,63 @@ describe.each([
 
 it('omits a pair whose success rate is mostly noise', () => {
   expect(
-    formatResultTable(createResult({ success_rate: 0.3 }))
+    formatTable(createResult({ success_rate: 0.3 }))
       .split('\n')
       .slice(1),
   ).toEqual(['2 model–task pairs are withheld: too few requests.']);
+});
+
+describe('with two pooled rounds of histograms', () => {
+  const fields = buildSignedFields(createSignedLayout());
+  const limits = { max_requests_per_router: 7500, max_requests_per_pair: 2500 };
+  const layout = { keys: ['busy:t', 'idle:t', 'small:t'], fields, ...limits } as RoundLayout;
+  const rows = Object.entries({ busy: 2500, small: 300 }).flatMap(([model, length]) =>
+    Array.from({ length }, () => ({ model, task: 't', success: true, latency_s: 4 })),
+  );
+  const source = {
+    kind: 'sums',
+    sums: accumulate(layout, rows).vector,
+    noiseVariance: (30 * fields[0].scale) ** 2,
+  } as const;
+  const rounds = [3, 2].map((round) => ({ round, timeMs: 0, participants: 6, epsilon: 0.5, layout, source }));
+  const served = serveSignal(createResult(), [...rounds, { round: 1 }]);
+
+  it.each([
+    ['the pooled rounds', /^2 rounds from 2 to 3, verified/],
+    ['the skipped round', /not pooled.*: 1\./],
+    ['the limit per pair', /at most 2,500 requests per pair and round/],
+    ['the median first', /median s +p95 s +mean latency s/],
+    ["a busy pair's intervals", /busy:t .* 4 \(2.8–5.7\) +4 \(2.8–5.7\) +4.00 ±0.09/],
+    ["a small pair's lower bounds", /small:t .* 4 \(2.8–5.7\) +at least 2.8 +at least 3.2/],
+  ])('shows %s', (_, pattern) => {
+    expect(formatResultTable(served, layout)).toMatch(pattern);
+  });
+
+  it('writes the same values to the CSV', () => {
+    const [headings, ...lines] = formatResultCsv([served])
+      .split('\n')
+      .map((line) => line.split(','));
+    expect(lines.map((cells) => Object.fromEntries(cells.map((cell, i) => [headings[i], cell])))).toMatchObject([
+      { model: '"busy"', counted_requests: '5000', latency_mean_s: '4', success_percent_high: '100', withheld: '' },
+      { model: '"idle"', counted_requests: '', withheld: 'no_samples' },
+      {
+        latency_p50_s: '4',
+        latency_mean_s: '',
+        latency_mean_s_low: expect.stringMatching(/^3\.2/),
+        latency_mean_s_high: '',
+      },
+    ]);
+  });
+});
+
+it.each([
+  ['=1+1', `"'=1+1"`],
+  ['@cf/llama', `"'@cf/llama"`],
+  ['1e5', `"'1e5"`],
+  ['mar-1', `"'mar-1"`],
+  ['TRUE', `"'TRUE"`],
+  ['a,"b":8b', '"a,""b"":8b"'],
+])('writes the model %s as text in the CSV', (model, cell) => {
+  const csv = formatResultCsv([{ ...createResult(), withheld: [{ key: `${model}:t`, reason: 'noise' }] }]);
+  expect(csv).toContain(`,6,${cell},"t",`);
 });

@@ -1,21 +1,14 @@
 /** Presents a verified result in `round result`, with the same withholding rule as the services. */
+import { type PublishedSignal } from '@secagg/client';
 import { type PublishedResult } from '@secagg/protocol';
-import { type KeyDetails, type RewardSignal, type Withheld, withholdNoisyValues } from '@secagg/schema';
-import { isPlaceholder } from '@secagg/schema/internal';
+import { type RoundLayout, type Withheld, withholdNoisyValues } from '@secagg/schema';
+import { COST_NOTE, type DisplayedValue, formatRange, LOWER_BOUND_NOTE } from '@secagg/schema/internal';
 import { alignColumns } from '../output';
+import { readCell, RESULT_COLUMNS } from './result-columns';
 
-type Result = Pick<PublishedResult, 'signal' | 'details' | 'withheld' | 'privacy'> & {
-  readonly latency_of?: 'successes';
-};
+type Result = Pick<PublishedResult, 'signal' | 'details' | 'withheld' | 'privacy'>;
+type Layout = Pick<RoundLayout, 'fields' | 'max_requests_per_router' | 'max_requests_per_pair'>;
 
-/** Each column's heading, and the factor that converts a signal's value to its unit. */
-const COLUMNS: Readonly<Record<keyof RewardSignal, readonly [heading: string, factor: number]>> = {
-  total_samples: ['requests', 1],
-  success_rate: ['success %', 100],
-  quality_score: ['quality', 1],
-  avg_latency: ['latency s', 1],
-  cost_efficiency: ['USD/1M tokens', 1e6],
-};
 const MAX_DECIMALS = 4;
 
 /** Lists the values that the services withhold as noise. The released fields stay equal to those of `signal.json`. */
@@ -25,35 +18,62 @@ export function markNoisyValues(result: Result): Result & { readonly withheld_by
   return added.length === 0 ? result : { ...result, withheld_by_services: added };
 }
 
-/** Formats one row for each published model–task pair. The table never shows a placeholder or a noisy value. */
-export function formatResultTable(result: Result): string {
-  const { signal, details, withheld } = withholdNoisyValues(result);
-  const epsilon = signal.privacy_budget_used;
-  const privacy = epsilon === undefined ? 'no noise' : `epsilon ${epsilon.toPrecision(2)}`;
-  const lines = [`Round ${signal.aggregation_round}, verified: ${signal.participant_count} routers, ${privacy}`];
-  const measures = Object.keys(COLUMNS) as (keyof RewardSignal)[];
-  const rows = Object.entries(signal.reward_signals).map(([key, entry]) => [
-    key,
-    ...measures.map((measure) => formatCell(measure, entry, details[key])),
-  ]);
-  if (rows.length > 0) {
-    lines.push(...alignColumns([['model:task', ...measures.map((measure) => COLUMNS[measure][0])], ...rows]));
-    if (epsilon !== undefined) lines.push('± is one standard error.');
-    if (result.latency_of) lines.push('Latency covers only successful requests.');
-    if (rows.some((row) => row.includes('-'))) lines.push('- marks a value that is withheld or not collected.');
-  }
-  return [...lines, ...describeWithheldPairs(withheld)].join('\n');
+/**
+ * Formats one row for each published model–task pair. The table never shows a placeholder or a noisy value.
+ * @param served the result as a node serves it
+ */
+export function formatResultTable(served: PublishedSignal, layout: Layout): string {
+  const skipped = (served.pooled?.skipped ?? []).map(({ round }) => round);
+  return [
+    formatTitle(served),
+    ...formatPairs(served, layout),
+    ...describeWithheldPairs(served.withheld),
+    ...(skipped.length > 0
+      ? [`Rounds not pooled because of other settings or robust groups: ${skipped.join(', ')}.`]
+      : []),
+  ].join('\n');
 }
 
-function formatCell(measure: keyof RewardSignal, entry: RewardSignal, details: KeyDetails): string {
-  const value = entry[measure];
-  if (value === undefined || isPlaceholder(details, measure)) return '-';
-  const [, factor] = COLUMNS[measure];
-  const error = (details.standard_errors[measure] ?? 0) * factor;
-  if (error === 0) return String(Number((value * factor).toFixed(MAX_DECIMALS)));
+function formatTitle({ signal, pooled }: PublishedSignal): string {
+  const { aggregation_round: round, participant_count: routers, privacy_budget_used: epsilon } = signal;
+  const privacy = epsilon === undefined ? 'no noise' : `epsilon ${epsilon.toPrecision(2)}`;
+  const rounds = pooled?.rounds ?? [round];
+  return rounds.length === 1
+    ? `Round ${round}, verified: ${routers} routers, ${privacy}`
+    : `${rounds.length} rounds from ${Math.min(...rounds)} to ${round}, verified: each with up to ${routers} routers, ${privacy}`;
+}
+
+function formatPairs(served: PublishedSignal, layout: Layout): string[] {
+  const keys = Object.keys(served.signal.reward_signals);
+  if (keys.length === 0) return [];
+  const hasPercentiles = layout.fields.some(({ name }) => name === 'latency_knot');
+  const columns = RESULT_COLUMNS.filter(({ quantity }) => hasPercentiles || !quantity.startsWith('latency_p'));
+  const cells = keys.map((key) => columns.map((column) => readCell(served, key, column)));
+  const lines = alignColumns([
+    ['model:task', ...columns.map(({ heading }) => heading)],
+    ...keys.map((key, i) => [key, ...cells[i].map(formatCell)]),
+  ]);
+  lines.push('Margins and ranges are 95% intervals.', describeLimit(layout));
+  if (served.latency_of === 'successes') lines.push('Latency covers only successful requests.');
+  if (cells.flat().some((cell) => cell?.high === Infinity)) lines.push(LOWER_BOUND_NOTE);
+  if (keys.some((key) => served.signal.reward_signals[key].cost_efficiency !== undefined)) lines.push(COST_NOTE);
+  if (cells.flat().includes(undefined)) lines.push('- marks a value that is withheld or not collected.');
+  return lines;
+}
+
+function describeLimit({ max_requests_per_pair: perPair, max_requests_per_router: total }: Layout): string {
+  const limit = `${(perPair ?? total).toLocaleString('en')} requests per ${perPair ? 'pair and round' : 'round'}`;
+  return `Each router counts at most ${limit}, so counts can be lower than the traffic.`;
+}
+
+function formatCell(cell: DisplayedValue | undefined): string {
+  if (!cell) return '-';
+  const { value, error, high } = cell;
+  if (error === undefined || high === Infinity) return formatRange(cell);
+  if (error === 0) return String(Number(value.toFixed(MAX_DECIMALS)));
   // Digits after the error's first significant digit would be noise.
   const decimals = Math.min(MAX_DECIMALS, Math.max(0, Math.ceil(-Math.log10(error))));
-  return `${(value * factor).toFixed(decimals)} ±${error.toFixed(decimals)}`;
+  return `${value.toFixed(decimals)} ±${(2 * error).toFixed(decimals)}`;
 }
 
 function describeWithheldPairs(withheld: readonly Withheld[]): string[] {

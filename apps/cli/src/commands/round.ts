@@ -1,8 +1,7 @@
 import { type CoordinatorClient, pause } from '@secagg/client';
 import { epsilonToRho, rhoToBudgetUnits } from '@secagg/dp-noise';
-import { auditTranscript, publishedResult } from '@secagg/protocol';
 import { type ClusterHash, getVectorShape, roundConfigMessage, SecaggError, voteBodyMessage } from '@secagg/schema';
-import { addBounds, omitWatchKeys } from '@secagg/schema/internal';
+import { MAX_POOLED_ROUNDS } from '@secagg/schema/internal';
 import { command, group } from '../command';
 import { readAuthorityKey } from '../fleet-directory';
 import {
@@ -17,9 +16,10 @@ import {
 import { CommandError, CommandResult, UsageError } from '../output';
 import { delta, positive, positiveCount } from '../parse';
 import { withCoordinator } from '../services';
-import { describeImplausible } from './implausible';
 import { signRequest } from './operator';
+import { formatResultCsv } from './result-csv';
 import { formatResultTable, markNoisyValues } from './result-output';
+import { fetchResult, fetchResults, type ResultSource, serveResult } from './verified-results';
 
 const FINAL = ['published', 'aborted', 'undecided'];
 const numberOption = ['--round <n>', 'round number (default: the latest)', positiveCount] as const;
@@ -89,32 +89,52 @@ export const roundCommand = () =>
       .option(...numberOption)
       .option('--wait-s <n>', 'wait up to this many seconds for the round to start and finish', positiveCount)
       .option('--table', 'print a table instead of JSON, without the values that are mostly noise')
-      .action((url, { cluster = onlyCluster(), authority, round, waitS, table }, output) =>
-        withCoordinator(url, async (client) => {
+      .option('--csv', 'print one row for each round and model–task pair, for a spreadsheet')
+      .option('--rounds <n>', 'pool this many published rounds, up to --round; --csv lists them instead', positiveCount)
+      .action((url, { cluster = onlyCluster(), authority, round, waitS, ...format }, output) => {
+        checkResultFormat(format);
+        return withCoordinator(url, async (client) => {
           const present = readAuthorityKey(authorityFile(authority));
+          const findKey: ResultSource['findKey'] = (transcript, number) => {
+            const key = authority === undefined ? findSigningAuthority(transcript, present) : present;
+            if (key !== present)
+              output.err(`round ${number}: verified with a former authority key, from before a hand-over`);
+            return key;
+          };
           if (waitS !== undefined) await waitForRound(client, cluster, round, waitS);
-          const number = await resolveRound(client, cluster, round);
-          const transcript = await client.transcript(cluster, number);
-          const key = authority === undefined ? findSigningAuthority(transcript, present) : present;
-          if (key !== present)
-            output.err(`round ${number}: verified with a former authority key, from before a hand-over`);
-          const audited = auditTranscript(key, transcript);
-          if (audited.round.config.cluster !== cluster || audited.round.config.round !== number)
-            throw new SecaggError('wrong_config', 'the coordinator returned the transcript of a different round');
-          const { body } = audited.decision;
-          if (audited.kind === 'aborted')
-            throw new SecaggError(
-              'insufficient_participants',
-              `round ${number} was aborted: ${body.kind === 'abort' ? body.reason : ''}`,
-            );
-          const published = publishedResult(audited);
-          for (const each of published.implausible ?? []) output.err(`round ${number}: ${describeImplausible(each)}`);
-          if (table && published.vector) throw new UsageError(`round ${number} is a vector round; omit --table`);
-          const result = addBounds(omitWatchKeys(published), audited.round.config.layout);
-          return new CommandResult(markNoisyValues(result), table && formatResultTable(result));
-        }),
-      ),
+          const source: ResultSource = { client, cluster, findKey, warn: (text) => output.err(text) };
+          return showResult(source, await resolveRound(client, cluster, round), format);
+        });
+      }),
   );
+
+interface ResultFormat {
+  readonly table?: true;
+  readonly csv?: true;
+  readonly json?: true;
+  readonly rounds?: number;
+}
+
+function checkResultFormat({ table, csv, json, rounds = 1 }: ResultFormat): void {
+  if (csv && (table || json)) throw new UsageError(`--csv cannot be combined with ${table ? '--table' : '--json'}`);
+  if (!csv && rounds > MAX_POOLED_ROUNDS)
+    throw new UsageError(`--rounds pools at most ${MAX_POOLED_ROUNDS} rounds, got ${rounds}; use --csv to list more`);
+}
+
+async function showResult(
+  source: ResultSource,
+  round: number,
+  { table, csv, rounds }: ResultFormat,
+): Promise<CommandResult> {
+  const results = rounds === undefined ? [await fetchResult(source, round)] : await fetchResults(source, round, rounds);
+  const [latest] = results;
+  if ((table || csv) && latest.result.vector)
+    throw new UsageError(`round ${round} is a vector round; omit ${table ? '--table' : '--csv'}`);
+  if (csv) return new CommandResult(undefined, formatResultCsv(results.map((entry) => serveResult(entry)).reverse()));
+  const served = serveResult(latest, rounds === undefined ? undefined : results);
+  const json = served.pooled ? served : markNoisyValues(latest.result);
+  return new CommandResult(json, table && formatResultTable(served, latest.layout));
+}
 
 /**
  * Returns the given round number, or the latest.

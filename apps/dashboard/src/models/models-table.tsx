@@ -31,7 +31,8 @@ export function ModelsTable({ report: { models, all_models, regressions } }: { r
         columns={[{ title: 'Model', kind: 'head', cell: (row) => <Name {...row} /> }, ...columns]}
       />
       <p class="note">
-        Each value combines all tasks, and more rounds if traffic is low. Ranges and bands are 95% intervals. Latency is a mean, which can omit rare slow requests. {LIMIT_NOTE}
+        Each value combines all tasks, and more rounds if traffic is low. Ranges and bands are 95% intervals. Latency is
+        a mean, which can omit rare slow requests. {LIMIT_NOTE}
         {models.some(({ watched }) => watched)
           ? ' The net win rate is wins minus losses per comparison with the other watched models.'
           : ''}

@@ -30,8 +30,8 @@ const buildPercentileColumn = (title: string, name: 'p50' | 'p95'): Column<Model
 function buildLatencyColumns(distributions: readonly Bars[]): Column<ModelProfile>[] {
   const range = findRange(distributions);
   return [
- buildPercentileColumn('Median (s)', 'p50'),
- buildPercentileColumn('p95 (s)', 'p95'),
+    buildPercentileColumn('Median (s)', 'p50'),
+    buildPercentileColumn('p95 (s)', 'p95'),
     {
       title: 'Latency distribution',
       kind: 'plot',

@@ -82,7 +82,10 @@ function Models({ signal }: { signal: PublishedSignal }) {
         columns={[
           { title: 'Model', kind: 'head', cell: ({ model }) => model },
           { title: 'Success', under: axis, kind: 'lead', cell: ({ success }) => <ErrorBar {...success} {...scale} /> },
-          ...OTHER_MEASURES.flatMap(([name, title]) => [...(name === 'avg_latency' ? buildMedianColumn(rows) : []), ...buildColumn(rows, name as Quantity, title)]),
+          ...OTHER_MEASURES.flatMap(([name, title]) => [
+            ...(name === 'avg_latency' ? buildMedianColumn(rows) : []),
+            ...buildColumn(rows, name as Quantity, title),
+          ]),
           ...buildColumn(rows, 'total_samples', 'Requests'),
         ]}
       />

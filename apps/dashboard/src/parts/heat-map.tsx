@@ -64,8 +64,8 @@ export function HeatMap({ measure, cells }: { measure: TrendMeasure; cells: read
       </div>
       <p class="note">
         Within each task, a stronger colour is better. Margins are 95% intervals.
-{measure === 'cost_efficiency' ? ` ${COST_NOTE}` : ''}
-{cells.some(({ estimate }) => estimate.atLeast !== undefined) ? ` ${LOWER_BOUND_NOTE}` : ''}
+        {measure === 'cost_efficiency' ? ` ${COST_NOTE}` : ''}
+        {cells.some(({ estimate }) => estimate.atLeast !== undefined) ? ` ${LOWER_BOUND_NOTE}` : ''}
         {models.length > MAX_MODELS || tasks.length > MAX_TASKS
           ? ` The table shows at most ${MAX_MODELS} of ${formatCount(models.length)} models ` +
             `and ${MAX_TASKS} of ${formatCount(tasks.length)} tasks.`

@@ -34,7 +34,9 @@ function boundQuantile({ count, shares }: HistogramEstimate, error: number, rank
   const selected = shares.filter((share) => share > 0).length;
   const margin = (2 * error * Math.sqrt(selected * rank * (1 - rank) + 1)) / count;
   const lower = rank > margin ? estimateQuantile(KNOTS.latency, shares, rank - margin) : 0;
-  const upper = rank + margin < MAX_RANK ? estimateQuantile(KNOTS.latency, shares, rank + margin) : Infinity;
+  // The next knot can hide two standard errors of requests, which raises the true value's rank among the visible ones.
+  const upperRank = rank + margin + (2 * error) / count;
+  const upper = upperRank < MAX_RANK ? estimateQuantile(KNOTS.latency, shares, upperRank) : Infinity;
   const high = Math.max(upper * Math.SQRT2, upper + HALF_FIRST_STEP);
   return {
     low: Math.max(0, Math.min(lower / Math.SQRT2, lower - HALF_FIRST_STEP)),

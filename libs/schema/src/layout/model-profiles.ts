@@ -14,7 +14,10 @@ export const modelProfileSchema = z.object({
   cost: z.object({ value: z.number(), standard_error: z.number() }).optional().describe('In USD per token.'),
   latency_p50: z.number().optional(),
   latency_p95: z.number().optional(),
-  latency_intervals: z.object({ mean: interval, p50: interval, p95: interval }).optional().describe('The 95% intervals in seconds. `high` is null if only a lower bound is known.'),
+  latency_intervals: z
+    .object({ mean: interval, p50: interval, p95: interval })
+    .optional()
+    .describe('The 95% intervals in seconds. `high` is null if only a lower bound is known.'),
   latency_distribution: z
     .array(z.object({ latency_s: z.number(), share: z.number() }))
     .optional()
@@ -39,17 +42,17 @@ export function profileModels(rounds: readonly PoolableRound[], header: DecodeOp
   const decoded = addLatencyIntervals(decodeTotals(layout, totals, header), histograms);
   const { signal, details } = withholdNoisyValues({ ...decoded, privacy });
   const profiles = Object.keys(details).map((key): ModelProfile => {
-      const { total_samples, cost_efficiency: value } = signal.reward_signals[key];
-      const { latency_p50, latency_p95, latency_intervals, standard_errors: errors } = details[key];
-      return {
-        model: getModel(key),
-        total_samples,
-        cost: value === undefined ? undefined : { value, standard_error: errors.cost_efficiency ?? 0 },
-        latency_p50,
-        latency_p95,
-latency_intervals,
- latency_distribution: decodeDistribution(histograms.get(key)),
-      };
-    });
+    const { total_samples, cost_efficiency: value } = signal.reward_signals[key];
+    const { latency_p50, latency_p95, latency_intervals, standard_errors: errors } = details[key];
+    return {
+      model: getModel(key),
+      total_samples,
+      cost: value === undefined ? undefined : { value, standard_error: errors.cost_efficiency ?? 0 },
+      latency_p50,
+      latency_p95,
+      latency_intervals,
+      latency_distribution: decodeDistribution(histograms.get(key)),
+    };
+  });
   return profiles.sort((a, b) => b.total_samples - a.total_samples);
 }

@@ -1,5 +1,10 @@
 /** Compares the displayed intervals with the exact statistics of the counted requests, in a default fleet of six. */
-import { createSignedRoundLayout, MIN_PARTICIPANTS, planShareVariance, sumRows } from '@secagg/sandbox/regressions/noisy-round';
+import {
+  createSignedRoundLayout,
+  MIN_PARTICIPANTS,
+  planShareVariance,
+  sumRows,
+} from '@secagg/sandbox/regressions/noisy-round';
 import { getMean } from '@secagg/sandbox/statistics';
 import { accumulate, decodeSums } from '@secagg/schema';
 import { presentResult, readDisplayedValue } from '@secagg/schema/internal';
@@ -14,7 +19,9 @@ function generatePairs(requests: number): number[][] {
   const random = uniform(hashSeed('latencies'));
   const drawNormal = (): number => Math.sqrt(-2 * Math.log(1 - random())) * Math.cos(2 * Math.PI * random());
   return [0.3, 3, 20].flatMap((median) =>
-    [0.1, 0.4, 0.7, 1].map((spread) => Array.from({ length: requests }, () => median * Math.exp(spread * drawNormal()))),
+    [0.1, 0.4, 0.7, 1].map((spread) =>
+      Array.from({ length: requests }, () => median * Math.exp(spread * drawNormal())),
+    ),
   );
 }
 
@@ -22,7 +29,10 @@ function runTrials(latencies: number[], rounds: number) {
   const sorted = Float64Array.from(latencies).sort();
   const [latency_p50, latency_p95] = [0.5, 0.95].map((rank) => sorted[Math.floor(rank * sorted.length)]);
   const truth = { avg_latency: getMean(latencies), latency_p50, latency_p95 };
-  const { vector } = accumulate(layout, latencies.map((latency_s) => ({ model: 'm', task: 't', success: true, latency_s })));
+  const { vector } = accumulate(
+    layout,
+    latencies.map((latency_s) => ({ model: 'm', task: 't', success: true, latency_s })),
+  );
   const noiseVariance = rounds * 6 * planShareVariance(layout, MIN_PARTICIPANTS);
   const random = unsafeSeededRandom(`noise/${truth.avg_latency}`);
   return Array.from({ length: TRIALS }, () => {

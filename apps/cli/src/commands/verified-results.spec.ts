@@ -1,0 +1,84 @@
+import { type FleetRegressions } from '@secagg/client';
+import { LocalFleet, runCommittee } from '@secagg/protocol';
+import { accumulate, defaultFields, SecaggError, type Transcript } from '@secagg/schema';
+import { unsafeSeededRandom } from '@secagg/test-support/random';
+import { fetchResults, type ResultSource, serveResult } from './verified-results';
+
+const START_MS = Date.UTC(2026, 0, 1);
+const random = unsafeSeededRandom('verified results');
+const fleet = new LocalFleet({ routers: 4, committee: { size: 1, threshold: 1 }, random, nowMs: START_MS });
+fleet.startEpoch(START_MS);
+
+/** The second of three rounds aborts. The others have 4,000 requests each. */
+const rounds = [4, 0, 4].map((participants, i) => {
+  const nowMs = START_MS + i * 60_000;
+  const { key, config } = fleet.announce(
+    {
+      keys: ['m:t'],
+      fields: defaultFields(),
+      maxRequestsPerRouter: 10_000,
+      minParticipantsPerGroup: 3,
+      maxParticipants: 30,
+      groups: 1,
+      privacy: { unit: 'request', rho: 0.005, deltaInverse: 1_000_000 },
+      sendDelayMs: 0,
+      durationMs: 1000,
+    },
+    nowMs,
+  );
+  const rows = Array.from({ length: 1000 }, () => ({ model: 'm', task: 't', success: i === 0, latency_s: 20 }));
+  const { vector } = accumulate(config.layout, rows);
+  for (const router of fleet.routers.slice(0, participants))
+    router.send(fleet.coordinator, key, router.contribution(fleet.coordinator, key, vector.slice(), nowMs));
+  runCommittee(fleet.coordinator, fleet.members, nowMs + 1000);
+  return { cluster: config.cluster, transcript: fleet.coordinator.transcript(key) };
+});
+
+async function fetchLatest(count: number, overrides: Record<number, Transcript | SecaggError['code']> = {}) {
+  const warnings: string[] = [];
+  const source: ResultSource = {
+    client: {
+      transcript: (_, round) => {
+        const response = overrides[round] ?? rounds[round - 1].transcript;
+        return typeof response === 'string'
+          ? Promise.reject(new SecaggError(response, response))
+          : Promise.resolve(response);
+      },
+      regressions: () => Promise.resolve({ rounds: [1, 3] } as FleetRegressions),
+    },
+    cluster: rounds[0].cluster,
+    findKey: () => fleet.authority.publicKey,
+    warn: (text) => void warnings.push(text),
+  };
+  const results = await fetchResults(source, 3, count);
+  return { ...serveResult(results[0], results), warnings };
+}
+
+it('pools the published rounds, and names an aborted one', async () => {
+  expect(await fetchLatest(2)).toMatchObject({
+    signal: {
+      reward_signals: { 'm:t': { total_samples: expect.closeTo(8000, -3), success_rate: expect.closeTo(0.5, 1) } },
+    },
+    pooled: { rounds: [3, 1] },
+    warnings: ['round 2 was aborted: insufficient_participants'],
+  });
+});
+
+it('passes over a round in progress', async () => {
+  expect((await fetchLatest(1, { 3: 'no_decision' })).pooled?.rounds).toEqual([1]);
+});
+
+it('continues after the numbers that a restore skipped', async () => {
+  expect((await fetchLatest(2, { 2: 'no_round' })).pooled?.rounds).toEqual([3, 1]);
+});
+
+it('reports that earlier transcripts have expired', async () => {
+  expect((await fetchLatest(5, { 2: 'not_found' })).warnings).toEqual([
+    'the transcripts up to round 2 have expired',
+    'found 1 of the 5 requested rounds',
+  ]);
+});
+
+it('rejects a transcript that is served for two rounds', async () => {
+  await expect(fetchLatest(2, { 2: rounds[2].transcript })).rejects.toMatchObject({ code: 'wrong_config' });
+});

@@ -1,0 +1,96 @@
+/** Recomputes the results of `round result` from transcripts, without trusting the coordinator. */
+import { type CoordinatorClient, type PublishedSignal } from '@secagg/client';
+import { serveSignal } from '@secagg/client/internal';
+import { auditTranscript, type PublishedResult, publishedResult, roundEvidence } from '@secagg/protocol';
+import { type ClusterHash, type RoundLayout, SecaggError, type Transcript } from '@secagg/schema';
+import { addBounds, omitWatchKeys, type StoredRound } from '@secagg/schema/internal';
+import { CommandError, UsageError } from '../output';
+import { describeImplausible } from './implausible';
+
+export interface ResultSource {
+  readonly client: Pick<CoordinatorClient, 'transcript' | 'regressions'>;
+  readonly cluster: ClusterHash;
+  /** Returns the trusted authority key for a round's transcript. */
+  readonly findKey: (transcript: Transcript, round: number) => Uint8Array;
+  readonly warn: (text: string) => void;
+}
+
+export interface VerifiedResult {
+  readonly result: PublishedResult & Pick<PublishedSignal, 'bounds' | 'latency_of'>;
+  readonly layout: RoundLayout;
+  readonly evidence: StoredRound;
+}
+
+function verifyTranscript(
+  { cluster, findKey, warn }: ResultSource,
+  round: number,
+  transcript: Transcript,
+): VerifiedResult | { readonly abortMessage: string } {
+  const audited = auditTranscript(findKey(transcript, round), transcript);
+  const { config } = audited.round;
+  if (config.cluster !== cluster || config.round !== round)
+    throw new SecaggError('wrong_config', 'the coordinator returned the transcript of a different round');
+  const { body } = audited.decision;
+  if (audited.kind === 'aborted')
+    return { abortMessage: `round ${round} was aborted: ${body.kind === 'abort' ? body.reason : ''}` };
+  const published = publishedResult(audited);
+  for (const group of published.implausible ?? []) warn(`round ${round}: ${describeImplausible(group)}`);
+  return {
+    result: addBounds(omitWatchKeys(published), config.layout),
+    layout: config.layout,
+    evidence: roundEvidence(audited, published) ?? { round },
+  };
+}
+
+/** @throws SecaggError if the transcript is missing or invalid, or if the round was aborted */
+export async function fetchResult(source: ResultSource, round: number): Promise<VerifiedResult> {
+  const verified = verifyTranscript(source, round, await source.client.transcript(source.cluster, round));
+  if ('abortMessage' in verified) throw new SecaggError('insufficient_participants', verified.abortMessage);
+  return verified;
+}
+
+/** Yields the retained transcripts up to the round `last`, latest first. */
+async function* fetchTranscripts(
+  { client, cluster, warn }: ResultSource,
+  last: number,
+): AsyncGenerator<[round: number, transcript: Transcript]> {
+  for (let round = last; round > 0; round--) {
+    const response = await client.transcript(cluster, round).catch((error: unknown) => {
+      const code = error instanceof SecaggError ? error.code : undefined;
+      if (code === 'not_found' || code === 'no_decision' || (code === 'no_round' && round < last)) return code;
+      throw error;
+    });
+    if (response === 'not_found') return warn(`the transcripts up to round ${round} have expired`);
+    if (response === 'no_decision') warn(`round ${round} has no decision`);
+    else if (response === 'no_round') {
+      // A restored coordinator skips many numbers, so continue with the next listed round.
+      const { rounds } = await client.regressions(cluster);
+      round = 1 + Math.max(0, ...rounds.filter((other) => other < round));
+    } else yield [round, response];
+  }
+}
+
+/** Returns up to `count` plausible results, latest first. A warning names each round that it passes over. */
+export async function fetchResults(source: ResultSource, last: number, count: number): Promise<VerifiedResult[]> {
+  const results: VerifiedResult[] = [];
+  for await (const [round, transcript] of fetchTranscripts(source, last)) {
+    const verified = verifyTranscript(source, round, transcript);
+    if ('abortMessage' in verified) source.warn(verified.abortMessage);
+    else if (verified.layout.vector) throw new UsageError(`round ${round} is a vector round; omit --rounds`);
+    else if (!verified.result.implausible) results.push(verified);
+    if (results.length === count) return results;
+  }
+  if (results.length === 0) throw new CommandError(`no round up to round ${last} has a result that can be verified`);
+  source.warn(`found ${results.length} of the ${count} requested rounds`);
+  return results;
+}
+
+/** Returns the values that a node serves for a result, or for the pooled results that start with it. */
+export function serveResult({ result, evidence }: VerifiedResult, pooled?: readonly VerifiedResult[]): PublishedSignal {
+  const { signal, details, withheld, privacy, bounds, latency_of, robust } = result;
+  return serveSignal(
+    { signal, details, withheld: [...withheld], privacy, bounds, latency_of, robust },
+    pooled?.map((entry) => entry.evidence),
+    evidence,
+  );
+}
