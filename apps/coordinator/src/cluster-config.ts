@@ -34,6 +34,8 @@ import {
 } from '@secagg/schema/internal';
 import { z } from 'zod';
 
+export const DEFAULT_REQUESTS_PER_ROUTER = 10_000;
+
 export const DAY_MS = 86_400_000;
 
 export interface ClusterPlan extends Omit<RoundPlan, 'round' | 'privacy'> {
@@ -182,7 +184,7 @@ export const cluster = z
       })
       .optional(),
     fields: fieldOptions.default({}),
-    maxRequestsPerRouter: count(1, 2 ** 30).default(10_000),
+    maxRequestsPerRouter: count(1, 2 ** 30).default(DEFAULT_REQUESTS_PER_ROUTER),
     minParticipantsPerGroup: count(1, 1_000_000),
     /** Raises each round's minimum to about 90% of the previous round's participants, which reduces the noise. */
     adaptiveMinimum: z.boolean().optional(),

@@ -34,6 +34,7 @@ import { type LoadedState, loadState } from './load-state';
 import { RegressionReports } from './regressions/regression-reports';
 import { computeBudgetMetrics } from './rounds/budget';
 import { ClusterReloader, LiveClusters } from './rounds/clusters';
+import { getActiveDuration } from './rounds/duration';
 import { HARD_CAP_BYTES } from './rounds/contributions';
 import { isFinal } from './rounds/live-rounds';
 import { scheduleWarnings } from './rounds/plan-problems';
@@ -230,7 +231,10 @@ function wire(
 
   const epochs = {
     lifetimeMs: config.epochLifetimeMs,
-    renewBeforeMs: config.epochRenewBeforeMs ?? renewBefore(config),
+    get renewBeforeMs(): number {
+      const durations = clusters.all.map(({ plan }) => getActiveDuration(journal.state.view, plan));
+      return config.epochRenewBeforeMs ?? renewBefore(config, durations);
+    },
     setupTimeoutMs: config.epochSetupTimeoutMs,
   };
   const cleanUp = retention(runtime, config, unexpected);
@@ -266,8 +270,8 @@ function wire(
  * Returns the default renewal lead time. A round must fit in one epoch, so the next epoch has to be ready while the
  * longest round still fits in the current one.
  */
-function renewBefore({ epochLifetimeMs, epochSetupTimeoutMs, clusters }: Config): number {
-  const longest = Math.max(0, ...clusters.map(({ plan }) => plan.durationMs));
+function renewBefore({ epochLifetimeMs, epochSetupTimeoutMs }: Config, durationsMs: readonly number[]): number {
+  const longest = Math.max(0, ...durationsMs);
   return Math.min(
     Math.floor(epochLifetimeMs / 2),
     Math.max(Math.floor(epochLifetimeMs / 10), longest + epochSetupTimeoutMs),

@@ -4,7 +4,7 @@ import { quorum } from '@secagg/crypto';
 import { type CoordinatorState, documentsReport, epochInForce, freshnessOf, waitingEnrolments } from '@secagg/protocol';
 import { describeMissingPeriods } from '@secagg/protocol/internal';
 import { type ClusterPolicy } from '@secagg/schema';
-import { MIN_ROUTERS_WITHOUT_SAMPLING } from '@secagg/schema/internal';
+import { MIN_ROUTERS_WITHOUT_SAMPLING, PAIRS_ROUND_VERSION } from '@secagg/schema/internal';
 import { describeRegressions } from '../regressions/regression-overview';
 import { type RuntimeState } from '../runtime-state';
 import { budgetReport } from '../rounds/budget';
@@ -12,6 +12,7 @@ import { type Found, type NextFacts, obstacles } from '../rounds/next-round';
 import { withPeriodMinimum } from '../rounds/periods';
 import { listWarnings } from '../rounds/plan-problems';
 import { isTooSmallForRouting } from '../rounds/sampling';
+import { describeUnsignedModels } from '../rounds/unsigned-models';
 import { type RouteParts } from '../routes/route';
 import { formatNames, toDue } from './due';
 import { listFirstSteps } from './first-steps';
@@ -64,6 +65,9 @@ export async function buildOverview(
     not_upgraded: listRosterRouters(view).filter(
       (id) => !supportsSignedLayouts(sources.routerActivity.get(id).version),
     ),
+    not_upgraded_for_pairs: listRosterRouters(view).filter(
+      (id) => (sources.routerActivity.get(id).roundVersion ?? 0) < PAIRS_ROUND_VERSION,
+    ),
     committee,
     epoch: epoch && {
       ...epoch,
@@ -108,9 +112,9 @@ async function describeCluster(
   nowMs: number,
 ): Promise<{ shown: Overview['clusters'][number]; due: Overview['due'] }> {
   const { cluster, min_participants_per_group: least } = policy;
-  const periodNote = describeMissingPeriods(policy);
   const planned = sources.clusters.get(cluster);
   const plan = planned && withPeriodMinimum(state.view, planned.plan);
+  const notes = [describeMissingPeriods(policy), plan && describeUnsignedModels(policy, plan)];
   const next = sources.triggers.next(cluster);
   const rounds = await sources.rounds.list(cluster, Number.MAX_SAFE_INTEGER, RECENT_ROUNDS);
   const regressions = await describeRegressions(state, sources, cluster);
@@ -153,7 +157,7 @@ async function describeCluster(
     due: [
       ...listClusterActions({ cluster, isPlanned: !!plan, rounds, budget, ...findings, next, waiting, needed }),
       ...regressions.problems.map((problem) => toDue({ ...problem, cluster })),
-      ...(periodNote ? [toDue({ ...periodNote, cluster })] : []),
+      ...notes.flatMap((note) => (note ? [toDue({ ...note, cluster })] : [])),
     ],
   };
 }

@@ -80,6 +80,8 @@ interface Activity {
   readonly cluster?: string;
   /** The node's software version. */
   readonly version?: string;
+  /** The highest round version that the node supports. Nodes that predate version 4 do not report it. */
+  readonly roundVersion?: number | undefined;
   /** The name of the local limit check that made the node decline the last round. */
   readonly declines?: string | undefined;
   readonly mark?: PolledMark | undefined;
@@ -98,10 +100,12 @@ type SerializedActivity = [
   version?: string | null,
   declines?: string | null,
   mark?: PolledMark | null,
+  roundVersion?: number | null,
 ];
 
 /** Extracts the version from the User-Agent header that Secagg clients send. */
 const VERSION = /\bsecagg\/([\w.+-]{1,32})/;
+const ROUND_VERSION = /\bsecagg-round\/(\d{1,4})\b/;
 
 /**
  * Records, for operators, the activity of each router on the roster since this process started. The sender's identity
@@ -121,8 +125,16 @@ export class RouterActivity {
     nowMs: number,
     declines?: string,
   ): void {
-    const version = VERSION.exec(typeof userAgent === 'string' ? userAgent : '')?.[1];
-    this.update(router, { lastMs: nowMs, cluster, declines, ...(version === undefined ? {} : { version }) });
+    const products = typeof userAgent === 'string' ? userAgent : '';
+    const version = VERSION.exec(products)?.[1];
+    const roundVersion = Number(ROUND_VERSION.exec(products)?.[1]) || undefined;
+    this.update(router, {
+      lastMs: nowMs,
+      cluster,
+      declines,
+      roundVersion,
+      ...(version === undefined ? {} : { version }),
+    });
   }
 
   recordMark(router: string, polled: PolledMark): void {
@@ -162,18 +174,24 @@ export class RouterActivity {
 
   /** Serialises the active routers for other replicas. */
   serialize(nowMs: number): string[] {
-    return this.active(nowMs).map(([router, { lastMs, cluster, version, declines, mark }]) =>
-      JSON.stringify([router, lastMs, cluster, version, declines, mark]),
+    return this.active(nowMs).map(([router, { lastMs, cluster, version, declines, mark, roundVersion }]) =>
+      JSON.stringify([router, lastMs, cluster, version, declines, mark, roundVersion]),
     );
   }
 
   /** Merges the activity reported by another replica, ignoring entries that are not newer. */
   merge(entries: readonly string[]): void {
     for (const each of entries) {
-      const [router, lastMs, cluster, version, declines, mark] = JSON.parse(each) as SerializedActivity;
+      const [router, lastMs, cluster, version, declines, mark, roundVersion] = JSON.parse(each) as SerializedActivity;
       if (mark && mark.atMs > (this.get(router).mark?.atMs ?? 0)) this.recordMark(router, mark);
       if (lastMs > (this.get(router).lastMs ?? 0))
-        this.update(router, { lastMs, cluster, declines: declines ?? undefined, ...(version ? { version } : {}) });
+        this.update(router, {
+          lastMs,
+          cluster,
+          declines: declines ?? undefined,
+          roundVersion: roundVersion ?? undefined,
+          ...(version ? { version } : {}),
+        });
     }
   }
 

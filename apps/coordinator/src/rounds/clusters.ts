@@ -6,6 +6,7 @@ import { type ClusterPlan, type TriggeredCluster } from '../cluster-config';
 import { type Config } from '../config';
 import { type CoordinatorJournal } from '../journal';
 import { checkPlans } from './plan-problems';
+import { withActiveFields } from './sampling';
 
 export class LiveClusters {
   /** Updated in place, so that code holding a reference always sees the current clusters. */
@@ -66,7 +67,8 @@ export class ClusterReloader {
     checkPlans(this.journal.state.view, next);
     this.clusters.replace(next);
     this.onChanged();
-    const keys = this.clusters.named(Object.fromEntries(next.map(({ plan }) => [plan.cluster, plan.keys.length])));
+    const plans = next.map(({ plan }) => withActiveFields(this.journal.state.view, plan));
+    const keys = this.clusters.named(Object.fromEntries(plans.map((plan) => [plan.cluster, plan.keys.length])));
     this.log.info({ keys }, `loaded clusters from ${from}; they apply from the next round`);
   }
 }

@@ -22,6 +22,7 @@ import { type ClusterPolicy, type FleetPolicy, requiredWordBits, SecaggError } f
 import { type ClusterPlan, type Trigger, type TriggeredCluster } from '../cluster-config';
 import { eligibleRouters } from '../fleet/routers';
 import { planRoundNoise, plannedCost, targetUnits } from './budget';
+import { getActiveDuration } from './duration';
 import { withPeriodMinimum } from './periods';
 import { getSamplingPpm, listSamplingWarnings, withActiveFields, withActiveInterval } from './sampling';
 
@@ -59,7 +60,9 @@ export function planProblems(view: FleetView, configured: ClusterPlan): PlanProb
   const { deltaInverse } = privacy;
   ask(deltaInverse >= delta, 'policy.delta', 'privacy.deltaInverse', deltaInverse, `${atLeast} ${delta}`);
   const lifetime = `${asks} limits epochs to ${epochMs} ms, and a round must fit in one epoch`;
-  ask(durationMs <= epochMs, 'epoch.lifetime', 'durationMs', durationMs, lifetime);
+  const activeMs = getActiveDuration(view, configured);
+  const duration = activeMs === durationMs ? durationMs : `${durationMs} (${activeMs} with the signed pairs)`;
+  ask(activeMs <= epochMs, 'epoch.lifetime', 'durationMs', duration, lifetime);
   if (policy.periods) {
     ask(groups === 1, 'period.participants', 'groups', groups, `${asks} has periods, which require one group`);
     ask(

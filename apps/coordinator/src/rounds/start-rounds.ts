@@ -9,6 +9,7 @@ import { ACTIVE_WINDOW_MS, type WaitingRouters } from '../fleet/routers';
 import { type UsedNonce } from '../store/journal-log';
 import { withAdaptiveMinimum } from './adaptive-minimum';
 import { withCost } from './budget';
+import { getActiveDuration } from './duration';
 import { collectingRounds, isFinal, liveRound, toOpenRound } from './live-rounds';
 import { nextDue, type NextRound, nextRound, type Deferral, type Situation } from './next-round';
 import { findNextPeriod, findWaitEnd, hasPeriods, type Marks, requireStart, withPeriodMinimum } from './periods';
@@ -199,7 +200,8 @@ export const createAnnouncementStep =
     assertPlanAllowed(state.view, plan);
     const startMs = requireStart(state, plan, marks, now());
     const sized = withAdaptiveMinimum(state, withPeriodMinimum(state.view, plan));
-    return announceRound(state, context, { ...withCost(state, sized, now()), startMs }, now(), force);
+    const durationMs = getActiveDuration(state.view, plan);
+    return announceRound(state, context, { ...withCost(state, sized, now()), startMs, durationMs }, now(), force);
   };
 
 /**

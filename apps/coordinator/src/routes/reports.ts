@@ -187,14 +187,15 @@ export function reportRoutes(runtime: RuntimeState, parts: RouteParts): Operatio
       },
       async handle(call) {
         const { plan } = plannedCluster(clusters, call.params.cluster);
-        const { keys, fields, input, vector } = planLayout(withActiveFields(journal.state.view, plan)).shape;
+        const { shape } = planLayout(withActiveFields(journal.state.view, plan));
+        const { keys, fields, input, vector, max_requests_per_router, max_requests_per_pair } = shape;
         const policy = journal.state.view.policy.clusters.find(({ cluster }) => cluster === plan.cluster);
         return jsonReply({
           cluster: plan.cluster,
           keys,
           fields: policy?.verified_inputs && !vector ? coarsenFields(omitLatencyCount(fields)) : fields,
           input,
-          ...(!vector && { max_requests_per_router: plan.maxRequestsPerRouter }),
+          ...(!vector && { max_requests_per_router, max_requests_per_pair }),
           vector,
         });
       },

@@ -68,6 +68,8 @@ export const overviewSchema = z.looseObject({
   routers: z.int().min(0),
   /** The routers that are not known to run 0.6.0 or later. Absent if the coordinator itself is older. */
   not_upgraded: z.array(z.string()).optional(),
+  /** The routers that are not known to support signed pairs. Absent if the coordinator itself does not. */
+  not_upgraded_for_pairs: z.array(z.string()).optional(),
   /**
    * From the policy: the committee size, the votes needed to decide a round, and the members needed to decrypt a sum.
    */
