@@ -1,5 +1,5 @@
 import { type RoundConfig } from '@secagg/schema';
-import { createSignedLayout } from '@secagg/schema/internal';
+import { createSignedLayout, type SignedLayout } from '@secagg/schema/internal';
 import { SharingStore } from '../../test/support/sharing-store';
 import { useTestFolder } from '../../test/support/test-directory';
 import { PeriodService } from './period-service';
@@ -7,6 +7,7 @@ import { PeriodService } from './period-service';
 const PERIOD_MS = 60_000;
 const directory = useTestFolder();
 const terms = { min_ms: PERIOD_MS, tasks: [''] };
+let cluster: { cluster: string; periods?: typeof terms; layout: SignedLayout };
 let store: SharingStore;
 let periods: PeriodService;
 let round: RoundConfig;
@@ -14,7 +15,7 @@ let round: RoundConfig;
 async function start(): Promise<void> {
   await store.open();
   const node = { config: { cluster: 'ab', observationRetentionHours: 168 }, now: () => store.nowMs };
-  const policy = { clusters: [{ cluster: 'ab', periods: terms, layout: createSignedLayout() }] };
+  const policy = { clusters: [cluster] };
   const journal = { hasBegun: true, state: { view: { policy }, participations: new Map() } };
   periods = new PeriodService(node as never, journal as never, store.service);
   await periods.sync();
@@ -27,6 +28,7 @@ async function restart(): Promise<void> {
 
 beforeEach(async () => {
   terms.tasks = ['code', 'general'];
+  cluster = { cluster: 'ab', periods: terms, layout: createSignedLayout() };
   store = new SharingStore(directory());
   await start();
   round = { round: 1, start_ms: store.nowMs } as RoundConfig;
@@ -79,6 +81,49 @@ it('retains its period if a policy only reorders the tasks', async () => {
   terms.tasks = ['general', 'code'];
   await periods.sync();
   expect(periods.findPolledMark()).toBe(round.start_ms);
+});
+
+it('declines a period whose first requests have passed their retention', () => {
+  const limitMs = round.start_ms! + 168 * 3_600_000;
+  expect(() => periods.check(round, limitMs)).not.toThrow();
+  expect(() => periods.check(round, limitMs + 1)).toThrow('observationRetentionHours');
+});
+
+describe('when a policy signs pairs', () => {
+  function sign(models: string[], tasks = ['code']): Promise<void> {
+    cluster.layout = createSignedLayout({ pairs: { models, tasks, maxRequests: 10 } });
+    terms.tasks = cluster.layout.pairs!.tasks;
+    store.nowMs += 1000;
+    return periods.sync();
+  }
+
+  it('retains the period although the upgrade adds the task general', async () => {
+    terms.tasks = ['code'];
+    await periods.sync();
+    const markMs = periods.findPolledMark();
+    await sign(['a']);
+    expect(periods.findPolledMark()).toBe(markMs);
+    await restart();
+    expect(periods.findPolledMark()).toBe(markMs);
+  });
+
+  it('retains the period if the models change', async () => {
+    for (const models of [['a'], ['a', 'b'], ['b']]) await sign(models);
+    expect(periods.findPolledMark()).toBe(round.start_ms);
+  });
+
+  it('starts a new period if another task is added', async () => {
+    await sign(['a'], ['code', 'writing']);
+    expect(periods.findPolledMark()).toBe(store.nowMs);
+  });
+
+  it('sends the pairs to the store even without periods', async () => {
+    delete cluster.periods;
+    await periods.sync();
+    const setSignedPairs = jest.spyOn(store.service, 'setSignedPairs');
+    await sign(['a']);
+    expect(setSignedPairs).toHaveBeenCalledWith(cluster.layout.pairs);
+  });
 });
 
 describe('after 20 attempts at a round', () => {

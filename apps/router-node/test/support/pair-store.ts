@@ -1,0 +1,76 @@
+/** Runs a node's intake, store and selection under signed pairs, with draws that the test chooses. */
+import { type RewardObservation, type RoundConfig } from '@secagg/schema';
+import { buildSignedFields, createSignedLayout, listSignedKeys, sumPairLimits } from '@secagg/schema/internal';
+import { type ObservationTables, openObservationTables } from '../../src/store/observations/observation-tables';
+import { countRetainedRows } from '../../src/store/observations/reservoir';
+import { chooseData } from '../../src/worker/observations/choose-data';
+import { RowAdder } from '../../src/worker/observations/row-adder';
+
+export interface DrawnRequest {
+  readonly observation: RewardObservation;
+  readonly draw: number;
+  readonly atMs: number;
+}
+
+export interface PairLimits {
+  readonly pair: number;
+  readonly node: number;
+  readonly capacity: number;
+  readonly requester?: number;
+  /** Enables periods. */
+  readonly startMs?: number;
+}
+
+export class PairStore {
+  readonly tables: ObservationTables;
+  readonly config: RoundConfig;
+  private readonly adder: RowAdder;
+  private current = { draw: 0, atMs: 0 };
+
+  constructor(
+    dataDir: string,
+    private readonly limits: PairLimits,
+  ) {
+    const { pair, capacity, requester, startMs } = limits;
+    const signed = createSignedLayout({ pairs: { models: ['a', 'b', 'c'], maxRequests: pair } });
+    const draw = (): number => this.current.draw;
+    this.tables = openObservationTables({ dataDir, hash: (id) => id, draw, requestsPerRequester: requester });
+    this.tables.reservoir.setSignedPairs(signed.pairs, capacity);
+    if (startMs !== undefined) this.tables.periods.setTerms({ minMs: 100, layout: signed });
+    const intake = { maxObservations: capacity, maxUnlistedObservations: 0 };
+    this.adder = new RowAdder(this.tables, intake, () => this.current.atMs);
+    const keys = listSignedKeys(signed.pairs!);
+    const bounds = { max_requests_per_pair: pair, max_requests_per_router: sumPairLimits(keys, pair) };
+    const layout = { keys, fields: buildSignedFields(signed), input: 'requests', ...bounds };
+    this.config = { layout, start_ms: startMs, privacy: { unit: 'request', clip_norm: 2 ** 20 } } as RoundConfig;
+  }
+
+  /** Empties the store and reports each request in its own batch. */
+  replay(requests: readonly DrawnRequest[]): void {
+    this.tables.transaction(() => {
+      this.tables.observations.clear();
+      this.adder.recount();
+      for (const request of requests) {
+        this.current = request;
+        this.adder.add([{ kind: 'observation', observation: request.observation }]);
+      }
+    });
+  }
+
+  /** Also returns the latencies of the selected rows, by which tests identify them. */
+  choose(): ReturnType<typeof chooseData> & { latencies: number[] } {
+    const { node, capacity, requester = Number.MAX_SAFE_INTEGER } = this.limits;
+    const { observations, reservoir } = this.tables;
+    const read = jest.spyOn(observations, 'read');
+    const data = chooseData(this.tables, this, {
+      requestsPerRequester: requester,
+      maxRequests: node,
+      maxDraw: reservoir.findMaxDraw(capacity),
+      retainedRows: countRetainedRows(capacity),
+      nowMs: 0,
+    });
+    const [[ids]] = read.mock.calls;
+    read.mockRestore();
+    return { ...data, latencies: [...observations.read(ids)].map((row) => row.latency_s) };
+  }
+}
