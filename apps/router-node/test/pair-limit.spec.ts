@@ -14,7 +14,9 @@ afterEach(() => store.service.close());
 
 function report(count: number, getModel: (index: number) => string): Promise<unknown> {
   const values = { task: 'general', success: true, latency_s: 1, quality: 1 };
-  const body = Buffer.from(JSON.stringify(Array.from({ length: count }, (_, i) => ({ model: getModel(i), ...values }))));
+  const body = Buffer.from(
+    JSON.stringify(Array.from({ length: count }, (_, i) => ({ model: getModel(i), ...values }))),
+  );
   return store.service.accept({ contentType: 'application/json', body, bounds: DEFAULT_BOUNDS });
 }
 
@@ -55,7 +57,9 @@ describe.each([
     await report(300, (i) => (i < 7 ? 'rare' : 'busy'));
     const { counts, warnings } = await runRound();
     expect(counts).toEqual([23, 7]);
-    expect(warnings).toMatchObject([{ code: 'node_limit_reached', detail: expect.stringContaining('out 27 ') as string }]);
+    expect(warnings).toMatchObject([
+      { code: 'node_limit_reached', detail: expect.stringContaining('out 27 ') as string },
+    ]);
   });
 
   it('gives all unlisted names one share of a full store', async () => {
@@ -98,7 +102,10 @@ describe.each([
       cluster_hash: CLUSTER,
       timestamp: new Date(store.nowMs).toISOString(),
       request_bounds: { latency_s: 60 },
-      reward_signals: { 'busy:general': { ...entry, total_samples: 900 }, 'rare:general': { ...entry, total_samples: 7 } },
+      reward_signals: {
+        'busy:general': { ...entry, total_samples: 900 },
+        'rare:general': { ...entry, total_samples: 7 },
+      },
     };
     await store.service.putSignal({ body: Buffer.from(JSON.stringify(signal)) });
     expect((await runRound()).counts).toEqual([50, 7]);

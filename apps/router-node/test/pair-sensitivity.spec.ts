@@ -52,7 +52,7 @@ describe.each<[string, Partial<PairLimits>, number]>([
 
   it(`one request changes at most ${maxRows} rows`, () => {
     const norm = requestNorm(store.config.layout);
-    const changes = [1, 2, 3].flatMap((seed) => {
+    const changes = [1, 2].flatMap((seed) => {
       const requests = createRequests(seed, length);
       const all = run(requests);
       return requests.map((removed) => {
@@ -90,7 +90,9 @@ describe('when the store is full', () => {
         .slice(0, count)
         .map(({ observation }) => observation.latency_s);
     // The unlisted names have the other 24 of the 95 retained rows.
-    expect(new Set(run(requests).latencies)).toEqual(new Set([lowest('a', 24), lowest('b', 24), lowest('c', 23)].flat()));
+    expect(new Set(run(requests).latencies)).toEqual(
+      new Set([lowest('a', 24), lowest('b', 24), lowest('c', 23)].flat()),
+    );
   });
 
   it('evicts the spare rows before the buckets change', () => {

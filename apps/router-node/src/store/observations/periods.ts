@@ -19,7 +19,10 @@ export interface PeriodTerms {
   readonly tasksSinceMs?: number | undefined;
 }
 
-/** Signed pairs add the task `general`, which the node never detects, so that upgrading to them retains the period. */
+/**
+ * Signed pairs always add the task `general`. Detecting it changes nothing if it is also the node's default task, so
+ * an upgrade to signed pairs retains the period (docs/reference/privacy.md, "Limits of periods").
+ */
 export function haveSameTasks(before: PeriodTerms, after: PeriodTerms): boolean {
   const implied = after.layout.pairs ? [GENERAL_TASK] : [];
   const listTasks = ({ tasks = [] }: PeriodTerms): Set<string> => new Set([...tasks, ...implied]);
