@@ -66,7 +66,7 @@ it('covers every option of fleet init', async () => {
   // --dry-run and --help create no fleet, and other specs cover the rest.
   const others = [
     '--dry-run --help --vector-length --l2-bound --max-participants --round-s --every-s --max-examples --rounds',
-    '--sampled --decay --watch --judge --routers',
+    '--sampled --decay --watch --judge --routers --owners --requests-per-pair',
     '--input --measures --max-latency-s --max-usd-per-million-tokens --periods --nodes --dev',
   ].flatMap((line) => line.split(' '));
   expect(options.filter((option) => !used.includes(option) && !others.includes(option))).toEqual([]);

@@ -25,6 +25,7 @@ async function listVerdicts<Mode>(
 
 it('retains the combinations of fleet init', async () => {
   const options = {
+    owners: '--owners several',
     requests: '--input requests',
     signals: '--input signals',
     periods: '--periods',
@@ -102,6 +103,7 @@ it('retains the combinations of a policy and its announcements', async () => {
     requests: { policy: { layout: createSignedLayout() } },
     signals: { policy: { layout: createSignedLayout({ input: 'signals' }) } },
     pairs: { policy: { layout: createSignedLayout({ pairs: { models: ['m'], maxRequests: 100, proofs: false } }) } },
+    proofs: { policy: { layout: createSignedLayout({ pairs: { models: ['m'], maxRequests: 100 } }) } },
     sampled: { privacy: { samplingPpm: 25_000 } },
     verified: { policy: { verified_inputs: { max_requests_per_router: 100, max_scored_per_router: 10 } } },
     groups: { plan: { groups: 3 } },

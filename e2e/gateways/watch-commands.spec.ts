@@ -233,7 +233,7 @@ describe('a member that has opted in', () => {
 
 describe('the cluster commands', () => {
   it.each(['watch a,b', 'unwatch', 'add-model m', 'remove-model worse', 'set-vector --vector-length 4 --l2-bound 1'])(
-    'warn if %s edits only a copy',
+    'fail if %s edits only a copy',
     async (change) => {
       copyFileSync(String(fleet.coordinator), join(root, 'copy.json'));
       expect(await getError(`cluster ${change} --config ${root}/copy.json`)).toContain('serves a different catalogue');

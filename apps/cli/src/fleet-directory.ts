@@ -5,7 +5,7 @@
  *   on.
  * - fleet.json: the fleet's name, next serial number, revoked serial numbers, and cluster ids with their salts
  * - fleet-extra.json: the fields of that record that earlier releases reject, unless the fleet has `init_options`
- * - invitations.txt: the preapproved invitations, with mode 0600
+ * - invitations.txt: the preapproved invitations, with mode 0600. With several owners, invitations/<id>.txt instead.
  * - policy.cbor, roster.cbor: the latest signed documents
  * - .lock: an empty file that a command locks while it changes the directory
  * - freshness.cbor: the latest freshness statement
@@ -34,7 +34,7 @@ import {
   signedMessage,
 } from '@secagg/schema';
 import { z } from 'zod';
-import { INVITATION_FILE } from './enrolment/invitation-file';
+import { INVITATION_DIRECTORY, INVITATION_FILE } from './enrolment/invitation-file';
 import {
   isWritten,
   jsonText,
@@ -78,6 +78,8 @@ const recordSchema = z.strictObject({
   invitations: z.record(z.string(), invitationSchema).optional(),
   /** The options of the `fleet up` or `fleet init --nodes` that created the fleet. */
   init_options: z.record(z.string(), z.string()).optional(),
+  /** The latest `--owners`. Releases that reject this field cannot read the policy of such a fleet either. */
+  owners: z.enum(['one', 'several']).optional(),
   /** The `--min-participants` of each cluster with periods, by hash. The signed minimum also follows the roster. */
   chosen_minimums: z.record(z.string(), z.union([z.int().min(1), z.literal('all')])).optional(),
   /** The policy's original period of validity, if it has been signed again with the same expiry. */
@@ -123,7 +125,14 @@ export class FleetDirectory {
     if (existsSync(this.at('authority.key')) && this.isInitialised())
       throw new CommandError(`${this.path} already contains a fleet authority`);
     if (this.isUnfinished())
-      for (const name of ['parties', 'policy.cbor', 'roster.cbor', 'freshness.cbor', INVITATION_FILE])
+      for (const name of [
+        'parties',
+        'policy.cbor',
+        'roster.cbor',
+        'freshness.cbor',
+        INVITATION_FILE,
+        INVITATION_DIRECTORY,
+      ])
         rmSync(this.at(name), { recursive: true, force: true });
     ignoreSecretsInGit(this.path);
     replaceSecret(this.at('authority.key'), authority.secretKey);

@@ -48,13 +48,13 @@ export const listenPort = (text: string): number =>
  * Parses the limits on requests and on scored requests that routers must prove. There is no default, because limits
  * protect routing only if they are close to the honest traffic.
  */
-export function inputLimits(text: string): NonNullable<ClusterPolicy['verified_inputs']> | 'off' {
-  if (text === 'off') return text;
+export function inputLimits(text: string): NonNullable<ClusterPolicy['verified_inputs']> | 'on' | 'off' {
+  if (text === 'on' || text === 'off') return text;
   const match = /^\s*(\d{1,10})\s*,\s*(0|[1-9]\d{0,9})\s*$/.exec(text);
   const [requests, scored] = [Number(match?.[1]), Number(match?.[2])];
   return requests >= 1 && requests <= 2 ** 30 && scored <= requests
     ? { max_requests_per_router: requests, max_scored_per_router: scored }
-    : rejectValue('off, or <requests>,<scored> such as 1000,100, with at most as many scored requests as requests');
+    : rejectValue('on, off, or <requests>,<scored> such as 1000,100, with at most as many scored requests as requests');
 }
 
 /** Parses delta. It is at most 0.5, because the wire format encodes its reciprocal as an integer of at least 2. */
@@ -71,15 +71,18 @@ export const list = (text: string): string[] => {
   return entries.length > 0 ? entries : rejectValue('a list, separated by commas');
 };
 
+/** Combines the lists of a repeated option. */
+export const collectList = (text: string, before: string[] = []): string[] => [...before, ...list(text)];
+
 /**
  * Parses a member list. The policy represents "all routers" as an empty list, but the user must write `*`, because an
  * empty argument usually comes from an unset shell variable.
  */
-export const membersOrAll = (text: string): string[] => {
+export const membersOrAll = (text: string, before?: string[]): string[] => {
   if (text.trim() === '*') return [];
   return text.trim() === ''
     ? rejectValue("a list, separated by commas, or '*' for every router of the roster")
-    : list(text);
+    : collectList(text, before);
 };
 
 export const oneOf =

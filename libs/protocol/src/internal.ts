@@ -19,4 +19,4 @@ export { applySignedLayout } from './core/round/signed-layout';
 export { describeMissingPeriods, getPeriodMinimum, getPeriodQuorum } from './core/round/periods';
 export { checkMark, findMark } from './core/router/mark';
 export { screenResult } from './local/withheld-advice';
-export { estimateProvenBytes } from './core/verified-inputs/capacity';
+export { estimateProvenBytes, HEADER_BYTES, MAX_CONTRIBUTIONS_BYTES } from './core/verified-inputs/capacity';

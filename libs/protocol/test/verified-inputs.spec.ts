@@ -332,8 +332,8 @@ describe('an announcement', () => {
 
   it.each<[string, Partial<RoundPlan>]>([
     ['up to 5000 elements, got 5005', { keys: Array.from({ length: 715 }, (_, i) => `m:t${1000 + i}`) }],
-    ['require the privacy unit request', { privacy: { ...plan.privacy, unit: 'router', routerClipNorm: 1000 } }],
-    ['do not support vector clusters', { keys: [], fields: [], vector: { length: 8, l2Bound: 1 } }],
+    ['with the privacy unit router', { privacy: { ...plan.privacy, unit: 'router', routerClipNorm: 1000 } }],
+    ['cannot be combined with vectors', { keys: [], fields: [], vector: { length: 8, l2Bound: 1 } }],
     ['require the suite pad', { suite: 'rlwe-4096' }],
     ['a transcript can store', { maxParticipants: 100_000 }],
   ])('cannot be planned if verified inputs fail with "%s"', (message, change) => {

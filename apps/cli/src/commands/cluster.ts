@@ -1,6 +1,6 @@
 /**
  * The `cluster` commands, which reconfigure a running coordinator. They edit its configuration file, so they must run
- * on the same machine.
+ * on the same machine. If the policy signs the models and tasks, their commands publish a policy instead.
  */
 import { existsSync, readFileSync, rmSync } from 'node:fs';
 import { isDeepStrictEqual } from 'node:util';
@@ -22,14 +22,16 @@ import {
   operatorOption,
 } from '../fleet-lookup';
 import { CommandError, type Output, UsageError } from '../output';
+import { type CatalogueNames, publishNames } from '../owners/signed-names';
 import { count, list } from '../parse';
 import { withCoordinator } from '../services';
 import { checkPlanChanges, findSignedCluster } from '../signed-terms/configured-terms';
 import { createWatchSettings, DAILY_TRIGGER, describeWatch, fleetJudgeOption } from '../watch/fleet-watch';
 import { addNames, checkCatalogue, type NameKind, removeNames } from './catalogue-names';
+import { checkAuthority } from './fleet-maintain';
 import { signRequest } from './operator';
 import { warnAboutRefill } from './policy-options';
-import { type ConfiguredCatalogue, servesOtherCatalogue } from './served-catalogue';
+import { checkServed, type ConfiguredCatalogue, warnAboutUnconfirmed } from './served-catalogue';
 import { describeSchedule, warnAboutDuration, warnAboutSchedule, warnAboutSuites } from './vector-advice';
 import { addVectorOptions, createVectorSettings, type VectorOptions, type VectorSettings } from './vector-options';
 
@@ -167,14 +169,22 @@ async function changeNames(
   change: (before: readonly string[]) => string[],
 ): Promise<object> {
   const field = `${kind}s` as const;
+  const edit = (before: CatalogueNames): string[] => {
+    const names = change(before[field]);
+    const { models, tasks }: CatalogueNames = { ...before, [field]: names };
+    checkCatalogue(models, tasks);
+    return names;
+  };
+  const { dir: directory, cluster: hash = onlyCluster(directory) } = options;
+  if (findSignedCluster(directory, hash)?.layout?.pairs) {
+    checkAuthority(directory);
+    return publishNames(options, hash, field, edit);
+  }
   const after = await changeCluster(options, output, (entry) => {
     if (entry.vector) throw new UsageError(`the cluster sums vectors, so it has no ${field}`);
     if (!entry.models)
       throw new UsageError('the cluster is configured with keys instead of models; use secagg cluster apply <file>');
-    const names = { models: entry.models, tasks: entry.tasks ?? DEFAULT_TASKS };
-    names[field] = change(names[field]);
-    checkCatalogue(names.models, names.tasks);
-    return { ...entry, [field]: names[field] };
+    return { ...entry, [field]: edit({ models: entry.models, tasks: entry.tasks ?? DEFAULT_TASKS }) };
   });
   return { cluster: clusterName(after.cluster, options.dir), [field]: after[field] };
 }
@@ -262,13 +272,10 @@ async function apply(
   return withCoordinator(coordinatorUrl(coordinator, directory), (client) =>
     withFileLock(path, async () => {
       const request = await signRequest(findOperatorDirectory(operator, directory), { action: 'reload' });
+      const before = readClusters(path).clusters;
       const clusters = await changeAndReload(path, checkedChange, () => client.reload(request));
-      const differences = await Promise.all(clusters.map((entry) => servesOtherCatalogue(client, entry)));
-      if (differences.includes(true))
-        output.err(
-          `warning: the change is saved in ${path}, but the coordinator serves a different catalogue; run the ` +
-            'command on the machine of each replica, and pass the file that the replica reads with --config',
-        );
+      await checkServed(client, directory, path, clusters);
+      for (const warning of warnAboutUnconfirmed(path, before, clusters)) output.err(`warning: ${warning}`);
       return clusters;
     }),
   );

@@ -6,19 +6,20 @@ import { SAMPLED_ROUND_INTERVAL_MS, findConflict } from '@secagg/schema/internal
 import { type Command, command } from '../command';
 import { collectModels, groupedCount } from '../compare/options';
 import { addCoordinator } from '../enrolment/first-coordinator';
-import { type RoundCost, warnAboutInterval, MAX_PARTICIPANTS } from '../enrolment/first-plan';
-import { INVITATION_FILE } from '../enrolment/invitation-file';
-import { issueInvitations } from '../enrolment/invitations';
+import { type RoundCost, warnAboutInterval, MAX_PARTICIPANTS, warnAboutEpsilon } from '../enrolment/first-plan';
+import { issueInvitations, locateInvitations } from '../enrolment/invitations';
 import { chooseNodeDefaults, listInvitees, parseNodeNames, warnAboutSize } from '../enrolment/node-defaults';
 import { makeDirectory, readSecret } from '../files';
 import { type FleetDirectory } from '../fleet-directory';
 import { fleetDir } from '../fleet-lookup';
 import { addWarnings, UsageError, type WithWarnings } from '../output';
-import { list, serviceUrl } from '../parse';
+import { type Capacity, chooseRetentionDays, describeDisk, estimateCapacity, hasPairs } from '../owners/capacity';
+import { chooseOwnerDefaults, OWNERS_HINT, ownersOption } from '../owners/options';
+import { collectList, serviceUrl } from '../parse';
 import { checkPlanFits } from '../signed-terms/configured-terms';
 import { addSignedTermOptions, type SignedTermOptions } from '../signed-terms/options';
 import { describeDetectableLoss } from '../watch/detection-advice';
-import { chooseFirstWatch, describeWatch, fleetJudgeOption } from '../watch/fleet-watch';
+import { chooseFirstWatch, describeWatch, fleetJudgeOption, listWatchKeys } from '../watch/fleet-watch';
 import { checkDecay, describeDecay, parseDecay } from './decay-option';
 import { describePolicy, preparePolicy, savePolicy } from './fleet-policy';
 import { addPolicyOptions } from './policy-options';
@@ -39,9 +40,10 @@ export const addInitOptions = (base: Command) =>
     addVectorOptions(
       addSignedTermOptions(base)
         .argument('<name>', 'a-z 0-9 . _ -')
+        .option(...ownersOption)
         .option(
           '--nodes <names>',
-          `nodes to preapprove and invite in ${INVITATION_FILE}; also sizes the committee and the minimum of a round`,
+          'nodes to preapprove and invite; also sizes the committee and the minimum of a round',
           parseNodeNames,
         )
         .option(
@@ -56,7 +58,7 @@ export const addInitOptions = (base: Command) =>
         .option(
           '--models <names>',
           'models to aggregate signals for (default: the watched ones); requires --coordinator',
-          list,
+          collectList,
         )
         .option(
           '--watch <models>',
@@ -65,7 +67,11 @@ export const addInitOptions = (base: Command) =>
         )
         .option(...fleetJudgeOption)
         .option('--routers <n>', 'expected number of gateways, used only to estimate the detectable loss', groupedCount)
-        .option('--tasks <names>', `tasks to aggregate for each model (default: ${DEFAULT_TASKS.join(', ')})`, list)
+        .option(
+          '--tasks <names>',
+          `tasks to aggregate for each model (default: ${DEFAULT_TASKS.join(', ')}; with --owners, only general)`,
+          collectList,
+        )
         .option(
           '--sampled',
           'use sampled rounds, which contain only requests that nodes route; for LiteLLM fleets, prefer --watch',
@@ -97,13 +103,18 @@ export function listGivenOptions({ dir: _dir, json: _json, ...options }: InitOpt
 }
 
 /** @param isMaintained whether to apply {@link LOCAL_DEFAULTS} and to write the invitation file */
-export async function initFleet(name: string, given: InitOptions, isMaintained: boolean): Promise<WithWarnings> {
+export async function initFleet(
+  name: string,
+  given: InitOptions,
+  isMaintained: boolean,
+): Promise<WithWarnings & { readonly disk?: string; readonly recommendation?: string }> {
   if (given.dev && !isMaintained) throw new UsageError('--dev requires --nodes');
   if (given.dev && given.periods) throw new UsageError('--dev and --periods are mutually exclusive');
   if (isMaintained && (given.models ?? given.watch ?? given.vectorLength) === undefined)
     throw new UsageError('a new fleet needs --models, or --vector-length for vectors');
   const stated = isMaintained ? { ...LOCAL_DEFAULTS, ...given } : given;
-  const options = { ...stated, ...(given.nodes && chooseNodeDefaults(given.nodes, given)) };
+  const implied = { ...stated, ...chooseOwnerDefaults(given) };
+  const options = { ...implied, ...(given.nodes && chooseNodeDefaults(given.nodes, implied)) };
   const { coordinator: url, dir: directory, decay, nodes } = options;
   checkDecay(options);
   const content = chooseFirstContent(options, chooseFirstWatch(options));
@@ -113,6 +124,7 @@ export async function initFleet(name: string, given: InitOptions, isMaintained: 
   const next = preparePolicy(authority, { clusters: {}, routers: nodes ?? [] }, undefined, {
     ...(isMaintained && chooseSignedDefaults({ ...options, unit })),
     ...options,
+    ...('models' in content && { models: content.models }),
     unit,
     everyS:
       (content.trigger?.everyMs ?? (options.sampled ? SAMPLED_ROUND_INTERVAL_MS : DEFAULT_ROUND_PLAN.intervalMs)) /
@@ -122,7 +134,13 @@ export async function initFleet(name: string, given: InitOptions, isMaintained: 
   checkMaxParticipants(options, next.terms.clusters[0].min_participants_per_group);
   // With --rounds, the policy's limit per round applies, and it never exceeds the budget.
   const cost = { epsilon: (options.rounds === undefined ? options.epsilon : (options.budgetEpsilon ?? 8)) ?? 1, decay };
-  const advice = addAdvice(describePolicy(next), next.terms, content, cost, options);
+  const capacity = 'models' in content ? estimateFirstCapacity(next.terms, content, nodes) : undefined;
+  const description = {
+    ...describePolicy(next),
+    ...(capacity && { disk: describeDisk(capacity, chooseRetentionDays(capacity)) }),
+    ...('models' in content && !options.owners && { recommendation: OWNERS_HINT }),
+  };
+  const advice = addAdvice(description, next.terms, content, cost, options);
   const summary = addWarnings(advice, nodes ? warnAboutSize(nodes, next.terms) : []);
   if (options.dryRun) return summary;
   makeDirectory(directory.path);
@@ -130,19 +148,29 @@ export async function initFleet(name: string, given: InitOptions, isMaintained: 
     directory.create(authority, isMaintained ? listGivenOptions(stated) : undefined);
     const saved = { ...savePolicy(directory, next), ...summary };
     if (url === undefined) return saved;
-    const coordinator = addCoordinator(directory, authority, next.terms, url, content, cost);
+    const coordinator = addCoordinator(directory, authority, next.terms, url, content, cost, capacity);
     return { ...saved, coordinator, ...(isMaintained && inviteNodes(directory, next.terms, nodes)) };
   });
+}
+
+function estimateFirstCapacity(
+  terms: PolicyTerms,
+  { watch, trigger }: SignalSettings,
+  nodes: readonly PartyId[] = [],
+): Capacity | undefined {
+  const [cluster] = terms.clusters;
+  const load = { routers: nodes.length, plannedKeys: listWatchKeys(watch), intervalMs: trigger?.everyMs };
+  return hasPairs(cluster) ? estimateCapacity(terms, cluster, load) : undefined;
 }
 
 /** Omits the signed layout and the periods if another option excludes either. */
 function chooseSignedDefaults({
   unit = 'request',
-  verifiedInputs = 'off',
+  verifiedInputs,
   maxGroups = 1,
   dev,
 }: InitOptions): SignedTermOptions {
-  const modes = { otherUnit: unit !== 'request', verified: verifiedInputs !== 'off', groups: maxGroups > 1 };
+  const modes = { otherUnit: unit !== 'request', verified: typeof verifiedInputs === 'object', groups: maxGroups > 1 };
   if (findConflict({ ...modes, layout: true, periods: true }, 'layout', 'periods')) return {};
   return { input: 'requests', ...(!dev && { periods: true }) };
 }
@@ -175,8 +203,12 @@ function addAdvice(
     ...(decay && { decay: describeDecay(policy, decay, options.delta) }),
   };
   if ('vector' in content) return addVectorPlan(description as WithWarnings, terms, content, options);
-  if (!content.trigger || decay) return description;
-  return addWarnings(description, warnAboutInterval(policy, epsilon, content.trigger.everyMs / 1000));
+  if (decay || options.coordinator === undefined) return description;
+  const everyMs = content.trigger?.everyMs ?? (options.owners && DEFAULT_ROUND_PLAN.intervalMs);
+  return addWarnings(description, [
+    ...(everyMs ? warnAboutInterval(policy, epsilon, everyMs / 1000) : []),
+    ...(options.owners || options.epsilon ? warnAboutEpsilon(policy, epsilon) : []),
+  ]);
 }
 
 /** This step comes last, because recording the invitations marks the directory as initialised. */
@@ -188,5 +220,5 @@ function inviteNodes(directory: FleetDirectory, terms: PolicyTerms, nodes: reado
   const invitees = nodes ? listInvitees(nodes, terms.committee.candidates) : [];
   const [{ cluster }] = terms.clusters;
   const { expires } = issueInvitations(directory, operator, invitees, { cluster, preapprove: true });
-  return { invitations: directory.at(INVITATION_FILE), invitations_end_at: expires };
+  return { invitations: locateInvitations(directory), invitations_end_at: expires };
 }

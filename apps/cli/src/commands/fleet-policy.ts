@@ -11,9 +11,11 @@ import { type FleetDirectory, type FleetRecord } from '../fleet-directory';
 import { fleetDir } from '../fleet-lookup';
 import { completeRoster } from '../maintenance/renewals';
 import { addWarnings, CommandError, UsageError } from '../output';
-import { positiveCount, list } from '../parse';
+import { describePairs } from '../owners/describe';
+import { reviewPairTerms } from '../owners/review';
+import { collectList, positiveCount } from '../parse';
 import { checkPlanFits, findLocalPlan, readConfiguredBounds } from '../signed-terms/configured-terms';
-import { describeLayout, describePeriods } from '../signed-terms/describe';
+import { describeLayout, describePeriods, warnAboutNewTerms } from '../signed-terms/describe';
 import { addSignedTermOptions, applySignedTerms, type SignedTermOptions, hasOptions } from '../signed-terms/options';
 import { applyMinimums, listCountedRouters } from '../signed-terms/period-minimum';
 import { describeColluders } from './colluders';
@@ -28,8 +30,8 @@ export const fleetPolicyCommand = () =>
       .option('--every-s <n>', "seconds in a period (initially the interval of the cluster's schedule)", positiveCount)
       .option(
         '--tasks <names>',
-        "with periods, the tasks that nodes may detect (initially the cluster's tasks); a change discards the current period",
-        list,
+        "the tasks that --owners signs, or with periods, that nodes may detect (initially the cluster's tasks); a change discards the current period",
+        collectList,
       )
       .option('--new', 'add --cluster as a new cluster even if it may duplicate an existing one')
       .addOption(fleetDir()),
@@ -41,19 +43,25 @@ export const fleetPolicyCommand = () =>
 type Options = PolicyOptions & SignedTermOptions & { readonly new?: true };
 
 /** Signs the next policy. Except in a dry run, the caller must hold the directory's lock. */
-export function applyPolicyOptions(options: Options & { readonly dir: FleetDirectory }): object {
+export function applyPolicyOptions(
+  options: Options & { readonly dir: FleetDirectory; readonly plannedKeys?: readonly string[] },
+): object {
   const { dir: directory, candidates, committee, threshold, members, minParticipants } = options;
   const signed = directory.document('policy');
   const before = signed && policyMessage.decode(signed.body);
   const record = directory.record();
   const hash = options.cluster === undefined ? undefined : record.clusters[options.cluster]?.hash;
   const earlier = before?.clusters.find(({ cluster }) => cluster === hash);
-  if ((options.everyS ?? options.tasks) !== undefined && !options.periods && !earlier?.periods)
+  const signsPairs = (options.owners ?? earlier?.layout?.pairs) !== undefined;
+  const needsPeriods = options.everyS !== undefined || (options.tasks !== undefined && !signsPairs);
+  if (needsPeriods && !options.periods && !earlier?.periods)
     throw new UsageError('--every-s and --tasks require a --cluster with --periods');
   const plan = findLocalPlan(directory, hash);
   const scheduleS = plan?.trigger?.everyMs && plan.trigger.everyMs / 1000;
-  const { everyS = earlier?.periods ? undefined : scheduleS, tasks = earlier?.periods ? undefined : plan?.tasks } =
-    options;
+  const {
+    everyS = earlier?.periods ? undefined : scheduleS,
+    tasks = earlier?.periods || signsPairs ? undefined : plan?.tasks,
+  } = options;
   const bounds = !earlier?.layout && hasOptions(options) && options.input !== 'requests' && readConfiguredBounds(plan);
   const routers = listCountedRouters(directory);
   const next = preparePolicy(directory.authority(), { ...record, routers }, before, {
@@ -64,25 +72,21 @@ export function applyPolicyOptions(options: Options & { readonly dir: FleetDirec
   });
   const changed = next.terms.clusters.find(({ cluster }) => cluster === hash);
   if (changed) checkPlanFits(changed, plan);
+  const review = earlier && reviewPairTerms(directory, next.terms, earlier, options.plannedKeys);
   const hasRoster = directory.document('roster') !== undefined;
   const affectsMembership = (candidates ?? committee ?? threshold ?? members ?? minParticipants) !== undefined;
   const warnings = hasRoster && affectsMembership ? warnAboutMembership(directory, next.terms, candidates) : [];
-  if (changed?.layout && !earlier?.layout)
-    warnings.push('nodes, committee members, auditors and parents before 0.6.0 reject this policy');
-  if (changed?.periods && !earlier?.periods && changed.layout?.input === 'signals')
-    warnings.push(
-      'with periods, a node rejects signals that lack a required latency bound; see secagg join --signal-measures',
-    );
+  if (changed) warnings.push(...warnAboutNewTerms(earlier, changed));
   if (everyS && scheduleS && everyS < scheduleS)
     warnings.push(
       `the coordinator still schedules a round every ${scheduleS} s; change that with secagg cluster apply`,
     );
-  if (options.dryRun) return addWarnings(describePolicy(next), warnings);
+  if (options.dryRun) return addWarnings({ ...describePolicy(next), ...review }, warnings);
   // Certify first, so that an interruption never leaves a policy whose candidates cannot serve.
   const promoted = candidates ? addCommitteeRoles(directory, candidates) : [];
   if (candidates && hasRoster) completeRoster(directory);
   const saved = savePolicy(directory, next);
-  return addWarnings({ ...saved, ...(promoted.length > 0 && { committee_role_added: promoted }) }, warnings);
+  return addWarnings({ ...saved, ...review, ...(promoted.length > 0 && { committee_role_added: promoted }) }, warnings);
 }
 
 export function preparePolicy(
@@ -107,7 +111,7 @@ export function preparePolicy(
     throw new UsageError('--min-participants all requires a --cluster with --periods');
   const next = { ...chosen, clusters: applyMinimums(chosen.clusters, routers, minimums) };
   const terms = options.sampled ? { ...next, protocol_versions: chooseVersions(next, true) } : next;
-  return { policy: signPolicy(authority, terms), terms, cluster, minimums };
+  return { policy: signPolicy(authority, terms), terms, cluster, minimums, owners: options.owners };
 }
 export type NextPolicy = ReturnType<typeof preparePolicy>;
 
@@ -144,6 +148,7 @@ export function describePolicy({ terms, cluster }: NextPolicy): object {
     colluders: meant && describeColluders(terms.committee, meant),
     routers: meant && describeMinimum(meant.min_participants_per_group),
     measures: meant && describeLayout(meant),
+    pairs: meant?.layout?.pairs && describePairs(meant.layout.pairs),
     periods: meant && describePeriods(meant),
     sampling: meant && describeSampledRounds(terms, meant),
     routing:
@@ -158,8 +163,12 @@ const describeMinimum = (minimum: number): string =>
   `a round aborts with fewer than ${minimum} routers, so a fleet of exactly ${minimum} has no result while one node is down; run at least ${minimum + 1} (--min-participants sets the minimum)`;
 
 export function savePolicy(directory: FleetDirectory, next: NextPolicy): object {
-  const { policy, cluster, minimums } = next;
-  const record = { ...directory.record(), ...(Object.keys(minimums).length > 0 && { chosen_minimums: minimums }) };
+  const { policy, cluster, minimums, owners } = next;
+  const record = {
+    ...directory.record(),
+    ...(owners && { owners }),
+    ...(Object.keys(minimums).length > 0 && { chosen_minimums: minimums }),
+  };
   if (cluster) {
     const { id, hash, salt } = cluster;
     directory.writeRecord({ ...record, clusters: { ...record.clusters, [id]: { hash, salt } } });

@@ -14,6 +14,7 @@ import { command } from '../command';
 import { type FleetDirectory } from '../fleet-directory';
 import { fleetDir, WITH_OR_WITHOUT_KEY } from '../fleet-lookup';
 import { CommandResult } from '../output';
+import { describePairs } from '../owners/describe';
 
 /** Documents that expire within this time are flagged. */
 const SOON_MS = 14 * DAY_MS;
@@ -62,11 +63,12 @@ export function fleetOverview(directory: FleetDirectory, nowMs: number) {
     fleet: record.fleet,
     authority: hex(directory.publicKey()),
     policy: policy ? { version: policy.version, ...getValidity(policy) } : null,
-    clusters: (policy?.clusters ?? []).map(({ cluster, members, unsafe_no_noise }) => ({
+    clusters: (policy?.clusters ?? []).map(({ cluster, members, unsafe_no_noise, layout }) => ({
       id: idOf.get(cluster) ?? null,
       cluster,
       members: members.length === 0 ? 'every router of the roster' : members,
       unsafe_no_noise,
+      ...(layout?.pairs && { pairs: layout.pairs }),
     })),
     ...(policy && allowsSampledRounds({ policy }) && { sampled_rounds: true }),
     roster: roster ? { version: roster.version, ...getValidity(roster) } : null,
@@ -116,6 +118,9 @@ function formatOverview(shown: Overview): string[] {
     ...shown.clusters.map(
       ({ id, cluster, members, unsafe_no_noise: noiseless }) =>
         `cluster      ${id ?? cluster}: ${typeof members === 'string' ? members : members.join(', ')}${noiseless ? '; rounds without noise are allowed' : ''}`,
+    ),
+    ...shown.clusters.flatMap(({ id, cluster, pairs }) =>
+      pairs ? `pairs        ${id ?? cluster}: ${describePairs(pairs)}` : [],
     ),
     ...(shown.sampled_rounds ? ['sampling     the policy allows sampled rounds'] : []),
     roster ? line('roster', `version ${roster.version}`, roster) : 'roster       not signed yet',

@@ -6,8 +6,7 @@ import { describeMissingPeriods } from '@secagg/protocol/internal';
 import { type ClusterPolicy } from '@secagg/schema';
 import { type Command } from 'commander';
 import { command } from '../command';
-import { INVITATION_FILE } from '../enrolment/invitation-file';
-import { listOpenInvitations } from '../enrolment/invitations';
+import { listOpenInvitations, locateInvitations } from '../enrolment/invitations';
 import { coordinatorUrl } from '../fleet-lookup';
 import { CommandError, type Output } from '../output';
 import { runCoordinator } from '../programs';
@@ -15,12 +14,13 @@ import { formatPeriod } from '../signed-terms/describe';
 import { addInitOptions, initFleet, type InitOptions, listGivenOptions, LOCAL_DEFAULTS } from './fleet-init';
 import { checkAuthority, createEventOutput, maintainForever } from './fleet-maintain';
 
-const COMMON_OPTIONS = ['nodes', 'tasks', 'dev', 'dir', 'input'];
+const COMMON_OPTIONS = ['owners', 'nodes', 'tasks', 'dev', 'dir', 'input'];
 /** The common options whose help in `fleet init` does not fit this command. */
 const OWN_HELP: Readonly<Record<string, string | undefined>> = {
   coordinator: `URL at which nodes reach the coordinator (default: ${LOCAL_DEFAULTS.coordinator})`,
   models: 'models to aggregate signals for',
-  candidates: 'nodes eligible for the committee (default: the first four of --nodes)',
+  candidates:
+    'nodes eligible for the committee (default: the first four of --nodes, or seven from 20 nodes with --owners)',
   'every-s': 'seconds between rounds (default: 6 hours)',
 };
 
@@ -32,7 +32,10 @@ export function fleetUpCommand(): Command {
     const output = createEventOutput(terminal, options.json);
     if (options.dryRun) return initFleet(name, options, true);
     if (directory.isInitialised()) checkSameOptions(name, options);
-    else for (const warning of (await initFleet(name, options, true)).warnings ?? []) output.err(warning);
+    else {
+      const { warnings = [], disk, recommendation } = await initFleet(name, options, true);
+      for (const line of [...warnings, disk, recommendation]) if (line) output.err(line);
+    }
     checkAuthority(directory);
     const { shown } = parseServiceUrl(coordinatorUrl(undefined, directory));
     output.err(
@@ -43,7 +46,7 @@ export function fleetUpCommand(): Command {
     output.out(`fleet ${name} is up at ${shown}`);
     announceSchedule(directory.policy().clusters[0], output);
     if (listOpenInvitations(directory.record()).some(({ state }) => state === 'preapproved')) {
-      const file = shellQuote(`@${directory.at(INVITATION_FILE)}`);
+      const file = shellQuote(`@${locateInvitations(directory, 'NAME')}`);
       output.out(`start each node with: SECAGG_ID=NAME secagg join ${shellQuote(shown)} ${file} --start`);
     }
     return maintainForever(directory, localUrl, output);
@@ -80,6 +83,6 @@ function checkSameOptions(name: string, options: InitOptions): void {
   if (changed.length > 0)
     throw new CommandError(
       `the fleet in ${path} was created with different options (${changed.join(', ')}); repeat the original options ` +
-        'or omit them all, and change the fleet with secagg fleet policy, secagg cluster or secagg routers',
+        'or omit them all, and change the fleet with secagg fleet upgrade, secagg fleet policy, secagg cluster or secagg routers',
     );
 }

@@ -1,7 +1,10 @@
-/** The `fleet upgrade` command, which gives a running cluster a signed layout, and optionally periods. */
+/** The `fleet upgrade` command, which gives a running cluster a signed layout, signed pairs or periods. */
 import { command } from '../command';
 import { clusterName, coordinatorOption, coordinatorUrl, fleetDir, onlyCluster } from '../fleet-lookup';
-import { CommandError, UsageError } from '../output';
+import { CommandError, UsageError, addWarnings } from '../output';
+import { OWNERS_HINT, ownersOption } from '../owners/options';
+import { chooseUpgradeOptions, describeOldNodes, fetchRunningPlan, warnAboutSharedFile } from '../owners/upgrade';
+import { oneOf } from '../parse';
 import { signAndPublish } from '../publish';
 import { withCoordinator } from '../services';
 import { addSignedTermOptions } from '../signed-terms/options';
@@ -14,22 +17,38 @@ export const fleetUpgradeCommand = () =>
       'check that every node is recent enough, and then sign and publish a policy with these terms',
     ).option('--cluster <id>', "cluster to upgrade (default: the fleet's only cluster)"),
   )
+    .option(...ownersOption)
+    .option(
+      '--verified-inputs <state>',
+      'with --owners, whether routers prove their contributions: on or off (initially on)',
+      oneOf('on', 'off'),
+    )
+    .option('--dry-run', 'list the changes and the nodes that are too old, without signing anything')
     .option('--force', 'upgrade although some nodes may be too old; they then miss every round')
     .option(...coordinatorOption)
     .addOption(fleetDir())
     .action(async ({ coordinator, force, ...options }) => {
-      const { dir: directory, cluster = clusterName(onlyCluster(directory), directory) } = options;
-      if (!options.input && !options.periods)
-        throw new UsageError('pass --input requests, or --input signals if any router sends precomputed signals');
+      const { dir: directory, owners, cluster = clusterName(onlyCluster(directory), directory) } = options;
+      if (!owners && !options.input && !options.periods)
+        throw new UsageError(
+          'pass --owners one|several; or pass --input requests, or --input signals if any router sends precomputed signals',
+        );
       if (!Object.hasOwn(directory.record().clusters, cluster))
         throw new UsageError(`${directory.path} has no cluster named ${cluster}; see secagg fleet show`);
       const url = coordinatorUrl(coordinator, directory);
-      const { not_upgraded: old } = await withCoordinator(url, (client) => client.overview());
-      if (!old) throw new CommandError('the coordinator is too old; upgrade it to 0.6.0 or later first');
-      if (old.length > 0 && !force)
-        throw new CommandError(
-          `these nodes are older than 0.6.0, or have not connected since the coordinator started: ${old.join(', ')}; ` +
-            'upgrade, start or revoke them, or pass --force',
-        );
-      return signAndPublish(directory, coordinator, () => applyPolicyOptions({ ...options, cluster }));
+      const { hash } = directory.record().clusters[cluster];
+      const oldNodes = await withCoordinator(url, (client) => describeOldNodes(client, owners !== undefined));
+      if (oldNodes && !force && !options.dryRun)
+        throw new CommandError(`${oldNodes}; upgrade, start or revoke them, or pass --force`);
+      const plan = owners && (await withCoordinator(url, (client) => fetchRunningPlan(client, directory, hash)));
+      const warnings = [
+        ...(oldNodes ? [oldNodes] : []),
+        ...(owners === 'several' ? warnAboutSharedFile(directory) : []),
+      ];
+      const sign = (): object => {
+        const implied = owners && plan && chooseUpgradeOptions(directory, hash, owners, plan);
+        const hint = !owners && !directory.record().owners && { recommendation: OWNERS_HINT };
+        return addWarnings({ ...applyPolicyOptions({ ...implied, ...options, cluster }), ...hint }, warnings);
+      };
+      return options.dryRun ? sign() : signAndPublish(directory, coordinator, sign);
     });

@@ -14,7 +14,7 @@ import { importSigned } from '../enrolment/offline-transfer';
 import { type FleetDirectory } from '../fleet-directory';
 import { coordinatorOption, coordinatorUrl, fleetDir } from '../fleet-lookup';
 import { addWarnings, CommandError, UsageError } from '../output';
-import { list, oneOf, positiveCount, publicKey, serviceUrl, parseText } from '../parse';
+import { collectList, list, oneOf, positiveCount, publicKey, serviceUrl, parseText } from '../parse';
 import { published, publishDirectory, signAndPublish } from '../publish';
 import { listDropped, fetchPublishedFleet, mergePublished } from '../published-fleet';
 import { tokenFile } from '../services';
@@ -65,7 +65,7 @@ export const fleetCommand = () =>
         }),
       ),
     command('roster', 'sign the next version of the roster, with all certificates issued so far')
-      .option('--revoke <ids>', 'parties whose certificates to revoke', list)
+      .option('--revoke <ids>', 'parties whose certificates to revoke', collectList)
       .option('--days <n>', 'days until the roster expires', positiveCount, 365)
       .addOption(fleetDir())
       .action(({ dir: directory, days, revoke }) =>

@@ -32,7 +32,7 @@ import {
   STANDALONE_DIRECTORY,
   writeNodeSettings,
 } from '../enrolment/node-directory';
-import { describeGuarantee, maxDrawnEpsilonOption, recordConsent } from '../enrolment/privacy-consent';
+import { describeGuarantee, maxDrawnEpsilonOption, recordConsent, chooseRowLimit } from '../enrolment/privacy-consent';
 import { checkNameIsFree, chooseEnrolmentKey } from '../enrolment/rejoin';
 import {
   clusterHashOption,
@@ -242,6 +242,7 @@ const join = (url: string, token: InvitationToken, options: JoinOptions) =>
       ...pickLocalSettings(url, options),
       ...unit,
       ...measures,
+      ...chooseRowLimit(policy, before),
       ...optIn?.save(),
       ...(isLifetime && { budgetWindowDays: 0 }),
     };

@@ -9,7 +9,17 @@ import { type Command } from '../command';
 import { UsageError } from '../output';
 import { rejectConflicts, warnAboutConflicts } from '../signed-terms/conflicts';
 import { type Committee, HONEST_BY_DEFAULT, countOtherColluders, withColluders } from './colluders';
-import { count, delta, inputLimits, list, membersOrAll, nonNegative, oneOf, positive, positiveCount } from '../parse';
+import {
+  collectList,
+  count,
+  delta,
+  inputLimits,
+  membersOrAll,
+  nonNegative,
+  oneOf,
+  positive,
+  positiveCount,
+} from '../parse';
 
 /**
  * @param signs whether the command signs the first policy or the next version, in which omitted options keep their
@@ -51,7 +61,7 @@ export function addPolicyOptions<Arguments extends unknown[], Options>(
       count,
     )
     .option('--max-groups <n>', `maximum number of groups per round${ofCluster('1')}`, positiveCount)
-    .option('--epsilon <e>', `maximum privacy cost of one round${ofCluster('1')}`, positive)
+    .option('--epsilon <e>', `maximum privacy cost of one round${ofCluster('1, or 0.5 with --owners')}`, positive)
     .option(
       '--rounds <n>',
       'instead of --epsilon, divide --budget-epsilon evenly among this many rounds' +
@@ -75,8 +85,8 @@ export function addPolicyOptions<Arguments extends unknown[], Options>(
     .option('--require-noise', `forbid rounds without noise${ofCluster('forbidden')}`)
     .option(
       '--verified-inputs <limits>',
-      'require routers to prove that each contribution is within limits: <requests>,<scored> per round, such as ' +
-        `1000,100, or off; every party must support this${ofCluster('off')}`,
+      'require routers to prove that each contribution is within limits: on or off with --owners, and otherwise ' +
+        `off or <requests>,<scored> per round, such as 1000,100${ofCluster('off, or on with --owners')}`,
       inputLimits,
     )
     .option(
@@ -84,7 +94,11 @@ export function addPolicyOptions<Arguments extends unknown[], Options>(
       `number of rounds for which a suspected router is excluded, 0 to 10000${ofCluster('0, no quarantine')}`,
       count,
     )
-    .option('--candidates <ids>', `parties eligible for the committee${byDefault('router-0 to router-<m-1>')}`, list)
+    .option(
+      '--candidates <ids>',
+      `parties eligible for the committee${byDefault('router-0 to router-<m-1>')}`,
+      collectList,
+    )
     .option('--committee <m>', `number of committee members${byDefault('4')}`, positiveCount)
     .option(
       '--threshold <t>',
@@ -128,7 +142,10 @@ export function addPolicyOptions<Arguments extends unknown[], Options>(
     )
     .option('--valid-days <n>', 'days until the policy expires (default: 365)', positiveCount);
 }
-export type PolicyOptions = OptionsOf<typeof addPolicyOptions>;
+export type PolicyOptions = OptionsOf<typeof addPolicyOptions> & {
+  /** Replaces `epsilon` with an exact cost. */
+  readonly maxRoundUnits?: number;
+};
 
 const units = (epsilon: number, atDelta: number) => rhoToBudgetUnits(epsilonToRho(epsilon, atDelta));
 const present = <T>(value: T | undefined, set: (value: T) => Partial<ClusterPolicy>): Partial<ClusterPolicy> =>
@@ -146,13 +163,16 @@ function clusterChanges(options: PolicyOptions): Partial<ClusterPolicy> {
     ...present(options.minParticipants, (n) => (n === 'all' ? {} : { min_participants_per_group: n })),
     ...present(options.maxGroups, (n) => ({ max_groups: n })),
     ...present(options.epsilon, (epsilon) => ({ max_round_rho_units: units(epsilon, atDelta) })),
+    ...present(options.maxRoundUnits, (cost) => ({ max_round_rho_units: cost })),
     ...present(options.budgetEpsilon, (epsilon) => ({ budget_rho_units: units(epsilon, atDelta) })),
     ...present(options.budgetDays, (days) => ({ budget_window_days: days })),
     ...present(options.budgetProtects, (protects) => ({
       budget_protects: protects === 'window' ? undefined : protects,
     })),
     ...(options.unsafeNoNoise || options.requireNoise ? { unsafe_no_noise: options.unsafeNoNoise === true } : {}),
-    ...present(options.verifiedInputs, (limits) => ({ verified_inputs: limits === 'off' ? undefined : limits })),
+    ...present(options.verifiedInputs, (limits) => ({
+      verified_inputs: typeof limits === 'string' ? undefined : limits,
+    })),
     ...present(options.quarantineRounds, (rounds) => ({ quarantine_rounds: rounds === 0 ? undefined : rounds })),
   };
 }
@@ -229,6 +249,8 @@ export function policyWarnings(policy: PolicyTerms, cluster: ClusterHash | undef
   const scoreLimit = terms.verified_inputs?.max_scored_per_router ?? 0;
   return [
     ...warnAboutRefill(terms),
+    terms.layout?.pairs?.proofs === false &&
+      'without proofs, one router can falsify or void every result, and is never named',
     ...warnAboutConflicts(policy, terms),
     terms.budget_protects === 'event' &&
       'each request is protected individually, so protection weakens with the number of requests that a ' +
@@ -291,7 +313,9 @@ export function nextPolicy(
   });
 }
 
-const suiteList = (text: string): PolicyTerms['suites'] => [...new Set(list(text).map(suiteName))];
+const suiteList = (text: string, before?: PolicyTerms['suites']): PolicyTerms['suites'] => [
+  ...new Set(collectList(text, before).map(suiteName)),
+];
 const suiteName = oneOf('pad', 'rlwe-2048', 'rlwe-4096');
 
 /**

@@ -30,7 +30,7 @@ import {
 } from '@secagg/schema/internal';
 import { command, group } from '../command';
 import { CommandResult, UsageError } from '../output';
-import { count, delta, number, oneOf, positive, positiveCount, list } from '../parse';
+import { count, delta, number, oneOf, positive, positiveCount, collectList } from '../parse';
 import { HONEST_BY_DEFAULT } from './colluders';
 
 const deltaOption = ['--delta <d>', 'delta, the probability that the epsilon bound fails', number] as const;
@@ -119,7 +119,7 @@ const planOptions = () =>
     .option('--keys <n>', 'number of model–task pairs in the catalogue', positiveCount, 100)
     .option(
       '--requests <n>',
-      'requests per model–task pair in a round, used for the standard errors of means',
+      'requests that routers count per model–task pair in a round, after their limits; used for the standard errors of means',
       positiveCount,
       1000,
     )
@@ -138,10 +138,10 @@ const planOptions = () =>
     )
     .option(
       '--input <kind>',
-      'use the layout of `fleet init --input`: requests or signals',
+      'use the layout of `fleet init --input`, which has the same noise with --owners: requests or signals',
       oneOf('requests', 'signals'),
     )
-    .option('--measures <names>', 'with --input, the measures to publish (default: all four)', list)
+    .option('--measures <names>', 'with --input, the measures to publish (default: all four)', collectList)
     .option('--scores <n>', 'scored requests per model–task pair in a round (default: all requests)', positiveCount);
 type PlanOptions = OptionsOf<typeof planOptions>;
 
@@ -198,7 +198,8 @@ function plan(options: PlanOptions) {
     changed_request_epsilon: epsilon(getChangedRequestFactor(fields, keys) * charged),
     compares:
       '`epsilon` and the budget compare a request with its absence; `changed_request_epsilon` compares any two ' +
-      'values of a request, such as a good and a bad answer',
+      'values of a request, such as a good and a bad answer, and also applies to a request that displaces another ' +
+      'at a limit',
     rho: charged,
     tau: worstCase.tau,
     delta: atDelta,

@@ -8,7 +8,13 @@ import { command, group } from '../command';
 import { classifyRequests } from '../enrolment/approve';
 import { approve, describeRequest, fetchRequests, formatProblem, warnAboutForeign } from '../enrolment/approve-command';
 import { INVITATION_FILE } from '../enrolment/invitation-file';
-import { DEFAULT_INVITATION_HOURS, type Invitee, issueInvitations, parsePartyName } from '../enrolment/invitations';
+import {
+  DEFAULT_INVITATION_HOURS,
+  type Invitee,
+  issueInvitations,
+  parsePartyName,
+  locateInvitations,
+} from '../enrolment/invitations';
 import { warnAboutMembership } from '../enrolment/membership';
 import { formatShortInvitation } from '../enrolment/short-invitation';
 import { type FleetDirectory } from '../fleet-directory';
@@ -95,7 +101,7 @@ const inviteCommand = () =>
     .option('--hours <n>', 'hours until the invitations expire', positive, DEFAULT_INVITATION_HOURS)
     .option(
       '--preapprove',
-      `let \`fleet maintain\` admit the routers, and add or replace their lines in ${INVITATION_FILE}`,
+      `let \`fleet maintain\` admit the routers, and add or replace their lines in ${INVITATION_FILE}, or their own files with --owners several`,
     )
     .option('--operator <name>', 'operator that signs the invitations (default: the only operator with a local key)')
     .option(...coordinatorOption)
@@ -119,7 +125,7 @@ const inviteCommand = () =>
         );
       const { invited, expires } = await (isReadOnly ? issue() : directory.withLock(issue));
       const join = `secagg join ${shellQuote(url)}`;
-      const file = options.preapprove && directory.at(INVITATION_FILE);
+      const file = options.preapprove && locateInvitations(directory, ids.length === 1 ? ids[0] : undefined);
       // The JSON has the long form, which every release accepts.
       const invitations = invited.map(({ token, ...party }) => ({
         ...party,

@@ -11,7 +11,7 @@ it('preserves the limits until the option turns them off', () => {
   expect(change({ verifiedInputs: inputLimits('off') })).toBeUndefined();
 });
 
-it.each(['10,000', '5,6', '0,0', '100', 'on'])('rejects the limits %s', (text) => {
+it.each(['10,000', '5,6', '0,0', '100', 'yes'])('rejects the limits %s', (text) => {
   expect(() => inputLimits(text)).toThrow('<requests>,<scored>');
 });
 

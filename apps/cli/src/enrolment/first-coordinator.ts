@@ -3,15 +3,14 @@ import { copyFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { type Authority, type PolicyTerms } from '@secagg/protocol';
 import { SAMPLED_ROUND_VERSION } from '@secagg/schema/internal';
-import { certify, signNextRoster } from '../authority';
+import { certify, signNextRoster, DAY_MS } from '../authority';
 import { type SignalSettings, type VectorSettings } from '../commands/vector-options';
 import { jsonText, writeSecret } from '../files';
 import { type FleetDirectory } from '../fleet-directory';
-import { createFirstPlan, createFirstVectorPlan, type RoundCost } from './first-plan';
+import { type Capacity, chooseRetentionDays } from '../owners/capacity';
+import { createFirstPlan, createFirstVectorPlan, type RoundCost, TRANSCRIPT_RETENTION_DAYS } from './first-plan';
 
 const DAYS = 365;
-/** Long enough to recompute regressions from daily rounds, even if a quarter of the rounds fail. */
-const TRANSCRIPT_RETENTION_MS = 120 * 86_400_000;
 const DOCUMENTS = ['policy.cbor', 'roster.cbor', 'freshness.cbor'] as const;
 
 /** Returns the path of the coordinator's configuration. */
@@ -22,6 +21,7 @@ export function addCoordinator(
   url: string,
   content: SignalSettings | VectorSettings,
   cost: RoundCost,
+  capacity?: Capacity,
 ): string {
   for (const id of ['coordinator', 'operator'] as const) {
     const { publicKey, secretKey } = directory.partyKey(id);
@@ -32,6 +32,7 @@ export function addCoordinator(
   const own = directory.at('parties', 'coordinator');
   const documents = DOCUMENTS.filter((name) => name !== 'freshness.cbor' || directory.freshness() !== undefined);
   for (const name of documents) copyFileSync(directory.at(name), join(own, name));
+  const retentionDays = capacity ? chooseRetentionDays(capacity) : TRANSCRIPT_RETENTION_DAYS;
   const configuration = {
     ...chooseListenAddress(url),
     dataDir: 'data',
@@ -40,7 +41,7 @@ export function addCoordinator(
     policyFile: 'policy.cbor',
     rosterFile: 'roster.cbor',
     ...(documents.length === DOCUMENTS.length ? { freshnessFile: 'freshness.cbor' } : {}),
-    ...(!('vector' in content) && { transcriptRetentionMs: TRANSCRIPT_RETENTION_MS }),
+    ...(!('vector' in content) && { transcriptRetentionMs: retentionDays * DAY_MS }),
     clusters: [
       {
         cluster: cluster.cluster,
@@ -48,6 +49,7 @@ export function addCoordinator(
         ...('vector' in content
           ? { ...createFirstVectorPlan(cluster, cost), ...content }
           : { ...createFirstPlan(cluster, suites, cost, versions?.includes(SAMPLED_ROUND_VERSION)), ...content }),
+        ...(capacity && { maxParticipants: capacity.maxParticipants }),
       },
     ],
   };
@@ -60,5 +62,6 @@ export function addCoordinator(
 function chooseListenAddress(url: string): { host: string; port: number } {
   const { protocol, hostname, port } = new URL(url);
   const isDirect = protocol === 'http:' && !['localhost', '127.0.0.1', '[::1]'].includes(hostname);
-  return { host: isDirect ? '::' : '127.0.0.1', port: protocol === 'http:' ? Number(port || 80) : 8400 };
+  const loopback = protocol === 'http:' && hostname === '[::1]' ? '::1' : '127.0.0.1';
+  return { host: isDirect ? '::' : loopback, port: protocol === 'http:' ? Number(port || 80) : 8400 };
 }

@@ -1,10 +1,14 @@
 /** The round plan that `secagg fleet init` writes into the coordinator's configuration. */
 import { epsilonToRho, rhoToBudgetUnits, unitsToRho } from '@secagg/dp-noise';
+import { DEFAULT_NODE_LIMITS } from '@secagg/protocol/internal';
 import { type ClusterPolicy, DEFAULT_ROUND_PLAN, defaultFields, type FleetPolicy, requestNorm } from '@secagg/schema';
 import { SAMPLED_ROUND_INTERVAL_MS } from '@secagg/schema/internal';
 import { createDecayAllocation, predictDecayedRho } from '../commands/decay-option';
+import { EPSILON_IS_A_LIMIT } from '../signed-terms/describe';
 
 export const MAX_PARTICIPANTS = 1000;
+/** Long enough to recompute regressions from daily rounds, even if a quarter of the rounds fail. */
+export const TRANSCRIPT_RETENTION_DAYS = 120;
 export const FIRST_FIELDS = { ...DEFAULT_ROUND_PLAN.fields, latencySamples: true };
 /** The delta at which the coordinator interprets `epsilon` by default. */
 const DELTA = 1e-6;
@@ -79,8 +83,20 @@ export function warnAboutInterval(policy: ClusterPolicy, maxEpsilon: number, eve
   ];
 }
 
+/** Warns if rounds of signals will not run at the epsilon that the operator passed. */
+export function warnAboutEpsilon(policy: ClusterPolicy, epsilon: number): string[] {
+  if (policy.unsafe_no_noise || epsilon <= DEFAULT_ROUND_PLAN.epsilon) return [];
+  if (!policy.layout?.pairs)
+    return [`rounds are planned at epsilon ${DEFAULT_ROUND_PLAN.epsilon}, because ${EPSILON_IS_A_LIMIT}`];
+  const { rho } = planSignalCost(policy, { epsilon });
+  if (rho <= DEFAULT_NODE_LIMITS.maxRoundRho) return [];
+  return [
+    `nodes decline rounds at this epsilon unless their owners set maxRoundRho to ${Math.ceil(1000 * rho) / 1000}`,
+  ];
+}
+
 export const planSignalCost = (policy: ClusterPolicy, { epsilon, decay }: RoundCost): ReturnType<typeof planCost> =>
-  planCost(policy, Math.min(epsilon, DEFAULT_ROUND_PLAN.epsilon), decay);
+  planCost(policy, policy.layout?.pairs ? epsilon : Math.min(epsilon, DEFAULT_ROUND_PLAN.epsilon), decay);
 
 /** Limits the cost of a round to what the policy allows. With a decay, `rho` is that of a window's noisiest round. */
 function planCost(

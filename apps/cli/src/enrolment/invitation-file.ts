@@ -1,5 +1,6 @@
 /** A file with one invitation per line, from which every node of a fleet selects its own. */
 import { existsSync, statSync } from 'node:fs';
+import { join } from 'node:path';
 import { invitationText } from '@secagg/protocol';
 import { invitationMessage, type InvitationToken, SecaggError } from '@secagg/schema';
 import { readText, replaceSecret } from '../files';
@@ -7,8 +8,13 @@ import { CommandError } from '../output';
 import { parseAnyInvitation } from './short-invitation';
 
 export const INVITATION_FILE = 'invitations.txt';
+/** With several owners, this directory has one file for each node instead. */
+export const INVITATION_DIRECTORY = 'invitations';
 /** Enough for more than 20,000 invitations. */
 const MAX_BYTES = 16 * 2 ** 20;
+
+export const locateOwnInvitation = (fleetPath: string, id: string): string =>
+  join(fleetPath, INVITATION_DIRECTORY, `${id}.txt`);
 
 export const getInvitedId = ({ invitation }: InvitationToken): string => invitationMessage.decode(invitation.body).id;
 
@@ -18,7 +24,9 @@ export const getInvitedId = ({ invitation }: InvitationToken): string => invitat
  * @throws CommandError with the number of an invalid line, but never its text
  */
 export function readInvitationFile(path: string): Map<string, InvitationToken> {
-  const { size } = statSync(path);
+  const stats = statSync(path);
+  if (stats.isDirectory()) throw new CommandError(`${path} is a directory; pass the node's own file in it, NAME.txt`);
+  const { size } = stats;
   if (size > MAX_BYTES)
     throw new CommandError(`${path} is too large for an invitation file: ${size} bytes (limit: ${MAX_BYTES})`);
   const tokens = new Map<string, InvitationToken>();

@@ -15,7 +15,13 @@ import { ignoreSecretsInGit } from '../files';
 import { type FleetDirectory, type FleetRecord, type InvitationRecord } from '../fleet-directory';
 import { clusterName } from '../fleet-lookup';
 import { UsageError } from '../output';
-import { INVITATION_FILE, updateInvitationFile } from './invitation-file';
+import {
+  INVITATION_FILE,
+  updateInvitationFile,
+  getInvitedId,
+  INVITATION_DIRECTORY,
+  locateOwnInvitation,
+} from './invitation-file';
 
 export const DEFAULT_INVITATION_HOURS = 72;
 
@@ -62,12 +68,26 @@ export function issueInvitations(
   }));
   const tokens = invited.map(({ token }) => token);
   if (preapprove) {
-    ignoreSecretsInGit(directory.path, [INVITATION_FILE]);
-    updateInvitationFile(directory.at(INVITATION_FILE), tokens);
+    writeInvitations(directory, tokens);
     directory.cancelInvitations(invitees.map(({ id }) => id));
   }
   if (!options.isReadOnly) recordInvitations(directory, tokens, preapprove ? 'preapproved' : 'issued');
   return { expires: new Date(notAfterMs).toISOString(), invited };
+}
+
+const hasSeveralOwners = (directory: FleetDirectory): boolean => directory.findRecord()?.owners === 'several';
+
+/** Returns the path of a node's preapproved invitation, or without a name, the path that contains all of them. */
+export function locateInvitations(directory: FleetDirectory, id?: string): string {
+  if (!hasSeveralOwners(directory)) return directory.at(INVITATION_FILE);
+  return id === undefined ? directory.at(INVITATION_DIRECTORY) : locateOwnInvitation(directory.path, id);
+}
+
+function writeInvitations(directory: FleetDirectory, tokens: readonly InvitationToken[]): void {
+  const isSplit = hasSeveralOwners(directory);
+  ignoreSecretsInGit(directory.path, [isSplit ? `${INVITATION_DIRECTORY}/` : INVITATION_FILE]);
+  if (!isSplit) return updateInvitationFile(directory.at(INVITATION_FILE), tokens);
+  for (const token of tokens) updateInvitationFile(locateOwnInvitation(directory.path, getInvitedId(token)), [token]);
 }
 
 function recordInvitations(

@@ -1,5 +1,5 @@
 /** Determines which node `secagg join` is for, and finds its invitation and its directory. */
-import { existsSync, readFileSync } from 'node:fs';
+import { existsSync, readFileSync, statSync } from 'node:fs';
 import { hostname } from 'node:os';
 import { basename, join, resolve } from 'node:path';
 import { text as readAll } from 'node:stream/consumers';
@@ -37,7 +37,7 @@ export async function findJoinSource(
 }
 
 function findInFile(file: string, location: NodeLocation, warn: (text: string) => void): JoinSource {
-  const names = listPossibleNames(location);
+  const names = listPossibleNames(location, file);
   for (const joined of names.map((name) => chooseDirectory(name, location))) {
     const id = readMemberId(joined);
     if (id === undefined) continue;
@@ -58,9 +58,24 @@ function findInFile(file: string, location: NodeLocation, warn: (text: string) =
   );
 }
 
-function listPossibleNames({ dir }: NodeLocation): string[] {
+function isOwnInvitation(file: string, name: string): boolean {
+  try {
+    // Reading a pipe here would consume it.
+    if (!statSync(file).isFile()) return false;
+    const tokens = readInvitationFile(file);
+    return tokens.size === 1 && tokens.has(name);
+  } catch {
+    // A node that has joined needs no file. For a new node, the caller reports the error.
+    return readMemberId(resolve(name)) === name;
+  }
+}
+
+function listPossibleNames({ dir }: NodeLocation, file: string): string[] {
   const id = process.env.SECAGG_ID?.trim();
   if (id) return [id];
+  // With several owners, each node receives the file NAME.txt.
+  const own = basename(file, '.txt');
+  if (isOwnInvitation(file, own)) return [own];
   const host = hostname().toLowerCase();
   return [...new Set([...(dir === undefined ? [] : [basename(resolve(dir))]), host, host.split('.')[0]])];
 }

@@ -5,13 +5,13 @@ import { type PartyId } from '@secagg/schema';
 import { HONEST_BY_DEFAULT } from '../commands/colluders';
 import { type PolicyOptions } from '../commands/policy-options';
 import { UsageError } from '../output';
-import { list } from '../parse';
+import { collectList } from '../parse';
 import { MIN_HONEST } from '../signed-terms/period-minimum';
 import { type Invitee, parsePartyName } from './invitations';
 
 const RESERVED_NAMES = ['coordinator', 'operator'];
 
-export const parseNodeNames = (text: string): PartyId[] => checkNames(list(text));
+export const parseNodeNames = (text: string, before?: PartyId[]): PartyId[] => checkNames(collectList(text, before));
 
 function checkNames(names: readonly string[]): PartyId[] {
   const seen = new Set<PartyId>();

@@ -3,7 +3,14 @@ import { rhoToEpsilon, unitsToRho } from '@secagg/dp-noise';
 import { clusterBudget, type FleetView, protectionStatement } from '@secagg/protocol';
 import { DEFAULT_NODE_LIMITS, getDrawnEpsilonLimit } from '@secagg/protocol/internal';
 import { type ClusterPolicy } from '@secagg/schema';
-import { type PrivacyUnit } from '@secagg/schema/internal';
+import {
+  type PrivacyUnit,
+  buildSignedFields,
+  getChangedRequestFactor,
+  listSignedKeys,
+  ROWS_PER_NODE,
+} from '@secagg/schema/internal';
+import { describePairs } from '../owners/describe';
 import { positive } from '../parse';
 import { REMAINING_EXPOSURE } from '../signed-terms/describe';
 import { type NodeSettings } from './node-directory';
@@ -49,6 +56,25 @@ export function recordConsent(view: FleetView, policy: ClusterPolicy, settings: 
   return { ...settings, ...Object.fromEntries(missing) };
 }
 
+/** Signed pairs have no limit per router, so the node's own limit decides how many requests count. */
+export const chooseRowLimit = (policy: ClusterPolicy | undefined, settings: NodeSettings | undefined): NodeSettings =>
+  policy?.layout?.pairs && settings?.maxRequestsPerRound === undefined ? { maxRequestsPerRound: ROWS_PER_NODE } : {};
+
+function describePairLimit(
+  { layout, max_round_rho_units: round }: ClusterPolicy,
+  toEpsilon: (units: number) => number,
+): string[] {
+  if (!layout?.pairs) return [];
+  const factor = getChangedRequestFactor(buildSignedFields(layout), listSignedKeys(layout.pairs).length);
+  const displaced = toEpsilon(Math.ceil((layout.input === 'requests' ? factor : MAX_CHANGED_FACTOR) * round));
+  return [
+    `The policy signs the ${describePairs(layout.pairs)}.`,
+    `These values of epsilon apply below the limits. A request that is added at a pair's limit displaces another, and ` +
+      `has an epsilon of up to ${displaced}. It can be higher with a limit per requester or a full store; see ` +
+      'docs/reference/privacy.md.',
+  ];
+}
+
 export function describeGuarantee(view: FleetView, policy: ClusterPolicy, settings: NodeSettings): string[] {
   const { delta, unit, drawn, toEpsilon } = readTerms(view, policy, settings);
   const budget = clusterBudget(policy);
@@ -60,6 +86,7 @@ export function describeGuarantee(view: FleetView, policy: ClusterPolicy, settin
       'in which a new node records these limits unless its defaults are stricter.',
     `Epsilon compares one ${unit}'s data with its absence. Between two different values of that data, an ordinary ` +
       `round has an epsilon of at most ${toEpsilon(MAX_CHANGED_FACTOR * round)}.`,
+    ...describePairLimit(policy, toEpsilon),
   ];
   if (policy.unsafe_no_noise) lines.push('The policy also allows rounds without noise, which have no guarantee.');
   if (unit !== 'request') return lines;

@@ -3,17 +3,24 @@ import { existsSync } from 'node:fs';
 import { isDeepStrictEqual } from 'node:util';
 import { shellQuote } from '@secagg/host';
 import { type ClusterPolicy, DEFAULT_TASKS, type FieldOptions } from '@secagg/schema';
-import { findConflict, getModes } from '@secagg/schema/internal';
+import { findConflict, getModes, listSignedKeys, type SignedPairs } from '@secagg/schema/internal';
 import { readJson } from '../files';
 import { type FleetDirectory } from '../fleet-directory';
 import { clusterName } from '../fleet-lookup';
 import { CommandError } from '../output';
+import { type WatchSettings } from '../watch/fleet-watch';
 
 interface Plan {
   readonly cluster: string;
+  readonly keys?: readonly string[];
+  readonly models?: readonly string[];
   readonly tasks?: readonly string[];
   readonly fields?: object;
-  readonly watch?: object;
+  readonly watch?: WatchSettings;
+  readonly sampled?: boolean;
+  readonly maxParticipants?: number;
+  readonly maxRequestsPerRouter?: number;
+  readonly privacy?: { readonly allocation?: object };
   readonly combination?: string;
   readonly trigger?: { readonly everyMs?: number };
 }
@@ -37,8 +44,20 @@ export function checkPlanFits({ layout }: ClusterPolicy, plan: Pick<Plan, 'watch
   if (conflict) throw new CommandError(`${conflict}; change the plan first`);
 }
 
-const listDetectable = (tasks: readonly string[] = DEFAULT_TASKS): string =>
+export const listDetectable = (tasks: readonly string[] = DEFAULT_TASKS): string =>
   DEFAULT_TASKS.filter((task) => tasks.includes(task)).join();
+
+/** The coordinator ignores a plan's names if the policy signs them, so a plan may only catch up with the policy. */
+function checkNamesUnchanged(pairs: SignedPairs, before: Plan, after: Plan): void {
+  const signed = { ...pairs, keys: listSignedKeys(pairs) };
+  for (const field of ['keys', 'models', 'tasks'] as const) {
+    const matches = (names?: readonly string[]): boolean => isDeepStrictEqual(new Set(names), new Set(after[field]));
+    if (after[field] && !matches(before[field]) && !matches(signed[field]))
+      throw new CommandError(
+        `the policy signs the ${field}; change them with secagg cluster add-model, remove-model, add-task or remove-task`,
+      );
+  }
+}
 
 /** @throws CommandError if a change of the plans needs a new policy, which the coordinator's machine cannot sign */
 export function checkPlanChanges(directory: FleetDirectory, before: readonly Plan[], after: readonly Plan[]): void {
@@ -55,9 +74,14 @@ export function checkPlanChanges(directory: FleetDirectory, before: readonly Pla
     checkPlanFits(signed, plan);
     if (plan.fields && !isDeepStrictEqual(plan.fields, earlier?.fields))
       reject(`the bounds and the measures (${signed.layout.measures.join(', ')})`, '--measures NAMES');
+    const { pairs } = signed.layout;
+    if (pairs && earlier) checkNamesUnchanged(pairs, earlier, plan);
+    if (pairs && plan.maxRequestsPerRouter && plan.maxRequestsPerRouter !== earlier?.maxRequestsPerRouter)
+      reject('a limit per pair, which replaces maxRequestsPerRouter', '--requests-per-pair N');
     const detected = listDetectable(plan.tasks);
     if (
       signed.periods &&
+      !pairs &&
       detected !== listDetectable(earlier?.tasks) &&
       detected !== listDetectable(signed.periods.tasks ?? [])
     )

@@ -1,7 +1,7 @@
 /** States what a cluster publishes, and how far its sums hide each router's totals. */
 import { describeMissingPeriods } from '@secagg/protocol/internal';
 import { type ClusterPolicy } from '@secagg/schema';
-import { getSignedBounds } from '@secagg/schema/internal';
+import { getSignedBounds, ROWS_PER_NODE } from '@secagg/schema/internal';
 
 export const REMAINING_EXPOSURE =
   'A sum can still reveal a router that alone uses a model or task, alone omits quality or cost, or alone occupies a ' +
@@ -23,4 +23,26 @@ export function describePeriods(policy: ClusterPolicy): string | undefined {
     return `every sum covers the same period of ${formatPeriod(policy.periods.min_ms)} or more, at three quarters or more of the routers`;
   const note = describeMissingPeriods(policy);
   return note && `${note.detail}; ${note.action}`;
+}
+
+export const EPSILON_IS_A_LIMIT =
+  "--epsilon only raises the policy's limit; to spend more in each round, set privacy.epsilon in the coordinator's " +
+  'plan with secagg cluster apply';
+
+/** States what the other parties must do after a cluster's terms change. */
+export function warnAboutNewTerms(before: ClusterPolicy | undefined, after: ClusterPolicy): string[] {
+  const warnings: string[] = [];
+  if (after.layout?.pairs && !before?.layout?.pairs)
+    warnings.push(
+      'nodes, committee members, auditors and parents whose release has no --owners reject this policy',
+      `existing nodes retain their own maxRequestsPerRound; the owner of a busy node should set it to ${ROWS_PER_NODE}`,
+    );
+  else if (after.layout && !before?.layout)
+    warnings.push('nodes, committee members, auditors and parents before 0.6.0 reject this policy');
+  if (after.periods && !before?.periods && after.layout?.input === 'signals')
+    warnings.push(
+      'with periods, a node rejects signals that lack a required latency bound; see secagg join --signal-measures',
+    );
+  if (before && after.max_round_rho_units > before.max_round_rho_units) warnings.push(EPSILON_IS_A_LIMIT);
+  return warnings;
 }

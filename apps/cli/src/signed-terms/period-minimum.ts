@@ -25,6 +25,9 @@ export function listCountedRouters(directory: FleetDirectory): string[] {
   return [...new Set([...certified, ...invited])];
 }
 
+export const countClusterRouters = (directory: FleetDirectory, cluster: ClusterPolicy): number =>
+  listCountedRouters(directory).filter((id) => isClusterMember(cluster, id)).length;
+
 /** Returns the minimum for these routers. A directory that has no record of the operator's choice never lowers it. */
 export function computeMinimum(
   cluster: ClusterPolicy,

@@ -12,6 +12,9 @@ export interface WatchSettings {
   readonly judge?: string;
 }
 
+export const listWatchKeys = (watch: WatchSettings | undefined): string[] =>
+  watch ? buildWatchKeys(watch.models, watch.judge ?? undefined) : [];
+
 export const DAILY_TRIGGER = { kind: 'interval', everyMs: DAY_MS };
 
 export const fleetJudgeOption = [

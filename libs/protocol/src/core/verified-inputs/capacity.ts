@@ -4,8 +4,8 @@ import { requestNorm, SecaggError } from '@secagg/schema';
 import { buildSignedFields, type SignedLayout } from '@secagg/schema/internal';
 
 /** The share of the 1 GB limit on a stored transcript that ciphertexts and their headers may use. */
-const MAX_CONTRIBUTIONS_BYTES = 800_000_000;
-const HEADER_BYTES = 4096;
+export const MAX_CONTRIBUTIONS_BYTES = 800_000_000;
+export const HEADER_BYTES = 4096;
 /** One router's noise in a small fleet at epsilon 0.5, as a multiple of the sensitivity. Sizes hardly depend on it. */
 const TYPICAL_NOISE = 5;
 

@@ -22,8 +22,17 @@ import {
   type RoundConfig,
   SecaggError,
 } from '@secagg/schema';
-import { countsLatencies, omitLatencyCount, type PrivacyUnit } from '@secagg/schema/internal';
+import {
+  countsLatencies,
+  omitLatencyCount,
+  type PrivacyUnit,
+  describeConflict,
+  getModes,
+  listConflicts,
+  type Mode,
+} from '@secagg/schema/internal';
 import { ensure } from '../checks/check';
+import { checkModes } from '../round/modes';
 import { fitParticipants } from './capacity';
 
 /** Returns the terms of the round's statement, or undefined if the round does not verify inputs. */
@@ -40,8 +49,8 @@ export function createProofs(config: RoundConfig, committee: ProofCommittee): In
   return terms && InputProofs.create(terms, committee, config.layout.word_bits);
 }
 
-const unitProblem = (unit: string): string => `verified inputs require the privacy unit request, got ${unit}`;
-const suiteProblem = (suites: string): string => `verified inputs require the suite pad, got ${suites}`;
+/** The field of a plan that selects each mode that proofs exclude. */
+const PLAN_FIELDS: Partial<Record<Mode, string>> = { vectors: 'vector', otherUnit: 'privacy.unit', lattice: 'suite' };
 
 const requiresProofs = ({ verified_inputs, layout }: ClusterPolicy): boolean =>
   verified_inputs !== undefined || layout?.pairs?.proofs === true;
@@ -49,15 +58,14 @@ const requiresProofs = ({ verified_inputs, layout }: ClusterPolicy): boolean =>
 /** Throws `policy` unless the round verifies inputs exactly if the policy requires it, and within the policy's limits. */
 export function checkInputTerms(policy: ClusterPolicy, config: RoundConfig): void {
   const limits = policy.verified_inputs;
-  const { round, layout, privacy, suite } = config;
+  const { round, layout, privacy } = config;
   const allow = (isAllowed: boolean, problem: string): void =>
     ensure('policy.verified_inputs', isAllowed, 'policy', `round ${round}: ${problem}`, { round });
   const terms = readInputTerms(config);
   if (!requiresProofs(policy))
     return allow(!terms, 'it verifies inputs, which the policy does not enable for this cluster');
   if (!terms) return allow(false, 'the policy requires verified inputs, but the round does not verify them');
-  allow(privacy.unit === 'request', unitProblem(privacy.unit));
-  allow(suite === 'pad', suiteProblem(suite));
+  checkModes('policy.verified_inputs', config, 'verified', 'proofs');
   const [requests, scored] = [layout.max_requests_per_router, terms.maxScored];
   if (limits) {
     allow(!countsLatencies(layout.fields), 'verified inputs do not support the field latency_samples');
@@ -132,12 +140,10 @@ export function planInputs(
   plan: InputPlan,
 ): PlannedInputs | undefined {
   if (!requiresProofs(policy)) return undefined;
-  if (plan.vector)
-    throw new SecaggError('invalid', 'verified inputs do not support vector clusters', { path: 'vector' });
-  const { unit } = plan.privacy;
-  if (unit !== 'request') throw new SecaggError('invalid', unitProblem(unit), { path: 'privacy.unit' });
-  const offered = plan.suite ? [plan.suite] : suites;
-  if (!offered.includes('pad')) throw new SecaggError('invalid', suiteProblem(offered.join(', ')), { path: 'suite' });
+  const { vectors, otherUnit, lattice } = getModes({ ...plan, suites });
+  const { layout: hasLayout, verified, proofs } = getModes(policy);
+  const conflict = listConflicts({ layout: hasLayout, verified, proofs, vectors, otherUnit, lattice }).at(0);
+  if (conflict) throw new SecaggError('invalid', describeConflict(conflict), { path: PLAN_FIELDS[conflict.excluded] });
   const limits = policy.verified_inputs;
   if (!limits) return planPairInputs(plan);
   const fields = coarsenFields(omitLatencyCount(plan.fields));

@@ -1,0 +1,32 @@
+/** Describes a cluster's signed pairs, and how a new policy changes its terms. */
+import { rhoToEpsilon, unitsToRho } from '@secagg/dp-noise';
+import { type ClusterPolicy } from '@secagg/schema';
+import { type SignedPairs } from '@secagg/schema/internal';
+import { describeLayout, formatPeriod } from '../signed-terms/describe';
+
+export const describePairs = ({ models, tasks, max_requests: limit, proofs }: SignedPairs): string =>
+  `models ${models.join(', ')}; tasks ${tasks.join(', ')}; a router counts up to ${limit} requests per pair in a round, ` +
+  (proofs ? 'and proves that its contribution is valid' : 'but no proof enforces this limit');
+
+function listTerms(cluster: ClusterPolicy): Record<string, string> {
+  const { layout, periods, verified_inputs: limits, max_round_rho_units: units } = cluster;
+  const pairs = layout?.pairs;
+  const otherProofs = limits ? 'of the limits per router' : 'off';
+  return {
+    measures: describeLayout(cluster) ?? 'unsigned',
+    models: pairs?.models.join(', ') ?? 'unsigned',
+    tasks: pairs?.tasks.join(', ') ?? 'unsigned',
+    'limit on requests': pairs ? `${pairs.max_requests} per pair` : 'per router',
+    proofs: pairs?.proofs ? 'on' : otherProofs,
+    latency: pairs && layout.input === 'requests' ? 'successful requests' : 'all requests',
+    'maximum epsilon': String(Number(rhoToEpsilon(unitsToRho(units), 1e-6).toPrecision(3))),
+    periods: periods ? formatPeriod(periods.min_ms) : 'none',
+  };
+}
+
+export function listChanges(before: ClusterPolicy, after: ClusterPolicy): string[] {
+  const earlier = listTerms(before);
+  return Object.entries(listTerms(after))
+    .filter(([name, value]) => earlier[name] !== value)
+    .map(([name, value]) => `${name}: ${value} (was: ${earlier[name]})`);
+}

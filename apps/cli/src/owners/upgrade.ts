@@ -1,0 +1,93 @@
+/** Prepares `fleet upgrade`: checks the parties' releases, and reads the terms that `--owners` signs. */
+import { type CoordinatorClient } from '@secagg/client';
+import { rhoToBudgetUnits } from '@secagg/dp-noise';
+import { allowsSampledRounds } from '@secagg/protocol/internal';
+import { splitSignalKey } from '@secagg/schema';
+import { isWatchKey } from '@secagg/schema/internal';
+import { INVITATION_FILE, locateOwnInvitation, readInvitationFile } from '../enrolment/invitation-file';
+import { listOpenInvitations } from '../enrolment/invitations';
+import { isWritten } from '../files';
+import { type FleetDirectory } from '../fleet-directory';
+import { CommandError } from '../output';
+import { findLocalPlan, findSignedCluster } from '../signed-terms/configured-terms';
+import { rejectConflicts } from '../signed-terms/conflicts';
+import { type Owners } from './options';
+import { type CatalogueNames, fetchCatalogue } from './signed-names';
+
+/**
+ * Names the nodes that may reject the new policy, if there are any.
+ * @throws CommandError if the coordinator would reject it
+ */
+export async function describeOldNodes(client: CoordinatorClient, needsPairs: boolean): Promise<string | undefined> {
+  const overview = await client.overview();
+  const old = needsPairs ? overview.not_upgraded_for_pairs : overview.not_upgraded;
+  const release = needsPairs ? 'the first release with --owners' : '0.6.0';
+  if (!old) throw new CommandError(`the coordinator is too old; upgrade it to ${release} or later first`);
+  if (old.length === 0) return undefined;
+  return `these nodes are older than ${release}, or have not connected since the coordinator started: ${old.join(', ')}`;
+}
+
+interface RunningPlan extends CatalogueNames {
+  readonly plannedKeys: readonly string[];
+  /** The cost of a round. It is absent if it varies, or if the coordinator cannot announce a round with noise now. */
+  readonly maxRoundUnits?: number;
+}
+
+/** Requests the plan from the coordinator, because the fleet directory may have only an outdated copy. */
+export async function fetchRunningPlan(
+  client: CoordinatorClient,
+  directory: FleetDirectory,
+  hash: string,
+): Promise<RunningPlan> {
+  const policy = directory.policy();
+  const { keys, vector } = await fetchCatalogue(client, hash);
+  const rho = (await client.budget(hash))?.next_round_rho ?? null;
+  const plan = findLocalPlan(directory, hash);
+  const sampled = allowsSampledRounds({ policy }) && plan?.sampled !== false;
+  rejectConflicts({ layout: true, pairs: true, vectors: vector !== undefined, sampled });
+  const pairs = keys.filter((key) => !isWatchKey(key)).map(splitSignalKey);
+  return {
+    models: [...new Set(pairs.map(({ model }) => model))],
+    tasks: [...new Set(pairs.map(({ task }) => task))],
+    plannedKeys: keys,
+    ...(rho !== null && !plan?.privacy?.allocation && { maxRoundUnits: rhoToBudgetUnits(rho) }),
+  };
+}
+
+type ImpliedOptions = Partial<RunningPlan> & { readonly verifiedInputs?: 'on'; readonly requestsPerPair?: number };
+
+/** Returns the policy options that `--owners` implies. The coordinator cannot change terms that are already signed. */
+export function chooseUpgradeOptions(
+  directory: FleetDirectory,
+  hash: string,
+  owners: Owners,
+  plan: RunningPlan,
+): ImpliedOptions {
+  const signed = findSignedCluster(directory, hash);
+  if (!signed) throw new CommandError('the policy no longer has this cluster; see secagg fleet show');
+  if (signed.layout?.pairs) {
+    const hasSameOwners = directory.record().owners === owners;
+    return {
+      plannedKeys: plan.plannedKeys,
+      ...(hasSameOwners && { requestsPerPair: signed.layout.pairs.max_requests }),
+    };
+  }
+  const maxRoundUnits = Math.min(plan.maxRoundUnits ?? Infinity, signed.max_round_rho_units);
+  return { ...plan, maxRoundUnits, verifiedInputs: 'on' };
+}
+
+/** An owner who has the shared file could join under another node's name, and so gain a second committee seat. */
+export function warnAboutSharedFile(directory: FleetDirectory): string[] {
+  const path = directory.at(INVITATION_FILE);
+  if (!isWritten(path)) return [];
+  const shared = readInvitationFile(path);
+  const names = listOpenInvitations(directory.record())
+    .filter(({ id, state }) => state === 'preapproved' && shared.has(id))
+    .map(({ id }) => id)
+    .filter((id) => !isWritten(locateOwnInvitation(directory.path, id)));
+  if (names.length === 0) return [];
+  return [
+    `any holder of ${path} can still use its open invitations; replace them with secagg routers invite ` +
+      `${names.join(' ')} --preapprove`,
+  ];
+}

@@ -1,0 +1,250 @@
+/** The commands of a fleet with `--owners`, against a coordinator that reads its own copy of the configuration. */
+import { existsSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
+import { epsilonToRho, rhoToBudgetUnits } from '@secagg/dp-noise';
+import { type ClusterPolicy } from '@secagg/schema';
+import { readInvitationFile } from '../../apps/cli/src/enrolment/invitation-file';
+import { readNodeSettings } from '../../apps/cli/src/enrolment/node-directory';
+import { readJson } from '../../apps/cli/src/files';
+import { MaintainedFleet } from '../support/maintained-fleet';
+
+jest.setTimeout(120_000);
+
+let fleet: MaintainedFleet;
+beforeEach(() => {
+  fleet = new MaintainedFleet();
+});
+afterEach(() => fleet.close());
+
+interface Configuration {
+  readonly host: string;
+  readonly transcriptRetentionMs: number;
+  readonly clusters: { readonly privacy: object; readonly maxParticipants: number }[];
+}
+
+const NODES = '--nodes a,b,c,d,e,f';
+const listNames = (count: number): string => Array.from({ length: count }, (_, i) => `n${i}`).join();
+const toUnits = (epsilon: number): number => rhoToBudgetUnits(epsilonToRho(epsilon, 1e-6));
+const readCluster = (): ClusterPolicy => fleet.directory.policy().clusters[0];
+const readConfiguration = (): Configuration =>
+  readJson(fleet.directory.at('parties/coordinator/coordinator.json')) as Configuration;
+const locateFile = (name: string): string => fleet.directory.at('invitations', `${name}.txt`);
+
+async function start(options = ''): Promise<void> {
+  await fleet.init(`${NODES} ${options}`.trim());
+  await fleet.startCoordinator();
+}
+
+/** Reloads the coordinator's real configuration, which fails if its plan cannot run under the policy. */
+async function applyPlan(
+  changes: object = {},
+  config = fleet.at('server/coordinator.json'),
+): ReturnType<MaintainedFleet['run']> {
+  writeFileSync(
+    fleet.at('plan.json'),
+    JSON.stringify({ clusters: [{ ...readConfiguration().clusters[0], ...changes }] }),
+  );
+  return fleet.run(`cluster apply ${fleet.at('plan.json')} --config ${config}`);
+}
+
+describe('fleet init --owners', () => {
+  it.each([
+    ['one', 100_000, 0.5],
+    ['several', 2500, 0.5],
+    ['several --requests-per-pair 10,000 --epsilon 2', 10_000, 2],
+  ])('signs the limit and the epsilon of %s', async (options, limit, epsilon) => {
+    await fleet.json(`fleet init acme ${NODES} --models y,x --owners ${options}`);
+    expect(readCluster()).toMatchObject({
+      layout: {
+        input: 'requests',
+        pairs: { models: ['x', 'y'], tasks: ['general'], max_requests: limit, proofs: true },
+      },
+      periods: { tasks: ['general'] },
+      max_round_rho_units: toUnits(epsilon),
+    });
+    expect(readConfiguration().clusters[0].privacy).toEqual({ epsilon });
+  });
+
+  it.each([
+    '--input signals --sealing xwing',
+    '--dev --measures success,latency --verified-inputs on',
+    '--watch m,n --judge j --requests-per-pair 1000000',
+    '--suites rlwe-2048 --verified-inputs off',
+    '--suites rlwe-4096 --verified-inputs off --requests-per-pair 1000000',
+  ])('writes a plan that the coordinator accepts with %s', async (options) => {
+    await start(`--owners one ${options}`);
+    expect(await applyPlan()).toMatchObject({ status: 0, err: '' });
+  });
+
+  it.each([
+    ['sampled rounds', '--owners one --sampled'],
+    ['--max-groups 1', '--owners one --dev --max-groups 3'],
+    ['with vectors', '--owners one --vector-length 4 --l2-bound 1'],
+    ['--unit request', '--owners one --unit router'],
+    ['on or off', '--owners one --verified-inputs 100,10'],
+    ['--verified-inputs off', '--owners one --suites rlwe-4096'],
+    ['512', `--owners one --models ${listNames(512)}`],
+    ['--requests-per-pair requires --owners', '--requests-per-pair 5'],
+    ['--verified-inputs on requires --owners', '--verified-inputs on'],
+  ])('fails with "%s" before it writes anything', async (message, options) => {
+    expect(await fleet.run(`fleet init acme --models m ${NODES} ${options}`)).toMatchObject({
+      status: 2,
+      err: expect.stringContaining(message),
+    });
+    expect(existsSync(fleet.directory.path)).toBe(false);
+  });
+
+  it.each([
+    [19, '--owners one', '2-of-4'],
+    [20, '--owners one', '3-of-7'],
+    [20, '--owners one --committee 4', '2-of-4'],
+    [20, '--owners one --threshold 2', '2-of-4'],
+    [20, '--periods', '2-of-4'],
+  ])('gives %i nodes with %s a %s committee', async (count, options, expected) => {
+    expect((await fleet.init(`--nodes ${listNames(count)} ${options} --dry-run`)).committee).toContain(expected);
+  });
+
+  it('fits the participants and the retention to large proofs', async () => {
+    const { disk } = await fleet.init(`--owners one --nodes ${listNames(100)} --models ${listNames(250)}`);
+    const { clusters, transcriptRetentionMs } = readConfiguration();
+    expect(clusters[0].maxParticipants).toBeLessThan(1000);
+    expect(disk).toContain(`20 GB to retain them for ${transcriptRetentionMs / 86_400_000} days`);
+  });
+});
+
+describe('fleet init without --owners', () => {
+  it('mentions the option, and explains that --epsilon is a limit', async () => {
+    const { recommendation, warnings } = await fleet.init(`${NODES} --epsilon 2`);
+    expect(recommendation).toContain('--owners');
+    expect(String(warnings)).toContain('planned at epsilon 0.5');
+    expect(fleet.directory.record()).not.toHaveProperty('owners');
+  });
+
+  it('combines repeated lists', async () => {
+    await fleet.init('--nodes a,b --nodes c,d --models n --tasks code');
+    expect(readConfiguration().clusters[0]).toMatchObject({ models: ['m', 'n'], tasks: ['chat', 'code'] });
+    expect(readInvitationFile(fleet.file).size).toBe(4);
+  });
+
+  it('configures the IPv6 loopback address of its URL', async () => {
+    await fleet.init(`${NODES} --coordinator http://[::1]:8400`);
+    expect(readConfiguration().host).toBe('::1');
+  });
+});
+
+describe('with several owners', () => {
+  beforeEach(() => start('--owners several'));
+
+  it('writes a private file for each first and later invitation', async () => {
+    expect((await fleet.json('routers invite g --preapprove')).file).toBe(locateFile('g'));
+    expect(readdirSync(fleet.directory.at('invitations'))).toHaveLength(7);
+    for (const name of ['a', 'g']) {
+      expect([...readInvitationFile(locateFile(name)).keys()]).toEqual([name]);
+      expect(statSync(locateFile(name)).mode & 0o777).toBe(0o600);
+    }
+    expect(existsSync(fleet.file)).toBe(false);
+    expect(readFileSync(fleet.directory.at('.gitignore'), 'utf8')).toContain('invitations/');
+  });
+
+  it('admits a node and its replacement from their own file', async () => {
+    for (const directory of ['first', 'second']) {
+      const { privacy } = await fleet.json(`join ${fleet.url} @${locateFile('f')}`, directory);
+      expect(String(privacy)).toMatch(/2500 requests per pair.*displaces another, and has an epsilon of up to 0\.7/);
+      expect(readNodeSettings(fleet.at(directory))).toMatchObject({ id: 'f', maxRequestsPerRound: 100_000 });
+      expect(await fleet.maintain()).toContain('approved f');
+      await fleet.json('routers revoke f');
+      await fleet.json('routers invite f --preapprove');
+    }
+  });
+
+  it('publishes changed names, and retains the period and the expiry', async () => {
+    const before = fleet.directory.policy();
+    for (const change of ['add-model n', 'remove-model m', 'add-task tickets'])
+      expect((await fleet.json(`cluster ${change}`)).published).toEqual({ [fleet.url]: 'taken' });
+    expect(fleet.directory.policy()).toMatchObject({
+      not_after_ms: before.not_after_ms,
+      clusters: [
+        {
+          layout: { pairs: { models: ['n'], tasks: ['chat', 'general', 'tickets'] } },
+          periods: before.clusters[0].periods,
+        },
+      ],
+    });
+    expect(await applyPlan()).toMatchObject({ status: 0, err: '' });
+  });
+
+  it('rejects changes that could not take effect', async () => {
+    const { version } = fleet.directory.policy();
+    expect((await fleet.run('cluster remove-task general')).err).toContain('cannot remove');
+    expect((await fleet.run('cluster remove-model m')).err).toContain('the last model');
+    expect((await fleet.run(`cluster add-model ${listNames(256)}`)).err).toContain('--verified-inputs off');
+    expect((await fleet.run('fleet sampling on')).err).toContain('signed pairs');
+    expect((await applyPlan({ models: ['n'] })).err).toContain('the policy signs the models');
+    expect(fleet.directory.policy().version).toBe(version);
+  });
+
+  it('changes only the given terms in a later policy', async () => {
+    await fleet.json('fleet policy --cluster default --verified-inputs off');
+    const { changes } = await fleet.json('fleet policy --cluster default --requests-per-pair 900');
+    expect(changes).toEqual(['limit on requests: 900 per pair (was: 2500 per pair)']);
+    expect((await fleet.run('fleet show')).out).toContain('900 requests per pair in a round, but no proof');
+  });
+});
+
+describe('with an unused copy of the configuration', () => {
+  beforeEach(() => start());
+
+  it('fails to add a model', async () => {
+    expect(await fleet.run('cluster add-model n')).toMatchObject({
+      status: 1,
+      out: '',
+      err: expect.stringContaining('not active'),
+    });
+  });
+
+  it('warns about a change that the catalogue cannot confirm', async () => {
+    const { err } = await applyPlan({ durationMs: 40_000 }, fleet.directory.at('parties/coordinator/coordinator.json'));
+    expect(err).toContain('cannot confirm the change');
+  });
+});
+
+describe('fleet upgrade --owners', () => {
+  it.each(['--periods', '--dev', '--verified-inputs 1000,100'])(
+    'signs the running plan of a fleet with %s',
+    async (options) => {
+      await start(options);
+      await fleet.json(`cluster add-model n --config ${fleet.at('server/coordinator.json')}`);
+      const before = fleet.directory.policy();
+      const { changes, warnings } = await fleet.json('fleet upgrade --owners several');
+      expect(changes).toContain('maximum epsilon: 0.5 (was: 1)');
+      expect(String(warnings)).toContain('routers invite a b c d e f --preapprove');
+      const { committee, clusters } = (await fleet.fetchPublished()).policy;
+      expect(clusters[0].layout?.pairs).toEqual({
+        models: ['m', 'n'],
+        tasks: ['chat', 'general'],
+        max_requests: 2500,
+        proofs: true,
+      });
+      expect([committee, clusters[0].periods]).toEqual([before.committee, before.clusters[0].periods]);
+      expect(await applyPlan({ models: ['m', 'n'] })).toMatchObject({ status: 0 });
+      expect((await fleet.json('routers invite a --preapprove')).file).toBe(locateFile('a'));
+    },
+  );
+
+  it('names a node of an unknown release, and signs nothing', async () => {
+    await start();
+    await fleet.admit('a');
+    expect((await fleet.run('fleet upgrade --owners one')).err).toContain('started: a;');
+    const { changes, warnings } = await fleet.json('fleet upgrade --owners one --dry-run');
+    expect(changes).toContain('proofs: on (was: off)');
+    expect(String(warnings)).toContain('started: a');
+    expect(readCluster().layout?.pairs).toBeUndefined();
+  });
+
+  it.each([
+    ['--sampled', 'fleet sampling off'],
+    ['--suites rlwe-2048', 'a lower --requests-per-pair'],
+  ])('rejects a fleet with %s', async (options, remedy) => {
+    await start(options);
+    expect((await fleet.run('fleet upgrade --owners one --verified-inputs off')).err).toContain(remedy);
+  });
+});
