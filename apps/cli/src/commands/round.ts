@@ -16,6 +16,7 @@ import {
 import { CommandError, CommandResult, UsageError } from '../output';
 import { delta, positive, positiveCount } from '../parse';
 import { withCoordinator } from '../services';
+import { describeInvalidInput } from './invalid-inputs';
 import { signRequest } from './operator';
 import { formatResultCsv } from './result-csv';
 import { formatResultTable, markNoisyValues } from './result-output';
@@ -130,10 +131,20 @@ async function showResult(
   const [latest] = results;
   if ((table || csv) && latest.result.vector)
     throw new UsageError(`round ${round} is a vector round; omit ${table ? '--table' : '--csv'}`);
+  const notes = results.flatMap(({ evidence, invalidInputs }) =>
+    invalidInputs.map((input) => `round ${evidence.round}: ${describeInvalidInput(input)}`),
+  );
+  if (csv) for (const note of notes) source.warn(note);
   if (csv) return new CommandResult(undefined, formatResultCsv(results.map((entry) => serveResult(entry)).reverse()));
   const served = serveResult(latest, rounds === undefined ? undefined : results);
   const json = served.pooled ? served : markNoisyValues(latest.result);
-  return new CommandResult(json, table && formatResultTable(served, latest.layout));
+  const invalid = results.flatMap(({ evidence: { round }, invalidInputs }) =>
+    invalidInputs.map((input) => ({ round, ...input })),
+  );
+  return new CommandResult(
+    { ...json, ...(invalid.length > 0 && { invalid_inputs: invalid }) },
+    table && [formatResultTable(served, latest.layout), ...notes].join('\n'),
+  );
 }
 
 /**

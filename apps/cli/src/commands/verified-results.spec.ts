@@ -44,6 +44,8 @@ async function fetchLatest(count: number, overrides: Record<number, Transcript |
           ? Promise.reject(new SecaggError(response, response))
           : Promise.resolve(response);
       },
+      evidenceList: jest.fn(),
+      evidence: jest.fn(),
       regressions: () => Promise.resolve({ rounds: [1, 3] } as FleetRegressions),
     },
     cluster: rounds[0].cluster,

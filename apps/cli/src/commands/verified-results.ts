@@ -6,9 +6,10 @@ import { type ClusterHash, type RoundLayout, SecaggError, type Transcript } from
 import { addBounds, omitWatchKeys, type StoredRound } from '@secagg/schema/internal';
 import { CommandError, UsageError } from '../output';
 import { describeImplausible } from './implausible';
+import { describeInvalidInput, type EvidenceClient, fetchInvalidInputs, type InvalidInput } from './invalid-inputs';
 
 export interface ResultSource {
-  readonly client: Pick<CoordinatorClient, 'transcript' | 'regressions'>;
+  readonly client: Pick<CoordinatorClient, 'transcript' | 'regressions'> & EvidenceClient;
   readonly cluster: ClusterHash;
   /** Returns the trusted authority key for a round's transcript. */
   readonly findKey: (transcript: Transcript, round: number) => Uint8Array;
@@ -19,32 +20,37 @@ export interface VerifiedResult {
   readonly result: PublishedResult & Pick<PublishedSignal, 'bounds' | 'latency_of'>;
   readonly layout: RoundLayout;
   readonly evidence: StoredRound;
+  readonly invalidInputs: readonly InvalidInput[];
 }
 
-function verifyTranscript(
-  { cluster, findKey, warn }: ResultSource,
+async function verifyTranscript(
+  { client, cluster, findKey, warn }: ResultSource,
   round: number,
   transcript: Transcript,
-): VerifiedResult | { readonly abortMessage: string } {
+): Promise<VerifiedResult | { readonly abortMessage: string }> {
   const audited = auditTranscript(findKey(transcript, round), transcript);
   const { config } = audited.round;
   if (config.cluster !== cluster || config.round !== round)
     throw new SecaggError('wrong_config', 'the coordinator returned the transcript of a different round');
   const { body } = audited.decision;
-  if (audited.kind === 'aborted')
-    return { abortMessage: `round ${round} was aborted: ${body.kind === 'abort' ? body.reason : ''}` };
+  const invalidInputs = await fetchInvalidInputs(client, audited, (text) => warn(`round ${round}: ${text}`));
+  if (audited.kind === 'aborted') {
+    const summary = `round ${round} was aborted: ${body.kind === 'abort' ? body.reason : ''}`;
+    return { abortMessage: [summary, ...invalidInputs.map(describeInvalidInput)].join('; ') };
+  }
   const published = publishedResult(audited);
   for (const group of published.implausible ?? []) warn(`round ${round}: ${describeImplausible(group)}`);
   return {
     result: addBounds(omitWatchKeys(published), config.layout),
     layout: config.layout,
     evidence: roundEvidence(audited, published) ?? { round },
+    invalidInputs,
   };
 }
 
 /** @throws SecaggError if the transcript is missing or invalid, or if the round was aborted */
 export async function fetchResult(source: ResultSource, round: number): Promise<VerifiedResult> {
-  const verified = verifyTranscript(source, round, await source.client.transcript(source.cluster, round));
+  const verified = await verifyTranscript(source, round, await source.client.transcript(source.cluster, round));
   if ('abortMessage' in verified) throw new SecaggError('insufficient_participants', verified.abortMessage);
   return verified;
 }
@@ -74,7 +80,7 @@ async function* fetchTranscripts(
 export async function fetchResults(source: ResultSource, last: number, count: number): Promise<VerifiedResult[]> {
   const results: VerifiedResult[] = [];
   for await (const [round, transcript] of fetchTranscripts(source, last)) {
-    const verified = verifyTranscript(source, round, transcript);
+    const verified = await verifyTranscript(source, round, transcript);
     if ('abortMessage' in verified) source.warn(verified.abortMessage);
     else if (verified.layout.vector) throw new UsageError(`round ${round} is a vector round; omit --rounds`);
     else if (!verified.result.implausible) results.push(verified);

@@ -213,8 +213,8 @@ export function listClusterActions(facts: ClusterFacts): Due[] {
       detail:
         `${invalidSenders.length === 1 ? '1 router' : `${invalidSenders.length} routers`} sent an invalid input, ` +
         `which was excluded from the result: ${formatNames(invalidSenders)}`,
-      action: "contact the router's operator, because its software was modified or its key was stolen",
-      command: 'secagg evidence list --help',
+      action: 'revoke the router, because its software was modified or its key was stolen',
+      command: `secagg routers revoke ${invalidSenders.join(' ')}`,
     });
   if (suspects.length > 0)
     found.push({

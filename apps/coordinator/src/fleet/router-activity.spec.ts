@@ -16,7 +16,7 @@ it("records a router's last poll, version and rejections", () => {
 it('counts active routers per cluster across replicas', () => {
   const [one, other] = [new RouterActivity(), new RouterActivity()];
   one.recordPoll('r1', 'a', undefined, 10);
-  one.recordPoll('r2', 'a', 'secagg/1.2.3', 10);
+  one.recordPoll('r2', 'a', 'secagg/1.2.3 secagg-round/4', 10);
   other.recordPoll('r2', 'a', undefined, 5);
   other.recordPoll('r3', 'b', undefined, 20);
   for (const [from, to] of [
@@ -27,7 +27,7 @@ it('counts active routers per cluster across replicas', () => {
     to.merge(from.serialize(20));
   for (const activity of [one, other]) {
     expect([activity.countActive(20), activity.countActive(20, 'a'), activity.countActive(20, 'b')]).toEqual([3, 2, 1]);
-    expect(activity.get('r2')).toMatchObject({ lastMs: 10, version: '1.2.3' });
+    expect(activity.get('r2')).toMatchObject({ lastMs: 10, version: '1.2.3', roundVersion: 4 });
     expect(activity.countActive(15 + ACTIVE_WINDOW_MS)).toBe(1);
   }
 });

@@ -5,15 +5,15 @@ import { memoryJournal } from '../../test/support/memory-journal';
 import { type ClusterPlan } from '../cluster-config';
 import { RouterActivity, WaitingRouters } from '../fleet/routers';
 import { type RuntimeState } from '../runtime-state';
-import { findNextPeriod } from './periods';
+import { findNextPeriod, type NextPeriod, withPeriodMinimum } from './periods';
 import { RoundTriggers } from './start-rounds';
 
 const HOUR_MS = 3_600_000;
 const START_MS = Date.UTC(2026, 0, 1);
 
-const createFleet = () =>
+const createFleet = (routers = 4) =>
   new LocalFleet({
-    routers: 4,
+    routers,
     committee: { size: 1, threshold: 1 },
     random: randomBytes,
     nowMs: START_MS,
@@ -40,6 +40,44 @@ describe('the start of the next period', () => {
     ['is the last announcement if nodes lack the new policy', [undefined, undefined, undefined], undefined, 50],
   ])('%s', (_, marks, publishedMs, expected) => {
     expect(findStart(marks, publishedMs)).toBe(expected);
+  });
+});
+
+it('does not count revoked routers towards the minimum', () => {
+  const { cluster, view } = createFleet(8);
+  const routers = [...view.certificates.values()].filter(({ roles }) => roles.includes('router'));
+  const plan = { cluster, minParticipantsPerGroup: 2 } as ClusterPlan;
+  const findMinimum = (count: number): number => {
+    const revoked = new Set(routers.slice(0, count).map(({ serial }) => serial));
+    return withPeriodMinimum({ ...view, revoked }, plan).minParticipantsPerGroup;
+  };
+  expect([0, 2, 4].map(findMinimum)).toEqual([6, 5, 3]);
+});
+
+describe('when the first of four routers has sent an invalid proof', () => {
+  function findPeriod(marks: readonly number[], minParticipantsPerGroup = 3): NextPeriod | undefined {
+    const { cluster, coordinator, routers, view } = createFleet();
+    const { id: party, serial, public_key: publicKey } = view.certificates.get(routers[0].identity.id)!;
+    const proven = { kind: 'invalid-input', party, serial, publicKey } as const;
+    coordinator.state.misbehaviour.set(party, { id: party, proven, evidence: new Uint8Array(), atMs: 0 });
+    const plan = { cluster, minParticipantsPerGroup } as ClusterPlan;
+    return findNextPeriod(coordinator.state, plan, new Map(marks.map((mark, i) => [routers[i].identity.id, mark])));
+  }
+
+  it('chooses a start that the other three accept', () => {
+    expect(findPeriod([1, 1, 1, HOUR_MS])?.startMs).toBe(HOUR_MS);
+  });
+
+  it('does not wait for that router', () => {
+    expect(findPeriod([500_000, 1, 1, 1])).toMatchObject({ startMs: 1, expected: 3 });
+  });
+
+  it('waits for a third honest router', () => {
+    expect(findPeriod([1, 1, 1])).toBeUndefined();
+  });
+
+  it('counts that router if a round needs all four', () => {
+    expect(findPeriod([1, 1, 1, 1], 4)?.expected).toBe(4);
   });
 });
 

@@ -6,6 +6,7 @@ import { type CoordinatorState, type FleetView, pastRounds } from '@secagg/proto
 import { getPeriodMinimum } from '@secagg/protocol/internal';
 import { type ClusterPolicy, SecaggError } from '@secagg/schema';
 import { type ClusterPlan } from '../cluster-config';
+import { listInvalidSenders } from '../fleet/invalid-inputs';
 import { eligibleRouters } from '../fleet/routers';
 import { isFinal } from './live-rounds';
 
@@ -41,11 +42,22 @@ export function withPeriodMinimum(view: FleetView, plan: ClusterPlan): ClusterPl
   return minimum > plan.minParticipantsPerGroup ? { ...plan, minParticipantsPerGroup: minimum } : plan;
 }
 
+/**
+ * Returns the routers that determine a round's period and start. A router that has sent an invalid proof could otherwise
+ * cause rounds that too few honest nodes can join. It counts only if the roster cannot reach the minimum without it.
+ */
+function listExpectedRouters(state: CoordinatorState, plan: ClusterPlan): string[] {
+  const eligible = eligibleRouters(state.view, plan.cluster);
+  const invalid = new Set(listInvalidSenders(state, plan.cluster));
+  const others = eligible.filter((router) => !invalid.has(router));
+  return others.length >= withPeriodMinimum(state.view, plan).minParticipantsPerGroup ? others : eligible;
+}
+
 /** Returns the next period, or undefined if the cluster has no periods or too few routers are connected. */
 export function findNextPeriod(state: CoordinatorState, plan: ClusterPlan, marks: Marks): NextPeriod | undefined {
   const minMs = findPolicy(state.view, plan)?.periods?.min_ms;
   if (minMs === undefined) return undefined;
-  const eligible = eligibleRouters(state.view, plan.cluster);
+  const eligible = listExpectedRouters(state, plan);
   const { period: last, announcedAtMs } = pastRounds(state, plan.cluster);
   // A node may learn that periods are enabled only from the next announcement, and sends no mark until then.
   const findMark = (router: string): number | undefined =>
@@ -88,7 +100,8 @@ export function requireStart(
   const period = findNextPeriod(state, plan, marks);
   if (!period) {
     const needed = withPeriodMinimum(state.view, plan).minParticipantsPerGroup;
-    const problem = `a round with a period needs ${needed} connected routers, got ${marks.size}; start the other nodes`;
+    const connected = listExpectedRouters(state, plan).filter((router) => marks.has(router)).length;
+    const problem = `a round with a period needs ${needed} connected routers, got ${connected}; start the other nodes`;
     throw new SecaggError('insufficient_participants', problem);
   }
   if (nowMs >= period.dueMs) return period.startMs;

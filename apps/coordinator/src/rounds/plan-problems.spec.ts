@@ -44,6 +44,20 @@ it('finds no problems in a plan that fits the policy', () => {
   ).toEqual([]);
 });
 
+describe('when the configured duration fills an epoch', () => {
+  const plan = createPlan({ durationMs: fleet.view.policy.committee.max_epoch_ms, maxRequestsPerRouter: 10_000 });
+  const findProblems = (maxRequests: number): string[] =>
+    texts({ privacy_units: ['request'], layout: createSignedLayout({ pairs: { models: ['m'], maxRequests } }) }, plan);
+
+  it('accepts signed pairs that need no further time', () => {
+    expect(findProblems(100)).toEqual([]);
+  });
+
+  it('reports signed pairs that extend the round', () => {
+    expect(findProblems(100_000)).toEqual([expect.stringMatching(/^durationMs: .* with the signed pairs/)]);
+  });
+});
+
 it.each<[string, Partial<ClusterPolicy>, ClusterPlan]>([
   [
     'minParticipantsPerGroup: 5: the policy (version 1) requires at least 6',
