@@ -52,7 +52,9 @@ export class MaintainedFleet {
   }
 
   fetchPublished(): Promise<FleetView> {
-    return withCoordinator(this.url, async (client) => verifyFleet(this.directory.publicKey(), await client.fleet()));
+    return withCoordinator(this.url, { directory: this.directory }, async (client) =>
+      verifyFleet(this.directory.publicKey(), await client.fleet()),
+    );
   }
 
   async close(): Promise<void> {

@@ -18,14 +18,13 @@ import {
   freshnessProofMessage,
   rosterMessage,
 } from '@secagg/schema';
+import { BACKDATED_MS } from '@secagg/protocol/internal';
 import { type FleetDirectory, normaliseSerials } from './fleet-directory';
 import { CommandError } from './output';
 import { applyMinimums, listCountedRouters } from './signed-terms/period-minimum';
 
 export const HOUR_MS = 3_600_000;
 export const DAY_MS = 24 * HOUR_MS;
-/** Certificates are backdated so that parties with slow clocks accept them immediately. */
-export const BACKDATED_MS = 3_600_000;
 
 type Subject = Pick<CertificateRequest, 'id' | 'roles' | 'publicKey' | 'organisation'>;
 

@@ -15,12 +15,12 @@ import { withCoordinator } from './services';
  * verify; the subsequent attempt to publish reports the cause.
  */
 export const fetchPublishedFleet = (directory: FleetDirectory, url: string): Promise<FleetView | undefined> =>
-  withCoordinator(url, async (client) => verifyFleet(directory.publicKey(), await client.fleet({ attempts: 1 }))).catch(
-    (error: unknown) => {
-      if (error instanceof SecaggError) return undefined;
-      throw error;
-    },
-  );
+  withCoordinator(url, { directory }, async (client) =>
+    verifyFleet(directory.publicKey(), await client.fleet({ attempts: 1 })),
+  ).catch((error: unknown) => {
+    if (error instanceof SecaggError) return undefined;
+    throw error;
+  });
 
 /** Returns true if a service that has the published documents would reject the local ones. */
 export const isBehind = (directory: FleetDirectory, published: FleetView): boolean =>

@@ -1,8 +1,13 @@
 /** Helpers that make requests to a service and then close the connection. */
-import { CoordinatorClient, RouterNodeClient } from '@secagg/client';
+import { CoordinatorClient, type CoordinatorClientOptions, RouterNodeClient } from '@secagg/client';
+import { wipe } from '@secagg/crypto';
 import { readTokenFile, type TypedOption } from '@secagg/host';
+import { signRead } from '@secagg/protocol/internal';
+import { SecaggError } from '@secagg/schema';
+import { isReadDenied } from '@secagg/schema/internal';
 import { Option } from 'commander';
 import { coordinatorUrl } from './fleet-lookup';
+import { findReaderKeys, type KeySource } from './reader-keys';
 
 /**
  * The token must be passed explicitly to each command, not through the environment, because it is sent to whichever URL
@@ -25,11 +30,54 @@ export async function withClient<Client extends { close(): Promise<void> }, Repl
   }
 }
 
+/** The token in `tokenFile`, or else the local keys. */
+export interface Credentials extends KeySource {
+  readonly tokenFile?: string | undefined;
+}
+
+type Authentication = Pick<CoordinatorClientOptions, 'token' | 'signRead'>;
+
+/** Runs requests with the credentials. If the coordinator does not recognise them, the error explains what is missing. */
+async function withCredentials<Reply>(
+  { tokenFile: file, ...source }: Credentials,
+  run: (authentication: Authentication) => Promise<Reply>,
+): Promise<Reply> {
+  if (file !== undefined) return run({ token: readToken(file) });
+  const { keys, problems } = findReaderKeys(source);
+  try {
+    return await run({ signRead: keys && ((target, atMs) => signRead(keys, target, atMs)) });
+  } catch (error) {
+    if (!(error instanceof SecaggError) || !isReadDenied(error)) throw error;
+    const causes = problems.map((problem) => `cannot use a local key: ${problem}`);
+    throw new SecaggError(error.code, [keys ? error.message : NO_KEY, ...causes].join('; '), error.details);
+  } finally {
+    wipe(...(keys?.secretKeys ?? []));
+  }
+}
+
+const NO_KEY =
+  "only this fleet's members and logins can read it; set SECAGG_FLEET_DIR to a fleet directory with a key, set " +
+  "SECAGG_CONFIG to your node's configuration, or pass a login's token with --token-file";
+
 /** @param url defaults to the fleet's coordinator */
 export const withCoordinator = <Reply>(
   url: string | undefined,
+  credentials: Credentials,
   ask: (client: CoordinatorClient) => Promise<Reply>,
-): Promise<Reply> => withClient(new CoordinatorClient({ url: coordinatorUrl(url) }), ask);
+): Promise<Reply> =>
+  withCredentials(credentials, (authentication) =>
+    withClient(new CoordinatorClient({ url: coordinatorUrl(url), ...authentication }), ask),
+  );
+
+/** Requests a proof that coordinators and nodes serve at the same path. */
+export const withProofServer = <Reply>(
+  url: string,
+  file: string | undefined,
+  ask: (server: RouterNodeClient) => Promise<Reply>,
+): Promise<Reply> =>
+  withCredentials({ tokenFile: file }, (authentication) =>
+    withClient(new RouterNodeClient({ url, ...authentication }), ask),
+  );
 
 /** @param file the file with the node's bearer token */
 export const withRouterNode = <Reply>(

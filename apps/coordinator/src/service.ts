@@ -20,6 +20,7 @@ import { createMetrics } from '@secagg/metrics';
 import { epochInForce, freshnessOf, freshnessProblem, secondsLeft, waitingEnrolments } from '@secagg/protocol';
 import { SecaggError } from '@secagg/schema';
 import { type Logger } from 'pino';
+import { ReadAccess } from './access/read-access';
 import { type Config, configSchema, type CoordinatorSettings, formatSetting } from './config';
 import { type RuntimeState } from './runtime-state';
 import { listInvalidSenders } from './fleet/invalid-inputs';
@@ -215,6 +216,7 @@ function wire(
     served,
     regressions,
     logins,
+    access: new ReadAccess(runtime, logins),
     page: new URL('./dashboard/', import.meta.url),
   });
   const { face, monitors } = httpServers(operations, config, {

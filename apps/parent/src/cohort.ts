@@ -7,6 +7,7 @@ import { failureFields } from '@secagg/host';
 import { clusterPolicy, type FleetView, observeAttested, updateFleet, verifyFleet } from '@secagg/protocol';
 import { type AttestedOutcome, roundConfigMessage, type RoundPhase, SecaggError } from '@secagg/schema';
 import { type Logger } from 'pino';
+import { isReadDenied } from '@secagg/schema/internal';
 import { type CohortConfig } from './config';
 import { type NewestRound, type ParentStore } from './store';
 
@@ -26,9 +27,10 @@ const MAX_BYTES = 64 * 1024 * 1024;
 const BACKOFF = { firstMs: 1_000, mostMs: 30_000 };
 
 const FINAL_PHASES: ReadonlySet<RoundPhase> = new Set<RoundPhase>(['published', 'aborted', 'undecided']);
-/** Error codes that indicate an outage rather than a problem with the round. Responses from a proxy count too. */
+/** Error codes that indicate an outage rather than a problem with the round. So do a proxy and a denied read. */
 const OUTAGE_CODES: ReadonlySet<string> = new Set(['unavailable', 'overloaded', 'too_slow', 'internal']);
-const isOutage = ({ code, details }: SecaggError): boolean => OUTAGE_CODES.has(code) || details.foreign === true;
+const isOutage = (error: SecaggError): boolean =>
+  OUTAGE_CODES.has(error.code) || error.details.foreign === true || isReadDenied(error);
 
 export interface CohortDependencies {
   readonly client: Pick<CoordinatorClient, 'fleet' | 'latestRound' | 'roundStatus' | 'outcome' | 'decision'>;

@@ -4,16 +4,18 @@ import { CoordinatorClient, pause } from '@secagg/client';
 import {
   createDataDirectory,
   failureFields,
+  hashToken,
   loops,
   type OnSignal,
   readIdentityFile,
   readStoredState,
+  readTokenFile,
   runService,
   type ServiceContext,
   settingName,
   startService,
 } from '@secagg/host';
-import { httpServers } from '@secagg/http';
+import { httpServers, Logins } from '@secagg/http';
 import { createParentMetrics } from '@secagg/metrics';
 import { SecaggError } from '@secagg/schema';
 import { Cohort } from './cohort';
@@ -27,14 +29,29 @@ const STOP_GRACE_MS = 5000;
 const readIdentity = ({ id, identityKeyFile, groupAccess }: Config) =>
   readIdentityFile(settingName('identityKeyFile'), identityKeyFile, id, undefined, groupAccess);
 
+/** Reads the token that the parent requires, and its login's token at each cohort. */
+function readTokens({ tokenFile, cohorts, groupAccess }: Config): { own?: string; cohorts: (string | undefined)[] } {
+  const read = (setting: string, file?: string): string | undefined =>
+    file === undefined ? undefined : readTokenFile(setting, file, groupAccess);
+  return {
+    own: read(settingName('tokenFile'), tokenFile),
+    cohorts: cohorts.map((cohort) => read(`the tokenFile of cohort ${cohort.fleet}`, cohort.tokenFile)),
+  };
+}
+
 async function open({ config, logger: log, start }: ServiceContext<Config>) {
   const { id, dataDir, groupAccess, totalEveryMs, totalRetentionMs } = config;
   const { secretKey } = readIdentity(config);
+  const tokens = readTokens(config);
+  const tokenHash = tokens.own === undefined ? undefined : hashToken(tokens.own);
+  const logins = tokenHash && new Logins(() => [{ name: 'reader', role: 'viewer', tokenHash }], secretKey, Date.now);
   createDataDirectory(settingName('dataDir'), dataDir);
   const store = await readStoredState(join(dataDir, 'parent.db'), async () => ParentStore.open(dataDir, groupAccess));
   const metrics = createParentMetrics();
   const onRejected = ({ code }: SecaggError) => metrics.messageRefused(code);
-  const clients = config.cohorts.map(({ coordinatorUrl: url }) => new CoordinatorClient({ url }));
+  const clients = config.cohorts.map(
+    ({ coordinatorUrl: url }, i) => new CoordinatorClient({ url, token: tokens.cohorts[i] }),
+  );
   const cohorts = clients.map(
     (client, i) => new Cohort(config.cohorts[i], { client, store, now: Date.now, log, onRejected }),
   );
@@ -56,6 +73,8 @@ async function open({ config, logger: log, start }: ServiceContext<Config>) {
   }
 
   const { face, monitors } = httpServers(createOperations({ id, secretKey }, store, cohorts, metrics), config, {
+    logins,
+    isPrivate: logins !== undefined,
     closing: new AbortController(),
     graceMs: STOP_GRACE_MS,
     log,
@@ -76,7 +95,7 @@ export const run = (onSignal: OnSignal): Promise<void> =>
       name: 'parent',
       description: 'Verifies and adds up the results that several fleets have published.',
       schema: configSchema,
-      check: async (config) => readIdentity(config),
+      check: async (config) => [readIdentity(config), readTokens(config)],
       start: (owner) => startService({ name: 'parent', schema: configSchema, open }, owner, {}),
       graceMs: () => STOP_GRACE_MS,
     },

@@ -5,6 +5,7 @@ import { type Aliases, createAliases } from '@secagg/gateway-formats/aliases';
 import { type Environment, type ServiceContext, systemRandom, type Traces } from '@secagg/host';
 import { createMetrics, type RouterNodeMetrics } from '@secagg/metrics';
 import { type Identity, type RouterContext } from '@secagg/protocol';
+import { signRead } from '@secagg/protocol/internal';
 import { type RandomBytes } from '@secagg/schema';
 import { TRIAL_SAMPLING_PPM } from '@secagg/schema/internal';
 import { type Logger } from 'pino';
@@ -58,6 +59,8 @@ export function createNode(
     // Each followed round uses one connection for its long poll.
     connections: 32,
     onDate: (atMs) => contact.recordResponseDate(atMs),
+    signRead: (target, atMs) =>
+      signRead({ authorityKey, party: identity.id, secretKeys: [identity.secretKey, identity.nextKey] }, target, atMs),
     ca,
     environment: config.standalone ? {} : environment,
   });

@@ -102,3 +102,4 @@ export { addBounds } from './layout/result-bounds';
 export { signalClusterHash } from './signal/signal';
 export { omitWatchKeys } from './layout/omit-watch-keys';
 export { type Regression, type RegressionReport, regressionReportSchema } from './regression-report';
+export { isReadDenied, READ_HEADER, type ReadProof, readProofMessage } from './messages/read-proof';

@@ -21,7 +21,7 @@ import { cluster, clusterName, coordinatorUrl, onlyCluster, readTrustedKey } fro
 import { UsageError } from '../output';
 import { positiveCount } from '../parse';
 import { isUrl, parseRoundUrl } from '../proof-source';
-import { withCoordinator } from '../services';
+import { type Credentials, tokenFile, withCoordinator } from '../services';
 import { describeImplausible } from './implausible';
 import { resolveRound } from './round';
 import { auditRegressions } from './audit-regressions';
@@ -53,6 +53,7 @@ export const auditCommand = () =>
     .option('--cluster <name>', "cluster to audit, with a coordinator URL (default: the fleet's only cluster)", cluster)
     .option('--round <n>', 'round to audit, with a coordinator URL (default: the latest)', positiveCount)
     .option('--regressions', "verify all retained rounds, and recompute the coordinator's regressions from them")
+    .addOption(tokenFile())
     .action((where, { authority, regressions, ...options }) =>
       runVerification(['verified', 'NOT VERIFIED'], async () => {
         if (where !== undefined && !isUrl(where)) {
@@ -65,8 +66,9 @@ export const auditCommand = () =>
           throw new UsageError('--regressions verifies all retained rounds, so omit the round');
         const key = readTrustedKey(authority);
         try {
-          if (regressions) return await withCoordinator(url, (client) => auditRegressions(client, key, cluster));
-          return buildVerdict(await auditServed(key, url, cluster, round), false);
+          if (regressions)
+            return await withCoordinator(url, options, (client) => auditRegressions(client, key, cluster));
+          return buildVerdict(await auditServed(key, url, options, cluster, round), false);
         } catch (error) {
           // No round has finished yet. Use a separate exit code, so that a scheduled audit can distinguish this from an
           // invalid transcript.
@@ -77,8 +79,14 @@ export const auditCommand = () =>
       }),
     );
 
-const auditServed = (key: Uint8Array, url: string, cluster: ClusterHash, round?: number): Promise<Verified> =>
-  withCoordinator(url, async (client) => {
+const auditServed = (
+  key: Uint8Array,
+  url: string,
+  credentials: Credentials,
+  cluster: ClusterHash,
+  round?: number,
+): Promise<Verified> =>
+  withCoordinator(url, credentials, async (client) => {
     const number = await resolveRound(client, cluster, round);
     // Request the outcome in the same way as a node that skips the transcript, so that false sums served to nodes are
     // also served to the auditor.

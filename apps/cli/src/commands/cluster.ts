@@ -269,7 +269,7 @@ async function apply(
     checkPlanChanges(directory, before, after);
     return after;
   };
-  return withCoordinator(coordinatorUrl(coordinator, directory), (client) =>
+  return withCoordinator(coordinatorUrl(coordinator, directory), { directory, operator }, (client) =>
     withFileLock(path, async () => {
       const request = await signRequest(findOperatorDirectory(operator, directory), { action: 'reload' });
       const before = readClusters(path).clusters;

@@ -11,7 +11,7 @@ import { authorityOption, cluster, clusterName, onlyCluster, readTrustedKey } fr
 import { UsageError } from '../output';
 import { positiveCount, serviceUrl } from '../parse';
 import { isUrl, readProof, parseRoundUrl } from '../proof-source';
-import { withRouterNode, tokenFile } from '../services';
+import { withProofServer, withRouterNode, tokenFile } from '../services';
 import { type Verdict, runVerification } from './verdict';
 
 export const decisionCommand = () =>
@@ -54,7 +54,7 @@ async function fetchProof(
   token?: string,
 ): Promise<Uint8Array> {
   if (round === undefined) throw new UsageError('--round <n> is required with this URL');
-  const bytes = await withRouterNode(url, token, (node) => node.decision(cluster, round));
+  const bytes = await withProofServer(url, token, (node) => node.decision(cluster, round));
   if (bytes) return bytes;
   throw new SecaggError('not_found', `${parseServiceUrl(url).shown} has no decision on round ${round}`, { round });
 }

@@ -181,7 +181,8 @@ async function checkKeys({ id = 'coordinator' as PartyId, groupAccess, ...files 
     const variables = { ...process.env };
     const sealedBy = settingName('storeKeyFile');
     const storeKey = takeStoreKey(variables, sealedBy, storeKeyFile, groupAccess, () => undefined);
-    return { id, secretKey: readIdentityFile(name, file, id, storeKey?.sealing, groupAccess).secretKey };
+    const { secretKey, nextKey } = readIdentityFile(name, file, id, storeKey?.sealing, groupAccess);
+    return { id, secretKey, nextKey };
   });
   const authorityKey = await reading('authority_key', 'authorityKeyFile', readPublicKey);
   return { keys: { identity, authorityKey }, found };

@@ -4,7 +4,7 @@ import { command, group } from '../command';
 import { findOperatorDirectory, operatorOption, urlArgument } from '../fleet-lookup';
 import { CommandError } from '../output';
 import { positiveCount } from '../parse';
-import { withCoordinator } from '../services';
+import { tokenFile, withCoordinator } from '../services';
 import { signRequest } from './operator';
 
 export const epochCommand = () =>
@@ -16,7 +16,7 @@ export const epochCommand = () =>
       .option(...operatorOption)
       .option('--wait-s <n>', 'seconds to wait', positiveCount, 60)
       .action((url, { operator, waitS }) =>
-        withCoordinator(url, async (client) => {
+        withCoordinator(url, { operator }, async (client) => {
           const before = (await fetchCurrentEpoch(client))?.epoch ?? 0;
           await client.startEpoch(await signRequest(findOperatorDirectory(operator), { action: 'start-epoch' }));
           for (const deadline = Date.now() + waitS * 1000; Date.now() < deadline; await pause(250)) {
@@ -31,7 +31,10 @@ export const epochCommand = () =>
       ),
     command('show', 'show the active epoch, as reported by the coordinator')
       .argument(...urlArgument)
-      .action((url) => withCoordinator(url, async (client) => (await fetchCurrentEpoch(client)) ?? { epoch: null })),
+      .addOption(tokenFile())
+      .action((url, credentials) =>
+        withCoordinator(url, credentials, async (client) => (await fetchCurrentEpoch(client)) ?? { epoch: null }),
+      ),
   );
 
 async function fetchCurrentEpoch(client: CoordinatorClient) {

@@ -13,7 +13,7 @@ import { authorityOption, clusterName, readTrustedKey, urlArgument } from '../fl
 import { CommandResult, UsageError } from '../output';
 import { serviceUrl } from '../parse';
 import { isUrl, readProof, splitUrl } from '../proof-source';
-import { withCoordinator, withRouterNode, tokenFile } from '../services';
+import { withCoordinator, withProofServer, tokenFile, type Credentials } from '../services';
 import { type Verdict, runVerification } from './verdict';
 
 /** Describes each kind of misbehaviour that a party's own signatures can prove. */
@@ -78,7 +78,8 @@ export const evidenceCommand = () =>
     command('list', 'fetch and verify all evidence stored by a coordinator; exits with status 1 if any is invalid')
       .argument(...urlArgument)
       .option(...authorityOption)
-      .action((url, { authority }) => list(url, readTrustedKey(authority))),
+      .addOption(tokenFile())
+      .action((url, { authority, ...credentials }) => list(url, credentials, readTrustedKey(authority))),
     command(
       'check',
       "verify evidence using only the authority's key; exits with status 0 if it is valid, and 1 otherwise",
@@ -96,8 +97,8 @@ export const evidenceCommand = () =>
       ),
   );
 
-const list = (url: string | undefined, authorityKey: Uint8Array): Promise<CommandResult> =>
-  withCoordinator(url, async (client) => {
+const list = (url: string | undefined, credentials: Credentials, authorityKey: Uint8Array): Promise<CommandResult> =>
+  withCoordinator(url, credentials, async (client) => {
     const evidence: (Omit<Misbehaviour, 'publicKey'> & { id: string; at: string; excluded: boolean })[] = [];
     const listed = await client.evidenceList();
     // A former authority key is trusted only for evidence against itself.
@@ -131,5 +132,5 @@ function selectVerifier(bytes: Uint8Array): typeof receiptVerdict {
 async function fetchEvidence(where: string, token: string | undefined): Promise<Uint8Array> {
   const { url, match } = splitUrl(where, /\/v1\/evidence\/.+$/);
   if (!match) throw new UsageError('invalid evidence URL: expected .../v1/evidence/...');
-  return withRouterNode(url, token, (node) => node.evidenceAt(match[0]));
+  return withProofServer(url, token, (node) => node.evidenceAt(match[0]));
 }

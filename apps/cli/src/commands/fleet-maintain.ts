@@ -54,7 +54,7 @@ async function maintainOnce(
   const warnings = new Set([EXPIRY_WARNING]);
   let failure: Error | undefined;
   try {
-    await withCoordinator(url, (client) =>
+    await withCoordinator(url, { directory }, (client) =>
       runPass(directory, client, { event: (text) => void events.push(text), warn: (text) => void warnings.add(text) }),
     );
   } catch (error) {
@@ -79,7 +79,7 @@ export async function maintainForever(
   for (;;) {
     const warnings = new Set<string>();
     try {
-      await withCoordinator(coordinatorUrl(coordinator, directory), (client) =>
+      await withCoordinator(coordinatorUrl(coordinator, directory), { directory }, (client) =>
         runPass(directory, client, { event: (text) => output.out(text), warn: (text) => void warnings.add(text) }),
       );
       if (hasFailed) output.out('resumed maintenance');

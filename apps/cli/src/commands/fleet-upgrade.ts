@@ -37,10 +37,13 @@ export const fleetUpgradeCommand = () =>
         throw new UsageError(`${directory.path} has no cluster named ${cluster}; see secagg fleet show`);
       const url = coordinatorUrl(coordinator, directory);
       const { hash } = directory.record().clusters[cluster];
-      const oldNodes = await withCoordinator(url, (client) => describeOldNodes(client, owners !== undefined));
+      const oldNodes = await withCoordinator(url, { directory }, (client) =>
+        describeOldNodes(client, owners !== undefined),
+      );
       if (oldNodes && !force && !options.dryRun)
         throw new CommandError(`${oldNodes}; upgrade, start or revoke them, or pass --force`);
-      const plan = owners && (await withCoordinator(url, (client) => fetchRunningPlan(client, directory, hash)));
+      const plan =
+        owners && (await withCoordinator(url, { directory }, (client) => fetchRunningPlan(client, directory, hash)));
       const warnings = [
         ...(oldNodes ? [oldNodes] : []),
         ...(owners === 'several' ? warnAboutSharedFile(directory) : []),

@@ -17,6 +17,7 @@ import { parseWatchKeys, type SignalDeclarations } from '@secagg/schema/internal
 import { command } from '../command';
 import { collectModels } from '../compare/options';
 import { isCertified } from '../enrolment/approve';
+import { getInvitedId } from '../enrolment/invitation-file';
 import { chooseDirectory, findJoinSource, hasUsed, type JoinSource } from '../enrolment/join-source';
 import { assumeSpentOption, markLostLedger } from '../enrolment/lost-ledger';
 import {
@@ -193,7 +194,7 @@ function updateMember(url: string, directory: string, options: JoinOptions) {
 }
 
 const join = (url: string, token: InvitationToken, options: JoinOptions) =>
-  withCoordinator(url, async (client) => {
+  withCoordinator(url, { node: chooseDirectory(getInvitedId(token), options), invitation: token }, async (client) => {
     const { unit: accepted } = options;
     const invitation = invitationMessage.decode(token.invitation.body);
     const { id, fleet, cluster } = invitation;

@@ -56,7 +56,7 @@ export const priorsCommand = () =>
         const latest =
           coordinator === undefined
             ? undefined
-            : await withCoordinator(coordinator, (client) => client.latestRound(pack.cluster));
+            : await withCoordinator(coordinator, options, (client) => client.latestRound(pack.cluster));
         return buildVerdict(pack, options.roundsOnly ?? false, latest);
       }),
     ),
@@ -185,6 +185,7 @@ const verifyOptions = () =>
   )
     .argument('<file>', 'a pack, as written by `priors export --format json`')
     .option(...authorityOption)
+    .addOption(tokenFile())
     .option('--coordinator <url>', 'fetch the transcripts from this coordinator', serviceUrl)
     .option(
       '--transcripts <directory>',
@@ -226,7 +227,7 @@ type Audit = (round: number) => Promise<AuditedRound>;
 function createAuditor(
   key: Uint8Array,
   { kind, cluster }: PriorsPack,
-  { coordinator, transcripts }: OptionsOf<typeof verifyOptions>,
+  { coordinator, transcripts, ...credentials }: OptionsOf<typeof verifyOptions>,
 ): Audit {
   if (kind === 'private')
     throw createUncheckedError(
@@ -234,7 +235,9 @@ function createAuditor(
     );
   if (coordinator !== undefined)
     return (round) =>
-      withCoordinator(coordinator, async (client) => auditTranscript(key, await client.transcript(cluster, round)));
+      withCoordinator(coordinator, credentials, async (client) =>
+        auditTranscript(key, await client.transcript(cluster, round)),
+      );
   if (transcripts === undefined)
     throw createUncheckedError(
       'signatures cover only the rounds; pass --coordinator or --transcripts to recompute the priors, or ' +

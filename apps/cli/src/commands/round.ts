@@ -15,7 +15,7 @@ import {
 } from '../fleet-lookup';
 import { CommandError, CommandResult, UsageError } from '../output';
 import { delta, positive, positiveCount } from '../parse';
-import { withCoordinator } from '../services';
+import { tokenFile, withCoordinator } from '../services';
 import { describeInvalidInput } from './invalid-inputs';
 import { signRequest } from './operator';
 import { formatResultCsv } from './result-csv';
@@ -51,7 +51,7 @@ export const roundCommand = () =>
           rho_units: epsilon === undefined ? undefined : rhoToBudgetUnits(epsilonToRho(epsilon, options.delta)),
         };
         const start = { action: 'start-round' as const, cluster, overrides, ...(force ? { force } : {}) };
-        const opened = await withCoordinator(url, async (client) =>
+        const opened = await withCoordinator(url, { operator }, async (client) =>
           client.startRound(cluster, await signRequest(findOperatorDirectory(operator), start)),
         );
         const { round, deadline_ms, epoch, layout } = roundConfigMessage.decode(opened.announcement.body);
@@ -69,8 +69,9 @@ export const roundCommand = () =>
       .option(...clusterOption)
       .option(...numberOption)
       .option('--wait-s <n>', 'wait up to this many seconds for the round to finish', positiveCount)
-      .action((url, { cluster = onlyCluster(), round, waitS }) =>
-        withCoordinator(url, async (client) => {
+      .addOption(tokenFile())
+      .action((url, { cluster = onlyCluster(), round, waitS, ...credentials }) =>
+        withCoordinator(url, credentials, async (client) => {
           const number = await resolveRound(client, cluster, round);
           const wait = waitS === undefined ? undefined : waitForFinalStatus(client, cluster, number, waitS);
           const found = await (wait ?? client.roundStatus(cluster, number));
@@ -92,9 +93,10 @@ export const roundCommand = () =>
       .option('--table', 'print a table instead of JSON, without the values that are mostly noise')
       .option('--csv', 'print one row for each round and model–task pair, for a spreadsheet')
       .option('--rounds <n>', 'pool this many published rounds, up to --round; --csv lists them instead', positiveCount)
-      .action((url, { cluster = onlyCluster(), authority, round, waitS, ...format }, output) => {
+      .addOption(tokenFile())
+      .action((url, { cluster = onlyCluster(), authority, round, waitS, tokenFile: file, ...format }, output) => {
         checkResultFormat(format);
-        return withCoordinator(url, async (client) => {
+        return withCoordinator(url, { tokenFile: file }, async (client) => {
           const present = readAuthorityKey(authorityFile(authority));
           const findKey: ResultSource['findKey'] = (transcript, number) => {
             const key = authority === undefined ? findSigningAuthority(transcript, present) : present;

@@ -43,7 +43,10 @@ export const routersCommand = () =>
       .option(...coordinatorOption)
       .addOption(fleetDir(WITH_OR_WITHOUT_KEY))
       .action(async ({ dir: directory, coordinator }) => {
-        const found = classifyRequests(directory, await fetchRequests(coordinatorUrl(coordinator, directory)));
+        const found = classifyRequests(
+          directory,
+          await fetchRequests(directory, coordinatorUrl(coordinator, directory)),
+        );
         const { certificates } = fleetOverview(directory, Date.now());
         const routers = certificates.filter(({ roles }) => roles.includes('router') || roles.includes('committee'));
         const waiting = found.waiting.map((each) => ({

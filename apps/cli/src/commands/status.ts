@@ -1,5 +1,4 @@
 import {
-  CoordinatorClient,
   type Due,
   type Overview,
   ParentClient,
@@ -22,7 +21,7 @@ import { CommandResult, ExitWithStatus } from '../output';
 import { serviceUrl } from '../parse';
 import { formatAction, formatCluster, listFleetProblems, listNodeProblems, needsAttention } from '../problems';
 import { getServiceUrl, isNode, readOwnToken, type SetUp } from '../service-set-up';
-import { readToken, tokenFile, withClient } from '../services';
+import { readToken, tokenFile, withClient, withCoordinator } from '../services';
 
 const DEGRADED = 2;
 const CONFIG_IGNORED =
@@ -42,7 +41,7 @@ export const statusCommand = () =>
       const hasFleet = url !== undefined || getDefaultFleet().findRecord() !== undefined;
       const local = hasFleet ? undefined : readLocalSetUp();
       const report =
-        local && isNode(local) ? fetchLocalNodeReport(local, token) : fetchReport(coordinatorUrl(url), token);
+        local && isNode(local) ? fetchLocalNodeReport(local, token) : fetchReport(coordinatorUrl(url), file, token);
       const ignoresConfig = url === undefined && hasFleet && Boolean(process.env.SECAGG_CONFIG);
       const result = await report.catch((error: unknown) => {
         // A failure must remain a single line, because scripts parse it.
@@ -97,8 +96,8 @@ function formatComparisons(comparisons: unknown): string[] {
 }
 
 /** Tries each kind of service in turn. */
-const fetchReport = (url: string, token?: string): Promise<CommandResult> =>
-  withClient(new CoordinatorClient({ url, token }), (client) => client.overview())
+const fetchReport = (url: string, file?: string, token?: string): Promise<CommandResult> =>
+  withCoordinator(url, { tokenFile: file }, (client) => client.overview())
     .then(reportFleet)
     .catch(
       ifNotFound(() => withClient(new ParentClient({ url, token }), (client) => client.cohorts()).then(reportParent)),

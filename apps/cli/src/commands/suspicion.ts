@@ -6,14 +6,15 @@ import { type SuspicionReport } from '@secagg/schema';
 import { command } from '../command';
 import { clusterName, clusterOption, onlyCluster, urlArgument } from '../fleet-lookup';
 import { alignColumns, CommandResult } from '../output';
-import { withCoordinator } from '../services';
+import { tokenFile, withCoordinator } from '../services';
 
 export const suspicionCommand = () =>
   command('suspicion', "list routers that the coordinator suspects of repeatedly corrupting their groups' sums")
     .argument(...urlArgument)
     .option(...clusterOption)
-    .action(async (url, { cluster = onlyCluster() }) => {
-      const report = await withCoordinator(url, (client) => client.suspicion(cluster));
+    .addOption(tokenFile())
+    .action(async (url, { cluster = onlyCluster(), ...credentials }) => {
+      const report = await withCoordinator(url, credentials, (client) => client.suspicion(cluster));
       return new CommandResult(report, formatReport(report).join('\n'));
     });
 

@@ -6,7 +6,7 @@ import { InvalidArgumentError } from 'commander';
 import { command } from '../command';
 import { readAuthorityKey } from '../fleet-directory';
 import { publicKey, serviceUrl, time, parseText } from '../parse';
-import { withClient } from '../services';
+import { readToken, tokenFile, withClient } from '../services';
 import { type Verdict, runVerification } from './verdict';
 
 export const totalCommand = () =>
@@ -27,32 +27,37 @@ export const totalCommand = () =>
       '--without <fleet>',
       "verify the totals served to this fleet's router-nodes, which exclude the fleet's own rounds",
     )
-    .action((url, { parentKey, authority: keys, after, without }) =>
+    .addOption(tokenFile())
+    .action((url, { parentKey, authority: keys, after, without, tokenFile: file }) =>
       runVerification(['verified', 'NOT VERIFIED'], () =>
-        withClient(new ParentClient({ url }), async (client) => {
-          const found: Total[] = [];
-          const counted = new Set<string>();
-          const getAuthorityKey = (fleet: string): Uint8Array => {
-            const key = keys.get(fleet);
-            if (!key) throw new SecaggError('unknown_party', `no --authority was given for ${fleet}`, { party: fleet });
-            return key;
-          };
-          for (;;) {
-            const signed = await client.total({ after: found.at(-1)?.closed_ms ?? after, without });
-            if (!signed) return buildVerdict(found);
-            const total = openTotal(parentKey, signed);
-            const proofs = [];
-            for (const round of total.rounds) {
-              const name = `round ${round.round} of ${round.fleet}, cluster ${round.cluster}`;
-              if (counted.has(name))
-                throw new SecaggError('duplicate', `${name}, is in two totals`, { round: round.round });
-              counted.add(name);
-              proofs.push(await client.cohortRound(round));
+        withClient(
+          new ParentClient({ url, token: file === undefined ? undefined : readToken(file) }),
+          async (client) => {
+            const found: Total[] = [];
+            const counted = new Set<string>();
+            const getAuthorityKey = (fleet: string): Uint8Array => {
+              const key = keys.get(fleet);
+              if (!key)
+                throw new SecaggError('unknown_party', `no --authority was given for ${fleet}`, { party: fleet });
+              return key;
+            };
+            for (;;) {
+              const signed = await client.total({ after: found.at(-1)?.closed_ms ?? after, without });
+              if (!signed) return buildVerdict(found);
+              const total = openTotal(parentKey, signed);
+              const proofs = [];
+              for (const round of total.rounds) {
+                const name = `round ${round.round} of ${round.fleet}, cluster ${round.cluster}`;
+                if (counted.has(name))
+                  throw new SecaggError('duplicate', `${name}, is in two totals`, { round: round.round });
+                counted.add(name);
+                proofs.push(await client.cohortRound(round));
+              }
+              checkTotal(total, proofs, getAuthorityKey);
+              found.push(total);
             }
-            checkTotal(total, proofs, getAuthorityKey);
-            found.push(total);
-          }
-        }),
+          },
+        ),
       ),
     );
 

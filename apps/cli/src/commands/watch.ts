@@ -30,7 +30,9 @@ export const watchCommand = () =>
     const { coordinatorUrl: url, cluster } = readLocalSetUp(directory);
     if (url === undefined || cluster === undefined)
       throw new CommandError(`the node in ${directory} is not in a fleet; run secagg join with --watch`);
-    const fleet = parseWatchKeys((await withCoordinator(url, (client) => client.catalogue(cluster)))?.keys ?? []);
+    const fleet = parseWatchKeys(
+      (await withCoordinator(url, { node: directory }, (client) => client.catalogue(cluster)))?.keys ?? [],
+    );
     const warnings = await withFileLock(directory, () => {
       const optIn = planOptIn(directory, { ...options, watch: modelList(models.join()) }, fleet);
       writeNodeSettings(directory, { ...requireSettings(directory), ...optIn?.save() });

@@ -12,7 +12,10 @@ import {
   verifyFleet,
 } from '@secagg/protocol';
 import { SecaggError } from '@secagg/schema';
+import { signRead } from '@secagg/protocol/internal';
+import { isReadDenied } from '@secagg/schema/internal';
 import { listFleetProblems } from '../problems';
+import { findReaderKeys } from '../reader-keys';
 import { type SetUp as ServiceSetUp } from '../service-set-up';
 import { withClient } from '../services';
 import { fault, type Finding, ok, toFindings } from './finding';
@@ -40,7 +43,16 @@ export async function checkCoordinator(
   const { coordinatorCaFile: file } = setUp;
   const ca = file === undefined ? undefined : readCertificates(settingName('coordinatorCaFile'), file);
   let datedMs: number | undefined;
-  const client = new CoordinatorClient({ url, ca, onDate: (ms) => (datedMs = ms) });
+  const keys =
+    identity && authorityKey
+      ? { authorityKey, party: identity.id, secretKeys: [identity.secretKey, identity.nextKey] }
+      : findReaderKeys({}).keys;
+  const client = new CoordinatorClient({
+    url,
+    ca,
+    onDate: (ms) => (datedMs = ms),
+    signRead: keys && ((target, atMs) => signRead(keys, target, atMs)),
+  });
   return withClient(client, async () => {
     const askedMs = Date.now();
     const { title, version } = await client.service(once);
@@ -51,9 +63,13 @@ export async function checkCoordinator(
     }
     const reached = ok('coordinator', `responds with API version ${version}`);
     const documents = await client.fleet();
-    const overview = await client.overview();
+    // A pending or expired party can read only the documents, which explain its problem.
+    const overview = await client.overview().catch((error: unknown) => {
+      if (identity && authorityKey && error instanceof SecaggError && isReadDenied(error)) return undefined;
+      throw error;
+    });
     // A node's operator gets the node's problems instead of the fleet's.
-    const problems = setUp.cluster === undefined ? toFindings(listFleetProblems(overview)) : [];
+    const problems = overview && setUp.cluster === undefined ? toFindings(listFleetProblems(overview)) : [];
     if (!authorityKey) return [reached, ...problems];
     const view = verifyFleet(authorityKey, documents);
     return [
@@ -61,8 +77,8 @@ export async function checkCoordinator(
       ...checkClock(clock, view),
       ...checkDocuments(view),
       ...(identity ? checkMembership(view, identity, setUp) : []),
-      ...(overview.routers > 0 ? await checkSchedule(client, view, setUp) : []),
-      ...checkFleet(overview, setUp),
+      ...(overview && overview.routers > 0 ? await checkSchedule(client, view, setUp) : []),
+      ...(overview ? checkFleet(overview, setUp) : []),
       ...problems,
     ];
   }).catch((error: unknown) => {

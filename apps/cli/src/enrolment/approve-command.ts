@@ -30,13 +30,15 @@ interface ApprovalOptions {
 }
 
 /** Fetches the pending requests. Each is signed, so the coordinator does not have to be trusted. */
-export const fetchRequests = (url: string): Promise<RelayedRequest[]> =>
-  withCoordinator(url, async (client) => (await client.enrolments()).map(({ request }) => decodeRequest(request)));
+export const fetchRequests = (directory: FleetDirectory, url: string): Promise<RelayedRequest[]> =>
+  withCoordinator(url, { directory }, async (client) =>
+    (await client.enrolments()).map(({ request }) => decodeRequest(request)),
+  );
 
 export async function approve(options: ApprovalOptions, coordinator: string | undefined): Promise<object> {
   const { dir: directory } = options;
   const url = coordinatorUrl(coordinator, directory);
-  const requests = await fetchRequests(url);
+  const requests = await fetchRequests(directory, url);
   if (existsSync(directory.at('authority.key')))
     return signAndPublish(directory, url, (published) =>
       // If an earlier approval did not reach the coordinator, it only needs to be published.

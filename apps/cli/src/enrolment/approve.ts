@@ -13,7 +13,6 @@ import {
   verifyFleet,
 } from '@secagg/protocol';
 import {
-  type Certificate,
   type Enrolment,
   enrolmentMessage,
   type EnrolmentRequest,
@@ -21,7 +20,8 @@ import {
   type PartyId,
   SecaggError,
 } from '@secagg/schema';
-import { BACKDATED_MS, certify, changePolicy } from '../authority';
+import { predates } from '@secagg/protocol/internal';
+import { certify, changePolicy } from '../authority';
 import { type FleetDirectory } from '../fleet-directory';
 import { CommandError } from '../output';
 import { getInvitationState } from './invitations';
@@ -81,9 +81,6 @@ export function classifyRequests(directory: FleetDirectory, requests: readonly R
 /** Returns true if the roster contains the requested certificate and it has not been revoked. */
 export const isCertified = (view: FleetView, enrolment: Enrolment): boolean =>
   isEnrolled(view, enrolment) && !view.revoked.has(view.certificates.get(enrolment.id)?.serial ?? 0);
-
-export const predates = (invitation: Invitation, certificate: Certificate): boolean =>
-  invitation.issued_at_ms < certificate.not_before_ms + BACKDATED_MS;
 
 /** Rejects a used invitation, because a coordinator could replay the request of a party that has since been revoked. */
 function checkUnused(directory: FleetDirectory, { enrolment, invitation }: VerifiedEnrolment): void {

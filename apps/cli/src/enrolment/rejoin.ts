@@ -4,7 +4,7 @@ import { generateIdentityKey, identityPublicKey, sealIdentityKey } from '@secagg
 import { promoteNextIdentity, readIdentityFile, readStoreKey, systemRandom, writeNextIdentity } from '@secagg/host';
 import { type FleetView, sameBytes } from '@secagg/protocol';
 import { type Invitation, type PartyId, SecaggError } from '@secagg/schema';
-import { predates } from './approve';
+import { predates } from '@secagg/protocol/internal';
 import { partyKey } from './party-key';
 
 /**

@@ -6,6 +6,7 @@
 import { type CoordinatorClient } from '@secagg/client';
 import { type FleetDocuments, type FleetView, sameDocument, verifyFleet, verifyFreshness } from '@secagg/protocol';
 import { type FreshnessProof, SecaggError, unlessRefused } from '@secagg/schema';
+import { isReadDenied } from '@secagg/schema/internal';
 import { checkColluders } from '../commands/colluders';
 import { type RelayedRequest } from '../enrolment/approve';
 import { warnAboutMembership } from '../enrolment/membership';
@@ -34,7 +35,12 @@ const MAX_ATTEMPTS = 3;
 
 export async function runPass(directory: FleetDirectory, client: CoordinatorClient, report: Reporter): Promise<void> {
   for (let attempt = 1; ; attempt++) {
-    const state = await fetchState(client, report);
+    const state = await fetchState(client, report).catch(async (error: unknown) => {
+      // A coordinator that has missed a hand-over learns the authority's new key only from the documents.
+      if (!(error instanceof SecaggError) || !isReadDenied(error) || directory.handOvers().length === 0) throw error;
+      await client.putFleet(await directory.withLock(() => directory.documents()), CALL);
+      return fetchState(client, report);
+    });
     const { documents, freshness } = await directory.withLock(() => {
       updateDirectory(directory, state, report);
       return findUnpublished(directory, state);

@@ -33,7 +33,7 @@ export async function publishNames(
   edit: (before: CatalogueNames) => readonly string[],
 ): Promise<CommandResult> {
   // This also prevents a signature while the coordinator is unreachable, or has no plan for the cluster.
-  const { keys } = await withCoordinator(coordinatorUrl(coordinator, directory), (client) =>
+  const { keys } = await withCoordinator(coordinatorUrl(coordinator, directory), { directory }, (client) =>
     fetchCatalogue(client, hash),
   );
   let signedNames: readonly string[] | undefined;

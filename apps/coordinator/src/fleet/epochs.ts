@@ -17,7 +17,7 @@ import { SecaggError } from '@secagg/schema';
 import { type RuntimeState } from '../runtime-state';
 import { type MemberLiveness } from './member-liveness';
 
-/** The minimum time between attempts to fill an empty seat, because the polls that prompt them are unauthenticated. */
+/** The minimum time between attempts to fill an empty seat, because the polls that prompt them may be unsigned. */
 const REFILL_INTERVAL_MS = 600_000;
 
 interface EpochSettings {

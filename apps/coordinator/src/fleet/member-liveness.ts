@@ -1,4 +1,4 @@
-/** Tracks when each committee member last polled for work. Polls are unauthenticated, so this is only a hint. */
+/** Tracks when each committee member last polled for work. In a fleet that anyone can read, this is only a hint. */
 import { type CommitteeFigures } from '@secagg/metrics';
 import { type CoordinatorState, epochInForce, serveTogether } from '@secagg/protocol';
 import { listEligibleCandidates, minCommitteeSize } from '@secagg/protocol/internal';

@@ -76,6 +76,8 @@ function selectMark(held: PolledMark | undefined, polled: PolledMark): PolledMar
 
 interface Activity {
   readonly lastMs?: number;
+  /** The time of the last poll that the router's certified key signed. */
+  readonly signedMs?: number;
   /** The cluster that the node last polled. */
   readonly cluster?: string;
   /** The node's software version. */
@@ -101,6 +103,7 @@ type SerializedActivity = [
   declines?: string | null,
   mark?: PolledMark | null,
   roundVersion?: number | null,
+  signedMs?: number | null,
 ];
 
 /** Extracts the version from the User-Agent header that Secagg clients send. */
@@ -108,8 +111,8 @@ const VERSION = /\bsecagg\/([\w.+-]{1,32})/;
 const ROUND_VERSION = /\bsecagg-round\/(\d{1,4})\b/;
 
 /**
- * Records, for operators, the activity of each router on the roster since this process started. The sender's identity
- * is not verified, so this is only a hint.
+ * Records, for operators, the activity of each router on the roster since this process started. Rejections, and the
+ * polls of a router that does not sign them, are only hints.
  */
 export class RouterActivity {
   private readonly known = new Map<string, Activity>();
@@ -135,6 +138,19 @@ export class RouterActivity {
       roundVersion,
       ...(version === undefined ? {} : { version }),
     });
+  }
+
+  /** Records that a router signed a poll. Call it before recording the poll, because it discards an unsigned mark. */
+  recordSignature(router: string, nowMs: number): void {
+    this.update(router, {
+      signedMs: nowMs,
+      ...(!this.isSigning(router, nowMs) && { mark: undefined, lastMs: undefined }),
+    });
+  }
+
+  /** Returns whether unsigned polls in a router's name are ignored. This expires, so that a node can be downgraded. */
+  isSigning(router: string, nowMs: number): boolean {
+    return Math.abs(nowMs - (this.get(router).signedMs ?? -Infinity)) <= ACTIVE_WINDOW_MS;
   }
 
   recordMark(router: string, polled: PolledMark): void {
@@ -174,15 +190,20 @@ export class RouterActivity {
 
   /** Serialises the active routers for other replicas. */
   serialize(nowMs: number): string[] {
-    return this.active(nowMs).map(([router, { lastMs, cluster, version, declines, mark, roundVersion }]) =>
-      JSON.stringify([router, lastMs, cluster, version, declines, mark, roundVersion]),
+    return this.active(nowMs).map(([router, { lastMs, cluster, version, declines, mark, roundVersion, signedMs }]) =>
+      JSON.stringify([router, lastMs, cluster, version, declines, mark, roundVersion, signedMs]),
     );
   }
 
   /** Merges the activity reported by another replica, ignoring entries that are not newer. */
   merge(entries: readonly string[]): void {
     for (const each of entries) {
-      const [router, lastMs, cluster, version, declines, mark, roundVersion] = JSON.parse(each) as SerializedActivity;
+      const [router, lastMs, cluster, version, declines, mark, roundVersion, signedMs] = JSON.parse(
+        each,
+      ) as SerializedActivity;
+      const isSigned = typeof signedMs === 'number' && lastMs - signedMs <= ACTIVE_WINDOW_MS;
+      if (!isSigned && this.isSigning(router, lastMs)) continue;
+      if (isSigned && signedMs > (this.get(router).signedMs ?? 0)) this.recordSignature(router, signedMs);
       if (mark && mark.atMs > (this.get(router).mark?.atMs ?? 0)) this.recordMark(router, mark);
       if (lastMs > (this.get(router).lastMs ?? 0))
         this.update(router, {

@@ -60,9 +60,9 @@ import { type RouteParts } from './route';
 
 export const committeeRoutes = (
   { journal, context, changes, now }: RuntimeState,
-  { memberLiveness, views: source }: RouteParts,
+  { access, memberLiveness, views: source }: RouteParts,
 ): Operation[] => [
-  // This route needs no authentication, because the response is public or encrypted and polling assigns no work.
+  // Any reader may request a member's work, because its secrets are encrypted and polling assigns no work.
   defineOperation({
     id: 'get-work',
     path: '/v1/committee/work',
@@ -95,7 +95,7 @@ export const committeeRoutes = (
       };
       // Parties that are not candidates get an empty work list and are not tracked.
       const isCandidate = journal.state.view.policy.committee.candidates.includes(member);
-      if (isCandidate) memberLiveness.recordPoll(member, now());
+      if (isCandidate && access.attributePoll(call, member) !== 'foreign') memberLiveness.recordPoll(member, now());
       const first = readWork();
       const found = await pollState({ journal, changes }, waitMs, call.signal, () => {
         const current = readWork();

@@ -39,5 +39,6 @@ export function createOperations(runtime: RuntimeState, parts: RouteParts): Oper
     ),
     getMetrics(metrics, parts.refreshGauges),
   ];
-  return [...operations, getOpenApi('Secagg coordinator', operations)];
+  const guarded = operations.map((operation) => parts.access.guard(operation));
+  return [...guarded, getOpenApi('Secagg coordinator', guarded, 'anyone')];
 }

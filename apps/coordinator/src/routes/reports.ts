@@ -25,7 +25,7 @@ import {
 } from '@secagg/http';
 import { coarsenFields } from '@secagg/crypto';
 import { documentsReport, epochInForce, isRenewalDue, planLayout, roundKey } from '@secagg/protocol';
-import { clusterCatalogueSchema, suspicionReportSchema } from '@secagg/schema';
+import { clusterCatalogueSchema, type NotReady, suspicionReportSchema } from '@secagg/schema';
 import { omitLatencyCount } from '@secagg/schema/internal';
 import { z } from 'zod';
 import { withActiveFields } from '../rounds/sampling';
@@ -218,7 +218,7 @@ export function reportRoutes(runtime: RuntimeState, parts: RouteParts): Operatio
         return jsonReply(suspicionReport(cluster, scores.of(cluster), quarantineRounds(view, cluster)));
       },
     }),
-    // No login is required, because the anonymous response contains only information that is already public.
+    // Without a login, the response contains only what the caller can also read elsewhere.
     defineOperation({
       id: 'get-overview',
       path: '/v1/overview',
@@ -231,13 +231,21 @@ export function reportRoutes(runtime: RuntimeState, parts: RouteParts): Operatio
       'Check that the store, documents, certificate and plans allow rounds to run; an active epoch is not required, ' +
         'because one starts automatically',
       { epoch: z.int().nullable(), documents: documentsStatusSchema },
-      async () => {
+      async (call) => {
         await readiness.checkStore();
         const epoch = epochInForce(journal.state, now())?.body.epoch ?? null;
-        return { reasons: readiness.problems(), also: { epoch, documents: documentsReport(journal.state, now()) } };
+        const reasons = parts.access.canRead(call) ? readiness.problems() : readiness.problems().map(hideDetails);
+        return { reasons, also: { epoch, documents: documentsReport(journal.state, now()) } };
       },
     ),
   ];
 }
+
+/** The details can name parties, clusters and models. */
+const hideDetails = ({ reason }: NotReady): NotReady => ({
+  reason,
+  detail: reason,
+  action: 'to see the details, run secagg status or log in',
+});
 
 const iso = (ms: number): string => new Date(ms).toISOString();

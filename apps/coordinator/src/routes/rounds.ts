@@ -57,7 +57,7 @@ const LATEST_MARK_MS = Date.UTC(9000, 0);
 
 export const roundRoutes = (
   { journal, changes, intake, context, store, now }: RuntimeState,
-  { metrics, routerActivity, waiting, triggers, proofs, finisher, regressions }: RouteParts,
+  { access, metrics, routerActivity, waiting, triggers, proofs, finisher, regressions }: RouteParts,
 ): Operation[] => [
   // This is the hot path. The body is read once, verified and stored unchanged, and the receipt is sent once it is
   // durable.
@@ -149,9 +149,12 @@ export const roundRoutes = (
       // An open round stays available even if its cluster is removed from the policy.
       if (!openRoundAfter(journal.state, cluster, 0)) requireCluster(view, cluster);
       // Only routers on the roster are counted. Other callers still receive the round.
-      const known = view.certificates.get(router)?.roles.includes('router') === true;
-      if (known) routerActivity.recordPoll(router, cluster, call.headers['user-agent'], now(), declines);
-      if (known && markMs !== undefined) routerActivity.recordMark(router, { markMs, atMs: now() });
+      const origin = access.attributePoll(call, router);
+      const known = origin !== 'foreign' && view.certificates.get(router)?.roles.includes('router') === true;
+      if (known && origin === 'signed') routerActivity.recordSignature(router, now());
+      const isRecorded = known && (origin === 'signed' || !routerActivity.isSigning(router, now()));
+      if (isRecorded) routerActivity.recordPoll(router, cluster, call.headers['user-agent'], now(), declines);
+      if (isRecorded && markMs !== undefined) routerActivity.recordMark(router, { markMs, atMs: now() });
       const leave = known ? waiting.enter(cluster, router) : () => undefined;
       try {
         const check = () => openRoundAfter(journal.state, cluster, after);

@@ -1,5 +1,6 @@
 import { type Logins } from '@secagg/http';
 import { type CoordinatorMetrics } from '@secagg/metrics';
+import { type ReadAccess } from '../access/read-access';
 import { type Config } from '../config';
 import { type MemberLiveness } from '../fleet/member-liveness';
 import { type EvidenceRecorder } from '../fleet/misbehaviour';
@@ -38,6 +39,7 @@ export interface RouteParts {
   readonly metrics: CoordinatorMetrics;
   readonly refreshGauges: () => void;
   readonly logins: Logins;
+  readonly access: ReadAccess;
   /** The directory that contains the built dashboard. */
   readonly page: URL | undefined;
 }

@@ -18,7 +18,7 @@ export interface CoordinatorFleetOptions {
   /** Additional clusters to include in the policy, with the same terms. */
   readonly otherClusters?: readonly ClusterHash[];
   /** Overrides for the fleet policy. */
-  readonly fleetPolicy?: Partial<Pick<PolicyTerms, 'misbehaviour' | 'freshness' | 'protocol_versions'>>;
+  readonly fleetPolicy?: Partial<Pick<PolicyTerms, 'misbehaviour' | 'freshness' | 'protocol_versions' | 'readers'>>;
   /** The issue time of the documents. Defaults to the current time. */
   readonly issuedAtMs?: number;
 }

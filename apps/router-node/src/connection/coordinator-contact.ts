@@ -1,6 +1,7 @@
 /** Adds readiness and failpoints to the node's calls to the coordinator, and classifies their errors. */
 import { type ProblemCode, SecaggError } from '@secagg/schema';
 import { failpoint, Polls } from '@secagg/host';
+import { isReadDenied } from '@secagg/schema/internal';
 import { type NetworkWarnings } from './network-warnings';
 import { ContactTracker } from './contact-tracker';
 
@@ -11,10 +12,11 @@ const PAUSES_UNTIL_FAILED = 3;
 
 /**
  * Returns true if a retry may succeed: the coordinator is unreachable or has an internal problem, or newer documents
- * are expected. A proxy's own error is also transient, because many proxies return 404 while a service restarts.
+ * are expected. A proxy's own error is also transient, because many proxies return 404 while a service restarts. So is
+ * a denied read, because a restored coordinator may lack the roster that lists this node.
  */
 export const isTransient = (error: unknown): boolean =>
-  error instanceof SecaggError && (TRANSIENT.has(error.code) || error.details.foreign === true);
+  error instanceof SecaggError && (TRANSIENT.has(error.code) || error.details.foreign === true || isReadDenied(error));
 
 /** Throws the abort reason if the signal is aborted, and rethrows any error that is not a SecaggError. */
 export function assertSecaggError(error: unknown, signal: AbortSignal): asserts error is SecaggError {

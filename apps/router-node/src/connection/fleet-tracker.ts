@@ -16,6 +16,7 @@ import {
 } from '@secagg/protocol';
 import { type FreshnessProof, SecaggError } from '@secagg/schema';
 import { type Logger } from 'pino';
+import { isReadDenied } from '@secagg/schema/internal';
 import { assertSecaggError, type CoordinatorContact } from './coordinator-contact';
 
 /** A round may be waiting for the documents, and its deadline cannot be verified without them. */
@@ -152,8 +153,11 @@ export class FleetTracker {
     }
   }
 
-  /** Retries until the node has documents, because it may start long before its coordinator. */
-  async untilKnown(signal: AbortSignal): Promise<FleetView> {
+  /**
+   * Retries until the node has documents, because it may start long before its coordinator.
+   * @param onDenied called if the coordinator does not let this node read them
+   */
+  async untilKnown(signal: AbortSignal, onDenied?: () => Promise<void>): Promise<FleetView> {
     for (let attempt = 1; ; attempt++) {
       const { view } = this;
       if (view) return view;
@@ -163,6 +167,7 @@ export class FleetTracker {
         signal.throwIfAborted();
         const level = attempt === 1 ? 'warn' : 'debug';
         this.log[level]({ detail: describe(error) }, 'cannot fetch the fleet documents yet');
+        if (error instanceof SecaggError && isReadDenied(error)) await onDenied?.();
         await this.contact.backOff(attempt, signal);
       }
     }

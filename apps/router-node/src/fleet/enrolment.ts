@@ -19,7 +19,11 @@ export class Enrolment {
 
   async run(signal: AbortSignal): Promise<void> {
     const { fleet } = this.node;
-    await fleet.untilKnown(signal);
+    // A restored coordinator may have lost the pending request that entitles this node to the documents.
+    await fleet.untilKnown(signal, async () => {
+      const request = this.readStoredRequest();
+      if (request) await this.ask(request, signal);
+    });
     for (;;) {
       const request = fleet.view && this.due(fleet.view);
       const isAsked = request !== undefined && (await this.ask(request, signal));
@@ -28,11 +32,16 @@ export class Enrolment {
   }
 
   private due(view: FleetView): EnrolmentRequest | undefined {
-    const { config, identity, now } = this.node;
+    const { identity, now } = this.node;
     const certificate = view.certificates.get(identity.id);
     const isOwn = certificate && sameBytes(certificate.public_key, identityPublicKey(ownKey(view, identity)));
     const holds = isOwn && !view.revoked.has(certificate.serial) && now() <= certificate.not_after_ms;
     if (holds) return now() < renewsAt(certificate) ? undefined : askToRenew(view, identity, this.nextKey(view), now());
+    return this.readStoredRequest();
+  }
+
+  private readStoredRequest(): EnrolmentRequest | undefined {
+    const { config } = this.node;
     if (config.enrolmentFile === undefined) return undefined;
     try {
       return enrolmentRequestMessage.decode(new Uint8Array(readFileSync(config.enrolmentFile)));

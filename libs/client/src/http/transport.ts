@@ -10,6 +10,7 @@ import { type Backoff, backoffDelay, defaultBackoff, MAX_TIMER_MS, pause, parseR
 import { problemToError } from './error-response';
 import { planTimeouts, sendHedged, type Timeouts } from './hedging';
 import { type Environment, findProxy } from './proxy';
+import { ReadSigner } from './read-signer';
 import { parseServiceUrl, type ServiceUrl } from './service-url';
 
 export interface TransportOptions {
@@ -29,6 +30,11 @@ export interface TransportOptions {
   readonly backoff?: Backoff;
   /** Bearer token, if the service requires one. */
   readonly token?: string;
+  /**
+   * Returns the `Secagg-Signature` header of a GET request for a path and query, with which a fleet's own parties
+   * identify themselves to the coordinator. Other readers use `token`.
+   */
+  readonly signRead?: (target: string, atMs: number) => string;
   /**
    * PEM-encoded CA certificates to use instead of the system's. A function is called before every request, and a
    * changed value applies to new connections.
@@ -111,6 +117,7 @@ export class Transport {
   private isClosed = false;
   private readonly service: ServiceUrl;
   private readonly authorization: string | undefined;
+  private readonly signer: ReadSigner | undefined;
 
   /** @throws SecaggError `invalid` if the URL is invalid, or if it contains credentials and a token is also given. */
   constructor(private readonly options: TransportOptions) {
@@ -120,6 +127,7 @@ export class Transport {
     if (token !== undefined && authorization !== undefined)
       throw new SecaggError('invalid', 'cannot use both URL credentials and a token: they share one header');
     this.authorization = token === undefined ? authorization : `Bearer ${token}`;
+    this.signer = options.signRead && new ReadSigner(options.signRead);
     this.dispatcher = this.connect();
   }
 
@@ -135,7 +143,7 @@ export class Transport {
     const attempts = request.idempotent ? (call.attempts ?? this.options.attempts ?? 4) : 1;
     for (let attempt = 1; ; attempt++) {
       try {
-        return await this.sendOnce(request, call);
+        return await this.sendSigned(request, call);
       } catch (error) {
         if (attempt >= attempts || !isTransient(error)) throw error;
         await this.waitToRetry(
@@ -192,6 +200,13 @@ export class Transport {
   /** Makes later requests use new connections. If a firewall silently dropped one, it has probably dropped others. */
   private expirePool(): void {
     this.connectedMs = -Infinity;
+  }
+
+  private sendSigned(request: Request, call: CallOptions): Promise<Reply> {
+    if (!this.signer || request.method !== 'GET') return this.sendOnce(request, call);
+    return this.signer.send(request.path + formatQuery(request.query), (signature) =>
+      this.sendOnce({ ...request, headers: { ...request.headers, ...signature } }, call),
+    );
   }
 
   private async sendOnce(request: Request, call: CallOptions): Promise<Reply> {

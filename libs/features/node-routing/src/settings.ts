@@ -1,7 +1,7 @@
 /** The settings that only routing reads. The core owns those on which the trial's draw depends. */
 import { serviceUrl } from '@secagg/client';
 import { type FormatSettings } from '@secagg/gateway-formats/settings';
-import { count } from '@secagg/host';
+import { count, path } from '@secagg/host';
 import { EXPLORATION, type PriorsPack } from '@secagg/priors';
 import { DEFAULT_AFFINITY_ENTRIES, DEFAULT_AFFINITY_TTL_HOURS } from '@secagg/routing';
 import { fleetAdviceSchema } from '@secagg/routing/internal';
@@ -41,6 +41,7 @@ export const parentSettings = {
       kind: 'secret',
     })
     .optional(),
+  parentTokenFile: path("File with the parent's bearer token, if the parent requires one.").optional(),
   parentKey: z
     .string()
     .regex(/^[0-9a-f]{64}$/, { error: 'must be 64 hexadecimal digits, as printed by `secagg identity show`' })
@@ -55,5 +56,6 @@ export interface RoutingSettings
   extends z.output<z.ZodObject<typeof routingSettings & typeof parentSettings>>, FormatSettings {
   readonly cluster: PriorsPack['cluster'];
   readonly scoredShare: number;
+  readonly groupAccess: boolean;
   readonly maxCostRatio?: number | undefined;
 }

@@ -200,7 +200,7 @@ export function getErrorMessage(error: unknown): string {
  * The likely cause of a failed request to the coordinator. Responses are unsigned, so this is only a hint for the
  * operator and never affects a node's behaviour.
  */
-export type ContactReason = Extract<RouterNodeReason, `coordinator_${string}`>;
+export type ContactReason = Extract<RouterNodeReason, `coordinator_${string}` | 'certificate_revoked'>;
 
 const url = () => named('coordinatorUrl');
 const actions: Record<ContactReason, () => string> = {
@@ -222,6 +222,8 @@ const actions: Record<ContactReason, () => string> = {
   coordinator_refuses: () =>
     'check the error message: a proxy may require credentials, or this party may be missing from the ' +
     "coordinator's roster",
+  certificate_revoked: () =>
+    "ask the fleet's operator why; to return, get a new invitation (secagg routers invite) and run secagg join",
   coordinator_unavailable: () => 'check the coordinator: it reports that it is unavailable or overloaded',
 };
 
@@ -253,6 +255,8 @@ function classifyContactError({
     if (code === 'invalid') return 'coordinator_other_release';
     return ['bad_signature', 'bad_certificate'].includes(code) ? 'coordinator_other_fleet' : 'coordinator_outdated';
   }
+  // If only members can read the roster, this response is how a node learns of its revocation.
+  if (code === 'revoked') return 'certificate_revoked';
   // A different Secagg service would not have any of the coordinator's routes.
   return code === 'not_found' || code === 'method_not_allowed' ? 'coordinator_not_secagg' : 'coordinator_refuses';
 }

@@ -17,6 +17,8 @@ export interface Access {
   readonly logins?: Logins | undefined;
   /** Whether every operation requires a login, even without a `role`. Operations marked `withoutLogin` are exempt. */
   readonly isPrivate?: boolean | undefined;
+  /** Whether this is the server on the monitor port. */
+  readonly isMonitor?: boolean;
 }
 
 /** Builds the access rules for a service. The host that it listens on is always allowed. */

@@ -19,6 +19,7 @@ export { limitsSchema } from './limits';
 export { Logins, type Session, sessionOperations } from './logins';
 export { getOpenApi } from './openapi';
 export {
+  type Audience,
   bytesReply,
   type Call,
   defineOperation,

@@ -2,7 +2,7 @@
 import { type ProblemCode, problems, signedMessage } from '@secagg/schema';
 import { z } from 'zod';
 import { type Content, type Described, JSON_TYPE, PROTOBUF_TYPE, describeReply, TEXT_TYPE } from './content';
-import { defineOperation, jsonReply, type Operation, type Parameters } from './operation';
+import { type Audience, defineOperation, jsonReply, type Operation, type Parameters } from './operation';
 import { PROBLEM_TYPE } from './problem';
 
 type Json = Record<string, unknown>;
@@ -11,11 +11,12 @@ type Json = Record<string, unknown>;
  * Defines `GET /openapi.json`.
  * @param operations All other operations of the service.
  */
-export function getOpenApi(title: string, operations: readonly Operation[]): Operation {
+export function getOpenApi(title: string, operations: readonly Operation[], audience?: Audience): Operation {
   const operation: Operation = defineOperation({
     id: 'get-openapi',
     path: '/openapi.json',
     summary: 'Get this OpenAPI document',
+    audience,
     mayBeStale: true,
     replies: { 200: describeReply({ type: JSON_TYPE }, 'OpenAPI 3.1') },
     handle: async () => jsonReply((document ??= describe(title, [...operations, operation]))),
@@ -47,13 +48,14 @@ export function describe(title: string, operations: readonly Operation[]): objec
 }
 
 function describeOne(
-  { id, summary, params, query, headers, request, replies, role, errorBody }: Operation,
+  { id, summary, params, query, headers, request, replies, role, audience, errorBody }: Operation,
   schemas: Components,
 ): Json {
   const answers = role === undefined ? replies : { 401: 'A login is required', ...replies };
   return {
     operationId: id,
     summary,
+    ...(audience && { 'x-audience': audience }),
     ...(role === undefined ? {} : { security: [{ login: [] }] }),
     parameters: [...parameters(params, 'path'), ...parameters(query, 'query'), ...parameters(headers, 'header')],
     ...(request ? { requestBody: { required: true, content: describeContent(request, schemas, 'input') } } : {}),

@@ -15,6 +15,10 @@ export interface Call<Path = Readonly<Record<string, unknown>>, Query = Readonly
   readonly params: Path;
   readonly query: Query;
   readonly headers: Readonly<Record<string, string | string[] | undefined>>;
+  /** The path and query as received. Absent for a call from within the process. */
+  readonly target?: string;
+  /** Whether the request arrived on the monitor port, which requires no credentials. */
+  readonly isFromMonitor?: boolean;
   /** The body's media type, which is one of those that the operation declares. */
   readonly contentType: string;
   /** Aborts when the client disconnects or the service shuts down. Every wait should observe it. */
@@ -46,6 +50,9 @@ export interface Reply {
 
 type Method = 'get' | 'post' | 'put' | 'delete';
 
+/** Who may call an operation of the coordinator (docs/design/protocol.md, "Signed reads"). */
+export type Audience = 'anyone' | 'signers' | 'applicants' | 'members' | 'logins';
+
 export interface OperationOf<Path extends Parameters, Query extends Parameters> {
   /** Identifies the operation in crash points, logs and the OpenAPI document. */
   readonly id: string;
@@ -69,6 +76,8 @@ export interface OperationOf<Path extends Parameters, Query extends Parameters> 
   readonly bulk?: boolean;
   /** The minimum role that the caller must be logged in with. */
   readonly role?: LoginRole;
+  /** The audience for the OpenAPI document. The service enforces it. */
+  readonly audience?: Audience;
   /** Never requires a login, even on a private service. For probes and the login operations. */
   readonly withoutLogin?: boolean;
   /** Bypasses admission control. */

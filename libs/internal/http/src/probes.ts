@@ -2,7 +2,7 @@
 import { type NotReady, SecaggError } from '@secagg/schema';
 import { z } from 'zod';
 import { json, describeReply, text } from './content';
-import { defineOperation, jsonReply, type Operation } from './operation';
+import { type Call, defineOperation, jsonReply, type Operation } from './operation';
 import { problemReply } from './problem';
 
 export const getHealth = <Status extends string>(status: Status): Operation =>
@@ -24,7 +24,9 @@ export const getHealth = <Status extends string>(status: Status): Operation =>
 export const getReadiness = <Shown extends z.ZodRawShape>(
   summary: string,
   shown: Shown,
-  check: () => Promise<{ readonly reasons: readonly NotReady[]; readonly also: z.output<z.ZodObject<Shown>> }>,
+  check: (
+    call: Call,
+  ) => Promise<{ readonly reasons: readonly NotReady[]; readonly also: z.output<z.ZodObject<Shown>> }>,
 ): Operation =>
   defineOperation({
     id: 'get-readiness',
@@ -36,8 +38,8 @@ export const getReadiness = <Shown extends z.ZodRawShape>(
       200: describeReply(json(z.object({ status: z.literal('ready'), ...shown })), 'Ready'),
       503: 'Not ready. The problem lists the `reasons`, each with a `reason`, `detail` and `action`',
     },
-    async handle() {
-      const { reasons, also } = await check();
+    async handle(call) {
+      const { reasons, also } = await check(call);
       if (reasons.length === 0) return jsonReply({ status: 'ready', ...also });
       const detail = reasons.map((each) => `${each.detail}: ${each.action}`).join('; ');
       // Return the problem instead of throwing it, so that a probe is not counted as a failure.

@@ -242,7 +242,7 @@ class WithSignal {
  */
 function createCall(
   operation: Operation,
-  { admission, queue, limits }: Shared,
+  { access, admission, queue, limits }: Shared,
   request: Request,
   { address, query, gone, deadline, held }: CallParts,
 ): Call {
@@ -253,6 +253,8 @@ function createCall(
     params: parseParameters(operation.params ?? {}, request.params),
     query: parseQuery(operation.query ?? {}, query),
     headers: request.headers,
+    target: `${request.url.split('?', 1)[0]}?${query.toString()}`,
+    isFromMonitor: access.isMonitor === true,
     contentType: type,
     address,
     countRouter: (id) => admission.countRouter(id, address),

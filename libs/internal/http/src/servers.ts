@@ -88,7 +88,7 @@ export function httpServers(
       port === undefined
         ? undefined
         : // Accept any host, because monitors reach pods by address or by generated names.
-          serving(forMonitors(operations), { allowedHosts: ['*'] }, { host, port, settings }),
+          serving(forMonitors(operations), { allowedHosts: ['*'], isMonitor: true }, { host, port, settings }),
   };
 }
 

@@ -163,6 +163,8 @@ const policySchema = z.strictObject({
    * evidence. `exclude` also bars the party from seats and rounds.
    */
   misbehaviour: z.enum(['record', 'exclude']).optional(),
+  /** Makes the coordinator serve only the fleet's parties and its own logins. If absent, anyone can read. */
+  readers: z.literal('members').optional(),
   /**
    * The maximum age of the latest freshness statement, and how long a party may continue after that. If absent, no
    * statement is required.

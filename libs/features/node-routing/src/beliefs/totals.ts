@@ -3,7 +3,7 @@
  * "Totals of cohorts").
  */
 import { backoffDelay, ParentClient, pause, type RouterNodeStatus } from '@secagg/client';
-import { failureFields } from '@secagg/host';
+import { failureFields, readTokenFile, settingName } from '@secagg/host';
 import { type KnownRound } from '@secagg/node-feature/core-types';
 import { cellOf, TOTALS } from '@secagg/priors';
 import { noiseOf, openTotal } from '@secagg/protocol';
@@ -16,9 +16,10 @@ type Follower = Pick<RoutingHost, 'config' | 'environment' | 'log' | 'metrics' |
 
 /** Polls the parent for totals until the signal is aborted. Returns immediately if no parent is configured. */
 export async function followTotals(host: Follower, signal: AbortSignal): Promise<void> {
-  const { parentUrl: url, parentKey } = host.config;
+  const { parentUrl: url, parentKey, parentTokenFile: file, groupAccess } = host.config;
   if (url === undefined || parentKey === undefined) return;
-  const client = new ParentClient({ url, environment: host.environment });
+  const token = file === undefined ? undefined : readTokenFile(settingName('parentTokenFile'), file, groupAccess);
+  const client = new ParentClient({ url, token, environment: host.environment });
   try {
     await follow(host, client, Buffer.from(parentKey, 'hex'), signal);
   } finally {

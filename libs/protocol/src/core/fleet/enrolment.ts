@@ -180,6 +180,13 @@ export function isEnrolled(view: FleetView, { id, public_key, replaces }: Enrolm
   return known !== undefined && sameBytes(known.public_key, public_key) && known.serial !== replaces;
 }
 
+/** Certificates are backdated so that parties with slow clocks accept them immediately. */
+export const BACKDATED_MS = 3_600_000;
+
+/** Returns whether an invitation was issued before its party's certificate, and therefore counts as used. */
+export const predates = (invitation: Invitation, certificate: Certificate): boolean =>
+  invitation.issued_at_ms < certificate.not_before_ms + BACKDATED_MS;
+
 const TOKEN_PREFIX = 'secagg1-';
 
 /** Encodes a token as text that is safe to paste into an email or a shell. */

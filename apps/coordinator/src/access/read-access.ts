@@ -1,0 +1,93 @@
+/** Enforces each operation's audience, and attributes polls (docs/design/protocol.md, "Signed reads"). */
+import { type Audience, type Call, type Logins, type Operation, type Reply } from '@secagg/http';
+import { type VerifiedReader, verifyReader } from '@secagg/protocol/internal';
+import { type ProblemCode, SecaggError, unlessRefused } from '@secagg/schema';
+import { READ_HEADER } from '@secagg/schema/internal';
+import { type RuntimeState } from '../runtime-state';
+import { getAudience } from './audiences';
+
+/** Limits the replay of a captured header. A client whose clock is further off signs again with `now_ms`. */
+const MAX_CLOCK_DIFFERENCE_MS = 60_000;
+
+const NO_CREDENTIALS =
+  "only this fleet's members and logins can read it, and the request has no signature or valid token; use a login's " +
+  'token (secagg login add), or upgrade the node and check that any proxy forwards the Secagg-Signature header';
+/** One text for all causes, so that a stranger cannot test which names are on the roster. */
+const UNKNOWN_SIGNER =
+  "only this fleet's members and logins can read it, and the request is not signed by a key that it knows; check " +
+  'that this party belongs to this fleet and was not revoked or replaced, and that the latest roster is published';
+
+type Request = Pick<Call, 'headers' | 'target' | 'isFromMonitor'>;
+
+const deny = (code: ProblemCode, message: string, details = {}): SecaggError =>
+  new SecaggError(code, message, { ...details, read_denied: true });
+
+export class ReadAccess {
+  /** The signers of admitted requests, so that attributing a poll needs no second verification. */
+  private readonly readers = new WeakMap<Request, VerifiedReader>();
+
+  constructor(
+    private readonly runtime: Pick<RuntimeState, 'journal' | 'now'>,
+    private readonly logins: Logins,
+  ) {}
+
+  /** Returns the operation with its audience declared and enforced. */
+  guard(operation: Operation): Operation {
+    const audience = getAudience(operation);
+    if (audience === 'anyone' || audience === 'signers') return { ...operation, audience };
+    return { ...operation, audience, handle: (call) => this.serve(operation, audience, call) };
+  }
+
+  /** Returns whether the caller may read what members can. */
+  canRead(request: Request): boolean {
+    return unlessRefused(() => this.admit(request, 'members', this.runtime.now())) !== undefined;
+  }
+
+  /**
+   * Returns how far a poll in a party's name can be trusted. Released nodes do not sign, so an open fleet must accept
+   * `unsigned` polls. A `foreign` poll gets a response, but must not be recorded.
+   */
+  attributePoll(request: Request, party: string): 'signed' | 'unsigned' | 'foreign' {
+    const reader = this.readers.get(request) ?? this.verify(request, this.runtime.now());
+    if (reader?.reads === 'everything' && reader.party === party) return 'signed';
+    return this.isRestricted ? 'foreign' : 'unsigned';
+  }
+
+  private get isRestricted(): boolean {
+    return this.runtime.journal.state.view.policy.readers === 'members';
+  }
+
+  private async serve(operation: Operation, audience: Audience, call: Call): Promise<Reply> {
+    const { journal, now } = this.runtime;
+    const { view } = journal.state;
+    const arrivedMs = now();
+    const ground = this.admit(call, audience, arrivedMs);
+    const reply = await operation.handle(call);
+    // The caller may have lost its access during a long poll.
+    if (ground === 'login' || journal.state.view !== view) this.admit(call, audience, arrivedMs);
+    // A shared cache does not recognise the signature header or a cookie as a credential.
+    return this.isRestricted ? { ...reply, headers: { ...reply.headers, 'cache-control': 'no-store' } } : reply;
+  }
+
+  /** Returns the ground on which the caller may read, and throws if there is none. */
+  private admit(request: Request, audience: Audience, nowMs: number): 'open' | 'login' | 'signature' {
+    if (!this.isRestricted || request.isFromMonitor) return 'open';
+    if (this.logins.known(request.headers)) return 'login';
+    const reader = this.verify(request, nowMs);
+    if (!reader) throw deny('bad_token', READ_HEADER in request.headers ? UNKNOWN_SIGNER : NO_CREDENTIALS);
+    if (reader.reads === 'nothing' || (reader.reads === 'documents' && audience !== 'applicants'))
+      throw deny(reader.code, reader.reason);
+    this.readers.set(request, reader);
+    return 'signature';
+  }
+
+  /** @throws SecaggError `bad_token` with `now_ms` if the signature is valid, but for another time */
+  private verify({ headers, target }: Request, nowMs: number): VerifiedReader | undefined {
+    const header = headers[READ_HEADER];
+    if (typeof header !== 'string' || target === undefined) return undefined;
+    const reader = verifyReader(this.runtime.journal.state, header, target, nowMs);
+    if (!reader || Math.abs(nowMs - reader.signedAtMs) <= MAX_CLOCK_DIFFERENCE_MS) return reader;
+    const problem = `the signature's time differs from the coordinator's clock by more than ${MAX_CLOCK_DIFFERENCE_MS} ms`;
+    throw deny('bad_token', `${problem}; sign again with now_ms`, { now_ms: Math.floor(nowMs) });
+  }
+}
