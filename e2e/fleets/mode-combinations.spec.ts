@@ -1,10 +1,9 @@
-/** Records which pairs of modes each layer rejects, and with which check. Released combinations must keep working. */
+/** Records which pairs of modes the CLI and the protocol reject, and with which check. */
 import { LocalFleet, type RoundPlan } from '@secagg/protocol';
-import { type ClusterPolicy, createClusterHash, defaultFields, SecaggError } from '@secagg/schema';
+import { type ClusterPolicy, defaultFields, SecaggError } from '@secagg/schema';
 import { createSignedLayout } from '@secagg/schema/internal';
 import { unsafeSeededRandom } from '@secagg/test-support/random';
 import { secagg } from '../../apps/cli/test/support/secagg';
-import { cluster as planSchema } from '../../apps/coordinator/src/cluster-config';
 
 type Verdict = string | undefined;
 
@@ -54,23 +53,6 @@ it.each([
 ])('warns about %s', async (options, warning) => {
   const { out } = await secagg(...`fleet init acme --nodes a,b,c,d,e,f --models m --dry-run ${options}`.split(' '));
   expect(out).toContain(warning);
-});
-
-it("retains the combinations of a coordinator's plan", async () => {
-  const base = { cluster: createClusterHash('eu', 'a-salt-for-tests-only'), models: ['m'], privacy: { epsilon: 1 } };
-  const settings: Record<string, object> = {
-    sampled: { sampled: true },
-    groups: { groups: 3 },
-    robust: { groups: 3, combination: 'median' },
-    vectors: { models: undefined, vector: { length: 8, l2Bound: 1 } },
-    router: { privacy: { epsilon: 1, unit: 'router', routerClipNorm: 1000 } },
-    watch: { watch: { models: ['m', 'n'] } },
-  };
-  const verdicts = await listVerdicts(settings, (first, second) => {
-    const plan = { ...base, minParticipantsPerGroup: 4, maxParticipants: 100, ...first, ...second };
-    return planSchema.safeParse(plan).error?.issues[0].path.join('.');
-  });
-  expect(verdicts).toMatchSnapshot();
 });
 
 interface RoundMode {

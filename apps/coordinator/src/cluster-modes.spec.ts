@@ -1,0 +1,35 @@
+/** Records which pairs of modes a plan cannot have, and the field that the error names. */
+import { createClusterHash } from '@secagg/schema';
+import { cluster as planSchema } from './cluster-config';
+
+const BASE = {
+  cluster: createClusterHash('eu', 'a-salt-for-tests-only'),
+  models: ['m'],
+  privacy: { epsilon: 1 },
+  minParticipantsPerGroup: 4,
+  maxParticipants: 100,
+};
+const MODES = Object.entries<object>({
+  sampled: { sampled: true },
+  groups: { groups: 3 },
+  robust: { groups: 3, combination: 'median' },
+  vectors: { models: undefined, vector: { length: 8, l2Bound: 1 } },
+  router: { privacy: { epsilon: 1, unit: 'router', routerClipNorm: 1000 } },
+  watch: { watch: { models: ['m', 'n'] } },
+});
+
+it('rejects only the combinations that earlier releases reject', () => {
+  const rejected = MODES.flatMap(([name, first], index) =>
+    MODES.slice(index).flatMap(([otherName, second]) => {
+      const { error } = planSchema.safeParse({ ...BASE, ...first, ...second });
+      return error ? `${name} + ${otherName}: ${error.issues[0].path.join('.')}` : [];
+    }),
+  );
+  expect(rejected).toEqual([
+    'sampled + watch: watch',
+    'groups + vectors: groups',
+    'robust + vectors: groups',
+    'vectors + watch: watch',
+    'router + watch: watch',
+  ]);
+});
