@@ -1,6 +1,6 @@
 /**
  * Derives 95% intervals from a noisy latency histogram. The rules are empirical, because noise can hide an arbitrarily
- * slow tail. docs/reference/measures.md, "Intervals", states their measured coverage.
+ * slow tail. docs/reference/measures.md, "Intervals", states their tested coverage.
  */
 import { type DecodedSums, type KeyDetails } from './decode';
 import { decodeHistogram, estimateQuantile, type HistogramEstimate, KNOTS } from './histogram';
