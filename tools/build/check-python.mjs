@@ -12,7 +12,7 @@ const [ruff, mypy, python] = ['python-checks/bin/ruff', 'python-checks/bin/mypy'
 );
 const config = inWorkspace('deploy/litellm/pyproject.toml');
 const file = process.argv[2] ?? inWorkspace('deploy/litellm/secagg_hook');
-const TESTS = ['deploy/litellm/tests', 'tools/testing/deploy/test/support', 'e2e/support'];
+const TESTS = ['deploy/litellm/tests', 'tools/testing/deploy/test/support', 'tools/testing/testbed/src', 'e2e/support'];
 const tests = process.argv[2] ? [] : TESTS.map(inWorkspace);
 
 if ([ruff, mypy, python].every(existsSync)) {

@@ -60,7 +60,7 @@ const OVERFLOW = {
   message: 'Your input exceeds the context window of this model. Please adjust your input and try again.',
 };
 
-export async function startProvider(behave: (call: ProviderCall) => Behaviour): Promise<Provider> {
+export async function startProvider(behave: (call: ProviderCall) => Behaviour | Promise<Behaviour>): Promise<Provider> {
   const calls: ProviderCall[] = [];
   const server = createServer((request, response) => {
     // LiteLLM requests the model list of a self-hosted provider at startup.
@@ -68,7 +68,7 @@ export async function startProvider(behave: (call: ProviderCall) => Behaviour): 
     void json(request).then(async (body) => {
       const call = body as ProviderCall;
       calls.push(call);
-      const behaviour = continuesOtherModel(call) ? 400 : behave(call);
+      const behaviour = continuesOtherModel(call) ? 400 : await behave(call);
       if (typeof behaviour === 'number')
         return sendJson(response, behaviour, { error: { message: `${call.model} failed`, code: behaviour } });
       if (typeof behaviour === 'object' && 'status' in behaviour)

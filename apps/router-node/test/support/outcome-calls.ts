@@ -1,0 +1,35 @@
+/** The calls behind each row of the table in docs/reference/outcomes.md. All calls of a row must count alike. */
+import { type ScriptedCall } from '@secagg/testbed/sources/calls';
+
+type Call = Omit<ScriptedCall, 'model'>;
+
+const ANSWER = 'An answer.';
+const NO_QUOTA = 'You exceeded your current quota, please check your plan and billing details.';
+const NO_CREDIT = 'Your credit balance is too low to access the Anthropic API.';
+
+const withAndWithoutStream = (call: Call): Call[] => [call, { ...call, stream: true }];
+const reject = (status: number, message: string): Call[] => withAndWithoutStream({ responses: [{ status, message }] });
+
+export const OUTCOME_CALLS: Readonly<Record<string, readonly Call[]>> = {
+  'Complete answer': withAndWithoutStream({ responses: [ANSWER] }),
+  'Empty answer': withAndWithoutStream({ responses: [''] }),
+  'Server error': reject(503, 'Overloaded'),
+  'Rate limit': reject(429, 'Rate limit reached for requests'),
+  Timeout: [{ responses: [{ fault: 'hang' }], timeoutMs: 1000 }],
+  'Invalid request': reject(400, "Unsupported parameter: 'seed'"),
+  'Prompt too long': reject(400, "This model's maximum context length is 8000 tokens."),
+  'Invalid key': reject(401, 'Incorrect API key provided'),
+  'Unpaid bill': [...reject(429, NO_QUOTA), ...reject(400, NO_CREDIT)],
+  'Caller stops the stream': (['leave', 'cancel', 'relay'] as const).map((stop) => ({
+    responses: [{ fault: 'stall' }],
+    stream: true,
+    stop,
+  })),
+  'Error in the stream': [{ responses: [{ fault: 'error_event' }], stream: true }],
+  'Stream disconnects': [{ responses: [{ fault: 'disconnect' }], stream: true }],
+  'Stream ends early': [{ responses: [{ fault: 'cut' }], stream: true }],
+  'Three failed attempts': withAndWithoutStream({ responses: [503], retries: 2 }),
+  'Retry succeeds': withAndWithoutStream({ responses: [503, ANSWER], retries: 1 }),
+  'Two steps': withAndWithoutStream({ responses: [ANSWER], steps: 2 }),
+  'Second step fails twice': withAndWithoutStream({ responses: [ANSWER, 503], steps: 2, retries: 1 }),
+};

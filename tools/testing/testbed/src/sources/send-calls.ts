@@ -1,0 +1,67 @@
+/** Makes calls with real gateways and SDKs, which report them to a node. */
+import { execFile } from 'node:child_process';
+import { existsSync } from 'node:fs';
+import { homedir } from 'node:os';
+import { join } from 'node:path';
+import { promisify } from 'node:util';
+import { litellmProgram } from '@secagg/sandbox/litellm';
+import { formatPrompt, type Script, type ScriptedCall, startScriptedProvider } from './calls';
+import { runLitellm } from './litellm-driver';
+
+interface Driver {
+  readonly isInstalled: boolean;
+  run(script: Script): Promise<void>;
+}
+
+const CONCURRENT_CALLS = 8;
+const TOOLS = join(homedir(), '.cache/secagg-tools');
+const PYTHON = join(TOOLS, 'instrumentations/bin/python');
+
+const createApplicationDriver = (program: string, file: string, ...args: string[]): Driver => ({
+  isInstalled: existsSync(program),
+  async run(script) {
+    // An empty environment excludes the developer's own exporters, proxies and keys.
+    const running = promisify(execFile)(program, [join(__dirname, file), ...args], { env: {} });
+    running.child.stdin?.end(JSON.stringify(script));
+    await running;
+  },
+});
+
+const createLitellmDriver = (reporter: 'hook' | 'log'): Driver => ({
+  isInstalled: litellmProgram !== undefined,
+  run: (script) => runLitellm(reporter, script),
+});
+
+const DRIVERS = {
+  'litellm-hook': createLitellmDriver('hook'),
+  'litellm-log': createLitellmDriver('log'),
+  'python-openai': createApplicationDriver(PYTHON, 'python_application.py', 'openai'),
+  'python-anthropic': createApplicationDriver(PYTHON, 'python_application.py', 'anthropic'),
+  /** The spans of Anthropic's Python SDK itself, without an instrumentation. */
+  'anthropic-sdk': createApplicationDriver(PYTHON, 'python_application.py', 'anthropic-sdk'),
+  'ai-6': createApplicationDriver(process.execPath, 'ai-application.mjs'),
+  'ai-7': createApplicationDriver(join(TOOLS, 'node-22/bin/node'), 'ai-application.mjs', join(TOOLS, 'ai-7')),
+};
+
+export type Source = keyof typeof DRIVERS;
+
+export const isSourceInstalled = (source: Source): boolean => DRIVERS[source].isInstalled;
+
+/** Starts the source and a mock provider, makes the calls, and stops both once the node has received the reports. */
+export async function sendCalls(source: Source, nodeUrl: string, calls: readonly ScriptedCall[]): Promise<void> {
+  const provider = await startScriptedProvider(calls);
+  try {
+    await DRIVERS[source].run({
+      nodeUrl,
+      providerUrl: provider.url,
+      calls: calls.map((call, index) => ({ ...call, prompt: formatPrompt(index) })),
+      concurrency: CONCURRENT_CALLS,
+    });
+    // Drivers ignore the errors of calls. On a busy machine, a call may time out before it reaches the provider.
+    const received = JSON.stringify(provider.calls);
+    const missing = calls.find((call, index) => !call.timeoutMs && !received.includes(formatPrompt(index)));
+    if (missing) throw new Error(`${source} did not send its call to ${missing.model}`);
+  } finally {
+    provider.close();
+  }
+}
