@@ -31,6 +31,8 @@ export function buildSharedRepeat(request: ChatRequest): ChatRequest {
   const repeat = structuredClone({ ...limitOutput(request, FIRST_OUTPUT_TOKENS), logprobs: undefined });
   const texts = repeat.messages.flatMap(({ content }) => (Array.isArray(content) ? content : []));
   for (const part of [repeat, ...(repeat.tools ?? []), ...repeat.messages, ...texts]) delete part.cache_control;
+  for (const part of texts) delete part.prompt_cache_breakpoint;
+  delete repeat.prompt_cache_options;
   return repeat;
 }
 

@@ -18,7 +18,16 @@ export const cacheMark = {
     .optional()
     .catch(undefined),
 };
-export const textPartSchema = z.object({ type: z.literal('text'), text: z.string(), ...cacheMark });
+const cacheTtl = optional(z.string().max(16));
+/** OpenAI's counterparts of `cache_control`, for a part of the prompt and for the request. */
+export const cacheBreakpoint = {
+  prompt_cache_breakpoint: z
+    .object({ mode: z.literal('explicit'), ttl: cacheTtl })
+    .optional()
+    .catch(undefined),
+};
+export const cacheOptionsSchema = z.object({ mode: optional(z.enum(['implicit', 'explicit'])), ttl: cacheTtl });
+export const textPartSchema = z.object({ type: z.literal('text'), text: z.string(), ...cacheMark, ...cacheBreakpoint });
 export const contentSchema = z.union([z.string(), z.array(textPartSchema)]);
 const toolCallSchema = z.object({
   id: optional(z.string()),
@@ -56,6 +65,7 @@ const parametersSchema = z.object({
   tools: optional(z.array(functionTool({ ...definition, parameters: jsonSchema }))),
   tool_choice: optional(z.union([z.string(), functionTool({ name: z.string() })])),
   parallel_tool_calls: optional(z.boolean()),
+  prompt_cache_options: cacheOptionsSchema.optional().catch(undefined),
   logprobs: z.boolean().optional().catch(undefined),
   ...cacheMark,
 });
@@ -91,7 +101,7 @@ export interface Tokens {
 export interface Answer {
   /** The text and the tool calls, as the judge sees them. It is empty if the model returned neither. */
   readonly text: string;
-  /** Whether the answer reached the output limit. */
+  /** Whether the answer reached the output limit or filled the context window. */
   readonly isTruncated: boolean;
   readonly outputTokens: number;
   readonly usd: number;
@@ -126,6 +136,12 @@ export function readRequest(
 export const hasOmittedText = (text: string): boolean =>
   OMISSION_HINTS.some((hint) => text.includes(hint)) && OMITTED_TEXT.test(text);
 
+export const TRUNCATION_REASONS: ReadonlySet<unknown> = new Set([
+  'length',
+  'max_tokens',
+  'model_context_window_exceeded',
+]);
+
 const choiceSchema = z.object({
   finish_reason: z.string().nullish(),
   message: messageSchema.pick({ content: true, tool_calls: true }).extend({ refusal: z.string().nullish() }),
@@ -137,7 +153,7 @@ export function readCompletion(response: unknown): Completion | undefined {
   const choice = completionSchema.safeParse(response).data?.choices[0];
   if (!choice) return undefined;
   const text = formatMessage(choice.message).trim() || (choice.message.refusal ?? '');
-  return { text, isTruncated: choice.finish_reason === 'length' };
+  return { text, isTruncated: TRUNCATION_REASONS.has(choice.finish_reason) };
 }
 
 export const formatToolCall = (name: string, input: string): string => `${TOOL_CALL_PREFIX}${name}(${input})`;

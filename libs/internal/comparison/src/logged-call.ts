@@ -1,4 +1,5 @@
 /** Decides whether a LiteLLM payload reproduces its request faithfully. The result depends only on that payload. */
+import { asNumber } from '@secagg/gateway-formats/json-values';
 import { epochSeconds } from '@secagg/gateway-formats/timestamps';
 import { readPayloadCost, readPayloadUsage } from '@secagg/gateway-formats/token-usage';
 import { toChatParameters } from './bridged-parameters';
@@ -62,7 +63,9 @@ export const readBill = (payload: Fields): LoggedBill => ({
 
 /** Returns the request and the logged answer, or the reason why the call cannot be compared. */
 export function readSample(payload: Fields): Required<Sample> | SkipReason {
-  if (payload.status === 'failure' || payload.error_str) return 'failed';
+  // LiteLLM logs a stream that its caller stopped as a success with a partial answer.
+  const isStopped = asNumber(toFields(payload.error_information).error_code) === 499;
+  if (payload.status === 'failure' || payload.error_str || isStopped) return 'failed';
   const parameters = toFields(payload.model_parameters);
   const endpoint = findEndpoint(payload);
   const request =

@@ -20,6 +20,7 @@ const HIDDEN_INPUT_TOKENS = 1000;
 const HOUR_CACHE_FACTOR = 2;
 /** Cache marks in a serialised request. The text of a prompt cannot match, because its quotes are escaped. */
 const CACHE_MARK = '"cache_control":{"type":"ephemeral"';
+const WRITE_MARKS = [CACHE_MARK, '"prompt_cache_options":{', '"prompt_cache_breakpoint":{'];
 const HOUR_MARK = `${CACHE_MARK},"ttl":"1h"`;
 
 export const toTokens = ({ input, output, cacheRead, cacheWrite }: ReturnType<typeof readResponseUsage>): Tokens => ({
@@ -51,7 +52,7 @@ export function computeMaxCost(price: Price, request: ChatRequest): number {
   const json = JSON.stringify(toBody(request));
   const inputTokens = Buffer.byteLength(json) + HIDDEN_INPUT_TOKENS;
   const tokens = { inputTokens, outputTokens: getOutputLimit(request) ?? Number.MAX_SAFE_INTEGER };
-  const cacheWriteTokens = json.includes(CACHE_MARK) ? inputTokens : 0;
+  const cacheWriteTokens = WRITE_MARKS.some((mark) => json.includes(mark)) ? inputTokens : 0;
   return Math.max(
     computeCost(price, tokens),
     computeCost(getRequestPrice(price, request), { ...tokens, cacheWriteTokens }),

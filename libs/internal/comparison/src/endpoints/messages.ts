@@ -10,6 +10,7 @@ import {
   jsonSchema,
   optional,
   textPartSchema,
+  TRUNCATION_REASONS,
 } from '../chat';
 import { type Endpoint, parseParameters } from './endpoint';
 
@@ -36,6 +37,8 @@ const toolSchema = z.strictObject({
   type: optional(z.literal('custom')),
   ...definition,
   input_schema: jsonSchema,
+  // The AI SDK sets this field by default. It is not copied, because tests do not stream.
+  eager_input_streaming: optional(z.boolean().transform(() => undefined)),
   ...cacheMark,
 });
 const parametersSchema = z
@@ -106,7 +109,10 @@ export const messagesEndpoint: Endpoint = {
   readCompletion(response) {
     const message = responseSchema.safeParse(response).data;
     return (
-      message && { text: formatContent(message.content).trim(), isTruncated: message.stop_reason === 'max_tokens' }
+      message && {
+        text: formatContent(message.content).trim(),
+        isTruncated: TRUNCATION_REASONS.has(message.stop_reason),
+      }
     );
   },
 };

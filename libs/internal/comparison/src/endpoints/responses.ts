@@ -2,11 +2,11 @@
 import { asObject } from '@secagg/gateway-formats/json-values';
 import { z } from 'zod';
 import { toChatParameters } from '../bridged-parameters';
-import { definition, formatToolCall, jsonSchema, optional } from '../chat';
+import { cacheBreakpoint, cacheOptionsSchema, definition, formatToolCall, jsonSchema, optional } from '../chat';
 import { type Endpoint, parseParameters } from './endpoint';
 
 const partSchema = z.union([
-  z.object({ type: z.enum(['input_text', 'output_text']), text: z.string() }),
+  z.object({ type: z.enum(['input_text', 'output_text']), text: z.string(), ...cacheBreakpoint }),
   z.object({ type: z.literal('refusal'), refusal: z.string() }),
 ]);
 const contentSchema = z.union([z.string(), z.array(partSchema)]);
@@ -35,6 +35,8 @@ const parametersSchema = z
     tools: z.array(z.strictObject({ type: z.literal('function'), ...definition, parameters: jsonSchema })),
     tool_choice: z.union([z.string(), z.object({ type: z.literal('function'), name: z.string() })]),
     parallel_tool_calls: z.boolean(),
+    // A request that only warms the cache has no answer to compare.
+    prompt_cache_options: cacheOptionsSchema.extend({ prewarm: optional(z.literal(false)) }),
   })
   .partial();
 const responseSchema = z.object({
