@@ -52,7 +52,10 @@ it('forwards a body in large steps and counts the outcomes', async () => {
   const clipped = { latency_s: { 'm:t': 3 } };
   const { answer, steps, metrics } = sending(
     stream,
-    progress({ notes: [{ clipped, dropped: {}, bounded: { latency_s: 3 }, sums: [] }], isFullOfUnlisted: true }),
+    progress({
+      notes: [{ clipped, dropped: {}, bounded: { latency_s: 3 }, sums: [], successes: { priced: 0, unpriced: 3 } }],
+      isFullOfUnlisted: true,
+    }),
     progress({ result: { answer: { ...nothing, accepted: 3, skipped: { duplicate: 1 }, clipped } } }),
   );
   expect(await answer).toEqual({

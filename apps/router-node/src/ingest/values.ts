@@ -25,6 +25,7 @@ const MEMORY = 100;
 const MIN_VALUES = 3;
 const SUSPICIOUS_SHARE = 0.9;
 const HARMLESS_SHARE = 0.5;
+const MIN_UNPRICED_CALLS = 20;
 
 const droppedScoresWarning = (count: number): string =>
   `quality: dropped ${count} evaluation ${count === 1 ? 'score' : 'scores'} outside the scale since the node started; ` +
@@ -45,6 +46,7 @@ export class ValueLog {
   private readonly totals = { clipped: new FieldCounts(MAX_KEYS), dropped: new FieldCounts(MAX_KEYS) };
   private readonly recent = new Map<BoundedField, Recent>();
   private readonly means = new ClippedMeans();
+  private readonly successes = { priced: 0, unpriced: 0 };
   private droppedScores = 0;
 
   constructor(
@@ -84,7 +86,9 @@ export class ValueLog {
   }
 
   /** @returns warnings for the client that sent these values */
-  add({ clipped, dropped, bounded, sums }: ValueNotes): string[] {
+  add({ clipped, dropped, bounded, sums, successes }: ValueNotes): string[] {
+    this.successes.priced += successes.priced;
+    this.successes.unpriced += successes.unpriced;
     for (const pair of sums) this.means.add(pair, this.listed.has(pair.key) ? Infinity : MAX_KEYS);
     this.count('clipped', clipped, this.metrics.valuesClipped);
     this.count('dropped', dropped, this.metrics.valuesDropped);
@@ -113,6 +117,16 @@ export class ValueLog {
         `${Math.round(100 * pairs[0].loss)}% for ${formatNames(pairs.map(({ key }) => key))}`
       );
     });
+  }
+
+  /** Returns a note if the fleet collects costs, and no successful call since the node started has had one. */
+  describeMissingCosts(): string[] {
+    const { priced, unpriced } = this.successes;
+    if (priced > 0 || unpriced < MIN_UNPRICED_CALLS || this.bounds.cost_usd === undefined) return [];
+    return [
+      `none of your ${unpriced} successful calls has a cost, so the fleet's costs omit them; together with the token ` +
+        'counts, report gen_ai.usage.cost in spans or cost_usd in observations, or set prices in LiteLLM',
+    ];
   }
 
   status(): ValueStatus {

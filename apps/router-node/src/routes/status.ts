@@ -68,7 +68,11 @@ async function buildStatus({ router, participant, readiness, member, features }:
     missing_keys: held.missingKeys,
     names: { ...held.names },
     tasks: router.reports.tasks.report,
-    reports: { ...router.reports.status(), unverified_marks: held.unverifiedMarks, later_attempts: held.laterAttempts },
+    reports: {
+      ...router.reports.status(router.values.describeMissingCosts()),
+      unverified_marks: held.unverifiedMarks,
+      later_attempts: held.laterAttempts,
+    },
     values: router.values.status(),
     receipts_not_honoured: store.evidence.list().map(({ roundKey, receipt, hasMessage }) => ({
       round: roundKey,

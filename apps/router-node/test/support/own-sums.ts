@@ -16,14 +16,18 @@ export interface OwnSums {
 }
 
 /** @param environment the node's settings */
-export async function ownSums(environment: Readonly<Record<string, string>>): Promise<Record<string, OwnSums>> {
+export function openNodeTables(environment: Readonly<Record<string, string>>): RoutingTables {
   const random = (length: number): Uint8Array => new Uint8Array(randomBytes(length));
   const storeKey = createStoreKey(new Uint8Array(readFileSync(environment.SECAGG_STORE_KEY_FILE)));
-  const tables = openRoutingTables({
+  return openRoutingTables({
     dataDir: environment.SECAGG_DATA_DIR,
     hash: (requester) => requester,
     sealing: { storeKey, router: environment.SECAGG_ID, random },
   });
+}
+
+export async function ownSums(environment: Readonly<Record<string, string>>): Promise<Record<string, OwnSums>> {
+  const tables = openNodeTables(environment);
   const sums = sumsIn(tables);
   tables.close();
   return sums;

@@ -30,7 +30,7 @@ const CLIENT_GONE = 499;
 /** Maps the error names of SDKs and gateways to statuses, for errors that have no status. */
 const NAMED: readonly (readonly [RegExp, number])[] = [
   [/ratelimit|toomanyrequests|resourceexhausted|insufficientquota/, RATE_LIMIT],
-  [/clientdisconnect|clientclosed|cancell?ed|aborterror/, CLIENT_GONE],
+  [/clientdisconnect|clientclosed|cancell?ed|aborterror|generatorexit|keyboardinterrupt/, CLIENT_GONE],
   [/contentpolicy|contentfilter|budgetexceeded|guardrail|blockedpii|invalidprompt|invalidimage/, 400],
   [/badrequest|invalidrequest|invalidargument|unsupportedparam|unprocessableentity|(?:payload|request)toolarge/, 400],
   [/notfound/, 404],
@@ -63,6 +63,9 @@ const POLICY_ERROR =
 /** Anthropic reports an empty account, and Google an invalid key, with status 400. OpenAI uses 429. */
 const ACCOUNT_ERROR =
   /credit balance is too low|insufficient[_ ](quota|balance|credits)|exceeded your current quota|api key not valid/i;
+const BILLING_ERROR = /billing[_ ](?:error|not[_ ]active|hard[_ ]limit)|account is not active/i;
+/** Google words an ordinary rate limit like OpenAI's unpaid bill. */
+const GOOGLE_RATE_LIMIT = /resource_?exhausted|gemini-api\/docs\/rate-limits/i;
 const RETIRED_MODEL_ERROR = /notfound|model_not_found|model_decommissioned|has been (decommissioned|deprecated)/i;
 
 export function classifyError(
@@ -75,6 +78,9 @@ export function classifyError(
   const status = codes.map(parseStatus).find((found) => found !== undefined) ?? findStatusInMessage(start);
   if (status === CLIENT_GONE) return { skip: 'client_gone' };
   if (OVERFLOW_ERRORS.some((pattern) => pattern.test(text))) return { skip: 'caller_failure' };
+  // The status is missing from some spans, and a gateway may replace it if the error arrives inside a stream.
+  const isAccountError = (ACCOUNT_ERROR.test(text) || BILLING_ERROR.test(text)) && !GOOGLE_RATE_LIMIT.test(text);
+  if (isAccountError && !POLICY_ERROR.test(text)) return { skip: 'caller_failure', cause: 'account' };
   // Timeouts and conflicts are the provider's failures.
   if (status === undefined || status >= 500 || status === 408 || status === 409) return { cause: 'error' };
   const skip = status !== RATE_LIMIT ? 'caller_failure' : countRateLimits ? undefined : 'rate_limit';

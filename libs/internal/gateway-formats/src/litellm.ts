@@ -116,8 +116,9 @@ function isNeverSent(payload: JsonObject): boolean {
 export function readError(payload: JsonObject): ReportedError | undefined {
   const response = asObject(payload.response);
   const isEvent = asObject(payload.secagg)?.outcome === 'error_event' || response?.status === 'failed';
-  if (payload.status !== 'failure' && !isEvent) return undefined;
   const [logged, returned] = [asObject(payload.error_information) ?? {}, asObject(response?.error) ?? {}];
+  // LiteLLM logs a stream that its caller stopped as a success, together with the status 499.
+  if (payload.status !== 'failure' && !isEvent && asNumber(logged.error_code) !== 499) return undefined;
   const provider = [logged.provider_code, returned.code, returned.type];
   // An event has no status of its own, so any status that the gateway logged for it is less reliable.
   const codes = isEvent ? [...provider, logged.error_code] : [logged.error_code, ...provider];

@@ -11,7 +11,7 @@ const MIN_REQUESTS = 20;
 const MAX_REASONS = 100;
 
 const SKIPPED: Readonly<Record<string, string>> = {
-  caller_failure: "failed because of the caller's input, and do not count against a model",
+  caller_failure: "failed because of the caller's input or your provider account, and do not count against a model",
   client_gone: 'were cancelled by the caller',
   never_sent: 'failed before reaching a model (invalid key, unknown model or exhausted budget)',
   no_scale: 'are scores outside 0..1: set evaluationScale',
@@ -52,12 +52,12 @@ export class Reports {
     tasksKnown({ given: tasks.given, found: sum(Object.values(tasks.found)), default: tasks.default });
   }
 
-  status(): ReportStatus {
+  status(otherNotes: readonly string[] = []): ReportStatus {
     return {
       accepted: this.accepted,
       skipped: Object.fromEntries(this.skipped),
       rejected: Object.fromEntries(this.rejected),
-      notes: this.notes(),
+      notes: [...this.notes(), ...otherNotes],
     };
   }
 

@@ -11,13 +11,20 @@ export const MAX_BATCH = 10_000;
 
 export type OptionalValue = 'quality' | 'cost_usd' | 'tokens';
 
+/** Links a report to the retries and fallbacks of its call. */
+export interface CallAttempt extends CallTimes {
+  /** The same for all attempts. A caller of LiteLLM can choose it. */
+  readonly callId: string;
+  /** How the attempt ended. Present if consecutive calls share `callId`, so that only their order separates them. */
+  readonly sequence?: 'error' | 'answer';
+}
+
 export interface ObservationRow {
   readonly kind: 'observation';
   readonly observation: RewardObservation;
   /** Identifies the request. Without ids, the node cannot detect duplicates. */
   readonly ids?: RequestIds;
-  /** LiteLLM gives the retries and fallbacks of a call the same call id, which the caller can choose. */
-  readonly attempt?: CallTimes & { readonly callId: string };
+  readonly attempt?: CallAttempt;
   /** Identifies the gateway key that authenticated the call. */
   readonly keyHash?: string;
   /** The values that were reported but unusable. */
@@ -41,7 +48,7 @@ export interface ScoreRow {
 export type SkipReason =
   | 'cache_hit'
   | 'call_type'
-  /** The caller, not the model, caused the failure. */
+  /** The caller or the owner's account, not the model, caused the failure. */
   | 'caller_failure'
   | 'client_gone'
   /** The node made the call to compare two models. */
@@ -65,6 +72,8 @@ export type SkipReason =
 export interface SkippedRow {
   readonly kind: 'skip';
   readonly reason: SkipReason;
+  /** Present if the reason also applies to the call's earlier attempts, which were reported without a cause. */
+  readonly withdraws?: CallAttempt;
 }
 
 export type Row = IncomingRow | SkippedRow;

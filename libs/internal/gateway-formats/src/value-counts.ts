@@ -53,6 +53,8 @@ export interface ValueNotes {
   readonly dropped: ValueCounts;
   readonly bounded: Readonly<Partial<Record<ValueField, number>>>;
   readonly sums: readonly PairSum[];
+  /** The numbers of successful calls with and without a usable cost. */
+  readonly successes: { readonly priced: number; readonly unpriced: number };
 }
 
 export function countValues(
@@ -62,9 +64,11 @@ export function countValues(
   const clipped = new FieldCounts();
   const dropped = new FieldCounts();
   const bounded: Partial<Record<ValueField, number>> = {};
+  const successes = { priced: 0, unpriced: 0 };
   const pairs = toRecord(BOUNDED_VALUES, ({ field }) => [field, new Map<string, PairSum>()]);
   for (const { observation, dropped: lost = [] } of rows) {
     const key = joinKey(observation.model, observation.task);
+    if (observation.success) successes[readMeasure('cost', observation) === undefined ? 'unpriced' : 'priced']++;
     for (const field of lost) dropped.add(field, key);
     for (const { name, field } of BOUNDED_VALUES) {
       const value = readMeasure(name, observation);
@@ -82,7 +86,7 @@ export function countValues(
     }
   }
   const sums = Object.values(pairs).flatMap((byKey) => [...byKey.values()]);
-  return { clipped: clipped.counts, dropped: dropped.counts, bounded, sums };
+  return { clipped: clipped.counts, dropped: dropped.counts, bounded, sums, successes };
 }
 
 export class FieldCounts {

@@ -1,14 +1,19 @@
 /**
- * Lets one attempt of each LiteLLM call enter rounds, however often the gateway retries or falls back. The other
+ * Lets one attempt of each call enter rounds, however often the gateway retries or falls back. The other
  * attempts count only in the node's own statistics (docs/design/privacy-analysis.md, "Retries and fallbacks").
  */
-import { type IncomingRow, type ObservationRow } from '@secagg/gateway-formats/rows';
+import { type CallAttempt, type IncomingRow, type ObservationRow } from '@secagg/gateway-formats/rows';
 import { type ReportedRequests } from './reported-requests';
 import { type RoutedRequests } from './routed-requests';
 
 /** Attempts are linked if they start or end in the same or adjacent intervals of this length. */
 const INTERVAL_S = 300;
 const NEIGHBOURS = [0, -1, 1];
+
+interface Tables {
+  readonly requests: ReportedRequests;
+  readonly routed: RoutedRequests;
+}
 
 type Attempt = ObservationRow & Required<Pick<ObservationRow, 'ids' | 'attempt'>>;
 
@@ -17,7 +22,11 @@ const isAttempt = (row: IncomingRow): row is Attempt =>
   row.kind === 'observation' && !!row.ids && !!row.attempt && row.observation.ranking_id === undefined;
 
 /** Names the call in each interval. The name includes the gateway key, because a caller can choose the call id. */
-function listNames({ attempt, keyHash = '' }: Attempt, kind: 'attempt' | 'failure', offsets = [0]): string[] {
+function listNames(
+  { attempt, keyHash = '' }: Pick<Attempt, 'attempt' | 'keyHash'>,
+  kind: 'attempt' | 'failure',
+  offsets = [0],
+): string[] {
   const prefix = `${kind}-${Buffer.from(keyHash).toString('hex')}:${attempt.callId}`;
   const intervals = new Set([attempt.start, attempt.end].map((time) => Math.floor(time / INTERVAL_S)));
   return [...intervals].flatMap((interval) => offsets.map((offset) => `${prefix}~${interval + offset}`));
@@ -29,13 +38,13 @@ function listNames({ attempt, keyHash = '' }: Attempt, kind: 'attempt' | 'failur
  * @returns the reports of later attempts, and the number of requests that were newly removed
  */
 export function excludeLaterAttempts(
-  { requests, routed }: { readonly requests: ReportedRequests; readonly routed: RoutedRequests },
+  { requests, routed }: Tables,
   rows: readonly IncomingRow[],
   nowMs: number,
 ): { readonly later: ReadonlySet<IncomingRow>; readonly removed: number } {
-  const attempts = rows
-    .filter(isAttempt)
-    .sort((a, b) => a.attempt.end - b.attempt.end)
+  const ordered = rows.filter(isAttempt).sort((a, b) => a.attempt.end - b.attempt.end);
+  const attempts = ordered
+    .filter(({ attempt }) => !attempt.sequence)
     .map((row) => ({
       row,
       earlier: listNames(row, 'attempt', NEIGHBOURS),
@@ -67,5 +76,34 @@ export function excludeLaterAttempts(
     names.put({ own, others, scoredAs: [] }, counted);
   }
   names.write(nowMs);
-  return { later, removed };
+  const sequential = ordered.filter(({ attempt }) => attempt.sequence);
+  return { later, removed: removed + excludeRetriesInSequence({ requests, routed }, sequential, nowMs) };
+}
+
+/** In a sequence of calls, an attempt is a retry if the previous one had an error. Returns the number removed. */
+function excludeRetriesInSequence({ requests, routed }: Tables, rows: readonly Attempt[], nowMs: number): number {
+  const listPositions = ({ attempt }: Attempt): string[] => [`latest:${attempt.callId}`, `error:${attempt.callId}`];
+  const names = requests.known(rows.flatMap(listPositions));
+  let removed = 0;
+  for (const [row, id] of requests.selectOnce(rows, 'sequence', nowMs)) {
+    const [latest, latestError] = listPositions(row);
+    const previous = names.first([latest]) ?? id;
+    if (previous !== id && previous === names.first([latestError]) && !routed.has(id)) {
+      routed.mark(id);
+      removed += 1;
+    }
+    names.put({ own: latest, others: row.attempt.sequence === 'error' ? [latestError] : [], scoredAs: [] }, id);
+  }
+  names.write(nowMs);
+  return removed;
+}
+
+/** Removes the failed attempts of these calls from the rows that wait for a round. */
+export function withdrawFailures({ requests, routed }: Tables, attempts: readonly CallAttempt[]): void {
+  const calls = attempts.map((attempt) => listNames({ attempt }, 'failure', NEIGHBOURS));
+  const names = requests.known(calls.flat());
+  for (const call of calls) {
+    const id = names.first(call);
+    if (id !== undefined) routed.mark(id);
+  }
 }

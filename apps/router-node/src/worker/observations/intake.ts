@@ -2,7 +2,7 @@
 import { type Aliases } from '@secagg/gateway-formats/aliases';
 import { IngestResponseBuilder } from '@secagg/gateway-formats/ingest-response';
 import { parseBatch, requireAllValid, toIncomingRow } from '@secagg/gateway-formats/observations';
-import { type IncomingRow, type RowOutcome } from '@secagg/gateway-formats/rows';
+import { type CallAttempt, type IncomingRow, type RowOutcome } from '@secagg/gateway-formats/rows';
 import { countValues } from '@secagg/gateway-formats/value-counts';
 import { SecaggError } from '@secagg/schema';
 import { type ObservationTables } from '../../store/observations/observation-tables';
@@ -47,6 +47,10 @@ export class Intake {
 
   acceptRows(rows: readonly IncomingRow[]): Promise<RowOutcome[]> {
     return this.enqueue(rows.length * ROW_BYTES, () => this.rows.add(rows));
+  }
+
+  withdraw(attempts: readonly CallAttempt[]): Promise<void> {
+    return this.enqueue(attempts.length * ROW_BYTES, () => this.rows.withdraw(attempts));
   }
 
   private enqueue<T>(bytes: number, add: () => T): Promise<T> {

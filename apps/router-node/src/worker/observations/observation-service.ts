@@ -95,6 +95,7 @@ export class ObservationService {
       names,
       {
         acceptRows: (rows) => this.flush(this.intake.acceptRows(rows)),
+        withdraw: (attempts) => this.flush(this.intake.withdraw(attempts)),
         readReport: (report) => tables.pairDraws.read(report),
       },
       tables.features,

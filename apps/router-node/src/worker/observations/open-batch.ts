@@ -5,7 +5,7 @@ import { type ParsedRow, type RowReader } from '@secagg/gateway-formats/json/jso
 import { type Names } from '@secagg/gateway-formats/names';
 import { Evaluations } from '@secagg/gateway-formats/otlp/evaluations';
 import { type GenAiSettings } from '@secagg/gateway-formats/otlp/gen-ai';
-import { type IncomingRow, MAX_BATCH, type Row, type RowOutcome } from '@secagg/gateway-formats/rows';
+import { type CallAttempt, type IncomingRow, MAX_BATCH, type Row, type RowOutcome } from '@secagg/gateway-formats/rows';
 import { type FormatSettings } from '@secagg/gateway-formats/settings';
 import { MAPPERS, openReader } from '@secagg/gateway-formats/sources';
 import { type ValueBounds, type ValueNotes } from '@secagg/gateway-formats/value-counts';
@@ -19,6 +19,8 @@ type Mapper = (value: unknown) => Row | readonly Row[];
 
 export interface IngestStore {
   acceptRows(rows: readonly IncomingRow[]): Promise<readonly RowOutcome[]>;
+  /** Keeps the earlier failures of these calls out of rounds. */
+  withdraw?(attempts: readonly CallAttempt[]): Promise<void>;
   /** Receives each report while its prompt is available. */
   readReport?(report: RawReport): void;
 }
@@ -72,6 +74,7 @@ export class IngestSession {
   private readonly pending: { readonly row: IncomingRow; readonly note: ByFeature | undefined }[] = [];
   /** The skipped rows on which a feature has a note. */
   private readonly skipped: SettledRow<ByFeature>[] = [];
+  private readonly withdrawn: CallAttempt[] = [];
   private notes: ValueNotes[] = [];
 
   constructor(
@@ -100,7 +103,7 @@ export class IngestSession {
     try {
       for await (const rows of this.read(piece, isLast)) {
         for (const row of rows) this.takeRow(row);
-        if (this.pending.length + this.skipped.length > MAX_BATCH) await this.commit();
+        if (this.pending.length + this.skipped.length + this.withdrawn.length > MAX_BATCH) await this.commit();
       }
     } catch (error) {
       // The rows before a syntax error still count.
@@ -117,6 +120,7 @@ export class IngestSession {
       for (const row of [this.map(parsed.value)].flat()) {
         const note = this.readNotes?.(parsed.value, row);
         if (row.kind === 'skip' && note) this.skipped.push({ row, note });
+        if (row.kind === 'skip' && row.withdraws) this.withdrawn.push(row.withdraws);
         if (row.kind === 'skip') this.answer.skip(row.reason);
         else this.pending.push({ row, note });
       }
@@ -136,6 +140,10 @@ export class IngestSession {
       this.notes.push(this.answer.settle(rows, outcomes, this.bounds));
       // A round that is waiting for this thread has priority.
       if (this.pending.length > 0) await nextTurn();
+    }
+    while (this.withdrawn.length > 0) {
+      const attempts = this.withdrawn.splice(0, ROWS_PER_COMMIT);
+      await this.store.withdraw?.(attempts);
     }
     // Skipped rows settle only if every write succeeded, because the store cannot recognise them in a retry.
     this.settled.splice(start, 0, ...this.skipped.splice(0));

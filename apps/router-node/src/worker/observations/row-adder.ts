@@ -4,11 +4,16 @@
  * the latest catalogue does not list have a small separate quota, so that they cannot displace usable rows.
  */
 import { type RequestIds } from '@secagg/gateway-formats/request-ids';
-import { type IncomingRow, type ObservationRow as ReportedRow, type RowOutcome } from '@secagg/gateway-formats/rows';
+import {
+  type CallAttempt,
+  type IncomingRow,
+  type ObservationRow as ReportedRow,
+  type RowOutcome,
+} from '@secagg/gateway-formats/rows';
 import { type AddedRequest } from '@secagg/node-feature/worker';
 import { type RewardObservation, signalKey } from '@secagg/schema';
 import { isWatchKey } from '@secagg/schema/internal';
-import { excludeLaterAttempts } from '../../store/observations/call-attempts';
+import { excludeLaterAttempts, withdrawFailures } from '../../store/observations/call-attempts';
 import { type ObservationTables } from '../../store/observations/observation-tables';
 import { type ObservationRow } from '../../store/observations/observations';
 import { type UnsampledRequest } from '../../store/observations/unsampled-requests';
@@ -128,6 +133,11 @@ export class RowAdder {
     const current = this.countWaiting();
     current.listed = reservoir.trim(current.listed, this.limits.maxObservations, sampled, nowMs);
     return outcomes;
+  }
+
+  withdraw(attempts: readonly CallAttempt[]): void {
+    withdrawFailures(this.tables, attempts);
+    this.cachedCounts = undefined;
   }
 
   /** Returns the draw of a routed request's row, or undefined if the request teaches only this node. */

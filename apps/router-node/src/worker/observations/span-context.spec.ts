@@ -6,7 +6,7 @@ import { type IncomingRow } from '@secagg/gateway-formats/rows';
 import { type ObservationStoreOptions } from './messages';
 import { type IngestStore, OpenBatches } from './open-batch';
 
-const CHAT = { 'gen_ai.operation.name': 'chat', 'gen_ai.request.model': 'm' };
+const CHAT = { 'gen_ai.operation.name': 'chat', 'gen_ai.request.model': 'm', 'gen_ai.response.finish_reasons': 'stop' };
 const STEP = { 'gen_ai.operation.name': 'agent_step' };
 const createContext = (name: string) => ({
   'ai.settings.context.secagg.task': name,

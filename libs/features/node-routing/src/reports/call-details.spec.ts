@@ -52,6 +52,11 @@ describe.each([
   ['invalid_prompt', 'Flagged.', 'caller_failure, no effect'],
   ['invalid_request_error', 'Unknown parameter.', 'caller_failure, request'],
   ['invalid_request_error', 'Your credit balance is too low', 'caller_failure, account'],
+  ['AI_APICallError', 'Your credit balance is too low', 'caller_failure, account'],
+  ['RateLimitError', 'You exceeded your current quota', 'caller_failure, account'],
+  ['insufficient_quota', 'Pay.', 'caller_failure, account'],
+  ['RateLimitError', 'Your account is not active, please check your billing details', 'caller_failure, account'],
+  ['RESOURCE_EXHAUSTED', 'You exceeded your current quota', 'failure, account'],
   ['not_found_error', 'model: old', 'caller_failure, not_found'],
   ['Error', '400 Bad temperature', 'caller_failure, request'],
   ['Error', '404 The model was retired', 'caller_failure, not_found'],
@@ -69,6 +74,14 @@ describe.each([
     ];
     expect(rows.map(describeRow)).toEqual(rows.map(() => expected));
   });
+});
+
+it('does not mistake a stopped stream for a silent model', () => {
+  const rows = [
+    mapFailedSpan({ 'error.type': 'GeneratorExit', 'gen_ai.response.time_to_first_chunk': '0.3' }, 60),
+    mapCall({ status: 'success', completion_tokens: 5, error_information: { error_code: '499' } }, 60),
+  ];
+  expect(rows.map(describeRow)).toEqual(rows.map(() => 'client_gone, no effect'));
 });
 
 it.each([400, 413, 500, 503])('blames the caller for an overflow under status %d', (status) => {

@@ -96,10 +96,11 @@ function readSpan(row: Row, span: JsonObject, settings: GenAiSettings): CallDeta
   );
   if (row.kind === 'observation' && row.observation.success) return { endedAtMs };
 
-  const { model, requester, error } = describeFailedSpan(span, settings);
+  const { model, requester, error, hasResponded } = describeFailedSpan(span, settings);
   const failure = findCause(error);
   if (row.kind === 'observation') return { endedAtMs, failure };
-  if (model === undefined) return undefined;
+  // The duration of a stream that had started is not a wait for a silent model.
+  if (model === undefined || (row.reason === 'client_gone' && hasResponded)) return undefined;
   const id = `span:${toRequestId(formatSpanId(span.spanId))}:${model}:${startedAtMs}`;
   const caller = readSpanCaller(span) ?? requester;
   const outcome = { model, caller, failure, latencyMs: endedAtMs - startedAtMs, endedAtMs, id };

@@ -10,6 +10,8 @@ import { type Attributes, findScalar, readStructure } from './format';
 
 /** The standard attribute for a span's instrumentation scope, which span-context.ts adds. */
 export const SCOPE_ATTRIBUTE = 'otel.scope.name';
+/** The name of the default tracer of `@ai-sdk/otel`. */
+export const AI_SDK_SCOPE = 'gen_ai';
 /** The prefix of the runtime context in `ai` 7. */
 export const CONTEXT_PREFIX = 'ai.settings.context.';
 

@@ -1,11 +1,12 @@
 /** Maps spans of model calls, and the log records that score them, to rows. Prompts and answers are not stored. */
 import { asList, asNumber, asObject, asText, callRow, type JsonObject, toRequesterId } from '../fields';
 import { type Names } from '../names';
-import { type CallTimes, idsOfSpan, type Row, type SpanId } from '../rows';
+import { type CallTimes, idsOfSpan, type Row, type SkippedRow, type SkipReason, type SpanId } from '../rows';
 import { type FormatSettings } from '../settings';
 import { isModelCall, NAMES, readUsage, withMetadataPrefixes } from './conventions';
 import { EVALUATION, type Evaluations, invalid, scoreRow } from './evaluations';
 import { type Attributes, findScalar, hexId, readAttributes } from './format';
+import { isFromAi7, readAttempt } from './span-attempt';
 import { readPrompt } from './span-content';
 import { judgeSpan, readFailure } from './span-outcome';
 
@@ -62,7 +63,7 @@ function observationRow(
   const { names, taskAttribute } = settings;
   const usage = readUsage(attributes);
   const outcome = judgeSpan(span, attributes, usage, settings);
-  if ('skip' in outcome) return { kind: 'skip', reason: outcome.skip };
+  if ('skip' in outcome) return skipSpan(span, attributes, outcome.skip);
   const { success } = outcome;
   const { tokens, costUsd: cost } = usage;
   const model = asText(findScalar(attributes, NAMES.model)) ?? null;
@@ -70,7 +71,7 @@ function observationRow(
   const id = toSpanId(span.traceId, span.spanId);
   const response = asText(attributes.get('gen_ai.response.id'));
   const times = readTimes(span);
-  return callRow({
+  const row = callRow({
     name: names.of(model, task, { messages: readPrompt(attributes) }),
     success,
     times,
@@ -79,6 +80,14 @@ function observationRow(
     given: { quality, cost_usd: cost === 0 && tokens ? undefined : cost, tokens },
     ids: id && idsOfSpan({ trace: id[0], span: id[1], parent: hexId(span.parentSpanId), response }, times),
   });
+  return { ...row, attempt: readAttempt(span, attributes, times) };
+}
+
+/** `ai` 7 records the cause of an error only on a call's last attempt. */
+function skipSpan(span: JsonObject, attributes: Attributes, reason: SkipReason): SkippedRow {
+  if (!isFromAi7(attributes) || (reason !== 'caller_failure' && reason !== 'rate_limit'))
+    return { kind: 'skip', reason };
+  return { kind: 'skip', reason, withdraws: readAttempt(span, attributes, readTimes(span)) };
 }
 
 function readRequester(attributes: Attributes, { requesterAttribute }: GenAiSettings): string | undefined {
@@ -93,6 +102,7 @@ export function describeFailedSpan(span: JsonObject, settings: GenAiSettings) {
     model: asText(findScalar(attributes, NAMES.model)),
     requester: readRequester(attributes, settings),
     error: readFailure(span, attributes),
+    hasResponded: attributes.has('gen_ai.response.time_to_first_chunk'),
   };
 }
 

@@ -5,11 +5,9 @@
 import { SecaggError } from '@secagg/schema';
 import { asList, asObject, asText, type JsonObject } from '../fields';
 import { type ParsedRow, type RowReader } from '../json/json-rows';
-import { CONTEXT_PREFIX, SCOPE_ATTRIBUTE } from './conventions';
+import { AI_SDK_SCOPE, CONTEXT_PREFIX, SCOPE_ATTRIBUTE } from './conventions';
 import { hexId, readAttributes } from './format';
 
-/** The name of the default tracer of `@ai-sdk/otel`. */
-const AI_SDK_SCOPE = 'gen_ai';
 /** Limits the total JSON length of the model calls that wait for their parents. */
 const MAX_WAITING_LENGTH = 16 * 1024 * 1024;
 

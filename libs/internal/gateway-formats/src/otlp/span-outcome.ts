@@ -5,12 +5,13 @@ import { asList, asNumber, asObject, asText, type JsonObject } from '../fields';
 import { classifyLogin, MARK_ATTRIBUTES } from '../internal-calls';
 import { type SkipReason } from '../rows';
 import { type FormatSettings } from '../settings';
-import { NAMES, type Usage } from './conventions';
+import { AI_SDK_SCOPE, NAMES, SCOPE_ATTRIBUTE, type Usage } from './conventions';
 import { type Attributes, findScalar, readAttributes, readStructure } from './format';
 import { readAnswer, readRequestExpectations } from './span-content';
 
 export type SpanOutcome = { readonly success: boolean } | { readonly skip: SkipReason };
 
+const STATUS_OK: readonly unknown[] = [1, 'STATUS_CODE_OK'];
 const STATUS_ERROR = 2;
 const FINISH_REASONS = 'gen_ai.response.finish_reasons';
 /** Providers bill a few tokens even for an empty answer. */
@@ -31,9 +32,8 @@ export function judgeSpan(
     return skip ? { skip } : { success: false };
   }
   const reasons = readFinishReasons(attributes);
-  if (reasons?.includes('error')) return { success: false };
-  // A stream that ends without an error, a finish reason or usage was abandoned by the caller.
-  if (reasons?.length === 0 && usage.output === undefined) return { skip: 'client_gone' };
+  if (reasons?.some((reason) => isBroken(reason, attributes, usage))) return { success: false };
+  if (!reasons?.length && isStopped(span, attributes, usage)) return { skip: 'client_gone' };
   const answer = readAnswer(attributes);
   if (answer === undefined) return { success: !(reasons?.includes('stop') && usage.output === 0 && usage.input) };
   const expected = { ...readRequestExpectations(attributes), mayBeShortened: true };
@@ -42,7 +42,30 @@ export function judgeSpan(
   return { success: !isUseless(answer, expected) };
 }
 
-function hasError({ status }: JsonObject, attributes: Attributes): boolean {
+function isBroken(finishReason: unknown, attributes: Attributes, { output }: Usage): boolean {
+  if (finishReason === 'error' || finishReason === 'interrupted') return true;
+  // `ai` 6 reports `other` both for a stream that ends early and for an unknown reason. Only the latter has usage.
+  const isStream = asText(attributes.get('ai.operationId'))?.endsWith('.doStream') === true;
+  return finishReason === 'other' && isStream && output === undefined;
+}
+
+/** Interprets a span with neither an error nor a finish reason, which some instrumentations never record. */
+function isStopped({ status }: JsonObject, attributes: Attributes, { output }: Usage): boolean {
+  switch (attributes.get(SCOPE_ATTRIBUTE)) {
+    case 'opentelemetry.instrumentation.genai.openai':
+    case 'opentelemetry.instrumentation.genai.anthropic':
+      // Usage is no evidence here, because Anthropic sends some in a stream's first event.
+      return attributes.get('gen_ai.request.stream') === true;
+    case 'com.anthropic.sdk.python':
+      return output === undefined && !STATUS_OK.includes(asObject(status)?.code);
+    case AI_SDK_SCOPE:
+      return output === undefined;
+    default:
+      return output === undefined && readFinishReasons(attributes) !== undefined;
+  }
+}
+
+export function hasError({ status }: JsonObject, attributes: Attributes): boolean {
   // In JSON, the status is a number or its name.
   const code = asObject(status)?.code;
   return (

@@ -1,0 +1,77 @@
+/** Covers the batches and settings of the AI SDK's spans that outcome-table.spec.ts does not produce. */
+import { useTestNode } from './support/running-node';
+import { readWaitingOutcomes } from './support/waiting-outcomes';
+
+const node = useTestNode();
+beforeEach(() => node.start());
+const START_MS = Date.now() - 60_000;
+
+function createSpan(position: number, error: string | undefined, attributes: Record<string, string> = {}): object {
+  const ending = error === undefined && { 'gen_ai.response.finish_reasons': 'stop' };
+  const values = { 'gen_ai.operation.name': 'chat', 'gen_ai.request.model': 'm', ...ending, ...attributes };
+  return {
+    traceId: 'a'.repeat(32),
+    parentSpanId: 'b'.repeat(16),
+    spanId: String(position + 1).padStart(16, '0'),
+    startTimeUnixNano: (START_MS + 1000 * position) * 1e6,
+    endTimeUnixNano: (START_MS + 1000 * position + 500) * 1e6,
+    status: error === undefined ? {} : { code: 2, message: error },
+    attributes: Object.entries(values).map(([key, stringValue]) => ({ key, value: { stringValue } })),
+  };
+}
+
+async function send(name: string, batches: readonly object[][]): Promise<void> {
+  for (const spans of batches) {
+    const body = JSON.stringify({ resourceSpans: [{ scopeSpans: [{ scope: { name }, spans }] }] });
+    expect((await node.call('POST', '/v1/traces', body)).status).toBe(200);
+  }
+}
+
+const readOutcomes = async (): Promise<string[]> => (await readWaitingOutcomes(node)).m ?? [];
+const separately = (spans: readonly object[]): object[][] => spans.map((span) => [span]);
+
+describe('a tool loop of ai 6', () => {
+  const STEPS = [[undefined], ['Overloaded', 'Overloaded', undefined], [undefined], ['Overloaded', 'Overloaded']];
+  const createLoop = (prompt?: (step: number) => string): object[] =>
+    STEPS.flatMap((errors, step) =>
+      errors.map((error, attempt) =>
+        createSpan(3 * step + attempt, error, {
+          'ai.operationId': 'ai.streamText.doStream',
+          ...(prompt && { 'ai.prompt.messages': prompt(step) }),
+        }),
+      ),
+    );
+
+  it.each([
+    ['batches in reverse order', separately(createLoop((step) => `[{"content":"${step}"}]`).reverse())],
+    ['no prompts', [createLoop().reverse()]],
+    ['truncated prompts', separately(createLoop(() => '[{"cont'))],
+    ['redelivered spans', separately([...createLoop(), ...createLoop()])],
+  ])('counts each step once with %s', async (_, batches) => {
+    await send('ai', batches);
+    expect(await readOutcomes()).toEqual(['failure', 'failure', 'success', 'success']);
+  });
+});
+
+describe('a retried step of ai 7', () => {
+  it.each([
+    ['You exceeded your current quota', []],
+    ['Overloaded', ['failure']],
+    ['Request was aborted.', ['failure']],
+  ])('that ends with "%s" counts as %j', async (error, expected) => {
+    const spans = [createSpan(0, ''), createSpan(1, ''), createSpan(2, error)];
+    await send('gen_ai', [spans, spans.slice(0, 2)]);
+    expect(await readOutcomes()).toEqual(expected);
+  });
+});
+
+it('notes missing costs until a successful call has one', async () => {
+  const readStatus = async (): Promise<string> => (await node.call('GET', '/v1/status')).text;
+  const usage = { 'gen_ai.usage.output_tokens': '10' };
+  const priced = { ...usage, 'gen_ai.usage.cost': '0.0001' };
+  const successes = Array.from({ length: 20 }, (_, i) => createSpan(i, undefined, usage));
+  await send('other', [[...successes, createSpan(20, 'Overloaded', priced)]]);
+  expect(await readStatus()).toContain('none of your 20 successful calls has a cost');
+  await send('other', [[createSpan(21, undefined, priced)]]);
+  expect(await readStatus()).not.toContain('has a cost');
+});

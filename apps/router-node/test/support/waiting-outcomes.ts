@@ -1,0 +1,15 @@
+import { openNodeTables } from './own-sums';
+import { type TestNode } from './running-node';
+import { readWaiting } from './stored-observations';
+
+/** Stops the node, and returns the sorted outcomes that wait for a round, by model. */
+export async function readWaitingOutcomes(node: TestNode): Promise<Record<string, string[] | undefined>> {
+  const keys = Object.keys(await node.waiting());
+  await node.stop();
+  const tables = openNodeTables(node.fleet.environment('router-0', 9));
+  const outcomes: Record<string, string[]> = {};
+  for (const { model, success } of readWaiting(tables, keys))
+    outcomes[model] = [...(outcomes[model] ?? []), success ? 'success' : 'failure'].sort();
+  tables.close();
+  return outcomes;
+}
