@@ -34,7 +34,8 @@ export function fleetUpCommand(): Command {
     if (directory.isInitialised()) checkSameOptions(name, options);
     else {
       const { warnings = [], disk, recommendation } = await initFleet(name, options, true);
-      for (const line of [...warnings, disk, recommendation]) if (line) output.err(line);
+      for (const line of [...warnings, recommendation]) if (line) output.err(line);
+      if (disk) output.out(disk);
     }
     checkAuthority(directory);
     const { shown } = parseServiceUrl(coordinatorUrl(undefined, directory));
