@@ -128,7 +128,7 @@ export interface RouterNode extends ServiceHandle {
   reportLitellm(payloads: object | readonly object[]): Promise<IngestAnswer>;
   /**
    * Stores a precomputed signal durably, and reports what the next round will do with it (`PUT /v1/signal`).
-   * @param options With `severalSenders`, a retry must have the same `idempotencyKey`, or else an identical signal.
+   * @param options A retry must have the same `idempotencyKey`, or else an identical signal.
    */
   submitSignal(signal: RequestSignal, options?: { readonly idempotencyKey?: string }): Promise<SignalReceipt>;
   /** Returns the fleet's latest verified result, or undefined if there is none yet (`GET /v1/signal`). */

@@ -95,7 +95,8 @@ async function post(side: number, path: string, body: object): Promise<void> {
 /** Reports one attempt as an observation or as a LiteLLM payload. */
 function report(side: number, row: RewardObservation, asPayload: boolean): Promise<void> {
   if (!asPayload) return post(side, '/v1/observations', row);
-  const endTime = Math.floor(Date.now() / 1000) + 1;
+  // A period lasts a millisecond here, so a report would expire unless its end is still ahead on arrival.
+  const endTime = Math.floor(Date.now() / 1000) + (hasPeriods ? 120 : 1);
   return post(side, '/v1/ingest/litellm', {
     ...{ id: row.id, model_group: row.model, request_tags: [`task:${row.task}`] },
     ...{ startTime: endTime - row.latency_s, endTime, secagg: { ranking_id: row.ranking_id } },

@@ -85,6 +85,60 @@ describe('observations', () => {
   });
 });
 
+describe.each(['litellm', 'traces'] as const)('reports from %s', (source) => {
+  function reportCall(ageMs: number): Promise<unknown> {
+    const endTime = (store.nowMs - ageMs) / 1000;
+    const id = String(ageMs).padStart(16, '0');
+    if (source === 'litellm')
+      return store.report({ id, model_group: 'usual', status: 'success', startTime: endTime - 1, endTime });
+    const values = { 'gen_ai.operation.name': 'chat', 'gen_ai.request.model': 'usual' };
+    const span = {
+      traceId: id + id,
+      spanId: id,
+      startTimeUnixNano: `${endTime - 1}000000000`,
+      endTimeUnixNano: `${endTime}000000000`,
+      attributes: Object.entries(values).map(([key, stringValue]) => ({ key, value: { stringValue } })),
+    };
+    return store.report({ resourceSpans: [{ scopeSpans: [{ spans: [span] }] }] }, source);
+  }
+
+  it('expire once if they ended more than a period ago', async () => {
+    await reportCall(PERIOD_MS);
+    expect(await reportCall(PERIOD_MS + 1000)).toMatchObject({ answer: { accepted: 1 } });
+    await store.restart({ cluster: CLUSTER as never });
+    await reportCall(PERIOD_MS + 1000);
+    expect((await endPeriod(store.nowMs))[ORDINARY].samples).toBe(1);
+    expect(await readExpired()).toMatchObject({ stale: 1, unsampled: 0 });
+  });
+
+  it('do not expire without periods', async () => {
+    await store.service.setPeriodTerms(undefined);
+    await reportCall(100 * PERIOD_MS);
+    expect(await store.service.status()).toMatchObject({ waiting: 1 });
+  });
+});
+
+describe('a long signal that ended more than a period ago', () => {
+  const formatAge = (ageMs: number): string => new Date(store.nowMs - ageMs).toISOString();
+  const putStale = () => putSignal(9, { period_start: formatAge(5 * PERIOD_MS), timestamp: formatAge(PERIOD_MS + 1) });
+
+  it('expires once, with a warning that names the clock', async () => {
+    expect(await putStale()).toBe(0);
+    await expect(putStale()).rejects.toThrow('expired on arrival');
+    expect(await readExpired()).toMatchObject({ stale: 9 });
+    expect(await store.service.describeSignals()).toMatchObject({
+      requests: 0,
+      warnings: [{ code: 'signal_expired', action: expect.stringContaining("sender's clock") }],
+    });
+  });
+
+  it('does not displace observations', async () => {
+    await putStale();
+    await report(3);
+    expect((await endPeriod(store.nowMs))[ORDINARY].samples).toBe(3);
+  });
+});
+
 describe('signals', () => {
   it('retain their dates through an abort, and displace observations', async () => {
     await putSignal(100);

@@ -19,11 +19,11 @@ export {
   readMeasure,
   toRecord,
 } from './signal/measures';
-export { createRequestSignalSchema, listUnknownFields, parseRequestSignal } from './signal/request-signal';
+export { type ParsedSignal, parseLocalSignal } from './signal/local-signal';
+export { createRequestSignalSchema } from './signal/request-signal';
 export { addTotals, type SignalTotals, sumPairs, sumRequestSignal, sumRouterSignal } from './signal/totals';
 export { findMaxRoundedEffect } from './layout/encode-totals';
 export {
-  describeOmissions,
   encodeAndReport,
   formatNames,
   reportTotals,

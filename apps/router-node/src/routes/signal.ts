@@ -58,7 +58,7 @@ export const signalRoutes = (router: Router): Operation[] => [
     method: 'put',
     path: '/v1/signal',
     summary: 'Accepts a precomputed local signal instead of observations',
-    headers: describeIdempotencyKey('with severalSenders, identifies the signal, so that a rebuilt retry counts once'),
+    headers: describeIdempotencyKey('identifies the signal, so that a rebuilt retry counts once'),
     request: [signal],
     replies: {
       200: describeReply(json(signalReceiptSchema), 'Stored, if the request has `Prefer: return=representation`'),
@@ -70,8 +70,8 @@ export const signalRoutes = (router: Router): Operation[] => [
         throw new SecaggError('policy', 'this node has the privacy unit example, so it accepts only vectors');
       const key = call.headers['idempotency-key'];
       const receipt = await router.signals.submit(async () => ({
-        // The key of a single sender is only recorded, so it may have any form.
-        idempotencyKey: router.config.severalSenders ? parseIdempotencyKey(key) : key?.toString(),
+        // Earlier releases accept any key from a single sender. An empty key identifies nothing.
+        idempotencyKey: router.config.severalSenders ? parseIdempotencyKey(key) : key?.toString() || undefined,
         body: new Uint8Array(await call.body(MAX_SIGNAL_BYTES)),
       }));
       const codes = receipt.warnings.map(({ code }) => code).join(', ');

@@ -10,6 +10,7 @@ const CAUSES: Readonly<Record<string, string>> = {
   displaced: 'were observations in a round of signals, or the reverse',
   retention: 'waited longer than observationRetentionHours',
   abandoned: 'were sent to a round whose outcome the node never learned',
+  stale: "ended more than one period before they arrived, because of a backlog or because the sender's clock is behind",
 };
 
 /** Returns true for the reasons that a healthy node also has, which therefore cause no warning. */
@@ -31,11 +32,12 @@ export function checkPeriods({ periods, now }: RouterNodeStatus): Problem[] {
   const causes = Object.entries(expired).flatMap(([reason, count]) =>
     count > 0 && !isRoutineExpiry(reason) ? `${count} ${CAUSES[reason]}` : [],
   );
+  const senderAdvice = expired.stale > 0 ? "check the sender's clock and its export queue, " : '';
   return [
     {
       reason: 'requests_expired',
       detail: `requests have expired without entering a round, most recently at ${lastAt}; in total, ${causes.join(', and ')}`,
-      action: 'keep the node running when a round is due, and run secagg names to find unlisted pairs',
+      action: `${senderAdvice}keep the node running when a round is due, and run secagg names to find unlisted pairs`,
       severity: 'note',
     },
   ];

@@ -129,8 +129,8 @@ export class RouterNodeClient extends PartyClient {
 
   /**
    * Submits a precomputed signal for the next round. `SignalAccumulator` from `@secagg/schema` builds suitable signals.
-   * @param options If the node has `severalSenders`, give each signal a unique `idempotencyKey`, and repeat the key in
-   * a retry. Without a key, the node recognises only an identical signal as a retry.
+   * @param options Give each signal a unique `idempotencyKey`, and repeat the key in a retry. Without a key, the
+   * node recognises only an identical signal as a retry.
    * @throws SecaggError `duplicate` if the signal could count a request twice, or its key belongs to another signal.
    * @example
    * ```ts

@@ -38,11 +38,19 @@ export function callRow({ name, success, times, requester, given, ids }: Reporte
   const { model, task, origin } = name;
   const { values, dropped } = usableValues(given);
   const latency_s = Math.round((times.end - times.start) * 1e6) / 1e6;
+  const endedAtMs = Math.round(1000 * times.end);
   const rest = { task, success, latency_s, ...values, ...(requester === undefined ? {} : { requester }) };
   // Only the names and latency can still be invalid. Full validation is much slower, so run it only to get the error.
   const isGood = model !== null && latency_s <= 1e6 && !task.includes(':') && isKey(joinKey(model, task));
   const observation = isGood ? { model, ...rest } : parseObservation({ model, ...rest });
-  return { kind: 'observation', observation, dropped, taskOrigin: origin, ...(ids ? { ids } : {}) };
+  return {
+    kind: 'observation',
+    observation,
+    endedAtMs,
+    dropped,
+    taskOrigin: origin,
+    ...(ids ? { ids } : {}),
+  };
 }
 
 const isKey = (text: string): boolean => signalKeySchema.safeParse(text).success;

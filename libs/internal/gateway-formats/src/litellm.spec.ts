@@ -69,6 +69,7 @@ it('maps a payload to an observation without the prompt or response', () => {
     kind: 'observation',
     keyHash: 'hash',
     observation,
+    endedAtMs: 1000 * payload.endTime,
     dropped: [],
     taskOrigin: 'given',
     ids: idsOfLitellm('chatcmpl-1', { start: payload.startTime, end: payload.endTime }),

@@ -25,6 +25,8 @@ export interface ObservationRow {
   /** Identifies the request. Without ids, the node cannot detect duplicates. */
   readonly ids?: RequestIds;
   readonly attempt?: CallAttempt;
+  /** When the call ended, by the sender's clock. A plain observation has no such time. */
+  readonly endedAtMs?: number;
   /** Identifies the gateway key that authenticated the call. */
   readonly keyHash?: string;
   /** The values that were reported but unusable. */

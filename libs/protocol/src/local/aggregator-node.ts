@@ -17,12 +17,11 @@ import {
   checkCluster,
   checkEntries,
   checkPeriod,
-  describeOmissions,
   encodeAndReport,
   findMaxRoundedEffect,
-  listUnknownFields,
   parseDeclarations,
-  parseRequestSignal,
+  type ParsedSignal,
+  parseLocalSignal,
   type PreviousSignal,
   selectPairs,
   type SignalDeclarations,
@@ -51,11 +50,6 @@ export interface RoundSource {
 
 /** A router's own signal. Only `reward_signals` is required. */
 type LocalSignal = Pick<RequestSignal, 'reward_signals'> & Partial<RequestSignal>;
-
-interface ParsedSignal {
-  readonly signal: RequestSignal;
-  readonly notes: SignalReport['notes'];
-}
 
 /** The time from learning of a round to sending. It hides how long the data and the noise took to prepare. */
 const SEND_DELAY_MS = 250;
@@ -247,8 +241,7 @@ export class SecureRewardAggregatorNode {
       timestamp: new Date(this.keys.clock()).toISOString(),
     };
     const input = typeof local === 'object' && local !== null ? { schema_version: 1, ...header, ...local } : local;
-    const signal = parseRequestSignal(input);
-    return { signal, notes: describeOmissions(signal, listUnknownFields(input, signal)) };
+    return parseLocalSignal(input);
   }
 
   /**
@@ -262,7 +255,7 @@ export class SecureRewardAggregatorNode {
     return { ...open, epoch_certificate: { body: this.epochBody, signatures } };
   }
 
-  private encrypt({ signal, notes }: ParsedSignal, open: OpenRound): Bytes {
+  private encrypt({ signal, warning, notes }: ParsedSignal, open: OpenRound): Bytes {
     const config = roundConfigMessage.decode(open.announcement.body);
     checkCluster(signal, this.declared, config.cluster, 'invalid');
     const { party, clock } = this.keys;
@@ -280,7 +273,7 @@ export class SecureRewardAggregatorNode {
     const { vector, report } = encodeAndReport(config, totals, systemRandom);
     const bytes = party.build(round, vector, nowMs);
     this.missing = Object.keys(selectPairs(totals, config.layout, false).pairs);
-    this.report = { ...report, notes: [...report.notes, ...notes] };
+    this.report = { ...report, warnings: report.warnings.concat(warning ?? []), notes: [...report.notes, ...notes] };
     if (isPerRequest)
       party.lastSignal = {
         roundKey: roundKey(config.cluster, config.round),

@@ -111,7 +111,8 @@ export function checkPeriod(
   if (sequence === previous.sequence)
     throw duplicate(
       'aggregation_round',
-      `the previous signal also has the aggregation_round ${sequence}; increment it`,
+      `the previous signal also has the aggregation_round ${sequence}; if this is a retry, its requests have ` +
+        'already counted, so do not send them again; only a signal with new requests needs a new aggregation_round',
     );
   const isLater = endMs > previous.endMs || (endMs === previous.endMs && sequence > (previous.sequence ?? Infinity));
   if (!isLater) throw duplicate('timestamp', `${covered}; send signals in the order of their timestamps`);

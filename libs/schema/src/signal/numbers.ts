@@ -8,12 +8,18 @@ const notNegativeZero = (value: number): boolean => !Object.is(value, -0);
 const negativeZero = { error: 'negative zero is not allowed' };
 
 /** Returns the schema of a finite, non-negative number with an optional maximum. */
-export const quantity = (most?: number) =>
-  (most === undefined ? z.number().min(0) : z.number().min(0).max(most)).refine(notNegativeZero, negativeZero);
+export const quantity = (most?: number, base: z.ZodNumber = z.number()) =>
+  (most === undefined ? base.min(0) : base.min(0).max(most)).refine(notNegativeZero, negativeZero);
 
 /** Returns the schema of an integer in an inclusive range. The maximum defaults to 2^53 - 1. */
 export const wholeNumber = (least: number, most = Number.MAX_SAFE_INTEGER) =>
   z.int().min(least).max(most).refine(notNegativeZero, negativeZero);
 
+const LOCAL_TIME = /^\d{4}-\d\d-\d\d[T ]\d\d:\d\d(:[\d.]+)?$/;
+const explainMissingZone = ({ input }: { readonly input?: unknown }): string | undefined =>
+  typeof input === 'string' && LOCAL_TIME.test(input)
+    ? 'has no time zone; add Z for UTC or an offset, as in 2026-01-31T12:00:00+01:00'
+    : undefined;
+
 /** An ISO 8601 date and time with seconds and a zone (`Z` or an offset), at most 40 characters long. */
-export const isoTimestamp = z.iso.datetime({ offset: true }).max(40);
+export const isoTimestamp = z.iso.datetime({ offset: true, error: explainMissingZone }).max(40);

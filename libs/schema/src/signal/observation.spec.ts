@@ -53,10 +53,9 @@ describe('parseObservation', () => {
     ['cost_usd', { cost_usd: -1 }],
     ['tokens', { tokens: 1.5 }],
     ['tokens', { tokens: 1e9 + 1 }],
-    ['requester', { requester: '' }],
     ['requester', { requester: 'x'.repeat(257) }],
     ['requester', { requester: 7 }],
-    ['id', { id: '' }],
+    ['ranking_id', { id: '', ranking_id: '' }],
     ['id', { id: 'x'.repeat(257) }],
     ['user', { user: 'somebody' }],
   ])('names %s in the path', (path, change) => {
@@ -64,6 +63,14 @@ describe('parseObservation', () => {
     expect(parse).toThrow(SecaggError);
     expect(parse).toThrow(expect.objectContaining({ code: 'invalid', details: { path } }));
   });
+});
+
+it.each([
+  [{ id: '', requester: 'a' }, { requester: 'a' }],
+  [{ id: 'a', requester: '' }, { id: 'a' }],
+])('treats the empty field of %j as absent', (given, expected) => {
+  const row = { model: 'm', task: 't', success: true, latency_s: 1 };
+  expect(parseObservation({ ...row, ...given })).toEqual({ ...row, ...expected });
 });
 
 it.each([

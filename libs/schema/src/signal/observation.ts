@@ -56,8 +56,16 @@ export const RewardObservation = z
   });
 export type RewardObservation = z.infer<typeof RewardObservation>;
 
+/** Go and protobuf encode an unset string as an empty one. */
+function withoutEmptyIds(value: unknown): unknown {
+  const { id, requester } = (value ?? {}) as Record<string, unknown>;
+  if (id !== '' && requester !== '') return value;
+  const fields = Object.entries(value as object);
+  return Object.fromEntries(fields.filter(([name, text]) => text !== '' || (name !== 'id' && name !== 'requester')));
+}
+
 /**
- * Validates an untrusted observation, treating null fields as absent.
+ * Validates an untrusted observation, treating null fields and an empty `id` or `requester` as absent.
  * @throws `invalid`, with the offending field in `details.path`.
  * @example
  * ```ts
@@ -67,7 +75,7 @@ export type RewardObservation = z.infer<typeof RewardObservation>;
  * ```
  */
 export const parseObservation = (value: unknown): RewardObservation =>
-  parseOrRefuse(RewardObservation, withoutNulls(value), 'observation');
+  parseOrRefuse(RewardObservation, withoutEmptyIds(withoutNulls(value)), 'observation');
 
 /** Returns a request's cost in USD per token, or undefined unless it has both a cost and a positive token count. */
 export function costPerToken(observation: Pick<RewardObservation, 'cost_usd' | 'tokens'>): number | undefined {

@@ -10,13 +10,21 @@ import { isoTimestamp, quantity, wholeNumber } from './numbers';
 import { parseOrRefuse } from './parse';
 import { createEntryMap, createSignalSchema, MAX_SIGNAL_KEYS, RewardSignal } from './signal';
 
+/** A router that times only its successes has no mean for a pair whose requests all failed. */
+const requiredLatency = z.number({
+  error: ({ input }) =>
+    input === undefined ? 'is missing or null; the mean must cover all requests, including failures' : undefined,
+});
+
 /** Returns the schema of a {@link RequestSignal} with at most `maxKeys` keys. */
 export const createRequestSignalSchema = (maxKeys: number) =>
   createSignalSchema(maxKeys).extend({
     /** An entry can state the number of requests behind each optional mean, as in `quality_samples`. */
     reward_signals: createEntryMap(
       maxKeys,
-      RewardSignal.extend(toRecord(OPTIONAL_MEASURES, ({ count }) => [count, wholeNumber(1).optional()])),
+      RewardSignal.extend(toRecord(OPTIONAL_MEASURES, ({ count }) => [count, wholeNumber(1).optional()])).extend({
+        avg_latency: quantity(undefined, requiredLatency),
+      }),
     ),
     /** The bounds to which the producer clamped each request's values before it computed the means. */
     request_bounds: z

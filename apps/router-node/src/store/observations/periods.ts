@@ -44,7 +44,16 @@ export interface StoreAge {
   readonly tasksSinceMs?: number | undefined;
 }
 
-const NONE_EXPIRED = { missed_period: 0, unlisted: 0, displaced: 0, retention: 0, abandoned: 0, unsampled: 0, late: 0 };
+const NONE_EXPIRED = {
+  missed_period: 0,
+  unlisted: 0,
+  displaced: 0,
+  retention: 0,
+  abandoned: 0,
+  unsampled: 0,
+  late: 0,
+  stale: 0,
+};
 export type ExpiredCounts = typeof NONE_EXPIRED;
 
 export interface Expiry {
@@ -65,7 +74,7 @@ interface ClaimedPeriod {
 export class PeriodTable {
   /** Undefined if the cluster has no periods. */
   terms: PeriodTerms | undefined;
-  /** The requests that rounds have expired since startup, except for routine reasons. */
+  /** The requests that have expired since startup, except for routine reasons. */
   expiredSinceStart = 0;
 
   constructor(
@@ -105,6 +114,16 @@ export class PeriodTable {
   /** Returns the time of an arrival. A slow clock must not date new data before the start of the next period. */
   stamp(): number {
     return this.terms ? Math.max(this.now(), this.claimedMs) : this.now();
+  }
+
+  /** Returns true if a report ended more than one period before it arrived. Such a backlog would dominate a round. */
+  isStale(endedAtMs: number | undefined, arrivedAtMs: number): boolean {
+    return this.terms !== undefined && endedAtMs !== undefined && arrivedAtMs - endedAtMs > this.terms.minMs;
+  }
+
+  countStale(requests: number): void {
+    this.countExpired({ stale: requests });
+    this.expiredSinceStart += requests;
   }
 
   /** Throws `policy` if another claim holds data of the round's period, because the node would contribute too little. */

@@ -9,6 +9,10 @@ interface Records {
   latest: { readonly startMs: number; readonly notes: readonly SignalWarning[] };
   /** The number of requests that were deleted before any round used them. */
   discarded: number;
+  /** The number of requests in the signals that ended more than one period before they arrived. */
+  stale: number;
+  /** Describes the latest signal that lost requests because of their names. */
+  invalidNames: SignalWarning;
   /** The number of requests that later signals replaced. */
   replaced: number;
   /** The end of the latest signal that a round has claimed and not returned. */
@@ -47,7 +51,7 @@ export class SignalRecords {
   }
 
   /** Adds requests to a count, which restarts if it has not changed recently. */
-  count(name: 'discarded' | 'replaced' | 'repeated', requests: number, nowMs: number): void {
+  count(name: 'discarded' | 'replaced' | 'repeated' | 'stale', requests: number, nowMs: number): void {
     if (requests > 0) this.put(name, requests + (this.get(name, nowMs - RECENT_MS) ?? 0), nowMs);
   }
 

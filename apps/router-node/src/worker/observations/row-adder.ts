@@ -25,7 +25,7 @@ export interface IntakeLimits {
 
 export type IntakeTables = Pick<
   ObservationTables,
-  'observations' | 'reservoir' | 'catalogue' | 'requests' | 'trial' | 'routed' | 'pairDraws' | 'features'
+  'observations' | 'reservoir' | 'catalogue' | 'requests' | 'trial' | 'routed' | 'pairDraws' | 'features' | 'periods'
 >;
 
 export class RowAdder {
@@ -53,7 +53,7 @@ export class RowAdder {
   }
 
   add(rows: readonly IncomingRow[]): RowOutcome[] {
-    const { observations, reservoir, catalogue, requests, trial, features } = this.tables;
+    const { observations, reservoir, catalogue, requests, trial, features, periods } = this.tables;
     const nowMs = this.now();
     const waiting = this.countWaiting();
     const reports = requests.reports(rows.flatMap((row) => (row.kind === 'observation' && row.ids) || []));
@@ -64,6 +64,7 @@ export class RowAdder {
     const omittedKeys: string[] = [];
     let unwritten: (ObservationRow | UnsampledRequest)[] = [];
     let id = observations.nextId;
+    let stale = 0;
     const write = (): void => {
       if (unwritten.length > 0) observations.add(unwritten, nowMs);
       // Features must know a request before it is scored or withdrawn.
@@ -96,10 +97,12 @@ export class RowAdder {
 
       const isRouted = observation.ranking_id !== undefined;
       const draw = isRouted ? this.admitToTrial(observation) : observations.draw();
-      if (draw === undefined) {
+      if (draw === undefined || periods.isStale(row.endedAtMs, nowMs)) {
+        if (draw !== undefined) stale += 1;
         if (row.hasUnverifiedMark) this.unverifiedMarks += 1;
         if (ids) {
-          unwritten.push({ key, quality: observation.quality, caller, isRouted });
+          // The mark also prevents another report of a stale call from being drawn for a comparison.
+          unwritten.push({ key, quality: observation.quality, caller, isRouted: true });
           reports.put(ids, id++);
         }
         return 'accepted';
@@ -124,7 +127,9 @@ export class RowAdder {
     for (const [{ own: name }, row] of routedDuplicates) this.markRouted(reports.first([name]), row);
     const { later, removed } = excludeLaterAttempts(this.tables, rows, nowMs);
     this.laterAttempts += removed;
-    if (this.tables.pairDraws.admit(rows, later) > 0) this.cachedCounts = undefined;
+    periods.countStale(stale);
+    const timely = rows.filter((row) => row.kind === 'observation' && !periods.isStale(row.endedAtMs, nowMs));
+    if (this.tables.pairDraws.admit(timely, later) > 0) this.cachedCounts = undefined;
     trial.save();
     reservoir.countDiscarded(omittedKeys);
     waiting.listed += sampled.length;
@@ -148,15 +153,15 @@ export class RowAdder {
   }
 
   /** Applies the ranking id of a call's later report, such as a callback whose span arrived first without an id. */
-  private markRouted(id: number | undefined, { observation, hasUnverifiedMark }: ReportedRow): void {
-    const { observations, requests, routed } = this.tables;
+  private markRouted(id: number | undefined, { observation, hasUnverifiedMark, endedAtMs }: ReportedRow): void {
+    const { observations, requests, routed, periods } = this.tables;
     if (id === undefined) return;
     if (hasUnverifiedMark && !routed.has(id)) this.unverifiedMarks += 1;
     const isCompared = routed.mark(id);
     // The score may have arrived before this report.
     const quality = observations.unsampled.find(id)?.before ?? observation.quality;
     this.tables.features.notify({ kind: 'routed', id, observation: { ...observation, quality }, nowMs: this.now() });
-    const draw = isCompared ? undefined : this.admitToTrial(observation);
+    const draw = isCompared || periods.isStale(endedAtMs, this.now()) ? undefined : this.admitToTrial(observation);
     const earlier = draw === undefined ? undefined : observations.unsampled.withdraw(id);
     if (!earlier) return;
     const row = observations.rowOf({ ...observation, quality: earlier.before }, draw);

@@ -244,6 +244,24 @@ describe('with an unmodified GAP-371 router', () => {
     for (const signal of signals) expect(() => put(signal, disjoint)).toThrow('could count a request twice');
   });
 
+  it('counts the other pairs, and names those that it drops', () => {
+    const signal = createPlainSignal(1);
+    const entry = signal.reward_signals['m:t'];
+    expect(put({ ...signal, reward_signals: { 'm:t': entry, 'm:': entry, 'idle:t': { total_samples: 0 } } })).toBe(10);
+    expect(explain('signal_idle_pairs')).toContain('"idle:t"');
+    put(createPlainSignal(2), disjoint);
+    expect(explain('signal_invalid_names')).toMatch(/^10 requests.*"m:"/);
+  });
+
+  it("accepts Python's NaN only in an idle pair", () => {
+    const putNaN = (total_samples: number) => {
+      const text = JSON.stringify(createPlainSignal(1, { total_samples, avg_latency: NaN })).replace('null', 'NaN');
+      return acceptSignal(store, { body: Buffer.from(text) }, RULES, nowMs);
+    };
+    expect(() => putNaN(10)).toThrow('expected a finite number, got NaN');
+    expect(putNaN(0)).toBe(0);
+  });
+
   it('scales each rounded signal separately', () => {
     for (const round of [1, 2])
       put(createPlainSignal(round, { success_rate: 0.95, total_samples: 150 }), { ...disjoint, signalRateDecimals: 2 });
@@ -320,6 +338,13 @@ describe('with the unit router', () => {
     for (const total_samples of [10, 30]) put(createPlainSignal(1, { total_samples }));
     expect(explain('signal_replaced')).toContain('replaced 10');
     expect(contribute('c/1')).toBe(30);
+  });
+
+  it('ignores a retry with the key of a contributed signal', () => {
+    const submission = { body: Buffer.from(JSON.stringify(createPlainSignal(1))), idempotencyKey: 'a' };
+    acceptSignal(store, submission, RULES, nowMs);
+    contribute('c/1');
+    expect(acceptSignal(store, submission, RULES, nowMs)).toBe('retry');
   });
 
   it('does not requeue a signal that a later one includes', () => {

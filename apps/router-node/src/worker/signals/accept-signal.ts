@@ -1,5 +1,6 @@
 /** Validates and stores the body of `PUT /v1/signal`, on the observation store's thread. */
 import { aliasedKey, type Aliases } from '@secagg/gateway-formats/aliases';
+import { BareNumbers } from '@secagg/gateway-formats/json/bare-numbers';
 import { decodeText, parseJson } from '@secagg/host';
 import { MAX_LAYOUT_KEYS, type RequestSignal, SecaggError } from '@secagg/schema';
 import {
@@ -7,10 +8,8 @@ import {
   checkCluster,
   checkEntries,
   clampMeans,
-  describeOmissions,
   isWatchKey,
-  listUnknownFields,
-  parseRequestSignal,
+  parseLocalSignal,
   type SignalDeclarations,
   type SignalTotals,
   type SignalWarning,
@@ -21,7 +20,7 @@ import {
 import { type SignalSubmission } from '../../store/observations/accepted-signals';
 import { type ObservationTables } from '../../store/observations/observation-tables';
 import { checkPeriodTerms } from './check-period-terms';
-import { checkOrder, findRetry } from './check-repetition';
+import { checkOrder, findRetry, hasKnownKey } from './check-repetition';
 import { addDeclaredMeasures, type DeclaredMeasures } from './declared-measures';
 
 type Tables = Pick<ObservationTables, 'localSignal' | 'catalogue' | 'periods' | 'durably' | 'transaction'>;
@@ -43,7 +42,7 @@ const MAX_WAITING_REQUESTS = 1e15;
 const DISJOINT_START_MS = Number.MAX_SAFE_INTEGER;
 
 /**
- * @returns the number of requests that were stored, or `retry` if one of several senders repeated a signal
+ * @returns the number of requests that were stored, or `retry` for a repeated signal that is not an error
  * @throws SecaggError `policy` if the signal belongs to another cluster, `duplicate` if it could count a request twice,
  * or `malformed`, `invalid` or `too_large`
  */
@@ -55,8 +54,7 @@ export function acceptSignal(
 ): number | 'retry' {
   const { localSignal } = tables;
   const { records, scope } = localSignal;
-  const input = parseJson(decodeText(submission.body), 'the body', MAX_LAYOUT_KEYS);
-  const signal = parseRequestSignal(input, MAX_LAYOUT_KEYS);
+  const { signal, warning, notes: omissions } = parseLocalSignal(parseBody(submission.body), MAX_LAYOUT_KEYS);
   checkCluster(signal, rules, scope.cluster, 'policy');
   const digests = localSignal.accepted.computeDigests(submission, signal);
   addDeclaredMeasures(signal, rules);
@@ -71,28 +69,42 @@ export function acceptSignal(
     if (retry === 'body') tables.transaction(() => records.count('repeated', sumPairs(reported, 'requests'), nowMs));
     if (retry) return 'retry';
   } else if (isDisjoint) checkOrder(tables, { signal, digests, nowMs }, rules);
+  else if (hasKnownKey(tables, digests)) return 'retry';
 
   const { previous } = localSignal;
   checkPeriodTerms(tables, signal, reported, nowMs);
-  const totals = admitPairs(tables, reported, rules);
   const endMs = Date.parse(signal.timestamp);
+  const totals = tables.periods.isStale(endMs, nowMs) ? undefined : admitPairs(tables, reported, rules);
   const startMs = signal.period_start === undefined ? undefined : Date.parse(signal.period_start);
-  const notes = describeOmissions(signal, listUnknownFields(input, signal));
+  const notes = [...omissions];
   if (!rules.severalSenders) notes.push(...describeOrder(tables, signal, isDisjoint));
 
   return tables.durably('signal-put', () => {
-    localSignal.add({ ...totals, startMs: isDisjoint ? DISJOINT_START_MS : startMs, endMs }, nowMs);
+    if (totals) localSignal.add({ ...totals, startMs: isDisjoint ? DISJOINT_START_MS : startMs, endMs }, nowMs);
     // Both checks need every signal, because the owner can change severalSenders between a signal and its retry.
+    if (isDisjoint || digests.key) localSignal.accepted.add(digests, endMs, nowMs);
     if (isDisjoint) {
-      localSignal.accepted.add(digests, endMs, nowMs);
       if (!previous || endMs >= previous.endMs) localSignal.previous = { endMs, sequence: signal.aggregation_round };
     } else localSignal.previous = undefined;
     records.put('latest', { startMs: startMs ?? Math.min(previous?.endMs ?? 0, endMs), notes }, nowMs);
     records.addFalseBounds(falseBounds, nowMs);
+    if (warning) records.put('invalidNames', warning, nowMs);
+    const requests = sumPairs(reported, 'requests');
+    if (!totals) {
+      tables.periods.countStale(requests);
+      records.count('stale', requests, nowMs);
+      return 0;
+    }
     const accepted = sumPairs(totals, 'requests');
-    records.count('discarded', sumPairs(reported, 'requests') - accepted, nowMs);
+    records.count('discarded', requests - accepted, nowMs);
     return accepted;
   });
+}
+
+/** Python writes the undefined mean of an idle pair as a bare `NaN`. */
+function parseBody(body: Uint8Array): unknown {
+  const numbers = new BareNumbers();
+  return parseJson(decodeText(Buffer.concat([numbers.write(body), numbers.end()])), 'the body', MAX_LAYOUT_KEYS);
 }
 
 /** Describes the signs that a single sender repeats requests. */

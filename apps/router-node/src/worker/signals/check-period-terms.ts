@@ -22,7 +22,8 @@ export function checkPeriodTerms(tables: Tables, signal: RequestSignal, { bounds
         "fleet's operator for --measures success",
       { path: 'request_bounds.latency_s' },
     );
-  checkSpan(tables, signal, terms.minMs, nowMs);
+  // A stale signal expires, so its length does not matter.
+  if (!tables.periods.isStale(Date.parse(signal.timestamp), nowMs)) checkSpan(tables, signal, terms.minMs, nowMs);
 }
 
 function checkSpan(tables: Tables, signal: RequestSignal, minMs: number, nowMs: number): void {

@@ -137,6 +137,29 @@ it('distinguishes an undeclared second worker from a retry', () => {
   expect(() => put(other)).toThrow('--several-senders');
 });
 
+describe('with a single sender', () => {
+  let signal: object;
+  beforeEach(() => {
+    severalSenders = false;
+    put((signal = createSignal()), 'a');
+    restart();
+  });
+
+  it.each([
+    ['an identical retry', () => put(signal), /^this signal has already counted;/],
+    ['a rebuilt retry with its key', () => put(createSignal(), 'a'), /^this signal has already counted;/],
+    ['a retry with a new timestamp', () => put({ ...signal, timestamp: tick() }), /have already counted/],
+    ['other entries under a known key', () => put(createSignal(2), 'a'), /do not add requests to a retry/],
+  ])('explains why it rejects %s', (_, retry, message) => {
+    expect(retry).toThrow(expect.objectContaining({ code: 'duplicate', message: expect.stringMatching(message) }));
+    expect(countWaiting()).toBe(1);
+  });
+
+  it('accepts equal entries under a new key', () => {
+    expect(put(createSignal(), 'b')).toBe(1);
+  });
+});
+
 it('continues after a record from a wrong clock expires', () => {
   nowMs += DAY_MS;
   const early = createSignal();

@@ -4,7 +4,7 @@ import { checkPeriod, MAX_SIGNAL_SKEW_MS, type SignalDeclarations } from '@secag
 import { type SignalDigests } from '../../store/observations/accepted-signals';
 import { type ObservationTables } from '../../store/observations/observation-tables';
 
-type Tables = Pick<ObservationTables, 'localSignal' | 'transaction'>;
+type Tables = Pick<ObservationTables, 'localSignal' | 'periods' | 'transaction'>;
 
 interface Arrival {
   readonly signal: RequestSignal;
@@ -16,15 +16,12 @@ const SEVERAL_SENDERS_HINT =
   'if several workers or replicas send signals, declare severalSenders (secagg join --several-senders)';
 
 /**
- * Checks a signal from one of several senders, whose periods may overlap and arrive in any order.
- * @returns what identifies the signal as a retry, or undefined if it is new
- * @throws SecaggError `duplicate` if its key was used for other entries or it is too old to check, or `invalid`
+ * Returns true if the node has accepted the same entries under the same idempotency key.
+ * @throws SecaggError `duplicate` if the key was used for other entries
  */
-export function findRetry(tables: Tables, arrival: Arrival): 'key' | 'body' | undefined {
-  const { signal, digests, nowMs } = arrival;
-  const { accepted } = tables.localSignal;
-  const original = accepted.findByKey(digests);
-  if (original?.hasSameEntries) return 'key';
+export function hasKnownKey({ localSignal }: Tables, digests: SignalDigests): boolean {
+  const original = localSignal.accepted.findByKey(digests);
+  if (original?.hasSameEntries) return true;
   if (original)
     throw new SecaggError(
       'duplicate',
@@ -32,6 +29,18 @@ export function findRetry(tables: Tables, arrival: Arrival): 'key' | 'body' | un
         'unique across all senders, such as a UUID, and do not add requests to a retry',
       { path: 'Idempotency-Key' },
     );
+  return false;
+}
+
+/**
+ * Checks a signal from one of several senders, whose periods may overlap and arrive in any order.
+ * @returns what identifies the signal as a retry, or undefined if it is new
+ * @throws SecaggError `duplicate` if its key was used for other entries or it is too old to check, or `invalid`
+ */
+export function findRetry(tables: Tables, arrival: Arrival): 'key' | 'body' | undefined {
+  const { signal, digests, nowMs } = arrival;
+  const { accepted } = tables.localSignal;
+  if (hasKnownKey(tables, digests)) return 'key';
   if (accepted.hasBody(digests)) return 'body';
 
   checkTimes(arrival);
@@ -53,6 +62,7 @@ export function checkOrder(tables: Tables, arrival: Arrival, declared: SignalDec
   const { signal, digests, nowMs } = arrival;
   const { localSignal } = tables;
   const { accepted, previous } = localSignal;
+  if (hasKnownKey(tables, digests)) throw createRetryError(tables, arrival, { path: 'Idempotency-Key' });
   checkTimes(arrival);
   const isKnown = accepted.hasBody({ ...digests, key: null });
   // The clock was set back. Every accepted request has already happened, so the next period can start now.
@@ -68,11 +78,25 @@ export function checkOrder(tables: Tables, arrival: Arrival, declared: SignalDec
     const { path, reason } = error.details;
     // Two workers can send the same timestamp and round, so these identify a retry only if there is no digest.
     if (isKnown || (reason === 'retry' && Date.parse(signal.timestamp) <= accepted.horizonMs))
-      throw new SecaggError('duplicate', error.message, { path, reason: 'retry' });
+      throw createRetryError(tables, arrival, { path });
     throw new SecaggError('duplicate', `${error.message}; ${SEVERAL_SENDERS_HINT}`, { path });
   }
-  if (isKnown) throw new SecaggError('duplicate', 'the node has already accepted this signal', { reason: 'retry' });
+  if (isKnown) throw createRetryError(tables, arrival);
   checkDeferredHorizons(tables, arrival);
+}
+
+function createRetryError(
+  { periods }: Tables,
+  { signal, nowMs }: Arrival,
+  details?: SecaggError['details'],
+): SecaggError {
+  const exception = periods.isStale(Date.parse(signal.timestamp), nowMs) ? ', unless it expired on arrival' : '';
+  return new SecaggError(
+    'duplicate',
+    `this signal has already counted${exception}; treat it as delivered, because sending its requests in another ` +
+      'signal could count a request twice',
+    { ...details, reason: 'retry' },
+  );
 }
 
 /** Rejects a signal from the future. A clock that is behind only at the node therefore never moves a horizon. */

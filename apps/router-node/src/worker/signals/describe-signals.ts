@@ -66,6 +66,10 @@ function describeRouterErrors(records: SignalRecords, nowMs: number): Warning[] 
         "correct the signals or the node's settings, because rejected signals can bias the fleet's result; several " +
         'workers or replicas need secagg join --several-senders; this warning lasts a day',
     });
+  const invalidNames = records.get('invalidNames', nowMs - RECENT_MS);
+  if (invalidNames) warnings.push({ ...invalidNames, action: `${invalidNames.action}; this warning lasts a day` });
+  const stale = records.get('stale', nowMs - RECENT_MS);
+  if (stale) warnings.push(describeStale(stale));
   const bounds = records.get('falseBounds', nowMs - FALSE_BOUND_MS)?.map((name) => `request_bounds.${name}`);
   if (bounds)
     warnings.push({
@@ -77,6 +81,12 @@ function describeRouterErrors(records: SignalRecords, nowMs: number): Warning[] 
     });
   return warnings;
 }
+
+const describeStale = (requests: number): Warning => ({
+  code: 'signal_expired',
+  detail: `${requests} requests expired, because their signals ended more than one period before they arrived`,
+  action: "check the sender's clock and time zone, and send each signal promptly; this warning lasts a day",
+});
 
 const describeRepeated = (requests: number): Warning => ({
   code: 'signal_repeated',

@@ -36,6 +36,7 @@ describe('a span of a model call', () => {
       {
         kind: 'observation',
         observation,
+        endedAtMs: 1_800_000_001_750,
         dropped: [],
         taskOrigin: 'given',
         ids: idsOfSpan(

@@ -1,0 +1,56 @@
+import * as fc from 'fast-check';
+import { parseLocalSignal } from './local-signal';
+
+const entry = { success_rate: 1, avg_latency: 1, total_samples: 7 };
+const parse = (change: object) =>
+  parseLocalSignal({
+    schema_version: 1,
+    aggregation_round: 1,
+    cluster_hash: 'ab'.repeat(8),
+    participant_count: 1,
+    timestamp: '2026-01-01T00:00:00Z',
+    reward_signals: { 'm:t': entry },
+    ...change,
+  });
+
+it('drops an idle pair whatever its name and means', () => {
+  const property = fc.property(fc.string(), fc.anything(), (name, mean) => {
+    const idle = { total_samples: 0, success_rate: mean, avg_latency: mean };
+    const { signal, notes, warning } = parse({ reward_signals: { [`x${name}`]: idle, 'm:t': entry } });
+    expect(signal.reward_signals).toEqual({ 'm:t': entry });
+    expect([notes[0].code, warning]).toEqual(['signal_idle_pairs', undefined]);
+  });
+  fc.assert(property, { seed: 1 });
+});
+
+it.each(['', 'm', 'm:', ':t', 'm\n:t', '__proto__', `${'m'.repeat(199)}:t`])('drops invalid name %#', (name) => {
+  const { signal, warning } = parse({ reward_signals: { [name]: entry, 'm:t': entry } });
+  expect(signal.reward_signals).toEqual({ 'm:t': entry });
+  expect(warning?.detail).toMatch(/^7 requests/);
+});
+
+it('reads a null map as empty', () => {
+  expect(parse({ reward_signals: null }).signal.reward_signals).toEqual({});
+});
+
+it.each([
+  ['2026-01-31T12:00:01.123456789+01:00[Europe/Paris]', '2026-01-31T11:00:01.123Z'],
+  ['2026-01-31T12:00-05:00[America/Port-au-Prince]', '2026-01-31T17:00:00Z'],
+  ['2026-01-31T12:00:01Z[Etc/UTC]', '2026-01-31T12:00:01Z'],
+  ['2026-01-31T12:00Z', '2026-01-31T12:00:00Z'],
+])('reads the time %s', (time, utc) => {
+  const { timestamp, period_start: start = '' } = parse({ timestamp: time, period_start: time }).signal;
+  for (const parsed of [timestamp, start]) expect(Date.parse(parsed)).toBe(Date.parse(utc));
+});
+
+it.each([
+  [{ timestamp: '2026-01-31T12:00:00.123456' }, 'timestamp: has no time zone'],
+  [{ period_start: '2026-01-31 12:00:00' }, 'period_start: has no time zone'],
+  [{ timestamp: undefined }, 'timestamp: is missing'],
+  [{ reward_signals: undefined }, 'reward_signals'],
+  [{ reward_signals: [entry] }, 'reward_signals'],
+  [{ reward_signals: { 'm:t': { ...entry, total_samples: -1 } } }, 'total_samples'],
+  [{ reward_signals: { 'm:t': { ...entry, avg_latency: null } } }, 'including failures'],
+])('rejects %j', (change, message) => {
+  expect(() => parse(change)).toThrow(message);
+});

@@ -1,0 +1,71 @@
+/** Reads a router's own signal, and tolerates the forms that common counters and JSON libraries produce. */
+import { describeOmissions, formatNames, type SignalWarning } from '../layout/signal-report';
+import { MAX_KEY_LENGTH, signalKeySchema } from './key';
+import { listUnknownFields, parseRequestSignal, type RequestSignal } from './request-signal';
+import { MAX_SIGNAL_KEYS } from './signal';
+
+export interface ParsedSignal {
+  readonly signal: RequestSignal;
+  /** Present if requests were dropped because of their names. */
+  readonly warning: SignalWarning | undefined;
+  readonly notes: readonly SignalWarning[];
+}
+
+/** Java's `ZonedDateTime` omits zero seconds, and appends the name of the zone to the offset (RFC 9557). */
+const ZONED_TIME = /^(\d{4}-\d\d-\d\dT\d\d:\d\d)(:[\d.]+)?(Z|[+-]\d\d:\d\d)(?:\[[\w/+:-]+\])?$/;
+
+const isRecord = (value: unknown): value is Record<string, unknown> =>
+  Object.prototype.toString.call(value) === '[object Object]';
+
+/**
+ * Validates a signal without its idle pairs and invalid names, so that neither rejects the other pairs.
+ * @throws SecaggError `invalid`, with the offending field in `details.path`
+ */
+export function parseLocalSignal(value: unknown, maxKeys = MAX_SIGNAL_KEYS): ParsedSignal {
+  const input = isRecord(value) ? normaliseFields(value) : undefined;
+  const given = input?.reward_signals;
+  const pairs = isRecord(given) ? given : {};
+  const keys = Object.keys(pairs);
+  const idle = keys.filter((key) => countRequests(pairs[key]) === 0);
+  const invalid = keys.filter((key) => countRequests(pairs[key]) !== 0 && !signalKeySchema.safeParse(key).success);
+  const dropped = new Set([...idle, ...invalid]);
+  if (input && dropped.size > 0)
+    input.reward_signals = Object.fromEntries(Object.entries(pairs).filter(([key]) => !dropped.has(key)));
+
+  const signal = parseRequestSignal(input ?? value, maxKeys);
+  const notes = describeOmissions(signal, listUnknownFields(input ?? value, signal));
+  if (idle.length > 0) notes.push(describeIdlePairs(idle));
+  const lost = invalid.reduce((sum, key) => sum + (countRequests(pairs[key]) ?? 0), 0);
+  return { signal, notes, warning: invalid.length > 0 ? describeInvalidNames(invalid, lost) : undefined };
+}
+
+function normaliseFields(signal: Record<string, unknown>): Record<string, unknown> {
+  const copy = { ...signal };
+  // Go encodes a nil map as null.
+  if (copy.reward_signals === null) copy.reward_signals = {};
+  for (const field of ['timestamp', 'period_start']) {
+    const time = copy[field];
+    const match = typeof time === 'string' && ZONED_TIME.exec(time);
+    if (!match) continue;
+    const [, minute, seconds = ':00', offset] = match;
+    copy[field] = `${minute}${seconds}${offset}`;
+  }
+  return copy;
+}
+
+function countRequests(entry: unknown): number | undefined {
+  const count = isRecord(entry) ? entry.total_samples : undefined;
+  return typeof count === 'number' && Number.isSafeInteger(count) && count >= 0 ? count : undefined;
+}
+
+const describeIdlePairs = (keys: readonly string[]): SignalWarning => ({
+  code: 'signal_idle_pairs',
+  detail: `these pairs of the latest signal have no requests and were dropped: ${formatNames(keys)}`,
+  action: 'check their total_samples if they were not idle',
+});
+
+const describeInvalidNames = (keys: readonly string[], requests: number): SignalWarning => ({
+  code: 'signal_invalid_names',
+  detail: `${requests} requests were dropped from a signal, because no catalogue can list ${formatNames(keys)}`,
+  action: `name each pair model:task, with at most ${MAX_KEY_LENGTH} characters and no control characters`,
+});
