@@ -10,13 +10,20 @@ import { worstCaseUnits } from './privacy.mjs';
 import { fitsSuite } from './rlwe.mjs';
 import { checkSampledRound, computeCharge, getChargeTolerance } from './sampling.mjs';
 import { checkSignedLayout, rescaleForComparison } from './signed-layout.mjs';
+import { hasPairs, RESERVED_KEY_LIMIT } from './signed-pairs.mjs';
 import { checkVerifiedInputs, getMagnitude, max, sumSquares } from './verified-inputs/parameters.mjs';
+import { checkPairProofs } from './verified-inputs/ranges.mjs';
+
+function deriveVersion({ layout, privacy, start_ms: start }) {
+  if (hasPairs(layout)) return 4;
+  if (layout.input !== undefined || start !== undefined) return 3;
+  return privacy.sampling_ppm === undefined ? 1 : 2;
+}
 
 // Runs the checks that come before the epoch certificate is verified: the signer and the signature.
 export function openAnnouncement(documents, bytes) {
   const [config, signed] = parseSigned('announcement', bytes, 'announcement');
-  const earlierVersion = config.privacy.sampling_ppm === undefined ? 1 : 2;
-  const version = config.layout.input === undefined && config.start_ms === undefined ? earlierVersion : 3;
+  const version = deriveVersion(config);
   check(config.v === version, 'invalid', `announcement.v: expected ${version}, got ${config.v}`);
   const { policy, roster } = documents;
   const coordinator = partyInRole(documents, config.coordinator, 'coordinator', config.round_time_ms);
@@ -104,7 +111,8 @@ export function checkAnnouncement(documents, epoch, config) {
       'too little noise: the worst-case cost exceeds max_round_rho_units',
     );
   }
-  checkVerifiedInputs(rules, config);
+  if (rules.layout?.pairs) checkPairProofs(rules.layout.pairs, config);
+  else checkVerifiedInputs(rules, config);
   return rules;
 }
 
@@ -131,8 +139,9 @@ function minWordBits(config) {
   const largestValue =
     layout.vector?.bound_units ??
     max(...[...layout.fields, ...layout.fields.map(rescaleForComparison)].map(getMagnitude));
+  const requests = hasPairs(layout) ? Math.max(layout.max_requests_per_pair, RESERVED_KEY_LIMIT) : layout.max_requests_per_router;
   const values =
-    participants * BigInt(layout.vector?.max_examples ?? layout.max_requests_per_router) * BigInt(largestValue);
+    participants * BigInt(layout.vector?.max_examples ?? requests) * BigInt(largestValue);
   const numerator = participants * BigInt(privacy.noise_variance_numerator);
   const largest = values + 12n * ceilSqrt(ceilDivide(numerator, BigInt(privacy.noise_variance_denominator)));
   return largest.toString(2).length + 2;

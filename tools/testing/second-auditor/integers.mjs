@@ -1,4 +1,7 @@
 // Exact arithmetic on BigInt.
+export const abs = (x) => (x < 0n ? -x : x);
+export const gcd = (a, b) => (b === 0n ? abs(a) : gcd(b, a % b));
+export const sum = (values) => values.reduce((total, value) => total + value, 0n);
 export const ceilDivide = (a, b) => (a + b - 1n) / b;
 
 export function ceilSqrt(x) {

@@ -3,6 +3,7 @@
 import { decodeCbor } from './cbor.mjs';
 import { check, createCheck } from './errors.mjs';
 import * as f from './fields.mjs';
+import { hasReservedTask, listSignedKeys } from './signed-pairs.mjs';
 
 const KIB = 1024;
 const MIB = 1024 * 1024;
@@ -44,12 +45,29 @@ const scoredLimit = { max_scored_per_router: f.uint(0, 2 ** 30) };
 const input = f.oneOf('requests', 'signals');
 const MEASURES = ['success', 'latency', 'quality', 'cost'];
 
+function signedPairs(value, path) {
+  f.map({
+    models: f.sorted(1, 65_536, f.text(1, 200)),
+    tasks: f.sorted(1, 65_536, f.text(1, 200, /^[^:]+$/)),
+    max_requests: f.uint(1, MILLION),
+    proofs: f.bool,
+  })(value, path);
+  const checkValid = createCheck('invalid', path);
+  checkValid(value.tasks.includes('general'), 'tasks must include general');
+  checkValid(value.models.length * value.tasks.length <= 65_536, 'expected at most 65536 pairs');
+  for (const key of listSignedKeys(value)) {
+    layoutKey(key, path);
+    checkValid(!hasReservedTask(key), 'reserved tasks are not allowed');
+  }
+}
+
 const signedTerms = f.map({
   input,
   measures: f.array(1, 4, f.oneOf(...MEASURES), (name) => MEASURES.indexOf(name)),
   max_latency_ms: f.optional(f.uint(1, 14_400_000)),
   max_cost_nano_usd_per_token: f.optional(f.uint(1, 1e9)),
   units_per_request: f.optional(f.uint(100, 12_800)),
+  pairs: f.optional(signedPairs),
 });
 
 const clusterPolicyFields = f.map({
@@ -183,17 +201,19 @@ const catalogueLayout = f.map({
   ...layoutLimits,
 });
 
-const signedField = f.map({
+const signedField = (value, path) => f.map({
   name: f.oneOf(...FIELD_NAMES, 'latency_knot', 'cost_knot'),
   ...fieldUnits,
   comparison_scale: f.optional(f.uint(2, 2 ** 44)),
-});
+  ...(value?.name === 'latency_knot' && { successes_only: f.optional(f.oneOf(true)) }),
+})(value, path);
 
 // The fields need no further rules here, because they must equal those that the policy determines.
 const signedLayout = f.map({
   keys: f.sorted(1, 65_536, layoutKey),
   input,
   fields: f.array(2, 43, signedField),
+  max_requests_per_pair: f.optional(f.uint(1, MILLION)),
   max_requests_per_router: f.uint(1, 2 ** 30),
   ...layoutLimits,
 });
@@ -212,7 +232,7 @@ const vectorLayout = f.map({
 });
 
 const announcement = message(2 * MIB, {
-  v: f.uint(1, 3),
+  v: f.uint(1, 4),
   fleet: f.name,
   cluster: f.cluster,
   round: f.counter,

@@ -1,11 +1,13 @@
 // Detects groups whose sums could not have come from honest routers (docs/design/protocol.md, "The signal").
 import { isComparisonKey, KNOTS, rescaleForComparison } from './signed-layout.mjs';
+import { getKeyLimit, hasPairs } from './signed-pairs.mjs';
 import { deriveBounds } from './verified-inputs/parameters.mjs';
 
 const COUNT_OF = { successes: 'samples', latency: 'samples' };
 
 // `values[i]` contains the centred sums of `groups[i]`.
 export function implausibleGroups(config, groups, values) {
+  if (hasPairs(config.layout) && config.verified_inputs) return [];
   return groups.flatMap(({ group, members }, i) => {
     const wrong = findViolation(config, members.length, values[i]);
     return wrong ? [{ group, routers: members.map((header) => header.router), ...wrong }] : [];
@@ -28,8 +30,8 @@ function findViolation(config, size, values) {
     return computeNorm(values) > longest * (1 + 1e-9) ? { reason: 'out_of_range' } : undefined;
   }
   const rounding = privacy.unit === 'router' ? 2 * size : 0;
-  const maxSum = (units) => {
-    const requests = size * layout.max_requests_per_router * units;
+  const maxSum = (key, units) => {
+    const requests = size * getKeyLimit(layout, key) * units;
     return privacy.unit === 'router' ? Math.min(requests, size * privacy.clip_norm) : requests;
   };
   const margin = noise + rounding;
@@ -43,7 +45,7 @@ function findViolation(config, size, values) {
     const rows = isComparison ? sums.quality_samples : sums.samples;
     const outside = coordinates.find(
       ({ sum, centre_units: centre, bound_units: bound }) =>
-        sum < -maxSum(centre) - margin || sum > maxSum(bound - centre) + margin,
+        sum < -maxSum(key, centre) - margin || sum > maxSum(key, bound - centre) + margin,
     );
     if (outside) return { reason: 'out_of_range', key, field: outside.name };
     const wrong =
@@ -54,6 +56,7 @@ function findViolation(config, size, values) {
     requests += rows.sum * factor;
     squares += factor * factor;
   }
+  if (hasPairs(layout)) return undefined;
   const allowed = size * layout.max_requests_per_router * fields.find(({ name }) => name === 'samples').scale;
   return Math.round(requests) > allowed + rounding * keys.length + noise * Math.sqrt(squares)
     ? { reason: 'too_many_requests' }

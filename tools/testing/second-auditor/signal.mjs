@@ -5,6 +5,7 @@ import { computeNorm, implausibleGroups } from './plausibility.mjs';
 import { rhoToEpsilon } from './privacy.mjs';
 import { getChargeTolerance } from './sampling.mjs';
 import { decodeKnots, isComparisonKey } from './signed-layout.mjs';
+import { hasPairs } from './signed-pairs.mjs';
 
 const TOLERANCE = 1e-13;
 const DELTA_TOLERANCE = 1e-12;
@@ -145,9 +146,9 @@ function decodeMean(field, count, sigma) {
 
 // With verified inputs, routers truncate their noise, which increases delta (docs/design/verified-inputs.md,
 // "Auditing").
-function computeTruncatedDelta({ epsilon, delta }, groups) {
+function computeTruncatedDelta({ layout }, { epsilon, delta }, groups) {
   const largestGroup = Math.max(...groups.map(({ members }) => members.length));
-  return Math.min(1, delta + (1 + Math.exp(epsilon)) * largestGroup * 2 ** -58);
+  return Math.min(1, delta + (1 + Math.exp(epsilon)) * largestGroup * 2 ** (hasPairs(layout) ? -56 : -58));
 }
 
 // Accepts the published charge and drawn epsilon of a sampled round if they differ from ours only by rounding error.
@@ -182,7 +183,7 @@ export function compareWithPublished(config, groups, result, bytes) {
     result.signal.privacy_budget_used = given;
   }
   if (config.verified_inputs && ours !== null) {
-    const delta = computeTruncatedDelta(result.privacy, groups);
+    const delta = computeTruncatedDelta(config, result.privacy, groups);
     const givenDelta = published?.privacy?.delta;
     const isClose = typeof givenDelta === 'number' && Math.abs(givenDelta - delta) <= DELTA_TOLERANCE * delta;
     result.privacy.delta = isClose ? givenDelta : delta;

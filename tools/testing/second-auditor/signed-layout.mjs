@@ -1,5 +1,6 @@
 // Derives and decodes the layout that a policy signs (docs/design/protocol.md, "Signed layouts").
 import { createCheck } from './errors.mjs';
+import { checkSignedPairs, hasReservedTask } from './signed-pairs.mjs';
 
 function doubleFrom(first, length) {
   const knots = [0, first];
@@ -41,7 +42,9 @@ export function deriveFields(signed, isSampled) {
     const bound = Math.round((bounds[name] ?? 1) * scale);
     const centre = bounds[name] ? Math.floor(bound / 2) : 0;
     squares += (bound - centre) * (bound - centre);
-    fields.push(...Array(KNOTS[name]?.length ?? 1).fill({ name, scale, bound_units: bound, centre_units: centre }));
+    const spec = { name, scale, bound_units: bound, centre_units: centre };
+    if (signed.pairs && name === 'latency_knot') spec.successes_only = true;
+    fields.push(...Array(KNOTS[name]?.length ?? 1).fill(spec));
   }
   const step = Math.floor(Math.sqrt(squares / 29));
   const scales = isSampled ? {} : { quality: 10 * step, quality_samples: 2 * step };
@@ -49,22 +52,21 @@ export function deriveFields(signed, isSampled) {
 }
 
 const formatFields = (fields) =>
-  JSON.stringify(fields, ['name', 'scale', 'bound_units', 'centre_units', 'comparison_scale']);
+  JSON.stringify(fields, ['name', 'scale', 'bound_units', 'centre_units', 'comparison_scale', 'successes_only']);
 
 export function checkSignedLayout({ layout: signed }, config) {
   const checkPolicy = createCheck('policy', 'announcement');
   checkPolicy(config.layout.input === signed?.input, 'layout.input differs from the policy');
+  checkSignedPairs(signed?.pairs, config);
   if (!signed) return;
   const expected = deriveFields(signed, config.privacy.sampling_ppm !== undefined);
   checkPolicy(formatFields(config.layout.fields) === formatFields(expected), 'layout.fields differ from the policy');
-  checkPolicy(
-    config.combination === 'sum' && !config.verified_inputs,
-    'a signed layout requires a plain sum without proofs',
-  );
+  checkPolicy(config.combination === 'sum', 'a signed layout requires a plain sum');
+  checkPolicy('pairs' in signed || !config.verified_inputs, 'a signed layout without pairs cannot have proofs');
 }
 
 export const isComparisonKey = (key, fields) =>
-  /:secagg\.(watch|judge)$/.test(key) && fields.some((spec) => spec.comparison_scale);
+  hasReservedTask(key) && fields.some((spec) => spec.comparison_scale);
 
 export function rescaleForComparison(spec) {
   const { name, comparison_scale: scale } = spec;

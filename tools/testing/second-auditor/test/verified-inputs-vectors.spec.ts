@@ -1,12 +1,14 @@
-/** Recomputes vectors/verified-inputs.json with the second implementation. */
+/** Recomputes vectors/verified-inputs.json and vectors/signed-pairs.json with the second implementation. */
 import { createCipheriv, hkdfSync } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { domainHash, domainMessage } from '../crypto.mjs';
 import { unpack } from '../packing.mjs';
+import { deriveFields } from '../signed-layout.mjs';
 import { createVerifiedCipher } from '../verified-inputs/cipher.mjs';
 import { computeMinClipNorm, deriveBounds } from '../verified-inputs/parameters.mjs';
 import { applyQuery, describeProof, drawChallenges } from '../verified-inputs/proof.mjs';
+import { deriveRanges } from '../verified-inputs/ranges.mjs';
 
 interface Case {
   readonly name: string;
@@ -23,26 +25,27 @@ interface Case {
 }
 
 const P = 281474975662081n;
-const file = JSON.parse(readFileSync(join(__dirname, '../../../../vectors/verified-inputs.json'), 'utf8'));
-const pieces: number[] = file.pieces;
-const config = {
+const readVectors = (name: string) => JSON.parse(readFileSync(join(__dirname, '../../../../vectors', name), 'utf8'));
+const counters = readVectors('verified-inputs.json');
+type VectorFile = typeof counters;
+const { statements, ...context } = readVectors('signed-pairs.json');
+const pairs: VectorFile[] = statements.map((statement: object) => ({ ...context, ...statement }));
+const buildConfig = (file: VectorFile) => ({
   layout: file.layout,
   privacy: { noise_variance_numerator: file.variance.numerator, noise_variance_denominator: file.variance.denominator },
   verified_inputs: { max_scored_per_router: file.max_scored_per_router },
-};
-const shape = describeProof(config);
-const cipher = createVerifiedCipher(config, { pieces });
+});
 const unhex = (text: string) => Buffer.from(text, 'hex');
 
 /** Derives the keystream of a piece. An auditor has no seeds, so only this test needs the derivation. */
-function deriveKeystream(seed: string, piece: number): bigint[] {
+function deriveKeystream(file: VectorFile, seed: string, piece: number, length: number): bigint[] {
   const { suite, fleet, cluster, round, config_hash: configHash, router } = file;
   const mask = Buffer.of(0, 0, 0, piece);
   const info = domainMessage('pad/keystream', suite, fleet, cluster, round, unhex(configHash), router, mask);
   const key = Buffer.from(hkdfSync('sha256', unhex(seed), Buffer.alloc(0), info, 32));
   const stream = createCipheriv('aes-256-ctr', key, Buffer.alloc(16));
   const words: bigint[] = [];
-  while (words.length < shape.maskedWords) {
+  while (words.length < length) {
     const word = BigInt(stream.update(Buffer.alloc(6)).readUIntLE(0, 6));
     if (word < P) words.push(word);
   }
@@ -56,11 +59,25 @@ function applyLinearPart(map: (words: bigint[]) => bigint[], words: bigint[]): b
 }
 
 it('derives the published bounds and clip norm', () => {
-  expect(deriveBounds(config)).toEqual({ tau: BigInt(file.tau), nu: BigInt(file.nu) });
-  expect(computeMinClipNorm(config)).toBe(BigInt(file.clip_norm));
+const config = buildConfig(counters);
+  expect(deriveBounds(config)).toEqual({ tau: BigInt(counters.tau), nu: BigInt(counters.nu) });
+  expect(computeMinClipNorm(config)).toBe(BigInt(counters.clip_norm));
 });
 
-describe.each(file.cases as Case[])('the case $name', (vector) => {
+it.each(pairs)('derives the published fields and ranges for $layout.input', (file) => {
+  expect(deriveFields(file.policy_layout, false)).toEqual(file.layout.fields);
+  const ranges = JSON.stringify(deriveRanges(buildConfig(file)), (_, x) => (typeof x === 'bigint' ? Number(x) : x));
+  expect(JSON.parse(ranges)).toEqual(file.ranges);
+});
+
+const cases = [counters, ...pairs].flatMap((file) =>
+  (file.cases as Case[]).map((vector) => ({ file, vector, input: file.layout.input ?? 'counters' })),
+);
+
+describe.each(cases)('the case $vector.name with $input', ({ file, vector }) => {
+const pieces: number[] = file.pieces;
+const shape = describeProof(buildConfig(file));
+const cipher = createVerifiedCipher(buildConfig(file), { pieces });
   const header = {
     config_hash: unhex(file.config_hash),
     router: file.router,
@@ -70,7 +87,7 @@ describe.each(file.cases as Case[])('the case $name', (vector) => {
   };
   const words = cipher.open(header.ciphertext, 'ciphertext');
   const pieceSums = vector.piece_sums.map((sum) => cipher.openPiece(unhex(sum), 'piece sum'));
-  const keystreams = pieces.map((piece, i) => deriveKeystream(vector.seeds[i], piece));
+  const keystreams = pieces.map((piece, i) => deriveKeystream(file, vector.seeds[i], piece, shape.maskedWords));
 
   it(`${vector.verifies ? 'passes' : 'fails'} the public verification`, () => {
     const verify = () => cipher.verify(header, words, 'ciphertext');

@@ -3,7 +3,7 @@
 import { holds } from '../committee.mjs';
 import { domainHash } from '../crypto.mjs';
 import { createCheck } from '../errors.mjs';
-import { getDimension } from '../messages.mjs';
+import { hasPairs } from '../signed-pairs.mjs';
 import {
   add,
   combine,
@@ -18,6 +18,7 @@ import {
   toElements,
   WORD_BYTES,
 } from './field.mjs';
+import { createPairsStatement } from './pairs-statement.mjs';
 import { createStatement } from './statement.mjs';
 
 const ROW_WORDS = 16;
@@ -26,10 +27,10 @@ const Q_WORDS = 31;
 
 // Returns the sizes of a round's proofs. `rows`, `digitBlocks` and `offsetBlocks` are K, L and V in the specification.
 export function describeProof(config) {
-  const statement = createStatement(config);
+  const statement = hasPairs(config.layout) ? createPairsStatement(config) : createStatement(config);
   const rows = statement.digitCount <= 4096 ? 15 : 31;
   const digitBlocks = Math.ceil(statement.digitCount / (ROW_WORDS * rows));
-  const offsetBlocks = Math.ceil(getDimension(config) / (ROW_WORDS * rows));
+  const offsetBlocks = Math.ceil(statement.offsetCount / (ROW_WORDS * rows));
   const blocks = digitBlocks + offsetBlocks;
   const gadgetWords = 3 * (16 * rows + 1);
   const partWords = [statement.digitCount, H_WORDS + Q_WORDS, gadgetWords + 3 * blocks];

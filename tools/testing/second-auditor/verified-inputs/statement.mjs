@@ -1,17 +1,24 @@
 // Reads the values of the statement from a list of digits, and computes the linear constraints and the output map
 // (docs/design/verified-inputs.md, "The statement"). All three are affine, so they also apply to masked digits.
-import { ceilDivide } from '../integers.mjs';
+import { ceilDivide, sum } from '../integers.mjs';
 import { getDimension } from '../messages.mjs';
 import { deriveBounds } from './parameters.mjs';
 
 const COUNTED_FIELD = { samples: 'successes', quality_samples: 'quality', cost_samples: 'cost' };
 const OPTIONAL_FIELDS = ['quality', 'cost'];
 
-const sum = (values) => values.reduce((total, value) => total + value, 0n);
 const listWeights = (largest) => Array.from(largest.toString(16), (_, i) => 16n ** BigInt(i));
 const countPresent = ({ high, low }) => high + low;
 
-// Returns the number of digits N, the bound nu, and `read`, which applies the statement to the first N words of a list.
+// Returns weights whose digits can encode 0 to `largest`, and exceed it as little as possible.
+export function listRangeWeights(largest) {
+  const weights = listWeights(largest);
+  const last = ceilDivide(largest - weights.pop() + 1n, 15n);
+  return [...weights, last > 1n ? last : 1n];
+}
+
+// Returns the number of digits N, the number of offsets, the bound nu, and `read`, which applies the statement to the
+// first N words of a list.
 export function createStatement(config) {
   const { layout } = config;
   const { tau, nu } = deriveBounds(config);
@@ -21,9 +28,7 @@ export function createStatement(config) {
   const hasQuality = averaged.includes('quality');
 
   const counterWeights = listWeights(maxRequests);
-  const offsetWeights = listWeights(2n * tau);
-  const lastWeight = ceilDivide(2n * tau - offsetWeights.pop() + 1n, 15n);
-  offsetWeights.push(lastWeight > 1n ? lastWeight : 1n);
+  const offsetWeights = listRangeWeights(2n * tau);
 
   // `nextValue` consumes one digit for each weight and returns their weighted sum.
   const readValues = (nextValue) => {
@@ -58,6 +63,7 @@ export function createStatement(config) {
 
   return {
     digitCount,
+    offsetCount: getDimension(config),
     nu,
     read(words) {
       let position = 0;

@@ -1,0 +1,35 @@
+// Checks the keys and limits of a round against the policy (docs/design/protocol.md, "Signed pairs").
+import { createCheck } from './errors.mjs';
+
+export const RESERVED_KEY_LIMIT = 200;
+
+export const hasPairs = (layout) => layout.max_requests_per_pair !== undefined;
+export const hasReservedTask = (key) => /:secagg\.(watch|judge)$/.test(key);
+export const listSignedKeys = ({ models, tasks }) => models.flatMap((model) => tasks.map((task) => `${model}:${task}`));
+
+// Returns the number of rows that one router may count under a key.
+export function getKeyLimit(layout, key) {
+  if (!hasPairs(layout)) return layout.max_requests_per_router;
+  return hasReservedTask(key) ? RESERVED_KEY_LIMIT : layout.max_requests_per_pair;
+}
+
+export function checkSignedPairs(pairs, { layout, privacy }) {
+  const checkPolicy = createCheck('policy', 'announcement');
+  checkPolicy(
+    layout.max_requests_per_pair === pairs?.max_requests,
+    'layout.max_requests_per_pair differs from the policy',
+  );
+  if (!pairs) return;
+  checkPolicy(privacy.sampling_ppm === undefined, 'a round with signed pairs cannot be sampled');
+  const signed = new Set(listSignedKeys(pairs));
+  const announced = layout.keys.filter((key) => !hasReservedTask(key));
+  checkPolicy(
+    announced.length === signed.size && announced.every((key) => signed.has(key)),
+    'layout.keys differ from the signed pairs',
+  );
+  const total = layout.keys.reduce((sum, key) => sum + getKeyLimit(layout, key), 0);
+  checkPolicy(
+    layout.max_requests_per_router === Math.min(2 ** 30, total),
+    'layout.max_requests_per_router is not the sum of the limits',
+  );
+}
