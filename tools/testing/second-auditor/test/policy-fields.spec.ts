@@ -45,6 +45,14 @@ const limits = (requests: number, scored: number) => ({
   max_scored_per_router: scored,
 });
 
+const withPairs = (change: object): object => ({
+  layout: {
+    input: 'requests',
+    measures: ['success'],
+    pairs: { models: ['a:1', 'b'], tasks: ['general'], max_requests: 1_000_000, proofs: true, ...change },
+  },
+});
+
 it.each<[string, object, boolean]>([
   ['without budget_protects', {}, true],
   ['with budget_protects = window', { budget_protects: 'window', privacy_units: ['router', 'request'] }, true],
@@ -53,6 +61,14 @@ it.each<[string, object, boolean]>([
   ['with event and both units', { budget_protects: 'event', privacy_units: ['request', 'router'] }, false],
   ['with an unknown budget_protects', { budget_protects: 'user' }, false],
   ['with budget_protects = null', { budget_protects: null }, false],
+  ['with signed pairs', withPairs({}), true],
+  ['with unsorted models', withPairs({ models: ['b', 'a'] }), false],
+  ['with the longest pair', withPairs({ models: ['m'.repeat(192)] }), true],
+  ['with too long a pair', withPairs({ models: ['m'.repeat(193)] }), false],
+  ['without the task general', withPairs({ tasks: ['chat'] }), false],
+  ['with a colon in a task', withPairs({ tasks: ['a:b', 'general'] }), false],
+  ['with a reserved task', withPairs({ tasks: ['general', 'secagg.judge'] }), false],
+  ['with too many requests per pair', withPairs({ max_requests: 1_000_001 }), false],
   ['with verified inputs', { verified_inputs: limits(1, 0) }, true],
   ['with the largest input limits', { verified_inputs: limits(2 ** 30, 2 ** 30) }, true],
   ['with verified inputs and no requests', { verified_inputs: limits(0, 0) }, false],

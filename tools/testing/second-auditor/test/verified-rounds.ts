@@ -13,7 +13,7 @@ import {
   type VerifiedRound,
   buildContribution,
 } from '@secagg/protocol';
-import { accumulate, type Bytes, type ClusterPolicy, defaultFields } from '@secagg/schema';
+import { accumulate, type Bytes, type ClusterPolicy, defaultFields, type FleetPolicy } from '@secagg/schema';
 import { unsafeSeededRandom } from '@secagg/test-support/random';
 import { audit } from '../audit.mjs';
 
@@ -25,6 +25,8 @@ export interface RoundOptions {
   readonly committee?: { readonly size: number; readonly threshold: number };
   readonly keys?: number;
   readonly rho?: number | 'unsafe-none';
+  readonly policy?: Pick<Partial<FleetPolicy>, 'protocol_versions' | 'readers'>;
+  readonly encode?: typeof buildVector;
   readonly cluster?: Partial<ClusterPolicy>;
   readonly plan?: Partial<RoundPlan>;
   /** The number of routers, counted from the end, that do not contribute. */
@@ -57,7 +59,7 @@ export function runRound(options: RoundOptions) {
     committee,
     random: unsafeSeededRandom('fleet'),
     nowMs: now,
-    policy: { suites: ['pad', 'rlwe-4096'] },
+    policy: { suites: ['pad', 'rlwe-4096'], ...options.policy },
     cluster: {
       privacy_units: ['request'],
       unsafe_no_noise: true,
@@ -82,6 +84,7 @@ export function runRound(options: RoundOptions) {
     },
     now,
   );
+  const { encode = buildVector } = options;
   const { coordinator } = fleet;
   const round = roundOf(coordinator.state, key).verified;
   fleet.routers.slice(0, routers - dropped).forEach(({ identity }, r) => {
@@ -89,7 +92,7 @@ export function runRound(options: RoundOptions) {
       const bytes = options.forge(round, identity);
       const event = { type: 'contribution-accepted', key, router: identity.id, bytes } as const;
       coordinator.commit({ events: [event], reply: undefined });
-    } else coordinator.contribute(key, buildContribution(round, identity, buildVector(round, r), random, now).bytes);
+    } else coordinator.contribute(key, buildContribution(round, identity, encode(round, r), random, now).bytes);
   });
   const members = fleet.members.slice(0, committee.size - absent);
   for (const later of [1000, 3000, 6000]) runCommittee(coordinator, members, now + later);

@@ -1,0 +1,172 @@
+/** Checks that both auditors reach the same verdict on rounds with signed pairs. */
+import { type Forgery } from '@secagg/crypto';
+import {
+  auditTranscript,
+  buildContribution,
+  type OpenedRound,
+  publishedResult,
+  signDocument,
+  splitTranscript,
+} from '@secagg/protocol';
+import { accumulate, decodeCanonical, encodeCanonical, type RoundConfig, roundConfigMessage, type RoundLayout, splitSignalKey } from '@secagg/schema';
+import { buildSignedFields, buildWatchKeys, createSignedLayout, getPairLimit, sumPairLimits } from '@secagg/schema/internal';
+import { auditTwice, now, random, type RoundOptions, runRound } from './verified-rounds';
+
+type Round = ReturnType<typeof runRound>;
+interface Options extends RoundOptions {
+  readonly layout?: Parameters<typeof createSignedLayout>[0];
+  readonly limit?: number;
+  readonly proofs?: boolean;
+}
+
+const MODELS = ['a', 'b'];
+const both = (verdict: string) => ({ first: verdict, second: verdict });
+
+/** Fills every key to its limit, by repeating ten rows. */
+function fillKeys(layout: RoundLayout): Float64Array {
+  const rows = layout.keys.flatMap((key) =>
+    Array.from({ length: 10 }, (_, i) => ({
+      ...splitSignalKey(key),
+      success: i > 1,
+      latency_s: 0.7 * i,
+      quality: i / 9,
+      cost_usd: 0.002,
+      tokens: 900,
+    })),
+  );
+  const getLimit = (i: number): number => getPairLimit(layout, layout.keys[Math.floor(i / layout.fields.length)]);
+  return accumulate(layout, rows).vector.map((units, i) => (units * getLimit(i)) / 10);
+}
+
+function run({ layout, limit = 50, proofs, ...options }: Options = {}): Round {
+  const signed = createSignedLayout({ ...layout, pairs: { models: MODELS, maxRequests: limit, proofs } });
+  return runRound({
+    ...options,
+    policy: { protocol_versions: [1, 2, 3, 4], ...options.policy },
+    cluster: { verified_inputs: undefined, layout: signed, ...options.cluster },
+    plan: { keys: [...buildWatchKeys(MODELS), 'a:secagg.judge'], ...options.plan },
+    encode: ({ config }) => fillKeys(config.layout),
+  });
+}
+
+function expectAccepted({ fleet, transcript }: Round): ReturnType<typeof publishedResult> {
+  const result = publishedResult(auditTranscript(fleet.authority.publicKey, transcript) as OpenedRound);
+  expect(auditTwice(splitTranscript(fleet.authority.publicKey, transcript, result))).toEqual(both('accepted'));
+  return result;
+}
+
+function auditChanged({ fleet, transcript, round }: Round, change: Partial<RoundConfig>): ReturnType<typeof both> {
+  const { secretKey } = fleet.coordinator.context.identity;
+  const announcement = signDocument(roundConfigMessage, 'local', { ...round.config, ...change }, secretKey);
+  return auditTwice(splitTranscript(fleet.authority.publicKey, { ...transcript, announcement }));
+}
+
+/** Sends the honest vector with one more request in a single coordinate. */
+const exceed =
+  (key: string, field: string, forgery?: Forgery): RoundOptions['forge'] =>
+  (round, identity) => {
+    const { layout } = round.config;
+    const f = layout.fields.findIndex(({ name }) => name === field);
+    const vector = fillKeys(layout);
+    vector[layout.keys.indexOf(key) * layout.fields.length + f] += layout.fields[f].scale;
+    return buildContribution(round, identity, vector, random, now, forgery).bytes;
+  };
+
+describe.each(['requests', 'signals'] as const)('a round with %s at every limit', (input) => {
+  it.each<[string, Options]>([
+    ['periods', { cluster: { periods: { min_ms: 1000 } }, plan: { startMs: now - 1000 } }],
+    ['no noise', { rho: 'unsafe-none' }],
+    ['no proofs and restricted readers', { proofs: false, rho: 'unsafe-none', policy: { readers: 'members' } }],
+    ['no quality', { layout: { measures: ['success', 'latency'] } }],
+    ['extreme limits and noise', { limit: 1_000_000, rho: 1e-6, layout: { latencyBoundSeconds: 10_853 } }],
+  ])('passes both auditors with %s', (_, options) => {
+    const { signal } = expectAccepted(run({ ...options, layout: { ...options.layout, input } }));
+    expect(signal.participant_count).toBe(4);
+    expect(signal.reward_signals['a:general'].success_rate).toBeCloseTo(0.8, 1);
+  });
+});
+
+describe('a router that exceeds a limit', () => {
+  const rho = 'unsafe-none';
+
+  it('is excluded if it signs a false share', () => {
+    const { participants } = expectAccepted(run({ rho, forge: exceed('a:general', 'samples', 'false-share') }));
+    expect(participants).toEqual(['router-1', 'router-2', 'router-3']);
+  });
+
+  it.each([
+    ['a:general', 'samples'],
+    ['b:general', 'latency_knot'],
+    ['a:secagg.judge', 'quality_samples'],
+    ['a:secagg.judge', 'samples'],
+  ])('fails the audit if its proof for %s %s is included', (key, field) => {
+    expect(auditChanged(run({ rho, forge: exceed(key, field, 'invalid-proof') }), {})).toEqual(both('bad_proof'));
+  });
+
+  it.each([
+    ['a:general', 'samples'],
+    ['a:secagg.judge', 'quality_samples'],
+  ])('makes %s implausible without proofs', (key, field) => {
+    const { implausible } = expectAccepted(run({ rho, proofs: false, forge: exceed(key, field) }));
+    expect(implausible).toMatchObject([{ reason: 'out_of_range', key, field }]);
+  });
+});
+
+// An announcement that passes its own checks fails later, with `wrong_config`.
+describe('a changed announcement', () => {
+  const [proven, plain] = [run(), run({ proofs: false })];
+  const { layout, privacy, verified_inputs: limits } = proven.round.config;
+  const withLayout = (change: Partial<RoundLayout>): Partial<RoundConfig> => {
+    const { keys, max_requests_per_pair: limit = 50, max_participants } = { ...layout, ...change };
+    const total = change.max_requests_per_router ?? sumPairLimits(keys, limit);
+    return {
+      layout: { ...layout, word_bits: 48, max_requests_per_router: total, ...change },
+      verified_inputs: { max_scored_per_router: total },
+      max_participants,
+    };
+  };
+  const withKeys = (count: number): Partial<RoundConfig> => {
+    const added = Array.from({ length: count - layout.keys.length }, (_, i) => `j${1000 + i}:secagg.judge`);
+    return withLayout({ keys: [...layout.keys, ...added] });
+  };
+  const withNoise = (change: Partial<RoundLayout>): Partial<RoundConfig> => ({
+    ...withLayout(change),
+    privacy: { ...privacy, noise_variance_numerator: 2 ** 52, noise_variance_denominator: 1 },
+  });
+
+  it.each<[string, string, Partial<RoundConfig>]>([
+    ['another limit', 'policy', withLayout({ max_requests_per_pair: 49 })],
+    ['no limit', 'policy', { v: 3, ...withLayout({ max_requests_per_pair: undefined }) }],
+    ['another total', 'policy', withLayout({ max_requests_per_router: 299 })],
+    ['a missing pair', 'policy', withLayout({ keys: layout.keys.slice(0, -1) })],
+    ['a replaced pair', 'policy', withLayout({ keys: [...layout.keys.slice(0, -1), 'c:general'] })],
+    ['the latency of failures', 'policy', withLayout({ fields: buildSignedFields(createSignedLayout()) })],
+    ['no proofs', 'policy', { verified_inputs: undefined }],
+    ['a limit on scores', 'policy', { verified_inputs: { max_scored_per_router: 10 } }],
+    ['a lattice suite', 'policy', { suite: 'rlwe-4096' }],
+    ['768 keys', 'wrong_config', withKeys(768)],
+    ['769 keys', 'policy', withKeys(769)],
+    ['sums of 47 bits', 'wrong_config', withNoise({ max_participants: 100_000, word_bits: 47 })],
+    ['sums that exceed the words', 'policy', withNoise({ max_participants: 100_000, word_bits: 46 })],
+    ['sums of 48 bits', 'policy', withNoise({ max_participants: 110_000 })],
+  ])('with %s is rejected as %s', (_, code, change) => {
+    expect(auditChanged(proven, change)).toEqual(both(code));
+  });
+
+  it('is rejected if it adds proofs', () => {
+    expect(auditChanged(plain, { verified_inputs: limits })).toEqual(both('policy'));
+  });
+
+  it('is rejected if it is sampled', () => {
+    const fields = buildSignedFields(createSignedLayout(), true);
+    const change = { layout: { ...layout, fields }, privacy: { ...privacy, sampling_ppm: 25_000 } };
+    expect(auditChanged(plain, change)).toEqual(both('policy'));
+  });
+
+  it('is rejected if it has version 3', () => {
+    const { fleet, transcript } = proven;
+    const body = encodeCanonical({ ...(decodeCanonical(transcript.announcement.body) as object), v: 3 });
+    const announcement = { ...transcript.announcement, body };
+    expect(auditTwice(splitTranscript(fleet.authority.publicKey, { ...transcript, announcement }))).toEqual(both('invalid'));
+  });
+});
