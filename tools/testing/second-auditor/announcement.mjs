@@ -139,9 +139,10 @@ function minWordBits(config) {
   const largestValue =
     layout.vector?.bound_units ??
     max(...[...layout.fields, ...layout.fields.map(rescaleForComparison)].map(getMagnitude));
-  const requests = hasPairs(layout) ? Math.max(layout.max_requests_per_pair, RESERVED_KEY_LIMIT) : layout.max_requests_per_router;
-  const values =
-    participants * BigInt(layout.vector?.max_examples ?? requests) * BigInt(largestValue);
+  const requests = hasPairs(layout)
+    ? Math.max(layout.max_requests_per_pair, RESERVED_KEY_LIMIT)
+    : layout.max_requests_per_router;
+  const values = participants * BigInt(layout.vector?.max_examples ?? requests) * BigInt(largestValue);
   const numerator = participants * BigInt(privacy.noise_variance_numerator);
   const largest = values + 12n * ceilSqrt(ceilDivide(numerator, BigInt(privacy.noise_variance_denominator)));
   return largest.toString(2).length + 2;

@@ -201,12 +201,13 @@ const catalogueLayout = f.map({
   ...layoutLimits,
 });
 
-const signedField = (value, path) => f.map({
-  name: f.oneOf(...FIELD_NAMES, 'latency_knot', 'cost_knot'),
-  ...fieldUnits,
-  comparison_scale: f.optional(f.uint(2, 2 ** 44)),
-  ...(value?.name === 'latency_knot' && { successes_only: f.optional(f.oneOf(true)) }),
-})(value, path);
+const signedField = (value, path) =>
+  f.map({
+    name: f.oneOf(...FIELD_NAMES, 'latency_knot', 'cost_knot'),
+    ...fieldUnits,
+    comparison_scale: f.optional(f.uint(2, 2 ** 44)),
+    ...(value?.name === 'latency_knot' && { successes_only: f.optional(f.oneOf(true)) }),
+  })(value, path);
 
 // The fields need no further rules here, because they must equal those that the policy determines.
 const signedLayout = f.map({

@@ -13,6 +13,7 @@ function unitsFor(config, counted) {
   const clip = config.privacy.clip_norm;
   const dimension = getDimension(config);
   checkPolicy(4 * numerator >= denominator, 'the standard deviation of the noise per router is below 1/2');
+  checkPolicy(numerator <= Math.min(2 ** 52, 2 ** 50 * denominator), 'the variance or its numerator is too large');
   const variance = numerator / denominator;
   const deviation = Math.sqrt(variance);
   let tau = 0;

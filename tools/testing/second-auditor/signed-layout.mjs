@@ -65,8 +65,7 @@ export function checkSignedLayout({ layout: signed }, config) {
   checkPolicy('pairs' in signed || !config.verified_inputs, 'a signed layout without pairs cannot have proofs');
 }
 
-export const isComparisonKey = (key, fields) =>
-  hasReservedTask(key) && fields.some((spec) => spec.comparison_scale);
+export const isComparisonKey = (key, fields) => hasReservedTask(key) && fields.some((spec) => spec.comparison_scale);
 
 export function rescaleForComparison(spec) {
   const { name, comparison_scale: scale } = spec;

@@ -25,7 +25,8 @@ it('limits a router without requests to 21.4 allowances', () => {
   expect([21.3, 21.4].map((count) => isAccepted(0, 1, count * allowance))).toEqual([true, false]);
 });
 
-it('limits a router to 21.9 allowances beyond its requests', () => {
-  const claimed = 2500 * fields[0].scale + allowance;
-  expect([21.8, 21.9].map((count) => isAccepted(claimed, 2, 2500 * scale + count * allowance))).toEqual([true, false]);
+it('limits a router to 21.5 allowances beyond its requests', () => {
+  const claimed = 2500 * fields[0].scale + Math.floor(allowance / Math.SQRT2);
+  expect(isAccepted(claimed + 10, 2, 2500 * scale)).toBe(false);
+  expect([21.4, 21.5].map((count) => isAccepted(claimed, 2, 2500 * scale + count * allowance))).toEqual([true, false]);
 });

@@ -1,5 +1,5 @@
 /** Checks that both auditors reach the same verdict on rounds with signed pairs. */
-import { type Forgery } from '@secagg/crypto';
+import { findTermsProblem, type Forgery } from '@secagg/crypto';
 import {
   auditTranscript,
   buildContribution,
@@ -8,8 +8,23 @@ import {
   signDocument,
   splitTranscript,
 } from '@secagg/protocol';
-import { accumulate, decodeCanonical, encodeCanonical, type RoundConfig, roundConfigMessage, type RoundLayout, splitSignalKey } from '@secagg/schema';
-import { buildSignedFields, buildWatchKeys, createSignedLayout, getPairLimit, sumPairLimits } from '@secagg/schema/internal';
+import {
+  accumulate,
+  decodeCanonical,
+  encodeCanonical,
+  type RoundConfig,
+  roundConfigMessage,
+  type RoundLayout,
+  splitSignalKey,
+} from '@secagg/schema';
+import {
+  buildSignedFields,
+  buildWatchKeys,
+  createSignedLayout,
+  getPairLimit,
+  sumPairLimits,
+} from '@secagg/schema/internal';
+import { checkPairProofs } from '../verified-inputs/ranges.mjs';
 import { auditTwice, now, random, type RoundOptions, runRound } from './verified-rounds';
 
 type Round = ReturnType<typeof runRound>;
@@ -129,9 +144,9 @@ describe('a changed announcement', () => {
     const added = Array.from({ length: count - layout.keys.length }, (_, i) => `j${1000 + i}:secagg.judge`);
     return withLayout({ keys: [...layout.keys, ...added] });
   };
-  const withNoise = (change: Partial<RoundLayout>): Partial<RoundConfig> => ({
+  const withNoise = (change: Partial<RoundLayout>, numerator = 2 ** 50, denominator = 1): Partial<RoundConfig> => ({
     ...withLayout(change),
-    privacy: { ...privacy, noise_variance_numerator: 2 ** 52, noise_variance_denominator: 1 },
+    privacy: { ...privacy, noise_variance_numerator: numerator, noise_variance_denominator: denominator },
   });
 
   it.each<[string, string, Partial<RoundConfig>]>([
@@ -146,11 +161,29 @@ describe('a changed announcement', () => {
     ['a lattice suite', 'policy', { suite: 'rlwe-4096' }],
     ['768 keys', 'wrong_config', withKeys(768)],
     ['769 keys', 'policy', withKeys(769)],
-    ['sums of 47 bits', 'wrong_config', withNoise({ max_participants: 100_000, word_bits: 47 })],
-    ['sums that exceed the words', 'policy', withNoise({ max_participants: 100_000, word_bits: 46 })],
-    ['sums of 48 bits', 'policy', withNoise({ max_participants: 110_000 })],
+    ['sums of 47 bits', 'wrong_config', withNoise({ max_participants: 200_000, word_bits: 47 })],
+    ['sums that exceed the words', 'policy', withNoise({ max_participants: 200_000, word_bits: 46 })],
+    ['sums of 48 bits', 'policy', withNoise({ max_participants: 210_000 })],
+    ['too large a variance', 'policy', withNoise({}, 2 ** 50 + 1)],
+    ['too large a numerator', 'policy', withNoise({}, 2 ** 52 + 1, 8)],
   ])('with %s is rejected as %s', (_, code, change) => {
     expect(auditChanged(proven, change)).toEqual(both(code));
+  });
+
+  // The comparison with this fleet's policy would reject these layouts first.
+  it.each<[string, Partial<RoundLayout>]>([
+    ['512', { keys: Array.from({ length: 513 }, (_, i) => `m${i}:general`) }],
+    [
+      '2^47',
+      {
+        fields: [layout.fields[0], { name: 'successes', scale: 2 ** 42, bound_units: 2 ** 42, centre_units: 2 ** 41 }],
+      },
+    ],
+  ])('cannot be proven beyond the limit of %s', (limit, change) => {
+    const config = { ...proven.round.config, ...withNoise(change, 0) };
+    const variance = { numerator: 0, denominator: 1 };
+    expect(findTermsProblem({ layout: config.layout, maxScored: 0, variance })).toContain(limit);
+    expect(() => checkPairProofs({ proofs: true }, config)).toThrow(limit);
   });
 
   it('is rejected if it adds proofs', () => {
@@ -167,6 +200,8 @@ describe('a changed announcement', () => {
     const { fleet, transcript } = proven;
     const body = encodeCanonical({ ...(decodeCanonical(transcript.announcement.body) as object), v: 3 });
     const announcement = { ...transcript.announcement, body };
-    expect(auditTwice(splitTranscript(fleet.authority.publicKey, { ...transcript, announcement }))).toEqual(both('invalid'));
+    expect(auditTwice(splitTranscript(fleet.authority.publicKey, { ...transcript, announcement }))).toEqual(
+      both('invalid'),
+    );
   });
 });

@@ -59,7 +59,7 @@ function applyLinearPart(map: (words: bigint[]) => bigint[], words: bigint[]): b
 }
 
 it('derives the published bounds and clip norm', () => {
-const config = buildConfig(counters);
+  const config = buildConfig(counters);
   expect(deriveBounds(config)).toEqual({ tau: BigInt(counters.tau), nu: BigInt(counters.nu) });
   expect(computeMinClipNorm(config)).toBe(BigInt(counters.clip_norm));
 });
@@ -75,9 +75,9 @@ const cases = [counters, ...pairs].flatMap((file) =>
 );
 
 describe.each(cases)('the case $vector.name with $input', ({ file, vector }) => {
-const pieces: number[] = file.pieces;
-const shape = describeProof(buildConfig(file));
-const cipher = createVerifiedCipher(buildConfig(file), { pieces });
+  const pieces: number[] = file.pieces;
+  const shape = describeProof(buildConfig(file));
+  const cipher = createVerifiedCipher(buildConfig(file), { pieces });
   const header = {
     config_hash: unhex(file.config_hash),
     router: file.router,

@@ -12,7 +12,8 @@ export const max = (...values) => values.reduce((a, b) => (a > b ? a : b));
 export const sumSquares = (values) => values.reduce((sum, value) => sum + value * value, 0n);
 export const getMagnitude = (spec) => BigInt(Math.max(spec.centre_units, spec.bound_units - spec.centre_units));
 
-export const deriveDeviation = (privacy) => ceilSqrt(ceilDivide(BigInt(privacy.noise_variance_numerator), BigInt(privacy.noise_variance_denominator)));
+export const deriveDeviation = (privacy) =>
+  ceilSqrt(ceilDivide(BigInt(privacy.noise_variance_numerator), BigInt(privacy.noise_variance_denominator)));
 
 // Returns tau, which bounds each offset, and nu, which bounds the norm of the offsets.
 export function deriveBounds(config) {

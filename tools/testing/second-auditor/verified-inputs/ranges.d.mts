@@ -5,3 +5,4 @@ interface Range {
   readonly allowance: bigint;
 }
 export function deriveRanges(config: object): Range[][];
+export function checkPairProofs(pairs: { proofs: boolean }, config: object): void;

@@ -68,7 +68,10 @@ export function checkPairProofs({ proofs }, config) {
   checkPolicy('verified_inputs' in config === proofs, `are ${proofs ? 'required' : 'not enabled'} by the policy`);
   if (!proofs) return;
   const { keys, fields, max_requests_per_router: requests, word_bits: wordBits } = config.layout;
-  checkPolicy(config.privacy.unit === 'request' && config.suite === 'pad', 'require the unit request and the suite pad');
+  checkPolicy(
+    config.privacy.unit === 'request' && config.suite === 'pad',
+    'require the unit request and the suite pad',
+  );
   checkPolicy(config.verified_inputs.max_scored_per_router === requests, 'cannot limit the scores of signed pairs');
   checkPolicy(
     keys.length <= MAX_KEYS && keys.filter((key) => !hasReservedTask(key)).length <= MAX_PAIRS,
