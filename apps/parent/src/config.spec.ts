@@ -36,3 +36,16 @@ it.each([
 ])('rejects %s', (_, cohorts, problem) => {
   expect(() => read(cohorts)).toThrow(problem);
 });
+
+it("rejects a cohort's token unless the parent requires one too", () => {
+  const east = {
+    fleet: 'east',
+    cluster: 'ab'.repeat(32),
+    coordinatorUrl: 'https://east.example.org',
+    authorityKey: 'cd'.repeat(32),
+    tokenFile: '/keys/east',
+  };
+  const given = { dataDir: 'data', identityKeyFile: 'parent.key', cohorts: [east] };
+  expect(configSchema.safeParse(given).error?.issues).toMatchObject([{ path: ['tokenFile'] }]);
+  expect(configSchema.safeParse({ ...given, tokenFile: '/keys/own' }).success).toBe(true);
+});

@@ -31,6 +31,7 @@ import {
   type VectorSettings,
 } from './vector-options';
 import { addVectorPlan } from './vector-plan';
+import { readersOption } from '../signed-terms/readers';
 
 /** The defaults of `fleet up`, and of `fleet init` with `--nodes`. */
 export const LOCAL_DEFAULTS = { cluster: 'default', coordinator: 'http://127.0.0.1:8400' };
@@ -41,6 +42,7 @@ export const addInitOptions = (base: Command) =>
       addSignedTermOptions(base)
         .argument('<name>', 'a-z 0-9 . _ -')
         .option(...ownersOption)
+        .option(...readersOption)
         .option(
           '--nodes <names>',
           'nodes to preapprove and invite; also sizes the committee and the minimum of a round',
@@ -107,7 +109,7 @@ export async function initFleet(
   name: string,
   given: InitOptions,
   isMaintained: boolean,
-): Promise<WithWarnings & { readonly disk?: string; readonly recommendation?: string }> {
+): Promise<WithWarnings & { readonly disk?: string; readonly readers?: string; readonly recommendation?: string }> {
   if (given.dev && !isMaintained) throw new UsageError('--dev requires --nodes');
   if (given.dev && given.periods) throw new UsageError('--dev and --periods are mutually exclusive');
   if (isMaintained && (given.models ?? given.watch ?? given.vectorLength) === undefined)

@@ -21,6 +21,7 @@ import { applyMinimums, listCountedRouters } from '../signed-terms/period-minimu
 import { describeColluders } from './colluders';
 import { checkSampledDelta, chooseVersions, describeRoutingGain, describeSampledRounds } from './fleet-sampling';
 import { addPolicyOptions, nextPolicy, type PolicyOptions, policyWarnings } from './policy-options';
+import { describeReaders, type Readers } from '../signed-terms/readers';
 
 export const fleetPolicyCommand = () =>
   addPolicyOptions(
@@ -40,7 +41,7 @@ export const fleetPolicyCommand = () =>
     options.dryRun ? applyPolicyOptions(options) : options.dir.withLock(() => applyPolicyOptions(options)),
   );
 
-type Options = PolicyOptions & SignedTermOptions & { readonly new?: true };
+type Options = PolicyOptions & SignedTermOptions & { readonly new?: true; readonly readers?: Readers };
 
 /** Signs the next policy. Except in a dry run, the caller must hold the directory's lock. */
 export function applyPolicyOptions(
@@ -109,7 +110,11 @@ export function preparePolicy(
       options.minParticipants ?? minimums[selected.cluster] ?? selected.min_participants_per_group;
   else if (options.minParticipants === 'all')
     throw new UsageError('--min-participants all requires a --cluster with --periods');
-  const next = { ...chosen, clusters: applyMinimums(chosen.clusters, routers, minimums) };
+  const next = {
+    ...chosen,
+    clusters: applyMinimums(chosen.clusters, routers, minimums),
+    ...((options.readers ?? before?.readers) === 'members' && { readers: 'members' as const }),
+  };
   const terms = options.sampled ? { ...next, protocol_versions: chooseVersions(next, true) } : next;
   return { policy: signPolicy(authority, terms), terms, cluster, minimums, owners: options.owners };
 }
@@ -150,6 +155,7 @@ export function describePolicy({ terms, cluster }: NextPolicy): object {
     measures: meant && describeLayout(meant),
     pairs: meant?.layout?.pairs && describePairs(meant.layout.pairs),
     periods: meant && describePeriods(meant),
+    readers: describeReaders(terms),
     sampling: meant && describeSampledRounds(terms, meant),
     routing:
       meant?.privacy_units.includes('request') && (!meant.layout || describeSampledRounds(terms, meant))

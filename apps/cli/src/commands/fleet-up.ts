@@ -33,8 +33,9 @@ export function fleetUpCommand(): Command {
     if (options.dryRun) return initFleet(name, options, true);
     if (directory.isInitialised()) checkSameOptions(name, options);
     else {
-      const { warnings = [], disk, recommendation } = await initFleet(name, options, true);
+      const { warnings = [], readers, disk, recommendation } = await initFleet(name, options, true);
       for (const line of [...warnings, recommendation]) if (line) output.err(line);
+      if (readers && !directory.policy().readers) output.err(readers);
       if (disk) output.out(disk);
     }
     checkAuthority(directory);

@@ -1,4 +1,4 @@
-/** The `fleet upgrade` command, which gives a running cluster a signed layout, signed pairs or periods. */
+/** The `fleet upgrade` command, which gives a running cluster a signed layout, signed pairs, periods or other readers. */
 import { command } from '../command';
 import { clusterName, coordinatorOption, coordinatorUrl, fleetDir, onlyCluster } from '../fleet-lookup';
 import { CommandError, UsageError, addWarnings } from '../output';
@@ -9,6 +9,7 @@ import { signAndPublish } from '../publish';
 import { withCoordinator } from '../services';
 import { addSignedTermOptions } from '../signed-terms/options';
 import { applyPolicyOptions } from './fleet-policy';
+import { readersOption } from '../signed-terms/readers';
 
 export const fleetUpgradeCommand = () =>
   addSignedTermOptions(
@@ -18,6 +19,7 @@ export const fleetUpgradeCommand = () =>
     ).option('--cluster <id>', "cluster to upgrade (default: the fleet's only cluster)"),
   )
     .option(...ownersOption)
+    .option(...readersOption)
     .option(
       '--verified-inputs <state>',
       'with --owners, whether routers prove their contributions: on or off (initially on)',
@@ -28,18 +30,21 @@ export const fleetUpgradeCommand = () =>
     .option(...coordinatorOption)
     .addOption(fleetDir())
     .action(async ({ coordinator, force, ...options }) => {
-      const { dir: directory, owners, cluster = clusterName(onlyCluster(directory), directory) } = options;
-      if (!owners && !options.input && !options.periods)
+      const { dir: directory, owners, readers, cluster = clusterName(onlyCluster(directory), directory) } = options;
+      const changesRounds = Boolean(owners ?? options.input ?? options.periods);
+      if (!changesRounds && !readers)
         throw new UsageError(
-          'pass --owners one|several; or pass --input requests, or --input signals if any router sends precomputed signals',
+          'pass --owners one|several or --readers members|anyone; or pass --input requests, or --input signals if any router sends precomputed signals',
         );
       if (!Object.hasOwn(directory.record().clusters, cluster))
         throw new UsageError(`${directory.path} has no cluster named ${cluster}; see secagg fleet show`);
       const url = coordinatorUrl(coordinator, directory);
       const { hash } = directory.record().clusters[cluster];
-      const oldNodes = await withCoordinator(url, { directory }, (client) =>
-        describeOldNodes(client, owners !== undefined),
-      );
+      // Signed pairs and signed reads came with the same release.
+      const needsPairs = owners !== undefined || readers === 'members';
+      const oldNodes =
+        (changesRounds || needsPairs) &&
+        (await withCoordinator(url, { directory }, (client) => describeOldNodes(client, needsPairs)));
       if (oldNodes && !force && !options.dryRun)
         throw new CommandError(`${oldNodes}; upgrade, start or revoke them, or pass --force`);
       const plan =

@@ -57,6 +57,7 @@ import { describePeriods } from '../signed-terms/describe';
 import { describeSharing } from '../watch/describe-sharing';
 import { addSharingOptions, listSharingOptions, planOptIn, type SharingOptions } from '../watch/opt-in';
 import { warnAboutRefill } from './policy-options';
+import { describeReaders } from '../signed-terms/readers';
 
 const RETRY_INTERVAL_MS = 2000;
 
@@ -267,6 +268,7 @@ const join = (url: string, token: InvitationToken, options: JoinOptions) =>
       folder: directory,
       config,
       ...(policy && { privacy: describeGuarantee(present, policy, settings), periods: describePeriods(policy) }),
+      readers: describeReaders(present.policy),
       signals: describeSignalTerms(settings),
       ...(policy?.layout?.input !== 'signals' && { spending_ceiling: describeCeiling(config) }),
       ...(await describeSharing(directory, watched)),

@@ -22,6 +22,7 @@ import { serviceUrl } from '../parse';
 import { formatAction, formatCluster, listFleetProblems, listNodeProblems, needsAttention } from '../problems';
 import { getServiceUrl, isNode, readOwnToken, type SetUp } from '../service-set-up';
 import { readToken, tokenFile, withClient, withCoordinator } from '../services';
+import { describeReaders } from '../signed-terms/readers';
 
 const DEGRADED = 2;
 const CONFIG_IGNORED =
@@ -149,6 +150,7 @@ function formatLines(overview: Overview, state: string): string[] {
     `fleet ${fleet}: ${state}`,
     '',
     `documents  policy ${documents.policy}, roster ${documents.roster}, until ${formatMinute(documents.ends)}`,
+    `readers    ${describeReaders(overview)}`,
     `routers    ${routers} on the roster`,
     `committee  ${epoch?.members.length ?? 0} of ${seats} seats; ${toDecide} decide a round, ${toOpen} open a sum`,
     `epoch      ${epoch ? `${epoch.epoch}, until ${formatMinute(epoch.not_after)}` : 'none'}`,

@@ -3,7 +3,7 @@ import { existsSync } from 'node:fs';
 import { shellQuote } from '@secagg/host';
 import { hex } from '@secagg/protocol';
 import { signNextRoster } from '../authority';
-import { type FleetDirectory } from '../fleet-directory';
+import { type FleetDirectory, type FleetRecord } from '../fleet-directory';
 import { coordinatorUrl } from '../fleet-lookup';
 import { addWarnings, CommandError, UsageError } from '../output';
 import { catchUp, signAndPublish } from '../publish';
@@ -27,6 +27,8 @@ interface ApprovalOptions {
   readonly all?: true;
   readonly days: number;
   readonly out: string;
+  /** The online directory has already selected the requests, and only that directory knows its invitations. */
+  readonly isOffline?: true;
 }
 
 /** Fetches the pending requests. Each is signed, so the coordinator does not have to be trusted. */
@@ -64,7 +66,7 @@ export async function approve(options: ApprovalOptions, coordinator: string | un
 export function signRequests(file: string, options: ApprovalOptions): Promise<object> {
   const { dir: directory } = options;
   return directory.withLock(() => {
-    const done = issueSelected(directory, readRequests(file), options, () => true);
+    const done = issueSelected(directory, readRequests(file), { ...options, isOffline: true }, () => true);
     writeSigned(options.out, directory);
     return { ...done, file: options.out, next: `secagg fleet publish --signed ${shellQuote(options.out)}` };
   });
@@ -98,15 +100,27 @@ export function warnAboutForeign(directory: FleetDirectory, requests: readonly P
   );
 }
 
+function skipForeign(record: FleetRecord, found: ClassifiedRequests): ClassifiedRequests {
+  const foreign = found.waiting.filter(({ invitation }) => invitation && !getInvitationState(record, invitation));
+  const problem = 'skipped, because this directory did not issue its invitation; if you expect it, approve it by name';
+  return {
+    ...found,
+    waiting: found.waiting.filter((request) => !foreign.includes(request)),
+    refused: [...found.refused, ...foreign.map(({ id }) => ({ id, problem }))],
+  };
+}
+
 /** @param isUnpublished selects the parties that are on the local roster but still need to be published */
 function choose(
   directory: FleetDirectory,
   requests: readonly RelayedRequest[],
-  { names, all }: ApprovalOptions,
+  { names, all, isOffline }: ApprovalOptions,
   isUnpublished: (signed: PendingEnrolment) => boolean,
 ): { waiting: readonly PendingEnrolment[]; found: ClassifiedRequests } {
   if ((all === true) === names.length > 0) throw new UsageError('pass either the names to approve or --all');
-  const found = classifyRequests(directory, requests);
+  const classified = classifyRequests(directory, requests);
+  const record = directory.record();
+  const found = all && !isOffline && record.owners ? skipForeign(record, classified) : classified;
   const candidates = [...found.waiting, ...found.signed.filter(isUnpublished)];
   const waiting = selectRequests({ waiting: candidates, refused: found.refused }, names, all === true);
   if (waiting.length === 0)

@@ -5,6 +5,7 @@ import { groupedCount } from '../compare/options';
 import { UsageError } from '../output';
 import { oneOf, rejectValue } from '../parse';
 import { rejectConflicts } from '../signed-terms/conflicts';
+import { type Readers } from '../signed-terms/readers';
 
 export type Owners = keyof typeof REQUESTS_PER_PAIR;
 
@@ -34,6 +35,7 @@ interface OwnerDefaults {
   readonly tasks?: string[];
   readonly epsilon?: number;
   readonly threshold?: number;
+  readonly readers?: Readers;
 }
 
 interface NewFleetOptions extends OwnerDefaults {
@@ -56,6 +58,7 @@ export function chooseOwnerDefaults(options: NewFleetOptions): OwnerDefaults {
   const isLarge = nodes.length >= LARGE_FLEET.nodes && seats >= LARGE_FLEET.committee;
   return {
     tasks: [...new Set([...tasks, GENERAL_TASK])],
+    readers: options.readers ?? 'members',
     ...(options.rounds === undefined && { epsilon }),
     ...(isLarge && { threshold: options.threshold ?? LARGE_FLEET.threshold }),
   };

@@ -62,6 +62,7 @@ export async function buildOverview(
       ends: iso(Math.min(view.policy.not_after_ms, view.roster.not_after_ms)),
     },
     routers,
+    readers: view.policy.readers ?? 'anyone',
     not_upgraded: listRosterRouters(view).filter(
       (id) => !supportsSignedLayouts(sources.routerActivity.get(id).version),
     ),

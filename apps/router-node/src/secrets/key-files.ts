@@ -13,6 +13,7 @@ import {
   promoteNextIdentity,
   readOwnKeys,
   readPublicKey,
+  readTokenFile,
   type StoreKey,
   systemRandom,
   toVariableName,
@@ -43,7 +44,7 @@ export async function readStartFiles(
   environment: Record<string, string | undefined>,
   warn: (problem: string) => void = () => undefined,
 ): Promise<StartFiles> {
-  const { authorityKeyFile, coordinatorCaFile, tokenFile } = config;
+  const { authorityKeyFile, coordinatorCaFile, tokenFile, parentTokenFile } = config;
   const faults = new Faults();
   // Read both keys together, because a sealed identity key cannot be checked without the store key.
   const keys = await faults.attempt(() => readOwnKeys(config, environment, warn));
@@ -61,6 +62,8 @@ export async function readStartFiles(
   const listLogins = await faults.attempt(() =>
     tokenFile === undefined ? undefined : watchTokenFile(tokenFile, config, warn),
   );
+  if (parentTokenFile !== undefined)
+    await faults.attempt(() => readTokenFile(named('parentTokenFile'), parentTokenFile, config.groupAccess));
   const aliases = await faults.attempt(() => readAliases(config.aliasesFile));
   faults.raise();
   return {

@@ -68,6 +68,8 @@ export const overviewSchema = z.looseObject({
   routers: z.int().min(0),
   /** The routers that are not known to run 0.6.0 or later. Absent if the coordinator itself is older. */
   not_upgraded: z.array(z.string()).optional(),
+  /** `members` or `anyone`. Absent at earlier coordinators, which anyone can read. */
+  readers: z.string().optional(),
   /** The routers that are not known to support signed pairs. Absent if the coordinator itself does not. */
   not_upgraded_for_pairs: z.array(z.string()).optional(),
   /**
