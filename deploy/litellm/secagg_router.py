@@ -1211,6 +1211,19 @@ def find_model_group(deployment_id: Any) -> str | None:
     return None if "*" in name else str(name)
 
 
+def describe_served_model(deployment_id: Any, group: Any) -> Json:
+    """Names the model behind a group. It reads only the configuration, so a call's outcome cannot change the name."""
+    deployment = find_deployment(deployment_id)
+    if "*" in deployment.get("model_name", ""):
+        deployment = _expand_wildcard(deployment, resolve_alias(str(group))) or {}
+    parameters = as_object(deployment.get("litellm_params"))
+    return {
+        "base_model": parameters.get("base_model") or as_object(deployment.get("model_info")).get("base_model"),
+        "deployment_model": parameters.get("model"),
+        "custom_llm_provider": parameters.get("custom_llm_provider"),
+    }
+
+
 def read_model_info(deployment: Json) -> Json:
     """Merges LiteLLM's price list with the deployment's `model_info`, which takes precedence."""
     declared = as_object(deployment.get("model_info"))
@@ -3019,6 +3032,7 @@ def build_row(payload: Json, call_id: Any, attempt: Attempt | None) -> Json:
     row["litellm_call_id"] = call_id
     # The payload's `model_group` is the name that the caller sent, which may be an alias.
     row["model_group"] = find_model_group(payload.get("model_id")) or payload.get("model_group")
+    row.update(describe_served_model(payload.get("model_id"), row["model_group"]))
     metadata = as_object(payload.get("metadata"))
     usage = as_object(metadata.get("usage_object") or as_object(payload.get("response")).get("usage"))
     # On /v1/responses, some versions of LiteLLM let the caller's `metadata` overwrite the logged key.

@@ -163,11 +163,19 @@ it('accepts the plain HTTP examples and responds as documented', async () => {
 it('shows waiting observations and previews aliases with secagg names', async () => {
   writeFileSync(join(scratch, 'aliases.json'), only('Names and aliases', 'json'));
   await fleet.ask('router-0', (client) =>
-    client.postObservations([{ model: 'gpt-4o-mini', task: 'Copywriting', success: true, latency_s: 1 }]),
+    client.postObservations(
+      ['gpt-4o-2024-08-06', 'gpt-4o-mini'].map((model) => ({
+        model,
+        task: 'Copywriting',
+        success: true,
+        latency_s: 1,
+      })),
+    ),
   );
   const said = await shell(only('Names and aliases', 'bash'));
   expect(said).toContain('gpt-4o-mini:Copywriting, the model is not in the catalogue');
-  expect(said).toContain('gpt-4o-mini:Copywriting, counts as gpt-4o:writing, in the catalogue');
+  expect(said).toContain('gpt-4o-2024-08-06:Copywriting, counts as gpt-4o:writing, in the catalogue');
+  expect(said).toContain('gpt-4o-mini:Copywriting, counts as gpt-4o-mini:writing');
 });
 
 /** Runs a TypeScript example as a standalone program and returns its output. */

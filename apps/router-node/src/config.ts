@@ -197,7 +197,7 @@ const settings = z.strictObject({
       'Maximum number of remembered request ids. A busy node forgets ids before requestWindowHours has passed.',
     ),
   aliasesFile: path(
-    'JSON file of aliases for models and tasks: { "models": { "gpt-4o-*": "gpt-4o" }, "tasks": {} }',
+    'JSON file of aliases for models and tasks: { "models": { "gpt-4o-20*": "gpt-4o" }, "tasks": {} }',
   ).optional(),
   ...formatSettings,
   scoredShare: z

@@ -26,6 +26,14 @@ function createRequests(seed: number, length: number): DrawnRequest[] {
   }));
 }
 
+/** Gives each pair several names, including one label that has every model behind it. */
+const varyNames = (requests: readonly DrawnRequest[]): DrawnRequest[] =>
+  requests.map(({ observation, ...request }, i) => {
+    const model = [observation.model, `openai/${observation.model}`, `${observation.model}-2024-08-06`][i % 3];
+    const task = i % 5 === 0 ? 'unlisted' : 'general';
+    return { ...request, servedModel: model, observation: { ...observation, task, model: i % 2 ? 'a' : model } };
+  });
+
 function run(requests: readonly DrawnRequest[]): ReturnType<PairStore['choose']> {
   store.replay(requests);
   return store.choose();
@@ -52,8 +60,7 @@ describe.each<[string, Partial<PairLimits>, number]>([
 
   it(`one request changes at most ${maxRows} rows`, () => {
     const norm = requestNorm(store.config.layout);
-    const changes = [1, 2].flatMap((seed) => {
-      const requests = createRequests(seed, length);
+    const changes = [createRequests(1, length), varyNames(createRequests(2, length))].flatMap((requests) => {
       const all = run(requests);
       return requests.map((removed) => {
         const others = run(requests.filter((request) => request !== removed));
@@ -93,6 +100,12 @@ describe('when the store is full', () => {
     expect(new Set(run(requests).latencies)).toEqual(
       new Set([lowest('a', 24), lowest('b', 24), lowest('c', 23)].flat()),
     );
+  });
+
+  it('selects and sums the same rows however a pair is named', () => {
+    const requests = createRequests(1, 300);
+    const { latencies, vector } = run(requests);
+    expect(run(varyNames(requests))).toMatchObject({ latencies, vector });
   });
 
   it('evicts the spare rows before the buckets change', () => {

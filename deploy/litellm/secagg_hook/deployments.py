@@ -127,6 +127,19 @@ def find_model_group(deployment_id: Any) -> str | None:
     return None if "*" in name else str(name)
 
 
+def describe_served_model(deployment_id: Any, group: Any) -> Json:
+    """Names the model behind a group. It reads only the configuration, so a call's outcome cannot change the name."""
+    deployment = find_deployment(deployment_id)
+    if "*" in deployment.get("model_name", ""):
+        deployment = _expand_wildcard(deployment, resolve_alias(str(group))) or {}
+    parameters = as_object(deployment.get("litellm_params"))
+    return {
+        "base_model": parameters.get("base_model") or as_object(deployment.get("model_info")).get("base_model"),
+        "deployment_model": parameters.get("model"),
+        "custom_llm_provider": parameters.get("custom_llm_provider"),
+    }
+
+
 def read_model_info(deployment: Json) -> Json:
     """Merges LiteLLM's price list with the deployment's `model_info`, which takes precedence."""
     declared = as_object(deployment.get("model_info"))

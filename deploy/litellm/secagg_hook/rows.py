@@ -9,7 +9,7 @@ from typing import Any
 from .attempt import Attempt, Choice
 from .caller import identify_caller
 from .conversation import has_signed_reasoning, list_reply_ids
-from .deployments import find_deployment, find_model_group
+from .deployments import describe_served_model, find_deployment, find_model_group
 from .messages import excerpt_user_messages, list_messages
 from .overrides import has_output_limit
 from .prices import PRICE_FIELDS, check_price
@@ -37,6 +37,7 @@ def build_row(payload: Json, call_id: Any, attempt: Attempt | None) -> Json:
     row["litellm_call_id"] = call_id
     # The payload's `model_group` is the name that the caller sent, which may be an alias.
     row["model_group"] = find_model_group(payload.get("model_id")) or payload.get("model_group")
+    row.update(describe_served_model(payload.get("model_id"), row["model_group"]))
     metadata = as_object(payload.get("metadata"))
     usage = as_object(metadata.get("usage_object") or as_object(payload.get("response")).get("usage"))
     # On /v1/responses, some versions of LiteLLM let the caller's `metadata` overwrite the logged key.

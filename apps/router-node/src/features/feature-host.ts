@@ -23,6 +23,7 @@ export function createFeatureHost<Jobs>(router: Router, feature: string): Featur
     totals: createTotalStore(router),
     listMissedRounds: () => [...router.roundFeed.missed],
     listModels: () => router.values.listModels(),
+    hasSignedPairs: () => router.periods.pairs !== undefined,
   };
 }
 

@@ -8,6 +8,7 @@ import { RowAdder } from '../../src/worker/observations/row-adder';
 
 export interface DrawnRequest {
   readonly observation: RewardObservation;
+  readonly servedModel?: string;
   readonly draw: number;
   readonly atMs: number;
 }
@@ -52,7 +53,7 @@ export class PairStore {
       this.adder.recount();
       for (const request of requests) {
         this.current = request;
-        this.adder.add([{ kind: 'observation', observation: request.observation }]);
+        this.adder.add([{ kind: 'observation', observation: request.observation, servedModel: request.servedModel }]);
       }
     });
   }

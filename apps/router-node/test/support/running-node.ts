@@ -21,6 +21,10 @@ export class LocalNode {
     readonly log: readonly LogLine[],
   ) {}
 
+  get url(): string {
+    return this.node.url;
+  }
+
   /** @param observations the path of the script for the observation store's thread */
   static async start(
     environment: Record<string, string>,

@@ -66,6 +66,8 @@ export interface FeatureHost<Settings, Jobs> {
   readonly listMissedRounds: () => number[];
   /** Returns the models of the announced or planned catalogue. */
   readonly listModels: () => Set<string>;
+  /** Returns true if rounds match reported names against signed lists. Features still see the reported names. */
+  readonly hasSignedPairs: () => boolean;
 }
 
 /** The only way for a routed request to enter a round. */

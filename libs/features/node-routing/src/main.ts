@@ -37,7 +37,9 @@ export function startRouting(host: RoutingHost, findRecommended?: FindRecommende
     onReports({ feedback, compared }) {
       usage.addComparedScores(compared);
       if (feedback) routing.learn(feedback);
-      for (const { model, failure } of feedback?.outcomes ?? []) if (!failure) modelsInUse.add(model);
+      // With signed pairs, only the candidates of a ranking need the fleet's exact names.
+      if (!host.hasSignedPairs())
+        for (const { model, failure } of feedback?.outcomes ?? []) if (!failure) modelsInUse.add(model);
       priors.changed();
     },
     onRound: () => priors.changed(),

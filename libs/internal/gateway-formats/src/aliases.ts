@@ -43,8 +43,8 @@ const rulesFor = (nameSchema: z.ZodString) =>
     // Renaming must be idempotent, because waiting observations can be renamed more than once.
     .refine(
       (table) => {
-        const rename = renaming(table);
-        return Object.values(table).every((name) => stars(name) > 0 || rename(name) === name);
+        const findTarget = indexRules(table);
+        return Object.values(table).every((name) => stars(name) > 0 || (findTarget(name) ?? name) === name);
       },
       { error: 'a target is itself renamed by another rule' },
     );
@@ -61,12 +61,18 @@ export const isEmpty = ({ models, tasks }: AliasRules): boolean =>
 export interface Aliases {
   model(name: string): string;
   task(name: string): string;
+  /** Returns true if a rule matches the model, even if that rule retains the name. */
+  hasModel(name: string): boolean;
 }
 
-export const createAliases = ({ models, tasks }: AliasRules): Aliases => ({
-  model: renaming(models),
-  task: renaming(tasks),
-});
+export function createAliases({ models, tasks }: AliasRules): Aliases {
+  const [findModel, findTask] = [indexRules(models), indexRules(tasks)];
+  return {
+    model: (name) => findModel(name) ?? name,
+    task: (name) => findTask(name) ?? name,
+    hasModel: (name) => findModel(name) !== undefined,
+  };
+}
 
 /** Applies aliases to a model–task pair. Returns the key unchanged if the result would be invalid. */
 export function aliasedKey(aliases: Aliases, key: string): string {
@@ -99,7 +105,7 @@ interface Pattern {
   readonly target: string;
 }
 
-function renaming(table: Readonly<Record<string, string>>): (name: string) => string {
+function indexRules(table: Readonly<Record<string, string>>): (name: string) => string | undefined {
   const exact = new Map<string, string>();
   const patterns = new PatternIndex();
   Object.entries(table).forEach(([from, target], order) => {
@@ -125,9 +131,9 @@ class PatternIndex {
     else this.groups.set(key, [pattern]);
   }
 
-  rename(name: string): string {
+  rename(name: string): string | undefined {
     let first = Infinity;
-    let renamed = name;
+    let renamed: string | undefined;
     const searchGroup = (key: string): void => {
       for (const { order, parts, target } of this.groups.get(key) ?? []) {
         if (order >= first) return;

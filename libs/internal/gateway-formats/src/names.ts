@@ -21,6 +21,7 @@ interface TaskHints {
 }
 
 export interface Names {
+  readonly aliases: Aliases;
   /** Resolves the model and task of a reported request. A `given` task takes precedence over detection. */
   of(model: string | null, given: string | undefined, hints?: TaskHints): NamedTask & { readonly model: string | null };
   /** Resolves the task of a request that will go to one of `models`, which use the gateway's names. */
@@ -47,6 +48,7 @@ export function createNames(
       : { task: aliases.task(defaultTask), origin: 'default' };
   };
   return {
+    aliases,
     task,
     of: (model, given, hints) => ({
       model: model === null ? null : aliases.model(model),

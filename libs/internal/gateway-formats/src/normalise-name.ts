@@ -1,8 +1,28 @@
-/** Normalises a name for fuzzy matching by removing the vendor prefix, date suffix, case and punctuation. */
-export const normaliseName = (name: string): string =>
+/** Reduces the providers' spellings of a name to one form. */
+
+/** For example, `us.anthropic.claude-sonnet-4-5-20250929-v1:0` has a region, a vendor and a revision. */
+const BEDROCK_ID =
+  /^(?:[a-z-]+\.)?(?:ai21|amazon|anthropic|cohere|google|meta|mistral|openai|qwen|xai)\.(.+?)(?:-v?\d:0|-v1)?$/;
+const HOST_PREFIX = /^(?:anthropic|databricks|openai)-/;
+const SNAPSHOT = /[-@:]?(?:(20\d\d-?\d\d-?\d\d)|latest|@default)$/;
+
+/** Removes case and punctuation. Numbers remain separate, because `1.5b` is not `15b`. */
+export const foldName = (name: string): string =>
   name
     .normalize('NFKC')
     .toLowerCase()
-    .replace(/^.*\//, '')
-    .replace(/[-@:]?(20\d\d-?\d\d-?\d\d|latest)$/, '')
-    .replace(/[^\p{L}\p{N}]/gu, '');
+    .replace(/[^\p{L}\p{M}\p{N}+#]+/gu, '.')
+    .replace(/(?<!\d)\.|\.(?!\d)/g, '');
+
+/** Splits a model's id into its folded name without the provider's affixes, and the date of its snapshot. */
+export function parseModelId(id: string): { name: string; date: string | undefined } {
+  const path = id.normalize('NFKC').toLowerCase().trim();
+  const bare = path
+    .slice(path.lastIndexOf('/') + 1)
+    .replace(BEDROCK_ID, '$1')
+    .replace(HOST_PREFIX, '');
+  return { name: foldName(bare.replace(SNAPSHOT, '')), date: SNAPSHOT.exec(bare)?.at(1)?.replaceAll('-', '') };
+}
+
+/** Normalises a name for suggestions, which may be wrong and therefore also ignore dates and the gaps in numbers. */
+export const normaliseName = (name: string): string => parseModelId(name).name.replaceAll('.', '');

@@ -1,6 +1,7 @@
 /** Reads the node's own format, which `/v1/observations` accepts. */
 import { parseObservation, type RewardObservation, SecaggError } from '@secagg/schema';
 import { type Aliases } from './aliases';
+import { asObject } from './fields';
 import { readJsonRows } from './json/json-rows';
 import { type ParsedRow } from './json/json-splitters';
 import { idsOfPlain, type IncomingRow, MAX_BATCH } from './rows';
@@ -20,16 +21,24 @@ type ParsedObservation = { readonly observation: RewardObservation } | { readonl
 /**
  * Parses one observation, an array of them, or one per line. Each row is validated independently, and blank lines are
  * ignored.
+ * @param defaultTask the task of a row without one. Without this parameter, such a row is invalid.
  * @throws SecaggError `malformed` if the body is not valid JSON, or `too_large` for more than {@link MAX_BATCH} rows
  */
-export function parseBatch(contentType: string, body: Uint8Array, aliases?: Aliases): ParsedObservation[] {
+export function parseBatch(
+  contentType: string,
+  body: Uint8Array,
+  aliases?: Aliases,
+  defaultTask?: string,
+): ParsedObservation[] {
   const rows: ParsedRow[] = [];
   for (const slice of readJsonRows(body, { lines: contentType === 'application/x-ndjson', strict: true })) {
     if (rows.length + slice.length > MAX_BATCH)
       throw new SecaggError('too_large', `too many observations in one request (limit: ${MAX_BATCH}); split the batch`);
     rows.push(...slice);
   }
-  return rows.map((row) => ('problem' in row ? row : tryParse(() => parseAliasedObservation(row.value, aliases))));
+  return rows.map((row) =>
+    'problem' in row ? row : tryParse(() => parseAliasedObservation(addTask(row.value, defaultTask), aliases)),
+  );
 }
 
 /** Returns all observations, or throws the error of the first invalid row with its zero-based `details.index`. */
@@ -39,6 +48,11 @@ export function requireAllValid(rows: readonly ParsedObservation[]): RewardObser
     const { code, message, details } = row.problem;
     throw new SecaggError(code, `observation ${index}: ${message}`, { ...details, index });
   });
+}
+
+function addTask(value: unknown, task: string | undefined): unknown {
+  const row = task === undefined ? undefined : asObject(value);
+  return row && (row.task ?? '') === '' ? { ...row, task } : value;
 }
 
 function tryParse(act: () => RewardObservation): ParsedObservation {

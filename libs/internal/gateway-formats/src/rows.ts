@@ -22,6 +22,10 @@ export interface CallAttempt extends CallTimes {
 export interface ObservationRow {
   readonly kind: 'observation';
   readonly observation: RewardObservation;
+  /** The model behind the observation's label. Only rounds with signed pairs use it. */
+  readonly servedModel?: string | undefined;
+  /** The model that a span's answer names. Only a warning uses it, because a failed call has none. */
+  readonly answeringModel?: string | undefined;
   /** Identifies the request. Without ids, the node cannot detect duplicates. */
   readonly ids?: RequestIds;
   readonly attempt?: CallAttempt;

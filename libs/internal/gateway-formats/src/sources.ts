@@ -3,12 +3,14 @@ import { readPayloadCaller, readSpanCaller } from './caller';
 import { asList, type JsonObject } from './fields';
 import { jsonReader, type NextTurn, type RowReader } from './json/json-rows';
 import { mapPayload } from './litellm';
+import { type Names } from './names';
 import { readSpanUsage } from './otlp/conventions';
 import { LOGS, readAttributes, type Signal, TRACES } from './otlp/format';
 import { type GenAiSettings, mapLogRecord, mapSpan } from './otlp/gen-ai';
 import { withSpanContext } from './otlp/span-context';
 import { addPayloadRankingId, addSpanRankingId } from './reported-ranking';
 import { mapScore, type Row } from './rows';
+import { readAnsweringModel, readRequestedModel, readServedModel } from './served-model';
 import { readPayloadUsage } from './token-usage';
 
 export type ReportSource = 'litellm' | 'traces' | 'logs' | 'scores';
@@ -21,22 +23,27 @@ export interface BodyFormat {
 
 /** A mapper throws a SecaggError if its report is invalid. */
 export const MAPPERS: Record<ReportSource, (value: unknown, settings: GenAiSettings) => Row | readonly Row[]> = {
-  litellm: (value, settings) => completePayloadRow(mapPayload(value, settings), value as JsonObject),
-  traces: (value, settings) => mapSpan(value, settings).map((row) => completeSpanRow(row, value as JsonObject)),
+  litellm: (value, settings) => completePayloadRow(mapPayload(value, settings), value as JsonObject, settings.names),
+  traces: (value, settings) =>
+    mapSpan(value, settings).map((row) => completeSpanRow(row, value as JsonObject, settings.names)),
   logs: mapLogRecord,
   scores: mapScore,
 };
 
-function completePayloadRow(row: Row, payload: JsonObject): Row {
+function completePayloadRow(row: Row, payload: JsonObject, { aliases }: Names): Row {
   if (row.kind !== 'observation') return row;
   const call = { caller: readPayloadCaller(payload), usage: readPayloadUsage(payload) };
-  return addPayloadRankingId({ ...row, call }, payload);
+  return addPayloadRankingId({ ...row, call, servedModel: readServedModel(payload, aliases) }, payload);
 }
 
-function completeSpanRow(row: Row, span: JsonObject): Row {
+function completeSpanRow(row: Row, span: JsonObject, { aliases }: Names): Row {
   if (row.kind !== 'observation') return row;
-  const call = { caller: readSpanCaller(span), usage: readSpanUsage(readAttributes(asList(span.attributes))) };
-  return addSpanRankingId({ ...row, call }, span);
+  const attributes = readAttributes(asList(span.attributes));
+  const call = { caller: readSpanCaller(span), usage: readSpanUsage(attributes) };
+  const [servedModel, answeringModel] = [readRequestedModel(attributes), readAnsweringModel(attributes)].map(
+    (model) => model && aliases.model(model),
+  );
+  return addSpanRankingId({ ...row, call, servedModel, answeringModel }, span);
 }
 
 export function openReader(body: BodyFormat, settings: GenAiSettings, nextTurn: NextTurn): RowReader {

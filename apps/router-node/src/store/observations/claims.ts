@@ -10,7 +10,7 @@
 import { type Database } from '@secagg/journal/sqlite';
 import { ensure } from '@secagg/protocol';
 import { type LocalSignalTable } from './local-signal';
-import { type IdRange, type ObservationTable } from './observations';
+import { type ClaimedKeys, type IdRange, type ObservationTable } from './observations';
 import { type Reservoir } from './reservoir';
 import { type WorkerFeatures } from './worker-features';
 
@@ -25,8 +25,7 @@ export interface Claim {
 
 /** The observations that a round covers: those of its keys within a range of ids. */
 interface Coverage extends IdRange {
-  /** Null in a round with a period, which covers every key. */
-  readonly keys: readonly string[] | null;
+  readonly keys: ClaimedKeys;
   /** The number of shared comparisons in the contribution. */
   readonly comparisons?: number;
 }

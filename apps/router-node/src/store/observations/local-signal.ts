@@ -4,6 +4,7 @@
  * the signals that arrived within a short time, and a round claims every row unchanged.
  */
 import { createHash } from 'node:crypto';
+import { createRoundMatcher } from '@secagg/gateway-formats/pair-matcher';
 import { type Database, type SqlValue } from '@secagg/journal/sqlite';
 import { nextId, type RowSeal } from '@secagg/node-feature/sealed-rows';
 import { type RequestSignal } from '@secagg/schema';
@@ -46,7 +47,7 @@ export interface SignalScope {
   readonly retentionMs: number;
 }
 
-type Catalogue = Pick<SignalLayout, 'keys'>;
+type Catalogue = Pick<SignalLayout, 'keys' | 'max_requests_per_pair'>;
 
 /** Unlisted pairs expire in this many steps, which limits the number of rows. */
 const RETENTION_STEPS = 7;
@@ -63,6 +64,14 @@ const merge = (batches: readonly SignalBatch[]): SignalBatch => ({
   arrivedAtMs: batches[0].arrivedAtMs,
   endMs: Math.max(...batches.map(({ endMs }) => endMs)),
 });
+
+/** Lists the reported names that a round counts. Rows retain these names, because the round may abort. */
+function listMatchingKeys(rows: readonly Row[], catalogue: Catalogue): Catalogue {
+  const matchKey = createRoundMatcher(catalogue);
+  const listed = new Set(catalogue.keys);
+  const reported = new Set(rows.flatMap(({ pairs }) => Object.keys(pairs)));
+  return { keys: [...reported].filter((key) => listed.has(matchKey(key))).sort() };
+}
 
 /** Releases before 0.5 stored the signal itself. */
 function parseBody(text: string, isPerRequest: boolean): SignalBatch & Pick<Row, 'cluster'> {
@@ -141,8 +150,9 @@ export class LocalSignalTable {
     const hash = hashCatalogue(catalogue);
     const rows = this.read();
     this.delete(rows);
+    const listed = listMatchingKeys(rows, catalogue);
     const offered = merge(rows.filter((row) => row.unlistedIn !== hash));
-    this.insert({ ...offered, ...selectPairs(offered, catalogue, true) }, { taken_by: roundKey });
+    this.insert({ ...offered, ...selectPairs(offered, listed, true) }, { taken_by: roundKey });
     this.records.putRound(roundKey, report, nowMs);
     this.records.put('claimedUntilMs', offered.endMs, nowMs);
 
@@ -150,7 +160,7 @@ export class LocalSignalTable {
     const getSinceMs = (row: Row): number => row.sinceMs ?? nowMs - (nowMs % stepMs);
     for (const sinceMs of new Set(rows.map(getSinceMs))) {
       const batch = merge(rows.filter((row) => getSinceMs(row) === sinceMs));
-      const unlisted = selectPairs(batch, catalogue, false);
+      const unlisted = selectPairs(batch, listed, false);
       // An empty row is also stored, because otherwise one request could decide the result of `hasData`.
       if (this.scope.isPerRequest || Object.keys(unlisted.pairs).length > 0)
         this.insert({ ...batch, ...unlisted }, { unlisted_in: hash, since_ms: sinceMs });

@@ -265,4 +265,10 @@ export const observationMigrations: readonly Migration[] = [
       -- The busy pairs of this node's recent contributions, which it compares with the published sums.
       CREATE TABLE contributed_pairs (id INTEGER PRIMARY KEY AUTOINCREMENT, round_key TEXT NOT NULL UNIQUE, body TEXT NOT NULL, at_ms INTEGER NOT NULL);
     `,
+  `
+      -- served_key: the key with the model behind the gateway's label, or NULL if that equals the key.
+      ALTER TABLE observation ADD COLUMN served_key TEXT;
+      CREATE INDEX observation_by_served ON observation (key, served_key) WHERE taken_by IS NULL AND served_key IS NOT NULL;
+      DROP INDEX IF EXISTS observation_by_requester;
+    `,
 ].map((sql, before) => ({ number: before + 1, sql }));

@@ -220,6 +220,7 @@ class Renaming {
   private begin(text: string): string[] {
     const begun = this.database.get('SELECT renaming_until FROM state WHERE renaming_by = ?', text)?.[0];
     if (begun === undefined) {
+      this.observations.served.rename(this.aliases);
       this.renameOthers((key) => this.getNewKey(key));
       const newest = 'SELECT coalesce(max(id), 0) FROM observation';
       this.database.run(`UPDATE state SET renaming_by = ?, renaming_until = (${newest})`, text);

@@ -7,13 +7,16 @@ import { type DrawnRow, isWatchKey } from '@secagg/schema/internal';
 import { createDraws } from './draws';
 import { COIN_RANGE } from './ranking-ids';
 import { type RequesterHash } from './row-seal';
+import { ServedKeys } from './served-keys';
 import { type UnsampledRequest, UnsampledRequests } from './unsampled-requests';
 
 /** An observation without its requester and ids. */
 export type HeldObservation = Omit<RewardObservation, 'requester' | 'id' | 'ranking_id'>;
+export type PairName = Pick<HeldObservation, 'model' | 'task'>;
 
 export interface ObservationRow {
   readonly key: string;
+  readonly servedKey?: string | null;
   /** Keyed hash of the requester, or null if the report names none. */
   readonly requester: string | null;
   readonly body: string;
@@ -41,6 +44,9 @@ export interface IdRange {
   readonly until: number;
 }
 
+/** The keys or the served keys that a round claims. Null in a round with a period, which claims every key. */
+export type ClaimedKeys = readonly string[] | { readonly served: readonly string[] } | null;
+
 /** Maximum number of rows that one step of a long job changes. */
 export const CHUNK = 2000;
 /** SQL condition whose argument is a JSON array of ids. */
@@ -54,8 +60,9 @@ const selectEarlier = (time: string): string =>
  * Returns an SQL condition for the rows that a round with these keys may use. Releases before 0.5 accepted requests
  * under the reserved keys. Such rows wait until they expire, because a round would count them as verdicts.
  */
-function matchUsableRows(keys: readonly string[]): { sql: string; values: string[] } {
-  const hasKey = 'key IN (SELECT value FROM json_each(?))';
+function matchUsableRows(claimed: NonNullable<ClaimedKeys>): { sql: string; values: string[] } {
+  const [column, keys] = 'served' in claimed ? ['coalesce(served_key, key)', claimed.served] : ['key', claimed];
+  const hasKey = `${column} IN (SELECT value FROM json_each(?))`;
   return {
     sql: `${hasKey} AND (draw < ${-COIN_RANGE} OR NOT ${hasKey})`,
     values: [JSON.stringify(keys), JSON.stringify(keys.filter(isWatchKey))],
@@ -64,6 +71,7 @@ function matchUsableRows(keys: readonly string[]): { sql: string; values: string
 
 export class ObservationTable {
   readonly unsampled: UnsampledRequests;
+  readonly served: ServedKeys;
 
   /**
    * @param hash hashes a requester or caller id before it is stored
@@ -76,6 +84,7 @@ export class ObservationTable {
     readonly draw: () => number = createDraws(),
   ) {
     this.unsampled = new UnsampledRequests(database, sealed);
+    this.served = new ServedKeys(database);
   }
 
   rowOf(
@@ -107,10 +116,19 @@ export class ObservationTable {
       const id = first + index;
       if ('body' in row) {
         const body = this.sealed.seal(row.body, 'observation', id);
-        stored.push([id, row.key, body, row.requester, receivedAtMs, row.draw, row.caller ?? null]);
+        stored.push([
+          id,
+          row.key,
+          body,
+          row.requester,
+          receivedAtMs,
+          row.draw,
+          row.caller ?? null,
+          row.servedKey ?? null,
+        ]);
       } else unsampled.push({ ...row, id, receivedAtMs });
     });
-    const columns = ['id', 'key', 'body', 'requester', 'received_at_ms', 'draw', 'caller'];
+    const columns = ['id', 'key', 'body', 'requester', 'received_at_ms', 'draw', 'caller', 'served_key'];
     this.database.insertAll('observation', columns, stored);
     if (unsampled.length > 0) {
       this.unsampled.add(unsampled);
@@ -210,17 +228,18 @@ export class ObservationTable {
     return JSON.parse(json) as ReadyObservation[];
   }
 
-  /** Lists the waiting rows above `afterId` without their values. It reads only an index. */
+  /** Lists the waiting rows above `afterId` under their served keys, without their values. It reads only indexes. */
   listDraws(afterId = 0, withRequesters = false): DrawnRow[] {
     const groups = this.database.all(
       `SELECT key, json_group_array(id), json_group_array(draw), ${withRequesters ? 'json_group_array(requester)' : "'[]'"}
        FROM observation INDEXED BY observation_by_key WHERE taken_by IS NULL AND id > ? GROUP BY key`,
       afterId,
     ) as unknown as string[][];
+    const served = this.served.listById();
     const rows: DrawnRow[] = [];
     for (const [key, ...columns] of groups) {
       const [ids, draws, requesters] = JSON.parse(`[${columns.join()}]`) as [number[], number[], (string | null)[]];
-      ids.forEach((id, i) => rows.push({ id, key, draw: draws[i], requester: requesters[i] }));
+      ids.forEach((id, i) => rows.push({ id, key: served.get(id) ?? key, draw: draws[i], requester: requesters[i] }));
     }
     return rows;
   }
@@ -252,8 +271,9 @@ export class ObservationTable {
   /**
    * Reads observations in ascending order of their ids. A failed trial request has no score, because a score under its
    * id may describe the answer of a fallback, which private state selected.
+   * @param names replaces the model and task of the rows with these ids
    */
-  *read(ids: readonly number[]): Generator<HeldObservation> {
+  *read(ids: readonly number[], names?: ReadonlyMap<number, PairName>): Generator<HeldObservation> {
     const sorted = Array.from(Float64Array.from(ids).sort());
     for (let at = 0; at < sorted.length; at += CHUNK) {
       const chunk = JSON.stringify(sorted.slice(at, at + CHUNK));
@@ -266,7 +286,7 @@ export class ObservationTable {
         chunk,
       ) as [string];
       for (const [id, isSealed, body, isTrial] of JSON.parse(json) as [number, number, string, number][]) {
-        const held = this.open(id, isSealed ? Buffer.from(body, 'hex') : body);
+        const held = Object.assign(this.open(id, isSealed ? Buffer.from(body, 'hex') : body), names?.get(id));
         yield isTrial && !held.success ? { ...held, quality: undefined } : held;
       }
     }
@@ -274,13 +294,13 @@ export class ObservationTable {
 
   /**
    * Assigns waiting observations to a round, starting at the low end of a range of ids.
-   * @param keys a JSON array of the keys to assign, or `null` for every key
+   * @param keys the {@link ClaimedKeys} as JSON
    * @returns the highest id that was examined
    */
   claimBatch(keys: string, { after, until }: IdRange, roundKey: string): number {
     const end = this.database.get('SELECT id FROM observation WHERE id > ? ORDER BY id LIMIT 1 OFFSET ?', after, CHUNK);
     const last = Math.min(until, (end?.[0] as number | undefined) ?? until);
-    const listed = JSON.parse(keys) as string[] | null;
+    const listed = JSON.parse(keys) as ClaimedKeys;
     const usable = listed ? matchUsableRows(listed) : { sql: 'TRUE', values: [] };
     this.database.run(
       `UPDATE observation NOT INDEXED SET taken_by = ?
@@ -343,24 +363,19 @@ export class ObservationTable {
    * @param move called with the old and the new id of each row
    * @returns whether none remain
    */
-  renameSome(
-    key: string,
-    until: number,
-    name: Pick<HeldObservation, 'model' | 'task'>,
-    move: (from: number, to: number) => void,
-  ): boolean {
+  renameSome(key: string, until: number, name: PairName, move: (from: number, to: number) => void): boolean {
     const rows = this.database.rows<
-      ReadyObservation & { body: SqlValue; receivedAtMs: number; draw: number; caller: string | null }
+      Omit<ObservationRow, 'key' | 'body'> & { id: number; body: SqlValue; receivedAtMs: number }
     >(
-      `SELECT id, body, requester, caller, received_at_ms AS receivedAtMs, draw FROM observation
+      `SELECT id, body, requester, caller, served_key AS servedKey, received_at_ms AS receivedAtMs, draw FROM observation
        WHERE key = ? AND taken_by IS NULL AND id <= ? ORDER BY id LIMIT ?`,
       key,
       until,
       CHUNK,
     );
     this.delete(rows.map(({ id }) => id));
-    for (const { id, body, receivedAtMs, draw, requester, caller } of rows) {
-      const renamed = { ...this.rowOf({ ...this.open(id, body), ...name }, draw), requester, caller };
+    for (const { id, body, receivedAtMs, draw, ...columns } of rows) {
+      const renamed = { ...this.rowOf({ ...this.open(id, body), ...name }, draw), ...columns };
       move(id, this.add([renamed], receivedAtMs));
     }
     return rows.length < CHUNK;

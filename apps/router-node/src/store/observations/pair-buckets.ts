@@ -1,4 +1,5 @@
 /** Stores the pairs that the policy signs. They divide the waiting rows into the buckets that share a full store. */
+import { PairMatcher } from '@secagg/gateway-formats/pair-matcher';
 import { type Database } from '@secagg/journal/sqlite';
 import { type DrawnRow, isWatchKey, listSignedKeys, type SignedPairs, trimLargest } from '@secagg/schema/internal';
 
@@ -8,6 +9,7 @@ const UNLISTED = '';
 export class PairBuckets {
   /** Undefined unless the policy signs pairs. All rows are then in one bucket. */
   signed: SignedPairs | undefined;
+  matcher: PairMatcher | undefined;
   private keys: ReadonlySet<string> = new Set();
 
   constructor(private readonly database: Database) {
@@ -20,8 +22,10 @@ export class PairBuckets {
     this.adopt(signed);
   }
 
-  getBucket(key: string): string {
-    return this.signed && (this.keys.has(key) || isWatchKey(key)) ? key : UNLISTED;
+  /** All names that count as one pair share its bucket. */
+  getBucket(servedKey: string): string {
+    const key = this.matcher?.matchKey(servedKey);
+    return key !== undefined && (this.keys.has(key) || isWatchKey(key)) ? key : UNLISTED;
   }
 
   isUnlisted(key: string): boolean {
@@ -38,6 +42,7 @@ export class PairBuckets {
 
   private adopt(signed: SignedPairs | undefined): void {
     this.signed = signed;
+    this.matcher = signed && new PairMatcher(signed);
     this.keys = new Set(signed && listSignedKeys(signed));
   }
 }

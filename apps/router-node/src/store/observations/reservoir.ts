@@ -51,7 +51,7 @@ export class Reservoir {
     database.run(
       requestsPerRequester === undefined
         ? 'DROP INDEX IF EXISTS observation_by_requester'
-        : `CREATE INDEX IF NOT EXISTS observation_by_requester ON observation (key, requester, draw)
+        : `CREATE INDEX IF NOT EXISTS observation_by_requester ON observation (key, requester, served_key, draw)
            WHERE taken_by IS NULL AND requester IS NOT NULL`,
     );
   }
@@ -158,8 +158,12 @@ export class Reservoir {
     }
     const limits = { max_requests_per_router: Infinity, max_requests_per_pair: signed.max_requests };
     const counts = { listed: 0, allowed: 0 };
-    for (const [key, waiting] of this.observations.waitingByKey(-1)) {
-      if (this.buckets.isUnlisted(key)) continue;
+    const pairs = new Map<string, number>();
+    for (const { servedKey, waiting } of this.observations.served.countWaiting()) {
+      const key = this.buckets.getBucket(servedKey);
+      if (!this.buckets.isUnlisted(servedKey)) pairs.set(key, (pairs.get(key) ?? 0) + waiting);
+    }
+    for (const [key, waiting] of pairs) {
       counts.listed += waiting;
       counts.allowed += Math.min(waiting, getPairLimit(limits, key));
     }
@@ -190,22 +194,25 @@ export class Reservoir {
     if (limit === undefined) return [];
     const stepMs = Math.ceil((this.periods.terms?.minMs ?? 0) / REQUESTER_STEPS);
     const sinceMs = stepMs > 0 ? addedAtMs - (addedAtMs % stepMs) : null;
-    const groups = new Map(added.map((row) => [`${row.requester} ${row.key}`, row]));
-    return [...groups.values()].flatMap(({ key, requester }) =>
+    // Rows may displace each other only within a pair, and one label can have several models behind it.
+    const groups = new Map(added.map((row) => [`${row.requester} ${row.key}\n${row.servedKey ?? ''}`, row]));
+    return [...groups.values()].flatMap(({ key, servedKey = null, requester }) =>
       requester === null
         ? []
         : this.database
             .all(
               `SELECT id FROM observation INDEXED BY observation_by_requester
-               WHERE key = ?1 AND requester = ?2 AND taken_by IS NULL AND (?3 IS NULL OR received_at_ms >= ?3)
+               WHERE key = ?1 AND requester = ?2 AND served_key IS ?6 AND taken_by IS NULL
+                 AND (?3 IS NULL OR received_at_ms >= ?3)
                ORDER BY draw LIMIT ?4 OFFSET ?5`,
               key,
               requester,
               sinceMs,
               added.length + CHUNK,
               limit,
+              servedKey,
             )
-            .map(([id]) => ({ id: id as number, key })),
+            .map(([id]) => ({ id: id as number, key: servedKey ?? key })),
     );
   }
 }

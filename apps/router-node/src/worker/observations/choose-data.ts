@@ -3,12 +3,20 @@
  * "Layout: from observations to integers").
  */
 import { clipToL2Ball } from '@secagg/dp-noise';
+import { createRoundMatcher } from '@secagg/gateway-formats/pair-matcher';
 import { systemRandom } from '@secagg/host';
 import { type Warning } from '@secagg/node-feature/warning';
 import { type AnnouncedRound } from '@secagg/protocol';
 import { getSampling, PPM } from '@secagg/protocol/internal';
 import { encodeObservation, encodeVector, getVectorShape, type RoundConfig, type VectorLayout } from '@secagg/schema';
-import { encodeAndReport, isWatchKey, selectPairs, sumPairs, TRIAL_SAMPLING_PPM } from '@secagg/schema/internal';
+import {
+  addTotals,
+  encodeAndReport,
+  isWatchKey,
+  selectPairs,
+  sumPairs,
+  TRIAL_SAMPLING_PPM,
+} from '@secagg/schema/internal';
 import { type ObservationTables } from '../../store/observations/observation-tables';
 import { type ExpiredCounts } from '../../store/observations/periods';
 import { findMaxTrialDraw } from '../../store/observations/trial';
@@ -95,10 +103,11 @@ function choosePeriod(
       },
     };
   }
-  const { vector, report } = encodeAndReport(config, totals, systemRandom);
+  const matched = addTotals([totals], createRoundMatcher(config.layout));
+  const { vector, report } = encodeAndReport(config, matched, systemRandom);
   const range = claims.findUnclaimedRange();
   const rows = observations.countByPeriod([], range.after, startMs);
-  const unlisted = sumPairs(selectPairs(totals, config.layout, false), 'requests');
+  const unlisted = sumPairs(selectPairs(matched, config.layout, false), 'requests');
   return {
     vector,
     observations: 0,
@@ -126,8 +135,9 @@ function chooseObservations(tables: Tables, config: RoundConfig, rules: Selectio
   const takesComparisons = rate === undefined && (startMs === undefined || startMs === tables.periods.publishedMs);
   const keys = takesComparisons ? layout.keys : layout.keys.filter((key) => !isWatchKey(key));
   const sample = layout.max_requests_per_pair === undefined ? sampleUniformly : samplePairs;
-  const { ids, counts, warning, leftovers = [] } = sample(tables, config, keys, range.after, { ...rules, maxDraw });
-  const { vector, warnings, rows, comparisons } = sumObservations(tables, config, ids);
+  const selected = sample(tables, config, keys, range.after, { ...rules, maxDraw });
+  const { ids, counts, warning, claimed = layout.keys, leftovers = [] } = selected;
+  const { vector, warnings, rows, comparisons } = sumObservations(tables, config, selected);
   if (warning) warnings.push(warning);
   if (rate !== undefined && rules.requestsPerRequester < rules.maxRequests) warnings.push(REQUESTER_LIMIT_WARNING);
   // Record the node's own values exactly as they enter the sum. With unit `router`, that means after clipping.
@@ -146,7 +156,7 @@ function chooseObservations(tables: Tables, config: RoundConfig, rules: Selectio
       tables.reservoir.evict(leftovers);
       tables.claims.put(
         { roundKey, observations: rows },
-        { ...range, keys: startMs === undefined ? layout.keys : null, comparisons },
+        { ...range, keys: startMs === undefined ? claimed : null, comparisons },
       );
       tables.trial.claim(roundKey, rules.nowMs);
       tables.features.notify({ kind: 'contributed', roundKey, vector: own, nowMs: rules.nowMs });
@@ -155,7 +165,7 @@ function chooseObservations(tables: Tables, config: RoundConfig, rules: Selectio
 }
 
 function chooseSignals({ localSignal, claims }: Tables, config: RoundConfig, nowMs: number): ChosenData {
-  const totals = localSignal.sumWaiting(config.layout);
+  const totals = addTotals([localSignal.sumWaiting(config.layout)], createRoundMatcher(config.layout));
   const { vector, report } = encodeAndReport(config, totals, systemRandom);
   return {
     vector,
@@ -209,11 +219,11 @@ function sampleUniformly(
   return { ids, counts: startMs === undefined ? undefined : observations.countByPeriod(keys, afterId, startMs) };
 }
 
-/** @param ids The selected rows. If the round limits scores, they must be in increasing order of their draws. */
+/** If the round limits scores, the sample's ids must be in increasing order of their draws. */
 function sumObservations(
   { observations }: Tables,
   config: RoundConfig,
-  ids: number[],
+  { ids, names }: Sample,
 ): { vector: Float64Array; warnings: Warning[]; rows: number; comparisons: number } {
   const { layout, privacy } = config;
   const scores = new ScoreLimit(config, ids);
@@ -221,7 +231,7 @@ function sumObservations(
   const vector = new Float64Array(layout.keys.length * width);
   const encoded = new Float64Array(width);
   const counts = { rows: 0, comparisons: 0 };
-  for (const observation of observations.read(ids)) {
+  for (const observation of observations.read(ids, names)) {
     const index = encodeObservation(layout, observation, encoded);
     const isComparison = isWatchKey(layout.keys[index]);
     // A comparison without a verdict only occupies its place.

@@ -5,6 +5,7 @@ import { parseBatch, requireAllValid, toIncomingRow } from '@secagg/gateway-form
 import { type CallAttempt, type IncomingRow, type RowOutcome } from '@secagg/gateway-formats/rows';
 import { countValues } from '@secagg/gateway-formats/value-counts';
 import { SecaggError } from '@secagg/schema';
+import { GENERAL_TASK } from '@secagg/schema/internal';
 import { type ObservationTables } from '../../store/observations/observation-tables';
 import { type BatchOutcome, type RawBatch } from './messages';
 import { type IntakeLimits, type IntakeTables, RowAdder } from './row-adder';
@@ -96,7 +97,7 @@ export class Intake {
   private addBatch({ contentType, body, idempotencyKey, atomic = false, bounds }: RawBatch) {
     const { observations, batches } = this.tables;
     const answer = new IngestResponseBuilder();
-    const parsed = parseBatch(contentType, body, this.aliases);
+    const parsed = parseBatch(contentType, body, this.aliases, this.tables.buckets.signed && GENERAL_TASK);
     if (atomic) requireAllValid(parsed);
     const good = parsed.flatMap((row, index) => {
       if ('observation' in row) return [{ index, row: toIncomingRow(row.observation) }];

@@ -42,13 +42,13 @@ import {
   type RawBatch,
   type StoreStatus,
 } from './messages';
+import { checkAliasPatterns } from './name-warnings';
 import { OpenBatches } from './open-batch';
 import { formatVectorJson, parseVectorBody, type VectorBody, type VectorFields } from './vector-bodies';
 import { type RoundsChange, VerifiedRounds } from './verified-rounds';
 import { WaitingNames } from './waiting-names';
 
 const MIN_DEFAULT_CAPACITY = 100_000;
-const MISSING_KEYS_SHOWN = 100;
 
 export type OpenFeatures = (host: WorkerHost, config: ObservationSettings) => Record<string, WorkerFeature>;
 
@@ -302,10 +302,8 @@ export class ObservationService {
 
   status(): Promise<StoreStatus> {
     return this.once('other', () => {
-      const { observations, catalogue, claims } = this.tables;
+      const { observations, claims } = this.tables;
       const { waiting, taken } = observations.counts();
-      const known = catalogue.isKnown;
-      const missing = known ? this.waitingNames.listUnlisted(MISSING_KEYS_SHOWN) : [];
       return {
         waiting,
         taken,
@@ -313,17 +311,19 @@ export class ObservationService {
           Math.min(this.options.config.maxRequestsPerRound, countRetainedRows(this.maxObservations)),
         ),
         trial: this.tables.trial.describe(),
-        unlisted: known ? waiting - observations.countListed() : 0,
         isFullOfUnlisted: this.intake.rows.isFullOfUnlisted,
         unlistedSkipped: this.intake.rows.unlistedSkipped + this.tables.reservoir.unlistedDiscarded,
         unverifiedMarks: this.intake.rows.unverifiedMarks,
         laterAttempts: this.intake.rows.laterAttempts,
         expired: this.expired + this.tables.periods.expiredSinceStart,
         expiry: this.tables.periods.describeExpiry(),
-        missingKeys: Object.fromEntries(missing.sort(([a], [b]) => (a < b ? -1 : 1))),
         claims: claims.all(),
-        names: this.waitingNames.counts(),
-        warnings: checkAgainstFleet(this.verified.rounds, this.tables.contributed),
+        ...this.waitingNames.describe(),
+        warnings: [
+          ...checkAgainstFleet(this.verified.rounds, this.tables.contributed),
+          ...checkAliasPatterns(this.tables, this.options.aliases, this.aliases),
+          ...this.intake.rows.misnamed.check(this.now()),
+        ],
       };
     });
   }

@@ -16,7 +16,9 @@ import { isWatchKey } from '@secagg/schema/internal';
 import { excludeLaterAttempts, withdrawFailures } from '../../store/observations/call-attempts';
 import { type ObservationTables } from '../../store/observations/observation-tables';
 import { type ObservationRow } from '../../store/observations/observations';
+import { findServedKey } from '../../store/observations/served-keys';
 import { type UnsampledRequest } from '../../store/observations/unsampled-requests';
+import { MisnamedModels } from './name-warnings';
 
 export interface IntakeLimits {
   readonly maxObservations: number;
@@ -25,13 +27,23 @@ export interface IntakeLimits {
 
 export type IntakeTables = Pick<
   ObservationTables,
-  'observations' | 'reservoir' | 'catalogue' | 'requests' | 'trial' | 'routed' | 'pairDraws' | 'features' | 'periods'
+  | 'observations'
+  | 'reservoir'
+  | 'catalogue'
+  | 'requests'
+  | 'trial'
+  | 'routed'
+  | 'pairDraws'
+  | 'features'
+  | 'buckets'
+  | 'periods'
 >;
 
 export class RowAdder {
   unlistedSkipped = 0;
   unverifiedMarks = 0;
   laterAttempts = 0;
+  readonly misnamed = new MisnamedModels();
   /** Cached numbers of waiting rows. Undefined if they have to be counted again. */
   private cachedCounts: { listed: number; unlisted: number } | undefined;
 
@@ -90,6 +102,7 @@ export class RowAdder {
       }
       const key = signalKey(row.observation.model, row.observation.task);
       if (isWatchKey(key)) return 'reserved_name';
+      this.misnamed.note(row, this.tables.buckets.matcher, nowMs);
       const earlyScore = ids && requests.takeScore(ids);
       const observation = earlyScore === undefined ? row.observation : { quality: earlyScore, ...row.observation };
       const caller = hashCaller(row.call?.caller ?? observation.requester);
@@ -107,16 +120,19 @@ export class RowAdder {
         }
         return 'accepted';
       }
+      const servedKey = findServedKey(row);
       const isListed = catalogue.admits(key);
-      const isStored = isListed ? reservoir.admits(key, draw) : waiting.unlisted < this.limits.maxUnlistedObservations;
+      const isStored = isListed
+        ? reservoir.admits(servedKey ?? key, draw)
+        : waiting.unlisted < this.limits.maxUnlistedObservations;
       if (isStored) {
-        const stored = observations.rowOf(observation, draw);
+        const stored = { ...observations.rowOf(observation, draw), servedKey };
         unwritten.push(ids ? { ...stored, caller } : stored);
         if (isListed) sampled.push(stored);
         else waiting.unlisted += 1;
       } else {
         if (ids) unwritten.push({ key, quality: observation.quality, caller, isRouted });
-        if (isListed) omittedKeys.push(key);
+        if (isListed) omittedKeys.push(servedKey ?? key);
         else this.unlistedSkipped += 1;
       }
       if (ids) reports.put(ids, id);
@@ -153,7 +169,8 @@ export class RowAdder {
   }
 
   /** Applies the ranking id of a call's later report, such as a callback whose span arrived first without an id. */
-  private markRouted(id: number | undefined, { observation, hasUnverifiedMark, endedAtMs }: ReportedRow): void {
+  private markRouted(id: number | undefined, report: ReportedRow): void {
+    const { observation, hasUnverifiedMark, endedAtMs } = report;
     const { observations, requests, routed, periods } = this.tables;
     if (id === undefined) return;
     if (hasUnverifiedMark && !routed.has(id)) this.unverifiedMarks += 1;
@@ -165,7 +182,10 @@ export class RowAdder {
     const earlier = draw === undefined ? undefined : observations.unsampled.withdraw(id);
     if (!earlier) return;
     const row = observations.rowOf({ ...observation, quality: earlier.before }, draw);
-    requests.move(id, observations.add([{ ...row, caller: earlier.caller }], earlier.receivedAtMs));
+    requests.move(
+      id,
+      observations.add([{ ...row, servedKey: findServedKey(report), caller: earlier.caller }], earlier.receivedAtMs),
+    );
     this.cachedCounts = undefined;
   }
 

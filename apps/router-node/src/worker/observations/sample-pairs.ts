@@ -1,8 +1,10 @@
 /** Selects a round's rows from the store if the policy signs a limit per pair. */
+import { createRoundMatcher } from '@secagg/gateway-formats/pair-matcher';
 import { type Warning } from '@secagg/node-feature/warning';
-import { type RoundConfig } from '@secagg/schema';
+import { type RoundConfig, splitSignalKey } from '@secagg/schema';
 import { type DrawnRow, isWatchKey, ROWS_PER_NODE, selectRows } from '@secagg/schema/internal';
 import { type ObservationTables } from '../../store/observations/observation-tables';
+import { type ClaimedKeys, type PairName } from '../../store/observations/observations';
 import { COIN_RANGE } from '../../store/observations/ranking-ids';
 
 export interface RowLimits {
@@ -16,6 +18,10 @@ export interface RowLimits {
 
 export interface Sample {
   readonly ids: number[];
+  /** The listed pair of each selected row, by id. Without it, rows count under their own names. */
+  readonly names?: ReadonlyMap<number, PairName>;
+  /** What a round without a period claims, if that differs from the round's keys. */
+  readonly claimed?: ClaimedKeys;
   /** The waiting rows before the round's period, and the period's listed and unlisted rows. */
   readonly counts: Record<'earlier' | 'listed' | 'unlisted', number> | undefined;
   readonly warning?: Warning | undefined;
@@ -49,15 +55,25 @@ export function samplePairs(
   const earlier = new Set(startMs === undefined ? [] : observations.listEarlier(afterId, startMs));
   // Releases before 0.5 accepted requests under the reserved keys, and those must not count as verdicts.
   const drawBounds = new Map(keys.map((key) => [key, isWatchKey(key) ? -COIN_RANGE : Infinity]));
+  const matchKey = createRoundMatcher(layout);
   const isUsable = ({ id, key, draw }: DrawnRow): boolean =>
-    draw < (drawBounds.get(key) ?? -Infinity) && !earlier.has(id);
+    draw < (drawBounds.get(matchKey(key)) ?? -Infinity) && !earlier.has(id);
   const usable = retained.filter(isUsable);
-  const candidates = usable.filter(({ draw }) => draw <= maxDraw);
+  const candidates = usable.filter(({ draw }) => draw <= maxDraw).map((row) => ({ ...row, key: matchKey(row.key) }));
   const { selected, overNodeLimit } = selectRows(layout, candidates, limits);
   const ids = selected.map(({ id }) => id);
+  const pairs = new Map(keys.map((key) => [key, splitSignalKey(key)]));
+  const names = new Map(selected.map(({ id, key }) => [id, pairs.get(key) as PairName]));
   const warning = overNodeLimit > 0 ? describeNodeLimit(overNodeLimit, limits.maxRequests) : undefined;
-  if (startMs === undefined)
-    return { ids, warning, counts: undefined, leftovers: spare.filter((row) => !isUsable(row)) };
+  if (startMs === undefined) {
+    const claimed = { served: [...new Set(waiting.filter(isUsable).map(({ key }) => key))] };
+    return { ids, names, claimed, warning, counts: undefined, leftovers: spare.filter((row) => !isUsable(row)) };
+  }
   const listed = usable.length + spare.filter(isUsable).length;
-  return { ids, warning, counts: { earlier: earlier.size, listed, unlisted: waiting.length - earlier.size - listed } };
+  return {
+    ids,
+    names,
+    warning,
+    counts: { earlier: earlier.size, listed, unlisted: waiting.length - earlier.size - listed },
+  };
 }

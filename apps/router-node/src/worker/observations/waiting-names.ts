@@ -1,14 +1,17 @@
-/** Reports which waiting observations and signals the latest round's catalogue lists, or else the planned one. */
+/** Reports which waiting observations and signals match the signed pairs, or else the latest or planned catalogue. */
 import { type NameReport } from '@secagg/client';
 import { type Aliases, createAliases, MAX_RULES, NO_ALIASES, parseAliases } from '@secagg/gateway-formats/aliases';
 import { normaliseName } from '@secagg/gateway-formats/normalise-name';
+import { type PairMatcher } from '@secagg/gateway-formats/pair-matcher';
 import { decodeText, parseJson, type Step } from '@secagg/host';
 import { compareKeys, joinKey, signalKeySchema, splitSignalKey, withoutNulls } from '@secagg/schema';
-import { isWatchKey } from '@secagg/schema/internal';
+import { isWatchKey, listSignedKeys } from '@secagg/schema/internal';
 import { type ObservationTables } from '../../store/observations/observation-tables';
-import { type NameCounts } from './messages';
+import { renameServedKey, type ServedCount } from '../../store/observations/served-keys';
+import { type NameCounts, type StoreStatus } from './messages';
 
 const KEYS_SHOWN = 10_000;
+const MISSING_KEYS_SHOWN = 100;
 const KEYS_PER_STEP = 100;
 
 /** Waiting observations already use the fleet's names, so no aliases are applied by default. */
@@ -17,12 +20,25 @@ const NONE = createAliases(NO_ALIASES);
 export class WaitingNames {
   planned: ReadonlySet<string> | undefined;
 
-  constructor(private readonly tables: Pick<ObservationTables, 'observations' | 'localSignal' | 'catalogue'>) {}
+  constructor(
+    private readonly tables: Pick<ObservationTables, 'observations' | 'localSignal' | 'catalogue' | 'buckets'>,
+  ) {}
 
   /** Returns true if the announced or planned catalogue lists the key, and false if no catalogue is known. */
   isListed(key: string): boolean {
     const { catalogue } = this.tables;
     return catalogue.isKnown ? catalogue.lists(key) : this.planned?.has(key) === true;
+  }
+
+  describe(): NameStatus {
+    const { observations, catalogue, buckets } = this.tables;
+    if (buckets.signed) return this.describeSigned();
+    if (!catalogue.isKnown) return { unlisted: 0, missingKeys: {}, names: this.counts() };
+    return {
+      unlisted: observations.counts().waiting - observations.countListed(),
+      missingKeys: sortByKey(this.listUnlisted(MISSING_KEYS_SHOWN)),
+      names: this.counts(),
+    };
   }
 
   counts(): NameCounts {
@@ -50,22 +66,48 @@ export class WaitingNames {
   report(body?: Uint8Array): Step<Uint8Array> {
     const aliases = body ? parseAliasBody(body) : NONE;
     const kind = this.kind();
-    const explainer = new NameExplainer(
-      kind === 'announced' ? this.tables.catalogue.list() : this.planned && [...this.planned],
-      aliases,
-    );
-    const { observations, localSignal } = this.tables;
-    const waiting = selectLargest([...observations.waitingByKey(KEYS_SHOWN), ...localSignal.countByKey()], KEYS_SHOWN);
+    const explainer = new NameExplainer(this.listKnownKeys(), aliases, this.tables.buckets.matcher);
+    const counts = this.listLargest();
     return () => {
-      for (const [key, count] of waiting.splice(0, KEYS_PER_STEP)) explainer.add(key, count);
-      if (waiting.length > 0) return undefined;
+      for (const { key, waiting, servedKey } of counts.splice(0, KEYS_PER_STEP)) explainer.add(key, waiting, servedKey);
+      if (counts.length > 0) return undefined;
       return { done: new Uint8Array(Buffer.from(JSON.stringify({ catalogue: kind, ...explainer.report() }))) };
     };
   }
 
+  private describeSigned(): NameStatus {
+    const { observations, localSignal, buckets } = this.tables;
+    const isUnlisted = ([key]: KeyCount): boolean => buckets.isUnlisted(key);
+    const rows = observations.served.countWaiting().map(({ servedKey, waiting }): KeyCount => [servedKey, waiting]);
+    const all = [...rows, ...localSignal.countByKey()];
+    const missing = all.filter(isUnlisted);
+    return {
+      unlisted: sumCounts(rows.filter(isUnlisted)),
+      missingKeys: sortByKey(selectLargest(missing, MISSING_KEYS_SHOWN)),
+      names: { catalogue: this.kind(), listed: sumCounts(all) - sumCounts(missing), unlisted: sumCounts(missing) },
+    };
+  }
+
+  private listKnownKeys(): readonly string[] | undefined {
+    const { catalogue, buckets } = this.tables;
+    if (buckets.signed) return listSignedKeys(buckets.signed);
+    return catalogue.isKnown ? catalogue.list() : this.planned && [...this.planned];
+  }
+
+  private listLargest(): ServedCount[] {
+    const { observations, localSignal, buckets } = this.tables;
+    const served = buckets.signed ? observations.served.countWaiting() : [];
+    const labelled = buckets.signed ? [] : observations.waitingByKey(KEYS_SHOWN);
+    return selectLargest([...labelled, ...localSignal.countByKey()], KEYS_SHOWN)
+      .map(([key, waiting]): ServedCount => ({ key, servedKey: key, waiting }))
+      .concat(served)
+      .sort((a, b) => b.waiting - a.waiting)
+      .slice(0, KEYS_SHOWN);
+  }
+
   private kind(): NameCounts['catalogue'] {
     if (this.tables.catalogue.isKnown) return 'announced';
-    return this.planned ? 'planned' : null;
+    return (this.planned ?? this.tables.buckets.signed) ? 'planned' : null;
   }
 
   private countPlanned(): number {
@@ -77,6 +119,11 @@ export class WaitingNames {
 }
 
 type KeyCount = [key: string, requests: number];
+type NameStatus = Pick<StoreStatus, 'unlisted' | 'missingKeys' | 'names'>;
+
+const sumCounts = (counts: readonly KeyCount[]): number => counts.reduce((sum, [, count]) => sum + count, 0);
+const sortByKey = (counts: KeyCount[]): Record<string, number> =>
+  Object.fromEntries(counts.sort(([a], [b]) => compareKeys(a, b)));
 
 /** Adds up the counts of equal keys, and returns the largest totals. */
 function selectLargest(counts: readonly KeyCount[], limit: number): KeyCount[] {
@@ -99,12 +146,16 @@ export class NameExplainer {
   constructor(
     catalogue: readonly string[] | undefined,
     private readonly aliases: Aliases,
+    private readonly matcher?: PairMatcher,
   ) {
     this.known = catalogue && new KnownNames(catalogue.filter((key) => !isWatchKey(key)));
   }
 
-  add(key: string, waiting: number): void {
-    if (!isWatchKey(key)) this.keys.push({ key, waiting, ...judge(key, this.known, this.aliases) });
+  add(key: string, waiting: number, servedKey = key): void {
+    if (isWatchKey(key)) return;
+    const { known, aliases, matcher } = this;
+    const served = servedKey === key ? null : renameServedKey(aliases, key, servedKey);
+    this.keys.push({ key, waiting, ...judge(served ?? key, known, served === null ? aliases : NONE, matcher) });
   }
 
   report() {
@@ -121,14 +172,15 @@ export class NameExplainer {
   }
 }
 
-function judge(key: string, known: KnownNames | undefined, aliases: Aliases): Judgement {
+function judge(key: string, known: KnownNames | undefined, aliases: Aliases, matcher?: PairMatcher): Judgement {
   if (!signalKeySchema.safeParse(key).success) return { counts_as: key, verdict: 'no_key' };
   const { model, task } = splitSignalKey(key);
   const [ownModel, ownTask] = [aliases.model(model), aliases.task(task)];
   const name = joinKey(ownModel, ownTask);
   if (ownTask.includes(':')) return { counts_as: name, verdict: 'no_key' };
   if (!known) return { counts_as: name, verdict: 'no_catalogue' };
-  if (known.keys.has(name)) return { counts_as: name, verdict: 'listed' };
+  const matched = matcher?.matchKey(name) ?? name;
+  if (known.keys.has(matched)) return { counts_as: matched, verdict: 'listed' };
   const nearest = known.nearest(ownModel, ownTask);
   return { counts_as: name, verdict: known.verdict(ownModel, ownTask), ...(nearest === undefined ? {} : { nearest }) };
 }

@@ -2,11 +2,11 @@
 import { type SignalStatus } from '@secagg/client/internal';
 import { type Warning } from '@secagg/node-feature/warning';
 import { defaultFields, QUALITY_FIELD_OPTIONS } from '@secagg/schema';
-import { formatNames, reportTotals, ROUTED_REQUESTS_NOTE, type SignalLayout } from '@secagg/schema/internal';
+import { addTotals, formatNames, reportTotals, ROUTED_REQUESTS_NOTE, type SignalLayout } from '@secagg/schema/internal';
 import { type ObservationTables } from '../../store/observations/observation-tables';
 import { FALSE_BOUND_MS, RECENT_MS, type SignalRecords } from '../../store/observations/signal-records';
 
-type Tables = Pick<ObservationTables, 'localSignal' | 'features' | 'observations'>;
+type Tables = Pick<ObservationTables, 'localSignal' | 'features' | 'observations' | 'buckets'>;
 
 /** Finds the missing declarations while the fleet's fields are unknown. */
 const ALL_FIELDS = defaultFields({ ...QUALITY_FIELD_OPTIONS, cost: true, latencySamples: true });
@@ -23,7 +23,7 @@ export function describeSignals(
   const { localSignal } = tables;
   const { records, scope } = localSignal;
   const sinceMs = nowMs - RECENT_MS;
-  const totals = localSignal.sumWaiting(layout);
+  const totals = addTotals([localSignal.sumWaiting(layout)], (key) => tables.buckets.matcher?.matchKey(key) ?? key);
   const keys = Object.keys(totals.pairs).sort();
   const [latest, discarded] = [records.get('latest', sinceMs), records.get('discarded', sinceMs)];
   const lastRound = records.getLatestRound(sinceMs);

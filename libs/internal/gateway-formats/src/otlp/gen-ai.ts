@@ -2,6 +2,7 @@
 import { asList, asNumber, asObject, asText, callRow, type JsonObject, toRequesterId } from '../fields';
 import { type Names } from '../names';
 import { type CallTimes, idsOfSpan, type Row, type SkippedRow, type SkipReason, type SpanId } from '../rows';
+import { readRequestedModel } from '../served-model';
 import { type FormatSettings } from '../settings';
 import { isModelCall, NAMES, readUsage, withMetadataPrefixes } from './conventions';
 import { EVALUATION, type Evaluations, invalid, scoreRow } from './evaluations';
@@ -66,7 +67,7 @@ function observationRow(
   if ('skip' in outcome) return skipSpan(span, attributes, outcome.skip);
   const { success } = outcome;
   const { tokens, costUsd: cost } = usage;
-  const model = asText(findScalar(attributes, NAMES.model)) ?? null;
+  const model = asText(findScalar(attributes, NAMES.model)) ?? readRequestedModel(attributes) ?? null;
   const task = asText(findScalar(attributes, [...withMetadataPrefixes(taskAttribute), 'gen_ai.prompt.name']));
   const id = toSpanId(span.traceId, span.spanId);
   const response = asText(attributes.get('gen_ai.response.id'));
@@ -99,7 +100,7 @@ function readRequester(attributes: Attributes, { requesterAttribute }: GenAiSett
 export function describeFailedSpan(span: JsonObject, settings: GenAiSettings) {
   const attributes = readAttributes(span.attributes);
   return {
-    model: asText(findScalar(attributes, NAMES.model)),
+    model: asText(findScalar(attributes, NAMES.model)) ?? readRequestedModel(attributes),
     requester: readRequester(attributes, settings),
     error: readFailure(span, attributes),
     hasResponded: attributes.has('gen_ai.response.time_to_first_chunk'),

@@ -1,0 +1,71 @@
+/**
+ * A row's served key has the model behind the gateway's label. Rounds with signed pairs use it, and everything else uses
+ * the row's key. Every node stores it, because the coordinator decides when a node learns that its fleet signs pairs.
+ */
+import { aliasedKey, type Aliases } from '@secagg/gateway-formats/aliases';
+import { type ObservationRow } from '@secagg/gateway-formats/rows';
+import { type Database } from '@secagg/journal/sqlite';
+import { joinKey, signalKeySchema, splitSignalKey } from '@secagg/schema';
+import { isWatchKey } from '@secagg/schema/internal';
+
+const TABLE = 'observation INDEXED BY observation_by_served';
+const IS_WAITING = 'taken_by IS NULL AND served_key IS NOT NULL';
+
+export interface ServedCount {
+  readonly key: string;
+  readonly servedKey: string;
+  readonly waiting: number;
+}
+
+/** Returns null if the report names no other model than its label, or one that cannot form a key. */
+export function findServedKey({ servedModel, observation: { model, task } }: ObservationRow): string | null {
+  if (servedModel === undefined || servedModel === model) return null;
+  return signalKeySchema.safeParse(joinKey(servedModel, task)).data ?? null;
+}
+
+/** Applies new aliases. An alias of the label takes precedence over the model behind it. */
+export function renameServedKey(aliases: Aliases, key: string, servedKey: string): string | null {
+  if (aliases.hasModel(splitSignalKey(key).model)) return null;
+  const renamed = aliasedKey(aliases, servedKey);
+  return isWatchKey(renamed) ? servedKey : renamed;
+}
+
+export class ServedKeys {
+  constructor(private readonly database: Database) {}
+
+  /** Returns the served keys of the waiting rows that have one, by id. It reads only an index. */
+  listById(): Map<number, string> {
+    const sql = `SELECT served_key, json_group_array(id) FROM ${TABLE} WHERE ${IS_WAITING} GROUP BY key, served_key`;
+    const keys = new Map<number, string>();
+    for (const [key, ids] of this.database.all(sql) as [string, string][])
+      for (const id of JSON.parse(ids) as number[]) keys.set(id, key);
+    return keys;
+  }
+
+  /** Counts all waiting rows. A row without a served key has its own key in that place. */
+  countWaiting(): ServedCount[] {
+    return this.database.rows<ServedCount>(
+      `WITH served AS MATERIALIZED (
+         SELECT key, served_key, count(*) AS waiting FROM ${TABLE} WHERE ${IS_WAITING} GROUP BY key, served_key
+       )
+       SELECT key, served_key AS servedKey, waiting FROM served
+       UNION ALL
+       SELECT key, key, sum(waiting)
+       FROM (SELECT key, waiting FROM observation_count UNION ALL SELECT key, -waiting FROM served)
+       GROUP BY key HAVING sum(waiting) > 0`,
+    );
+  }
+
+  /** Renames in one statement, because the new name of one key may be the old name of another. */
+  rename(aliases: Aliases): void {
+    const changes = this.countWaiting()
+      .filter(({ key, servedKey }) => key !== servedKey)
+      .map(({ key, servedKey }) => [key, servedKey, renameServedKey(aliases, key, servedKey)])
+      .filter(([, before, after]) => before !== after);
+    this.database.run(
+      `WITH change AS MATERIALIZED (SELECT value ->> 0 AS label, value ->> 1 AS old_key, value ->> 2 AS new_key FROM json_each(?))
+       UPDATE observation SET served_key = new_key FROM change WHERE ${IS_WAITING} AND key = label AND served_key = old_key`,
+      JSON.stringify(changes),
+    );
+  }
+}

@@ -1,0 +1,49 @@
+import * as fc from 'fast-check';
+import { PairMatcher } from './pair-matcher';
+
+const models = [
+  'claude-sonnet-4.5',
+  'gpt-4o',
+  'gpt-4o-2024-05-13',
+  'gpt-4o-mini',
+  'o1-2024-12-17',
+  'qwen-15b',
+  'a/m',
+  'b/m',
+];
+const matcher = new PairMatcher({ models, tasks: ['c++', 'code_review', 'general'] });
+
+it.each([
+  ['openai/GPT-4o', 'gpt-4o'],
+  ['gpt-4o-2024-08-06', 'gpt-4o'],
+  ['azure/eu/gpt-4o-2024-05-13', 'gpt-4o-2024-05-13'],
+  ['gpt-4o-mini-2024-07-18', 'gpt-4o-mini'],
+  ['bedrock/us-gov.anthropic.claude-sonnet-4-5-20250929-v1:0', 'claude-sonnet-4.5'],
+  ['vertex_ai/claude-sonnet-4-5@20250929', 'claude-sonnet-4.5'],
+  ['databricks/databricks-claude-sonnet-4-5', 'claude-sonnet-4.5'],
+  ['o1', 'o1-2024-12-17'],
+  ['a/m', 'a/m'],
+])('counts %s as %s', (model, listed) => expect(matcher.matchModel(model)).toBe(listed));
+
+it.each(['ft:gpt-4o-2024-08-06', 'gpt-4o-audio', 'o1-2025-01-01', 'qwen-1.5b', 'c/m', '/'])(
+  'does not match %s',
+  (model) => expect(matcher.matchModel(model)).toBeUndefined(),
+);
+
+it.each([
+  ['Code Review', 'code_review'],
+  ['c', 'general'],
+  ['secagg.watch', 'secagg.watch'],
+])('counts the task %s as %s', (task, listed) => expect(matcher.matchKey(`gpt-4o:${task}`)).toBe(`gpt-4o:${listed}`));
+
+it('retains listed names, and ignores the order of the list', () => {
+  const name = fc
+    .array(fc.constantFrom('a', 'A', '/', '-', '1', 'meta.', '-20250101'), { minLength: 1, maxLength: 3 })
+    .map((parts) => parts.join(''));
+  const property = fc.property(fc.uniqueArray(name), name, (listed, reported) => {
+    const [first, second] = [listed, [...listed].reverse()].map((list) => new PairMatcher({ models: list, tasks: [] }));
+    expect(listed.map((model) => first.matchModel(model))).toEqual(listed);
+    expect(first.matchModel(reported)).toBe(second.matchModel(reported));
+  });
+  fc.assert(property, { seed: 1, numRuns: 300 });
+});

@@ -1,0 +1,73 @@
+/** Finds the signed pair under which a reported name counts. The result depends only on that name and the lists. */
+import { joinKey, type RoundLayout, splitSignalKey } from '@secagg/schema';
+import { GENERAL_TASK, isWatchKey, type SignedPairs } from '@secagg/schema/internal';
+import { foldName, parseModelId } from './normalise-name';
+
+const MAX_CACHED_KEYS = 10_000;
+
+function indexNames(names: readonly string[], normalise: (name: string) => string): Map<string, string[]> {
+  const index = new Map<string, string[]>();
+  for (const name of names) {
+    const form = normalise(name);
+    index.set(form, [...(index.get(form) ?? []), name]);
+  }
+  return index;
+}
+
+const findOnly = (names: readonly string[]): string | undefined => (names.length === 1 ? names[0] : undefined);
+
+export class PairMatcher {
+  private readonly models: ReadonlyMap<string, readonly string[]>;
+  private readonly tasks: ReadonlyMap<string, readonly string[]>;
+  private readonly cache = new Map<string, string>();
+
+  constructor({ models, tasks }: Pick<SignedPairs, 'models' | 'tasks'>) {
+    this.models = indexNames(models, (model) => parseModelId(model).name);
+    this.tasks = indexNames(tasks, foldName);
+  }
+
+  /** Returns the listed model, or undefined if none or several match. Two different dates never match. */
+  matchModel(model: string): string | undefined {
+    const { name, date } = parseModelId(model);
+    const similar = this.models.get(name) ?? [];
+    if (similar.includes(model)) return model;
+    if (name === '') return undefined;
+    const selectByDate = (wanted?: string): string[] => similar.filter((id) => parseModelId(id).date === wanted);
+    const sameDate = selectByDate(date);
+    if (sameDate.length > 0) return findOnly(sameDate);
+    return findOnly(date === undefined ? similar : selectByDate());
+  }
+
+  /** Returns the key of the listed pair. The key of a comparison or of an unlisted model is returned unchanged. */
+  matchKey(key: string): string {
+    const cached = this.cache.get(key);
+    if (cached !== undefined) return cached;
+    const colon = key.lastIndexOf(':');
+    const model = isWatchKey(key) ? undefined : this.matchModel(key.slice(0, colon));
+    const matched = model === undefined ? key : joinKey(model, this.matchTask(key.slice(colon + 1)));
+    if (this.cache.size >= MAX_CACHED_KEYS) this.cache.clear();
+    this.cache.set(key, matched);
+    return matched;
+  }
+
+  private matchTask(task: string): string {
+    const name = foldName(task);
+    const similar = this.tasks.get(name) ?? [];
+    if (similar.includes(task)) return task;
+    return (name === '' ? undefined : findOnly(similar)) ?? GENERAL_TASK;
+  }
+}
+
+/**
+ * Returns the function that renames keys for a verified round. With signed pairs, the round's keys are those of its
+ * policy, so all its routers match alike. Other rounds rename nothing.
+ */
+export function createRoundMatcher(
+  layout: Pick<RoundLayout, 'keys' | 'max_requests_per_pair'>,
+): (key: string) => string {
+  if (layout.max_requests_per_pair === undefined) return (key) => key;
+  const pairs = layout.keys.filter((key) => !isWatchKey(key)).map(splitSignalKey);
+  const listNames = (part: 'model' | 'task'): string[] => [...new Set(pairs.map((pair) => pair[part]))];
+  const matcher = new PairMatcher({ models: listNames('model'), tasks: listNames('task') });
+  return (key) => matcher.matchKey(key);
+}
