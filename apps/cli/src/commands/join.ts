@@ -17,6 +17,7 @@ import { parseWatchKeys, type SignalDeclarations } from '@secagg/schema/internal
 import { command } from '../command';
 import { collectModels } from '../compare/options';
 import { isCertified } from '../enrolment/approve';
+import { listGatewayLines } from '../enrolment/gateway-lines';
 import { getInvitedId } from '../enrolment/invitation-file';
 import { chooseDirectory, findJoinSource, hasUsed, type JoinSource } from '../enrolment/join-source';
 import { assumeSpentOption, markLostLedger } from '../enrolment/lost-ledger';
@@ -272,6 +273,7 @@ const join = (url: string, token: InvitationToken, options: JoinOptions) =>
       signals: describeSignalTerms(settings),
       ...(policy?.layout?.input !== 'signals' && { spending_ceiling: describeCeiling(config) }),
       ...(await describeSharing(directory, watched)),
+      connect_gateway: listGatewayLines(policy?.layout, settings),
       next,
       ...(warnings.length > 0 && { warnings }),
     };
