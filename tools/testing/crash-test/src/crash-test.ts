@@ -15,6 +15,8 @@ import { soak } from './soak';
 
 /** A fleet is replaced after this many random kills. Each fleet starts empty and ends with the full set of checks. */
 const KILLS_PER_FLEET = 60;
+/** The fleets that receive random kills, in rotation. */
+const KINDS: readonly FleetKind[] = ['recommended', 'noisy', 'recommended-noisy', 'exact'];
 
 export interface ToolContext {
   readonly scripts: Scripts;
@@ -44,7 +46,7 @@ export async function crashTest(command: CrashTestCommand, { scripts, print }: T
   for (let number = 0; report.kills - before < command.kills && report.problems.length === 0; number++) {
     const target = Math.min(command.kills, (number + 1) * KILLS_PER_FLEET) + before;
     const orders = randomOrders(new UnsafeDraw(`${command.seed}/kills/${number}`), () => report.kills >= target);
-    await run({ kind: number % 2 === 0 ? 'exact' : 'noisy', orders });
+    await run({ kind: KINDS[number % KINDS.length], orders });
   }
   report.problems.push(...report.unreached.map((point) => `never reached: ${point}`));
   if (report.problems.length === 0 && !command.keep) rmSync(root, { recursive: true, force: true });

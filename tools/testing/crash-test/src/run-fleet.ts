@@ -9,7 +9,7 @@ import { count, formatStack } from '@secagg/sandbox/report';
 import { pollUntil } from '@secagg/test-support/wait';
 import { finalChecks, isUndecided } from '@secagg/testbed/crashes/final-checks';
 import { CrashFleet } from '@secagg/testbed/crashes/crash-fleet';
-import { type FleetKind } from '@secagg/testbed/crashes/terms';
+import { type FleetKind, fleetTerms } from '@secagg/testbed/crashes/terms';
 import { drainBacklog, runRound, type RoundKind } from '@secagg/testbed/crashes/run-round';
 import { subject, type Fixture } from '@secagg/testbed/crashes/fixture';
 import { fetchEpoch, renewEpoch, renewFleet } from '@secagg/testbed/crashes/operator';
@@ -116,6 +116,7 @@ async function auditByCommand({ scripts, fleet, proxy, rounds }: CrashFixture): 
   const last = [...rounds.values()].at(-1);
   if (!last || last.outcome === 'undecided') return;
   const flags = ['--cluster', fleet.cluster, '--round', String(last.round), '--authority', fleet.at('authority.pub')];
+  if (fleet.token !== undefined) flags.push('--token-file', fleet.write('token', fleet.token, 0o600));
   // The error of a failed command contains its output.
   await promisify(execFile)(process.execPath, [scripts.cli, 'audit', proxy.origin, ...flags]);
 }
@@ -140,7 +141,8 @@ function chooseRound({ fleet, draw }: Fixture, wanted: ReadonlySet<Need>): Round
   if (kinds.length > 0 && (draw.chance(0.7) || !wanted.has('round'))) return draw.pick(kinds);
   // Prefer ordinary rounds, because a crash in an aborted round puts less data at risk.
   if (wanted.has('round') || !draw.chance(VARIETY)) return 'ordinary';
-  return draw.pick<RoundKind>(['abort', 'transfer', 'observe', fleet.kind === 'noisy' ? 'ordinary' : 'signal']);
+  const acceptsSignals = fleetTerms(fleet.kind).privacyUnit === 'router';
+  return draw.pick<RoundKind>(['abort', 'transfer', 'observe', acceptsSignals ? 'signal' : 'ordinary']);
 }
 
 /** Number of kill orders that are carried out concurrently. */

@@ -7,13 +7,13 @@ import {
   authorityKeysOf,
   bitOf,
   buildContribution,
+  type Identity,
   type OpenedViews,
   verifyEvidence,
   verifyFleet,
 } from '@secagg/protocol';
 import { count, type Counts } from '@secagg/sandbox/report';
 import { headerMessage, type OpenRound, type PartyId, type Report, reportMessage } from '@secagg/schema';
-import { FORGERS } from '@secagg/testbed/crashes/crash-fleet';
 import { submit, verifyOpenRound } from '@secagg/testbed/crashes/inject';
 import { runRound } from '@secagg/testbed/crashes/run-round';
 import { retryUntil, type Fixture } from '@secagg/testbed/crashes/fixture';
@@ -37,13 +37,20 @@ export class InputAttacks {
   /** The evidence that the coordinator must have, because a published round contains the disputes that prove it. */
   private readonly required = new Set<string>();
   private readonly corruptMember: PartyId;
+  private readonly forgers: ReadonlyMap<Forgery, Identity>;
+  private readonly shareForger: PartyId | undefined;
 
   /** @param coverage counts the attacks for the coverage report */
   constructor(
     private readonly fixture: Fixture,
     private readonly coverage: Counts,
   ) {
-    this.corruptMember = fixture.fleet.members[CORRUPT_MEMBER];
+    const { members, forgers, saboteur } = fixture.fleet;
+    this.corruptMember = members[CORRUPT_MEMBER];
+    // A fleet with periods has no forgers, because they would raise its minimum. Its saboteur sends one kind of forgery.
+    this.forgers =
+      forgers.size > 0 ? forgers : new Map([[fixture.draw.pick<Forgery>(['invalid-proof', 'false-share']), saboteur]]);
+    this.shareForger = this.forgers.get('false-share')?.id;
   }
 
   /** Applies the malicious member's behaviour to its report. */
@@ -52,7 +59,7 @@ export class InputAttacks {
     if (honest.member !== CORRUPT_MEMBER || attack === 'none') return honest;
     const routers = opened.headers.map(({ header }) => header.router);
     const isConfirming = attack === 'confirm-false-share';
-    const index = routers.findIndex((id) => (isConfirming ? id === FORGERS['false-share'] : this.isMember(id)));
+    const index = routers.findIndex((id) => (isConfirming ? id === this.shareForger : this.isMember(id)));
     if (index < 0) return honest;
     this.allowed.add(`wrong-check ${this.corruptMember}`);
     count(this.coverage, attack);
@@ -102,7 +109,7 @@ export class InputAttacks {
     const { fixture } = this;
     const round = await verifyOpenRound(fixture, open);
     if (!round) return;
-    for (const [forgery, identity] of fixture.fleet.forgers) {
+    for (const [forgery, identity] of this.forgers) {
       // The vector claims far more requests than the limit allows.
       const vector = new Float64Array(round.dimension).fill(1e7);
       const { bytes } = buildContribution(round, identity, vector, random, Date.now(), forgery);
@@ -118,7 +125,7 @@ export class InputAttacks {
     if (response !== expected && (isCalm || response === 'accepted'))
       this.fixture.fail(`expected the response ${expected} to the forgery ${forgery}, got ${response}`);
     // The coordinator stores this evidence after it responds, so a crash can lose it.
-    if (isCalm && response === 'bad_proof') this.required.add(`invalid-input ${FORGERS[forgery]}`);
+    if (isCalm && response === 'bad_proof') this.required.add(`invalid-input ${this.forgers.get(forgery)?.id}`);
   }
 
   private async checkTranscript(round: number): Promise<void> {
@@ -128,16 +135,16 @@ export class InputAttacks {
     );
     const routers = transcript.contributions.map(({ header }) => headerMessage.decode(header.body).router);
     const participants = rounds.get(round)?.participants ?? [];
-    for (const id of Object.values(FORGERS))
+    for (const { id } of this.forgers.values())
       if (participants.includes(id)) fail(`round ${round} includes the invalid contribution from ${id}`);
 
     // In an epoch with an empty seat, no member has the malicious member's index, so all of them are honest.
     const reports = transcript.reports.map(({ body }) => reportMessage.decode(body));
-    const forged = routers.indexOf(FORGERS['false-share']);
+    const forged = routers.findIndex((id) => id === this.shareForger);
     for (const { member, disputes = [], usable } of reports) {
       const disputed = disputes.map(({ index }) => routers[index]);
-      const honestRouter = disputed.find((id) => id !== FORGERS['false-share']);
-      if (disputed.includes(FORGERS['false-share'])) this.required.add(`invalid-input ${FORGERS['false-share']}`);
+      const honestRouter = disputed.find((id) => id !== this.shareForger);
+      if (disputed.some((id) => id === this.shareForger)) this.required.add(`invalid-input ${this.shareForger}`);
       if (member !== CORRUPT_MEMBER) {
         if (honestRouter)
           fail(`member ${member} disputes the valid contribution from ${honestRouter} in round ${round}`);

@@ -1,6 +1,6 @@
 /** Command-line options of the simulator. */
 import { availableParallelism } from 'node:os';
-import { outputFile, toolCommand, wholeNumber } from '@secagg/sandbox/command-line';
+import { oneOf, outputFile, toolCommand, wholeNumber } from '@secagg/sandbox/command-line';
 import { InvalidArgumentError } from 'commander';
 import { calm, type Mix } from './faults/mix';
 import { type Order } from './simulation';
@@ -18,7 +18,7 @@ const command = () =>
   toolCommand(
     'simulator',
     'Runs whole fleets on simulated time, network and disks, with faults derived from a seed. ' +
-      'Each fleet runs in one process and has a coordinator and six nodes, four of which form a 2-of-4 committee. ' +
+      'Each fleet runs in one process and has a coordinator and six or seven nodes, four of which form a 2-of-4 committee. ' +
       'Exits with status 0 if nothing was lost or duplicated and every service recovered.',
   )
     .option('--seeds <n>', 'number of seeds to run (default: 100, or 1 with --seed)', wholeNumber(1, 999_999_999))
@@ -44,6 +44,11 @@ const command = () =>
       'scene that every seed runs after the faults stop (see tools/testing/simulator/src/scenes.ts and periods)',
     )
     .option('--verified', 'make every fleet verify inputs, and attack it (default: every fifth seed)')
+    .option(
+      '--policy <name>',
+      'recommended or basic: the policy of seeds without a scene or --verified (default: recommended for odd seeds)',
+      oneOf('recommended', 'basic'),
+    )
     .option('--workers <n>', 'number of worker processes (default: one per core)', wholeNumber(1, 256))
     .option('--json <file>', 'write the report as JSON', outputFile);
 
@@ -52,10 +57,10 @@ export function parseCommandLine(args: readonly string[]) {
   const given = command()
     .parse([...args], { from: 'user' })
     .opts();
-  const { seed = 1, rounds, changes, scene, verified } = given;
+  const { seed = 1, rounds, changes, scene, verified, policy } = given;
   const { seeds = given.plant ? 200 : given.seed === undefined ? 100 : 1 } = given;
   const mix = Object.fromEntries(given.without.map((kind) => [kind, calm[kind]]));
-  const order: Order = { seed, mix, rounds, changes, scene, verified };
+  const order: Order = { seed, mix, rounds, changes, scene, verified, policy };
   return { ...given, order, seeds, workers: Math.min(seeds, given.workers ?? availableParallelism()) };
 }
 export type SimulatorCommand = ReturnType<typeof parseCommandLine>;

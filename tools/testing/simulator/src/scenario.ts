@@ -11,13 +11,14 @@ import { finalChecks } from '@secagg/testbed/crashes/final-checks';
 import { FleetChurn } from '@secagg/testbed/crashes/fleet-churn';
 import { fetchEpoch, fillCommittee, renewEpoch, renewFleet } from '@secagg/testbed/crashes/operator';
 import { drainBacklog, runRound, type RoundKind } from '@secagg/testbed/crashes/run-round';
-import { type FleetKind, fleetTerms, isVerified } from '@secagg/testbed/crashes/terms';
+import { type FleetKind, fleetTerms, hasProofs, SLOTS } from '@secagg/testbed/crashes/terms';
 import { createEmptyFixture, retryUntil, fetchStatus, subject, type Fixture } from '@secagg/testbed/crashes/fixture';
 import { UnsafeDraw } from '@secagg/test-support/random';
 import { runDeadNode } from './dead-node';
 import { InputAttacks } from './input-attacks';
 import { periodScenes } from './periods';
 import { scenes } from './scenes';
+import { SCENE_EVERY } from './seed-plan';
 import { type Stage } from './stage';
 
 /**
@@ -43,14 +44,14 @@ const SOAK_SETTINGS = {
 const MAX_ROUNDS_ABSENT = 10;
 const NODE = { pollWaitMs: 10_000, retryMaxMs: 5000, epochGraceMs: 600_000 };
 
-/** Every seventh seed runs a scene, in rotation, so that 100 seeds cover all scenes. */
-const SCENE_EVERY = 7;
 /** This scene needs its own fleet, so it replaces the whole scenario. */
 const DEAD_NODE = 'dead-node';
 /** Time within which clients give up on requests that were lost before the faults stopped. */
 const CLIENT_TIMEOUT_MS = 35_000;
 /** Time within which a client retries a request that timed out or was rejected. */
 const QUIET_MS = 6000;
+/** The coordinator ignores a node's later mark for a minute, and then learns it from the next poll. */
+const MARK_DELAY_MS = 60_000 + 2 * NODE.pollWaitMs;
 
 export interface ScenarioResult {
   /** Round counts by outcome. */
@@ -70,7 +71,7 @@ export async function runScenario(stage: Stage): Promise<ScenarioResult> {
   await Promise.all([...subjects.values()].map((service) => service.start()));
   const epochs = new Set([await fetchEpoch(fixture)]);
   const life = new FleetChurn(fixture);
-  const attacks = isVerified(fleet.kind) ? new InputAttacks(fixture, stage.coverage.attacks) : undefined;
+  const attacks = hasProofs(fleet.kind) ? new InputAttacks(fixture, stage.coverage.attacks) : undefined;
   if (attacks) stage.reportFilter = attacks.filterReport;
   const isChanging = () => epochs.size <= workload.changes;
   for (let left = workload.rounds; (left > 0 || isChanging()) && problems.length === 0; left--) {
@@ -91,6 +92,7 @@ export async function runScenario(stage: Stage): Promise<ScenarioResult> {
   }
   chaos.calm();
   await life.rejoin();
+  await deliverAddedTasks(fixture);
   // A node that is still waiting for a lost response would miss the next round.
   for (let ms = 0; ms < CLIENT_TIMEOUT_MS && platform.network.isAwaited; ms += 1000) await pause(1000);
   await pause(QUIET_MS);
@@ -117,6 +119,13 @@ export async function runScenario(stage: Stage): Promise<ScenarioResult> {
   const outcomes: Record<string, number> = {};
   for (const { outcome } of rounds.values()) count(outcomes, outcome);
   return { rounds: outcomes, epochChanges: epochs.size - 1 };
+}
+
+/** Nodes decline a period that began before they received a new task, which would abort a round that must publish. */
+async function deliverAddedTasks(fixture: Fixture): Promise<void> {
+  if (fixture.fleet.signedSlots === SLOTS) return;
+  await renewFleet(fixture);
+  await pause(MARK_DELAY_MS);
 }
 
 function runRandomRound(fixture: Fixture, attacks: InputAttacks | undefined): Promise<void> {

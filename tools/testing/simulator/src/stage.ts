@@ -2,9 +2,8 @@
 import { existsSync, mkdtempSync, readdirSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { UnsafeDraw } from '@secagg/test-support/random';
 import { count } from '@secagg/sandbox/report';
-import { type FleetKind, isVerified } from '@secagg/testbed/crashes/terms';
+import { type FleetKind, hasProofs } from '@secagg/testbed/crashes/terms';
 import { type Witness } from '@secagg/testbed/crashes/witness';
 import { type Coverage, emptyCoverage, messageKind, tableNames } from './coverage';
 import { Chaos } from './faults/chaos';
@@ -18,20 +17,15 @@ import { BEGINNING_MS } from './platform/globals';
 import { Machine } from './platform/machine';
 import { type NetworkListener } from './platform/network';
 import { type Platform } from './platform/platform';
+import { type FleetChoice, selectKind } from './seed-plan';
 
-export interface Workload {
+export interface Workload extends FleetChoice {
   /** Number of rounds to run while faults are active. */
   readonly rounds: number;
   /** The fleet changes in every round until this many epoch changes have occurred. */
   readonly changes: number;
   /** Pause between rounds. */
   readonly pauseMs: number;
-  /** Whether this is a soak test, in which the fleet changes in every round and old data expires. */
-  readonly isLong: boolean;
-  /** A key of `scenes`, or `dead-node`. By default, the seed determines whether a scene runs, and which one. */
-  readonly scene?: string | undefined;
-  /** Whether the fleet verifies inputs and is attacked. By default, the seed determines this. */
-  readonly verified?: boolean | undefined;
 }
 
 /** The resource usage of a fleet. */
@@ -56,8 +50,6 @@ const MEMORY = '/dev/shm';
 const DESCRIPTORS = '/proc/self/fd';
 /** The name of the test driver's party. It never crashes, and its messages are always delivered. */
 export const STAGE = 'stage';
-/** Every fifth seed, starting with seed 2, verifies inputs. */
-const VERIFIED = { every: 5, first: 2 };
 /** The error that a coordinator logs for new evidence. The scenario checks which parties the evidence names. */
 const EVIDENCE_LOGGED = 'recorded proof of misbehaviour';
 
@@ -86,9 +78,9 @@ export class Stage {
     print?: (line: string) => void,
   ) {
     const { scheduler } = platform;
-    this.kind = selectKind(seed, workload.verified);
+    this.kind = selectKind(Number(seed), workload);
     const onError = (party: string, text: string) => {
-      if (!(isVerified(this.kind) && text.startsWith(EVIDENCE_LOGGED))) this.trouble(party, `logged an error: ${text}`);
+      if (!(hasProofs(this.kind) && text.startsWith(EVIDENCE_LOGGED))) this.trouble(party, `logged an error: ${text}`);
     };
     this.log = new EventLog(scheduler, onError, print);
     this.networkFaults = new NetworkFaults(mix, seed, (from) => from === STAGE);
@@ -211,10 +203,4 @@ export class Stage {
       },
     };
   }
-}
-
-function selectKind(seed: string, verified = Number(seed) % VERIFIED.every === VERIFIED.first): FleetKind {
-  const kind = new UnsafeDraw(`${seed}/kind`).pick(['exact', 'exact', 'noisy'] as const);
-  if (!verified) return kind;
-  return kind === 'noisy' ? 'verified-noisy' : 'verified';
 }

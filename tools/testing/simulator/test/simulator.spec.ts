@@ -35,7 +35,7 @@ describe('the simulator', () => {
     const first = await run('--seeds', '2', '--workers', '2');
     expect(first).toMatchObject({ failures: 0, output: '' });
     expect(first.crashes).toBeGreaterThan(20);
-    // Seed 2 verifies inputs and is attacked.
+    // Seed 1 has the recommended policy, and seed 2 verifies inputs with limits per router. Both are attacked.
     expect(Object.keys(first.coverage.attacks)).toEqual(
       expect.arrayContaining(['invalid-proof bad_proof', 'false-share accepted']),
     );
@@ -73,6 +73,6 @@ describe('the simulator', () => {
   );
 
   it('passes when the fleet changes in every round', async () => {
-    expect(await run('--seed', '3', '--changes', '4')).toMatchObject({ failures: 0, output: '' });
+    expect(await run('--seed', '3', '--changes', '4', '--policy', 'basic')).toMatchObject({ failures: 0, output: '' });
   }, 600_000);
 });

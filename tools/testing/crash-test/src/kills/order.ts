@@ -3,6 +3,7 @@ import { type UnsafeDraw } from '@secagg/test-support/random';
 import { type CrashPoint, crashPoints } from '../points';
 import { getProcessesByRole } from '../create-fixture';
 import { type Fixture } from '@secagg/testbed/crashes/fixture';
+import { type FleetKind, fleetTerms, isRecommended } from '@secagg/testbed/crashes/terms';
 
 export interface KillOrder {
   /** The name of the process. */
@@ -27,8 +28,12 @@ export interface Orders {
 }
 
 /** Returns the crash points that random kills can use, which are those that can be triggered in a running fleet. */
-const getRandomPoints = (kind: string): CrashPoint[] =>
-  crashPoints.filter(({ need }) => need !== 'birth' && need !== 'undecided' && (need !== 'signal' || kind !== 'noisy'));
+const getRandomPoints = (kind: FleetKind): CrashPoint[] =>
+  crashPoints.filter(({ need }) => {
+    if (need === 'signal') return fleetTerms(kind).privacyUnit === 'router';
+    // Periods do not allow the low minimum that makes a node decline a round.
+    return need === 'observe' ? !isRecommended(kind) : need !== 'birth' && need !== 'undecided';
+  });
 
 const LONGEST_INSTANT_MS = 1500;
 /** Fractions of orders that kill at an arbitrary time, shut down gracefully, or take down all processes together. */

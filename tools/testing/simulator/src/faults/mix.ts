@@ -3,6 +3,7 @@
  * in another.
  */
 import { UnsafeDraw } from '@secagg/test-support/random';
+import { MAX_CLOCK_OFFSET_MS } from '@secagg/testbed/crashes/periods';
 
 export interface Mix {
   /** Probability that a message is lost, truncated or duplicated, or that its connection is reset. */
@@ -48,7 +49,7 @@ export function selectMix(seed: string, isLong = false): Mix {
     deathAtPoint: deaths * draw.pick([0, 0.001, 0.01]),
     partitions: draw.pick([0, 0, 2, 6]),
     fullDisks: draw.pick([0, 0, 0, 3]),
-    clockMs: draw.pick([0, 20, 300]),
+    clockMs: draw.pick([0, 20, MAX_CLOCK_OFFSET_MS]),
     idleReaders: draw.pick([0, 0.03]),
   };
 }

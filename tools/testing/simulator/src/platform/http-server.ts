@@ -56,6 +56,8 @@ export function serverModule(scheduler: Scheduler, network: Network): unknown {
       response.sendDate = false;
       response.setHeader('date', new Date(BEGINNING_MS + scheduler.nowMs + scheduler.running.clockMs()).toUTCString());
       response.assignSocket(socket as unknown as Socket);
+      // A large response waits for this event, which the server of node:http forwards.
+      socket.on('drain', () => response.emit('drain'));
       if (request.isUnread) {
         const over = network.beginUnread(scheduler.running);
         socket.once('close', () => {
@@ -116,7 +118,8 @@ class Connection extends Duplex {
     readonly remoteAddress: string,
     private readonly isUnread = false,
   ) {
-    super();
+    // The default differs between versions of Node.js.
+    super({ highWaterMark: 65_536 });
   }
 
   override _read(): void {}

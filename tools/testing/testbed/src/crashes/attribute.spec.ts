@@ -75,6 +75,28 @@ describe('attributing batches to a published round', () => {
     ]);
   });
 
+  describe('with a period', () => {
+    const judgeFrom = (offsetMs: number, counts: Record<string, number>): readonly string[] => {
+      const [batch] = batches;
+      batch.acknowledgedAtMs = batch.createdAtMs;
+      const period = { start_ms: batch.createdAtMs + offsetMs, round_time_ms: batch.createdAtMs + 5000 };
+      return attribute('recommended', backlog, routers, 1, resultWith(counts), [batch], period).problems;
+    };
+
+    it('expires a batch from before the period', () => {
+      expect(judgeFrom(1000, {})).toEqual([]);
+      expect(backlog.waiting('router-0')).toEqual([]);
+    });
+
+    it('detects a published batch from before the period', () => {
+      expect(judgeFrom(1000, { 'router-0:s0': 10 })).toEqual([expect.stringContaining('before its period')]);
+    });
+
+    it('detects a missing batch from within the period', () => {
+      expect(judgeFrom(-1000, {})).toEqual([expect.stringContaining('is missing')]);
+    });
+  });
+
   it('identifies batches despite noise', () => {
     const noisy = new Backlog();
     const batch = noisy.draw(new UnsafeDraw('noisy'), 'router-0', [50, 50]) as Batch;

@@ -1,6 +1,6 @@
 /**
  * Tracks the batches given to each node and the round that published them. Each batch must appear in exactly one round,
- * unless the node abandoned the round that held it.
+ * unless the node abandoned the round that held it, or missed the batch's period.
  */
 import { type RewardObservation } from '@secagg/schema';
 import { type UnsafeDraw } from '@secagg/test-support/random';
@@ -20,6 +20,11 @@ export interface Batch {
   readonly undecidedIn: number[];
   /** Whether the node abandoned the round that contained the batch. Such a batch must never appear in another round. */
   isGivenUp: boolean;
+  /** The node received the batch between these times, by the test's clock. */
+  readonly createdAtMs: number;
+  acknowledgedAtMs?: number;
+  /** Whether the batch missed its period. The node must count it as expired, and no round may contain it. */
+  isExpired: boolean;
 }
 
 export class Backlog {
@@ -53,6 +58,8 @@ export class Backlog {
       mayBeHeld: false,
       undecidedIn: [],
       isGivenUp: false,
+      createdAtMs: Date.now(),
+      isExpired: false,
     };
     this.batches.push(batch);
     return batch;
@@ -79,7 +86,11 @@ export class Backlog {
   /** Returns the batches that are waiting to be published, for one node or for all nodes. */
   waiting(router?: string): Batch[] {
     return this.batches.filter(
-      (batch) => (router ?? batch.router) === batch.router && batch.publishedIn === undefined && !batch.isGivenUp,
+      (batch) =>
+        (router ?? batch.router) === batch.router &&
+        batch.publishedIn === undefined &&
+        !batch.isGivenUp &&
+        !batch.isExpired,
     );
   }
 

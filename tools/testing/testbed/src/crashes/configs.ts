@@ -2,9 +2,9 @@
 import { readFileSync } from 'node:fs';
 import { type CrashFleet } from './crash-fleet';
 import {
-  DURATION_MS,
   fleetTerms,
   getSlotKey,
+  isRecommended,
   LATENCY_BOUND_S,
   MAX_REQUESTS_PER_ROUTER,
   SEND_DELAY_MS,
@@ -29,12 +29,13 @@ export function changeKeys(fleet: CrashFleet, slots: ReadonlyMap<string, readonl
 
 /** @param settings overrides for the defaults, which are tuned for a real-time crash test */
 export function writeCoordinatorConfig(fleet: CrashFleet, settings: object = {}): string {
-  const { noise, privacyUnit, minParticipants, rho, undecidedTimeoutMs } = fleetTerms(fleet.kind);
+  const { noise, privacyUnit, minParticipants, rho, durationMs, undecidedTimeoutMs } = fleetTerms(fleet.kind);
   const slots = Array.from({ length: SLOTS }, (_, slot) => slot);
   const keys = listKeys(new Map(fleet.routers.map((router) => [router, slots])));
   return fleet.configureCoordinator({
     logLevel: 'debug',
     freshnessFile: fleet.at('freshness.cbor'),
+    ...(fleet.token !== undefined && { loginsFile: fleet.at('logins') }),
     epochSetupTimeoutMs: 8000,
     clusters: [
       {
@@ -45,7 +46,7 @@ export function writeCoordinatorConfig(fleet: CrashFleet, settings: object = {})
         minParticipantsPerGroup: minParticipants,
         maxParticipants: fleet.routers.length,
         sendDelayMs: SEND_DELAY_MS,
-        durationMs: DURATION_MS,
+        durationMs,
         privacy: {
           unit: privacyUnit,
           rho: noise ? rho : 'unsafe-none',
@@ -76,7 +77,7 @@ export function writeNodeConfig(fleet: CrashFleet, id: string, coordinatorUrl: s
     pollWaitMs: 2000,
     retryMaxMs: 250,
     // Short delays are enough, because the rounds are short and the vectors are small.
-    prepareMs: 300,
+    prepareMs: isRecommended(fleet.kind) ? 1000 : 300,
     sendSpreadMs: 100,
     epochGraceMs: 2500,
     eventsPerSnapshot: 9,

@@ -1,19 +1,32 @@
-/** A crash-test fleet has six nodes, four of which form the committee. */
+/** A crash-test fleet has six or seven nodes, four of which form the committee. */
 import { type Forgery } from '@secagg/crypto';
 import { rhoToBudgetUnits } from '@secagg/dp-noise';
 import { clusterTerms, type FleetDocuments, type Identity } from '@secagg/protocol';
-import { type PartyId } from '@secagg/schema';
+import { type ClusterPolicy, type PartyId } from '@secagg/schema';
 import { DAY_MS, TrialFleetDirectory } from '@secagg/sandbox/fleet';
-import { type FleetKind, fleetTerms, isVerified, MAX_REQUESTS_PER_ROUTER } from './terms';
+import { createRecommendedTerms, RECOMMENDED_FLEET_TERMS } from '@secagg/sandbox/recommended';
+import {
+  type FleetKind,
+  fleetTerms,
+  getSlotKey,
+  isRecommended,
+  isVerified,
+  MAX_REQUESTS_PER_PAIR,
+  MAX_REQUESTS_PER_ROUTER,
+  PERIOD_MS,
+  SLOTS,
+} from './terms';
 
 const ROUTERS = 6;
+/** A period needs three quarters of the roster, which includes the saboteur. One of seven nodes may be absent. */
+const ROUTERS_WITH_PERIODS = 7;
 export const COMMITTEE = { size: 4, threshold: 2 };
 /**
  * Votes needed for a decision. Any two quorums overlap in at least `threshold` members, so they share an honest member.
  */
 export const QUORUM = 3;
 /** The id of the router that sends each kind of forgery. */
-export const FORGERS = { 'invalid-proof': 'proof-forger', 'false-share': 'share-forger' } as Readonly<
+const FORGERS = { 'invalid-proof': 'proof-forger', 'false-share': 'share-forger' } as Readonly<
   Record<Forgery, PartyId>
 >;
 
@@ -26,11 +39,15 @@ export class CrashFleet extends TrialFleetDirectory {
   readonly saboteur: Identity;
   /** Routers that the test controls and that send invalid inputs. Empty unless the fleet verifies inputs. */
   readonly forgers = new Map<Forgery, Identity>();
+  /** The test's login, if only members and logins can read from the coordinator. */
+  readonly token: string | undefined;
+  /** The number of slots per node that the next policy lists, if it signs pairs. */
+  signedSlots = SLOTS;
 
   constructor(
     folder: string,
     readonly kind: FleetKind,
-    size = ROUTERS,
+    size = isRecommended(kind) ? ROUTERS_WITH_PERIODS : ROUTERS,
   ) {
     super({ name: 'crash-test', folder, lifetimeMs: 7 * DAY_MS });
     this.routers = Array.from({ length: size }, (_, i) => `router-${i}` as PartyId);
@@ -45,12 +62,13 @@ export class CrashFleet extends TrialFleetDirectory {
       this.enrol(id, this.members.includes(id) ? ['router', 'committee'] : ['router']);
       this.writeStoreKey(id);
     }
+    this.token = isRecommended(kind) ? this.writeLogin('test', 'viewer') : undefined;
     this.nextDocuments();
     this.writeDocuments();
     this.writeStatement();
   }
 
-  /** Signs the next versions of the policy and roster. The content is unchanged except for revocations. */
+  /** Signs the next versions of the policy and roster. The content is unchanged except for revocations and slots. */
   nextDocuments(revokedSerials: number[] = []): FleetDocuments {
     const terms = fleetTerms(this.kind);
     const policy = {
@@ -65,11 +83,19 @@ export class CrashFleet extends TrialFleetDirectory {
           ...(isVerified(this.kind) && {
             verified_inputs: { max_requests_per_router: MAX_REQUESTS_PER_ROUTER, max_scored_per_router: 100 },
           }),
+          ...(isRecommended(this.kind) && this.createPairTerms()),
         }),
       ],
+      ...(isRecommended(this.kind) && RECOMMENDED_FLEET_TERMS),
       committee: { candidates: [...this.members], ...COMMITTEE },
       freshness: { max_age_ms: DAY_MS, grace_ms: 0 },
     };
     return this.signDocuments(policy, revokedSerials);
+  }
+
+  private createPairTerms(): Partial<ClusterPolicy> {
+    const tasks = Array.from({ length: this.signedSlots }, (_, slot) => getSlotKey(this.routers[0], slot).task);
+    const pairs = { models: this.routers, tasks, maxRequests: MAX_REQUESTS_PER_PAIR, measures: ['success', 'latency'] };
+    return createRecommendedTerms(pairs, PERIOD_MS);
   }
 }

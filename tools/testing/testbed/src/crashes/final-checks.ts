@@ -3,6 +3,8 @@ import { isDeepStrictEqual } from 'node:util';
 import { type RouterNodeStatus } from '@secagg/client';
 import { DAY_MS, unitsToRho } from '@secagg/dp-noise';
 import { roundCost, withNoise, worstCaseUnits } from '@secagg/protocol';
+import { sum } from '@secagg/sandbox/statistics';
+import { type Batch } from './backlog';
 import { type FinishedRound, retryUntil, fetchStatus, type Fixture } from './fixture';
 import { readRound } from './read-round';
 
@@ -28,21 +30,18 @@ export const isUndecided = ({ rounds }: Fixture): boolean =>
  * reserved.
  */
 async function waitUntilSettled(fixture: Fixture): Promise<void> {
-  const { fleet, backlog, rounds, fail } = fixture;
+  const { fleet, rounds, fail } = fixture;
   /** A node keeps polling an undecided round, so it must learn of an outcome that arrives late. */
   const isOpen = ({ round, state }: RouterNodeStatus['participations'][number]): boolean =>
     state === 'prepared' || state === 'sent' || (state === 'undecided' && rounds.get(round)?.outcome === 'published');
   for (const router of fleet.routers) {
-    const held = backlog.countObservations(router);
     const last = await retryUntil(`${router} to settle its rounds`, SETTLE_LIMIT_MS, async () => {
       const status = await fetchStatus(fixture, router);
       return status && (status.observations.taken === 0 || isUndecided(fixture)) && !status.participations.some(isOpen)
         ? status
         : undefined;
     });
-    const { waiting, taken } = last.observations;
-    if (waiting + taken !== held)
-      fail(`${router} holds ${waiting} waiting and ${taken} reserved observations, expected ${held} in total`);
+    checkObservations(fixture, router, last);
     if (last.receipts_not_honoured.length > 0)
       fail(
         `${router} reports dishonoured receipts in rounds ` +
@@ -51,7 +50,22 @@ async function waitUntilSettled(fixture: Fixture): Promise<void> {
   }
 }
 
-/** Checks that every batch was published, unless an undecided round may still hold it. */
+/** Checks that a node stores exactly its unpublished observations, and has counted those that missed their period. */
+function checkObservations({ backlog, fail }: Fixture, router: string, status: RouterNodeStatus): void {
+  const countRows = (batches: readonly Batch[]): number => sum(batches.map(({ observations }) => observations.length));
+  const expired = backlog.batches.filter((batch) => batch.router === router && batch.isExpired);
+  const counted = status.periods?.expired.missed_period ?? 0;
+  // If an earlier round returns a batch late, the batch stays in the store until the node's next published round.
+  const uncounted = countRows(expired) - counted;
+  if (uncounted < 0 || uncounted > countRows(expired.filter(({ mayBeHeld }) => mayBeHeld)))
+    fail(`${router} reports that ${counted} observations missed their period, expected ${countRows(expired)}`);
+  const held = backlog.countObservations(router) + uncounted;
+  const { waiting, taken } = status.observations;
+  if (waiting + taken !== held)
+    fail(`${router} holds ${waiting} waiting and ${taken} reserved observations, expected ${held} in total`);
+}
+
+/** Checks that every batch was published or has expired, unless an undecided round may still hold it. */
 function checkBatches(fixture: Fixture): void {
   const { backlog, fail } = fixture;
   if (isUndecided(fixture)) return;

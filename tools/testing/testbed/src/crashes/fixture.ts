@@ -6,6 +6,7 @@ import { CoordinatorClient, RouterNodeClient, type RouterNodeStatus } from '@sec
 import { type PublishedResult } from '@secagg/protocol';
 import { type RoundConfig, SecaggError } from '@secagg/schema';
 import { type UnsafeDraw } from '@secagg/test-support/random';
+import { createReadSigner } from '../signed-reads';
 import { Backlog } from './backlog';
 import { type CrashFleet } from './crash-fleet';
 import { Witness } from './witness';
@@ -64,7 +65,12 @@ export function createEmptyFixture<S extends Subject>(
     problems.push(problem);
     onProblem(problem);
   };
-  const coordinator = new CoordinatorClient({ url, connections: 16, ...ONCE });
+  const coordinator = new CoordinatorClient({ url, connections: 16, token: fleet.token, ...ONCE });
+  const saboteurClient = new CoordinatorClient({
+    url,
+    signRead: createReadSigner(fleet.authority.publicKey, fleet.saboteur),
+    ...ONCE,
+  });
   const nodes = new Map<string, RouterNodeClient>();
   return {
     fleet,
@@ -74,6 +80,7 @@ export function createEmptyFixture<S extends Subject>(
     subjects,
     problems,
     coordinator,
+    saboteurClient,
     witness: new Witness(fail),
     backlog: new Backlog(),
     rounds: new Map<number, FinishedRound>(),
@@ -88,7 +95,7 @@ export function createEmptyFixture<S extends Subject>(
       return client;
     },
     closeClients: async (): Promise<void> => {
-      await Promise.all([coordinator, ...nodes.values()].map((client) => client.close()));
+      await Promise.all([coordinator, saboteurClient, ...nodes.values()].map((client) => client.close()));
     },
   };
 }

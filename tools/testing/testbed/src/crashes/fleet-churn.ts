@@ -10,6 +10,7 @@ import { random } from '@secagg/test-support/random';
 import { changeKeys } from './configs';
 import { fetchLatestRound, publishDocuments, renewEpoch } from './operator';
 import { retryUntil, fetchStatus, subject, type Fixture } from './fixture';
+import { isRecommended } from './terms';
 
 /** Each operation succeeds once the injected faults have passed, which can take minutes. */
 const LIMIT_MS = 600_000;
@@ -132,11 +133,15 @@ export class FleetChurn {
     await this.publish('the authority rotated its key');
   }
 
-  /** Adds one model–task pair per node to the catalogue and retires another. */
+  /** Adds one model–task pair per node to the catalogue, and stops using another. */
   private async changeModels(): Promise<void> {
     const { fleet, backlog, logProgress } = this.fixture;
     const coordinator = subject(this.fixture, 'coordinator');
     const { slots, done } = backlog.replaceSlot(fleet.routers);
+    if (isRecommended(fleet.kind)) {
+      fleet.signedSlots += 1;
+      return this.publish('a task was added').then(done);
+    }
     await coordinator.kill();
     changeKeys(fleet, slots);
     logProgress('changing the catalogue');

@@ -14,6 +14,7 @@ const START_LIMIT_MS = 300_000;
 /**
  * Problem codes that are temporary when starting a round or an epoch:
  * - `bad_signature`: the operator's key is being rotated.
+ * - `insufficient_participants`: too few nodes are connected for a period.
  * - `round_open`: the round started, the response was lost, and the round is still open.
  * - `stale_round`: the same, but the round has finished.
  */
@@ -21,6 +22,7 @@ const TEMPORARY_CODES: readonly string[] = [
   'bad_signature',
   'committee_unavailable',
   'duplicate',
+  'insufficient_participants',
   'policy',
   'round_open',
   'stale_round',
@@ -40,14 +42,21 @@ export const fetchLatestRound = async ({ coordinator, fleet }: Fixture): Promise
 export const fetchEpoch = async ({ coordinator }: Fixture, limitMs = START_LIMIT_MS): Promise<number> =>
   epochMessage.decode((await retryUntil('an epoch', limitMs, () => coordinator.currentEpoch())).body).epoch;
 
-/** Starts the next round. If a response is lost but the request took effect, returns that round. */
-export async function startRound(fixture: Fixture, overrides?: RoundOverrides): Promise<StartedRound> {
+/**
+ * Starts the next round. If a response is lost but the request took effect, returns that round.
+ * @param overrides a function is called before each attempt
+ */
+export async function startRound(
+  fixture: Fixture,
+  overrides?: RoundOverrides | (() => Promise<RoundOverrides>),
+): Promise<StartedRound> {
   const { coordinator, fleet } = fixture;
-  const request = { action: 'start-round' as const, cluster: fleet.cluster, ...(overrides ? { overrides } : {}) };
   const before = await retryUntil('the latest round', START_LIMIT_MS, () => fetchLatestRound(fixture));
   return retryUntil('a round to start', START_LIMIT_MS, async () => {
     const now = await fetchLatestRound(fixture);
     if (now > before) return { round: now };
+    const chosen = typeof overrides === 'function' ? await overrides() : overrides;
+    const request = { action: 'start-round' as const, cluster: fleet.cluster, ...(chosen && { overrides: chosen }) };
     try {
       const open = await coordinator.startRound(fleet.cluster, fleet.request(fleet.operator, request));
       const config = roundConfigMessage.decode(open.announcement.body);

@@ -20,7 +20,8 @@ export async function postBatches(fixture: Fixture, asSignals = false): Promise<
   await Promise.all(batches.map((batch) => post(fixture, batch)));
 }
 
-async function post({ fleet, node }: Fixture, { id, router, observations, isSignal }: Batch): Promise<void> {
+async function post({ fleet, node }: Fixture, batch: Batch): Promise<void> {
+  const { id, router, observations, isSignal } = batch;
   const header = { aggregation_round: 1, cluster_hash: fleet.cluster, timestamp: new Date().toISOString() };
   await retryUntil(`batch ${id} to be accepted`, POST_LIMIT_MS, async () => {
     const client = node(router);
@@ -28,6 +29,7 @@ async function post({ fleet, node }: Fixture, { id, router, observations, isSign
     else await client?.postObservations(observations, { idempotencyKey: id });
     return client && true;
   });
+  batch.acknowledgedAtMs = Date.now();
 }
 
 /**

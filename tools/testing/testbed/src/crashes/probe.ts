@@ -38,15 +38,16 @@ async function probeCoordinator(fixture: Fixture): Promise<void> {
   await write('/v1/enrolments', createEnrolment(fleet));
   // Send invalid bodies, because this coordinator is never rolled back and there is no signed login.
   for (const path of ['/v1/announcements', '/v1/session/signed']) await write(path, Buffer.of(0));
-  // No logins are configured, so these requests are rejected.
+  // These requests have no valid token, so they are rejected.
   for (const method of ['POST', 'DELETE']) await write('/v1/session', '{"token":"none"}', 'application/json', method);
 
-  const document = await send(fixture, 'coordinator', '/openapi.json');
+  const login = fleet.token === undefined ? {} : { headers: { authorization: `Bearer ${fleet.token}` } };
+  const document = await send(fixture, 'coordinator', '/openapi.json', login);
   if (document === undefined) return;
   const known: Record<string, string> = { cluster: fleet.cluster, round: String(Math.max(1, ...rounds.keys())) };
   for (const { method, path } of listRoutes(JSON.parse(document) as OpenApiDocument)) {
     const filled = path.replace(/\{(\w+)\}/g, (_, name: string) => known[name] ?? 'none');
-    if (method === 'GET') await send(fixture, 'coordinator', `${filled}?wait_ms=0`);
+    if (method === 'GET') await send(fixture, 'coordinator', `${filled}?wait_ms=0`, login);
   }
 }
 

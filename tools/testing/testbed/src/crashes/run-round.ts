@@ -4,17 +4,28 @@ import {
   type FederatedRewardSignal,
   type FieldSpec,
   type OpenRound,
+  type RoundOverrides,
   type RoundStatus,
   signalFromObservations,
   signalKey,
 } from '@secagg/schema';
 import { buildContribution, type PublishedResult } from '@secagg/protocol';
 import { sealingSuite } from '@secagg/crypto';
+import { computePairSignal } from '@secagg/sandbox/recommended';
+import { hasMissedPeriod, isDatedBefore, type Period } from './periods';
 import { submit, verifyOpenRound } from './inject';
 import { awaitSettled, postBatches } from './post';
 import { type StartedRound, startRound } from './operator';
 import { readRound } from './read-round';
-import { type FleetKind, fleetTerms, getSlotKey, LATENCY_BOUND_S, UNITS_PER_REQUEST } from './terms';
+import {
+  DURATION_MS,
+  type FleetKind,
+  fleetTerms,
+  getSlotKey,
+  isRecommended,
+  LATENCY_BOUND_S,
+  UNITS_PER_REQUEST,
+} from './terms';
 import { retryUntil, subject, type Fixture } from './fixture';
 import { random } from '@secagg/test-support/random';
 import { type Backlog, type Batch } from './backlog';
@@ -24,16 +35,32 @@ export type RoundKind = 'ordinary' | 'abort' | 'transfer' | 'observe' | 'signal'
 const ROUND_LIMIT_MS = 150_000;
 const MAX_DRAIN_ROUNDS = 8;
 
-const getOverrides = ({ fleet }: Fixture, kind: RoundKind) => {
+/**
+ * Returns overrides that make a round with a period abort. The coordinator announces it only if enough routers poll, so
+ * the saboteur polls and then sends nothing.
+ */
+async function requireSaboteur({ fleet, saboteurClient }: Fixture): Promise<RoundOverrides> {
+  await saboteurClient.openRound(fleet.cluster, { after: 0, router: fleet.saboteur.id, waitMs: 0 });
+  const { certificates, revoked } = fleet.view;
+  const routers = [...certificates.values()].filter(
+    ({ roles, serial }) => roles.includes('router') && !revoked.has(serial),
+  );
+  return { min_participants_per_group: routers.length, max_participants: routers.length, duration_ms: DURATION_MS };
+}
+
+const getOverrides = (fixture: Fixture, kind: RoundKind): Parameters<typeof startRound>[1] => {
+  const { fleet } = fixture;
   const { leastParticipants } = fleetTerms(fleet.kind);
   const all = fleet.routers.length;
   switch (kind) {
     case 'abort':
+      if (isRecommended(fleet.kind)) return () => requireSaboteur(fixture);
       return { min_participants_per_group: all + 2, max_participants: all + 2, duration_ms: 900 };
     case 'transfer':
     case 'attack':
       return { max_participants: all + 1 };
     case 'observe':
+      // Periods raise the minimum again. The slowest node then finds the round full, and misses its period.
       return { min_participants_per_group: leastParticipants, max_participants: all - 1 };
     default:
       return undefined;
@@ -63,18 +90,26 @@ export async function runRound(
   const finished = await readRound(fixture, status, started.config ?? fixture.witness.configs.get(round));
   rounds.set(round, finished);
   if (finished.result) {
-    const { included, problems } = attribute(fleet.kind, backlog, fleet.routers, round, finished.result, due);
+    const { included, problems } = attribute(
+      fleet.kind,
+      backlog,
+      fleet.routers,
+      round,
+      finished.result,
+      due,
+      finished.config,
+    );
     const observations = included.flatMap((batch) => batch.observations);
     const { timestamp } = finished.result.signal;
     const header = { aggregation_round: round, cluster_hash: fleet.cluster, timestamp };
-    const truth = signalFromObservations(observations, header);
+    const truth = (isRecommended(fleet.kind) ? computePairSignal : signalFromObservations)(observations, header);
     for (const problem of [...problems, ...differences(finished.result, truth, finished.config?.layout.fields)])
       fail(`round ${round}: ${problem}`);
   }
   if (finished.outcome === 'undecided')
     for (const batch of due) if (batch.isSignal || !hasSignal(due, batch)) batch.undecidedIn.push(round);
   // A node may have reserved the batch for this round, and will hold it back until it has settled the round.
-  for (const batch of due) if (batch.publishedIn === undefined) batch.mayBeHeld = true;
+  for (const batch of due) if (batch.publishedIn === undefined && !batch.isExpired) batch.mayBeHeld = true;
 }
 
 /** Runs fault-free rounds until every acknowledged observation is published. */
@@ -118,15 +153,23 @@ const fieldByMeasure = { success_rate: 'successes', avg_latency: 'latency' } as 
  * checked separately, by `attribute`.
  */
 export function differences(
-  { signal, details }: PublishedResult,
+  { signal, details, withheld }: PublishedResult,
   truth: FederatedRewardSignal,
   fields: readonly FieldSpec[] = DEFAULT_FIELDS,
 ): string[] {
   // Without noise, the maximum error of a mean is half a unit of its field.
   const resolution = Object.fromEntries(fields.map(({ name, scale }) => [name, 0.5 / scale]));
+  const hasKnots = 'latency_knot' in resolution;
+  // A histogram's unit is a fraction of the distance between two knots, which is at most half of the largest latency.
+  if (hasKnots) resolution.latency = (resolution.latency_knot * LATENCY_BOUND_S) / 2;
   const problems: string[] = [];
   for (const [key, exact] of Object.entries(truth.reward_signals)) {
     for (const measure of ['success_rate', 'avg_latency'] as const) {
+      if (hasKnots && measure === 'avg_latency') {
+        const isWithheld = withheld.some((entry) => entry.key === key && entry.measure === measure);
+        // Noise can hide every knot of a batch. Otherwise, only a batch without successes has no latency.
+        if (isWithheld && (signal.noise_scale || exact.success_rate === 0)) continue;
+      }
       const standardError = details[key]?.standard_errors[measure] ?? 0;
       // Compare the unclamped value, because noisy values are clamped to their range before publication.
       const value = standardError > 0 ? details[key]?.unclamped[measure] : signal.reward_signals[key]?.[measure];
@@ -164,7 +207,7 @@ interface Attribution {
 }
 
 /**
- * Determines which batches a round contains and marks them as published.
+ * Determines which batches a round contains and marks them as published. Also marks those that it has expired.
  * @param due the batches that were acknowledged before the round was announced
  */
 export function attribute(
@@ -174,6 +217,7 @@ export function attribute(
   round: number,
   result: PublishedResult,
   due: readonly Batch[],
+  period?: Period,
 ): Attribution {
   const included: Batch[] = [];
   const problems: string[] = [];
@@ -193,17 +237,15 @@ export function attribute(
         problems.push(`round ${round} contains ${count} observations of batch ${batch.id}, expected ${size} or none`);
       else if (!result.participants.includes(router))
         problems.push(`batch ${batch.id} is in round ${round}, in which ${router} did not take part`);
+      else if (isDatedBefore(batch, period?.start_ms))
+        problems.push(`batch ${batch.id} is in round ${round}, but was acknowledged before its period`);
       else included.push(batch);
     }
   }
   for (const batch of included) batch.publishedIn = round;
-  const missing = due.filter(
-    (batch) =>
-      batch.publishedIn === undefined &&
-      !batch.mayBeHeld &&
-      result.participants.includes(batch.router) &&
-      !hasSignal(included, batch),
-  );
+  const omitted = due.filter((batch) => batch.publishedIn === undefined && result.participants.includes(batch.router));
+  for (const batch of omitted) batch.isExpired = period !== undefined && hasMissedPeriod(batch, period);
+  const missing = omitted.filter((batch) => !batch.isExpired && !batch.mayBeHeld && !hasSignal(included, batch));
   for (const batch of missing)
     problems.push(
       `batch ${batch.id} was acknowledged before round ${round} but is missing, ` +

@@ -1,4 +1,5 @@
 /** Round parameters for the crash tests. */
+import { suiteUnderTest } from '@secagg/sandbox/suite';
 
 /**
  * The kinds of test fleet:
@@ -8,21 +9,35 @@
  *   standard errors apart.
  * - `undecided` is like `exact`, but gives up on rounds after a few seconds.
  * - `verified` and `verified-noisy` require verified inputs, and therefore use the privacy unit `request`.
+ * - `recommended` and `recommended-noisy` have signed pairs, proofs and periods, and only members can read results.
  */
-export type FleetKind = 'exact' | 'noisy' | 'undecided' | 'verified' | 'verified-noisy';
+export type FleetKind =
+  | 'exact'
+  | 'noisy'
+  | 'undecided'
+  | 'verified'
+  | 'verified-noisy'
+  | 'recommended'
+  | 'recommended-noisy';
 
 export const DURATION_MS = 3000;
 export const SEND_DELAY_MS = 100;
 export const MAX_REQUESTS_PER_ROUTER = 2048;
+/** Exceeds the size of every batch. A higher limit would only lengthen the rounds. */
+export const MAX_REQUESTS_PER_PAIR = 64;
+export const PERIOD_MS = 1000;
 export const LATENCY_BOUND_S = 4;
 export const UNITS_PER_REQUEST = 65_536;
 
-const isNoisy = (kind: FleetKind): boolean => kind === 'noisy' || kind === 'verified-noisy';
+const isNoisy = (kind: FleetKind): boolean => kind.endsWith('noisy');
+export const isRecommended = (kind: FleetKind): boolean => kind.startsWith('recommended');
 export const isVerified = (kind: FleetKind): boolean => kind === 'verified' || kind === 'verified-noisy';
+export const hasProofs = (kind: FleetKind): boolean =>
+  isVerified(kind) || (isRecommended(kind) && suiteUnderTest() === 'pad');
 
 export const fleetTerms = (kind: FleetKind) => ({
   noise: isNoisy(kind),
-  privacyUnit: isNoisy(kind) || isVerified(kind) ? ('request' as const) : ('router' as const),
+  privacyUnit: isNoisy(kind) || isVerified(kind) || isRecommended(kind) ? ('request' as const) : ('router' as const),
   minParticipants: 3,
   /** At this minimum, the last node declines to contribute and only observes the round. */
   leastParticipants: 2,
@@ -38,6 +53,8 @@ export const fleetTerms = (kind: FleetKind) => ({
   budgetRho: 4000,
   /** The minimum and maximum number of observations in a batch. */
   batch: (isNoisy(kind) ? [40, 60] : [1, 20]) as readonly [number, number],
+  /** A period needs almost every node, so its round leaves time for a restart. */
+  durationMs: isRecommended(kind) ? 2 * DURATION_MS : DURATION_MS,
   undecidedTimeoutMs: kind === 'undecided' ? 6000 : 120_000,
 });
 
