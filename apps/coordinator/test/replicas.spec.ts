@@ -7,7 +7,7 @@
 import { createHash } from 'node:crypto';
 import { writeFileSync } from 'node:fs';
 import { Agent } from 'node:http';
-import { CoordinatorClient } from '@secagg/client';
+import { type CoordinatorClient } from '@secagg/client';
 import { auditTranscript, headerHash } from '@secagg/protocol';
 import {
   type Bytes,
@@ -25,6 +25,7 @@ import pg from 'pg';
 import { CoordinatorFleet, useDatabases } from './support/fleet';
 import { HttpMember, HttpRouter, operatorRequest } from './support/parties';
 import { CoordinatorProcess } from './support/process';
+import { connectAs, pollAs, RECOMMENDED } from './support/recommended';
 
 const number = (name: string, byDefault: number): number => Number(process.env[name] ?? byDefault);
 const ROUTERS = number('TEST_REPLICA_ROUTERS', 80);
@@ -71,7 +72,7 @@ function seeded(seed: string): () => number {
 
   beforeAll(async () => {
     useDatabases(() => (server as TestPostgres).createDatabase());
-    fleet = new CoordinatorFleet({ routers: ROUTERS, committee: { size: 4, threshold: 2 } });
+    fleet = new CoordinatorFleet({ routers: ROUTERS, committee: { size: 4, threshold: 2 }, ...RECOMMENDED });
     const config = fleet.config(
       {
         leaseMs: 1000,
@@ -89,7 +90,7 @@ function seeded(seed: string): () => number {
         return { status: 502, body: Buffer.from('bad gateway') };
       }),
     );
-    client = new CoordinatorClient({ url: balancer.origin, connections: 64 });
+    client = connectAs(fleet, fleet.operator, balancer.origin);
     members = fleet.routers.slice(0, 4).map((identity) => new HttpMember(fleet.view, identity));
     serving = members.map((member) => member.serve(() => balancer.origin));
     await until(async () => (await client.currentEpoch()) !== undefined, 60_000);
@@ -159,13 +160,16 @@ function seeded(seed: string): () => number {
    * before it sends a new request.
    */
   const startRound = async (round: number): Promise<OpenRound> => {
+    // Each replica receives a third of the polls, so a round starts only after the replicas have shared them.
+    await Promise.all(fleet.routers.map((router) => patient(() => pollAs(fleet, router, balancer.origin))));
     await client
       .startRound(
         fleet.cluster,
         operatorRequest(fleet, fleet.operator, { action: 'start-round', cluster: fleet.cluster }),
       )
       .catch((error: unknown) => {
-        if (!(error instanceof SecaggError) || error.code !== 'unavailable') throw error;
+        if (!(error instanceof SecaggError) || !['unavailable', 'insufficient_participants'].includes(error.code))
+          throw error;
       });
     const open = await patient(() =>
       client.openRound(fleet.cluster, { after: round - 1, router: fleet.routers[0].id, waitMs: 3000 }),
@@ -179,7 +183,9 @@ function seeded(seed: string): () => number {
       const killsBefore = kills;
       const started = Date.now();
       const open = await startRound(expected);
-      const { round } = roundConfigMessage.decode(open.announcement.body);
+      const config = roundConfigMessage.decode(open.announcement.body);
+      expect(config).toMatchObject({ v: 4, min_participants_per_group: Math.ceil(0.75 * ROUTERS) });
+      const { round } = config;
       expect(round).toBe(expected);
       // Build the view only once, because it verifies every certificate on the roster.
       const { view } = fleet;

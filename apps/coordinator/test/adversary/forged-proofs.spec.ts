@@ -11,16 +11,19 @@ import { until } from '@secagg/test-support/wait';
 import { CoordinatorFleet } from '../support/fleet';
 import { buildVector, HttpMember, HttpRouter, operatorRequest } from '../support/parties';
 import { CoordinatorProcess } from '../support/process';
+import { connectAs, pollAs, RECOMMENDED } from '../support/recommended';
 
 const fleet = new CoordinatorFleet({
-  routers: 6,
+  routers: 8,
   committee: { size: 4, threshold: 2 },
-  policy: { privacy_units: ['request'], verified_inputs: { max_requests_per_router: 100, max_scored_per_router: 10 } },
+  ...RECOMMENDED,
 });
-const routers = fleet.routers.slice(0, 4).map((identity) => new HttpRouter(fleet.view, identity));
+/** The honest routers are exactly the three quarters that a period needs. */
+const routers = fleet.routers.slice(0, 6).map((identity) => new HttpRouter(fleet.view, identity));
 /** The changes that malicious members make to their reports, by member index. */
 const lies = new Map<number, Partial<Report>>();
 let coordinator: CoordinatorProcess;
+let operator: CoordinatorClient;
 let serving: Promise<void>[];
 
 class LyingMember extends HttpMember {
@@ -36,32 +39,34 @@ class LyingMember extends HttpMember {
   }
 }
 
-const members = routers.map(({ identity }) => new LyingMember(fleet.view, identity));
+const members = routers.slice(0, 4).map(({ identity }) => new LyingMember(fleet.view, identity));
 
 beforeAll(async () => {
   // Wait for every report, so that the malicious member's report is never late.
   const timings = { reportGraceMs: 30_000, answerGraceMs: 500, proposalTimeoutMs: 60_000, undecidedTimeoutMs: 240_000 };
   coordinator = await CoordinatorProcess.start(fleet, fleet.config({ autoEpochs: false, timings }));
+  operator = connectAs(fleet, fleet.operator, coordinator.origin);
   serving = members.map((member) => member.serve(() => coordinator.origin));
-  await coordinator.client.startEpoch(operatorRequest(fleet, fleet.operator, { action: 'start-epoch' }));
-  await until(async () => (await coordinator.client.currentEpoch()) !== undefined);
+  await operator.startEpoch(operatorRequest(fleet, fleet.operator, { action: 'start-epoch' }));
+  await until(async () => (await operator.currentEpoch()) !== undefined);
 });
 afterEach(() => lies.clear());
 afterAll(async () => {
   for (const member of members) member.stop();
+  await operator.close();
   await coordinator.stop();
   await Promise.all(serving);
 });
 
 /**
- * Runs a round with the four honest routers and an optional attacker, and checks the published sum.
+ * Runs a round with the six honest routers and an optional attacker, and checks the published sum.
  * @returns the check that rejected the attacker's contribution, if any
  */
 async function runRound(attack?: { readonly router: number; readonly forgery: Forgery }): Promise<unknown> {
-  const { client } = coordinator;
+  for (const router of fleet.routers) await pollAs(fleet, router, coordinator.origin);
   const overrides = { max_participants: routers.length + (attack?.forgery === 'false-share' ? 1 : 0) };
   const request = { action: 'start-round', cluster: fleet.cluster, overrides, force: true } as const;
-  const open = await client.startRound(fleet.cluster, operatorRequest(fleet, fleet.operator, request));
+  const open = await operator.startRound(fleet.cluster, operatorRequest(fleet, fleet.operator, request));
   const round = checkRound(routers[0].state, routers[0], open, Date.now());
   const number = round.config.round;
   let rejectedAt: unknown;
@@ -75,13 +80,13 @@ async function runRound(attack?: { readonly router: number; readonly forgery: Fo
       Date.now(),
       attack.forgery,
     );
-    await client.contribute(fleet.cluster, number, bytes).catch((error: SecaggError) => {
+    await operator.contribute(fleet.cluster, number, bytes).catch((error: SecaggError) => {
       rejectedAt = error.details.check;
     });
   }
-  for (const router of routers) await router.send(client, open, router.build(open, 2));
-  await until(async () => (await client.roundStatus(fleet.cluster, number))?.phase === 'published');
-  const audited = auditTranscript(fleet.authority.publicKey, await client.transcript(fleet.cluster, number));
+  for (const router of routers) await router.send(operator, open, router.build(open, 2));
+  await until(async () => (await operator.roundStatus(fleet.cluster, number))?.phase === 'published');
+  const audited = auditTranscript(fleet.authority.publicKey, await operator.transcript(fleet.cluster, number));
   expect(audited.kind === 'opened' && audited.sums[0].values).toEqual(buildVector(round, 2 * routers.length));
   return rejectedAt;
 }
@@ -90,31 +95,30 @@ const known = new Set<string>();
 
 /** Waits for new evidence, verifies it, and compares the kinds and parties with the expected ones. */
 async function expectNewEvidence(expected: readonly string[]): Promise<void> {
-  const { client } = coordinator;
-  const listNew = async () => (await client.evidenceList()).filter(({ id }) => !known.has(id));
+  const listNew = async () => (await operator.evidenceList()).filter(({ id }) => !known.has(id));
   await until(async () => (await listNew()).length >= expected.length);
   const found: string[] = [];
   for (const { id } of await listNew()) {
     known.add(id);
-    const { kind, party } = verifyEvidence(fleet.authority.publicKey, await client.evidence(id));
+    const { kind, party } = verifyEvidence(fleet.authority.publicKey, await operator.evidence(id));
     found.push(`${kind} ${party}`);
   }
   expect(found.sort()).toEqual(expected);
 }
 
 it('rejects a proof that fails, and names the router', async () => {
-  expect(await runRound({ router: 4, forgery: 'invalid-proof' })).toBe('input.proof');
-  await expectNewEvidence(['invalid-input router-4']);
+  expect(await runRound({ router: 6, forgery: 'invalid-proof' })).toBe('input.proof');
+  await expectNewEvidence(['invalid-input router-6']);
 });
 
 it('excludes a false share, and names its router and its confirmer', async () => {
-  lies.set(3, { usable: Uint8Array.of(0b11111), disputes: undefined });
-  expect(await runRound({ router: 5, forgery: 'false-share' })).toBeUndefined();
-  await expectNewEvidence(['invalid-input router-5', 'wrong-check router-3']);
+  lies.set(3, { usable: Uint8Array.of(0b1111111), disputes: undefined });
+  expect(await runRound({ router: 7, forgery: 'false-share' })).toBeUndefined();
+  await expectNewEvidence(['invalid-input router-7', 'wrong-check router-3']);
 });
 
 it('includes a falsely disputed contribution, and names the member', async () => {
-  lies.set(2, { usable: Uint8Array.of(0b1110), disputes: [{ index: 0, seeds: random(96) }] });
+  lies.set(2, { usable: Uint8Array.of(0b111110), disputes: [{ index: 0, seeds: random(96) }] });
   await runRound();
   await expectNewEvidence(['wrong-check router-2']);
 });

@@ -55,6 +55,7 @@ import {
   type WorkItem,
 } from '@secagg/schema';
 import { random } from '@secagg/test-support/random';
+import { createReadSigner } from '@secagg/testbed/signed-reads';
 import { type CoordinatorFleet } from './fleet';
 
 export const operatorRequest = (
@@ -174,9 +175,11 @@ export class HttpMember {
 
   /** Polls for work until stopped, retrying while the coordinator is unreachable. */
   async serve(origin: () => string): Promise<void> {
+    const { authorityKey, policy } = this.state.view;
+    const signRead = policy.readers && createReadSigner(authorityKey, this.identity);
     let seen: string | undefined;
     while (!this.stopped.signal.aborted) {
-      const client = new CoordinatorClient({ url: origin() });
+      const client = new CoordinatorClient({ url: origin(), signRead });
       try {
         const reply = await client.work(
           this.identity.id,

@@ -12,6 +12,7 @@ import {
   listOfTranscript,
   LocalFleet,
   type LocalCoordinator,
+  type LocalFleetOptions,
   type LocalMember,
   type LocalRouter,
   publishedResult,
@@ -178,8 +179,9 @@ function withBadBox(bytes: Bytes, secretKey: Bytes, member: number, fleet: strin
 }
 
 /** The parts of a fixture that depend on the cluster's policy. `index` identifies a router. */
-interface Variant {
+export interface Variant {
   readonly cluster?: Partial<ClusterPolicy>;
+  readonly policy?: LocalFleetOptions['policy'];
   readonly buildVector: (round: VerifiedRound, index: number) => Float64Array;
   /** Returns a malicious router's contribution, or undefined for an honest router. */
   readonly forge?: (round: VerifiedRound, router: LocalRouter, index: number, random: RandomBytes) => Bytes | undefined;
@@ -187,9 +189,9 @@ interface Variant {
 
 const basic: Variant = { buildVector: ({ dimension }, index) => new Float64Array(dimension).fill(index + 1) };
 
-export function createFixture(seed: string, { cluster, buildVector, forge }: Variant = basic): Fixture {
+export function createFixture(seed: string, { cluster, policy, buildVector, forge }: Variant = basic): Fixture {
   const random = unsafeSeededRandom(seed);
-  const fleet = new LocalFleet({ routers: ROUTERS, committee: COMMITTEE, cluster, random, nowMs: now });
+  const fleet = new LocalFleet({ routers: ROUTERS, committee: COMMITTEE, cluster, policy, random, nowMs: now });
   const { coordinator, members, routers, view } = fleet;
   const coordinatorKey = coordinator.context.identity.secretKey;
   const record = new Recorder();

@@ -38,6 +38,8 @@ import {
   signedMessage,
   totalMessage,
 } from '@secagg/schema';
+import { signRead } from '@secagg/protocol/internal';
+import { readProofMessage } from '@secagg/schema/internal';
 import { unsafeSeededRandom } from '@secagg/test-support/random';
 
 /** Collects encoded messages by type. */
@@ -112,7 +114,7 @@ function recordFreshness(record: Recorder, { authority, view }: LocalFleet, now:
   }
 }
 
-/** Records two certificate requests: a renewal and an enrolment by invitation. */
+/** Records two certificate requests: a renewal and an enrolment by invitation, with the invitee's signed read. */
 function recordEnrolment(record: Recorder, { authority, view, cluster, routers }: LocalFleet, now: number): void {
   const [{ identity }] = routers;
   const terms = {
@@ -128,6 +130,13 @@ function recordEnrolment(record: Recorder, { authority, view, cluster, routers }
   const token = invite(identity, terms, (length) => new Uint8Array(length).fill(9));
   record.add(invitationTokenMessage.type, invitationTokenMessage.encode(token));
   record.signed(invitationMessage.type, token.invitation);
+  const keys = {
+    authorityKey: authority.publicKey,
+    party: terms.id,
+    secretKeys: [token.secret],
+    invitation: token.invitation,
+  };
+  record.add(readProofMessage.type, new Uint8Array(Buffer.from(signRead(keys, '/v1/fleet', now), 'base64url')));
   for (const request of [askToRenew(view, identity), askToEnrol(token, new Uint8Array(32).fill(8))]) {
     record.add(enrolmentMessage.type, request.body);
     record.add(enrolmentRequestMessage.type, enrolmentRequestMessage.encode(request));

@@ -21,7 +21,9 @@ import {
   reportMessage,
   unlessRefused,
 } from '@secagg/schema';
-import { createFixture, type Fixture, now, plan } from './fixture';
+import { createSignedLayout } from '@secagg/schema/internal';
+import { RECOMMENDED_FLEET_TERMS } from '@secagg/sandbox/recommended';
+import { createFixture, type Fixture, now, plan, type Variant } from './fixture';
 
 /** The index of the router that signs false shares, and of the router whose proof fails. */
 const SHARE_FORGER = 4;
@@ -44,12 +46,28 @@ function buildVector({ config }: VerifiedRound, requests: number): Float64Array 
   return accumulate(config.layout, new Array<typeof request>(requests).fill(request)).vector;
 }
 
-export function createVerifiedFixture(seed: string): Fixture {
-  const fixture = createFixture(seed, {
+type Terms = Pick<Variant, 'cluster' | 'policy'>;
+
+/** The policy for each statement that routers can prove. Neither has periods, because the fixture's rounds overlap. */
+export const PROVEN_TERMS: Readonly<Record<string, Terms>> = {
+  'verified inputs': {
     cluster: {
       privacy_units: ['request'],
       verified_inputs: { max_requests_per_router: 100, max_scored_per_router: 10 },
     },
+  },
+  'signed pairs': {
+    cluster: {
+      privacy_units: ['request'],
+      layout: createSignedLayout({ pairs: { models: ['m'], tasks: ['a'], maxRequests: 10 } }),
+    },
+    policy: RECOMMENDED_FLEET_TERMS,
+  },
+};
+
+export function createVerifiedFixture(seed: string, terms: Terms): Fixture {
+  const fixture = createFixture(seed, {
+    ...terms,
     buildVector: (round, index) => buildVector(round, index + 1),
     forge: (round, router, index, random) =>
       index === SHARE_FORGER ? forge(round, router, 'false-share', random) : undefined,
