@@ -5,6 +5,7 @@ import { getErrorMessage, shellQuote } from '@secagg/host';
 import { hex } from '@secagg/protocol';
 import { type Scripts } from '@secagg/sandbox/process-fleet';
 import { generateWorkload } from '@secagg/sandbox/quality/generated-workload';
+import { computePairSignal } from '@secagg/sandbox/recommended';
 import { uniform } from '@secagg/test-support/random';
 import { createProgressPrinter, writeJson } from '@secagg/sandbox/report';
 import { type RewardObservation } from '@secagg/schema';
@@ -19,6 +20,7 @@ import { showRegression } from './report/regression';
 import { accuracy, isFinished, table } from './report/table';
 import { wrap } from './report/wrap';
 import { chooseDropouts, type Demo, postObservations, type RoundReport, runRound, waitUntilSettled } from './run-round';
+import { withSignedPairs } from './signed-pairs';
 import { Backlog, ServedSignal, splitRows } from './truth';
 
 const GENERATED_ROWS = 40_000;
@@ -43,12 +45,14 @@ export async function runDemo(options: DemoOptions, { scripts, print }: ToolCont
   const startedAt = Date.now();
   if (options.transcript !== undefined) checkTranscriptDirectory(options.transcript);
   const rows = loadRows(options, print);
-  const fleet = new DemoFleet(options, makePlan(rows, options), scripts);
+  const isFullTour = options.input === undefined;
+  const plan = makePlan(rows, options);
+  const fleet = new DemoFleet(options, isFullTour ? withSignedPairs(plan, rows, options) : plan, scripts);
   const logProgress = createProgressPrinter(print, startedAt);
   let status: number;
   try {
-    const demo = { fleet, backlog: new Backlog(), served: new ServedSignal(), logProgress };
-    const isFullTour = options.input === undefined;
+    const backlog = new Backlog(fleet.plan.layout?.pairs && computePairSignal);
+    const demo = { fleet, backlog, served: new ServedSignal(), logProgress };
     if (isFullTour) print('1. An audited round (generated traffic; real processes, encryption and noise)');
     introduce(demo, rows);
     const timings: Timings = {};
@@ -81,7 +85,7 @@ function introduce({ fleet: { options, plan }, logProgress }: Demo, rows: readon
   const { routers, minParticipants, input = 'generated traffic' } = options;
   logProgress(
     `${rows.length} observations (${input}) of ${plan.keys.length} model–task pairs across ${routers} ` +
-      `routers; a round needs at least ${minParticipants}`,
+      `routers; a round needs at least ${minParticipants}${plan.layout?.pairs?.proofs ? ' valid proofs' : ''}`,
   );
   const { latencyBoundSeconds, costBoundUsdPerToken } = plan.fieldOptions;
   if (plan.rowsPastBounds > 0)

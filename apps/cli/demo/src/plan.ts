@@ -28,7 +28,7 @@ const NOISE_UNITS = 2 ** 16;
 const powerOfTwoFrom = (value: number): number => 2 ** Math.ceil(Math.log2(Math.max(1, value)));
 const largest = (values: readonly number[]): number => values.reduce((a, b) => Math.max(a, b), 0);
 
-/** Exact sums and proofs need linear fields. */
+/** Exact sums and the proofs of `--malicious` need linear fields. */
 const hasHistograms = (options: DemoOptions): boolean => !options.unsafeNoNoise && options.malicious === 0;
 
 function bounds(rows: readonly RewardObservation[], options: DemoOptions) {

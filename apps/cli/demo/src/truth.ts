@@ -1,4 +1,5 @@
 /** Tracks the true values for each round. Only the demo knows them, because it supplies every router's observations. */
+import { type computePairSignal } from '@secagg/sandbox/recommended';
 import {
   type FederatedRewardSignal,
   type RewardObservation,
@@ -25,6 +26,8 @@ export function splitRows(
 export class Backlog {
   private readonly waiting = new Map<string, RewardObservation[]>();
 
+  constructor(private readonly computeSignal: typeof computePairSignal = signalFromObservations) {}
+
   add(router: string, rows: readonly RewardObservation[]): void {
     const own = this.waiting.get(router) ?? [];
     for (const row of rows) own.push(row);
@@ -39,7 +42,7 @@ export class Backlog {
   take(participants: readonly string[], header: Omit<SignalHeader, 'participant_count'>): FederatedRewardSignal {
     const taken = participants.flatMap((id) => this.waiting.get(id) ?? []);
     for (const id of participants) this.waiting.delete(id);
-    return signalFromObservations(taken, { ...header, participant_count: participants.length });
+    return this.computeSignal(taken, { ...header, participant_count: participants.length });
   }
 }
 

@@ -3,8 +3,10 @@ import { execFile } from 'node:child_process';
 import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
-import { auditFiles } from '@secagg/protocol';
-import { SecaggError } from '@secagg/schema';
+import { CoordinatorClient } from '@secagg/client';
+import { auditFiles, auditTranscript } from '@secagg/protocol';
+import { suiteUnderTest } from '@secagg/sandbox/suite';
+import { type ClusterHash, SecaggError } from '@secagg/schema';
 
 const workspace = resolve(__dirname, '../../../..');
 const dist = join(workspace, 'dist');
@@ -65,7 +67,8 @@ interface Out {
   dropped: string[];
   rounds: { outcome: string; reason?: string }[];
   resolution: Record<string, number>;
-  audit: { verified: boolean };
+  audit: { verified: boolean; authority: string };
+  cluster: ClusterHash;
 }
 
 let folder: string;
@@ -233,6 +236,12 @@ it('runs as the README describes and leaves a working fleet', async () => {
     const page = after('dashboard');
     for (const url of [page, after('node dashboard')])
       expect(await (await fetch(url)).text()).toContain('<title>Secagg</title>');
+    const { audit, cluster } = JSON.parse(readFileSync(out, 'utf8')) as Out;
+    const stranger = new CoordinatorClient({ url: new URL(page).origin });
+    const transcript = await stranger.transcript(cluster, 1).finally(() => stranger.close());
+    const { config } = auditTranscript(new Uint8Array(Buffer.from(audit.authority, 'hex')), transcript).round;
+    expect(config.layout.max_requests_per_pair).toBe(2500);
+    expect(config.verified_inputs !== undefined).toBe(suiteUnderTest() === 'pad');
     const answer = await fetch(new URL('/v1/session', page), {
       method: 'POST',
       headers: { 'content-type': 'application/json' },
