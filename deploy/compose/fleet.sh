@@ -48,10 +48,10 @@ END
 if has_issued_keys; then
   [ -e "$coordinator/coordinator.json" ] || upgrade_trial
 elif [ ! -e "$directory/invitations.txt" ]; then
-  # A round every two minutes fits the default budget at this epsilon.
-  $SECAGG fleet init trial --dev --dir "$directory" --cluster trial --salt trial \
+  # A round every two minutes fits the default budget at this epsilon. The low limit per pair shortens the rounds.
+  $SECAGG fleet init trial --owners one --dev --dir "$directory" --cluster trial --salt trial \
     --coordinator "$url" --nodes router-0,router-1,router-2,router-3 \
-    --models small,large --tasks writing,general --every-s 120 --epsilon 0.034
+    --models small,large --tasks writing,general --every-s 120 --epsilon 0.034 --requests-per-pair 5000
 fi
 
 # Create a login for the coordinator's dashboard.

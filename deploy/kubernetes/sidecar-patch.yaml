@@ -6,11 +6,25 @@ spec:
       securityContext: { fsGroup: 10001 }
       initContainers:
         - name: router-node
-          image: secagg/router-node:0.5.0
+          image: secagg/router-node:0.6.0
           # Makes this a native sidecar, which starts before the other containers and stops after them.
           restartPolicy: Always
           # Kubernetes can make a volume's files group-writable when it mounts them, and the node rejects such keys.
-          command: [sh, -c, 'chmod -fR go= /var/lib/secagg/node; exec node /app/dist/tools/cli/main.js "$@"', secagg]
+          # The loop retries inside the container, because a pod whose sidecar has exited is not ready.
+          command:
+            - sh
+            - -c
+            - |
+              chmod -fR go= /var/lib/secagg/node
+              trap 'kill $!; wait $!; exit $?' TERM INT
+              while :; do
+                node /app/dist/tools/cli/main.js "$@" &
+                wait $!
+                echo "the node exited with status $?; retrying in 10 s" >&2
+                sleep 10 &
+                wait $!
+              done
+            - secagg
           args:
             - join
             - http://fleet-coordinator:8400

@@ -38,6 +38,8 @@ write('CHANGELOG.md', changelog.replace(`${heading}\n`, `## Unreleased\n\n${titl
 write('package.json', read('package.json').replace(/^( {2}"version": ").*"/m, `$1${version}"`));
 const chart = 'deploy/helm/secagg/Chart.yaml';
 write(chart, read(chart).replace(/^(version|appVersion): .*$/gm, `$1: ${version}`));
+const patch = 'deploy/kubernetes/sidecar-patch.yaml';
+write(patch, read(patch).replace(/(image: secagg\/router-node):.*/, `$1:${version}`));
 console.log(`\n${title}\n\n${entries}`);
 
 function read(path) {

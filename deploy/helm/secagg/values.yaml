@@ -1,5 +1,5 @@
 # The fleet operator runs the coordinator, and each gateway owner runs nodes in a separate Helm release. Create the
-# fleet with `secagg fleet init --nodes` first (docs/reference/deploy.md, "On Kubernetes").
+# fleet with `secagg fleet init --owners` first (docs/reference/deploy.md, "On Kubernetes").
 
 image:
   registry: ''
@@ -54,7 +54,7 @@ maintainer:
 #   cluster: <hash>
 #   # Name of the Secret that contains identity.key and store.key.
 #   identity: router-0
-#   # The gateway's containers. The node starts before them and listens on http://127.0.0.1:8500. They also run as user
+#   # The gateway's containers. They do not wait for the node, which is at http://127.0.0.1:8500. They also run as user
 #   # 10001 unless their securityContext overrides it.
 #   # The chart gives them ROUTER_NODE_JUDGE_SPEND_FILE on a persistent volume, unless their `env` sets it.
 #   app: []

@@ -39,12 +39,31 @@ SECAGG_FLEET_ADVICE: {{ include "secagg.string" .root.Values.node.fleetAdvice | 
 
 {{/* The node's container, used either as a pod's main container or as a sidecar. */}}
 {{- define "secagg.node" -}}
+{{- $isSidecar := and .node.app (not .node.shared) -}}
 name: router-node
 image: {{ include "secagg.image" (dict "root" .root "image" .root.Values.node.image) }}
 imagePullPolicy: {{ .root.Values.image.pullPolicy }}
 {{- if not .node.identity }}
 # Kubernetes can make a volume's files group-writable when it mounts them, and the node rejects such keys.
+{{- if $isSidecar }}
+# The loop retries inside the container, because a pod whose sidecar has exited is not ready.
+command:
+  - sh
+  - -c
+  - |
+    chmod -fR go= /var/lib/secagg/node
+    trap 'kill $!; wait $!; exit $?' TERM INT
+    while :; do
+      node /app/dist/tools/cli/main.js "$@" &
+      wait $!
+      echo "the node exited with status $?; retrying in 10 s" >&2
+      sleep 10 &
+      wait $!
+    done
+  - secagg
+{{- else }}
 command: [sh, -c, 'chmod -fR go= /var/lib/secagg/node; exec node /app/dist/tools/cli/main.js "$@"', secagg]
+{{- end }}
 args:
   - join
   - {{ include "secagg.coordinatorUrl" .root }}
@@ -70,10 +89,16 @@ env:
   {{- range $name, $value := .node.env }}
   - { name: {{ $name }}, value: {{ include "secagg.string" $value | quote }} }
   {{- end }}
+{{- /* A sidecar's startup probe would keep the gateway from starting, and its readiness probe would remove the gateway
+from its Services. An invited node has no liveness probe either, because it does not listen until it has joined. The
+alerts report these problems instead. */}}
+{{- if $isSidecar }}
+{{ include "secagg.restrictions" .root }}
+{{- if .node.identity }}
+livenessProbe: { httpGet: { path: /healthz, port: monitor }, initialDelaySeconds: 300, periodSeconds: 20, timeoutSeconds: 5 }
+{{- end }}
+{{- else }}
 {{ include "secagg.container" .root }}
-{{- /* A sidecar has no readiness probe, because a full disk would then remove the gateway from its Services. The
-SecaggNotReady alert reports the problem instead. */}}
-{{- if or .node.shared (not .node.app) }}
 {{ include "secagg.readiness" .root }}
 {{- end }}
 resources: {{- toYaml .root.Values.node.resources | nindent 2 }}

@@ -69,8 +69,9 @@ function typeCheck(resources: readonly Resource[]): string {
     });
     const readinessProbe = { httpGet: { path: '/readyz/store' } };
     expect(getPod('fleet-router-1')).toMatchObject({ containers: [{ name: 'router-node', readinessProbe }] });
-    // A sidecar's readiness probe would affect the whole pod, including the gateway.
-    expect(getPod('fleet-router-0').initContainers?.[0]).not.toHaveProperty('readinessProbe');
+    // A sidecar's probes would affect the whole pod, including the gateway.
+    for (const probe of ['startupProbe', 'readinessProbe', 'livenessProbe'])
+      expect(getPod('fleet-router-0').initContainers?.[0]).not.toHaveProperty(probe);
   });
 
   it("exposes metrics but restricts the node's API to its own pod", () => {
@@ -110,6 +111,12 @@ function typeCheck(resources: readonly Resource[]): string {
   ])('rejects the example with %s', (choice, message) =>
     expect(() => renderChart(...values, '--set', choice)).toThrow(message),
   );
+
+  it('has the same image and command as the sidecar patch', () => {
+    const [patched] = listPods([readDeployYaml('kubernetes/sidecar-patch.yaml') as Resource]);
+    const [{ image, command }] = listPods(renderChart(...values)).flatMap((pod) => pod.initContainers ?? []);
+    expect(patched.initContainers).toMatchObject([{ image, command }]);
+  });
 
   it('includes the alerts from deploy/prometheus', () => {
     const rule = renderChart(...values).find(({ kind }) => kind === 'PrometheusRule');

@@ -114,6 +114,13 @@ function renderPods(): Record<string, Pod> {
       expect((await getStatus(start('router-0'))).privacy?.spent_rho).toBe(before.privacy?.spent_rho);
     });
 
+    it.each(['router-0', 'router-3'])('keep the sidecar of %s running if it cannot join', async (name) => {
+      const sidecar = runner.start(`emptied-${name}`, pods[name]);
+      await eventually('a failed attempt', () => sidecar.lastWords().includes('retrying in 10 s'));
+      expect(sidecar.isRunning).toBe(true);
+      expect(await sidecar.stop()).toMatchObject({ signal: null });
+    });
+
     it('restart the maintainer, and the coordinator with its outdated roster', async () => {
       const maintainer = start('maintainer');
       await eventually('a failed pass', () => maintainer.lastWords().includes('retrying'));

@@ -92,8 +92,9 @@ jest.setTimeout(1_500_000);
       const getResult = () =>
         project.exec(
           'fleet',
+          ...['env', 'SECAGG_FLEET_DIR=/var/lib/secagg'],
           ...['node', '/app/main.js', 'round', 'result', 'http://coordinator:8400', '--wait-s', '600'],
-          ...['--cluster', createClusterHash('trial', 'trial'), '--authority', '/var/lib/secagg/authority.pub'],
+          ...['--cluster', createClusterHash('trial', 'trial')],
         );
       // On a busy machine, nodes can miss a round's deadline. The coordinator then starts another round.
       const ignoreAbort = (error: Error): string => {

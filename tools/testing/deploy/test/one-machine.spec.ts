@@ -6,7 +6,6 @@ import { cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:f
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { freePort } from '@secagg/test-support/ports';
-import { createClusterHash } from '@secagg/schema';
 import { findExecutable, workspace } from '../src/files';
 
 jest.setTimeout(600_000);
@@ -41,7 +40,7 @@ const [[start], checks] = page
     const script = [
       start,
       // Poll with curl first, because starting the CLI repeatedly would take CPU time from the nodes.
-      `until curl -sf ${remapPorts('http://127.0.0.1:8400')}/v1/clusters/${createClusterHash('trial', 'trial')}/rounds/latest | grep -q published; do sleep 1; done`,
+      `until curl -sf ${remapPorts('http://127.0.0.1:8500')}/v1/signal | grep -q reward_signals; do sleep 1; done`,
       `until ${result} > result.json 2> result.log; do sleep 1; done`,
       `until ${query} > query.json && grep -q published query.json; do sleep 1; done`,
       `${status} > status.txt`,

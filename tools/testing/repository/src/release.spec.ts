@@ -4,7 +4,13 @@ import { root, readText, trackedFiles } from './tree';
 
 it('previews a release without changing any files', () => {
   const manifests = trackedFiles('libs/*/package.json', 'apps/cli/package.json');
-  const files = [...manifests, 'package.json', 'CHANGELOG.md', 'deploy/helm/secagg/Chart.yaml'];
+  const files = [
+    ...manifests,
+    'package.json',
+    'CHANGELOG.md',
+    'deploy/helm/secagg/Chart.yaml',
+    'deploy/kubernetes/sidecar-patch.yaml',
+  ];
   const before = files.map(readText);
   const { status, stdout, stderr } = spawnSync('npm', ['run', 'release', '--', '99.0.0', '--dry-run'], {
     cwd: root,
