@@ -105,7 +105,11 @@ it('waits for fleet up, and later restarts without it or the file', async () => 
   ];
   const node = spawnCli(args, { SECAGG_ID: 'b' });
   await eventually('the node waits', () => node.lastWords().includes('waiting for the coordinator'));
-  const up = spawnCli(['fleet', 'up', ...options]);
+  // Earlier releases recorded only the last occurrence of a list.
+  const up = spawnCli(['fleet', 'up', '--models', 'x,y', '--nodes', 'a,z', ...options]);
+  await eventually('the warnings', () =>
+    ['ignores x, y;', 'ignores z;'].every((text) => up.lastWords().includes(text)),
+  );
   await node.url;
   await eventually('the approval', () => existsSync(join(directory, 'acme/parties/b/certificate.cbor')));
   expect(await up.stop()).toEqual({ code: 0, signal: null });

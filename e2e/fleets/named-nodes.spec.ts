@@ -81,6 +81,7 @@ describe('fleet up', () => {
   it('rejects a restart with different options', async () => {
     await fleet.json('fleet init acme --models m --nodes a,b,c');
     expect(await fleet.run('fleet up acme --models n --nodes a,b,c --dev')).toMatchObject(failure('(--models, --dev)'));
+    expect(await fleet.run('fleet up acme --models n,m --nodes a,b,c')).toMatchObject(failure('(--models)'));
     expect(await fleet.run('fleet up other')).toMatchObject(failure('contains the fleet acme'));
   });
 });

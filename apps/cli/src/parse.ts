@@ -71,8 +71,11 @@ export const list = (text: string): string[] => {
   return entries.length > 0 ? entries : rejectValue('a list, separated by commas');
 };
 
-/** Combines the lists of a repeated option. */
-export const collectList = (text: string, before: string[] = []): string[] => [...before, ...list(text)];
+/** Combines the lists of a repeated option, which may overlap. */
+export const collectList = (text: string, before: string[] = []): string[] => [
+  ...before,
+  ...list(text).filter((entry) => !before.includes(entry)),
+];
 
 /**
  * Parses a member list. The policy represents "all routers" as an empty list, but the user must write `*`, because an

@@ -25,13 +25,14 @@ const OWN_HELP: Readonly<Record<string, string | undefined>> = {
 };
 
 export function fleetUpCommand(): Command {
+  const lastValues = new Map<string, () => unknown>();
   const up = addInitOptions(
     command('up', 'create a fleet unless the directory has one, and run its coordinator and `fleet maintain`'),
   ).action(async (name, options, terminal) => {
     const { dir: directory } = options;
     const output = createEventOutput(terminal, options.json);
     if (options.dryRun) return initFleet(name, options, true);
-    if (directory.isInitialised()) checkSameOptions(name, options);
+    if (directory.isInitialised()) checkSameOptions(name, options, lastValues, output);
     else {
       const { warnings = [], readers, disk, recommendation } = await initFleet(name, options, true);
       for (const line of [...warnings, recommendation]) if (line) output.err(line);
@@ -54,6 +55,9 @@ export function fleetUpCommand(): Command {
     return maintainForever(directory, localUrl, output);
   });
   for (const option of up.options) {
+    up.on(`option:${option.name()}`, (text: string) =>
+      lastValues.set(`--${option.name()}`, () => option.parseArg?.<unknown>(text, undefined)),
+    );
     const help = OWN_HELP[option.name()];
     if (help !== undefined) option.description = help;
     else if (!COMMON_OPTIONS.includes(option.name())) option.hideHelp();
@@ -72,8 +76,16 @@ function announceSchedule(policy: ClusterPolicy, output: Output): void {
   );
 }
 
-/** A restart passes either the options that created the fleet, or none, because it would ignore any others. */
-function checkSameOptions(name: string, options: InitOptions): void {
+/**
+ * A restart passes either the options that created the fleet, or none, because it would ignore any others.
+ * @param lastValues parses the last occurrence of each flag, which is all that earlier releases used of a repeated list
+ */
+function checkSameOptions(
+  name: string,
+  options: InitOptions,
+  lastValues: ReadonlyMap<string, () => unknown>,
+  output: Output,
+): void {
   const { path } = options.dir;
   const { fleet, init_options: recorded } = options.dir.record();
   if (fleet !== name)
@@ -81,10 +93,22 @@ function checkSameOptions(name: string, options: InitOptions): void {
   if (Object.keys(listGivenOptions(options)).length === 0) return;
   if (!recorded) throw new CommandError(`${path} already contains ${fleet}; omit the options to start it as it is`);
   const given = listGivenOptions({ ...LOCAL_DEFAULTS, ...options });
-  const changed = Object.keys({ ...recorded, ...given }).filter((flag) => recorded[flag] !== given[flag]);
+  const different = Object.keys({ ...recorded, ...given }).filter((flag) => recorded[flag] !== given[flag]);
+  const changed = different.filter(
+    (flag) => !(flag in recorded) || JSON.stringify(lastValues.get(flag)?.()) !== recorded[flag],
+  );
   if (changed.length > 0)
     throw new CommandError(
       `the fleet in ${path} was created with different options (${changed.join(', ')}); repeat the original options ` +
         'or omit them all, and change the fleet with secagg fleet upgrade, secagg fleet policy, secagg cluster or secagg routers',
     );
+  for (const flag of different) {
+    const [used, all] = [recorded[flag], given[flag]].map((text) => JSON.parse(text) as string[]);
+    const dropped = all.filter((value) => !used.includes(value));
+    if (dropped.length > 0)
+      output.err(
+        `the fleet was created with only the last ${flag}, so this command ignores ${dropped.join(', ')}; remove ` +
+          `the earlier ${flag}, and add missing values with secagg cluster, secagg routers or secagg fleet policy`,
+      );
+  }
 }
