@@ -7,6 +7,7 @@
  * - fleet-extra.json: the fields of that record that earlier releases reject, unless the fleet has `init_options`
  * - invitations.txt: the preapproved invitations, with mode 0600. With several owners, invitations/<id>.txt instead.
  * - policy.cbor, roster.cbor: the latest signed documents
+ * - spending-history.json, deferred-admissions.json: see owners/spending-history.ts and maintenance/deferrals.ts
  * - .lock: an empty file that a command locks while it changes the directory
  * - freshness.cbor: the latest freshness statement
  * - freshness-key.cbor, freshness.key: the online key's delegation and private key, if there is one
@@ -47,6 +48,7 @@ import {
   writeSecret,
 } from './files';
 import { CommandError } from './output';
+import { recordPolicy, recordRoster } from './owners/spending-history';
 
 const invitationSchema = z.strictObject({
   id: z.string(),
@@ -227,6 +229,8 @@ export class FleetDirectory {
   }
 
   writeDocument(name: DocumentName, signed: Signed): string {
+    if (name === 'policy') recordPolicy(this.path, this.document(name), signed);
+    if (name === 'roster') recordRoster(this.path, this.document(name), signed);
     replaceFile(this.at(`${name}.cbor`), signedMessage.encode(signed));
     return this.at(`${name}.cbor`);
   }

@@ -21,5 +21,6 @@ export {
 export { applySignedLayout } from './core/round/signed-layout';
 export { describeMissingPeriods, getPeriodMinimum, getPeriodQuorum } from './core/round/periods';
 export { checkMark, findMark } from './core/router/mark';
+export { type AssumedCharge, boundPredecessor, getLatestChargeDate, limitsSpending } from './core/router/predecessor';
 export { screenResult } from './local/withheld-advice';
 export { estimateProvenBytes, HEADER_BYTES, MAX_CONTRIBUTIONS_BYTES } from './core/verified-inputs/capacity';

@@ -103,3 +103,4 @@ export { signalClusterHash } from './signal/signal';
 export { omitWatchKeys } from './layout/omit-watch-keys';
 export { type Regression, type RegressionReport, regressionReportSchema } from './regression-report';
 export { isReadDenied, READ_HEADER, type ReadProof, readProofMessage } from './messages/read-proof';
+export { type Predecessor, predecessorSchema, type SpendingTerms, spendingTermsSchema } from './messages/predecessor';

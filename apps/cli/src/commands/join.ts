@@ -230,10 +230,10 @@ const join = (url: string, token: InvitationToken, options: JoinOptions) =>
     // An admitted router skips enrolment, so it can change its port or coordinator even after its invitation expires.
     const isAdmitted = isCertified(present, enrolment);
     if (!isAdmitted) checkNameIsFree(present, invitation);
-    const hasPredecessor = !isAdmitted && present.certificates.has(id);
+    const hasPredecessor = !isAdmitted && (present.certificates.has(id) || token.predecessor !== undefined);
     const isMember = before !== undefined && !wasStandalone;
     // Mark the ledger first, because the roster no longer shows the predecessor once the request is approved.
-    const warnings = markLostLedger(directory, hasPredecessor && !isMember, options.assumeSpentRho);
+    const warnings = markLostLedger(directory, hasPredecessor && !isMember, options.assumeSpentRho, token.predecessor);
     // The coordinator verifies the invitation, so the configuration must not change until it has accepted the request.
     if (!isAdmitted) await client.enrol(request);
     standaloneKey?.reseal();

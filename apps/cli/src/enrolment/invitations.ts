@@ -1,5 +1,6 @@
 /** Issues invitations, and records them in the fleet directory so that it can later recognise its own. */
 import { createHash } from 'node:crypto';
+import { existsSync } from 'node:fs';
 import { systemRandom } from '@secagg/host';
 import { hex, type Identity, invite } from '@secagg/protocol';
 import {
@@ -15,6 +16,7 @@ import { ignoreSecretsInGit } from '../files';
 import { type FleetDirectory, type FleetRecord, type InvitationRecord } from '../fleet-directory';
 import { clusterName } from '../fleet-lookup';
 import { UsageError } from '../output';
+import { describePredecessor } from '../owners/spending-history';
 import {
   INVITATION_FILE,
   updateInvitationFile,
@@ -59,11 +61,13 @@ export function issueInvitations(
   const issuedAtMs = Date.now();
   const notAfterMs = issuedAtMs + Math.round(hours * HOUR_MS);
   const terms = { fleet, authorityKey: directory.publicKey(), organisation, cluster, issuedAtMs, notAfterMs };
+  const replaced = listReplaceable(directory);
   const invited = invitees.map((invitee) => ({
     ...invitee,
     token: {
       ...invite(operator, { ...terms, ...invitee }, systemRandom),
       ...(name !== cluster && { cluster_name: name }),
+      ...(replaced.includes(invitee.id) && statePredecessor(directory, invitee.id)),
     },
   }));
   const tokens = invited.map(({ token }) => token);
@@ -73,6 +77,18 @@ export function issueInvitations(
   }
   if (!options.isReadOnly) recordInvitations(directory, tokens, preapprove ? 'preapproved' : 'issued');
   return { expires: new Date(notAfterMs).toISOString(), invited };
+}
+
+/** Only the authority knows every policy, and a node that is not revoked could still spend under later terms. */
+function listReplaceable(directory: FleetDirectory): string[] {
+  if (!existsSync(directory.at('authority.key'))) return [];
+  const revoked = new Set(directory.findRecord()?.revoked_serials);
+  return directory.onRoster().flatMap(({ id, serial }) => (revoked.has(serial) ? id : []));
+}
+
+function statePredecessor(directory: FleetDirectory, id: string): Pick<InvitationToken, 'predecessor'> {
+  const predecessor = describePredecessor(directory.path, directory.policy(), id);
+  return predecessor ? { predecessor } : {};
 }
 
 const hasSeveralOwners = (directory: FleetDirectory): boolean => directory.findRecord()?.owners === 'several';

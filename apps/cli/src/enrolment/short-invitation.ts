@@ -4,7 +4,7 @@
  * determines.
  */
 import { identityPublicKey } from '@secagg/crypto';
-import { hex, parseInvitation } from '@secagg/protocol';
+import { hex, invitationText, parseInvitation } from '@secagg/protocol';
 import {
   type Bytes,
   decodeCanonical,
@@ -22,7 +22,10 @@ const LIMITS = { items: 32, objects: 32 };
 /** The fields of the invitation that are included unchanged. */
 const FIELDS = ['fleet', 'operator', 'id', 'roles', 'organisation', 'issued_at_ms', 'not_after_ms'] as const;
 
-export function formatShortInvitation({ authority, secret, invitation, cluster_name: name }: InvitationToken): string {
+/** Returns the long form for a replacement, because the short form has no place for `predecessor`. */
+export function formatShortInvitation(token: InvitationToken): string {
+  if (token.predecessor) return invitationText(token);
+  const { authority, secret, invitation, cluster_name: name } = token;
   const body = invitationMessage.decode(invitation.body);
   const cluster = body.cluster.length % 2 === 0 ? Buffer.from(body.cluster, 'hex') : body.cluster;
   const items = [authority, secret, invitation.signature, cluster, name ?? '', ...FIELDS.map((field) => body[field])];

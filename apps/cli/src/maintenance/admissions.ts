@@ -5,6 +5,7 @@ import { listUnrevoked, renewCertificate } from '../authority';
 import { classifyRequests, issueAll, type RelayedRequest } from '../enrolment/approve';
 import { getInvitationState } from '../enrolment/invitations';
 import { type FleetDirectory } from '../fleet-directory';
+import { deferAdmissions, type LatestResults } from './deferrals';
 
 const CERTIFICATE_DAYS = 365;
 
@@ -12,6 +13,7 @@ const CERTIFICATE_DAYS = 365;
 export function approveRequests(
   directory: FleetDirectory,
   requests: readonly RelayedRequest[],
+  results: LatestResults,
 ): { approved: string[]; renewed: string[]; warnings: string[] } {
   const { waiting, refused } = classifyRequests(directory, requests);
   const record = directory.record();
@@ -20,10 +22,15 @@ export function approveRequests(
   const latestMs = Date.now() + directory.policy().clock_tolerance_ms;
   const renewed: string[] = [];
   const warnings = refused.map(({ id, problem }) => `rejected the request of ${id}: ${problem}`);
-  for (const request of waiting) {
+  const preapproved = waiting.flatMap(({ invitation }) =>
+    invitation && getInvitationState(record, invitation) === 'preapproved' ? invitation : [],
+  );
+  const deferred = deferAdmissions(directory, preapproved, results);
+  warnings.push(...deferred.values());
+  for (const request of waiting.filter(({ id }) => !deferred.has(id))) {
     const { id, enrolment, invitation } = request;
     const certificate = certificates.get(id);
-    if (invitation && getInvitationState(record, invitation) === 'preapproved') {
+    if (invitation && preapproved.includes(invitation)) {
       try {
         issueAll(directory, [request], CERTIFICATE_DAYS);
         approved.push(id);

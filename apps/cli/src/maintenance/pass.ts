@@ -15,6 +15,7 @@ import { type FleetDirectory } from '../fleet-directory';
 import { CommandError } from '../output';
 import { isBehind, listDropped, mergePublished } from '../published-fleet';
 import { approveRequests } from './admissions';
+import { fetchLatestResults, type LatestResults } from './deferrals';
 import { completeRoster, confirmsDocuments, readStatement, renewDocuments, renewStatement } from './renewals';
 
 export interface Reporter {
@@ -41,8 +42,9 @@ export async function runPass(directory: FleetDirectory, client: CoordinatorClie
       await client.putFleet(await directory.withLock(() => directory.documents()), CALL);
       return fetchState(client, report);
     });
+    const results: LatestResults = state.requests.length > 0 ? await fetchLatestResults(directory, client) : new Map();
     const { documents, freshness } = await directory.withLock(() => {
-      updateDirectory(directory, state, report);
+      updateDirectory(directory, state, results, report);
       return findUnpublished(directory, state);
     });
     try {
@@ -69,7 +71,12 @@ async function fetchState(client: CoordinatorClient, report: Reporter): Promise<
   }
 }
 
-function updateDirectory(directory: FleetDirectory, state: CoordinatorState, report: Reporter): void {
+function updateDirectory(
+  directory: FleetDirectory,
+  state: CoordinatorState,
+  results: LatestResults,
+  report: Reporter,
+): void {
   const own = unlessRefused(() => verifyFleet(directory.publicKey(), directory.documents()));
   if (!own || directory.isHandingOver())
     throw new CommandError(
@@ -82,7 +89,7 @@ function updateDirectory(directory: FleetDirectory, state: CoordinatorState, rep
   const signedAtMs = readStatement(directory)?.issued_at_ms;
   // Requests are verified against the roster, so it must first include every revocation.
   completeRoster(directory);
-  const { approved, renewed, warnings } = approveRequests(directory, state.requests);
+  const { approved, renewed, warnings } = approveRequests(directory, state.requests, results);
   for (const id of approved) report.event(`approved ${id}`);
   for (const name of [...renewed, ...renewDocuments(directory)]) report.event(`renewed ${name}`);
   renewStatement(directory);

@@ -2,6 +2,7 @@
 import { statSync } from 'node:fs';
 import { rhoToBudgetUnits } from '@secagg/dp-noise';
 import { getErrorMessage, getLedgerMarkerPath, readLedgerMarker, writeLedgerMarker } from '@secagg/host';
+import { boundPredecessor } from '@secagg/protocol/internal';
 import { type Node } from '../node';
 import { type BackupMark, type RouterStore } from '../store/router/router-store';
 import { LOST_LEDGER_REMEDY } from '../warnings/problems';
@@ -10,15 +11,16 @@ import { LOST_LEDGER_REMEDY } from '../warnings/problems';
  * If the ledger is lost, returns the mark of a backup that predates all spending.
  * @throws HostFault if the marker is unreadable or invalid
  */
-export function detectLostLedger({ config, log }: Node, store: RouterStore): BackupMark | undefined {
+export function detectLostLedger({ config, context, log, now }: Node, store: RouterStore): BackupMark | undefined {
   const marker = config.standalone || store.hasLedger() ? undefined : readLedgerMarker(config.identityKeyFile);
   if (!marker) return undefined;
-  const { assumedRho: rho } = marker;
+  const { assumedRho: rho, predecessor } = marker;
   log.warn(
     { marker: getLedgerMarkerPath(config.identityKeyFile), data_dir: config.dataDir },
     'the privacy ledger of this node or its predecessor is missing, so the node starts as if restored from a backup' +
-      (rho === undefined ? `, with its whole budget spent. ${LOST_LEDGER_REMEDY}` : ''),
+      (rho === undefined && !predecessor ? `, with its whole budget spent. ${LOST_LEDGER_REMEDY}` : ''),
   );
+  if (predecessor) return { charges: boundPredecessor(predecessor, context.limits.budget.units, now()) };
   // Convert to the ledger's units, rounding up.
   return { assumedUnits: rho ? rhoToBudgetUnits(rho) + 1 : rho };
 }

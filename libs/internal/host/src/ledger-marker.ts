@@ -1,10 +1,11 @@
 /**
  * The ledger marker is a file next to a node's identity key. It records that the node has had a privacy ledger, so that
- * an empty data directory does not renew the budget. The file is empty, unless the operator has stated how much a lost
- * ledger had spent.
+ * an empty data directory does not renew the budget. The file is empty, unless the operator or the authority has stated
+ * how much a lost ledger had spent.
  */
 import { existsSync, renameSync, writeFileSync } from 'node:fs';
 import { dirname } from 'node:path';
+import { type Predecessor, predecessorSchema } from '@secagg/schema/internal';
 import { fileFault, syncPath } from './key-file';
 import { readPublicFile } from './public-files';
 import { decodeTextFile } from './settings/text-file';
@@ -18,10 +19,12 @@ export const getLedgerMarkerPath = (identityKeyFile: string): string => `${ident
 
 /**
  * Writes the marker durably. A node that finds it and has no ledger starts as if it were restored from a backup.
- * @param assumedRho the most that the lost ledger had spent. The default is the node's whole budget.
+ * @param bound the most rho that the lost ledger had spent, or the authority's statement. The default is the node's
+ * whole budget.
  */
-export function writeLedgerMarker(identityKeyFile: string, assumedRho?: number): void {
-  const text = assumedRho === undefined ? '' : `${Math.min(assumedRho, MAX_RHO)}\n`;
+export function writeLedgerMarker(identityKeyFile: string, bound?: number | Predecessor): void {
+  const value = typeof bound === 'number' ? Math.min(bound, MAX_RHO) : bound;
+  const text = value === undefined ? '' : `${JSON.stringify(value)}\n`;
   const path = getLedgerMarkerPath(identityKeyFile);
   const draft = `${path}.new`;
   writeFileSync(draft, text, { mode: 0o600 });
@@ -34,7 +37,9 @@ export function writeLedgerMarker(identityKeyFile: string, assumedRho?: number):
  * Returns undefined if there is no marker.
  * @throws HostFault if the marker is unreadable or invalid
  */
-export function readLedgerMarker(identityKeyFile: string): { readonly assumedRho?: number } | undefined {
+export function readLedgerMarker(
+  identityKeyFile: string,
+): { readonly assumedRho?: number; readonly predecessor?: Predecessor } | undefined {
   const path = getLedgerMarkerPath(identityKeyFile);
   if (!existsSync(path)) return undefined;
   try {
@@ -42,8 +47,18 @@ export function readLedgerMarker(identityKeyFile: string): { readonly assumedRho
     if (text === '') return {};
     const assumedRho = Number(text);
     if (assumedRho >= 0 && assumedRho <= MAX_RHO) return { assumedRho };
+    const predecessor = parsePredecessor(text);
+    if (predecessor) return { predecessor };
     throw fileFault(LABEL, path, `must be empty, or contain the spent rho as a number from 0 to ${MAX_RHO}`);
   } catch (error) {
     throw error instanceof InvalidValueError ? fileFault(LABEL, path, error.message) : error;
+  }
+}
+
+function parsePredecessor(text: string): Predecessor | undefined {
+  try {
+    return predecessorSchema.parse(JSON.parse(text));
+  } catch {
+    return undefined;
   }
 }

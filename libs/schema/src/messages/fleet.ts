@@ -24,6 +24,7 @@ import {
   timeMs,
   version,
 } from './fields';
+import { predecessorSchema } from './predecessor';
 
 const MAX_HAND_OVER = 512;
 
@@ -222,6 +223,8 @@ const invitationTokenSchema = z.strictObject({
   secret: bytesOf(32),
   /** The cluster's human-readable name, which the hash hides from outsiders. */
   cluster_name: z.string().min(1).max(256).optional(),
+  /** Bounds the privacy budget that earlier nodes of the invited name can have spent. */
+  predecessor: predecessorSchema.optional(),
 });
 /** The secret token that an operator gives to the invited party. It must not be shared with anyone else. */
 export type InvitationToken = z.infer<typeof invitationTokenSchema>;

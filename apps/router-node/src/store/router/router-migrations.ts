@@ -121,4 +121,8 @@ export const routerMigrations: readonly Migration[] = [
       -- Verified vector rounds. sum: little-endian float64. body (JSON) and sum are NULL if the sum is implausible.
       CREATE TABLE vector_result (cluster TEXT NOT NULL, round INTEGER NOT NULL, body TEXT, sum BLOB, PRIMARY KEY (cluster, round));
     `,
+  `
+      -- The date of the charge, or NULL if it is at_ms.
+      ALTER TABLE restored ADD COLUMN dated_ms INTEGER;
+    `,
 ].map((sql, before) => ({ number: before + 1, sql }));

@@ -2,6 +2,7 @@
 import { join } from 'node:path';
 import { Database, StoredJournal } from '@secagg/journal/sqlite';
 import { type RouterEvent, routerRole, type RouterState } from '@secagg/protocol';
+import { type AssumedCharge } from '@secagg/protocol/internal';
 import { type Config } from '../../config';
 import { BudgetHistory } from './budget-history';
 import { DataReleaseTable } from './data-releases';
@@ -67,6 +68,8 @@ export interface BackupMark {
   readonly madeAtMs?: number;
   /** The operator's upper bound on spending since the backup. If undefined, the whole budget is assumed to be spent. */
   readonly assumedUnits?: number;
+  /** Replaces `assumedUnits` if the authority has bounded the spending of the node's predecessors. */
+  readonly charges?: readonly AssumedCharge[];
 }
 
 function backupMark(database: Database): BackupMark | undefined {
@@ -86,14 +89,18 @@ function compensateForRestore(
   budget: number,
   nowMs: number,
 ) {
-  const units = mark.assumedUnits ?? budget;
+  const charges: readonly { units: number; datedMs?: number }[] = mark.charges ?? [
+    { units: mark.assumedUnits ?? budget },
+  ];
   const isKnown = journal.hasBegun;
-  journal.append(isKnown ? [{ type: 'restored', atMs: nowMs, units }] : [], () => {
-    if (!isKnown) database.insert('restored', { at_ms: nowMs, units });
+  journal.append(isKnown ? charges.map((charge) => ({ type: 'restored', atMs: nowMs, ...charge })) : [], () => {
+    if (!isKnown)
+      for (const { units, datedMs = null } of charges)
+        database.insert('restored', { at_ms: nowMs, units, dated_ms: datedMs });
     database.run('DELETE FROM data_release');
     database.run('DELETE FROM backup_mark');
   });
-  return units;
+  return charges.reduce((sum, { units }) => sum + units, 0);
 }
 
 /** The router's journal. It also records the budget history, and applies deferred restore charges in its first step. */
@@ -105,14 +112,20 @@ export class RouterJournal extends StoredJournal<RouterState, RouterEvent> {
   override append(events: readonly RouterEvent[], also?: () => void): void {
     if (events.length === 0) return super.append(events, also);
     const { hasBegun } = this;
-    const waiting = hasBegun
-      ? []
-      : this.database.rows<{ atMs: number; units: number }>('SELECT at_ms AS atMs, units FROM restored ORDER BY id');
-    super.append([...events, ...waiting.map((restore) => ({ type: 'restored', ...restore }) as const)], () => {
+    const waiting = hasBegun ? [] : this.readDeferredCharges();
+    super.append([...events, ...waiting], () => {
       if (waiting.length > 0) this.database.run('DELETE FROM restored');
       this.history.record(events);
       also?.();
     });
     if (!hasBegun) this.onBegun?.();
+  }
+
+  private readDeferredCharges(): RouterEvent[] {
+    return this.database
+      .rows<{ atMs: number; units: number; datedMs: number | null }>(
+        'SELECT at_ms AS atMs, units, dated_ms AS datedMs FROM restored ORDER BY id',
+      )
+      .map(({ datedMs, ...charge }) => ({ type: 'restored', ...charge, ...(datedMs !== null && { datedMs }) }));
   }
 }

@@ -106,7 +106,11 @@ export function evolveRouter(state: RouterState, event: RouterEvent): void {
       return;
     case 'restored':
       state.restoredAtMs = Math.max(event.atMs, state.restoredAtMs ?? 0);
-      state.ledger = assumeSpent(state.ledger, event.units, event.atMs);
+      // A date in the future must not postpone the router's own charges.
+      state.ledger =
+        event.datedMs === undefined
+          ? assumeSpent(state.ledger, event.units, event.atMs)
+          : { ...assumeSpent(state.ledger, event.units, event.datedMs), latestDay: state.ledger.latestDay };
       return;
     case 'contribution-prepared': {
       const { type: _type, key, charge, ...participation } = event;

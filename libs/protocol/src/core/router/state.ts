@@ -76,7 +76,13 @@ export type RouterEvent =
   | FreshnessTaken
   | { readonly type: 'epoch-seen'; readonly epoch: number }
   /** The state was restored from a backup. Up to `units` of budget may have been spent since the backup was made. */
-  | { readonly type: 'restored'; readonly atMs: number; readonly units: number }
+  | {
+      readonly type: 'restored';
+      readonly atMs: number;
+      readonly units: number;
+      /** The date of the charge, if it is not `atMs`. */
+      readonly datedMs?: number;
+    }
   | {
       readonly type: 'contribution-prepared';
       readonly key: string;

@@ -1,0 +1,135 @@
+/** Tests what replacing and adding nodes costs a running fleet, against a real coordinator. */
+import { cpSync, rmSync } from 'node:fs';
+import { runInThisContext } from 'node:vm';
+import { CoordinatorClient, type PublishedSignal } from '@secagg/client';
+import { unitsToRho } from '@secagg/dp-noise';
+import { eventually } from '@secagg/test-support/wait';
+import { readInvitationFile } from '../../apps/cli/src/enrolment/invitation-file';
+import { formatShortInvitation, parseAnyInvitation } from '../../apps/cli/src/enrolment/short-invitation';
+import { withRouterNode } from '../../apps/cli/src/services';
+import { MaintainedFleet } from '../support/maintained-fleet';
+
+const HOUR = 3_600_000;
+const DAY = 24 * HOUR;
+const readRealClock = Date.now.bind(Date);
+
+let fleet: MaintainedFleet;
+let shiftMs: number;
+beforeEach(() => {
+  shiftMs = 0;
+  // The embedded services run outside Jest's context.
+  for (const clock of [Date, runInThisContext('Date') as DateConstructor])
+    jest.spyOn(clock, 'now').mockImplementation(() => readRealClock() + shiftMs);
+  fleet = new MaintainedFleet();
+});
+afterEach(() => fleet.close().finally(() => jest.restoreAllMocks()));
+
+function shiftClock(ms: number): void {
+  shiftMs = ms;
+}
+
+async function start(options: string, ...admitted: string[]): Promise<void> {
+  await fleet.init(`--nodes a,b,c,d,e,f ${options}`.trim());
+  await fleet.startCoordinator();
+  await fleet.admit(...admitted);
+}
+
+describe('a replaced node', () => {
+  const getRoundUnits = (): number => fleet.directory.policy().clusters[0].max_round_rho_units;
+  const readToken = () => readInvitationFile(fleet.file).get('f')!;
+  async function invite() {
+    await fleet.json('routers invite f --preapprove');
+    return readToken().predecessor;
+  }
+
+  it('is charged once per period since its name was first admitted', async () => {
+    await start('--owners one', 'f');
+    for (const days of [1, 2]) {
+      shiftClock(days * DAY);
+      rmSync(fleet.at('f'), { recursive: true });
+      await fleet.json('routers revoke f');
+      await invite();
+      await fleet.admit('f');
+    }
+    expect(parseAnyInvitation(formatShortInvitation(readToken()))).toEqual(readToken());
+    const url = await fleet.services.start('router-node', fleet.at('f', 'router-node.json'), { SECAGG_PORT: '0' });
+    const fetchPrivacy = async () => (await withRouterNode(url, undefined, (node) => node.status())).privacy;
+    await eventually('the node has the policy', async () => (await fetchPrivacy()) !== null);
+    expect((await fetchPrivacy())?.spent_rho).toBe(unitsToRho(9 * getRoundUnits()));
+    shiftClock(36 * DAY);
+    expect((await fetchPrivacy())?.spent_rho).toBe(unitsToRho(9 * getRoundUnits()));
+    shiftClock(42 * DAY);
+    expect((await fetchPrivacy())?.spent_rho).toBe(0);
+  });
+
+  it('pays for looser earlier terms until they leave the window', async () => {
+    await start('--owners one', 'f');
+    await fleet.json('fleet policy --cluster default --epsilon 1');
+    const looseUnits = getRoundUnits();
+    await fleet.json('fleet policy --cluster default --epsilon 0.5');
+    expect(await invite()).toBeUndefined();
+    await fleet.json('routers revoke f');
+    shiftClock(44 * DAY);
+    expect((await invite())?.terms.max_round_rho_units).toBe(looseUnits);
+    shiftClock(60 * DAY);
+    const later = await invite();
+    expect(later?.terms.max_round_rho_units).toBe(getRoundUnits());
+    expect(later?.unbounded_until_ms).toBeLessThan(Date.now() - 31 * DAY);
+  });
+
+  it('has no bound for the time before an upgrade', async () => {
+    await start('', 'f');
+    await fleet.json('routers revoke f');
+    await fleet.json('fleet upgrade --owners one');
+    expect(await invite()).toBeUndefined();
+    shiftClock(20 * DAY);
+    expect((await invite())?.unbounded_until_ms).toBeGreaterThan(readRealClock() + 14 * DAY);
+  });
+
+  it('has no bound if the directory has missed a policy', async () => {
+    await start('--owners one', 'f');
+    cpSync(fleet.directory.path, fleet.at('copy'), { recursive: true });
+    for (const epsilon of [1, 0.5]) await fleet.json(`fleet policy --cluster default --epsilon ${epsilon}`, 'copy');
+    await fleet.maintain('copy');
+    await fleet.maintain();
+    await fleet.json('routers revoke f');
+    expect(await invite()).toBeUndefined();
+  });
+});
+
+describe('when six running routers become nine', () => {
+  const claimResult = (round: number) =>
+    jest
+      .spyOn(CoordinatorClient.prototype, 'signal')
+      .mockResolvedValue({ signal: { aggregation_round: round, participant_count: 6 } } as PublishedSignal);
+
+  beforeEach(async () => {
+    await start('', 'a');
+    await fleet.json('routers invite g h i --preapprove');
+    claimResult(1);
+  });
+
+  it.each([
+    ['the next result', () => claimResult(2)],
+    ['one period without a result', () => shiftClock(6 * HOUR)],
+  ])('admits them after %s', async (_, proceed) => {
+    for (const name of ['g', 'h', 'i']) await fleet.join(name);
+    expect(String((await fleet.json('fleet maintain --once')).warnings)).toContain('deferred the admission of g');
+    shiftClock(5 * HOUR);
+    expect(await fleet.maintain()).toEqual([]);
+    proceed();
+    expect(await fleet.maintain()).toEqual(expect.arrayContaining(['approved g', 'approved h', 'approved i']));
+  });
+
+  it('defers only the ninth if they join one at a time', async () => {
+    for (const name of ['g', 'h']) await fleet.admit(name);
+    await fleet.join('i');
+    expect(await fleet.maintain()).toEqual([]);
+  });
+
+  it('does not let their invitations expire', async () => {
+    await fleet.json('routers invite g h i --preapprove --hours 1');
+    await fleet.admit('g', 'h', 'i');
+    expect(fleet.directory.policy().clusters[0].min_participants_per_group).toBe(7);
+  });
+});
