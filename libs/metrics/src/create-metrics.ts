@@ -15,6 +15,7 @@ import { contactMetrics, ingestMetrics } from './router-node';
 import { comparisonMetrics } from './comparison';
 import { regressionMetric } from './regressions';
 import { routingMetrics } from './routing';
+import { fleetResultMetrics } from './fleet-result';
 import { pairEstimateMetrics } from './pair-estimates';
 import { routingUsageMetrics } from './routing-usage';
 import { type ApplicationRegistry } from './share-metrics';
@@ -124,6 +125,7 @@ export function routerNodeMetrics(includeProcess: boolean) {
     ...routingMetrics(instruments),
     ...routingUsageMetrics(instruments),
     ...pairEstimateMetrics(instruments),
+    ...fleetResultMetrics(instruments),
     ...comparisonMetrics(instruments),
   };
 }

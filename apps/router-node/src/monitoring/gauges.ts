@@ -1,11 +1,14 @@
 import { type PublishedSignal, signalSummary } from '@secagg/client';
+import { serveSignal } from '@secagg/client/internal';
 import { secondsLeft } from '@secagg/protocol';
+import { splitSignalKey } from '@secagg/schema';
+import { readDisplayedValue } from '@secagg/schema/internal';
 import { type Router } from '../rounds/router';
 
 /** Updates the metrics that no event drives, whenever they are scraped. */
 export class Gauges {
   /** The round of the signal that the metrics show, so that each signal is parsed only once. */
-  private round: number | undefined;
+  private shown: { readonly round: number; readonly timeMs: number } | undefined;
 
   constructor(private readonly router: Router) {}
 
@@ -19,11 +22,28 @@ export class Gauges {
   }
 
   private showSignal(): void {
-    const { store, config, metrics } = this.router;
+    const { store, config, metrics, now } = this.router;
     const latest = store.aggregates.latest(config.cluster);
-    if (!latest || latest.round === this.round) return;
-    this.round = latest.round;
-    metrics.signalServed(config.cluster, signalSummary(JSON.parse(latest.json) as PublishedSignal));
+    if (!latest) return;
+    if (latest.round !== this.shown?.round) {
+      const stored = JSON.parse(latest.json) as PublishedSignal;
+      metrics.signalServed(config.cluster, signalSummary(stored));
+      this.showResult(serveSignal(stored, undefined, store.history.get(config.cluster, latest.round)));
+      this.shown = { round: latest.round, timeMs: Date.parse(stored.signal.timestamp) };
+    }
+    metrics.fleetResultAge(config.cluster, (now() - this.shown.timeMs) / 1000);
+  }
+
+  private showResult(served: PublishedSignal): void {
+    const { config, metrics } = this.router;
+    metrics.fleetResult(
+      config.cluster,
+      Object.entries(served.signal.reward_signals).map(([key, entry]) => ({
+        ...splitSignalKey(key),
+        requests: entry.total_samples,
+        read: (quantity) => readDisplayedValue(served, key, quantity),
+      })),
+    );
   }
 
   private async showObservations(): Promise<void> {

@@ -18,6 +18,8 @@ const perMinute = (count: number) => `0+${count}x${MINUTES}`;
 const coordinator = (instance: string, cluster = 'x') =>
   `job="secagg-coordinator", instance="${instance}", cluster="${cluster}"`;
 const router = (instance: string) => `job="secagg-router-node", instance="${instance}"`;
+const result = (name: string, task: string, estimate = 'value', instance = 'r'): string =>
+  `router_fleet_${name}{${router(instance)}, cluster="x", model="small", task="${task}", estimate="${estimate}"}`;
 
 /** Eight hours of input series. Both coordinators report the same cluster gauges, but each has its own counters. */
 const series: Readonly<Record<string, string>> = {
@@ -84,6 +86,24 @@ const series: Readonly<Record<string, string>> = {
   [`router_routing_decisions_total{${router('r')}, reason="ranked"}`]: perMinute(3),
   [`router_models_unhealthy{${router('r')}, model="small", cause="error"}`]: always(1),
   [`router_models_unhealthy{${router('s')}, model="small", cause="error"}`]: always(1),
+  [`router_fleet_pairs_omitted{${router('r')}, cluster="x"}`]: always(2),
+  [`router_fleet_result_age_seconds{${router('r')}, cluster="x"}`]: always(300),
+  [result('requests', 'code')]: always(300),
+  [result('requests', 'chat')]: always(100),
+  [result('success_ratio', 'code')]: always(1),
+  [result('success_ratio', 'code', 'low')]: always(0.75),
+  [result('success_ratio', 'chat')]: always(0.5),
+  [result('latency_mean_seconds', 'code', 'low')]: always(2),
+  [result('latency_mean_seconds', 'chat', 'low')]: always(6),
+  // These values are withheld for the other task.
+  [result('quality', 'code')]: always(0.75),
+  [result('cost_usd_per_token', 'code')]: always(0.5),
+  [result('latency_median_seconds', 'code')]: always(1.5),
+  // The second node still has an earlier result.
+  [`router_fleet_result_age_seconds{${router('s')}, cluster="x"}`]: always(90_000),
+  [result('requests', 'code', 'value', 's')]: always(900),
+  [result('success_ratio', 'code', 'value', 's')]: always(0.25),
+  [result('latency_median_seconds', 'code', 'value', 's')]: always(9),
 };
 
 /** The expected results for each panel, in the order of its queries. */
@@ -112,6 +132,12 @@ const expected: Readonly<Record<string, readonly (readonly Sample[])[]>> = {
       ['{state="withheld"}', 4],
     ],
   ],
+  'Success by model': [[['{cluster="x", model="small"}', 0.875]]],
+  'Quality by model': [[['{cluster="x", model="small"}', 0.75]]],
+  'Cost of 1M tokens by model': [[['{cluster="x", model="small"}', 500_000]]],
+  'Median latency by model and task': [[['{cluster="x", model="small", task="code"}', 1.5]]],
+  'Mean latency by model (at least)': [[['{cluster="x", model="small"}', 3]]],
+  'Pairs missing from these panels': [[['{cluster="x"}', 2]]],
   'Privacy budget (epsilon)': [[['{cluster="x"}', 1.5]], [['{cluster="x"}', 4.5]]],
   'Median round duration': [[['{cluster="x"}', 2]]],
   'Time until documents expire': [[['{document="certificate"}', 3600]]],

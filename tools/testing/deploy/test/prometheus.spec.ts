@@ -31,8 +31,8 @@ const WATCHED = [
   'SecaggFailedAuthentications',
   'SecaggObservationsLost',
 ];
-/** Panels that have no data for a healthy fleet that has only just started. */
-const EMPTY_PANELS = ['Services not ready', 'Rejections and failures per hour', 'Unhealthy models'];
+/** Panels that have no data for a healthy fleet that has only just started, and whose round has no scores. */
+const EMPTY_PANELS = ['Services not ready', 'Rejections and failures per hour', 'Unhealthy models', 'Quality by model'];
 
 let directory: string;
 let services: Service[];

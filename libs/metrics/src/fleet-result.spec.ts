@@ -1,0 +1,31 @@
+import { fleetResultMetrics, type ResultPair } from './fleet-result';
+import { Instruments } from './instruments';
+
+const createPair = (requests: number, changes = {}): ResultPair => ({
+  model: `m${requests}`,
+  task: 't',
+  requests,
+  read: (quantity) => (quantity === 'avg_latency' ? { value: 2, low: 1, high: 3, ...changes } : undefined),
+});
+
+async function scrape(...results: ResultPair[][]): Promise<string> {
+  const instruments = new Instruments();
+  const { fleetResult } = fleetResultMetrics(instruments);
+  for (const pairs of results) fleetResult('c', pairs);
+  return instruments.registry.metrics();
+}
+
+it('exports only the lower bound of a latency with a hidden tail', async () => {
+  expect((await scrape([createPair(1, { high: Infinity })])).match(/estimate=.*/g)).toEqual(['estimate="low"} 1']);
+});
+
+it('removes a value that the next result withholds', async () => {
+  expect(await scrape([createPair(1)], [createPair(1, { isWithheld: true })])).not.toContain('estimate=');
+});
+
+it('exports the busiest pairs, and counts the others', async () => {
+  const text = await scrape(Array.from({ length: 252 }, (_, i) => createPair(i)));
+  expect(text.match(/estimate=/g)).toHaveLength(750);
+  expect(text).not.toMatch(/"m[01]"/);
+  expect(text).toContain('router_fleet_pairs_omitted{cluster="c"} 2');
+});
