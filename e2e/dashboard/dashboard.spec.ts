@@ -8,7 +8,7 @@ import { eventually } from '@secagg/test-support/wait';
 import { stubResponses, troubledCoordinator } from './support/responses';
 import { findPageProblems, findChromium, launchBrowser, type OpenedPage, openPage } from './support/browser';
 import { DashboardFleet, ROUND_MS } from './support/fleet';
-import { simulatePooledSignal, simulateRegression } from '../../apps/dashboard/test/support/reports';
+import { simulateRegression, simulateUnevenFleet } from '../../apps/dashboard/test/support/reports';
 
 const chromium = findChromium();
 const withBrowser = chromium === undefined ? describe.skip : describe;
@@ -159,6 +159,57 @@ withBrowser('the dashboard', () => {
     await elsewhere.close();
   });
 
+  describe('with twelve models and thirty rounds', () => {
+    let page: Page;
+    const listModels = (): Promise<string[]> => page.locator('.models [aria-expanded]').allTextContents();
+    beforeAll(async () => {
+      const elsewhere = await browser.newContext();
+      await stubResponses(elsewhere, {
+        ...troubledCoordinator,
+        ...simulateUnevenFleet(troubledCoordinator['/signal']),
+      });
+      ({ page } = await openPage(elsewhere, coordinator.page.url()));
+      await page.locator('.models').getByText('28 rounds combined').waitFor();
+    });
+    afterAll(() => page.context().close());
+
+    it("shows a selected model's history, distribution and tasks", async () => {
+      expect(await listModels()).toHaveLength(12);
+      await page.getByRole('button', { name: 'atlas-pro' }).click();
+      for (const name of ['Success (%) from round', '% near 16 s']) await page.getByRole('img', { name }).waitFor();
+      expect(await page.locator('.model-details tbody tr').count()).toBe(7);
+      expect(await findPageProblems(page, 'models')).toEqual([]);
+    });
+
+    it('sorts by a column in both directions', async () => {
+      await page.getByRole('button', { name: 'Median' }).click();
+      expect((await listModels())[0]).toMatch(/open-3b|flash/);
+      await page.getByRole('button', { name: 'Median' }).click();
+      expect((await listModels())[0]).toBe('atlas-reasoning');
+    });
+
+    it('shows the last day or the last round', async () => {
+      await page.getByLabel('Period of the table').selectOption('Last day');
+      await expectText(page, '4 rounds combined');
+      await page.getByLabel('Period of the table').selectOption('Last round');
+      await page
+        .locator('.models')
+        .getByRole('row', { name: /^meridian-large.*at least/ })
+        .waitFor();
+    });
+
+    it('hides a column without data', async () => {
+      expect(await page.getByRole('columnheader', { name: 'Net win rate' }).count()).toBe(0);
+    });
+
+    it('shows only the chosen column on a phone', async () => {
+      await page.setViewportSize({ width: 375, height: 800 });
+      await page.getByLabel('Column').selectOption('Quality');
+      const titles = await page.locator('.models thead th:visible').allTextContents();
+      expect(titles).toEqual(['Model', 'Quality', 'Task', 'Quality']);
+    });
+  });
+
   it('hides estimates that are dominated by noise', async () => {
     const elsewhere = await browser.newContext();
     await stubResponses(elsewhere, troubledCoordinator);
@@ -196,7 +247,10 @@ withBrowser('the dashboard', () => {
     await toggleDetails(page);
     await expectText(page, 'The fleet is', 'was published', 'not projected to run out', 'open-70b');
     await expectText(page, 'Collecting a baseline', '4 of 4', 'Members recompute the result', 'Connected');
-    await page.getByRole('region', { name: 'Cost' }).getByText(`${PUBLISHED} rounds combined`).waitFor();
+    await page
+      .getByRole('region', { name: 'Models across the fleet' })
+      .getByText(`${PUBLISHED} rounds combined`)
+      .waitFor();
     expect(await findPageProblems(page, 'coordinator')).toEqual([]);
 
     await router.page.getByText('Fleet, rounds and privacy').click();
@@ -227,8 +281,8 @@ withBrowser('the dashboard', () => {
   it('leads both pages with a model that became worse', async () => {
     const elsewhere = await browser.newContext();
     await stubResponses(elsewhere, {
+      ...simulateUnevenFleet(troubledCoordinator['/signal']),
       '/regressions': simulateRegression(),
-      '/signal?rounds=28': simulatePooledSignal(troubledCoordinator['/signal']),
     });
     for (const [name, opened] of Object.entries({ coordinator, router })) {
       const { page } = await openPage(elsewhere, opened.page.url());
@@ -239,10 +293,8 @@ withBrowser('the dashboard', () => {
       expect(await panel.getByRole('row', { name: 'worse' }).getByRole('rowheader').textContent()).toMatch(
         /^atlas-pro/,
       );
-      const profile = page.getByRole('region', { name: 'Cost and latency' }).getByRole('row', { name: 'atlas-pro' });
-      await profile.getByRole('img', { name: '% near 16 s' }).waitFor();
-      const cells = await profile.getByRole('cell').allTextContents();
-      expect(cells.slice(0, 3).map(parseFloat)).toEqual([expect.closeTo(6, 1), 12, expect.closeTo(45, -1)]);
+      await panel.getByRole('button', { name: 'atlas-pro' }).click();
+      await panel.getByText('Net win rate (%), worse since').waitFor();
       expect(await findPageProblems(page, `${name}-regression`)).toEqual([]);
       await page.close();
     }
@@ -254,9 +306,9 @@ withBrowser('the dashboard', () => {
     await stubResponses(elsewhere, troubledCoordinator);
     const { page } = await openPage(elsewhere, coordinator.page.url());
     const panel = page.getByRole('region', { name: 'Models across the fleet' });
-    await panel.getByRole('row', { name: /^All models.*% .*3 rounds/ }).waitFor();
+    await panel.getByText(/all models together is .*% .*3 rounds/).waitFor();
     expect(await panel.getByRole('row', { name: /^model-.*%/ }).count()).toBeGreaterThan(0);
-    expect(await panel.textContent()).toContain('too few requests for the noise so far: model-');
+    expect(await panel.textContent()).toContain('too few requests for the noise: model-');
     await elsewhere.close();
   });
 

@@ -6,6 +6,7 @@ import { CoordinatorClient, RouterNodeClient } from '@secagg/client';
 import { rhoToBudgetUnits } from '@secagg/dp-noise';
 import { clusterTerms, type Identity } from '@secagg/protocol';
 import { type RewardObservation, signedMessage } from '@secagg/schema';
+import { SIGNED_ROUND_VERSION, type SignedLayout } from '@secagg/schema/internal';
 import { DAY_MS, TrialFleetDirectory } from '@secagg/sandbox/fleet';
 import { eventually } from '@secagg/test-support/wait';
 import { Launcher } from '@secagg/sandbox/launcher';
@@ -35,7 +36,8 @@ export class DashboardFleet extends TrialFleetDirectory {
   private readonly operator: Identity;
   private coordinatorUrl = '';
 
-  constructor() {
+  /** @param layout The layout that the policy signs. Without one, rounds have linear fields and no quality. */
+  constructor(private readonly layout?: SignedLayout) {
     super({ name: 'north', folder: mkdtempSync(join(tmpdir(), 'secagg-page-')), lifetimeMs: 90 * DAY_MS });
     this.enrol('coordinator', ['coordinator']);
     this.token = this.writeLogin('alice', 'operator');
@@ -47,8 +49,10 @@ export class DashboardFleet extends TrialFleetDirectory {
       this.writeStoreKey(id);
     }
     this.signDocuments({
+      ...(layout && { protocol_versions: [1, SIGNED_ROUND_VERSION] }),
       clusters: [
         clusterTerms(this.cluster, {
+          ...(layout && { layout }),
           min_participants_per_group: 3,
           min_assumed_colluders: 1,
           max_round_rho_units: rhoToBudgetUnits(ROUND_RHO),
@@ -60,7 +64,7 @@ export class DashboardFleet extends TrialFleetDirectory {
     this.writeDocuments();
   }
 
-  async startCoordinator(): Promise<string> {
+  async startCoordinator(tasks = Object.keys(TASKS)): Promise<string> {
     this.coordinatorUrl = await this.serve('coordinator', 'coordinator', {
       policyFile: this.at('policy.cbor'),
       rosterFile: this.at('roster.cbor'),
@@ -70,8 +74,8 @@ export class DashboardFleet extends TrialFleetDirectory {
         {
           cluster: this.cluster,
           models: Object.keys(MODELS),
-          tasks: Object.keys(TASKS),
-          fields: { quality: false, cost: true },
+          tasks,
+          ...(!this.layout && { fields: { quality: false, cost: true } }),
           maxRequestsPerRouter: 4000,
           minParticipantsPerGroup: 3,
           maxParticipants: 4,
@@ -112,9 +116,9 @@ export class DashboardFleet extends TrialFleetDirectory {
   }
 
   /** Reports one day of gateway traffic to a node. */
-  async report(url: string, day: number): Promise<void> {
+  async report(url: string, day: number, rows = generateTraffic(day)): Promise<void> {
     const client = new RouterNodeClient({ url, token: this.token });
-    await client.postObservations(generateTraffic(day), CALL_OPTIONS);
+    await client.postObservations(rows, CALL_OPTIONS);
     await client.close();
   }
 

@@ -217,6 +217,7 @@ export const troubledCoordinator = {
   '/rounds?limit=50': { cluster: north, rounds: [published, aborted], next_before: null } satisfies RoundList,
   '/signal': signal,
   '/signal?rounds=28': signal,
+  '/signal?rounds=100': signal,
   '/regressions': simulateSparseFleet(),
   '/trends?measure=success_rate': trends,
   '/trends?rounds=100&measure=success_rate': trends,

@@ -98,7 +98,9 @@ export const publishedSignalSchema = z.looseObject({
       rounds: z.array(z.int()),
       /** The requested rounds that could not be added. The reason is `different_settings` or `no_sums`. */
       skipped: z.array(z.object({ round: z.int(), reason: z.string() })),
-      /** Each model's cost and latency distribution over all tasks. Absent if the latest round has no sums. */
+      /** The time of each of `rounds`. Absent if the latest round has no sums. */
+      timestamps: z.array(z.string()).optional(),
+      /** Each model's values and latency distribution over all tasks. Absent if the latest round has no sums. */
       models: z.array(modelProfileSchema).optional(),
     })
     .optional(),

@@ -59,6 +59,7 @@ export function serveSignal(
     rounds,
   );
   const used = rounds.map(({ round }) => round);
-  const pooled = { ...listRounds(recent, used), models: profileModels(rounds, header) };
+  const timestamps = rounds.map(({ timeMs }) => new Date(timeMs).toISOString());
+  const pooled = { ...listRounds(recent, used), timestamps, models: profileModels(rounds, header) };
   return { ...result, withheld: [...result.withheld], pooled };
 }

@@ -13,7 +13,6 @@ import { type RegressionReport } from '@secagg/schema/internal';
 import { useEffect, useState } from 'preact/hooks';
 import { type Polled, useNow, usePolled } from '../api/request';
 import { ModelsPanel, REPORT_POLL_MS } from '../models/models-panel';
-import { POOLED_ROUNDS, ProfilesPanel } from '../models/profiles-panel';
 import { PageHeader, type PageProps } from '../parts/page-header';
 import { Select } from '../parts/select';
 import { type DueItem, Verdict } from '../parts/verdict';
@@ -30,6 +29,8 @@ import { Table } from '../parts/table';
 const OVERVIEW_POLL_MS = 3000;
 const FAST_POLL_MS = 1000;
 const SLOW_POLL_MS = 60_000;
+/** This is one week at the default interval. */
+const POOLED_ROUNDS = 28;
 
 export function CoordinatorPage({ session, onLogOut, onExpired }: PageProps) {
   const overviewPoll = usePolled<Overview>('/v1/overview', OVERVIEW_POLL_MS);
@@ -97,15 +98,14 @@ export function CoordinatorPage({ session, onLogOut, onExpired }: PageProps) {
       </PageHeader>
       <main id="content">
         {isFailing ? headline : null}
-        {path ? <ModelsPanel report={report} /> : null}
-        <ProfilesPanel pooled={pooled.data?.pooled} latencyOf={pooled.data?.latency_of} />
+        {path ? <ModelsPanel report={report} signalPath={published && `${path}/signal`} round={ended} /> : null}
         {isFailing ? null : headline}
         <Details title="Results by task">
           {path && published && pooled.data ? (
             <EstimatesPanel path={path} latest={published.round} published={pooled.data} />
           ) : null}
           <Aggregate signal={signal} isEmpty={rounds.data !== undefined && !published} />
-          <TrendsPanel path={path} latest={published?.round} />
+          <TrendsPanel path={path} latest={published?.round} signal={signal.data} />
         </Details>
         <Details title="Rounds, routers and privacy">
           <RoundPanel progress={progress} newest={latestRound} cluster={cluster} now={now} />

@@ -4,7 +4,14 @@ import { useState } from 'preact/hooks';
 import { usePolled } from '../api/request';
 import { formatRounds } from '../parts/format';
 import { type HeatCell, HeatMap } from '../parts/heat-map';
-import { combineEstimates, listSeries, MEASURE_LABELS, readEstimate, splitPair } from '../parts/measures';
+import {
+  combineEstimates,
+  listSeries,
+  markLowerBound,
+  MEASURE_LABELS,
+  readEstimate,
+  splitPair,
+} from '../parts/measures';
 import { Loaded, Panel } from '../parts/panel';
 import { Select } from '../parts/select';
 
@@ -47,7 +54,7 @@ export function EstimatesPanel({ path, latest, published }: Props) {
       {isPooled ? (
         <HeatMap measure={measure} cells={listPooledCells(published, measure)} />
       ) : (
-        <Loaded from={trends}>{(known) => <HeatMap measure={measure} cells={listCells(known)} />}</Loaded>
+        <Loaded from={trends}>{(known) => <HeatMap measure={measure} cells={listCells(known, published)} />}</Loaded>
       )}
     </Panel>
   );
@@ -59,8 +66,10 @@ const listPooledCells = (published: PublishedSignal, measure: TrendMeasure): Hea
     return estimate ? [{ ...splitPair(key), estimate }] : [];
   });
 
-const listCells = (trends: Trends): HeatCell[] =>
+const listCells = (trends: Trends, latest: PublishedSignal): HeatCell[] =>
   listSeries(trends).flatMap(({ model, task, series }) => {
     const estimate = combineEstimates(series.filter((point) => point !== null));
-    return estimate ? [{ model, task, estimate }] : [];
+    if (!estimate) return [];
+    const isLatency = trends.measure === 'avg_latency';
+    return [{ model, task, estimate: isLatency ? markLowerBound(estimate, latest, `${model}:${task}`) : estimate }];
   });

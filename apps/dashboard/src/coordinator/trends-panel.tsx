@@ -1,34 +1,27 @@
 /** Charts one metric for each model across recent rounds, for the selected task. */
-import { type TrendMeasure, type Trends } from '@secagg/client';
+import { type PublishedSignal, type TrendMeasure, type Trends } from '@secagg/client';
+import { LOWER_BOUND_NOTE } from '@secagg/schema/internal';
 import { useState } from 'preact/hooks';
 import { usePolled } from '../api/request';
 import { Chart } from '../parts/chart';
-import { formatDate, formatEstimate, formatHour, formatNumber, formatTime, isKnown } from '../parts/format';
-import { getBounds, listSeries, MEASURE_LABELS, splitPair } from '../parts/measures';
+import { formatEstimate, formatNumber, isKnown } from '../parts/format';
+import { getBounds, listSeries, markLowerBound, MEASURE_LABELS, readEstimate, splitPair } from '../parts/measures';
 import { Empty, Loaded, Panel } from '../parts/panel';
 import { Select } from '../parts/select';
+import { formatTick, TIME_STEPS } from '../parts/time-axis';
 
 const SLOW_POLL_MS = 60_000;
 /** Maximum number of lines, limited by the distinguishable colours in the style sheet. */
 const MAX_LINES = 6;
 
-const [MINUTE_S, HOUR_S, DAY_S] = [60, 3600, 86_400];
-const TIME_STEPS = [
-  ...[1, 5, 15].flatMap((step) => [step, step * MINUTE_S]),
-  ...[1, 3, 6, 12].map((step) => step * HOUR_S),
-  ...[1, 2, 7, 14, 28, 91, 365].map((step) => step * DAY_S),
-].sort((a, b) => a - b);
-
-/** Labels a time in seconds as precisely as the distance between the labels requires. */
-function formatTick(seconds: number, step: number): string {
-  const ms = 1000 * seconds;
-  if (step >= DAY_S) return formatDate(new Date(ms).toISOString().slice(0, 10), 'short');
-  if (step >= 6 * HOUR_S) return `${formatDate(ms, 'short')} ${formatHour(ms)}`;
-  return step >= MINUTE_S ? formatHour(ms) : formatTime(ms);
+interface Props {
+  readonly path: string | undefined;
+  /** The latest published round. The trends are fetched again when it changes. */
+  readonly latest: number | undefined;
+  readonly signal: PublishedSignal | undefined;
 }
 
-/** @param latest The latest published round. The trends are fetched again when it changes. */
-export function TrendsPanel({ path, latest }: { path: string | undefined; latest: number | undefined }) {
+export function TrendsPanel({ path, latest, signal }: Props) {
   const [measure, setMeasure] = useState<TrendMeasure>('success_rate');
   const [chosen, setChosen] = useState<string>();
   const trends = usePolled<Trends>(
@@ -63,19 +56,22 @@ export function TrendsPanel({ path, latest }: { path: string | undefined; latest
       {latest === undefined ? (
         <Empty title="No trends yet">Trends appear after the first round is published.</Empty>
       ) : (
-        <Loaded from={trends}>{(known) => <Lines trends={known} task={task} />}</Loaded>
+        <Loaded from={trends}>{(known) => <Lines trends={known} task={task} signal={signal} />}</Loaded>
       )}
     </Panel>
   );
 }
 
-function Lines({ trends, task }: { trends: Trends; task: string | undefined }) {
+function Lines({ trends, task, signal }: { trends: Trends; task: string | undefined; signal: Props['signal'] }) {
   const { measure, rounds } = trends;
   const found = listSeries(trends).filter((pair) => pair.task === task);
   const points = found.flatMap(({ series }) => series);
   const { limit, max } = getBounds(measure, points);
   const models = found.flatMap(({ model, series }) => {
-    const last = series.findLast((point) => point !== null);
+    const key = `${model}:${task}`;
+    let last = series.findLast((point) => point !== null);
+    if (last && measure === 'avg_latency')
+      last = (signal && readEstimate(signal, key, measure)) ?? markLowerBound(last, signal, key);
     const shown = series.map((at) => (at && isKnown(at, limit) ? at : null));
     return last
       ? [{ model, last, values: shown.map((at) => at?.value ?? null), errors: shown.map((at) => at?.error ?? null) }]
@@ -106,6 +102,9 @@ function Lines({ trends, task }: { trends: Trends; task: string | undefined }) {
           </li>
         ))}
       </ul>
+      {coloured.some(({ last }) => last.atLeast !== undefined) ? (
+        <p class="note">{LOWER_BOUND_NOTE} The lines and bands also omit those requests.</p>
+      ) : null}
       {models.length > MAX_LINES ? (
         <p class="note">{models.length - MAX_LINES} more models are in the table above.</p>
       ) : null}

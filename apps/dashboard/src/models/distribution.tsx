@@ -2,7 +2,7 @@
 import { type ModelProfile } from '@secagg/schema/internal';
 import { formatPercent } from '../parts/format';
 
-export type Bars = NonNullable<ModelProfile['latency_distribution']>;
+type Bars = NonNullable<ModelProfile['latency_distribution']>;
 
 const MAX_LABELS = 6;
 /** The percentage of the height that keeps a measured tail visible. */

@@ -4,13 +4,13 @@ import { type RegressionReport } from '@secagg/schema/internal';
 import { type Polled } from '../api/request';
 import { formatDate } from '../parts/format';
 import { Empty, Loaded, Panel, Sign } from '../parts/panel';
-import { ModelsTable } from './models-table';
+import { type ModelsProps, ModelsTable } from './models-table';
 import { listNotes, summarise } from './wording';
 
 /** A round can change the report without replacing the published signal, so the pages also poll for it. */
 export const REPORT_POLL_MS = 15_000;
 
-export function ModelsPanel({ report }: { report: Polled<RegressionReport> }) {
+export function ModelsPanel({ report, ...source }: Omit<ModelsProps, 'report'> & { report: Polled<RegressionReport> }) {
   const latest = report.data?.latest;
   return (
     <Panel
@@ -18,12 +18,12 @@ export function ModelsPanel({ report }: { report: Polled<RegressionReport> }) {
       title="Models across the fleet"
       aside={latest ? `round ${latest.round}, ${formatDate(latest.time)}, ${latest.participants} routers` : undefined}
     >
-      <Loaded from={report}>{(known) => <Models report={known} />}</Loaded>
+      <Loaded from={report}>{(known) => <Models report={known} {...source} />}</Loaded>
     </Panel>
   );
 }
 
-function Models({ report }: { report: RegressionReport }) {
+function Models({ report, ...source }: ModelsProps) {
   const notes = listNotes(report).map((note) => (
     <p key={note} class="note">
       {note}
@@ -33,6 +33,7 @@ function Models({ report }: { report: RegressionReport }) {
     return (
       <>
         <Empty title="No round has published model statistics yet">{describeDetection(report)}</Empty>
+        <ModelsTable report={report} {...source} />
         {notes}
       </>
     );
@@ -49,7 +50,7 @@ function Models({ report }: { report: RegressionReport }) {
         </p>
       ))}
       <p class="since">{describeDetection(report)}</p>
-      <ModelsTable report={report} />
+      <ModelsTable report={report} {...source} />
       {notes}
     </>
   );

@@ -1,63 +1,164 @@
-/** Shows each model's current means and their trends. */
-import { type RegressionReport } from '@secagg/schema/internal';
-import { LIMIT_NOTE } from '../parts/format';
+/** Shows all models in one sortable table. Selecting a model expands its details. */
+import { type PublishedSignal } from '@secagg/client';
+import { COST_NOTE, LOWER_BOUND_NOTE, type RegressionReport } from '@secagg/schema/internal';
+import { type JSX } from 'preact';
+import { useState } from 'preact/hooks';
+import { usePolled } from '../api/request';
+import { formatCount, formatDate, formatRounds, LIMIT_NOTE } from '../parts/format';
+import { Loaded } from '../parts/panel';
+import { Select } from '../parts/select';
 import { type Column, Table } from '../parts/table';
-import { Sparkline } from './sparkline';
-import { formatCurrent, formatRequests, MEASURE_TITLES, type Series } from './wording';
+import { buildValueColumn, ModelDetails } from './model-details';
+import { countRounds, type Period, PERIOD_LABELS } from './periods';
+import {
+  COLUMNS,
+  type ColumnName,
+  findPrimary,
+  listColumns,
+  listModelRows,
+  type Order,
+  type Row,
+  sortRows,
+} from './rows';
+import { describeSparseModels } from './wording';
 
-/** The row that combines all models has no `model`. */
-type Row = RegressionReport['all_models'] & { readonly model?: string };
+const POLL_MS = 60_000;
+/** The most that a service pools. */
+const MAX_ROUNDS = 100;
+const MAX_MODELS = 50;
 
-export function ModelsTable({ report: { models, all_models, regressions } }: { report: RegressionReport }) {
-  const hasData = ({ measures }: Row): boolean => measures.length > 0;
-  const sparse = models.filter((row) => !hasData(row)).map(({ model }) => model);
-  const rows: Row[] = [...models.filter(hasData), ...(sparse.length > 0 ? [all_models] : [])];
-  const columns = Object.entries(MEASURE_TITLES).flatMap(([measure, title]): Column<Row>[] => {
-    const findSeries = ({ measures }: Row): Series | undefined => measures.find((entry) => entry.measure === measure);
-    const cell: Column<Row>['cell'] = (row) => {
-      const series = findSeries(row);
-      const regression = regressions.find((entry) => entry.model === row.model && entry.measure === measure);
-      return series ? <Mean series={series} worseSince={regression?.start.round} /> : <small>not measured</small>;
-    };
-    return rows.some(findSeries) ? [{ title, cell }] : [];
-  });
+export interface ModelsProps {
+  readonly report: RegressionReport;
+  /** The service's signal route, or undefined if it has no result yet. */
+  readonly signalPath: string | undefined;
+  /** The values are fetched again when this round changes. */
+  readonly round: number | undefined;
+}
+
+export function ModelsTable({ report, signalPath, round }: ModelsProps): JSX.Element {
+  const [period, setPeriod] = useState<Period>('week');
+  const [order, setOrder] = useState(orderBestFirst('total_samples'));
+  const [selected, setSelected] = useState<string>();
+  const version = `${round} ${report.latest?.round}`;
+  const all = usePolled<PublishedSignal>(signalPath && `${signalPath}?rounds=${MAX_ROUNDS}`, POLL_MS, version);
+  const available = all.data?.pooled;
+  const count = countRounds(available, period);
+  const isPart = available !== undefined && count < available.rounds.length + available.skipped.length;
+  const part = usePolled<PublishedSignal>(isPart ? `${signalPath}?rounds=${count}` : undefined, POLL_MS, version);
+  const shown = isPart ? part : all;
+  const view = { report, order, selected, onOrder: setOrder, onSelect: setSelected };
+  return (
+    <div class="model-results">
+      {available?.models ? (
+        <div class="period">
+          <Select name="Period of the table" value={period} options={PERIOD_LABELS} onChange={setPeriod} />
+          <span class="aside">{describeRounds(shown.data?.pooled)}</span>
+        </div>
+      ) : null}
+      {signalPath ? <Loaded from={shown}>{(result) => <Rows {...view} result={result} />}</Loaded> : <Rows {...view} />}
+    </div>
+  );
+}
+
+const orderBestFirst = (by: Order['by']): Order => ({
+  by,
+  isAscending: by === 'name' || COLUMNS[by].isLowerBetter === true,
+});
+
+function describeRounds(pooled: PublishedSignal['pooled']): string {
+  if (!pooled?.timestamps) return '';
+  const { rounds, timestamps, skipped } = pooled;
+  const dates = new Set([timestamps[timestamps.length - 1], timestamps[0]].map((time) => formatDate(time, 'short')));
+  const omitted = skipped.length > 0 ? `, without ${skipped.length} that cannot be combined` : '';
+  return `${formatRounds(rounds.length)}, ${[...dates].join(' to ')}${omitted}`;
+}
+
+interface RowsProps {
+  readonly report: RegressionReport;
+  readonly result?: PublishedSignal;
+  readonly order: Order;
+  readonly selected: string | undefined;
+  readonly onOrder: (order: Order) => void;
+  readonly onSelect: (model: string | undefined) => void;
+}
+
+function Rows({ report, result, order: chosen, selected, onOrder, onSelect }: RowsProps): JSX.Element {
+  const isWorse = ({ name }: Row): boolean => report.regressions.some(({ model }) => model === name);
+  const isListed = (row: Row): boolean => isWorse(row) || listColumns([row]).length > 0;
+  const models = listModelRows(report, result?.pooled?.models);
+  const rows = models.filter(isListed);
+  const sparse = models.filter((row) => !isListed(row)).map(({ name }) => name);
+  const sparseNote = sparse.length > 0 ? <p class="note">{describeSparseModels(sparse, report)}</p> : null;
+  if (rows.length === 0) return <>{sparseNote}</>;
+
+  const columns = listColumns(rows);
+  const order = chosen.by === 'name' || columns.includes(chosen.by) ? chosen : orderBestFirst('name');
+  const sortBy = (by: Order['by']): Pick<Column<Row>, 'order' | 'onSort'> =>
+    by === order.by
+      ? {
+          order: order.isAscending ? 'ascending' : 'descending',
+          onSort: () => onOrder({ by, isAscending: !order.isAscending }),
+        }
+      : { onSort: () => onOrder(orderBestFirst(by)) };
+  const renderName = (row: Row): JSX.Element => (
+    <>
+      <button
+        type="button"
+        aria-expanded={row.name === selected}
+        onClick={() => onSelect(row.name === selected ? undefined : row.name)}
+      >
+        {row.name}
+      </button>
+      {isWorse(row) ? <small class="worse">has become worse</small> : null}
+    </>
+  );
+  const primary = findPrimary(columns, order);
+  const titles = Object.fromEntries(columns.map((column) => [column, COLUMNS[column].title]));
   return (
     <>
+      <label class="sort">
+        Column{' '}
+        <Select
+          name="Column"
+          value={primary}
+          options={titles as Record<ColumnName, string>}
+          onChange={(by) => onOrder(orderBestFirst(by))}
+        />
+      </label>
       <Table
         panel="models"
-        isList
-        rows={rows}
-        keyOf={({ model }) => model ?? ''}
-        columns={[{ title: 'Model', kind: 'head', cell: (row) => <Name {...row} /> }, ...columns]}
+        rows={sortRows(rows, order).slice(0, MAX_MODELS)}
+        keyOf={({ name }) => name}
+        noteOf={({ name }) =>
+          name === selected ? <ModelDetails model={name} report={report} result={result} order={order} /> : undefined
+        }
+        columns={[
+          { title: 'Model', kind: 'head', cell: renderName, ...sortBy('name') },
+          ...columns.map((column) => ({ ...buildValueColumn(column, primary), ...sortBy(column) })),
+        ]}
       />
       <p class="note">
-        Each value combines all tasks, and more rounds if traffic is low. Ranges and bands are 95% intervals. Latency is
-        a mean, which can omit rare slow requests. {LIMIT_NOTE}
-        {models.some(({ watched }) => watched)
-          ? ' The net win rate is wins minus losses per comparison with the other watched models.'
+        {rows.length > MAX_MODELS
+          ? `The table shows the first ${MAX_MODELS} of ${formatCount(rows.length)} models. `
           : ''}
-        {sparse.length > 0 ? ` These models have too few requests for the noise so far: ${sparse.join(', ')}.` : ''}
+        {explainColumns(columns, result)}
       </p>
+      {sparseNote}
     </>
   );
 }
 
-const Name = ({ model = 'All models', requests }: Row) => (
-  <>
-    <strong>{model}</strong>
-    <small>{formatRequests(requests)}</small>
-  </>
-);
-
-function Mean({ series, worseSince }: { series: Series; worseSince: number | undefined }) {
-  const { value, detail } = formatCurrent(series);
-  return (
-    <div class={worseSince === undefined ? 'mean' : 'mean worse'}>
-      <div>
-        {worseSince === undefined ? value : <strong>{value}, worse</strong>}
-        <small>{detail}</small>
-      </div>
-      <Sparkline trend={series.trend} markedRound={worseSince} />
-    </div>
-  );
+function explainColumns(columns: readonly ColumnName[], result: PublishedSignal | undefined): string {
+  const scope = result?.latency_of === 'successes' ? 'Latency covers only successful requests. ' : '';
+  const notes: Partial<Record<ColumnName, string>> = {
+    total_samples: LIMIT_NOTE,
+    avg_latency: scope + LOWER_BOUND_NOTE,
+    cost_efficiency: COST_NOTE,
+    comparison:
+      'The net win rate is wins minus losses per comparison with the other watched models, in its own period.',
+  };
+  return [
+    'Margins and ranges are 95% intervals, and a dash marks a value with too little data.',
+    ...columns.flatMap((column) => notes[column] ?? []),
+  ].join(' ');
 }

@@ -20,7 +20,7 @@ it.each([
   ['success', [0.9991, 0.9985, 0.9997], '99.91%', '99.85 to 99.97, 2 rounds'],
   ['success', [1, 0.28, 1], '28 to 100%', '2 rounds'],
   ['comparison', [-0.001, -0.04, 0.04], '0%', '-4 to +4, 2 rounds'],
-  ['latency', [2.345, 2.1, 2.6], '2.3 s', '2.1 to 2.6, 2 rounds'],
+  ['latency', [2.345, 2.1, 2.6], 'at least 2.1', '2 rounds'],
 ] as const)('rounds %s to the precision of its interval', (measure, [value, low, high], text, detail) => {
   const [series] = report.all_models.measures;
   const current = { ...series.current, value, low, high, rounds: 2 };

@@ -1,12 +1,12 @@
 /** The headline, values and footnotes of the models panel. */
 import { describeCollapses } from '@secagg/regressions';
-import { type Regression, type RegressionReport } from '@secagg/schema/internal';
+import { formatRange, type Regression, type RegressionReport } from '@secagg/schema/internal';
 import { formatCount, formatDate } from '../parts/format';
 import { type Tone } from '../parts/panel';
 
 export type Series = RegressionReport['all_models']['measures'][number];
 
-export const MEASURE_TITLES: Readonly<Record<Regression['measure'], string>> = {
+const MEASURE_TITLES: Readonly<Record<Regression['measure'], string>> = {
   comparison: 'Net win rate',
   quality: 'Quality',
   success: 'Success',
@@ -40,7 +40,10 @@ export function summarise(report: RegressionReport): { tone: Tone; text: string 
 
 /** Formats the current mean and its interval, with only the decimals that the interval's width justifies. */
 export function formatCurrent({ measure, current }: Series): { value: string; detail: string } {
-  const [scale, unit] = measure === 'latency' ? [1, ' s'] : [100, '%'];
+  // The report does not state whether the noise hides a slow tail.
+  if (measure === 'latency')
+    return { value: formatRange({ ...current, high: Infinity }), detail: formatRounds(current.rounds) };
+  const [scale, unit] = measure === 'quality' ? [1, ''] : [100, '%'];
   const decimals = Math.min(3, Math.max(0, Math.ceil(-Math.log10((scale * (current.high - current.low)) / 4))));
   const [value, low, high] = [current.value, current.low, current.high].map((part) =>
     (scale * part).toLocaleString('en', {
@@ -50,17 +53,19 @@ export function formatCurrent({ measure, current }: Series): { value: string; de
     }),
   );
   // A single number would suggest too much precision if the interval is this wide.
-  if (current.high - current.low > (measure === 'latency' ? current.value : 1 / 3))
+  if (current.high - current.low > 1 / 3)
     return { value: `${low} to ${high}${unit}`, detail: formatRounds(current.rounds) };
   return { value: `${value}${unit}`, detail: `${low} to ${high}, ${formatRounds(current.rounds)}` };
 }
 
-export const formatRequests = ({ value, low, high }: RegressionReport['all_models']['requests']): string => {
-  if (low === high) return `${formatCount(value)} requests`;
-  return low > 0
-    ? `${formatCount(value)} ± ${formatCount(high - value)} requests`
-    : `under ${formatCount(high)} requests`;
-};
+/** Names the models without values, and gives the success rate of all models, which needs the least traffic. */
+export function describeSparseModels(models: readonly string[], { all_models }: RegressionReport): string {
+  const sentence = `These models have too few requests for the noise: ${models.join(', ')}.`;
+  const success = all_models.measures.find(({ measure }) => measure === 'success');
+  if (!success) return sentence;
+  const { value, detail } = formatCurrent(success);
+  return `${sentence} The success rate of all models together is ${value} (${detail}).`;
+}
 
 const formatRounds = (count: number): string => `${count} ${count === 1 ? 'round' : 'rounds'}`;
 

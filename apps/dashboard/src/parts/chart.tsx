@@ -8,6 +8,8 @@ export interface ChartLine {
   readonly values: readonly (number | null)[];
   /** Standard errors. The band extends two standard errors to each side of the line. */
   readonly errors?: readonly (number | null)[];
+  /** The edges of an asymmetric band, instead of `errors`. */
+  readonly band?: { readonly lows: readonly number[]; readonly highs: readonly number[] };
   /** One-based index into the style sheet's series colours. */
   readonly colour: number;
   readonly isDashed?: boolean;
@@ -20,6 +22,8 @@ interface Props {
   readonly lines: readonly ChartLine[];
   readonly from?: number;
   readonly to?: number;
+  /** The smallest possible value. The default is 0. */
+  readonly min?: number;
   /** The largest possible value, such as 1 for a rate. Error bands and the axis end there. */
   readonly max?: number;
   /** The possible distances between labels on the x axis. */
@@ -54,7 +58,8 @@ export function Chart(props: Props) {
 /** Converts each line to three uPlot series: the values, and the upper and lower edges of the error band. */
 const buildData = ({ positions, lines, max = Infinity }: Props): UPlot.AlignedData => [
   [...positions],
-  ...lines.flatMap(({ values, errors }) => {
+  ...lines.flatMap(({ values, errors, band }) => {
+    if (band) return [[...values], [...band.highs], [...band.lows]];
     const side = (sign: number) =>
       values.map((value, i) =>
         value === null || !errors ? null : Math.min(max, Math.max(0, value + 2 * sign * (errors[i] ?? 0))),
@@ -64,7 +69,7 @@ const buildData = ({ positions, lines, max = Infinity }: Props): UPlot.AlignedDa
 ];
 
 function buildOptions(
-  { lines, from, to, max = Infinity, xSteps = DEFAULT_STEPS, xText, yText }: Props,
+  { lines, from, to, min = 0, max = Infinity, xSteps = DEFAULT_STEPS, xText, yText }: Props,
   element: HTMLElement,
 ): UPlot.Options {
   const style = getComputedStyle(element);
@@ -87,7 +92,7 @@ function buildOptions(
     padding: [8, 24, 0, 0],
     scales: {
       x: { time: false },
-      y: { range: (_plot, lowest, highest) => padRange(from ?? lowest, to ?? highest, max) },
+      y: { range: (_plot, lowest, highest) => padRange(from ?? lowest, to ?? highest, min, max) },
     },
     axes: [
       {
@@ -95,7 +100,8 @@ function buildOptions(
         grid: { show: false },
         size: 28,
         incrs: [...xSteps],
-        space: 90,
+        // A narrow chart needs a smaller distance to have at least two labels.
+        space: (_plot, _axis, _min, _max, width) => Math.min(90, width / 3),
         values: (_plot, at, _axis, _space, step) => at.map((position) => xText(position, step)),
       },
       { ...axis, size: 52, space: 36, values: (_plot, at) => at.map(yText) },
@@ -118,7 +124,7 @@ function buildOptions(
 }
 
 /** Pads the range of the y axis, so that a flat line is centred. */
-const padRange = (min: number, max: number, limit: number): [number, number] => {
+const padRange = (min: number, max: number, floor: number, limit: number): [number, number] => {
   const margin = (max - min) * 0.05 || Math.abs(max) * 0.1 || 1;
-  return [Math.max(0, min - margin), Math.min(limit, max + margin)];
+  return [Math.max(floor, min - margin), Math.min(limit, max + margin)];
 };

@@ -29,7 +29,8 @@ export function HeatMap({ measure, cells }: { measure: TrendMeasure; cells: read
   const [models, tasks] = [listNames(cells.map(({ model }) => model)), listNames(cells.map(({ task }) => task))];
   const byPair = new Map(cells.map(({ model, task, estimate }) => [`${model}:${task}`, estimate]));
   const { limit, max } = getBounds(measure, [...byPair.values()]);
-  const known = cells.filter(({ estimate }) => isKnown(estimate, limit));
+  const isComparable = (estimate: Estimate): boolean => isKnown(estimate, limit) && estimate.atLeast === undefined;
+  const known = cells.filter(({ estimate }) => isComparable(estimate));
   const shaders = new Map(tasks.slice(0, MAX_TASKS).map((task) => [task, createShader(known, task, measure)]));
   return (
     <>
@@ -52,7 +53,7 @@ export function HeatMap({ measure, cells }: { measure: TrendMeasure; cells: read
                 {[...shaders].map(([task, getShade]) => {
                   const estimate = byPair.get(`${model}:${task}`);
                   return (
-                    <td key={task} class={estimate && isKnown(estimate, limit) ? getShade(estimate) : 'unknown'}>
+                    <td key={task} class={estimate && isComparable(estimate) ? getShade(estimate) : 'unknown'}>
                       {estimate ? formatEstimate(estimate, limit, max) : 'no data'}
                     </td>
                   );

@@ -67,6 +67,16 @@ export function readEstimate(published: PublishedSignal, key: string, measure: Q
 }
 
 /**
+ * Reduces a mean latency that was derived from single rounds, such as a prior, to its lower bound, unless the pair's
+ * latency has an upper bound in the latest round.
+ */
+export function markLowerBound(latency: Estimate, latest: PublishedSignal | undefined, key: string): Estimate {
+  const shown = latest && readDisplayedValue(latest, key, 'avg_latency');
+  if (shown && shown.high < Infinity) return latency;
+  return { ...latency, atLeast: Math.max(0, latency.value - 2 * latency.error) };
+}
+
+/**
  * Combines the estimates of several rounds, weighting each by the inverse of its variance. If the rounds disagree more
  * than their errors explain, the error grows by the Birge ratio (Birge, Physical Review 40, 1932). That also covers
  * sampling error, which most published errors omit.

@@ -5,8 +5,12 @@ export interface Column<Row> {
   readonly title: string;
   /** Content shown below the column title, such as a scale. */
   readonly under?: ComponentChildren;
-  /** `head` marks the row header, and `lead` marks the most important value. */
-  readonly kind?: 'head' | 'lead' | 'number' | 'plot';
+  /** `head` marks the row header, and `lead` marks the most important value. Phones hide `secondary` columns. */
+  readonly kind?: 'head' | 'lead' | 'number' | 'number secondary';
+  /** Makes the title a button that sorts the table. */
+  readonly onSort?: () => void;
+  /** Present if the table is sorted by this column. */
+  readonly order?: 'ascending' | 'descending';
   readonly cell: (row: Row) => ComponentChildren;
 }
 
@@ -20,8 +24,8 @@ interface Props<Row> {
   readonly keyOf: (row: Row) => string | number;
   /** Returns a row's group heading. Rows in the same group must be adjacent. */
   readonly groupOf?: (row: Row) => string;
-  /** Returns a note to show below the row, spanning all columns. */
-  readonly noteOf?: (row: Row) => string | undefined;
+  /** Returns content to show below the row, spanning all columns. */
+  readonly noteOf?: (row: Row) => ComponentChildren;
 }
 
 export function Table<Row>({
@@ -38,9 +42,15 @@ export function Table<Row>({
       <table class={isList ? 'list' : undefined}>
         <thead>
           <tr>
-            {columns.map(({ title, under, kind }) => (
-              <th key={title} scope="col" class={kind}>
-                {title}
+            {columns.map(({ title, under, kind, onSort, order }) => (
+              <th key={title} scope="col" class={kind} aria-sort={order}>
+                {onSort ? (
+                  <button type="button" onClick={onSort}>
+                    {title}
+                  </button>
+                ) : (
+                  title
+                )}
                 {under}
               </th>
             ))}

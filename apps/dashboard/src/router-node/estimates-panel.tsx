@@ -1,21 +1,26 @@
 /** Shows what the node believes about each model and task, from all rounds and its own requests. */
-import { type Prior, type PriorsPack, type TrendMeasure } from '@secagg/client';
+import { type Prior, type PriorsPack, type PublishedSignal, type TrendMeasure } from '@secagg/client';
 import { useState } from 'preact/hooks';
 import { usePolled } from '../api/request';
 import { type Estimate } from '../parts/format';
 import { type HeatCell, HeatMap } from '../parts/heat-map';
-import { estimateSuccess, MEASURE_LABELS, toEstimate } from '../parts/measures';
+import { estimateSuccess, markLowerBound, MEASURE_LABELS, toEstimate } from '../parts/measures';
 import { Loaded, Panel } from '../parts/panel';
 import { Select } from '../parts/select';
 
 const POLL_MS = 15_000;
 const SOURCES = { private: 'Fleet and own data', published: 'Fleet data only' };
 
-/** @param latest The latest verified round. The priors are fetched again when it changes. */
-export function EstimatesPanel({ latest, isStandalone }: { latest: number | undefined; isStandalone: boolean }) {
+interface Props {
+  /** The latest verified result. The priors are fetched again when its round changes. */
+  readonly latest: PublishedSignal | undefined;
+  readonly isStandalone: boolean;
+}
+
+export function EstimatesPanel({ latest, isStandalone }: Props) {
   const [chosen, setChosen] = useState<TrendMeasure>();
   const [kind, setKind] = useState<PriorsPack['kind']>('private');
-  const pack = usePolled<PriorsPack>(`/v1/priors?kind=${kind}`, POLL_MS, latest);
+  const pack = usePolled<PriorsPack>(`/v1/priors?kind=${kind}`, POLL_MS, latest?.signal.aggregation_round);
   const measure = chosen ?? (pack.data?.priors.some(({ quality }) => quality) ? 'quality_score' : 'success_rate');
   return (
     <Panel
@@ -28,17 +33,24 @@ export function EstimatesPanel({ latest, isStandalone }: { latest: number | unde
         </>
       }
     >
-      <Loaded from={pack}>{({ priors }) => <HeatMap measure={measure} cells={listCells(priors, measure)} />}</Loaded>
+      <Loaded from={pack}>
+        {({ priors }) => <HeatMap measure={measure} cells={listCells(priors, measure, latest)} />}
+      </Loaded>
     </Panel>
   );
 }
 
 /** Omits the pairs without requests. Their priors only repeat what the node knows from other tasks. */
-const listCells = (priors: readonly Prior[], measure: TrendMeasure): HeatCell[] =>
+const listCells = (priors: readonly Prior[], measure: TrendMeasure, latest: Props['latest']): HeatCell[] =>
   priors.flatMap((prior) => {
     const hasRequests = prior.own_requests > 0 || prior.rounds > prior.rounds_withheld;
     const estimate = hasRequests ? readEstimate(prior, measure) : undefined;
-    return estimate ? [{ model: prior.model, task: prior.task, estimate }] : [];
+    if (!estimate) return [];
+    const { model, task } = prior;
+    const isFleetLatency = measure === 'avg_latency' && prior.rounds > prior.rounds_withheld;
+    return [
+      { model, task, estimate: isFleetLatency ? markLowerBound(estimate, latest, `${model}:${task}`) : estimate },
+    ];
   });
 
 function readEstimate(prior: Prior, measure: TrendMeasure): Estimate | undefined {

@@ -11,7 +11,6 @@ import { type RegressionReport } from '@secagg/schema/internal';
 import { useEffect, useState } from 'preact/hooks';
 import { useNow, usePolled } from '../api/request';
 import { ModelsPanel, REPORT_POLL_MS } from '../models/models-panel';
-import { POOLED_ROUNDS, ProfilesPanel } from '../models/profiles-panel';
 import { formatDuration } from '../parts/format';
 import { PageHeader, type PageProps } from '../parts/page-header';
 import { Details } from '../parts/panel';
@@ -46,11 +45,6 @@ export function RouterPage({ session, onLogOut, onExpired }: PageProps) {
   }, [problem, onExpired]);
   const latest = status?.signal_round ?? undefined;
   const signal = usePolled<PublishedSignal>(latest === undefined ? undefined : '/v1/signal', SLOW_POLL_MS, latest);
-  const pooled = usePolled<PublishedSignal>(
-    latest === undefined ? undefined : `/v1/signal?rounds=${POOLED_ROUNDS}`,
-    SLOW_POLL_MS,
-    latest,
-  );
   const [period, setPeriod] = useState<UsagePeriod>('month');
   const usage = usePolled<UsageReport>(`/v1/rank/usage?period=${period}`, STATUS_POLL_MS);
   const decisions = usePolled<RoutingDecisions>('/v1/rank/decisions?limit=5', STATUS_POLL_MS);
@@ -81,11 +75,16 @@ export function RouterPage({ session, onLogOut, onExpired }: PageProps) {
             >
               {describeMembership(status, now)}
             </Verdict>
-            {isMember ? <ModelsPanel report={report} /> : null}
-            <ProfilesPanel pooled={pooled.data?.pooled} latencyOf={pooled.data?.latency_of} />
+            {isMember ? (
+              <ModelsPanel
+                report={report}
+                signalPath={latest === undefined ? undefined : '/v1/signal'}
+                round={latest}
+              />
+            ) : null}
             <div class="grid">
               {showsRouting ? <TrafficPanel usage={usage} /> : null}
-              <EstimatesPanel latest={latest} isStandalone={status.standalone === true} />
+              <EstimatesPanel latest={signal.data} isStandalone={status.standalone === true} />
             </div>
             {showsRouting || status.routing?.models.length || decisions.data?.decisions.length ? (
               <Details title="Model health and latest decisions">

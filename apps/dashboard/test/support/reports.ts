@@ -22,6 +22,14 @@ const PROFILES: Record<string, readonly [number, number, number]> = {
   'atlas-mini': [1.5, 0.5, 0.6],
   'open-70b': [4, 1, 0.9],
   'open-8b': [0.6, 0.6, 0.1],
+  'atlas-reasoning': [45, 0.9, 30],
+  'harbour/coder-32b-instruct-2031-01-15': [3, 0.7, 0.8],
+  'harbour/flash': [0.4, 0.5, 0.2],
+  'meridian-large': [8, 0.8, 9],
+  'meridian-medium': [3.5, 0.7, 2],
+  'meridian-small': [1, 0.6, 0.3],
+  'open-405b': [15, 0.9, 3.5],
+  'open-3b': [0.3, 0.5, 0.05],
 };
 /** Binomial weights approximate a normal distribution with a variance of 2. */
 const WEIGHTS = [1, 8, 28, 56, 70, 56, 28, 8, 1];
@@ -36,20 +44,39 @@ const applyProfiles = (rows: Rows): Rows =>
     });
   });
 
-/** Pools 28 rounds of forty gateways that send histograms. */
-export function simulatePooledSignal(stored: PublishedSignal): PublishedSignal {
-  const pairs = DEFAULT_TASKS.flatMap((task) => Object.keys(PROFILES).map((model) => ({ model, task })));
+/**
+ * Six routers use twelve models very unevenly for thirty rounds, at four rounds a day.
+ * @returns the responses from which the table of models is built, by the end of their URL
+ */
+export function simulateUnevenFleet(stored: PublishedSignal): Record<string, unknown> {
+  const pairs = Object.keys(PROFILES).flatMap((model, m) =>
+    DEFAULT_TASKS.map((task, t) => ({ model, task, m, requests: 12_000 * 0.65 ** m * 0.6 ** t })),
+  );
   const layout = createSignedRoundLayout(pairs.map(({ model, task }) => `${model}:${task}`));
-  const rows = applyProfiles(pairs.map((pair) => [{ ...pair, success: true, latency_s: 0 }, 1200]));
-  const [variance, random] = [40 * planShareVariance(layout, 36), unsafeSeededRandom('page')];
-  const rounds = Array.from({ length: 28 }, (_, i) => ({
-    round: 34 - i,
-    timeMs: Date.now() - i * DAY_MS,
-    participants: 40,
+  const rows = applyProfiles(
+    pairs.flatMap(({ model, task, m, requests }): Rows => {
+      const row = { model, task, success: true, latency_s: 0 };
+      return [
+        [row, 0.9 * requests],
+        [{ ...row, quality: 0.88 - 0.06 * (m % 5) }, 0.1 * requests],
+        [{ ...row, success: false }, 0.02 * (1 + (m % 4)) * requests],
+      ];
+    }),
+  );
+  const [variance, random] = [6 * planShareVariance(layout, 5), unsafeSeededRandom('page')];
+  const rounds = Array.from({ length: 30 }, (_, i) => ({
+    round: 30 - i,
+    timeMs: Date.now() - (i * DAY_MS) / 4,
+    participants: 6,
     layout,
     source: sumRows(layout, rows, variance, random),
   }));
-  return serveSignal(stored, rounds);
+  const responses: Record<string, unknown> = {
+    '/regressions': buildRegressionReport(rounds.map((round) => summariseRound(round))),
+  };
+  for (const count of [1, 4, 28, 100])
+    responses[`/signal?rounds=${count}`] = serveSignal(stored, rounds.slice(0, count));
+  return responses;
 }
 
 /** Forty gateways watch three models for 28 days, after which `atlas-pro` loses 10 points. */

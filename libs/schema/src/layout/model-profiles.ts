@@ -1,6 +1,8 @@
-/** Summarises each model's cost and latency distribution over all tasks and several rounds. */
+/** Summarises each model's values and latency distribution over all tasks and several rounds. */
 import { z } from 'zod';
-import { type DecodeOptions } from './decode';
+import { MEASURES } from '../signal/measures';
+import { type DecodedSums, type DecodeOptions } from './decode';
+import { readDisplayedValue } from './displayed-values';
 import { decodeHistogram, KNOTS } from './histogram';
 import { addLatencyIntervals } from './latency-intervals';
 import { withholdNoisyValues } from './noisy-values';
@@ -12,6 +14,10 @@ export const modelProfileSchema = z.object({
   model: z.string(),
   total_samples: z.number(),
   cost: z.object({ value: z.number(), standard_error: z.number() }).optional().describe('In USD per token.'),
+  estimates: z
+    .record(z.string(), interval.extend({ value: z.number(), error: z.number().optional() }))
+    .optional()
+    .describe("The fields of a signal's entry, each with its 95% interval and standard error. Omits withheld values."),
   latency_p50: z.number().optional(),
   latency_p95: z.number().optional(),
   latency_intervals: z
@@ -32,6 +38,17 @@ function decodeDistribution(histogram: LatencyCounts | undefined): ModelProfile[
   return estimate?.shares.map((share, i) => ({ latency_s: KNOTS.latency[i], share }));
 }
 
+function listEstimates(result: DecodedSums, key: string): ModelProfile['estimates'] {
+  const estimates: ModelProfile['estimates'] = {};
+  for (const measure of ['total_samples' as const, ...MEASURES.map(({ mean }) => mean)]) {
+    const shown = readDisplayedValue(result, key, measure);
+    if (!shown || shown.isWithheld) continue;
+    const { value, error, low, high } = shown;
+    estimates[measure] = { value, error, low, high: high === Infinity ? null : high };
+  }
+  return estimates;
+}
+
 /** Lists the models that have enough requests in these compatible rounds, with the busiest first. */
 export function profileModels(rounds: readonly PoolableRound[], header: DecodeOptions['header']): ModelProfile[] {
   const [{ layout }] = rounds;
@@ -40,7 +57,8 @@ export function profileModels(rounds: readonly PoolableRound[], header: DecodeOp
   const privacy = { unit: 'request' };
   const histograms = readLatencyCounts(layout, totals);
   const decoded = addLatencyIntervals(decodeTotals(layout, totals, header), histograms);
-  const { signal, details } = withholdNoisyValues({ ...decoded, privacy });
+  const result = withholdNoisyValues({ ...decoded, privacy });
+  const { signal, details } = result;
   const profiles = Object.keys(details).map((key): ModelProfile => {
     const { total_samples, cost_efficiency: value } = signal.reward_signals[key];
     const { latency_p50, latency_p95, latency_intervals, standard_errors: errors } = details[key];
@@ -48,6 +66,7 @@ export function profileModels(rounds: readonly PoolableRound[], header: DecodeOp
       model: getModel(key),
       total_samples,
       cost: value === undefined ? undefined : { value, standard_error: errors.cost_efficiency ?? 0 },
+      estimates: listEstimates(result, key),
       latency_p50,
       latency_p95,
       latency_intervals,

@@ -1,0 +1,166 @@
+/** Runs one real round, and compares every display of its result with the CSV, which has the most digits. */
+import { execFile } from 'node:child_process';
+import { promisify } from 'node:util';
+import { type Browser } from 'playwright-core';
+import { type PublishedSignal } from '@secagg/client';
+import { type RewardObservation } from '@secagg/schema';
+import { createSignedLayout } from '@secagg/schema/internal';
+import { eventually } from '@secagg/test-support/wait';
+import { CLI } from '@secagg/testbed/comparing-node';
+import { findChromium, launchBrowser, openPage } from './support/browser';
+import { DashboardFleet } from './support/fleet';
+
+const chromium = findChromium();
+
+/** The columns in the order of the tables. `factor` converts a field or a gauge to the unit of the CSV. */
+const COLUMNS = [
+  { csv: 'counted_requests', field: 'total_samples', gauge: 'requests', factor: 1 },
+  { csv: 'success_percent', field: 'success_rate', gauge: 'success_ratio', factor: 100 },
+  { csv: 'quality', field: 'quality_score', gauge: 'quality', factor: 1 },
+  { csv: 'latency_p50_s', field: 'latency_p50', gauge: 'latency_median_seconds', factor: 1 },
+  { csv: 'latency_p95_s', field: 'latency_p95', gauge: 'latency_p95_seconds', factor: 1 },
+  { csv: 'latency_mean_s', field: 'avg_latency', gauge: 'latency_mean_seconds', factor: 1 },
+  { csv: 'mean_usd_per_1m_tokens', field: 'cost_efficiency', gauge: 'cost_usd_per_token', factor: 1e6 },
+] as const;
+const MEAN_LATENCY = 5;
+
+/** The requests of each router. The second model has too few for an upper bound on its mean latency. */
+const REQUESTS = { 'atlas-pro': 3000, 'atlas-mini': 400 };
+const MODELS = Object.keys(REQUESTS);
+const TRAFFIC: RewardObservation[] = Object.entries(REQUESTS).flatMap(([model, length]) =>
+  Array.from({ length }, (_, i) => ({
+    model,
+    task: 'general',
+    success: i % 5 > 0,
+    quality: 0.7,
+    latency_s: 2 + (i % 7),
+    cost_usd: 0.006,
+    tokens: 1000,
+  })),
+);
+
+type Interval = Partial<Record<'value' | 'low' | 'high', number>>;
+
+/** Checks that a cell has the form of the interval, and that each number is correct to its last digit. */
+function expectCell(text: string, { value, low = NaN, high = NaN }: Interval): void {
+  expect(text.startsWith('at least')).toBe(value === undefined);
+  let expected = [low];
+  if (value !== undefined) expected = text.includes('±') ? [value, high - value] : [value, low, high];
+  const numbers = text.replaceAll(',', '').match(/[\d.]+/g) ?? [];
+  expect(numbers).toHaveLength(expected.length);
+  numbers.forEach((number, i) => {
+    const [, decimals = ''] = number.split('.');
+    expect(Math.abs(Number(number) - expected[i])).toBeLessThan(1.001 * 10 ** -decimals.length);
+  });
+}
+
+(chromium ? describe : describe.skip)('the displays of one round', () => {
+  let fleet: DashboardFleet;
+  let browser: Browser;
+  let csv: string[][];
+  const urls = { coordinator: '', node: '' };
+
+  async function printResult(format: string): Promise<string[]> {
+    const options = ['--cluster', fleet.cluster, '--authority', fleet.at('authority.pub'), format];
+    const { stdout } = await promisify(execFile)(process.execPath, [
+      CLI,
+      'round',
+      'result',
+      urls.coordinator,
+      ...options,
+    ]);
+    return stdout.trim().split('\n');
+  }
+
+  const get = (url: string): Promise<Response> => fetch(url, { headers: { authorization: `Bearer ${fleet.token}` } });
+
+  function readCsv(model: string): Interval[] {
+    const row = csv.find((cells) => cells[3] === `"${model}"`) ?? [];
+    return COLUMNS.map((column) => {
+      const [value, low, high] = row.slice(csv[0].indexOf(column.csv)).map((cell) => (cell ? Number(cell) : undefined));
+      return { value, low, high };
+    });
+  }
+
+  function expectRow(cells: readonly string[], model: string): void {
+    expect(cells).toHaveLength(COLUMNS.length);
+    readCsv(model).forEach((interval, i) => expectCell(cells[i], interval));
+  }
+
+  beforeAll(async () => {
+    // With one task, a model's row must equal the row of its only pair.
+    fleet = new DashboardFleet(createSignedLayout());
+    urls.coordinator = await fleet.startCoordinator(['general']);
+    const nodes = await Promise.all(fleet.routers.slice(0, 3).map((id) => fleet.startRouter(id)));
+    await Promise.all(nodes.map((url) => fleet.report(url, 0, TRAFFIC)));
+    // The last router completes the committee, which starts the first round.
+    nodes.push(await fleet.startRouter('router-3'));
+    let round = 1;
+    while ((await fleet.waitForRound(round, nodes)) !== 'published') round += 1;
+    [urls.node] = nodes;
+    await eventually('the node has verified the round', async () => (await get(`${urls.node}/v1/signal`)).ok);
+    csv = (await printResult('--csv')).map((line) => line.split(','));
+    browser = await launchBrowser(chromium as string);
+  });
+  afterAll(async () => {
+    await browser?.close();
+    await fleet?.stop();
+  });
+
+  it('has both a full interval and a lower bound in the CSV', () => {
+    expect(readCsv('atlas-pro')[MEAN_LATENCY].value).toBeCloseTo(5, 0);
+    expect(readCsv('atlas-mini')[MEAN_LATENCY]).toEqual({ low: expect.any(Number) });
+  });
+
+  it('prints the same values in the table', async () => {
+    const rows = (await printResult('--table')).map((line) => line.trim().split(/ {2,}/));
+    for (const model of MODELS) expectRow(rows.find(([key]) => key === `${model}:general`)?.slice(1) ?? [], model);
+  });
+
+  it('serves the same values in both signals', async () => {
+    for (const url of [`${urls.node}/v1/signal`, `${urls.coordinator}/v1/clusters/${fleet.cluster}/signal`]) {
+      const { signal, details } = (await (await get(url)).json()) as PublishedSignal;
+      for (const model of MODELS) {
+        const served = { ...details[`${model}:general`], ...signal.reward_signals[`${model}:general`] };
+        readCsv(model).forEach(({ value, low }, i) => {
+          const actual = Number(served[COLUMNS[i].field]) * COLUMNS[i].factor;
+          if (value === undefined) expect(actual).toBeGreaterThan(Number(low));
+          else expect(actual).toBeCloseTo(value, 5);
+        });
+      }
+    }
+  });
+
+  it('exports the same values as gauges, and none that is withheld', async () => {
+    const lines = (await (await get(`${urls.node}/metrics`)).text()).split('\n');
+    for (const model of [...MODELS, 'open-70b'])
+      readCsv(model).forEach((interval, i) => {
+        const { gauge, factor } = COLUMNS[i];
+        for (const [estimate, expected] of Object.entries<number | undefined>(interval)) {
+          const labels = `model="${model}",task="general",estimate="${estimate}"`;
+          const samples = lines
+            .filter((line) => line.startsWith(`router_fleet_${gauge}{`) && line.includes(labels))
+            .map((line) => factor * Number(line.split(' ')[1]));
+          expect(samples).toEqual(expected === undefined ? [] : [expect.closeTo(expected, 5)]);
+        }
+      });
+  });
+
+  it.each(['coordinator', 'node'] as const)("shows the same values on the %s's page", async (service) => {
+    const { page } = await openPage(await browser.newContext(), `${urls[service]}/dashboard/`);
+    await page.getByLabel('Your token').fill(fleet.token);
+    await page.keyboard.press('Enter');
+    await page.getByLabel('Period of the table').selectOption('Last round');
+    for (const model of MODELS) {
+      const button = page.getByRole('button', { name: model });
+      await button.click();
+      expectRow(await page.getByRole('row').filter({ has: button }).getByRole('cell').allTextContents(), model);
+      expectRow(await page.locator('.model-details td').allTextContents(), model);
+    }
+    if (service === 'coordinator') await page.getByText('Results by task').click();
+    const heatMap = page.getByRole('region', { name: 'Models by task' });
+    await heatMap.getByLabel('Measure').selectOption('avg_latency');
+    for (const name of [/atlas-mini at least/, /atlas-pro .*±/]) await heatMap.getByRole('row', { name }).waitFor();
+    await page.context().close();
+  });
+});
