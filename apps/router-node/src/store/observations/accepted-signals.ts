@@ -18,6 +18,14 @@ export interface SignalDigests {
   readonly entries: Uint8Array;
 }
 
+/** The earliest remembered signal with a given key. */
+interface KeyedSignal {
+  readonly hasSameEntries: boolean;
+  readonly endMs: number;
+  /** Whether a later signal was accepted under the same key. */
+  readonly isKeyReused: boolean;
+}
+
 const MAX_DEFERRED_HORIZONS = 16;
 
 /** All methods that write run in the caller's transaction. */
@@ -58,9 +66,12 @@ export class AcceptedSignals {
   }
 
   /** Returns undefined unless a signal was accepted under the same key. */
-  findByKey({ key, entries }: SignalDigests): { readonly hasSameEntries: boolean } | undefined {
-    const row = this.database.get('SELECT entries_digest = ? FROM accepted_signal WHERE key_digest = ?', entries, key);
-    return row && { hasSameEntries: row[0] === 1 };
+  findByKey({ key, entries }: SignalDigests): KeyedSignal | undefined {
+    const sql = 'SELECT entries_digest = ?, end_ms FROM accepted_signal WHERE key_digest = ? ORDER BY id LIMIT 2';
+    const rows = this.database.all(sql, entries, key) as [number, number][];
+    if (rows.length === 0) return undefined;
+    const [[isSame, endMs]] = rows;
+    return { hasSameEntries: isSame === 1, endMs, isKeyReused: rows.length > 1 };
   }
 
   /** Returns true if the same body was accepted, unless both signals have a key, which then identifies them. */

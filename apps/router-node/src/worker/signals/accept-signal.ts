@@ -20,7 +20,7 @@ import {
 import { type SignalSubmission } from '../../store/observations/accepted-signals';
 import { type ObservationTables } from '../../store/observations/observation-tables';
 import { checkPeriodTerms } from './check-period-terms';
-import { checkOrder, findRetry, hasKnownKey } from './check-repetition';
+import { checkOrder, findRetry, isKeyedRetry } from './check-repetition';
 import { addDeclaredMeasures, type DeclaredMeasures } from './declared-measures';
 
 type Tables = Pick<ObservationTables, 'localSignal' | 'catalogue' | 'periods' | 'durably' | 'transaction'>;
@@ -69,7 +69,7 @@ export function acceptSignal(
     if (retry === 'body') tables.transaction(() => records.count('repeated', sumPairs(reported, 'requests'), nowMs));
     if (retry) return 'retry';
   } else if (isDisjoint) checkOrder(tables, { signal, digests, nowMs }, rules);
-  else if (hasKnownKey(tables, digests)) return 'retry';
+  else if (isKeyedRetry(tables, signal, digests)) return 'retry';
 
   const { previous } = localSignal;
   checkPeriodTerms(tables, signal, reported, nowMs);

@@ -149,7 +149,6 @@ describe('with a single sender', () => {
     ['an identical retry', () => put(signal), /^this signal has already counted;/],
     ['a rebuilt retry with its key', () => put(createSignal(), 'a'), /^this signal has already counted;/],
     ['a retry with a new timestamp', () => put({ ...signal, timestamp: tick() }), /have already counted/],
-    ['other entries under a known key', () => put(createSignal(2), 'a'), /do not add requests to a retry/],
   ])('explains why it rejects %s', (_, retry, message) => {
     expect(retry).toThrow(expect.objectContaining({ code: 'duplicate', message: expect.stringMatching(message) }));
     expect(countWaiting()).toBe(1);
@@ -157,6 +156,26 @@ describe('with a single sender', () => {
 
   it('accepts equal entries under a new key', () => {
     expect(put(createSignal(), 'b')).toBe(1);
+  });
+});
+
+describe.each(['request', 'router'])('with a single sender, a constant key and the unit %s', (privacyUnit) => {
+  beforeEach(() => {
+    severalSenders = false;
+    restart({ privacyUnit });
+  });
+
+  it('accepts every signal, even if earlier entries recur', () => {
+    expect([1, 2, 2, 1].map((requests) => put(createSignal(requests), 'a'))).toEqual([1, 2, 2, 1]);
+  });
+
+  it('accepts equal entries for consecutive periods', () => {
+    const first = { period_start: tick(), ...createSignal() };
+    expect([put(first, 'a'), put({ ...createSignal(), period_start: first.timestamp }, 'a')]).toEqual([1, 1]);
+  });
+
+  it('accepts consecutive idle signals', () => {
+    expect([1, 2].map(() => put({ ...createSignal(), reward_signals: {} }, 'a'))).toEqual([0, 0]);
   });
 });
 

@@ -16,20 +16,14 @@ const SEVERAL_SENDERS_HINT =
   'if several workers or replicas send signals, declare severalSenders (secagg join --several-senders)';
 
 /**
- * Returns true if the node has accepted the same entries under the same idempotency key.
- * @throws SecaggError `duplicate` if the key was used for other entries
+ * Returns true if a single sender repeats the entries of the only signal that was accepted under its key. Earlier
+ * releases ignore this key, so a sender may use the same one for all of its signals.
  */
-export function hasKnownKey({ localSignal }: Tables, digests: SignalDigests): boolean {
+export function isKeyedRetry({ localSignal }: Tables, signal: RequestSignal, digests: SignalDigests): boolean {
   const original = localSignal.accepted.findByKey(digests);
-  if (original?.hasSameEntries) return true;
-  if (original)
-    throw new SecaggError(
-      'duplicate',
-      'a signal with different reward_signals was already accepted under this idempotency key; use a key that is ' +
-        'unique across all senders, such as a UUID, and do not add requests to a retry',
-      { path: 'Idempotency-Key' },
-    );
-  return false;
+  if (!original?.hasSameEntries || original.isKeyReused) return false;
+  const isLaterPeriod = signal.period_start !== undefined && Date.parse(signal.period_start) >= original.endMs;
+  return !isLaterPeriod && Object.keys(signal.reward_signals).length > 0;
 }
 
 /**
@@ -40,7 +34,15 @@ export function hasKnownKey({ localSignal }: Tables, digests: SignalDigests): bo
 export function findRetry(tables: Tables, arrival: Arrival): 'key' | 'body' | undefined {
   const { signal, digests, nowMs } = arrival;
   const { accepted } = tables.localSignal;
-  if (hasKnownKey(tables, digests)) return 'key';
+  const original = accepted.findByKey(digests);
+  if (original?.hasSameEntries) return 'key';
+  if (original)
+    throw new SecaggError(
+      'duplicate',
+      'a signal with different reward_signals was already accepted under this idempotency key; use a key that is ' +
+        'unique across all senders, such as a UUID, and do not add requests to a retry',
+      { path: 'Idempotency-Key' },
+    );
   if (accepted.hasBody(digests)) return 'body';
 
   checkTimes(arrival);
@@ -62,7 +64,7 @@ export function checkOrder(tables: Tables, arrival: Arrival, declared: SignalDec
   const { signal, digests, nowMs } = arrival;
   const { localSignal } = tables;
   const { accepted, previous } = localSignal;
-  if (hasKnownKey(tables, digests)) throw createRetryError(tables, arrival, { path: 'Idempotency-Key' });
+  if (isKeyedRetry(tables, signal, digests)) throw createRetryError(tables, arrival, { path: 'Idempotency-Key' });
   checkTimes(arrival);
   const isKnown = accepted.hasBody({ ...digests, key: null });
   // The clock was set back. Every accepted request has already happened, so the next period can start now.
