@@ -8,9 +8,11 @@ import {
   getOpenApi,
   getReadiness,
   getStoreReadiness,
+  hideDetails,
   integerText,
   json,
   jsonReply,
+  type Logins,
   messageReply,
   noContent,
   type Operation,
@@ -32,11 +34,13 @@ import {
 import { type Cohort } from './cohort';
 import { type ParentStore } from './store';
 
+/** @param logins The readers, if the parent requires a token. */
 export function createOperations(
   identity: Identity,
   store: ParentStore,
   cohorts: readonly Cohort[],
   metrics: ParentMetrics,
+  logins?: Logins,
 ): Operation[] {
   // Include former cohorts whose rounds are still stored.
   const fleets = new Set([...store.fleets(), ...cohorts.map(({ config }) => config.fleet)]);
@@ -93,10 +97,11 @@ export function createOperations(
       },
     }),
     getHealth('alive'),
-    getReadiness('Check that all cohorts are reachable and that their rounds verify', {}, async () => ({
-      reasons: listProblems(store, cohorts),
-      also: {},
-    })),
+    getReadiness('Check that all cohorts are reachable and that their rounds verify', {}, async (call) => {
+      const problems = listProblems(store, cohorts);
+      if (!logins || call.isFromMonitor || logins.known(call.headers)) return { reasons: problems, also: {} };
+      return { reasons: hideDetails(problems, "to see the details, send the parent's token"), also: {} };
+    }),
     getStoreReadiness('Check that rounds can be stored', 'The store is not writable', () => storeProblems(store)),
     getMetrics(metrics, () => {
       for (const { config, newest } of cohorts) if (newest) metrics.lastRound(config.cluster, newest.takenMs);

@@ -72,7 +72,8 @@ async function open({ config, logger: log, start }: ServiceContext<Config>) {
     }
   }
 
-  const { face, monitors } = httpServers(createOperations({ id, secretKey }, store, cohorts, metrics), config, {
+  const operations = createOperations({ id, secretKey }, store, cohorts, metrics, logins);
+  const { face, monitors } = httpServers(operations, config, {
     logins,
     isPrivate: logins !== undefined,
     closing: new AbortController(),

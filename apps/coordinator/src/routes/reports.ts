@@ -15,6 +15,7 @@ import { fleetRegressionsSchema } from '@secagg/client/internal';
 import {
   defineOperation,
   getReadiness,
+  hideDetails,
   integerText,
   json,
   jsonReply,
@@ -25,7 +26,7 @@ import {
 } from '@secagg/http';
 import { coarsenFields } from '@secagg/crypto';
 import { documentsReport, epochInForce, isRenewalDue, planLayout, roundKey } from '@secagg/protocol';
-import { clusterCatalogueSchema, type NotReady, suspicionReportSchema } from '@secagg/schema';
+import { clusterCatalogueSchema, suspicionReportSchema } from '@secagg/schema';
 import { omitLatencyCount } from '@secagg/schema/internal';
 import { z } from 'zod';
 import { withActiveFields } from '../rounds/sampling';
@@ -234,18 +235,13 @@ export function reportRoutes(runtime: RuntimeState, parts: RouteParts): Operatio
       async (call) => {
         await readiness.checkStore();
         const epoch = epochInForce(journal.state, now())?.body.epoch ?? null;
-        const reasons = parts.access.canRead(call) ? readiness.problems() : readiness.problems().map(hideDetails);
+        const reasons = parts.access.canRead(call)
+          ? readiness.problems()
+          : hideDetails(readiness.problems(), 'to see the details, run secagg status or log in');
         return { reasons, also: { epoch, documents: documentsReport(journal.state, now()) } };
       },
     ),
   ];
 }
-
-/** The details can name parties, clusters and models. */
-const hideDetails = ({ reason }: NotReady): NotReady => ({
-  reason,
-  detail: reason,
-  action: 'to see the details, run secagg status or log in',
-});
 
 const iso = (ms: number): string => new Date(ms).toISOString();

@@ -42,5 +42,5 @@ export {
   roundParameters,
   waitParameter,
 } from './parameters';
-export { getHealth, getMetrics, getReadiness, getStoreReadiness } from './probes';
+export { getHealth, getMetrics, getReadiness, getStoreReadiness, hideDetails } from './probes';
 export { asSecaggError } from './problem';

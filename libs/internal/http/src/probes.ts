@@ -47,6 +47,10 @@ export const getReadiness = <Shown extends z.ZodRawShape>(
     },
   });
 
+/** Reduces problems to their distinct reasons, because the details can name fleets, parties, clusters and models. */
+export const hideDetails = (problems: readonly NotReady[], action: string): NotReady[] =>
+  [...new Set(problems.map(({ reason }) => reason))].map((reason) => ({ reason, detail: reason, action }));
+
 /**
  * Defines `GET /readyz/store`.
  * @param check Attempts a write to the store and returns any problems.

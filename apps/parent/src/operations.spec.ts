@@ -1,0 +1,45 @@
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { hashToken, systemRandom } from '@secagg/host';
+import { type Call, Logins } from '@secagg/http';
+import { createParentMetrics } from '@secagg/metrics';
+import { partyId } from '@secagg/schema';
+import { type Cohort } from './cohort';
+import { createOperations } from './operations';
+import { ParentStore } from './store';
+
+const TOKEN = 'the-token-of-the-parent';
+const identity = { id: partyId.parse('parent'), secretKey: systemRandom(32) };
+const reader = { name: 'reader', role: 'viewer' as const, tokenHash: hashToken(TOKEN) };
+const required = new Logins(() => [reader], identity.secretKey, Date.now);
+const directory = mkdtempSync(join(tmpdir(), 'secagg-parent-'));
+const store = ParentStore.open(directory, false);
+afterAll(() => {
+  store.close();
+  rmSync(directory, { recursive: true });
+});
+
+describe('when two cohorts have problems', () => {
+  const cohorts = ['acme', 'globex'].map((fleet) => ({ config: { fleet }, problem: 'router-7 is revoked' }) as Cohort);
+
+  async function fetchReadiness(logins: Logins | undefined, call: Partial<Call>): Promise<string> {
+    const operations = createOperations(identity, store, cohorts, createParentMetrics(), logins);
+    const { body } = await operations.find(({ path }) => path === '/readyz')!.handle({ headers: {}, ...call } as Call);
+    return String(body);
+  }
+
+  it.each([{}, { authorization: 'Bearer wrong' }])('shows only the reason to a caller with %j', async (headers) => {
+    const shown = await fetchReadiness(required, { headers });
+    expect(shown).not.toMatch(/acme|globex|router-7/);
+    expect(JSON.parse(shown)).toMatchObject({ reasons: [{ reason: 'cohort_left_out' }] });
+  });
+
+  it.each([
+    ['with the token', required, { headers: { authorization: `Bearer ${TOKEN}` } }],
+    ['on the monitor port', required, { isFromMonitor: true }],
+    ['if the parent has no token', undefined, {}],
+  ])('shows the details %s', async (_, logins, call) => {
+    expect(await fetchReadiness(logins, call)).toContain('acme: router-7');
+  });
+});
