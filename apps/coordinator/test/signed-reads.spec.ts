@@ -4,9 +4,11 @@ import { type ClusterRouters, CoordinatorClient } from '@secagg/client';
 import { generateIdentityKey } from '@secagg/crypto';
 import { systemRandom } from '@secagg/host';
 import { type ReaderKeys, signRead } from '@secagg/protocol/internal';
+import { createClusterHash } from '@secagg/schema';
 import { freePort } from '@secagg/test-support/ports';
 import { until } from '@secagg/test-support/wait';
 import { request } from 'undici';
+import { WaitingRouters } from '../src/fleet/routers';
 import { CoordinatorFleet, type CoordinatorFleetOptions } from './support/fleet';
 import { InProcessCoordinator } from './support/in-process';
 import { type Caller, checkAccess, DAY_MS, getKeys, inviteRouter, signWith, stranger } from './support/readers';
@@ -117,6 +119,14 @@ describe('if only members can read', () => {
     expect(await check(inviteRouter(fleet, 'router-0').invitee, '/v1/fleet')).toBe('admitted');
   });
 
+  it('rejects a pending key once the operator who invited it is revoked', async () => {
+    const { pending, enrolment } = inviteRouter(fleet, 'new');
+    await running.client.enrol(enrolment);
+    expect(await check(pending, '/v1/fleet')).toBe('admitted');
+    await running.client.putFleet(fleet.sign([fleet.view.certificates.get(fleet.operator.id)!.serial]));
+    expect(await check(pending, '/v1/fleet')).toBe('bad_token');
+  });
+
   it('rejects a long poll whose node was revoked while it waited', async () => {
     const polled = check(signWith(keys), getPoll(50_000));
     await until(async () => (await fetchActivity()).in_contact);
@@ -177,4 +187,16 @@ it('records unsigned polls of an open fleet until the router signs', async () =>
   await pollAsNode(running.origin);
   expect(await check(released, getPoll())).toBe('admitted');
   expect((await fetchActivity()).version).not.toBe('0.1.0');
+});
+
+it('does not count a signing router as waiting in another cluster', async () => {
+  const other = createClusterHash('other', 'a-salt-for-tests-only');
+  await start({ otherClusters: [other] });
+  await pollAsNode(running.origin);
+  const enter = jest.spyOn(WaitingRouters.prototype, 'enter');
+  for (const router of ['router-0', 'router-1'])
+    await check(stranger, `/v1/clusters/${other}/rounds/open?router=${router}&wait_ms=0`);
+  const counted = [...enter.mock.calls];
+  enter.mockRestore();
+  expect(counted).toEqual([[other, 'router-1']]);
 });

@@ -155,7 +155,9 @@ export const roundRoutes = (
       const isRecorded = known && (origin === 'signed' || !routerActivity.isSigning(router, now()));
       if (isRecorded) routerActivity.recordPoll(router, cluster, call.headers['user-agent'], now(), declines);
       if (isRecorded && markMs !== undefined) routerActivity.recordMark(router, { markMs, atMs: now() });
-      const leave = known ? waiting.enter(cluster, router) : () => undefined;
+      // A node that was just downgraded still counts as waiting, but only in the cluster for which it signed.
+      const isWaiting = known && routerActivity.get(router).cluster === cluster;
+      const leave = isWaiting ? waiting.enter(cluster, router) : () => undefined;
       try {
         const check = () => openRoundAfter(journal.state, cluster, after);
         const open = await pollState({ journal, changes }, waitMs, call.signal, check, cluster);
