@@ -395,3 +395,16 @@ tests:
         exp_alerts:
           - exp_labels: { severity: ticket, instance: r }
             exp_annotations: { summary: 'r was running, but several rounds left it out.' }
+
+  - name: pages if every replica reports that results are blocked
+    interval: 1m
+    input_series:
+      - { series: 'federation_results_blocked{instance="a", cluster="x"}', values: '1x120' }
+      - { series: 'federation_results_blocked{instance="b", cluster="x"}', values: '0x60 1x59' }
+    alert_rule_test:
+      - { alertname: SecaggResultsBlocked, eval_time: 80m, exp_alerts: [] }
+      - alertname: SecaggResultsBlocked
+        eval_time: 100m
+        exp_alerts:
+          - exp_labels: { severity: page, cluster: x }
+            exp_annotations: { summary: 'The next result of cluster x is blocked or overdue. Run `secagg status`.' }

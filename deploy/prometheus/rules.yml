@@ -19,6 +19,14 @@ groups:
         annotations:
           summary: The coordinator cannot write to its storage and is rejecting submissions.
 
+      - alert: SecaggResultsBlocked
+        # The coordinator applies the same rule as for `secagg status`. One working replica is enough.
+        expr: min by (cluster) (federation_results_blocked) == 1
+        for: 30m
+        labels: { severity: page }
+        annotations:
+          summary: 'The next result of cluster {{ $labels.cluster }} is blocked or overdue. Run `secagg status`.'
+
       - alert: SecaggRoundsStopped
         # With back-to-back rounds, one is always waiting, so do not fire while rounds are still completing.
         expr: |

@@ -201,21 +201,36 @@ describe('status', () => {
     it('does not warn if a URL is passed', async () => expect((await secagg('status', fleet.origin)).err).toBe(''));
   });
 
-  it('exits with 0 once the committee is seated and nothing expires', async () => {
+  it('exits with 0 once the committee and enough routers are running', async () => {
     // A round needs five routers, and a revoked one does not count.
     await json('fleet', 'issue', 'r5', '--roles', 'router', '--dir', fleet.at('fleet'));
     await json('fleet', 'roster', '--revoke', 'old', '--dir', fleet.at('fleet'));
     await json('fleet', 'publish', fleet.origin, '--dir', fleet.at('fleet'));
     for (const id of fleet.ids) await fleet.startNode(id);
     await fleet.startEpoch();
+    expect((await secagg('status', fleet.origin)).status).toBe(2);
+    await fleet.startNode('r5', { SECAGG_STORE_KEY_FILE: 'r1.store.key' });
+    await eventually('r5 has connected', async () => (await secagg('status', fleet.origin)).status === 0);
     const found = await secagg('status', fleet.origin, '--json');
     expect(found.status).toBe(0);
     expect(JSON.parse(found.out)).toMatchObject({
       state: 'well',
-      due: [{ reason: 'no_periods', severity: 'note' }],
+      due: expect.arrayContaining([expect.objectContaining({ reason: 'no_periods', severity: 'note' })]),
       epoch: { epoch: 1 },
     });
   }, 600_000);
+
+  it("shows each node's last contact in the fleet directory", async () => {
+    process.env = { ...before, SECAGG_FLEET_DIR: fleet.at('fleet') };
+    await json('routers', 'invite', 'r6');
+    expect((await secagg('status', fleet.origin)).out).toMatch(/r5 {2}connected, last contact .*\ninvited {4}r6 /);
+    expect((await secagg('routers', 'list')).out).toMatch(/r6: has not joined[^]*r5.*connected, last contact/);
+  });
+
+  it("leads a node's status with its requests", async () =>
+    expect((await secagg('status', fleet.node('r5').url)).out).toMatch(
+      /^node r5: \w+\n\nThis node received 0 requests/,
+    ));
 
   it("lets the doctor show a running node's warnings with their fixes", async () => {
     const environment = router({ SECAGG_PORT: new URL(fleet.node('r1').url).port });

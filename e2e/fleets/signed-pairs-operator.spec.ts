@@ -6,6 +6,7 @@ import { type OpenRound, roundConfigMessage } from '@secagg/schema';
 import { createSignedLayout } from '@secagg/schema/internal';
 import { random } from '@secagg/test-support/random';
 import { until } from '@secagg/test-support/wait';
+import { pino } from 'pino';
 import { secagg } from '../../apps/cli/test/support/secagg';
 import { CoordinatorFleet } from '../../apps/coordinator/test/support/fleet';
 import { InProcessCoordinator } from '../../apps/coordinator/test/support/in-process';
@@ -21,6 +22,7 @@ const fleet = new CoordinatorFleet({
 });
 const { cluster } = fleet;
 const plan = { durationMs: 30_000, maxRequestsPerRouter: 10_000, minParticipantsPerGroup: 3, maxParticipants: 3 };
+const logged: string[] = [];
 let running: InProcessCoordinator;
 
 async function publishPolicy(models: string[], revokedSerials: number[] = []): Promise<void> {
@@ -53,7 +55,8 @@ function showResult(round: number, ...options: string[]): ReturnType<typeof seca
 const findDue = async (wanted: string) => (await running.client.overview()).due.find(({ reason }) => reason === wanted);
 
 beforeAll(async () => {
-  running = await InProcessCoordinator.start(fleet, fleet.config({ autoEpochs: false }, plan));
+  const logger = pino({ level: 'warn' }, { write: (line: string) => logged.push(line) });
+  running = await InProcessCoordinator.start(fleet, fleet.config({ autoEpochs: false }, plan), { logger });
   await publishPolicy(['m1', 'm3']);
   running.startCommittee(1);
   await running.client.startEpoch(operatorRequest(fleet, fleet.operator, { action: 'start-epoch' }));
@@ -72,8 +75,10 @@ it('serves the signed pairs and limit in the catalogue', async () => {
   });
 });
 
-it('names a configured model that the policy omits', async () => {
-  expect((await findDue('unsigned_models'))?.detail).toMatch(/: m2$/);
+it('only logs a configured model that the policy has removed', async () => {
+  await running.service.reload();
+  expect(logged).toContainEqual(expect.stringMatching(/"models":\["m2"\].*does not sign/));
+  expect(await findDue('unsigned_models')).toBeUndefined();
 });
 
 it('names the nodes that have not shown support for pairs', async () => {

@@ -23,6 +23,8 @@ import { type Logger } from 'pino';
 import { ReadAccess } from './access/read-access';
 import { type Config, configSchema, type CoordinatorSettings, formatSetting } from './config';
 import { type RuntimeState } from './runtime-state';
+import { Contacts, persistContacts } from './fleet/contacts';
+import { assessHealth } from './fleet/health';
 import { listInvalidSenders } from './fleet/invalid-inputs';
 import { AutoEpochs } from './fleet/epochs';
 import { MemberLiveness } from './fleet/member-liveness';
@@ -44,6 +46,7 @@ import { retention } from './rounds/release-rounds';
 import { RoundLister, ServedSignals } from './rounds/results';
 import { RoundDriver, RoundFinisher, traceRounds } from './rounds/round-driver';
 import { RoundTriggers } from './rounds/start-rounds';
+import { logUnsignedModels } from './rounds/unsigned-models';
 import { createOperations } from './routes';
 import { certifiedLogin } from './routes/operator-requests';
 
@@ -137,6 +140,7 @@ function wire(
       observer.scheduleDoesNotFit(entry.plan.cluster, scheduleWarnings(journal.state, entry));
   };
   warnAboutSchedules();
+  logUnsignedModels(journal.state.view, clusters.all, logger);
   journal.onEvent(({ type }) => {
     if (type === 'fleet-updated') warnAboutSchedules();
   });
@@ -151,6 +155,7 @@ function wire(
     (cluster) => routerActivity.listMarks(cluster, now()),
   );
   const memberLiveness = new MemberLiveness(now());
+  const contacts = new Contacts(routerActivity, waiting, memberLiveness);
   const served = new ServedSignals(runtime, metrics);
   const shared = { clusters, waiting, routerActivity, memberLiveness, finisher, refreshScores };
   const refreshGauges = () => {
@@ -163,6 +168,9 @@ function wire(
     metrics.committee(memberLiveness.getStatistics(journal.state, now()));
     for (const { plan } of clusters.all)
       metrics.roundsWaitFor(plan.cluster, triggers.next(plan.cluster)?.waitsFor ?? new Set());
+    metrics.resultsBlocked(
+      assessHealth(journal.state, { ...shared, contacts, readiness, triggers }, false, now()).clusters,
+    );
     metrics.enrolmentsWaiting(waitingEnrolments(journal.state, now()).length);
     metrics.privacyBudget(computeBudgetMetrics(journal.state, clusters.all, now()));
     const { view, epoch } = journal.state;
@@ -182,6 +190,7 @@ function wire(
   const configFile = splitSettings(settings).configFile ?? environment.SECAGG_CONFIG ?? '';
   const reloader = new ClusterReloader(config, journal, clusters, logger, () => {
     readiness.plansChanged();
+    logUnsignedModels(journal.state.view, clusters.all, logger);
     warnAboutSchedules();
   });
   const replica = backend.replica?.({
@@ -203,6 +212,7 @@ function wire(
   const operations = createOperations(runtime, {
     ...shared,
     config,
+    contacts,
     views,
     misbehaviour,
     scores,
@@ -255,6 +265,7 @@ function wire(
     // On replicas, the task runner invokes the finisher, so it does not watch the journal itself.
     { start: () => (replica ? undefined : finisher.watch()), stop: () => finisher.stop() },
     replica?.tasks,
+    persistContacts(runtime, contacts, unexpected),
     face,
     monitors,
     ...(replica?.activityTasks ?? []),

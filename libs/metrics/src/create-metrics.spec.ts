@@ -100,6 +100,7 @@ const COORDINATOR_ONLY = {
   federation_routers_suspected: 'gauge',
   federation_routers_quarantined: 'gauge',
   federation_routers_invalid_input: 'gauge',
+  federation_results_blocked: 'gauge',
 };
 
 describe('exposition', () => {

@@ -37,6 +37,11 @@ export function fleetMetrics(instruments: Instruments) {
     'Routers that are proven to have sent an invalid input, and that have neither been revoked nor replaced their key',
     ['cluster'],
   );
+  const blocked = instruments.gauge(
+    'federation_results_blocked',
+    '1 if the next result of a cluster cannot be produced or is overdue, and 0 otherwise',
+    ['cluster'],
+  );
   const seats = instruments.gauge(
     'federation_committee_seats',
     'Committee seats, including an empty one; 0 if there is no epoch',
@@ -66,6 +71,11 @@ export function fleetMetrics(instruments: Instruments) {
     invalidSenders: (counts: ReadonlyMap<string, number>) => {
       invalidSenders.reset();
       for (const [cluster, count] of counts) invalidSenders.set({ cluster }, count);
+    },
+    /** Sets the state of the clusters of the policy, and removes all other clusters. */
+    resultsBlocked: (clusters: readonly { readonly cluster: string; readonly isBlocked: boolean }[]) => {
+      blocked.reset();
+      for (const { cluster, isBlocked } of clusters) blocked.set({ cluster }, Number(isBlocked));
     },
     committee: (figures: CommitteeFigures) => {
       seats.set(figures.seats);

@@ -19,8 +19,14 @@ export {
   windowEpsilon,
 } from './core/round/sampling';
 export { applySignedLayout } from './core/round/signed-layout';
-export { describeMissingPeriods, getPeriodMinimum, getPeriodQuorum } from './core/round/periods';
+export { findScheduleProblem } from './core/round/schedule-advice';
+export { countRouters, describeMissingPeriods, getPeriodMinimum, getPeriodQuorum } from './core/round/periods';
 export { checkMark, findMark } from './core/router/mark';
 export { type AssumedCharge, boundPredecessor, getLatestChargeDate, limitsSpending } from './core/router/predecessor';
 export { screenResult } from './local/withheld-advice';
-export { estimateProvenBytes, HEADER_BYTES, MAX_CONTRIBUTIONS_BYTES } from './core/verified-inputs/capacity';
+export {
+  estimateProvenBytes,
+  fitParticipants,
+  HEADER_BYTES,
+  MAX_CONTRIBUTIONS_BYTES,
+} from './core/verified-inputs/capacity';

@@ -5,6 +5,7 @@ import { invitationText, isClusterMember, LONGEST_INVITATION_MS } from '@secagg/
 import { type PartyId } from '@secagg/schema';
 import { HOUR_MS, listUnrevoked, signNextRoster } from '../authority';
 import { command, group } from '../command';
+import { describeContact, listInvited } from '../contacts';
 import { classifyRequests } from '../enrolment/approve';
 import { approve, describeRequest, fetchRequests, formatProblem, warnAboutForeign } from '../enrolment/approve-command';
 import { INVITATION_FILE } from '../enrolment/invitation-file';
@@ -30,6 +31,7 @@ import {
 import { addWarnings, CommandResult, UsageError } from '../output';
 import { list, oneOf, positive, positiveCount, parseText } from '../parse';
 import { signAndPublish } from '../publish';
+import { withCoordinator } from '../services';
 import { checkAuthority } from './fleet-maintain';
 import { fleetOverview, formatCertificate } from './fleet-show';
 import { asOperator } from './operator';
@@ -39,13 +41,16 @@ export const routersCommand = () =>
     'routers',
     'invite, approve, list and revoke routers',
     inviteCommand(),
-    command('list', 'list pending certificate requests and issued certificates')
+    command('list', "list pending requests and invitations, and each node's certificate and last contact")
       .option(...coordinatorOption)
       .addOption(fleetDir(WITH_OR_WITHOUT_KEY))
       .action(async ({ dir: directory, coordinator }) => {
-        const found = classifyRequests(
-          directory,
-          await fetchRequests(directory, coordinatorUrl(coordinator, directory)),
+        const url = coordinatorUrl(coordinator, directory);
+        const found = classifyRequests(directory, await fetchRequests(directory, url));
+        const overview = await withCoordinator(url, { directory }, (client) => client.overview());
+        const contacts = new Map(overview.contacts?.map((contact) => [contact.party, contact]));
+        const invited = listInvited(directory.findRecord(), overview).filter(
+          (name) => !found.waiting.some(({ id }) => id === name),
         );
         const { certificates } = fleetOverview(directory, Date.now());
         const routers = certificates.filter(({ roles }) => roles.includes('router') || roles.includes('committee'));
@@ -61,10 +66,15 @@ export const routersCommand = () =>
           }),
           ...found.refused.map((each) => `rejected     ${formatProblem(each)}`),
           ...warnings.map((warning) => `warning      ${warning}`),
-          ...routers.map(formatCertificate),
+          ...invited.map((id) => `invited      ${id}: has not joined yet`),
+          ...routers.map((router) => {
+            const contact = contacts.get(router.id);
+            return formatCertificate(router) + (contact ? `; ${describeContact(contact)}` : '');
+          }),
           ...(waiting.length > 0 ? ['to admit them, run secagg routers approve <names...>'] : []),
         ];
-        return new CommandResult(addWarnings({ waiting, refused: found.refused, routers }, warnings), lines.join('\n'));
+        const json = { waiting, refused: found.refused, routers, invited, contacts: overview.contacts };
+        return new CommandResult(addWarnings(json, warnings), lines.join('\n'));
       }),
     command(
       'approve',

@@ -5,6 +5,7 @@ import {
   type ParentCohorts,
   parseServiceUrl,
   RouterNodeClient,
+  type RouterNodeStatus,
 } from '@secagg/client';
 import {
   describeEligibility,
@@ -15,6 +16,7 @@ import {
 } from '@secagg/comparison';
 import { SecaggError } from '@secagg/schema';
 import { command } from '../command';
+import { formatContacts, formatMinute, listInvited } from '../contacts';
 import { isStandaloneStopped, readLocalSetUp } from '../enrolment/node-directory';
 import { coordinatorUrl, getDefaultFleet } from '../fleet-lookup';
 import { CommandResult, ExitWithStatus } from '../output';
@@ -66,6 +68,7 @@ async function fetchNodeReport(url: string, token?: string): Promise<CommandResu
   return answer(!needsAttention(problems), status, (state) => [
     `node ${id}: ${state}`,
     '',
+    ...formatRequests(status.requests),
     ...formatComparisons(status.comparisons),
     ...(status.shared_comparisons ? [status.shared_comparisons.summary, ''] : []),
     `fleet      ${standalone ? 'none' : (status.fleet ?? 'not contacted yet')}`,
@@ -77,6 +80,9 @@ async function fetchNodeReport(url: string, token?: string): Promise<CommandResu
     ...formatProblems(problems),
   ]);
 }
+
+const formatRequests = (requests: RouterNodeStatus['requests']): string[] =>
+  requests ? [requests.summary, ...requests.not_counted.map(({ detail }) => `- ${detail}`), ''] : [];
 
 function formatComparisons(comparisons: unknown): string[] {
   const report = recommendationsSchema.safeParse(comparisons).data;
@@ -119,8 +125,11 @@ const answer = (isHealthy: boolean, json: object, formatLines: (state: string) =
   );
 };
 
-const reportFleet = (overview: Overview): CommandResult =>
-  answer(!needsAttention(overview.due), overview, (state) => formatLines(overview, state));
+function reportFleet(overview: Overview): CommandResult {
+  const invited = listInvited(overview.contacts && getDefaultFleet().findRecord(), overview);
+  const json = { ...overview, ...(invited.length > 0 && { invited }) };
+  return answer(!needsAttention(overview.due), json, (state) => formatLines(overview, invited, state));
+}
 
 const reportParent = (cohorts: ParentCohorts['cohorts']): CommandResult =>
   answer(
@@ -136,14 +145,12 @@ const reportParent = (cohorts: ParentCohorts['cohorts']): CommandResult =>
     ],
   );
 
-const formatMinute = (time: string): string => `${time.slice(0, 16).replace('T', ' ')} UTC`;
-
 const formatProblems = (problems: readonly Due[]): string[] => [
   ...(problems.length > 0 ? ['', 'To do:'] : []),
   ...problems.flatMap((problem) => [`  ${problem.reason}: ${problem.detail}`, `    -> ${formatAction(problem)}`]),
 ];
 
-function formatLines(overview: Overview, state: string): string[] {
+function formatLines(overview: Overview, invited: readonly string[], state: string): string[] {
   const { fleet, documents, routers, committee, epoch, clusters } = overview;
   const { seats, to_decide: toDecide, to_open: toOpen } = committee;
   return [
@@ -152,6 +159,8 @@ function formatLines(overview: Overview, state: string): string[] {
     `documents  policy ${documents.policy}, roster ${documents.roster}, until ${formatMinute(documents.ends)}`,
     `readers    ${describeReaders(overview)}`,
     `routers    ${routers} on the roster`,
+    ...formatContacts(overview),
+    ...(invited.length > 0 ? [`invited    ${invited.join(', ')} (not admitted yet)`] : []),
     `committee  ${epoch?.members.length ?? 0} of ${seats} seats; ${toDecide} decide a round, ${toOpen} open a sum`,
     `epoch      ${epoch ? `${epoch.epoch}, until ${formatMinute(epoch.not_after)}` : 'none'}`,
     ...clusters.flatMap((cluster) => [

@@ -77,7 +77,7 @@ export async function checkCoordinator(
       ...checkClock(clock, view),
       ...checkDocuments(view),
       ...(identity ? checkMembership(view, identity, setUp) : []),
-      ...(overview && overview.routers > 0 ? await checkSchedule(client, view, setUp) : []),
+      ...(overview && hasEnoughRouters(overview) ? await checkSchedule(client, view, setUp) : []),
       ...(overview ? checkFleet(overview, setUp) : []),
       ...problems,
     ];
@@ -137,6 +137,9 @@ function checkMembership(view: FleetView, identity: Identity, { cluster }: SetUp
     ...nameProblems(view, policy, Date.now()).map(problemToFinding),
   ];
 }
+
+/** A small roster also causes a warning about the schedule, but it needs more nodes and not another plan. */
+const hasEnoughRouters = ({ clusters }: Overview): boolean => clusters.some(({ routers, needed }) => routers >= needed);
 
 /** Reports problems that the coordinator sees as blocking rounds. Documents and plans are checked separately. */
 function checkFleet({ due, clusters }: Overview, setUp: SetUp): Finding[] {

@@ -43,6 +43,15 @@ export class ReadAccess {
     return unlessRefused(() => this.admit(request, 'members', this.runtime.now())) !== undefined;
   }
 
+  /** Returns whether the caller has a login, or the key of an operator or of the authority. */
+  canSeeParties(request: Request): boolean {
+    if (this.logins.known(request.headers)) return true;
+    const reader = this.readers.get(request) ?? this.verify(request, this.runtime.now());
+    if (reader?.reads !== 'everything') return false;
+    const { certificates } = this.runtime.journal.state.view;
+    return reader.party === undefined || certificates.get(reader.party)?.roles.includes('operator') === true;
+  }
+
   /**
    * Returns how far a poll in a party's name can be trusted. Released nodes do not sign, so an open fleet must accept
    * `unsigned` polls. A `foreign` poll gets a response, but must not be recorded.

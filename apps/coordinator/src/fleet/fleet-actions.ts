@@ -17,6 +17,8 @@ export interface FleetFacts {
   readonly committee: Overview['committee'];
   /** The parties that are waiting for approval. */
   readonly approvals: readonly string[];
+  /** The committee candidates that are not polling for work. */
+  readonly absentCandidates?: readonly string[];
   readonly freshness: FreshnessStatus;
   readonly nowMs: number;
 }
@@ -37,18 +39,23 @@ export function listFleetActions(facts: FleetFacts, withNames: boolean): Due[] {
       detail:
         `${approvals.length === 1 ? '1 party is' : `${approvals.length} parties are`} waiting for approval: ` +
         `${formatNames(approvals)}`,
-      action: "confirm the party's key with its owner, then approve it",
+      action:
+        "confirm the party's key with its owner, then approve it; the maintainer admits a preapproved node itself, within one period",
       command: 'secagg routers list',
     });
   return found.map(toDue);
 }
 
-function committee({ view, epoch, committee: { to_decide: quorum } }: FleetFacts, withNames: boolean): Found[] {
+function committee(facts: FleetFacts, withNames: boolean): Found[] {
+  const { view, epoch, absentCandidates: absent = [] } = facts;
+  const quorum = facts.committee.to_decide;
   if (!epoch)
     return [
       {
         reason: 'no_epoch',
-        detail: 'there is no committee, so no round can start',
+        detail:
+          'there is no committee, so no round can start' +
+          (withNames && absent.length > 0 ? ` (missing: ${formatNames(absent)})` : ''),
         action:
           'start the nodes that the policy lists as committee candidates, each with a store key; ' +
           `an epoch begins once ${minCommitteeSize(view.policy.committee)} of them have taken a seat`,

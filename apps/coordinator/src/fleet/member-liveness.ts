@@ -133,7 +133,8 @@ export class MemberLiveness {
     }
   }
 
-  private hasObservedFullWindow(nowMs: number): boolean {
+  /** Returns whether every running node has had the time to poll. */
+  hasObservedFullWindow(nowMs: number): boolean {
     return nowMs - this.sinceMs > WINDOW_MS;
   }
 

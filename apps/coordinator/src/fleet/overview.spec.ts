@@ -1,6 +1,7 @@
 import { randomBytes } from 'node:crypto';
 import { type ListedRound } from '@secagg/client';
 import { LocalFleet } from '@secagg/protocol';
+import { type NextFacts, obstacles } from '../rounds/next-round';
 import { type FleetFacts, listFleetActions } from './fleet-actions';
 import { type ClusterFacts, listClusterActions } from './overview';
 
@@ -78,8 +79,9 @@ it('lists the documents and certificates that are due for renewal', () => {
   ]);
 });
 
-const cluster = (changes: Partial<ClusterFacts> = {}): string[] =>
-  listClusterActions({
+function cluster(changes: Partial<ClusterFacts & NextFacts> = {}): string[] {
+  const facts = {
+    isInProgress: false,
     cluster: 'c0ffee',
     isPlanned: true,
     rounds: [],
@@ -89,7 +91,9 @@ const cluster = (changes: Partial<ClusterFacts> = {}): string[] =>
     waiting: 4,
     needed: 3,
     ...changes,
-  }).map(({ reason }) => reason);
+  };
+  return [...listClusterActions(facts), ...obstacles(facts)].map(({ reason }) => reason);
+}
 const round = (changes: Partial<ListedRound>): ListedRound => ({
   round: 1,
   phase: 'aborted',
@@ -132,7 +136,7 @@ it('reports routers that sent an invalid input', () => {
 
 it('explains why no round is starting', () => {
   expect(cluster({ next: undefined })).toEqual(['ready_for_round']);
-  expect(cluster({ next: undefined, waiting: 2 })).toEqual(['too_few_routers']);
+  expect(cluster({ next: undefined, waiting: 2 })).toEqual([]);
   expect(cluster({ next: undefined, waiting: null })).toEqual([]);
   expect(cluster({ isPlanned: false })).toEqual(['not_planned']);
   // Do not suggest starting a round that the budget would reject.

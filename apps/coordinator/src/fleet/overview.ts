@@ -1,28 +1,26 @@
 /** Builds the overview of the fleet that the dashboard and `secagg status` display. */
 import { type ClusterBudget, type Due, type ListedRound, type Overview } from '@secagg/client';
-import { quorum } from '@secagg/crypto';
-import { type CoordinatorState, documentsReport, epochInForce, freshnessOf, waitingEnrolments } from '@secagg/protocol';
+import { type CoordinatorState, documentsReport } from '@secagg/protocol';
 import { describeMissingPeriods } from '@secagg/protocol/internal';
-import { type ClusterPolicy } from '@secagg/schema';
 import { MIN_ROUTERS_WITHOUT_SAMPLING, PAIRS_ROUND_VERSION } from '@secagg/schema/internal';
 import { describeRegressions } from '../regressions/regression-overview';
 import { type RuntimeState } from '../runtime-state';
-import { budgetReport } from '../rounds/budget';
-import { type Found, type NextFacts, obstacles } from '../rounds/next-round';
+import { type Found, type NextFacts } from '../rounds/next-round';
 import { withPeriodMinimum } from '../rounds/periods';
-import { listWarnings } from '../rounds/plan-problems';
 import { isTooSmallForRouting } from '../rounds/sampling';
-import { describeUnsignedModels } from '../rounds/unsigned-models';
 import { type RouteParts } from '../routes/route';
-import { formatNames, toDue } from './due';
-import { listFirstSteps } from './first-steps';
-import { listFleetActions } from './fleet-actions';
+import { listNodes } from './contacts';
+import { formatNames, formatTime, toDue } from './due';
+import { withFirstSteps } from './first-steps';
+import { assessHealth, type ClusterHealth } from './health';
 import { listInvalidSenders } from './invalid-inputs';
 import { eligibleRouters, listRosterRouters } from './routers';
 import { quarantineRounds, suspicionReport } from './scores';
 
 /** Two rounds cover both the latest round and the last finished round. */
 const RECENT_ROUNDS = 2;
+
+const SEVERITIES: readonly Due['severity'][] = ['broken', 'due', 'note'];
 
 const supportsSignedLayouts = (version = ''): boolean => version.localeCompare('0.6.0', 'en', { numeric: true }) >= 0;
 
@@ -38,30 +36,29 @@ export async function buildOverview(
   const { state } = journal;
   const { view } = state;
   const nowMs = now();
-  const epoch = describeCommittee(state, sources.memberLiveness, nowMs);
-  const { size, threshold } = view.policy.committee;
-  const committee = { seats: size, to_decide: quorum(size, threshold), to_open: threshold };
-  const approvals = waitingEnrolments(state, nowMs).map(({ enrolment }) => enrolment.id);
-  const freshness = freshnessOf(state, nowMs);
-  const notReady = sources.readiness.problems();
+  const { committee, epoch, ...health } = assessHealth(state, sources, withParties, nowMs);
   const clusters = await Promise.all(
-    view.policy.clusters.map((policy) => describeCluster(state, sources, policy, withParties, nowMs)),
+    health.clusters.map((cluster) => describeCluster(state, sources, cluster, withParties, nowMs)),
   );
   const routers = listRosterRouters(view).length;
-  const due = [
-    ...listFleetActions({ notReady, view, epoch, committee, approvals, freshness, nowMs }, withParties),
-    ...clusters.flatMap((cluster) => cluster.due),
-  ];
+  const due = [...health.due, ...clusters.flatMap((cluster) => cluster.due)].sort(
+    (a, b) => SEVERITIES.indexOf(a.severity) - SEVERITIES.indexOf(b.severity),
+  );
+  const contacts = listNodes(view).map((party) => {
+    const { lastMs, isConnected } = sources.contacts.get(party, nowMs);
+    return { party, last_seen: formatTime(lastMs), in_contact: isConnected ?? null };
+  });
   return {
     id: context.identity.id,
     fleet: view.fleet,
     now: iso(nowMs),
-    due: routers > 0 ? due : listFirstSteps(due),
+    due: withFirstSteps(state, Math.max(1, ...health.clusters.map(({ needed }) => needed)), due),
     documents: {
       ...documentsReport(state, nowMs),
       ends: iso(Math.min(view.policy.not_after_ms, view.roster.not_after_ms)),
     },
     routers,
+    ...(withParties && { contacts }),
     readers: view.policy.readers ?? 'anyone',
     not_upgraded: listRosterRouters(view).filter(
       (id) => !supportsSignedLayouts(sources.routerActivity.get(id).version),
@@ -80,25 +77,6 @@ export async function buildOverview(
   };
 }
 
-function describeCommittee(
-  state: CoordinatorState,
-  liveness: RouteParts['memberLiveness'],
-  nowMs: number,
-): Overview['epoch'] {
-  const epoch = epochInForce(state, nowMs);
-  if (!epoch) return null;
-  liveness.getStatistics(state, nowMs);
-  return {
-    epoch: epoch.body.epoch,
-    not_after: iso(epoch.body.not_after_ms),
-    members: epoch.body.members.map(({ id }) => {
-      const { lastMs, isAnswering } = liveness.get(id, nowMs);
-      const idle = isAnswering === true && liveness.isIdle(id);
-      return { party: id, last_seen: lastMs === undefined ? null : iso(lastMs), answers: isAnswering ?? null, idle };
-    }),
-  };
-}
-
 /** Returns the later of the scheduled time and the time that the budget allows a round, or null if that is unknown. */
 function formatNextStart(dueMs: number, refusal: ClusterBudget['refusal']): string | null {
   if (!refusal) return iso(dueMs);
@@ -108,23 +86,19 @@ function formatNextStart(dueMs: number, refusal: ClusterBudget['refusal']): stri
 async function describeCluster(
   state: CoordinatorState,
   sources: RouteParts,
-  policy: ClusterPolicy,
+  { policy, budget, next, waiting, needed, due }: ClusterHealth,
   withParties: boolean,
   nowMs: number,
 ): Promise<{ shown: Overview['clusters'][number]; due: Overview['due'] }> {
-  const { cluster, min_participants_per_group: least } = policy;
+  const { cluster } = policy;
   const planned = sources.clusters.get(cluster);
   const plan = planned && withPeriodMinimum(state.view, planned.plan);
-  const notes = [describeMissingPeriods(policy), plan && describeUnsignedModels(policy, plan)];
-  const next = sources.triggers.next(cluster);
+  const note = describeMissingPeriods(policy);
   const rounds = await sources.rounds.list(cluster, Number.MAX_SAFE_INTEGER, RECENT_ROUNDS);
   const regressions = await describeRegressions(state, sources, cluster);
   const served = await sources.served.get(cluster);
   const [published] = served ? await sources.rounds.listRecords([served]) : [];
-  const budget = planned && budgetReport(state, planned, listWarnings(state, planned), nowMs);
   const hasPromise = budget !== undefined && typeof budget.without_noise !== 'number';
-  const waiting = withParties ? sources.waiting.countWaiting(cluster) : null;
-  const needed = plan ? plan.minParticipantsPerGroup * plan.groups : least;
   const declined = sources.routerActivity.declined(cluster, nowMs);
   const { suspects } = suspicionReport(cluster, sources.scores.of(cluster), quarantineRounds(state.view, cluster));
   const routers = eligibleRouters(state.view, cluster).length;
@@ -156,14 +130,15 @@ async function describeCluster(
       next: next?.atMs !== undefined ? formatNextStart(next.atMs, budget?.refusal ?? null) : null,
     },
     due: [
-      ...listClusterActions({ cluster, isPlanned: !!plan, rounds, budget, ...findings, next, waiting, needed }),
+      ...listClusterActions({ cluster, rounds, budget, ...findings }),
+      ...due,
       ...regressions.problems.map((problem) => toDue({ ...problem, cluster })),
-      ...notes.flatMap((note) => (note ? [toDue({ ...note, cluster })] : [])),
+      ...(note ? [toDue({ ...note, cluster })] : []),
     ],
   };
 }
 
-export interface ClusterFacts extends Omit<NextFacts, 'isInProgress'> {
+export interface ClusterFacts extends Pick<NextFacts, 'cluster' | 'budget'> {
   /** Recent rounds, latest first. */
   readonly rounds: readonly ListedRound[];
   readonly suspects: readonly string[];
@@ -242,6 +217,5 @@ export function listClusterActions(facts: ClusterFacts): Due[] {
       command: 'secagg cluster watch <models>',
       severity: 'note',
     });
-  const isInProgress = rounds.some(({ finished_at: at }) => at === null);
-  return [...found, ...obstacles({ ...facts, isInProgress })].map((each) => toDue({ ...each, cluster }));
+  return found.map((each) => toDue({ ...each, cluster }));
 }

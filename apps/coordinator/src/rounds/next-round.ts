@@ -24,6 +24,8 @@ import { isAwaitingResult, isScheduleFinished } from './vector-schedule';
 export interface NextRound {
   /** The earliest time that the round starts automatically. Undefined unless the trigger is an interval. */
   readonly atMs?: number;
+  /** The start from which a delay is measured. Unlike `atMs`, it stays in the past if the round is late. */
+  readonly expectedMs?: number | undefined;
   /** Why the round is deferred beyond its interval. */
   readonly deferral?: Deferral;
   /** The number of planned rounds, if the schedule has stopped because all of them are published. */
@@ -235,7 +237,8 @@ export interface NextFacts {
   readonly isPlanned: boolean;
   readonly isInProgress: boolean;
   readonly budget: ClusterBudget | undefined;
-  readonly next: Pick<NextRound, 'atMs' | 'deferral' | 'finishedAfter'> | undefined;
+  readonly scheduleProblems?: readonly Found[];
+  readonly next: Partial<NextRound> | undefined;
   /** The number of waiting routers, or null if the caller may not see it. */
   readonly waiting: number | null;
   readonly needed: number;
@@ -245,7 +248,7 @@ export type Found = Pick<Due, 'reason' | 'detail' | 'action'> & Partial<Due>;
 
 /** Describes what prevents or will prevent the next round, with a suggested action for each problem. */
 export function obstacles(facts: NextFacts): Found[] {
-  const { budget, next } = facts;
+  const { budget, next, scheduleProblems = [] } = facts;
   if (next?.finishedAfter !== undefined)
     return [
       {
@@ -268,15 +271,13 @@ export function obstacles(facts: NextFacts): Found[] {
         `no round can be announced${at === null ? '' : ` before ${at.slice(0, 10)}`}`,
       action: 'wait, plan cheaper rounds, or sign a policy with a larger budget',
       command: 'secagg privacy plan --help',
+      // The budget may refill before the next round is due.
+      severity: next?.waitsFor?.has('budget') ? 'broken' : 'due',
     });
   }
-  for (const warning of budget?.warnings ?? []) {
-    const [detail, ...ways] = warning.split(/(?<=\.) /);
-    const action = ways.join(' ') || 'plan rounds that fit the policy';
-    found.push({ reason: 'schedule', detail, action, command: 'secagg privacy plan --help' });
-  }
+  found.push(...scheduleProblems);
   // Skip this note if there is already a warning about the schedule.
-  if (budget?.outlook?.runs_out && !budget.refusal && budget.warnings.length === 0)
+  if (budget?.outlook?.runs_out && !budget.refusal && scheduleProblems.length === 0)
     found.push({
       reason: 'budget_ends',
       detail: `the privacy budget is projected to run out on ${budget.outlook.runs_out}`,
@@ -298,15 +299,15 @@ function explainNoRound(facts: NextFacts): Found | undefined {
       command: 'secagg cluster apply --help',
     };
   if (next?.deferral)
-    return { reason: next.deferral.reason, detail: 'the next round is deferred', action: next.deferral.detail };
+    return {
+      reason: next.deferral.reason,
+      detail: `the next round is deferred, because ${next.deferral.detail}`,
+      action: 'wait for it, or start a round now',
+      command: `secagg round start --cluster ${cluster}`,
+    };
   // If the budget blocks the round, the number of waiting routers is irrelevant.
   if (budget?.refusal || next?.atMs !== undefined || waiting === null || isInProgress) return undefined;
-  if (waiting < needed)
-    return {
-      reason: 'too_few_routers',
-      detail: `a round needs ${needed} routers, but only ${waiting} are waiting`,
-      action: `start ${needed - waiting} more nodes, or check /readyz on the running ones`,
-    };
+  if (waiting < needed || next?.waitsFor?.has('routers')) return undefined;
   return {
     reason: 'ready_for_round',
     detail: `${waiting} routers are waiting for a round, but none is scheduled`,

@@ -46,7 +46,7 @@ export function withPeriodMinimum(view: FleetView, plan: ClusterPlan): ClusterPl
  * Returns the routers that determine a round's period and start. A router that has sent an invalid proof could otherwise
  * cause rounds that too few honest nodes can join. It counts only if the roster cannot reach the minimum without it.
  */
-function listExpectedRouters(state: CoordinatorState, plan: ClusterPlan): string[] {
+export function listExpectedRouters(state: CoordinatorState, plan: ClusterPlan): string[] {
   const eligible = eligibleRouters(state.view, plan.cluster);
   const invalid = new Set(listInvalidSenders(state, plan.cluster));
   const others = eligible.filter((router) => !invalid.has(router));

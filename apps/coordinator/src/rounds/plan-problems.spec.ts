@@ -124,3 +124,16 @@ describe('with a signed layout', () => {
 it('requires the quality fields for watching without a signed layout', () => {
   expect(texts({}, createPlan({ watch: { models: ['a', 'b'] } }))).toEqual([expect.stringContaining('fields.quality')]);
 });
+
+it('predicts that a roster exceeds the capacity of a transcript', () => {
+  const models = Array.from({ length: 512 }, (_, i) => `m${i}`);
+  const layout = createSignedLayout({ pairs: { models, maxRequests: 2500, proofs: true } });
+  const clusters = [{ ...fleet.view.policy.clusters[0], members: [], layout }];
+  const certificates = new Map(fleet.view.certificates);
+  const view = { ...fleet.view, policy: { ...fleet.view.policy, clusters }, certificates };
+  const plan = createPlan({ maxParticipants: 1000 });
+  expect(planProblems(view, plan)).toEqual([]);
+  const router = [...certificates.values()].find(({ roles }) => roles.includes('router'))!;
+  for (let i = 0; i < 990; i++) certificates.set(`added-${i}` as typeof router.id, router);
+  expect(planProblems(view, plan).map(planProblemText)).toEqual([expect.stringMatching(/can store \d+ .*got 997/)]);
+});

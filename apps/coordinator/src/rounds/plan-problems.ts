@@ -16,13 +16,15 @@ import {
   noiseStdDevUnits,
   planInputs,
   planLayout,
-  scheduleAdvice,
 } from '@secagg/protocol';
-import { type ClusterPolicy, type FleetPolicy, requiredWordBits, SecaggError } from '@secagg/schema';
-import { type ClusterPlan, type Trigger, type TriggeredCluster } from '../cluster-config';
-import { eligibleRouters } from '../fleet/routers';
+import { countRouters, findScheduleProblem, fitParticipants } from '@secagg/protocol/internal';
+import { type ClusterPolicy, requiredWordBits, SecaggError } from '@secagg/schema';
+import { type ClusterPlan, type TriggeredCluster } from '../cluster-config';
+import { describeSmallRoster } from '../fleet/attendance';
+import { eligibleRouters, requireCluster } from '../fleet/routers';
 import { planRoundNoise, plannedCost, targetUnits } from './budget';
 import { getActiveDuration } from './duration';
+import { type Found } from './next-round';
 import { withPeriodMinimum } from './periods';
 import { getSamplingPpm, listSamplingWarnings, withActiveFields, withActiveInterval } from './sampling';
 
@@ -99,16 +101,17 @@ export function planProblems(view: FleetView, configured: ClusterPlan): PlanProb
   const dishonest = `no honest router remains if ${assumed} are assumed to collude (set by privacy.assumedColluders or ${asks})`;
   ask(assumed < least, 'policy.colluders', 'minParticipantsPerGroup', least, dishonest);
   // Check the noise only if the values that it depends on are valid.
-  return found.length > 0 ? found : noiseProblems(plan, fleet, policy, assumed, asks);
+  return found.length > 0 ? found : noiseProblems(plan, view, policy, assumed, asks);
 }
 
 function noiseProblems(
   requested: ClusterPlan,
-  fleet: FleetPolicy,
+  view: FleetView,
   policy: ClusterPolicy,
   assumed: number,
   asks: string,
 ): PlanProblem[] {
+  const fleet = view.policy;
   const { privacy, maxParticipants } = requested;
   const field = `privacy.${privacy.givenAs ?? 'rho'}`;
   try {
@@ -128,14 +131,19 @@ function noiseProblems(
     const variance = noise?.shareVariance ?? { numerator: 0, denominator: 1 };
     const bits = requiredWordBits({ ...shape, noiseStdDevUnits: noiseStdDevUnits(maxParticipants, variance) });
     const { size, threshold } = fleet.committee;
-    inputs?.wordBits(variance, { size, pieces: pieces(size, threshold) });
+    const committee = { size, pieces: pieces(size, threshold) };
+    inputs?.wordBits(variance, committee);
+    const proven = { layout: shape, maxScored: plan.maxRequestsPerRouter, variance };
+    const fitting = policy.layout?.pairs?.proofs
+      ? fitParticipants(proven, committee, countRouters(view, policy))
+      : maxParticipants;
     chooseSuite(plan.suite === undefined ? fleet.suites : [plan.suite], {
       dimension,
       bits,
-      maxParticipants,
+      maxParticipants: fitting,
       groups: plan.groups,
       members: size,
-      pieces: pieces(size, threshold).length,
+      pieces: committee.pieces.length,
     });
     return [];
   } catch (error) {
@@ -178,20 +186,36 @@ export function listWarnings(state: CoordinatorState, triggered: TriggeredCluste
 }
 
 /** Returns warnings about a cluster's schedule. The list is empty if the cluster is not in the policy. */
-export function scheduleWarnings(state: CoordinatorState, { plan, trigger }: TriggeredCluster): string[] {
-  const policy = state.view.policy.clusters.find(({ cluster }) => cluster === plan.cluster);
-  if (!policy) return [];
+export function scheduleWarnings(state: CoordinatorState, triggered: TriggeredCluster): string[] {
+  const plan = withPeriodMinimum(state.view, triggered.plan);
+  if (!state.view.policy.clusters.some(({ cluster }) => cluster === plan.cluster)) return [];
   const routers = eligibleRouters(state.view, plan.cluster).length;
   const needed = plan.groups * plan.minParticipantsPerGroup;
-  const few = `a round needs ${needed} routers, but the cluster has only ${routers}, so no round can produce a result`;
   return [
-    ...(routers < needed ? [few] : []),
-    ...listSamplingWarnings(state.view, plan),
-    ...checkBudget(state, policy, plan, trigger),
+    ...(routers < needed ? [describeSmallRoster(needed, routers).detail] : []),
+    ...listSamplingWarnings(state.view, triggered.plan).map(({ detail, action }) => `${detail}; ${action}`),
+    ...checkBudget(state, triggered).map(({ detail, action }) => (action ? `${detail}. ${action}` : detail)),
   ];
 }
 
-function checkBudget(state: CoordinatorState, policy: ClusterPolicy, plan: ClusterPlan, trigger: Trigger): string[] {
+/** Returns the problems with a cluster's sampling and budget, for the overview. */
+export const listScheduleProblems = (state: CoordinatorState, triggered: TriggeredCluster): Found[] => [
+  ...listSamplingWarnings(state.view, triggered.plan).map((warning) => ({ reason: 'schedule', ...warning })),
+  ...checkBudget(state, triggered).map(({ detail, action = 'plan rounds that fit the policy' }) => ({
+    reason: 'schedule',
+    detail,
+    action,
+    command: 'secagg privacy plan --help',
+  })),
+];
+
+interface BudgetWarning {
+  readonly detail: string;
+  readonly action?: string | undefined;
+}
+
+function checkBudget(state: CoordinatorState, { plan, trigger }: TriggeredCluster): BudgetWarning[] {
+  const policy = requireCluster(state.view, plan.cluster);
   const { rho, unit, deltaInverse } = plan.privacy;
   const { maxRounds = Infinity } = plan;
   const budget = clusterBudget(policy);
@@ -203,32 +227,39 @@ function checkBudget(state: CoordinatorState, policy: ClusterPolicy, plan: Clust
   if (typeof rho === 'object' && rho.kind !== 'fixed') {
     if (budget.protects === 'event')
       return [
-        `the policy applies the budget to single requests (\`event\`), so the \`${rho.kind}\` allocation ` +
-          'has nothing to spread over rounds; every round costs ' +
-          `${rho.kind === 'horizon' ? 'the entire' : 'the same fraction of the'} per-request budget`,
+        {
+          detail:
+            `the policy applies the budget to single requests (\`event\`), so the \`${rho.kind}\` allocation ` +
+            'has nothing to spread over rounds; every round costs ' +
+            `${rho.kind === 'horizon' ? 'the entire' : 'the same fraction of the'} per-request budget`,
+        },
       ];
     return rho.kind === 'horizon' && rho.rounds < maxRounds ? checkHorizon(rho.rounds, budget, everyMs) : [];
   }
   const units = targetUnits(plan.privacy) ?? 0;
   try {
     const cost = plannedCost(state.view, plan, units, clusterLedger(state, plan.cluster).settled);
-    const advice = scheduleAdvice({ budget, unit, delta: 1 / deltaInverse, ...cost, everyMs });
+    const advice = findScheduleProblem({ budget, unit, delta: 1 / deltaInverse, ...cost, everyMs });
     if (!advice || advice.rounds_possible >= maxRounds) return [];
-    return [trigger.kind === 'waiting' ? `at the highest rate that the trigger allows: ${advice.text}` : advice.text];
+    const condition = trigger.kind === 'waiting' ? 'at the highest rate that the trigger allows: ' : '';
+    return [{ detail: condition + advice.detail, action: advice.action }];
   } catch (error) {
-    if (error instanceof SecaggError) return [`cannot plan a round: ${error.message}`];
+    if (error instanceof SecaggError) return [{ detail: `cannot plan a round: ${error.message}` }];
     throw error;
   }
 }
 
 /** Warns if the schedule has more rounds per window than the `horizon` allocation funds. */
-function checkHorizon(rounds: number, { window }: ReturnType<typeof clusterBudget>, everyMs: number): string[] {
+function checkHorizon(rounds: number, { window }: ReturnType<typeof clusterBudget>, everyMs: number): BudgetWarning[] {
   const wanted = window === 'lifetime' ? Infinity : Math.ceil(windowMs(window.days) / everyMs);
   if (rounds >= wanted) return [];
   const days = Number(((rounds * everyMs) / DAY_MS).toPrecision(2));
   return [
-    `the \`horizon\` allocation covers ${rounds} rounds, but the schedule has ` +
-      `${wanted === Infinity ? 'an unlimited number' : `${wanted} per window`}; ` +
-      `rounds will be rejected ${days} days after the first`,
+    {
+      detail:
+        `the \`horizon\` allocation covers ${rounds} rounds, but the schedule has ` +
+        `${wanted === Infinity ? 'an unlimited number' : `${wanted} per window`}; ` +
+        `rounds will be rejected ${days} days after the first`,
+    },
   ];
 }

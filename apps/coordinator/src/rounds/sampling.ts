@@ -35,9 +35,11 @@ export function withActiveFields(view: View, plan: ClusterPlan): ClusterPlan {
 }
 
 /** Warns if the policy enables sampled rounds, but the cluster has to run ordinary rounds. */
-export function listSamplingWarnings(view: View, plan: ClusterPlan): string[] {
+export function listSamplingWarnings(view: View, plan: ClusterPlan): { detail: string; action: string }[] {
   const obstacle = wantsSampling(view, plan) ? findObstacle(view, plan) : undefined;
-  return obstacle === undefined ? [] : [`rounds are not sampled: ${obstacle}; set \`sampled\` to false`];
+  return obstacle === undefined
+    ? []
+    : [{ detail: `rounds are not sampled: ${obstacle}`, action: 'set `sampled` to false' }];
 }
 
 /** Returns the trigger with the interval that applies to the cluster's type of round. */

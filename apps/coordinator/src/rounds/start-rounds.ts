@@ -68,7 +68,19 @@ export class RoundTriggers extends Watch {
           [...next.waitsFor].map((reason) => (reason === 'interval' || reason === 'put_off' ? 'routers' : reason)),
         ),
       };
-    return { ...next, atMs: next.deferral ? atMs : Math.max(now(), atMs) };
+    const expectedMs = this.findExpectedStart(state, plan, next.atMs);
+    return { ...next, atMs: next.deferral ? atMs : Math.max(now(), atMs), expectedMs };
+  }
+
+  /** Allows for one period that the nodes had to begin again, but not for marks that keep advancing. */
+  private findExpectedStart(state: CoordinatorState, plan: ClusterPlan, scheduledMs: number): number | undefined {
+    const period = findNextPeriod(state, plan, this.listMarks(plan.cluster));
+    const { announced, announcedAtMs } = pastRounds(state, plan.cluster);
+    if (announced === 0) return period?.dueMs;
+    if (!period) return scheduledMs;
+    const lengthMs = period.dueMs - period.startMs;
+    const regularMs = Math.max(scheduledMs, announcedAtMs + lengthMs);
+    return Math.max(regularMs, Math.min(period.dueMs, regularMs + lengthMs));
   }
 
   /** Starts any rounds that are due. */

@@ -1,20 +1,23 @@
-/** Reports configured models that rounds omit, because the policy's signed list takes precedence. */
-import { type ClusterPolicy, splitSignalKey } from '@secagg/schema';
+/**
+ * Warns about configured models that rounds omit, because the policy's signed list takes precedence. This is not a
+ * lasting problem, because the authority removes a model without editing the coordinator's file.
+ */
+import { type FleetView } from '@secagg/protocol';
+import { splitSignalKey } from '@secagg/schema';
 import { isWatchKey } from '@secagg/schema/internal';
-import { type ClusterPlan } from '../cluster-config';
-import { formatNames } from '../fleet/due';
-import { type Found } from './next-round';
+import { type Logger } from 'pino';
+import { type TriggeredCluster } from '../cluster-config';
 
-export function describeUnsignedModels({ layout }: ClusterPolicy, { keys }: ClusterPlan): Found | undefined {
-  if (!layout?.pairs) return undefined;
-  const unsigned = new Set(keys.filter((key) => !isWatchKey(key)).map((key) => splitSignalKey(key).model));
-  for (const model of layout.pairs.models) unsigned.delete(model);
-  if (unsigned.size === 0) return undefined;
-  return {
-    reason: 'unsigned_models',
-    detail: `rounds omit configured models that the policy does not sign: ${formatNames([...unsigned])}`,
-    action: "add the models to the policy, or remove them from the coordinator's configuration file",
-    command: 'secagg cluster --help',
-    severity: 'note',
-  };
+export function logUnsignedModels({ policy }: FleetView, clusters: readonly TriggeredCluster[], logger: Logger): void {
+  for (const { plan } of clusters) {
+    const signed = policy.clusters.find(({ cluster }) => cluster === plan.cluster)?.layout?.pairs?.models;
+    if (!signed) continue;
+    const unsigned = new Set(plan.keys.filter((key) => !isWatchKey(key)).map((key) => splitSignalKey(key).model));
+    for (const model of signed) unsigned.delete(model);
+    if (unsigned.size > 0)
+      logger.warn(
+        { cluster: plan.cluster, models: [...unsigned] },
+        'rounds omit configured models that the policy does not sign; to count them, run secagg cluster add-model',
+      );
+  }
 }

@@ -33,7 +33,7 @@ import { withActiveFields } from '../rounds/sampling';
 import { type RuntimeState } from '../runtime-state';
 import { listInvalidSenders } from '../fleet/invalid-inputs';
 import { buildOverview } from '../fleet/overview';
-import { ACTIVE_WINDOW_MS, eligibleRouters, requireCluster } from '../fleet/routers';
+import { eligibleRouters, requireCluster } from '../fleet/routers';
 import { quarantineRounds, suspicionReport } from '../fleet/scores';
 import { budgetReport } from '../rounds/budget';
 import { plannedCluster } from '../rounds/clusters';
@@ -45,7 +45,7 @@ import { describeProgress } from '../rounds/results';
 
 export function reportRoutes(runtime: RuntimeState, parts: RouteParts): Operation[] {
   const { journal, intake, store, now } = runtime;
-  const { readiness, rounds, waiting, routerActivity: activity, clusters, scores, refreshScores } = parts;
+  const { readiness, rounds, contacts, routerActivity: activity, clusters, scores, refreshScores } = parts;
   return [
     defineOperation({
       id: 'list-rounds',
@@ -138,15 +138,15 @@ export function reportRoutes(runtime: RuntimeState, parts: RouteParts): Operatio
         const routers = eligibleRouters(view, cluster).flatMap((router): ClusterRouters['routers'] => {
           const certificate = view.certificates.get(router);
           if (!certificate) return [];
-          const { lastMs, version, refusals, lastRejection } = activity.get(router);
-          const seenMs = waiting.isWaiting(cluster, router) ? now() : lastMs;
+          const { version, refusals, lastRejection } = activity.get(router);
+          const { lastMs: seenMs, isConnected = false } = contacts.get(router, now());
           return [
             {
               router,
               organisation: certificate.organisation,
               ends: iso(certificate.not_after_ms),
               is_due: isRenewalDue(certificate.not_before_ms, certificate.not_after_ms, now()),
-              in_contact: seenMs !== undefined && now() - seenMs <= ACTIVE_WINDOW_MS,
+              in_contact: isConnected,
               last_seen: seenMs === undefined ? null : iso(seenMs),
               version: version ?? null,
               refusals,
@@ -219,14 +219,13 @@ export function reportRoutes(runtime: RuntimeState, parts: RouteParts): Operatio
         return jsonReply(suspicionReport(cluster, scores.of(cluster), quarantineRounds(view, cluster)));
       },
     }),
-    // Without a login, the response contains only what the caller can also read elsewhere.
+    // Other callers receive only what they can also read elsewhere.
     defineOperation({
       id: 'get-overview',
       path: '/v1/overview',
-      summary: "Get the fleet's health and action items; logged-in callers also see which parties are present",
+      summary: "Get the fleet's health and action items; logins and operators also see which parties are present",
       replies: { 200: describeReply(json(overviewSchema), 'The overview') },
-      handle: async ({ headers }) =>
-        jsonReply(await buildOverview(runtime, parts, parts.logins.known(headers) !== undefined)),
+      handle: async (call) => jsonReply(await buildOverview(runtime, parts, parts.access.canSeeParties(call))),
     }),
     getReadiness(
       'Check that the store, documents, certificate and plans allow rounds to run; an active epoch is not required, ' +

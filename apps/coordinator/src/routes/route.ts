@@ -2,6 +2,7 @@ import { type Logins } from '@secagg/http';
 import { type CoordinatorMetrics } from '@secagg/metrics';
 import { type ReadAccess } from '../access/read-access';
 import { type Config } from '../config';
+import { type Contacts } from '../fleet/contacts';
 import { type MemberLiveness } from '../fleet/member-liveness';
 import { type EvidenceRecorder } from '../fleet/misbehaviour';
 import { type Readiness } from '../fleet/readiness';
@@ -21,6 +22,7 @@ export interface RouteParts {
   readonly waiting: WaitingRouters;
   readonly triggers: RoundTriggers;
   readonly memberLiveness: MemberLiveness;
+  readonly contacts: Contacts;
   readonly rounds: RoundLister;
   readonly regressions: RegressionReports;
   readonly served: ServedSignals;

@@ -4,6 +4,7 @@ import { type ClusterRecord, type KeptRecord } from '@secagg/protocol';
 import { type Bytes, type PartyId, type RoundPhase } from '@secagg/schema';
 import { type Kysely, sql } from 'kysely';
 import { failpoint } from '../failpoint';
+import { ContactStore } from './contact-store';
 import { type StoredContribution } from './journal-log';
 import { SummaryStore } from './summary-store';
 import { type SuspicionRow, type Tables } from './tables';
@@ -52,6 +53,7 @@ interface RoundStoreOptions {
 
 export class RoundStore {
   readonly summaries: SummaryStore;
+  readonly contacts: ContactStore;
   protected readonly ask: RoundStoreOptions['ask'];
 
   constructor(
@@ -59,6 +61,7 @@ export class RoundStore {
     private readonly options: RoundStoreOptions,
   ) {
     this.ask = options.ask;
+    this.contacts = new ContactStore(db, options.ask);
     this.summaries = new SummaryStore(db, options.ask);
   }
 

@@ -223,7 +223,9 @@ function Headline({ glance: { data, problem }, cluster, published, now }: Headli
         ? `Round ${published.round} was published ${formatRelativeTime(published.finished_at, now)}, ` +
           `with ${published.result.participants} routers.`
         : 'No round has been published yet.'}
-      {cluster?.next && Date.parse(cluster.next) - now > SOON_MS
+      {cluster?.next &&
+      !data.due.some(({ severity }) => severity === 'broken') &&
+      Date.parse(cluster.next) - now > SOON_MS
         ? ` The next round starts ${formatRelativeTime(cluster.next, now)}.`
         : ''}
     </Verdict>

@@ -8,13 +8,14 @@ import {
 } from '@secagg/client';
 import { type Recommendations } from '@secagg/comparison';
 import { type RegressionReport } from '@secagg/schema/internal';
+import { type ComponentChildren } from 'preact';
 import { useEffect, useState } from 'preact/hooks';
 import { useNow, usePolled } from '../api/request';
 import { ModelsPanel, REPORT_POLL_MS } from '../models/models-panel';
 import { formatDuration } from '../parts/format';
 import { PageHeader, type PageProps } from '../parts/page-header';
 import { Details } from '../parts/panel';
-import { type DueItem, Verdict } from '../parts/verdict';
+import { type DueItem, renderInlineCode, Verdict } from '../parts/verdict';
 import { EstimatesPanel } from './estimates-panel';
 import { RecommendationPanel } from './recommendation-panel';
 import { SavingsPanel } from './savings-panel';
@@ -73,7 +74,7 @@ export function RouterPage({ session, onLogOut, onExpired }: PageProps) {
               due={listDueItems(status, !session.needs_login)}
               isAway={problem !== undefined}
             >
-              {describeMembership(status, now)}
+              {describeRequests(status)} {describeMembership(status, now)}
             </Verdict>
             {isMember ? (
               <ModelsPanel
@@ -105,6 +106,9 @@ export function RouterPage({ session, onLogOut, onExpired }: PageProps) {
     </>
   );
 }
+
+const describeRequests = ({ requests }: RouterNodeStatus): ComponentChildren =>
+  requests && renderInlineCode([requests.summary, ...requests.not_counted.map(({ detail }) => detail)].join(' '));
 
 function describeMembership(
   { standalone, comparisons, participations: [last], coordinator }: RouterNodeStatus,

@@ -2,12 +2,13 @@ import { documentsStatusSchema, type RouterNodeStatus as Status, routerNodeStatu
 import { defineOperation, describeReply, getReadiness, json, jsonReply, type Operation } from '@secagg/http';
 import { type Feature } from '@secagg/node-feature/main';
 import { documentsReport, isRenewalDue, type Participation, quarantinedUntil } from '@secagg/protocol';
-import { describeMissingPeriods } from '@secagg/protocol/internal';
-import { voteBodyMessage } from '@secagg/schema';
+import { allowsSampledRounds, describeMissingPeriods } from '@secagg/protocol/internal';
+import { roundConfigMessage, voteBodyMessage } from '@secagg/schema';
 import { z } from 'zod';
 import { type Member, memberState } from '../committee/member';
 import { type StoreStatus } from '../worker/observations/messages';
 import { type Readiness } from '../monitoring/readiness';
+import { summariseRequests } from '../monitoring/request-summary';
 import { routerPrivacy } from '../rounds/budget';
 import { type Participant } from '../rounds/participant';
 import { getRouterState, type Router } from '../rounds/router';
@@ -89,7 +90,21 @@ async function buildStatus({ router, participant, readiness, member, features }:
   const state = known ? getRouterState(router) : undefined;
   const note = describeMissingPeriods(state?.view.policy.clusters.find(({ cluster }) => cluster === config.cluster));
   const exposure = [...router.exposure.listProblems(), ...(note ? [note] : [])];
-  return { ...status, due: listProblems(status, features, state?.restoredAtMs, exposure) };
+  const requests = await describeRequests(router, status);
+  return { requests, ...status, due: listProblems(status, features, state?.restoredAtMs, exposure) };
+}
+
+/** A standalone node has no rounds, and vector rounds count no requests. */
+async function describeRequests(router: Router, status: Status): Promise<Status['requests']> {
+  const state = router.store.journal.hasBegun ? getRouterState(router) : undefined;
+  const last = [...(state?.participations.values() ?? [])].at(-1);
+  const round = last && roundConfigMessage.decode(last.announcement.body);
+  if (status.standalone || round?.layout.vector) return undefined;
+  const isSampled = round
+    ? round.privacy.sampling_ppm !== undefined
+    : state !== undefined && allowsSampledRounds(state.view);
+  const forecast = await router.observations.forecast(status.periods && Date.parse(status.periods.mark));
+  return summariseRequests(forecast, status, isSampled);
 }
 
 function participations(router: Router, { undecided }: Participant, { claims }: StoreStatus): Status['participations'] {

@@ -66,6 +66,13 @@ export const overviewSchema = z.looseObject({
   }),
   /** Number of routers on the roster. */
   routers: z.int().min(0),
+  /**
+   * The last contact of each router and committee candidate, for logins and operators. `in_contact` is null while the
+   * node may still be reconnecting to a coordinator that has just started.
+   */
+  contacts: z
+    .array(z.looseObject({ party: z.string(), last_seen: time.nullable(), in_contact: z.boolean().nullable() }))
+    .optional(),
   /** The routers that are not known to run 0.6.0 or later. Absent if the coordinator itself is older. */
   not_upgraded: z.array(z.string()).optional(),
   /** `members` or `anyone`. Absent at earlier coordinators, which anyone can read. */
@@ -225,7 +232,7 @@ export const clusterRoutersSchema = z.looseObject({
       is_due: z.boolean(),
       /** Whether the router has polled for a round in the last two minutes. */
       in_contact: z.boolean(),
-      /** Last contact with this coordinator process since it started, or null if there has been none. */
+      /** The last contact with any replica, or null if none is known. */
       last_seen: time.nullable(),
       version: z.string().nullable(),
       refusals: z.int().min(0).describe('number of rejected contributions submitted under this router id'),

@@ -57,6 +57,18 @@ export const routerNodeStatusSchema = z.looseObject({
   now: z.iso.datetime().optional(),
   /** All problems, most urgent first, including `not_ready` and `warnings`. Earlier releases omit this field. */
   due: z.array(dueSchema).optional(),
+  /** The requests of the current period. Absent for standalone nodes, vector rounds and earlier releases. */
+  requests: z
+    .looseObject({
+      /** The start of the period, or null if the cluster has no periods. */
+      since: z.iso.datetime().nullable(),
+      received: z.number().min(0),
+      /** How many a round would count now. Null if rounds are sampled, or if their terms are unknown. */
+      counted: z.number().min(0).nullable(),
+      summary: z.string(),
+      not_counted: z.array(z.looseObject({ reason: z.string(), requests: z.number().min(0), detail: z.string() })),
+    })
+    .optional(),
   /** The reasons why the node is not ready, as reported by `/readyz`. Empty if the node is ready. */
   not_ready: notReady,
   /** Lasting problems that do not affect readiness. Each clears automatically. Earlier releases omit this field. */

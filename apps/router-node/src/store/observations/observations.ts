@@ -229,13 +229,13 @@ export class ObservationTable {
   }
 
   /** Lists the waiting rows above `afterId` under their served keys, without their values. It reads only indexes. */
-  listDraws(afterId = 0, withRequesters = false): DrawnRow[] {
+  listDraws(afterId = 0, withRequesters = false, usesServedKeys = true): DrawnRow[] {
     const groups = this.database.all(
       `SELECT key, json_group_array(id), json_group_array(draw), ${withRequesters ? 'json_group_array(requester)' : "'[]'"}
        FROM observation INDEXED BY observation_by_key WHERE taken_by IS NULL AND id > ? GROUP BY key`,
       afterId,
     ) as unknown as string[][];
-    const served = this.served.listById();
+    const served = usesServedKeys ? this.served.listById() : new Map<number, string>();
     const rows: DrawnRow[] = [];
     for (const [key, ...columns] of groups) {
       const [ids, draws, requesters] = JSON.parse(`[${columns.join()}]`) as [number[], number[], (string | null)[]];

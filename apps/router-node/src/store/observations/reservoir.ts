@@ -101,6 +101,10 @@ export class Reservoir {
     this.countDiscarded(rows.map(({ key }) => key));
   }
 
+  get roundLimit(): number {
+    return (this.database.get('SELECT round_limit FROM state')?.[0] as number | null) ?? Infinity;
+  }
+
   /** Records how many requests the latest round could take, in the caller's transaction. */
   setRoundLimit(maxRequests: number): void {
     this.database.run('UPDATE state SET round_limit = ?', maxRequests);
@@ -153,8 +157,7 @@ export class Reservoir {
     const { signed } = this.buckets;
     if (!signed) {
       const { size } = this;
-      const roundLimit = (this.database.get('SELECT round_limit FROM state')?.[0] as number | null) ?? Infinity;
-      return { listed: size, allowed: Math.min(size, roundLimit) };
+      return { listed: size, allowed: Math.min(size, this.roundLimit) };
     }
     const limits = { max_requests_per_router: Infinity, max_requests_per_pair: signed.max_requests };
     const counts = { listed: 0, allowed: 0 };

@@ -44,6 +44,7 @@ import {
 } from './messages';
 import { checkAliasPatterns } from './name-warnings';
 import { OpenBatches } from './open-batch';
+import { type Forecast, RequestForecast } from './request-forecast';
 import { formatVectorJson, parseVectorBody, type VectorBody, type VectorFields } from './vector-bodies';
 import { type RoundsChange, VerifiedRounds } from './verified-rounds';
 import { WaitingNames } from './waiting-names';
@@ -60,6 +61,7 @@ export class ObservationService {
   private readonly intake: Intake;
   private readonly batches: OpenBatches;
   private readonly waitingNames: WaitingNames;
+  private readonly requests: RequestForecast;
   private isFlushing = false;
   private expired = 0;
   private readonly verified = new VerifiedRounds();
@@ -85,6 +87,10 @@ export class ObservationService {
       isEmpty(options.aliases) ? undefined : aliases,
     );
     this.waitingNames = new WaitingNames(tables);
+    this.requests = new RequestForecast(tables, this.intake.rows, this.waitingNames, {
+      maxRequests: Math.min(maxRequestsPerRound, countRetainedRows(maxObservations)),
+      requestsPerRequester: options.config.requestsPerRequester ?? Infinity,
+    });
     const names = createNames(
       aliases,
       options.config,
@@ -226,6 +232,7 @@ export class ObservationService {
       if (catalogue.learn(readRound(preparation).config.layout.keys)) features.notify({ kind: 'catalogueChanged' });
       if (!catalogue.followsPolicy()) this.tables.transaction(() => routed.evictUnlistedTrialRows());
       this.intake.rows.recount();
+      this.requests.restart();
     }).catch(ignore);
     return built;
   }
@@ -326,6 +333,11 @@ export class ObservationService {
         ],
       };
     });
+  }
+
+  /** @param markMs the earliest start that the node accepts, if the cluster has periods */
+  forecast(markMs?: number): Promise<Forecast> {
+    return this.once('other', () => this.requests.describe(markMs, this.verified.rounds[0]?.timeMs));
   }
 
   check(): Promise<void> {

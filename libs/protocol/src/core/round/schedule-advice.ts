@@ -39,7 +39,20 @@ export interface ScheduleAdvice {
 /**
  * Explains why a schedule exceeds its privacy budget and suggests alternatives. Returns undefined if the schedule fits.
  */
-export function scheduleAdvice({ budget, unit, delta, ...rounds }: Schedule): ScheduleAdvice | undefined {
+export function scheduleAdvice(schedule: Schedule): ScheduleAdvice | undefined {
+  const problem = findScheduleProblem(schedule);
+  if (!problem) return undefined;
+  const { detail, action, ...advice } = problem;
+  return { ...advice, text: action === undefined ? detail : `${detail}. ${action}` };
+}
+
+/** Like {@link scheduleAdvice}, but separates the problem from the alternatives, if there are any. */
+export function findScheduleProblem({
+  budget,
+  unit,
+  delta,
+  ...rounds
+}: Schedule): (Omit<ScheduleAdvice, 'text'> & { detail: string; action: string | undefined }) | undefined {
   const { wanted, possible, refusedAfterMs } = fitSchedule(budget, rounds);
   if (refusedAfterMs === null) return undefined;
   const epsilon = (units: number): number => rhoToEpsilon(unitsToRho(units), delta);
@@ -59,7 +72,7 @@ export function scheduleAdvice({ budget, unit, delta, ...rounds }: Schedule): Sc
     rounds_possible: possible,
     refused_after_days: refusedAfterMs / DAY_MS,
     alternatives,
-    text:
+    detail:
       possible === 0
         ? `a round at epsilon ${price} costs more than the ` +
           `${budget.protects === 'event' ? 'per-request limit' : 'whole budget'} of epsilon ${limit}, so every round ` +
@@ -67,7 +80,8 @@ export function scheduleAdvice({ budget, unit, delta, ...rounds }: Schedule): Sc
         : `a round every ${formatDuration(everyMs)} at epsilon ${price} does not fit the ` +
           (days === null ? `lifetime budget of epsilon ${limit}` : `budget of epsilon ${limit} per ${days} days`) +
           `: the budget covers ${possible}${isFinite ? ` of ${wanted}` : ''} rounds, and the next round is ` +
-          `rejected ${formatDuration(refusedAfterMs)} after the first. ${describeAlternatives(alternatives, wanted)}`,
+          `rejected ${formatDuration(refusedAfterMs)} after the first`,
+    action: possible === 0 ? undefined : describeAlternatives(alternatives, wanted),
   };
 }
 

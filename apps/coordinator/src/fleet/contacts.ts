@@ -1,0 +1,90 @@
+/** Determines when each node last contacted any replica, also before this process started. */
+import { isDeepStrictEqual } from 'node:util';
+import { every, type Part } from '@secagg/host';
+import { type FleetView } from '@secagg/protocol';
+import { type PartyId, SecaggError } from '@secagg/schema';
+import { type RuntimeState } from '../runtime-state';
+import { type ContactStore, type StoredContact } from '../store/contact-store';
+import { type MemberLiveness } from './member-liveness';
+import { ACTIVE_WINDOW_MS, listRosterRouters, type RouterActivity, type WaitingRouters } from './routers';
+
+const SYNC_INTERVAL_MS = 60_000;
+
+export interface Contact {
+  readonly lastMs: number | undefined;
+  /** Undefined while the node may still be reconnecting to a coordinator that has just started. */
+  readonly isConnected: boolean | undefined;
+}
+
+/** Lists the admitted routers and committee candidates. */
+export function listNodes(view: FleetView): PartyId[] {
+  const candidates = view.policy.committee.candidates.filter((id) => {
+    const certificate = view.certificates.get(id);
+    return certificate !== undefined && !view.revoked.has(certificate.serial);
+  });
+  return [...new Set([...listRosterRouters(view), ...candidates])].sort();
+}
+
+export class Contacts {
+  private readonly stored = new Map<string, { readonly signedMs: number; readonly missedMs: number }>();
+
+  constructor(
+    private readonly routers: RouterActivity,
+    private readonly waiting: WaitingRouters,
+    private readonly members: MemberLiveness,
+  ) {}
+
+  get(party: string, nowMs: number): Contact {
+    const { lastMs: polledMs = 0, cluster } = this.routers.get(party);
+    if (cluster !== undefined && this.waiting.isWaiting(cluster, party)) return { lastMs: nowMs, isConnected: true };
+    const seenMs = Math.max(polledMs, this.members.get(party, nowMs).lastMs ?? 0);
+    if (nowMs - seenMs <= ACTIVE_WINDOW_MS) return { lastMs: seenMs, isConnected: true };
+    const { signedMs = 0, missedMs = 0 } = this.stored.get(party) ?? {};
+    const lastMs = Math.max(seenMs, signedMs);
+    const isMissing = missedMs > lastMs || this.members.hasObservedFullWindow(nowMs);
+    return { lastMs: lastMs || undefined, isConnected: isMissing ? false : undefined };
+  }
+
+  /** Returns whether a router polls for the rounds of this cluster. */
+  isPolling(cluster: string, router: string, nowMs: number): boolean {
+    const { lastMs = -Infinity, cluster: polled } = this.routers.get(router);
+    return this.waiting.isWaiting(cluster, router) || (polled === cluster && nowMs - lastMs <= ACTIVE_WINDOW_MS);
+  }
+
+  /** Merges with the stored contacts. If replicas overwrite each other, their next call restores the later times. */
+  async sync(store: ContactStore, view: FleetView, nowMs: number): Promise<void> {
+    const before = await store.read();
+    for (const contact of before) this.merge(contact, nowMs);
+    const after = listNodes(view)
+      .map((party) => {
+        const missedMs = this.get(party, nowMs).isConnected === false ? nowMs : 0;
+        return this.merge([party, this.routers.get(party).signedMs ?? 0, missedMs], nowMs);
+      })
+      .filter(([, signedMs, missedMs]) => signedMs > 0 || missedMs > 0);
+    if (!isDeepStrictEqual(before, after)) await store.write(after);
+  }
+
+  private merge([party, otherSignedMs, otherMissedMs]: StoredContact, nowMs: number): StoredContact {
+    // A time in the future comes from a clock that has since been corrected.
+    const findLatest = (...times: number[]): number =>
+      Math.max(0, ...times.filter((atMs) => atMs <= nowMs + ACTIVE_WINDOW_MS));
+    const known = this.stored.get(party);
+    const signedMs = findLatest(known?.signedMs ?? 0, otherSignedMs);
+    const missedMs = this.get(party, nowMs).isConnected ? 0 : findLatest(known?.missedMs ?? 0, otherMissedMs);
+    this.stored.set(party, { signedMs, missedMs });
+    return [party, signedMs, missedMs];
+  }
+}
+
+/** Loads the contacts at startup, and then stores them regularly. */
+export function persistContacts(
+  { journal, store, now }: RuntimeState,
+  contacts: Contacts,
+  onError: (error: unknown) => void,
+): Part {
+  const sync = (): Promise<void> =>
+    contacts.sync(store.contacts, journal.state.view, now()).catch((error: unknown) => {
+      if (!(error instanceof SecaggError) || error.code !== 'unavailable') onError(error);
+    });
+  return every(SYNC_INTERVAL_MS, sync, true);
+}

@@ -1,0 +1,130 @@
+/**
+ * Decides whether the fleet can produce its next result on time. Every problem with the severity `broken` comes from
+ * here, so `secagg status`, the dashboard and the paging alert agree. Nothing here reads the store.
+ */
+import { type Due, type Overview } from '@secagg/client';
+import { quorum } from '@secagg/crypto';
+import { type CoordinatorState, epochInForce, freshnessOf, pastRounds, waitingEnrolments } from '@secagg/protocol';
+import { type ClusterPolicy } from '@secagg/schema';
+import { type TriggeredCluster } from '../cluster-config';
+import { budgetReport } from '../rounds/budget';
+import { type NextFacts, obstacles } from '../rounds/next-round';
+import { checkOverdue } from '../rounds/overdue';
+import { hasPeriods, listExpectedRouters, withPeriodMinimum } from '../rounds/periods';
+import { listScheduleProblems } from '../rounds/plan-problems';
+import { type RouteParts } from '../routes/route';
+import { type Attendance, checkAttendance } from './attendance';
+import { formatTime, toDue } from './due';
+import { listFleetActions } from './fleet-actions';
+import { eligibleRouters } from './routers';
+
+type Sources = Pick<RouteParts, 'clusters' | 'contacts' | 'memberLiveness' | 'readiness' | 'triggers' | 'waiting'>;
+
+export interface ClusterHealth extends NextFacts {
+  readonly policy: ClusterPolicy;
+  readonly due: readonly Due[];
+  /** True if the next result cannot be produced or is overdue. */
+  readonly isBlocked: boolean;
+}
+
+interface Health extends Pick<Overview, 'committee' | 'epoch'> {
+  /** The problems of the whole fleet. */
+  readonly due: readonly Due[];
+  readonly clusters: readonly ClusterHealth[];
+}
+
+const isBroken = ({ severity }: Partial<Due>): boolean => severity === 'broken';
+
+/** @param withParties Whether the caller may see which parties are present and which are missing. */
+export function assessHealth(state: CoordinatorState, sources: Sources, withParties: boolean, nowMs: number): Health {
+  const { view } = state;
+  const { size, threshold, candidates } = view.policy.committee;
+  const committee = { seats: size, to_decide: quorum(size, threshold), to_open: threshold };
+  const epoch = describeCommittee(state, sources, nowMs);
+  const facts = {
+    notReady: sources.readiness.problems(),
+    approvals: waitingEnrolments(state, nowMs).map(({ enrolment }) => enrolment.id),
+    absentCandidates: candidates.filter((id) => !sources.memberLiveness.get(id, nowMs).isAnswering),
+    freshness: freshnessOf(state, nowMs),
+  };
+  const due = listFleetActions({ ...facts, view, epoch, committee, nowMs }, withParties);
+  const context = { withParties, isFleetBlocked: due.some(isBroken), nowMs };
+  const clusters = view.policy.clusters.map((policy) => assessCluster(state, sources, policy, context));
+  return { committee, epoch, due, clusters };
+}
+
+function assessCluster(
+  state: CoordinatorState,
+  sources: Sources,
+  policy: ClusterPolicy,
+  { withParties, isFleetBlocked, nowMs }: { withParties: boolean; isFleetBlocked: boolean; nowMs: number },
+): ClusterHealth {
+  const { cluster } = policy;
+  const planned = sources.clusters.get(cluster);
+  const plan = planned && withPeriodMinimum(state.view, planned.plan);
+  const next = sources.triggers.next(cluster);
+  const { announced, ended } = pastRounds(state, cluster);
+  const facts: NextFacts = {
+    cluster,
+    isPlanned: planned !== undefined,
+    isInProgress: announced > ended,
+    budget: planned && budgetReport(state, planned, [], nowMs),
+    scheduleProblems: planned ? listScheduleProblems(state, planned) : [],
+    next,
+    waiting: withParties ? sources.waiting.countWaiting(cluster) : null,
+    needed: plan ? plan.minParticipantsPerGroup * plan.groups : policy.min_participants_per_group,
+  };
+  const found = obstacles(facts);
+  if (planned && next && next.finishedAfter === undefined && facts.budget?.refusal?.code !== 'policy') {
+    found.unshift(...checkAttendance(countAttendance(state, sources, planned, facts.needed, nowMs), withParties));
+    // A known cause has a better remedy than its symptom.
+    if (!isFleetBlocked && !found.some(isBroken)) found.unshift(...checkOverdue(state, planned, next, nowMs));
+  }
+  const isBlocked = isFleetBlocked || found.some(isBroken);
+  // Omit the advice to start a round, which would fail or repeat the remedy.
+  const superseded = isBlocked ? ['ready_for_round', next?.deferral?.reason] : [];
+  const due = found
+    .filter((problem) => isBroken(problem) || !superseded.includes(problem.reason))
+    .map((problem) => toDue({ ...problem, cluster }));
+  return { ...facts, policy, due, isBlocked };
+}
+
+function countAttendance(
+  state: CoordinatorState,
+  { contacts }: Sources,
+  { plan, trigger }: TriggeredCluster,
+  minimum: number,
+  nowMs: number,
+): Attendance {
+  const routers = hasPeriods(state.view, plan)
+    ? listExpectedRouters(state, plan)
+    : eligibleRouters(state.view, plan.cluster);
+  const absent = routers.filter((router) => !contacts.isPolling(plan.cluster, router, nowMs));
+  return {
+    needed: Math.max(minimum, trigger.kind === 'waiting' ? trigger.routers : 0),
+    admitted: routers.length,
+    connected: routers.length - absent.length,
+    missing: absent.filter((router) => contacts.get(router, nowMs).isConnected === false),
+    awaited: absent.filter((router) => contacts.get(router, nowMs).isConnected === undefined),
+  };
+}
+
+function describeCommittee(
+  state: CoordinatorState,
+  { memberLiveness, contacts }: Sources,
+  nowMs: number,
+): Overview['epoch'] {
+  const epoch = epochInForce(state, nowMs);
+  if (!epoch) return null;
+  memberLiveness.getStatistics(state, nowMs);
+  return {
+    epoch: epoch.body.epoch,
+    not_after: new Date(epoch.body.not_after_ms).toISOString(),
+    members: epoch.body.members.map(({ id }) => {
+      const contact = contacts.get(id, nowMs);
+      const { lastMs = contact.lastMs, isAnswering = contact.isConnected } = memberLiveness.get(id, nowMs);
+      const idle = isAnswering === true && memberLiveness.isIdle(id);
+      return { party: id, last_seen: formatTime(lastMs), answers: isAnswering ?? null, idle };
+    }),
+  };
+}

@@ -1,0 +1,183 @@
+/** Stops a fleet in several ways, checks that the overview and the paging metric agree, and follows each remedy. */
+import { type Overview } from '@secagg/client';
+import { generateIdentityKey } from '@secagg/crypto';
+import { systemRandom } from '@secagg/host';
+import { partyId } from '@secagg/schema';
+import { until } from '@secagg/test-support/wait';
+import { TestPostgres } from '@secagg/testbed/postgres';
+import { Contacts } from '../src/fleet/contacts';
+import { CoordinatorFleet } from './support/fleet';
+import { InProcessCoordinator } from './support/in-process';
+import { HttpRouter, operatorRequest } from './support/parties';
+import { type Caller, getKeys, signWith, stranger } from './support/readers';
+
+const MINUTE_MS = 60_000;
+const server = TestPostgres.start();
+afterAll(() => server?.stop());
+
+const readClock = Date.now;
+let offsetMs: number;
+let fleet: CoordinatorFleet;
+let config: object;
+let running: InProcessCoordinator;
+let sync: jest.SpiedFunction<Contacts['sync']>;
+
+beforeEach(() => {
+  offsetMs = 0;
+  jest.spyOn(Date, 'now').mockImplementation(() => readClock() + offsetMs);
+  sync = jest.spyOn(Contacts.prototype, 'sync');
+});
+afterEach(async () => {
+  await running.stop();
+  jest.restoreAllMocks();
+});
+
+async function start(settings: object = {}, plan: object = {}): Promise<void> {
+  fleet = new CoordinatorFleet({ routers: 4, minParticipants: 3, committee: { size: 1, threshold: 1 } });
+  config = fleet.config(settings, plan);
+  running = await InProcessCoordinator.start(fleet, config);
+}
+
+async function startCommittee(): Promise<void> {
+  running.startCommittee(1);
+  await running.waitForEpoch();
+}
+
+const signAs = (index: number): Caller => signWith(getKeys(fleet, fleet.routers[index]));
+const operator: Caller = (target) => signWith(getKeys(fleet, fleet.operator))(target);
+const read = async (target: string, caller: Caller, { origin } = running): Promise<string> =>
+  (await fetch(origin + target, { headers: caller(target) })).text();
+const readOverview = async (caller = operator, from = running): Promise<Overview> =>
+  JSON.parse(await read('/v1/overview', caller, from)) as Overview;
+
+/** Lets time pass, after which only the first routers poll. */
+async function pass(minutes: number, routers: number): Promise<void> {
+  offsetMs += minutes * MINUTE_MS;
+  await read('/v1/committee/work?member=router-0&wait_ms=0', signAs(0));
+  for (let i = 0; i < routers; i++)
+    await read(`/v1/clusters/${fleet.cluster}/rounds/open?router=router-${i}&wait_ms=0`, signAs(i));
+}
+
+async function expectBlockers(...reasons: string[]): Promise<void> {
+  for (const caller of [operator, stranger]) {
+    const { due } = await readOverview(caller);
+    expect(due.filter(({ severity }) => severity === 'broken').map(({ reason }) => reason)).toEqual(reasons);
+  }
+  const series = `federation_results_blocked{cluster="${fleet.cluster}"} ${Math.sign(reasons.length)}`;
+  expect(await read('/metrics', stranger)).toContain(series);
+}
+
+const waitForPhase = (round: number, phase: string): Promise<unknown> =>
+  until(async () => {
+    const [{ latest }] = (await readOverview()).clusters;
+    return latest?.round === round && latest.phase === phase;
+  });
+
+describe.each(['SQLite', ...(server ? ['PostgreSQL'] : [])])('if two of four routers stop, on %s', (database) => {
+  beforeEach(async () => {
+    await start(database === 'SQLite' ? {} : { databaseUrl: server?.createDatabase() });
+    await startCommittee();
+    await pass(0, 4);
+    await pass(3, 2);
+  });
+
+  /** Runs the job that the service repeats every minute. */
+  async function storeContacts(): Promise<void> {
+    const [[store, view]] = sync.mock.calls;
+    await (sync.mock.contexts[0] as Contacts).sync(store, view, Date.now());
+  }
+
+  it('is blocked until one of them starts again', async () => {
+    await expectBlockers('too_few_routers');
+    await pass(0, 3);
+    await expectBlockers();
+    expect((await readOverview()).due).toContainEqual(expect.objectContaining({ reason: 'routers_missing' }));
+  });
+
+  it('names them only to the operator', async () => {
+    const detail = 'a round needs 3 routers, but 2 of 4 are connected';
+    expect((await readOverview()).due[0].detail).toBe(`${detail} (missing: router-2, router-3)`);
+    for (const caller of [stranger, signAs(1)]) {
+      const { due, contacts } = await readOverview(caller);
+      expect([due[0].detail, contacts]).toEqual([detail, undefined]);
+    }
+  });
+
+  it('remembers them and their last contacts after a restart', async () => {
+    const listMinutes = ({ contacts = [] }: Overview): number[] =>
+      contacts.map(({ last_seen: seen }) =>
+        Math.round((Date.parse(contacts[1].last_seen!) - Date.parse(seen!)) / MINUTE_MS),
+      );
+    await storeContacts();
+    await running.stop();
+    running = await InProcessCoordinator.start(fleet, config);
+    await sync.mock.results.at(-1)?.value;
+    await expectBlockers('too_few_routers');
+    const overview = await readOverview();
+    expect(overview.contacts?.map(({ in_contact: state }) => state)).toEqual([null, null, false, false]);
+    expect(listMinutes(overview).slice(2)).toEqual([3, 3]);
+  });
+
+  if (database === 'PostgreSQL')
+    it('reports the same on a replica that starts later', async () => {
+      await storeContacts();
+      const [expected] = (await readOverview()).due;
+      const replica = await InProcessCoordinator.start(fleet, config);
+      const agrees = async (): Promise<boolean> =>
+        (await readOverview(operator, replica)).due[0].detail === expected.detail;
+      await until(agrees).finally(() => replica.stop());
+    });
+});
+
+it('names a missing candidate until it has started', async () => {
+  await start();
+  await expectBlockers('no_epoch');
+  expect((await readOverview()).due).toMatchObject([
+    { detail: expect.stringContaining('(missing: router-0)') },
+    { reason: 'routers_connecting', severity: 'due' },
+    { reason: 'no_periods' },
+  ]);
+  await startCommittee();
+  await expectBlockers();
+});
+
+it('reports an overdue result until the operator starts another round', async () => {
+  await start({}, { trigger: { kind: 'interval', everyMs: 360 * MINUTE_MS } });
+  await startCommittee();
+  await waitForPhase(1, 'collecting');
+  await pass(1, 4);
+  await waitForPhase(1, 'aborted');
+  await expectBlockers();
+  await pass(5, 4);
+  await waitForPhase(2, 'collecting');
+  await pass(1, 4);
+  await waitForPhase(2, 'aborted');
+  await expectBlockers('result_overdue');
+  const { cluster, view, routers } = fleet;
+  expect((await readOverview()).due[0].command).toBe(`secagg round start --cluster ${cluster}`);
+  const request = operatorRequest(fleet, fleet.operator, { action: 'start-round', cluster });
+  const open = await running.client.startRound(cluster, request);
+  for (const router of routers.map((identity) => new HttpRouter(view, identity)))
+    await router.send(running.client, open, router.build(open, 100));
+  await waitForPhase(3, 'published');
+  await expectBlockers();
+});
+
+it('reports a small roster until another router is admitted', async () => {
+  await start();
+  await startCommittee();
+  const revoked = fleet.routers.slice(2).map(({ id }) => fleet.view.certificates.get(id)!.serial);
+  await running.client.putFleet(fleet.sign(revoked));
+  await expectBlockers('roster_too_small');
+  fleet.certifyAgain(fleet.routers[2], generateIdentityKey(systemRandom));
+  await running.client.putFleet(fleet.sign(revoked));
+  await expectBlockers();
+});
+
+it('says whom a forming fleet waits for', async () => {
+  await start();
+  const members = ['late', 'router-0'].map((id) => partyId.parse(id));
+  await running.client.putFleet(fleet.sign([], { members }));
+  await expectBlockers('fleet_forming');
+  expect((await readOverview()).due[0].detail).toMatch(/a round needs 3; .* include late$/);
+});

@@ -1,0 +1,66 @@
+/** Explains to a node's owner what will happen to the requests of the current period. */
+import { type RouterNodeStatus as Status } from '@secagg/client';
+import { type Forecast } from '../worker/observations/request-forecast';
+
+const CAUSES = {
+  unlisted: 'a model or task that the fleet does not list (run `secagg names`)',
+  unsampled: 'a limit per pair, node or requester; rounds count a random sample',
+  stale: "a report that arrived more than one period late (check the sender's clock)",
+  later_attempt: 'a retry or fallback of a call that already counts',
+  unverified_mark: "a comparison's mark that this node cannot verify",
+  displaced: 'signals, which replace individual reports in a round',
+  signal: "the limits on signals (see this node's problems)",
+};
+
+type Facts = Pick<Status, 'names' | 'not_ready' | 'reports' | 'signals'>;
+
+const formatCount = (count: number): string => count.toLocaleString('en-US');
+const sumCounts = (counts: Readonly<Record<string, number>>): number =>
+  Object.values(counts).reduce((sum, count) => sum + count, 0);
+
+/** @param isSampled Whether rounds count only the requests that the node draws for the trial. */
+export function summariseRequests(forecast: Forecast, facts: Facts, isSampled: boolean): Status['requests'] {
+  const { signals, names, reports } = facts;
+  const signalled = Math.round(signals?.requests ?? 0);
+  const fromSignals = Math.min(signalled, Math.round(signals?.counted ?? 0));
+  const omitted = {
+    ...forecast.omitted,
+    displaced: fromSignals > 0 ? forecast.counted : 0,
+    signal: signalled - fromSignals,
+  };
+  const counted = fromSignals || forecast.counted;
+  const received = counted + sumCounts(omitted);
+  const hasTerms = Boolean(names?.catalogue) && (signalled === 0 || signals?.counted !== null);
+  const span = forecast.startMs === undefined ? 'since its last round' : 'in this period';
+  const sentences = [`This node received ${formatCount(received)} ${received === 1 ? 'request' : 'requests'} ${span}.`];
+  if (received > 0) {
+    if (!hasTerms) sentences.push("It does not know the fleet's models yet.");
+    else if (isSampled) sentences.push('Sampled rounds count only the requests that it draws for the trial.');
+    else sentences.push(describeOutlook(formatCount(counted), forecast, facts));
+  }
+  const rejected = sumCounts(reports?.rejected ?? {});
+  if (rejected > 0)
+    sentences.push(
+      `Invalid reports since it started: ${formatCount(rejected)} (${Object.keys(reports?.rejected ?? {}).join(', ')}).`,
+    );
+  return {
+    since: forecast.startMs === undefined ? null : new Date(forecast.startMs).toISOString(),
+    received,
+    counted: hasTerms && !isSampled ? counted : null,
+    summary: sentences.join(' '),
+    not_counted: Object.entries(omitted)
+      .filter(([, requests]) => hasTerms && requests > 0)
+      .map(([reason, requests]) => ({
+        reason,
+        requests,
+        detail: `${formatCount(requests)} will not count because of ${CAUSES[reason as keyof typeof omitted]}.`,
+      })),
+  };
+}
+
+function describeOutlook(counted: string, { isPartial }: Forecast, { not_ready: notReady = [] }: Facts): string {
+  if (notReady.length > 0) return `${counted} would count, but the node cannot take part in rounds.`;
+  if (isPartial)
+    return `${counted} would count, but the fleet's period began earlier, so the node may have to skip one round.`;
+  return `${counted} will count in the next round.`;
+}
