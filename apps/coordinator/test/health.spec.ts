@@ -16,6 +16,7 @@ const server = TestPostgres.start();
 afterAll(() => server?.stop());
 
 const readClock = Date.now;
+const host = { random: systemRandom, now: (): number => Date.now() };
 let offsetMs: number;
 let fleet: CoordinatorFleet;
 let config: object;
@@ -39,7 +40,7 @@ async function start(settings: object = {}, plan: object = {}): Promise<void> {
 }
 
 async function startCommittee(): Promise<void> {
-  running.startCommittee(1);
+  running.startCommittee(1, host);
   await running.waitForEpoch();
 }
 
@@ -73,19 +74,19 @@ const waitForPhase = (round: number, phase: string): Promise<unknown> =>
     return latest?.round === round && latest.phase === phase;
   });
 
-describe.each(['SQLite', ...(server ? ['PostgreSQL'] : [])])('if two of four routers stop, on %s', (database) => {
+/** Runs the job that the service repeats every minute. */
+async function storeContacts(): Promise<void> {
+  const [[store, view]] = sync.mock.calls;
+  await (sync.mock.contexts[0] as Contacts).sync(store, view, Date.now());
+}
+
+describe('if two of four routers stop', () => {
   beforeEach(async () => {
-    await start(database === 'SQLite' ? {} : { databaseUrl: server?.createDatabase() });
+    await start();
     await startCommittee();
     await pass(0, 4);
     await pass(3, 2);
   });
-
-  /** Runs the job that the service repeats every minute. */
-  async function storeContacts(): Promise<void> {
-    const [[store, view]] = sync.mock.calls;
-    await (sync.mock.contexts[0] as Contacts).sync(store, view, Date.now());
-  }
 
   it('is blocked until one of them starts again', async () => {
     await expectBlockers('too_few_routers');
@@ -117,16 +118,22 @@ describe.each(['SQLite', ...(server ? ['PostgreSQL'] : [])])('if two of four rou
     expect(overview.contacts?.map(({ in_contact: state }) => state)).toEqual([null, null, false, false]);
     expect(listMinutes(overview).slice(2)).toEqual([3, 3]);
   });
+});
 
-  if (database === 'PostgreSQL')
-    it('reports the same on a replica that starts later', async () => {
-      await storeContacts();
-      const [expected] = (await readOverview()).due;
-      const replica = await InProcessCoordinator.start(fleet, config);
-      const agrees = async (): Promise<boolean> =>
-        (await readOverview(operator, replica)).due[0].detail === expected.detail;
-      await until(agrees).finally(() => replica.stop());
-    });
+// Replicas use the database's clock, so no time passes here.
+(server ? it : it.skip)('shares and stores the contacts of replicas', async () => {
+  await start({ databaseUrl: server?.createDatabase() });
+  await pass(0, 2);
+  await storeContacts();
+  const { contacts, due } = await readOverview();
+  const replica = await InProcessCoordinator.start(fleet, config);
+  try {
+    await until(async () => (await readOverview(operator, replica)).contacts?.[1].in_contact === true);
+    expect(await readOverview(operator, replica)).toMatchObject({ contacts, due });
+    expect((await sync.mock.calls[1][0].read()).map(([party]) => party)).toEqual(['router-0', 'router-1']);
+  } finally {
+    await replica.stop();
+  }
 });
 
 it('names a missing candidate until it has started', async () => {
@@ -157,7 +164,7 @@ it('reports an overdue result until the operator starts another round', async ()
   expect((await readOverview()).due[0].command).toBe(`secagg round start --cluster ${cluster}`);
   const request = operatorRequest(fleet, fleet.operator, { action: 'start-round', cluster });
   const open = await running.client.startRound(cluster, request);
-  for (const router of routers.map((identity) => new HttpRouter(view, identity)))
+  for (const router of routers.map((identity) => new HttpRouter(view, identity, host)))
     await router.send(running.client, open, router.build(open, 100));
   await waitForPhase(3, 'published');
   await expectBlockers();

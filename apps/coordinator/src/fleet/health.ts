@@ -91,7 +91,7 @@ function assessCluster(
 
 function countAttendance(
   state: CoordinatorState,
-  { contacts }: Sources,
+  { contacts, memberLiveness }: Sources,
   { plan, trigger }: TriggeredCluster,
   minimum: number,
   nowMs: number,
@@ -100,12 +100,13 @@ function countAttendance(
     ? listExpectedRouters(state, plan)
     : eligibleRouters(state.view, plan.cluster);
   const absent = routers.filter((router) => !contacts.isPolling(plan.cluster, router, nowMs));
+  const missing = new Set(absent.filter((router) => contacts.get(router, nowMs).isConnected === false));
   return {
     needed: Math.max(minimum, trigger.kind === 'waiting' ? trigger.routers : 0),
     admitted: routers.length,
     connected: routers.length - absent.length,
-    missing: absent.filter((router) => contacts.get(router, nowMs).isConnected === false),
-    awaited: absent.filter((router) => contacts.get(router, nowMs).isConnected === undefined),
+    missing: [...missing],
+    awaited: memberLiveness.hasObservedFullWindow(nowMs) ? [] : absent.filter((router) => !missing.has(router)),
   };
 }
 
