@@ -12,7 +12,7 @@ interface Release {
 }
 
 /** The released commits, latest first. */
-export const RELEASES = ['d4c6b0b7', '5fcc3919', 'c4b41d3e', '61420082', 'f2396c9b'] as const;
+export const RELEASES = ['5bcfcde0', 'd4c6b0b7', '5fcc3919', 'c4b41d3e', '61420082', 'f2396c9b'] as const;
 type ReleaseId = (typeof RELEASES)[number];
 type FindProgram = (program: 'coordinator' | 'router-node' | 'parent' | 'cli') => string;
 
