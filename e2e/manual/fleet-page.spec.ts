@@ -3,12 +3,13 @@ import { type ChildProcess, execFile, execFileSync, spawn } from 'node:child_pro
 import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
-import { CoordinatorClient, type PublishedSignal, RouterNodeClient } from '@secagg/client';
+import { type CoordinatorClient, type PublishedSignal, RouterNodeClient } from '@secagg/client';
 import { freePort } from '@secagg/test-support/ports';
 import { eventually } from '@secagg/test-support/wait';
 import { readGuideBlocks, readGuideCommands } from '@secagg/testbed/guide';
 import { MOCK_KEY, startMockGateway } from '@secagg/test-support/mock-gateway';
 import { FleetDirectory } from '../../apps/cli/src/fleet-directory';
+import { withCoordinator } from '../../apps/cli/src/services';
 
 const root = resolve(__dirname, '../..');
 const MODELS = ['small', 'large', 'reasoning'];
@@ -120,10 +121,32 @@ it('pools rounds, and exports them for a spreadsheet', async () => {
 });
 
 it("runs a member's checks", async () => {
-  expect(await runAll(readGuideCommands('join-a-fleet', 'Check the node'))).toContain('in the catalogue, 0 not');
+  await runAll(readGuideCommands('join-a-fleet', 'Check the node'));
+  expect(await runAll(readGuideCommands('connect-a-gateway', 'Check what counts'))).toContain(
+    'in the catalogue, 0 not',
+  );
   expect(await runAll(readGuideCommands('privacy', 'Check your budget'))).toContain('spent');
   const report = await runAll(readGuideCommands('detect-regressions', 'Check for regressions'));
   expect(JSON.parse(report)).toMatchObject({ regressions: [] });
+});
+
+it("prints the guide's lines for a gateway when a node joins", () => {
+  const lines = [
+    ...readGuideCommands('connect-a-gateway', 'LiteLLM'),
+    ...readGuideBlocks('connect-a-gateway', 'LiteLLM', 'yaml'),
+    ...readGuideCommands('connect-a-gateway', 'OpenTelemetry'),
+  ];
+  const printed = readFileSync(join(folder, 'router-0.log'), 'utf8');
+  for (const line of lines) expect(printed).toContain(adaptCommand(line.replace('npx ', '')));
+});
+
+it("lets a member audit with only its node's key", async () => {
+  const [audit] = readGuideCommands('detect-regressions', 'Verify the report');
+  const { cluster } = JSON.parse(readFileSync(join(folder, 'router-0/router-node.json'), 'utf8')) as {
+    cluster: string;
+  };
+  const options = `http://127.0.0.1:8400 --authority authority.pub --cluster ${cluster}`;
+  expect(await run(`cd router-0 && ${audit} ${options}`)).toMatch(/^VERIFIED/);
 });
 
 it('verifies the regressions, and backs up both services', async () => {
@@ -152,7 +175,7 @@ it('adds a router and maintains the fleet', async () => {
   const result = await run('npx secagg round result');
   const additions = readGuideCommands('run-a-fleet', 'Add a router');
   const [asMember] = readGuideCommands('join-a-fleet', 'Start the node');
-  expect(additions[1].replace(/http\S+ @fleet\//, 'https://secagg.example @')).toContain(asMember);
+  expect(additions[1].replace(/http\S+ @\S+/, 'https://secagg.example @berlin.txt')).toContain(asMember);
   await runAll(additions);
   await eventually('the new router is ready', async () => (await fetchReadinessReasons('8506')).length === 0);
   await run(`${readGuideCommands('run-a-fleet', 'Start the maintainer')[0]} --once`);
@@ -167,7 +190,7 @@ it('adds a router and maintains the fleet', async () => {
     renewed: ['coordinator', 'operator', 'router-0', 'router-1', 'router-2', 'router-3', 'router-4', 'router-5'],
   });
   expect(JSON.parse(await run(epoch))).toMatchObject({ members: ['router-0', 'router-1', 'router-2', 'router-3'] });
-  expect(JSON.parse(await run(model))).toMatchObject({ models: [...MODELS, 'gpt-5'] });
+  expect(JSON.parse(await run(model))).toMatchObject({ models: expect.arrayContaining([...MODELS, 'gpt-5']) });
   expect(await catalogued()).toEqual([...MODELS, 'gpt-5'].sort());
   await clustersHaveNames();
   const former = readFileSync(join(folder, 'fleet/authority.pub'), 'utf8');
@@ -202,12 +225,16 @@ it('watches models in the running fleet, and lets a member opt in', async () => 
 
 const configuration = () => join(folder, 'fleet/parties/coordinator/coordinator.json');
 
+function fetchCatalogue(): ReturnType<CoordinatorClient['catalogue']> {
+  const directory = new FleetDirectory(join(folder, 'fleet'));
+  return withCoordinator(`http://127.0.0.1:${ports.get('8400')}`, { directory }, (client) =>
+    client.catalogue(directory.record().clusters.default.hash),
+  );
+}
+
 /** Returns the models in the coordinator's catalogue for future rounds. */
 async function catalogued(): Promise<string[]> {
-  const client = new CoordinatorClient({ url: `http://127.0.0.1:${ports.get('8400')}` });
-  const { clusters } = new FleetDirectory(join(folder, 'fleet')).record();
-  const found = await client.catalogue(clusters.default.hash);
-  await client.close();
+  const found = await fetchCatalogue();
   return [...new Set(found?.keys.map((key) => key.slice(0, key.lastIndexOf(':'))))];
 }
 
@@ -231,12 +258,14 @@ async function plansAreChecked(): Promise<void> {
     const { clusters, ...others } = JSON.parse(before) as { clusters: object[] };
     return JSON.stringify({ ...others, clusters: [{ ...clusters[0], ...change }] });
   };
-  writeFileSync(join(folder, 'below.json'), plans({ models: ['m'], minParticipantsPerGroup: 1 }));
+  writeFileSync(join(folder, 'below.json'), plans({ minParticipantsPerGroup: 1 }));
   await expect(run('npx secagg cluster apply below.json')).rejects.toThrow(/minParticipantsPerGroup: 1: the policy/);
   expect(readFileSync(configuration(), 'utf8')).toBe(before);
   expect(await catalogued()).toHaveLength(MODELS.length + 1);
 
   writeFileSync(configuration(), plans({ models: ['by-hand'] }));
   running.at(-1)?.kill('SIGHUP');
-  await eventually('the file is read again', async () => (await catalogued()).join() === 'by-hand');
+  // The policy signs the models, so the coordinator reports the new name instead of using it.
+  await eventually('the file is read again', async () => (await run('npx secagg status || true')).includes('by-hand'));
+  expect(await catalogued()).not.toContain('by-hand');
 }

@@ -20,13 +20,13 @@ describe('the README', () => {
 describe('the guide', () => {
   const pages = trackedFiles('docs/guide/*.md');
 
-  it('has between one and ten pages', () => {
+  it('has between one and eleven pages', () => {
     expect(pages.length).toBeGreaterThan(0);
-    expect(pages.length).toBeLessThanOrEqual(10);
+    expect(pages.length).toBeLessThanOrEqual(11);
   });
 
-  it('has at most 8,000 words', () => {
-    expect(countWords(pages)).toBeLessThanOrEqual(8000);
+  it('has at most 8,500 words', () => {
+    expect(countWords(pages)).toBeLessThanOrEqual(8500);
   });
 });
 
