@@ -10,6 +10,7 @@ export class UnattendedFleet {
   readonly nodes = new Map<string, ServiceProcess>();
   coordinator!: ServiceProcess;
   private shiftMs = 0;
+  private token = '';
   private readonly script: string;
   private readonly environment: Record<string, string>;
 
@@ -34,11 +35,16 @@ export class UnattendedFleet {
 
   async start(names: readonly string[], upOptions: string, joinOptions: string): Promise<void> {
     const url = `http://127.0.0.1:${await freePort()}`;
-    this.coordinator = this.spawn(`fleet up acme --nodes ${names.join()} --coordinator ${url} ${upOptions}`);
+    const login = await this.run('login add reader --file logins --json');
+    this.token = (JSON.parse(login.output) as { token: string }).token;
+    this.coordinator = this.spawn(
+      `fleet up acme --owners several --nodes ${names.join()} --coordinator ${url} ${upOptions}`,
+      { SECAGG_LOGINS_FILE: join(this.project, 'logins') },
+    );
     await this.coordinator.url;
     for (const name of names) {
-      const line = `join ${url} @fleet/invitations.txt --start --port ${await freePort()} ${joinOptions}`;
-      this.nodes.set(name, this.spawn(line, { SECAGG_ID: name, SECAGG_LOG_LEVEL: 'info' }));
+      const line = `join ${url} @fleet/invitations/${name}.txt --start --port ${await freePort()} ${joinOptions}`;
+      this.nodes.set(name, this.spawn(line, { SECAGG_LOG_LEVEL: 'info' }));
     }
     await Promise.all([...this.nodes.values()].map((node) => node.url));
   }
@@ -53,7 +59,8 @@ export class UnattendedFleet {
   }
 
   async overview(): Promise<Overview> {
-    return (await fetch(`${await this.coordinator.url}/v1/overview`)).json() as Promise<Overview>;
+    const headers = { authorization: `Bearer ${this.token}` };
+    return (await fetch(`${await this.coordinator.url}/v1/overview`, { headers })).json() as Promise<Overview>;
   }
 
   async stop(): Promise<void> {

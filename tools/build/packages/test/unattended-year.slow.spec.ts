@@ -1,4 +1,4 @@
-/** Runs a default fleet from the installed package for 400 days, in which no operator intervenes. */
+/** Runs the recommended fleet from the installed package for 400 days, in which no operator intervenes. */
 import { randomUUID } from 'node:crypto';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
