@@ -42,7 +42,8 @@ let prometheus: Prometheus;
 async function startFleet(): Promise<Service[]> {
   // Without an input file, the demo signs its pairs, and its nodes then have no quota of unlisted observations.
   const input = join(directory, 'rows.csv');
-  writeFileSync(input, `model,task,success,latency_s\n${'a,general,1,1.5\nb,general,1,0.5\n'.repeat(2000)}`);
+  const rows = 'a,general,1,1.5,0.004,1000\nb,general,1,0.5,0.001,1000\n'.repeat(2000);
+  writeFileSync(input, `model,task,success,latency_s,cost_usd,tokens\n${rows}`);
   const args = ['--keep', '--routers', '5', '--min-participants', '3', '--input', input];
   const { stdout } = await promisify(execFile)(process.execPath, [join(workspace, 'dist/tools/demo/main.js'), ...args]);
   return [...stdout.matchAll(/^ {2}(\S+) +(http:\S+) +pid (\d+)$/gm)].map(([, id, url, pid]) => ({
