@@ -84,6 +84,41 @@ describe.each([
     },
   );
 
+  it.each([
+    [{ 'gpt-4o-mini-20*': 'gpt-4o-mini' }, [0, 2]],
+    [{ 'gpt-4o-mini-20*': 'other', 'gpt-4o': 'gpt-4o-mini' }, [2, 0]],
+  ])("applies %j alike to a model's waiting successes and failures", async (models, counts) => {
+    const request = { 'llm.invocation_parameters': '{"model":"gpt-4o"}' };
+    await sendSpan({ ...request, 'llm.model_name': 'gpt-4o-mini-2024-07-18' });
+    await sendSpan(request, false);
+    await store.restart(SETTINGS, parseAliases({ models }));
+    await store.restart(SETTINGS, parseAliases({ models: { other: 'unlisted' } }));
+    expect(await runRound()).toEqual(counts);
+  });
+
+  // Without periods, a node that has never received signed pairs still follows the announced catalogue.
+  it.each(hasPeriods ? ['gpt-4o', undefined] : ['gpt-4o'])(
+    'loses no call to a false catalogue while its policy lists %j',
+    async (model) => {
+      await store.restart({ ...SETTINGS, maxUnlistedObservations: 0 });
+      await runRound();
+      startMs = store.nowMs;
+      await store.service.setSignedPairs(model === undefined ? undefined : { ...layout.pairs!, models: [model] });
+      await store.service.plan(['fast:general']);
+      for (const group of ['fast', 'gpt-4o', 'other']) await call(group, 'openai/gpt-4o-mini');
+      await store.service.setSignedPairs(layout.pairs);
+      expect(await runRound()).toEqual([3, 0]);
+    },
+  );
+
+  it("limits a requester once across all of a pair's names", async () => {
+    await store.restart({ ...SETTINGS, requestsPerRequester: 2 });
+    for (const name of ['gpt-4o', 'openai/gpt-4o', 'gpt-4o-2024-08-06'])
+      for (let i = 0; i < 3; i++) await call('fast', name, { end_user: 'busy' });
+    await call('fast', 'gpt-4o-mini', { end_user: 'quiet' });
+    expect(await runRound()).toEqual([1, 2]);
+  });
+
   it.each([undefined, 'gpt-4o', 'gpt-4o-mini-2024-07-18'])('ignores a stale list of models, %j', async (model) => {
     await store.service.setSignedPairs(model === undefined ? undefined : { ...layout.pairs!, models: [model] });
     await call('gpt-4o', 'openai/gpt-4o-mini');

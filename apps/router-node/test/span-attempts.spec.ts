@@ -63,6 +63,21 @@ describe('a retried step of ai 7', () => {
     await send('gen_ai', [spans, spans.slice(0, 2)]);
     expect(await readOutcomes()).toEqual(expected);
   });
+
+  it('reports a withdrawn failure once in the status', async () => {
+    const spans = [createSpan(0, ''), createSpan(1, 'You exceeded your current quota')];
+    await send('gen_ai', [spans, spans]);
+    expect((await node.call('GET', '/v1/status')).json).toHaveProperty('reports.later_attempts', 1);
+  });
+});
+
+it.each([
+  ['ai', { 'ai.operationId': 'ai.streamText.doStream', 'ai.prompt.messages': '[{"content":"same"}]' }],
+  ['gen_ai', {}],
+])('reports sibling calls of the tracer %s that look like retries', async (tracer, attributes) => {
+  await send(tracer, [[createSpan(0, undefined, attributes), createSpan(1, undefined, attributes)]]);
+  expect((await node.call('GET', '/v1/status')).json).toHaveProperty('reports.later_attempts', 1);
+  expect(await readOutcomes()).toEqual(['success']);
 });
 
 it('notes missing costs until a successful call has one', async () => {

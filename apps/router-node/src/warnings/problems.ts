@@ -122,7 +122,9 @@ function checkAttempts({ reports }: Status): Problem[] {
       detail:
         `since it started, the node has kept ${attempts} ${attempts === 1 ? 'attempt' : 'attempts'} out of rounds, ` +
         'because each call counts once',
-      action: 'this is expected for retries and fallbacks; otherwise, check that no caller reuses an x-litellm-call-id',
+      action:
+        'this is expected for retries and fallbacks; otherwise, check that no caller reuses an x-litellm-call-id, ' +
+        'and that only the AI SDK uses the tracer name gen_ai',
       severity: 'note',
     },
   ];

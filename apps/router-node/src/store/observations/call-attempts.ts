@@ -98,12 +98,16 @@ function excludeRetriesInSequence({ requests, routed }: Tables, rows: readonly A
   return removed;
 }
 
-/** Removes the failed attempts of these calls from the rows that wait for a round. */
-export function withdrawFailures({ requests, routed }: Tables, attempts: readonly CallAttempt[]): void {
+/** Removes the failed attempts of these calls from the rows that wait for a round. Returns the number removed. */
+export function withdrawFailures({ requests, routed }: Tables, attempts: readonly CallAttempt[]): number {
   const calls = attempts.map((attempt) => listNames({ attempt }, 'failure', NEIGHBOURS));
   const names = requests.known(calls.flat());
+  let removed = 0;
   for (const call of calls) {
     const id = names.first(call);
-    if (id !== undefined) routed.mark(id);
+    if (id === undefined || routed.has(id)) continue;
+    routed.mark(id);
+    if (!routed.precedesClaim(id)) removed += 1;
   }
+  return removed;
 }

@@ -268,7 +268,10 @@ export const observationMigrations: readonly Migration[] = [
   `
       -- served_key: the key with the model behind the gateway's label, or NULL if that equals the key.
       ALTER TABLE observation ADD COLUMN served_key TEXT;
-      CREATE INDEX observation_by_served ON observation (key, served_key) WHERE taken_by IS NULL AND served_key IS NOT NULL;
+      -- key_is_answer: 1 if the row has a served key, and its own key names the model that answered instead of a label.
+      ALTER TABLE observation ADD COLUMN key_is_answer INTEGER NOT NULL DEFAULT 0;
+      CREATE INDEX observation_by_served ON observation (key, served_key, key_is_answer)
+        WHERE taken_by IS NULL AND served_key IS NOT NULL;
       DROP INDEX IF EXISTS observation_by_requester;
     `,
 ].map((sql, before) => ({ number: before + 1, sql }));

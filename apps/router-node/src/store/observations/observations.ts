@@ -7,16 +7,15 @@ import { type DrawnRow, isWatchKey } from '@secagg/schema/internal';
 import { createDraws } from './draws';
 import { COIN_RANGE } from './ranking-ids';
 import { type RequesterHash } from './row-seal';
-import { ServedKeys } from './served-keys';
+import { type ServedColumns, ServedKeys } from './served-keys';
 import { type UnsampledRequest, UnsampledRequests } from './unsampled-requests';
 
 /** An observation without its requester and ids. */
 export type HeldObservation = Omit<RewardObservation, 'requester' | 'id' | 'ranking_id'>;
 export type PairName = Pick<HeldObservation, 'model' | 'task'>;
 
-export interface ObservationRow {
+export interface ObservationRow extends Partial<ServedColumns> {
   readonly key: string;
-  readonly servedKey?: string | null;
   /** Keyed hash of the requester, or null if the report names none. */
   readonly requester: string | null;
   readonly body: string;
@@ -125,10 +124,21 @@ export class ObservationTable {
           row.draw,
           row.caller ?? null,
           row.servedKey ?? null,
+          row.keyIsAnswer ?? 0,
         ]);
       } else unsampled.push({ ...row, id, receivedAtMs });
     });
-    const columns = ['id', 'key', 'body', 'requester', 'received_at_ms', 'draw', 'caller', 'served_key'];
+    const columns = [
+      'id',
+      'key',
+      'body',
+      'requester',
+      'received_at_ms',
+      'draw',
+      'caller',
+      'served_key',
+      'key_is_answer',
+    ];
     this.database.insertAll('observation', columns, stored);
     if (unsampled.length > 0) {
       this.unsampled.add(unsampled);
@@ -367,8 +377,8 @@ export class ObservationTable {
     const rows = this.database.rows<
       Omit<ObservationRow, 'key' | 'body'> & { id: number; body: SqlValue; receivedAtMs: number }
     >(
-      `SELECT id, body, requester, caller, served_key AS servedKey, received_at_ms AS receivedAtMs, draw FROM observation
-       WHERE key = ? AND taken_by IS NULL AND id <= ? ORDER BY id LIMIT ?`,
+      `SELECT id, body, requester, caller, served_key AS servedKey, key_is_answer AS keyIsAnswer, received_at_ms AS receivedAtMs, draw
+       FROM observation WHERE key = ? AND taken_by IS NULL AND id <= ? ORDER BY id LIMIT ?`,
       key,
       until,
       CHUNK,

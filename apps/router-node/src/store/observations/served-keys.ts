@@ -14,18 +14,33 @@ const IS_WAITING = 'taken_by IS NULL AND served_key IS NOT NULL';
 export interface ServedCount {
   readonly key: string;
   readonly servedKey: string;
+  readonly keyIsAnswer?: 0 | 1;
   readonly waiting: number;
 }
 
+export interface ServedColumns {
+  readonly servedKey: string | null;
+  /** 1 if the row's own key names the model that answered, as in a successful OpenInference span. */
+  readonly keyIsAnswer: 0 | 1;
+}
+
+export function readServedColumns(row: ObservationRow): ServedColumns {
+  const servedKey = findServedKey(row);
+  return { servedKey, keyIsAnswer: servedKey !== null && row.answeringModel !== undefined ? 1 : 0 };
+}
+
 /** Returns null if the report names no other model than its label, or one that cannot form a key. */
-export function findServedKey({ servedModel, observation: { model, task } }: ObservationRow): string | null {
+function findServedKey({ servedModel, observation: { model, task } }: ObservationRow): string | null {
   if (servedModel === undefined || servedModel === model) return null;
   return signalKeySchema.safeParse(joinKey(servedModel, task)).data ?? null;
 }
 
-/** Applies new aliases. An alias of the label takes precedence over the model behind it. */
-export function renameServedKey(aliases: Aliases, key: string, servedKey: string): string | null {
-  if (aliases.hasModel(splitSignalKey(key).model)) return null;
+/**
+ * Applies new aliases. An alias of the label takes precedence over the model behind it. An alias of the answering model
+ * does not, because it would move a model's successes without its failures.
+ */
+export function renameServedKey(aliases: Aliases, { key, servedKey, keyIsAnswer }: ServedCount): string | null {
+  if (!keyIsAnswer && aliases.hasModel(splitSignalKey(key).model)) return null;
   const renamed = aliasedKey(aliases, servedKey);
   return isWatchKey(renamed) ? servedKey : renamed;
 }
@@ -46,11 +61,12 @@ export class ServedKeys {
   countWaiting(): ServedCount[] {
     return this.database.rows<ServedCount>(
       `WITH served AS MATERIALIZED (
-         SELECT key, served_key, count(*) AS waiting FROM ${TABLE} WHERE ${IS_WAITING} GROUP BY key, served_key
+         SELECT key, served_key, key_is_answer, count(*) AS waiting FROM ${TABLE}
+         WHERE ${IS_WAITING} GROUP BY key, served_key, key_is_answer
        )
-       SELECT key, served_key AS servedKey, waiting FROM served
+       SELECT key, served_key AS servedKey, key_is_answer AS keyIsAnswer, waiting FROM served
        UNION ALL
-       SELECT key, key, sum(waiting)
+       SELECT key, key, 0, sum(waiting)
        FROM (SELECT key, waiting FROM observation_count UNION ALL SELECT key, -waiting FROM served)
        GROUP BY key HAVING sum(waiting) > 0`,
     );
@@ -59,12 +75,15 @@ export class ServedKeys {
   /** Renames in one statement, because the new name of one key may be the old name of another. */
   rename(aliases: Aliases): void {
     const changes = this.countWaiting()
-      .filter(({ key, servedKey }) => key !== servedKey)
-      .map(({ key, servedKey }) => [key, servedKey, renameServedKey(aliases, key, servedKey)])
+      .filter(({ key, servedKey, keyIsAnswer }) => key !== servedKey || keyIsAnswer === 1)
+      .map((count) => [count.key, count.servedKey, renameServedKey(aliases, count), count.keyIsAnswer])
       .filter(([, before, after]) => before !== after);
     this.database.run(
-      `WITH change AS MATERIALIZED (SELECT value ->> 0 AS label, value ->> 1 AS old_key, value ->> 2 AS new_key FROM json_each(?))
-       UPDATE observation SET served_key = new_key FROM change WHERE ${IS_WAITING} AND key = label AND served_key = old_key`,
+      `WITH change AS MATERIALIZED (
+         SELECT value ->> 0 AS label, value ->> 1 AS old_key, value ->> 2 AS new_key, value ->> 3 AS is_answer FROM json_each(?)
+       )
+       UPDATE observation SET served_key = new_key FROM change
+       WHERE ${IS_WAITING} AND key = label AND served_key = old_key AND key_is_answer = is_answer`,
       JSON.stringify(changes),
     );
   }

@@ -16,7 +16,7 @@ import { isWatchKey } from '@secagg/schema/internal';
 import { excludeLaterAttempts, withdrawFailures } from '../../store/observations/call-attempts';
 import { type ObservationTables } from '../../store/observations/observation-tables';
 import { type ObservationRow } from '../../store/observations/observations';
-import { findServedKey } from '../../store/observations/served-keys';
+import { readServedColumns } from '../../store/observations/served-keys';
 import { type UnsampledRequest } from '../../store/observations/unsampled-requests';
 import { MisnamedModels } from './name-warnings';
 
@@ -120,13 +120,14 @@ export class RowAdder {
         }
         return 'accepted';
       }
-      const servedKey = findServedKey(row);
+      const served = readServedColumns(row);
+      const { servedKey } = served;
       const isListed = catalogue.admits(key);
       const isStored = isListed
         ? reservoir.admits(servedKey ?? key, draw)
         : waiting.unlisted < this.limits.maxUnlistedObservations;
       if (isStored) {
-        const stored = { ...observations.rowOf(observation, draw), servedKey };
+        const stored = { ...observations.rowOf(observation, draw), ...served };
         unwritten.push(ids ? { ...stored, caller } : stored);
         if (isListed) sampled.push(stored);
         else waiting.unlisted += 1;
@@ -157,7 +158,7 @@ export class RowAdder {
   }
 
   withdraw(attempts: readonly CallAttempt[]): void {
-    withdrawFailures(this.tables, attempts);
+    this.laterAttempts += withdrawFailures(this.tables, attempts);
     this.cachedCounts = undefined;
   }
 
@@ -184,7 +185,7 @@ export class RowAdder {
     const row = observations.rowOf({ ...observation, quality: earlier.before }, draw);
     requests.move(
       id,
-      observations.add([{ ...row, servedKey: findServedKey(report), caller: earlier.caller }], earlier.receivedAtMs),
+      observations.add([{ ...row, ...readServedColumns(report), caller: earlier.caller }], earlier.receivedAtMs),
     );
     this.cachedCounts = undefined;
   }

@@ -69,7 +69,8 @@ export class WaitingNames {
     const explainer = new NameExplainer(this.listKnownKeys(), aliases, this.tables.buckets.matcher);
     const counts = this.listLargest();
     return () => {
-      for (const { key, waiting, servedKey } of counts.splice(0, KEYS_PER_STEP)) explainer.add(key, waiting, servedKey);
+      for (const { key, waiting, servedKey, keyIsAnswer } of counts.splice(0, KEYS_PER_STEP))
+        explainer.add(key, waiting, servedKey, keyIsAnswer);
       if (counts.length > 0) return undefined;
       return { done: new Uint8Array(Buffer.from(JSON.stringify({ catalogue: kind, ...explainer.report() }))) };
     };
@@ -151,10 +152,10 @@ export class NameExplainer {
     this.known = catalogue && new KnownNames(catalogue.filter((key) => !isWatchKey(key)));
   }
 
-  add(key: string, waiting: number, servedKey = key): void {
+  add(key: string, waiting: number, servedKey = key, keyIsAnswer: 0 | 1 = 0): void {
     if (isWatchKey(key)) return;
     const { known, aliases, matcher } = this;
-    const served = servedKey === key ? null : renameServedKey(aliases, key, servedKey);
+    const served = servedKey === key ? null : renameServedKey(aliases, { key, servedKey, keyIsAnswer, waiting });
     this.keys.push({ key, waiting, ...judge(served ?? key, known, served === null ? aliases : NONE, matcher) });
   }
 
