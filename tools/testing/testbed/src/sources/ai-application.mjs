@@ -4,14 +4,15 @@
  *     node ai-application.mjs [directory with ai 7] < script.json
  */
 import { createRequire } from 'node:module';
+import { performance } from 'node:perf_hooks';
 import { json } from 'node:stream/consumers';
 import { OTLPTraceExporter } from '@opentelemetry/exporter-trace-otlp-proto';
 import { BatchSpanProcessor, NodeTracerProvider } from '@opentelemetry/sdk-trace-node';
 
 const [ai7] = process.argv.slice(2);
 const load = createRequire(ai7 ? `${ai7}/package.json` : import.meta.url);
-const { nodeUrl, providerUrl, calls, concurrency } = await json(process.stdin);
-const exporter = new OTLPTraceExporter({ url: `${nodeUrl}/v1/traces`, timeoutMillis: 60_000 });
+const { providerUrl, calls, concurrency } = await json(process.stdin);
+const exporter = new OTLPTraceExporter({ timeoutMillis: 60_000 });
 // The delay is shorter than the SDK's backoff, so the attempts of a call arrive in different batches.
 const processor = new BatchSpanProcessor(exporter, { scheduledDelayMillis: 500, maxQueueSize: 100_000 });
 const tracing = new NodeTracerProvider({ spanProcessors: [processor] });
@@ -40,10 +41,20 @@ async function makeCall({ model, prompt, stream, stop, retries = 0, timeoutMs, s
     if (text && stop) controller.abort();
 }
 
-const queue = calls.values();
+const queue = calls.entries();
+const durationsMs = [];
 async function work() {
-  for (const call of queue) await makeCall(call).catch(() => undefined);
+  for (const [index, call] of queue) {
+    const startMs = performance.now();
+    await makeCall(call).catch(() => undefined);
+    durationsMs[index] = performance.now() - startMs;
+  }
 }
-await Promise.all(Array.from({ length: concurrency }, work));
+// Like a web framework's span, this one is the parent of separate and concurrent calls.
+await tracing.getTracer('application').startActiveSpan('request', async (span) => {
+  await Promise.all(Array.from({ length: concurrency }, work));
+  span.end();
+});
+process.stdout.write(`${JSON.stringify(durationsMs)}\n`);
 // A stream's span can end after the caller has read the stream.
 process.once('beforeExit', () => void tracing.shutdown());

@@ -24,8 +24,16 @@ export interface ScriptedCall {
   readonly steps?: number;
 }
 
+/** Replaces the settings with which a driver connects its source to the node. */
+export interface Connection {
+  readonly environment?: Readonly<Record<string, string>>;
+  readonly hookFile?: string;
+  /** Top-level entries of LiteLLM's `config.yaml`. */
+  readonly litellmConfig?: object;
+}
+
 /** What a driver needs to make its calls. The prompt identifies the call to the provider. */
-export interface Script {
+export interface Script extends Connection {
   readonly nodeUrl: string;
   readonly providerUrl: string;
   readonly calls: readonly (ScriptedCall & { readonly prompt: string })[];

@@ -13,38 +13,46 @@ const HOOK = join(__dirname, '../../../../../deploy/litellm/secagg_router.py');
 const INGEST_PATH = '/v1/ingest/litellm';
 const JSON_HEADERS = { 'content-type': 'application/json' };
 
-export async function runLitellm(reporter: 'hook' | 'log', script: Script): Promise<void> {
+export async function runLitellm(reporter: 'hook' | 'log', script: Script): Promise<number[]> {
   const folder = mkdtempSync(join(tmpdir(), 'secagg-source-'));
   const unreported = new Set<string>();
-  const relay = createRelay(script.nodeUrl, (callId) => unreported.delete(callId));
+  const relay = createRelay((script.environment ?? { ROUTER_NODE_URL: script.nodeUrl }).ROUTER_NODE_URL, (callId) =>
+    unreported.delete(callId),
+  );
   let proxy: Litellm | undefined;
   try {
     const relayUrl = await listen(relay);
     const log = { callback_type: 'generic_api', endpoint: relayUrl + INGEST_PATH, headers: JSON_HEADERS };
     proxy = await startLitellm({
       folder,
-      modules: [HOOK],
+      modules: [script.hookFile ?? HOOK],
       environment: { ROUTER_NODE_URL: relayUrl, ROUTER_NODE_TIMEOUT_MS: '60000', DEFAULT_FLUSH_INTERVAL_SECONDS: '1' },
       config: {
         model_list: listDeployments(script),
         router_settings: { num_retries: 0, disable_cooldowns: true },
         litellm_settings: { callbacks: [reporter === 'hook' ? HOOK_CALLBACK : 'secagg'] },
         ...(reporter === 'log' && { callback_settings: { secagg: log } }),
+        ...script.litellmConfig,
       },
     });
     const { url } = proxy;
-    const queue = script.calls.values();
+    const queue = script.calls.entries();
+    const durationsMs: number[] = [];
     const work = async (): Promise<void> => {
-      for (const call of queue)
+      for (const [index, call] of queue) {
+        const startMs = performance.now();
         for (let step = 0; step < (call.steps ?? 1); step++) {
           const callId = crypto.randomUUID();
           // The hook reports a stopped stream only after the node has ranked a request.
           if (reporter === 'log' || !call.stop) unreported.add(callId);
           await makeCall(url, call, callId);
         }
+        durationsMs[index] = performance.now() - startMs;
+      }
     };
     await Promise.all(Array.from({ length: script.concurrency }, work));
     await eventually('a report of every call', () => unreported.size === 0);
+    return durationsMs;
   } finally {
     await proxy?.process.stop();
     relay.close();

@@ -7,6 +7,7 @@ import asyncio
 import contextlib
 import json
 import sys
+import time
 
 import httpx2
 from opentelemetry import trace
@@ -15,7 +16,7 @@ from opentelemetry.sdk.trace import TracerProvider
 from opentelemetry.sdk.trace.export import BatchSpanProcessor
 
 source, script = sys.argv[1], json.load(sys.stdin)
-exporter = OTLPSpanExporter(endpoint=f"{script['nodeUrl']}/v1/traces", timeout=60)
+exporter = OTLPSpanExporter(timeout=60)
 tracing = TracerProvider()
 tracing.add_span_processor(BatchSpanProcessor(exporter, max_queue_size=100_000))
 trace.set_tracer_provider(tracing)
@@ -71,11 +72,13 @@ async def make_call(call):
 
 async def work(queue):
     for call in queue:
+        start = time.monotonic()
         # Like a web framework's span, this one is the parent of separate calls.
         with tracing.get_tracer("application").start_as_current_span("request"):
             for _ in range(call.get("steps", 1)):
                 with contextlib.suppress(APIError, httpx2.HTTPError, asyncio.CancelledError):
                     await asyncio.create_task(make_call(call))
+        call["durationMs"] = 1000 * (time.monotonic() - start)
 
 
 async def main():
@@ -85,3 +88,4 @@ async def main():
 
 asyncio.run(main())
 tracing.shutdown()
+json.dump([call["durationMs"] for call in script["calls"]], sys.stdout)

@@ -5,12 +5,12 @@ import { homedir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { litellmProgram } from '@secagg/sandbox/litellm';
-import { formatPrompt, type Script, type ScriptedCall, startScriptedProvider } from './calls';
+import { type Connection, formatPrompt, type Script, type ScriptedCall, startScriptedProvider } from './calls';
 import { runLitellm } from './litellm-driver';
 
 interface Driver {
   readonly isInstalled: boolean;
-  run(script: Script): Promise<void>;
+  run(script: Script): Promise<number[]>;
 }
 
 const CONCURRENT_CALLS = 8;
@@ -20,10 +20,12 @@ const PYTHON = join(TOOLS, 'instrumentations/bin/python');
 const createApplicationDriver = (program: string, file: string, ...args: string[]): Driver => ({
   isInstalled: existsSync(program),
   async run(script) {
-    // An empty environment excludes the developer's own exporters, proxies and keys.
-    const running = promisify(execFile)(program, [join(__dirname, file), ...args], { env: {} });
+    // Inherit nothing, to exclude the developer's own exporters, proxies and keys.
+    const env = script.environment ?? { OTEL_EXPORTER_OTLP_TRACES_ENDPOINT: `${script.nodeUrl}/v1/traces` };
+    const running = promisify(execFile)(program, [join(__dirname, file), ...args], { env });
     running.child.stdin?.end(JSON.stringify(script));
-    await running;
+    const lines = (await running).stdout.trim().split('\n');
+    return JSON.parse(lines[lines.length - 1]) as number[];
   },
 });
 
@@ -47,11 +49,20 @@ export type Source = keyof typeof DRIVERS;
 
 export const isSourceInstalled = (source: Source): boolean => DRIVERS[source].isInstalled;
 
-/** Starts the source and a mock provider, makes the calls, and stops both once the node has received the reports. */
-export async function sendCalls(source: Source, nodeUrl: string, calls: readonly ScriptedCall[]): Promise<void> {
+/**
+ * Starts the source and a mock provider, makes the calls, and stops both once the node has received the reports.
+ * @returns how many milliseconds the caller waited for each call
+ */
+export async function sendCalls(
+  source: Source,
+  nodeUrl: string,
+  calls: readonly ScriptedCall[],
+  connection: Connection = {},
+): Promise<number[]> {
   const provider = await startScriptedProvider(calls);
   try {
-    await DRIVERS[source].run({
+    const durationsMs = await DRIVERS[source].run({
+      ...connection,
       nodeUrl,
       providerUrl: provider.url,
       calls: calls.map((call, index) => ({ ...call, prompt: formatPrompt(index) })),
@@ -61,6 +72,7 @@ export async function sendCalls(source: Source, nodeUrl: string, calls: readonly
     const received = JSON.stringify(provider.calls);
     const missing = calls.find((call, index) => !call.timeoutMs && !received.includes(formatPrompt(index)));
     if (missing) throw new Error(`${source} did not send its call to ${missing.model}`);
+    return durationsMs;
   } finally {
     provider.close();
   }

@@ -1,4 +1,4 @@
-/** Four members report one model in four formats, under their providers' ids, without aliases or task labels. */
+/** One of four members routes a group whose calls count under the name of the model behind it. */
 import { createSignedLayout } from '@secagg/schema/internal';
 import { eventually } from '@secagg/test-support/wait';
 import { CoordinatorDouble } from './support/coordinator-double';
@@ -61,13 +61,6 @@ afterAll(async () => {
   await Promise.all(nodes.map((node) => node.stop()));
   await coordinator.close();
   fleet.remove();
-});
-
-it('publishes the true count, success rate and latency', async () => {
-  const pairs = (await nodes[0].client.signal())!.signal.reward_signals;
-  expect(pairs[KEY].total_samples).toBeCloseTo(800, 0);
-  expect(pairs[KEY].success_rate).toBeCloseTo(0.75, 2);
-  expect(pairs[KEY].avg_latency).toBeCloseTo(2, 1);
 });
 
 it('reports no problem with any name', async () => {

@@ -1,0 +1,149 @@
+/** Four members call one model through four real sources, under their providers' ids, without aliases or tasks. */
+import { writeFileSync } from 'node:fs';
+import { type PublishedSignal, type RouterNodeStatus } from '@secagg/client';
+import { type Connection, type ScriptedCall } from '@secagg/testbed/sources/calls';
+import { isSourceInstalled, sendCalls, type Source } from '@secagg/testbed/sources/send-calls';
+import { freePort } from '@secagg/test-support/ports';
+import { eventually } from '@secagg/test-support/wait';
+import { parse } from 'yaml';
+import { readJson } from '../../apps/cli/src/files';
+import { json, secagg } from '../../apps/cli/test/support/secagg';
+import { MaintainedFleet } from '../support/maintained-fleet';
+
+interface Member extends Pick<ScriptedCall, 'model' | 'deployment'> {
+  readonly source: Source;
+  readonly successes: number;
+  readonly failures: number;
+}
+
+type GatewayLines = Record<'litellm_shell' | 'litellm_config_yaml' | 'or_opentelemetry' | 'then_check', string[]>;
+
+const MODEL = 'claude-sonnet-4-5';
+const KEY = `${MODEL}:general`;
+/** Failures return immediately, so they would lower the mean latency if it included them. */
+const SUCCESS_DELAY_MS = 1500;
+const MAX_STANDARD_ERRORS = 5;
+const MEMBERS: readonly Member[] = [
+  // This group has the name of the fleet's other model.
+  { source: 'litellm-hook', model: 'gpt-4o', deployment: `anthropic/${MODEL}-20250929`, successes: 16, failures: 8 },
+  { source: 'python-anthropic', model: `${MODEL}-20250929`, successes: 50, failures: 10 },
+  { source: 'python-openai', model: `us.anthropic.${MODEL}-20250929-v1:0`, successes: 54, failures: 32 },
+  { source: 'ai-6', model: 'anthropic/claude-sonnet-4.5', successes: 80, failures: 50 },
+];
+const sum = (values: readonly number[]): number => values.reduce((total, value) => total + value, 0);
+const SUCCESSES = sum(MEMBERS.map(({ successes }) => successes));
+const CALLS = SUCCESSES + sum(MEMBERS.map(({ failures }) => failures));
+
+let fleet: MaintainedFleet;
+const nodes: { readonly url: string; readonly lines: GatewayLines }[] = [];
+
+const fetchJson = async <T>(url: string): Promise<T> => (await (await fetch(url)).json()) as T;
+const parseArguments = (line: string): string[] => line.split(' #')[0].split(' ').slice(1);
+const parseExports = (lines: readonly string[]): Record<string, string> =>
+  Object.fromEntries([...lines.join('\n').matchAll(/^export (\w+)=(\S+)$/gm)].map(([, name, value]) => [name, value]));
+
+/**
+ * The large epsilon lets a few lost calls fail the test. The fleet has no periods, because a period that is short enough
+ * for a test would make reports expire on a slow machine.
+ */
+async function startFleet(): Promise<void> {
+  const names = MEMBERS.map(({ source }) => source);
+  const privacy = '--epsilon 300 --budget-epsilon 900';
+  await fleet.init(`--owners one --dev --nodes ${names.join()} --models ${MODEL},gpt-4o ${privacy}`);
+  const file = fleet.directory.at('parties/coordinator/coordinator.json');
+  const config = readJson(file) as { clusters: object[] };
+  // The round closes as soon as all four members have contributed.
+  const plan = { ...config.clusters[0], trigger: { kind: 'manual' }, maxParticipants: 4, durationMs: 120_000 };
+  writeFileSync(file, JSON.stringify({ ...config, clusters: [plan] }));
+  await fleet.startCoordinator();
+  for (const name of names) {
+    const joined = await fleet.json(`join ${fleet.url} @${fleet.file} --port ${await freePort()}`, name);
+    await fleet.maintain();
+    const url = await fleet.services.start('router-node', fleet.at(name, 'router-node.json'), {
+      SECAGG_MAX_ROUND_RHO: '200',
+      SECAGG_BUDGET_RHO: '200',
+      SECAGG_PREPARE_MS: '10000',
+      SECAGG_RETRY_MAX_MS: '500',
+    });
+    nodes.push({ url, lines: joined.connect_gateway as GatewayLines });
+  }
+}
+
+/** Follows the lines that `secagg join` printed. */
+async function connectSource(source: Source, lines: GatewayLines): Promise<Connection> {
+  if (source !== 'litellm-hook') return { environment: parseExports(lines.or_opentelemetry) };
+  const { path } = await json(...parseArguments(lines.litellm_shell[0]), fleet.root, '--json');
+  return {
+    environment: parseExports(lines.litellm_shell),
+    hookFile: path as string,
+    litellmConfig: parse(lines.litellm_config_yaml.join('\n')) as object,
+  };
+}
+
+/** Returns how many milliseconds the application waited for each successful call. */
+async function makeCalls({ source, successes, failures, ...names }: Member, index: number): Promise<number[]> {
+  const calls = Array.from({ length: successes + failures }, (_, i): ScriptedCall => ({
+    ...names,
+    stream: i % 2 === 0,
+    ...(i < failures
+      ? { responses: [{ status: 503, message: 'Overloaded' }] }
+      : { responses: ['An answer.'], delayMs: SUCCESS_DELAY_MS }),
+  }));
+  const { url, lines } = nodes[index];
+  return (await sendCalls(source, url, calls, await connectSource(source, lines))).slice(failures);
+}
+
+async function runRound(): Promise<PublishedSignal> {
+  const { cluster } = fleet.directory.policy().clusters[0];
+  const operator = fleet.directory.at('parties/operator');
+  await eventually('the first epoch', async () => {
+    const { status, err } = await secagg('round', 'start', fleet.url, '--cluster', cluster, '--operator', operator);
+    if (status !== 0 && !err.includes('epoch')) throw new Error(err);
+    return status === 0;
+  });
+  const { url } = nodes[0];
+  const hasResult = async (): Promise<boolean> =>
+    (await fetchJson<RouterNodeStatus>(`${url}/v1/status`)).signal_round === 1;
+  await eventually('the result', hasResult, 180_000);
+  return fetchJson(`${url}/v1/signal`);
+}
+
+const isInstalled = MEMBERS.every(({ source }) => isSourceInstalled(source));
+if (!isInstalled) process.stderr.write('SKIPPED: not all four sources are installed (.ci/install-programs)\n');
+
+(isInstalled ? describe : describe.skip)('a fleet with four sources and noise', () => {
+  const nameChecks: Awaited<ReturnType<typeof secagg>>[] = [];
+  let waitedMs: number[];
+  let published: PublishedSignal;
+
+  beforeAll(async () => {
+    fleet = new MaintainedFleet();
+    await startFleet();
+    waitedMs = (await Promise.all(MEMBERS.map(makeCalls))).flat();
+    for (const { lines } of nodes) nameChecks.push(await secagg(...parseArguments(lines.then_check[0])));
+    published = await runRound();
+  }, 600_000);
+  afterAll(() => fleet.close());
+
+  it.each([
+    ['total_samples', CALLS, 4],
+    ['success_rate', SUCCESSES / CALLS, 0.01],
+  ] as const)('publishes the true %s', (field, truth, maxTolerance) => {
+    const { unclamped, standard_errors: errors } = published.details[KEY];
+    const tolerance = MAX_STANDARD_ERRORS * errors[field];
+    expect(tolerance).toBeLessThan(maxTolerance);
+    expect(Math.abs(unclamped[field] - truth)).toBeLessThan(tolerance);
+  });
+
+  it("publishes a latency between the provider's delay and the applications' wait", () => {
+    const latency = published.signal.reward_signals[KEY].avg_latency;
+    const tolerance = MAX_STANDARD_ERRORS * published.details[KEY].standard_errors.avg_latency;
+    expect(tolerance).toBeLessThan(0.3);
+    expect(latency).toBeGreaterThan(SUCCESS_DELAY_MS / 1000 - tolerance);
+    expect(latency).toBeLessThan(sum(waitedMs) / SUCCESSES / 1000 + tolerance);
+  });
+
+  it("shows each member's mapping with the printed command", () => {
+    expect(nameChecks).toMatchObject(MEMBERS.map(() => ({ status: 0, out: expect.stringContaining(KEY) })));
+  });
+});
