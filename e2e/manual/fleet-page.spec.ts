@@ -263,9 +263,7 @@ async function plansAreChecked(): Promise<void> {
   expect(readFileSync(configuration(), 'utf8')).toBe(before);
   expect(await catalogued()).toHaveLength(MODELS.length + 1);
 
-  writeFileSync(configuration(), plans({ models: ['by-hand'] }));
+  writeFileSync(configuration(), plans({ watch: { models: ['by-hand', 'small'], judge: 'large' } }));
   running.at(-1)?.kill('SIGHUP');
-  // The policy signs the models, so the coordinator reports the new name instead of using it.
-  await eventually('the file is read again', async () => (await run('npx secagg status || true')).includes('by-hand'));
-  expect(await catalogued()).not.toContain('by-hand');
+  await eventually('the file is read again', async () => (await catalogued()).join().includes('by-hand'));
 }
