@@ -32,9 +32,12 @@ export function readKnotPoints(rounds: readonly { column: KnotColumn; index: num
   // The next knot is twice as high, and typically hides one standard error of requests over all rounds.
   const nextKnot = 2 * (FRACTIONS[selected.lastIndexOf(true)] ?? 0);
   const hiddenSum = nextKnot * SELECTION_MARGIN * Math.sqrt(variance);
-  const points = rounds.map(({ column, index }) =>
-    index < 0 ? undefined : sumKnots(FRACTIONS, column.knotCounts[index], column.countVariance, selected),
-  );
+  const points = rounds.map(({ column, index }) => {
+    if (index < 0) return undefined;
+    const point: Totals = sumKnots(FRACTIONS, column.knotCounts[index], column.countVariance, selected);
+    point.knotCounts = column.knotCounts[index].map((count, i) => (selected[i] ? count : 0));
+    return point;
+  });
   // Each round's share of the hidden requests follows its traffic, because an empty round hides none.
   const getRequests = (point: Totals | undefined): number => Math.max(0, point?.count ?? 0);
   const requests = points.reduce((sum, point) => sum + getRequests(point), 0);

@@ -1,4 +1,5 @@
 /** Compares a window of recent rounds with the baseline before it (docs/design/regressions.md, "The rule"). */
+import { hasSteadyMedian } from './median-shift';
 import {
   addTotals,
   clamp,
@@ -163,6 +164,18 @@ export function getRequiredErrors(measure: Measure, baseline: Baseline, score: n
   return degrees === Infinity ? score : Math.sqrt(degrees * Math.expm1((score * score) / degrees));
 }
 
+/** Returns whether the mean latency rose from position `from` without the median. */
+function isWorkloadChange(strata: readonly Stratum[], { baseline, score, from }: Finding): boolean {
+  // No measure has a lower threshold, so such a score raises no alarm.
+  if (score < COMPARISON_THRESHOLD) return false;
+  const names = new Set(baseline.strata.map(({ name }) => name));
+  const start = Math.max(0, from - BASELINE_ROUNDS);
+  const tasks = strata
+    .filter(({ name }) => names.has(name))
+    .map(({ points }) => ({ baseline: points.slice(start, from), window: points.slice(from) }));
+  return hasSteadyMedian(tasks);
+}
+
 /**
  * Returns the window with the highest score, or undefined if none can be tested.
  * @param frozen is used if a long regression has left too few healthy rounds for a new baseline
@@ -181,7 +194,9 @@ export function scoreFall(
     const fall = baseline && measureFall(measure, strata, baseline, from);
     if (!baseline || !fall) continue;
     const score = toScore(fall.value / fall.error, getDegrees(measure, baseline));
-    if (!best || score > best.score) best = { baseline, fall, score, from };
+    const finding = { baseline, fall, score, from };
+    if (measure === 'latency' && isWorkloadChange(strata, finding)) continue;
+    if (!best || score > best.score) best = finding;
   }
   return best;
 }

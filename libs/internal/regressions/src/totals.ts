@@ -11,6 +11,8 @@ export interface Totals {
   covariance: number;
   /** An allowance for the slow requests that a histogram's noise hides, in the units of `sum`. */
   hiddenSum?: number;
+  /** One round's requests at each latency knot, which are 0 unless the knot is selected. */
+  knotCounts?: readonly number[];
 }
 
 /** The half-width of a 95% interval, in standard errors. */

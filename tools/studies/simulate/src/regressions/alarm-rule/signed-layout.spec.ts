@@ -18,6 +18,30 @@ describe('with histograms', () => {
   });
 });
 
+describe('when a quarter of the requests have long answers', () => {
+  const long = createRequests('a:chat', { count: 1600, latency: 40 });
+  const listRegressions = (latency: number) =>
+    new History().add(10, createSpread(2), SIGNED).add(1, [...createSpread(latency), ...long], SIGNED).report
+      .regressions;
+
+  it('raises no alarm if the other requests are unchanged', () => {
+    expect(listRegressions(2)).toEqual([]);
+  });
+
+  it('detects that the other requests became slower', () => {
+    expect(listRegressions(4)).toMatchObject([{ measure: 'latency' }]);
+  });
+});
+
+it('detects a slowdown while the traffic shifts to a faster task', () => {
+  const createMix = (fast: number, factor: number) => [
+    ...createRequests('a:chat', { count: fast, latency: factor }),
+    ...createRequests('a:code', { count: 10_000 - fast, latency: 10 * factor }),
+  ];
+  const history = new History().add(10, createMix(2000, 1), SIGNED).add(1, createMix(8000, 3), SIGNED);
+  expect(history.report.regressions).toMatchObject([{ measure: 'latency' }]);
+});
+
 describe('after an upgrade to histograms', () => {
   it('does not mistake the end of clipping for a slowdown', () => {
     expect(new History().add(10, createSpread(200)).add(20, createSpread(200), SIGNED).report.regressions).toEqual([]);

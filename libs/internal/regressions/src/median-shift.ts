@@ -1,0 +1,39 @@
+/** Distinguishes a slower model from a minority of long answers, which raises the mean but hardly the median. */
+import { KNOTS } from '@secagg/schema/internal';
+import { addTotals, hasTraffic, type Totals } from './totals';
+
+/** Knots double, so half a knot is a rise of about 40%. */
+const MIN_SHIFT_KNOTS = 0.5;
+const MIN_COUNT_ERRORS = 3;
+
+type Points = readonly (Totals | undefined)[];
+
+function addKnots(histogram: number[], points: Points, weight: number): void {
+  for (const point of points) point?.knotCounts?.forEach((count, i) => (histogram[i] += weight * count));
+}
+
+/** Returns the median's position in knots, or undefined if the histogram is empty. */
+function locateMedian(histogram: readonly number[]): number | undefined {
+  let remaining = histogram.reduce((sum, count) => sum + count, 0) / 2;
+  for (let i = 0; i < histogram.length && remaining > 0; i++) {
+    if (histogram[i] >= remaining) return i + remaining / histogram[i];
+    remaining -= histogram[i];
+  }
+  return undefined;
+}
+
+/**
+ * Returns whether histograms show that a model's median latency has not clearly risen. The baseline is weighted by the
+ * window's mix of tasks. Returns false if either median is unknown, as with a linear latency field.
+ */
+export function hasSteadyMedian(tasks: readonly { baseline: Points; window: Points }[]): boolean {
+  const [expected, observed] = [KNOTS.latency.map(() => 0), KNOTS.latency.map(() => 0)];
+  for (const { baseline, window } of tasks) {
+    const [before, recent] = [addTotals(baseline), addTotals(window)];
+    if (!hasTraffic(before, MIN_COUNT_ERRORS) || recent.count <= 0) continue;
+    addKnots(expected, baseline, recent.count / before.count);
+    addKnots(observed, window, 1);
+  }
+  const [from, to] = [expected, observed].map(locateMedian);
+  return from !== undefined && to !== undefined && to - from < MIN_SHIFT_KNOTS;
+}
