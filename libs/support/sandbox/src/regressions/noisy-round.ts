@@ -42,11 +42,11 @@ export const createSignedRoundLayout = (
 ): RoundLayout => ({ ...createLayout(keys), input: signed.input, fields: buildSignedFields(signed) });
 
 /** Returns the variance of the noise that each router adds to a round with this minimum of participants. */
-export function planShareVariance(layout: RoundLayout, minimum: number): number {
+export function planShareVariance(layout: RoundLayout, minimum: number, colluders = ASSUMED_COLLUDERS): number {
   const { shareVariance } = planNoise({
     units: BUDGET_UNITS,
     sensitivity: requestNorm(layout),
-    honestQuorum: minimum - ASSUMED_COLLUDERS,
+    honestQuorum: minimum - colluders,
     dimension: layoutDimension(layout),
   });
   return shareVariance.numerator / shareVariance.denominator;

@@ -10,7 +10,14 @@ import {
 import { getAdaptiveMinimum, type RandomBytes, type RoundLayout } from '@secagg/schema';
 import { hashSeed, uniform, type Uniform, unsafeSeededRandom } from '@secagg/test-support/random';
 import { sum } from '../statistics';
-import { createSignedRoundLayout, MIN_PARTICIPANTS, planShareVariance, sumRows } from './noisy-round';
+import {
+  ASSUMED_COLLUDERS,
+  createSignedRoundLayout,
+  MIN_PARTICIPANTS,
+  planShareVariance,
+  sumRows,
+} from './noisy-round';
+import { countColluders, createOwnersLayout, getSignedMinimum } from './owners-fleet';
 import { DAY_MS, FLEET_JUDGES, type Traffic } from './traffic';
 
 const ABSENT_SHARE = 0.05;
@@ -37,7 +44,8 @@ export class SimulatedFleet {
   private round = 0;
   private minimum = MIN_PARTICIPANTS;
   private readonly shareVariances: number[] = [];
-  private readonly layout: RoundLayout;
+  private layout: RoundLayout;
+  private quorum = { colluders: ASSUMED_COLLUDERS, getMinimum: (_nodes: number): number => MIN_PARTICIPANTS };
   private readonly random: Uniform;
   private readonly noiseSource: RandomBytes;
 
@@ -53,11 +61,19 @@ export class SimulatedFleet {
     this.grow(size);
   }
 
+  /** Returns a fleet with the layout and quorum of `--owners several`. */
+  static createRecommended(traffic: Traffic, size: number, seed: string): SimulatedFleet {
+    const fleet = new SimulatedFleet(traffic, size, seed);
+    fleet.layout = createOwnersLayout(traffic.keys);
+    fleet.quorum = { colluders: countColluders(size), getMinimum: getSignedMinimum };
+    return fleet;
+  }
+
   /** Returns a fleet with the same history and an independent future. */
   fork(seed: string): SimulatedFleet {
-    const { rounds, state, gateways, round, minimum, shareVariances } = this;
+    const { rounds, state, gateways, round, minimum, shareVariances, layout, quorum } = this;
     const fork = new SimulatedFleet(this.traffic, 0, seed, this.startMs);
-    Object.assign(fork, { rounds, state, gateways, round, minimum, shareVariances });
+    Object.assign(fork, { rounds, state, gateways, round, minimum, shareVariances, layout, quorum });
     return fork;
   }
 
@@ -77,15 +93,18 @@ export class SimulatedFleet {
     const isAlone = this.gateways.length === 1;
     const present = this.gateways.filter(() => isAlone || random() >= ABSENT_SHARE);
     const participants = present.length;
-    const nextMinimum = Math.max(MIN_PARTICIPANTS, getAdaptiveMinimum(participants));
+    const signedMinimum = this.quorum.getMinimum(this.gateways.length);
+    const nextMinimum = Math.max(signedMinimum, getAdaptiveMinimum(participants));
     // As on a real coordinator, an aborted round is retried at the observed size.
-    const minimum = participants < this.minimum ? nextMinimum : this.minimum;
+    const minimum = participants < this.minimum ? nextMinimum : Math.max(signedMinimum, this.minimum);
     this.minimum = nextMinimum;
     if (!isAlone && participants < minimum) return [];
 
     const volumes = FLEET_JUDGES.map(() => traffic.shares.map(() => 0));
     for (const { judge, mix } of present) mix.forEach((share, kind) => (volumes[judge][kind] += share));
-    const variance = isAlone ? 0 : participants * (this.shareVariances[minimum] ??= planShareVariance(layout, minimum));
+    const variance = isAlone
+      ? 0
+      : participants * (this.shareVariances[minimum] ??= planShareVariance(layout, minimum, this.quorum.colluders));
     const source = sumRows(layout, traffic.draw(volumes, loss, random), variance, this.noiseSource);
     const timeMs = this.startMs + round * traffic.intervalMs;
     this.rounds = [...this.rounds, summariseRound({ round, timeMs, participants, layout, source })].slice(

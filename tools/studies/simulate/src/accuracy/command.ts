@@ -10,6 +10,8 @@ import {
 import { publish } from '../publish';
 import { generateTraffic } from './heavy-tails';
 import { formatNewFleet, measureNewFleet } from './new-fleet';
+import { formatUnevenFleet, measureUnevenFleet } from './uneven-fleet';
+import { generateTrafficSource, readTrafficSource } from './uneven-traffic';
 import { tables } from './tables';
 import { type AccuracyOptions } from './options';
 import { MAX_REQUESTS } from './fleet';
@@ -20,9 +22,21 @@ import { drawPanels, type Panel, type Series } from '../plot';
 
 export function runAccuracy(options: AccuracyOptions): 0 | 2 {
   const { input, sweep, routers } = options;
+  if (options.uneven) return publish('accuracy', options, () => studyUnevenFleet(options), formatUnevenFleet);
   return sweep && input !== undefined
     ? publish('accuracy', options, () => accuracyReport(readSweepInput(input, routers), options), tables, accuracyPlot)
     : publish('accuracy', options, () => studyNewFleet(options), formatNewFleet);
+}
+
+function studyUnevenFleet({
+  recorded,
+  owners,
+  traffic = 1,
+  seed = randomUUID(),
+  ...options
+}: AccuracyOptions): ReturnType<typeof measureUnevenFleet> {
+  const source = recorded === undefined ? generateTrafficSource(uniform(hashSeed(seed))) : readTrafficSource(recorded);
+  return measureUnevenFleet(source, { ...options, owners: owners === 'one' ? owners : 'several', traffic, seed });
 }
 
 function studyNewFleet({ input, seed = randomUUID(), ...options }: AccuracyOptions) {

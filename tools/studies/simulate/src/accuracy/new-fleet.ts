@@ -31,16 +31,16 @@ interface StudyOptions {
 
 type Pairs = ReadonlyMap<string, readonly RewardObservation[]>;
 
-const HEADER = { aggregation_round: 1, cluster_hash: '0'.repeat(64), timestamp: '', participant_count: 1 };
+export const HEADER = { aggregation_round: 1, cluster_hash: '0'.repeat(64), timestamp: '', participant_count: 1 };
 
-function getQuantile(values: readonly number[], fraction: number): number {
+export function getQuantile(values: readonly number[], fraction: number): number {
   const sorted = Float64Array.from(values).sort();
   const position = fraction * (sorted.length - 1);
   const [low, high] = [sorted[Math.floor(position)], sorted[Math.ceil(position)]];
   return low + (position % 1) * (high - low);
 }
 
-const getRms = (values: readonly number[]): number => Math.sqrt(getMean(values.map((value) => value ** 2)));
+export const getRms = (values: readonly number[]): number => Math.sqrt(getMean(values.map((value) => value ** 2)));
 
 function resamplePairs(observations: readonly RewardObservation[], { requests, seed }: StudyOptions): Pairs {
   const random = uniform(hashSeed(`${seed}/rows`));

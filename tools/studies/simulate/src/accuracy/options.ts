@@ -1,5 +1,5 @@
 /** Command-line options of the `accuracy` scenario. */
-import { wholeNumber } from '@secagg/sandbox/command-line';
+import { numberFrom, wholeNumber } from '@secagg/sandbox/command-line';
 import { MIN_PARTICIPANTS } from '@secagg/sandbox/regressions/noisy-round';
 import { studyCommand } from '../publish';
 
@@ -13,6 +13,10 @@ export function parseAccuracyOptions(args: readonly string[]) {
     )
     .option('--routers <n>', 'number of routers (default: 6, or 40 with --sweep)', wholeNumber(4, 10_000))
     .option('--requests <n>', 'requests to which each model–task pair is resampled', wholeNumber(1, 1_000_000), 4800)
+    .option('--uneven', 'study the recommended fleet with 12 models and uneven traffic, without and with an attacker')
+    .option('--recorded <dir>', 'with --uneven, read clients.csv and latencies.csv (default: generated traffic)')
+    .option('--owners <number>', 'with --uneven, one or several (default: several)')
+    .option('--traffic <factor>', "with --uneven, multiply each router's volume (default: 1)", numberFrom(0, 1000))
     .option(
       '--sweep',
       'run the rows of --input through linear fields at five epsilons and both privacy units; ' +
@@ -24,7 +28,11 @@ export function parseAccuracyOptions(args: readonly string[]) {
       wholeNumber(1, 1000),
       25,
     )
-    .option('--repetitions <r>', 'rounds per data point (default: 200, or 10 with --sweep)', wholeNumber(1, 1000))
+    .option(
+      '--repetitions <r>',
+      'rounds per data point (default: 200, or 10 with --sweep), or fleets with --uneven (default: 100)',
+      wholeNumber(1, 1000),
+    )
     .option(
       '--expected-requests <n>',
       'requests per router per round that the operator plans for',
@@ -37,7 +45,15 @@ export function parseAccuracyOptions(args: readonly string[]) {
   // Only the sweep can study a file with fewer routers than a new fleet needs.
   const isSmall = isGiven('input') && !isGiven('requests') && (options.routers ?? Infinity) < MIN_PARTICIPANTS;
   const sweep = isSmall || ['sweep', 'copies', 'expectedRequests', 'markdown', 'svg'].some(isGiven);
-  const { routers = sweep ? 40 : 6, repetitions = sweep ? 10 : 200 } = options;
+  const { routers = sweep ? 40 : 6, repetitions = sweep ? 10 : options.uneven ? 100 : 200 } = options;
+  if (!options.uneven && ['recorded', 'owners', 'traffic'].some(isGiven))
+    command.error('error: --recorded, --owners and --traffic require --uneven');
+  if (options.uneven && (sweep || ['input', 'requests'].some(isGiven)))
+    command.error('error: --uneven does not accept --input, --requests, --sweep or the options that imply --sweep');
+  if (options.uneven && routers <= MIN_PARTICIPANTS)
+    command.error(`error: --uneven needs at least ${MIN_PARTICIPANTS + 1} routers, got ${routers}`);
+  if (options.owners !== undefined && !['one', 'several'].includes(options.owners))
+    command.error(`error: --owners must be one or several, got ${options.owners}`);
   if (sweep && (options.input === undefined || isGiven('requests')))
     command.error('error: --sweep and the options that imply it require --input, and do not accept --requests');
   if (!sweep && routers < MIN_PARTICIPANTS)

@@ -18,12 +18,7 @@ export const parseRegressionOptions = (args: readonly string[]) =>
   toolCommand('simulate --scenario regressions', 'Measures how reliably a fleet detects a model that became worse.')
     .option('--data <dir>', 'directory with models.json and open.jsonl.gz (default: generated answers)')
     .option('--recorded <dir>', 'replay uptime.csv and clients.csv from this directory instead')
-    .option(
-      '--tasks <n>',
-      'number of tasks, with --recorded',
-      wholeNumber(1, DEFAULT_TASKS.length),
-      DEFAULT_TASKS.length,
-    )
+    .option('--tasks <n>', 'number of tasks, with --recorded', wholeNumber(1, DEFAULT_TASKS.length), 1)
     .option('--routers <n>', 'number of gateways; 1 is a gateway alone, without noise', wholeNumber(1, 5000), 40)
     .option(
       '--watched <k>',

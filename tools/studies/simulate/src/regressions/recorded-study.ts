@@ -1,4 +1,4 @@
-/** Replays recorded outages and workloads through the product's encoding, noise and rule, with a new fleet's settings. */
+/** Replays recorded outages and workloads through the product's encoding, noise and rule, with `--owners several`. */
 import {
   type RegressionState,
   RETAINED_ROUNDS,
@@ -14,21 +14,16 @@ import {
   type Uniform,
   unsafeSeededRandom,
 } from '@secagg/test-support/random';
-import {
-  createSignedRoundLayout,
-  MIN_PARTICIPANTS,
-  planShareVariance,
-  type Rows,
-  sumRows,
-} from '@secagg/sandbox/regressions/noisy-round';
+import { type Rows, sumRows } from '@secagg/sandbox/regressions/noisy-round';
+import { createOwnersLayout, planOwnersShare } from '@secagg/sandbox/regressions/owners-fleet';
 import { drawCount } from '@secagg/sandbox/regressions/traffic';
 import { getMean } from '@secagg/sandbox/statistics';
-import { DEFAULT_ROUND_PLAN, DEFAULT_TASKS, getAdaptiveMinimum, signalKey } from '@secagg/schema';
+import { DEFAULT_ROUND_PLAN, DEFAULT_TASKS, signalKey } from '@secagg/schema';
+import { REQUESTS_PER_PAIR } from '@secagg/schema/internal';
 import { type ClientRound, type Recordings } from './recordings';
 
 const MODELS_AT_A_TIME = 12;
 const REQUESTS_PER_GATEWAY = 1000;
-const MAX_REQUESTS = createSignedRoundLayout(['a:b']).max_requests_per_router;
 const BASELINE_ROUNDS = 28;
 /** The rule tests nothing until it has this many earlier rounds. */
 const UNTESTED_ROUNDS = 6;
@@ -51,9 +46,8 @@ function replay(
   measure: string,
   traffic: readonly Rows[],
 ): RegressionState['episodes'][] {
-  const layout = createSignedRoundLayout(models.flatMap((model) => tasks.map((task) => signalKey(model, task))));
-  const minimum = Math.max(MIN_PARTICIPANTS, getAdaptiveMinimum(routers));
-  const variance = routers === 1 ? 0 : routers * planShareVariance(layout, minimum);
+  const layout = createOwnersLayout(models.flatMap((model) => tasks.map((task) => signalKey(model, task))));
+  const variance = routers === 1 ? 0 : routers * planOwnersShare(layout, routers);
   const noise = unsafeSeededRandom(seed);
   const summaries: RoundSummary[] = [];
   let state = trackRegressions([]);
@@ -108,7 +102,7 @@ function replayUptime({ uptime }: Recordings, fleet: Fleet): { reported: boolean
 /** Draws log-normal answer lengths with the recorded mean. A request takes 0.5 s, plus a second for 50 tokens. */
 function drawRequests(row: ClientRound, task: string, random: Uniform): Rows {
   const { model, mean_output_tokens: mean, sd_output_tokens: deviation } = row;
-  const requests = Math.min(row.requests, MAX_REQUESTS);
+  const requests = Math.min(row.requests, REQUESTS_PER_PAIR.several);
   const sigma = Math.sqrt(Math.log1p((deviation / Math.max(1, mean)) ** 2));
   const gaussian = gaussianFrom(random);
   const lengths = Array.from({ length: Math.min(requests, LATENCIES_PER_CLIENT) }, () => Math.exp(sigma * gaussian()));
@@ -154,7 +148,7 @@ export function measureRecorded(
   { routers, tasks, seeds }: { readonly routers: number; readonly tasks: number; readonly seeds: number },
 ): Record<string, number | null> {
   const runs = Array.from({ length: seeds }, (_, seed) => {
-    const fleet = { routers, tasks: DEFAULT_TASKS.slice(0, tasks), seed: String(seed) };
+    const fleet = { routers, tasks: DEFAULT_TASKS.slice(-tasks), seed: String(seed) };
     return { ...replayUptime(recordings, fleet), ...replayWorkloads(recordings, fleet) };
   });
   return {

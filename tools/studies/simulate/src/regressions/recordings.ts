@@ -37,13 +37,16 @@ function readTable<T>(file: string, schema: z.ZodType<T>): T[] {
   });
 }
 
+export const readClientRounds = (directory: string): ClientRound[] =>
+  readTable(join(directory, 'clients.csv'), clientRow);
+
 export function readRecordings(directory: string): Recordings {
   const rounds = readTable(join(directory, 'uptime.csv'), z.object({ round: number }).catchall(rate));
   rounds.sort((a, b) => a.round - b.round);
   const models = Object.keys(rounds[0]).filter((name) => name !== 'round');
   const byClient = new Map<string, ClientRound[]>();
   let clientRounds = 0;
-  for (const row of readTable(join(directory, 'clients.csv'), clientRow)) {
+  for (const row of readClientRounds(directory)) {
     const name = JSON.stringify([row.model, row.client]);
     if (row.requests > 0 && !byClient.get(name)?.push(row)) byClient.set(name, [row]);
     clientRounds = Math.max(clientRounds, row.round + 1);

@@ -1,7 +1,7 @@
 /** Measures how often a fleet detects a degraded model, and how often it raises a false alarm. */
 import { buildRegressionReport, estimateDetection } from '@secagg/regressions';
 import { hashSeed, shuffle, uniform } from '@secagg/test-support/random';
-import { createSignedRoundLayout, MIN_PARTICIPANTS, planShareVariance } from '@secagg/sandbox/regressions/noisy-round';
+import { createOwnersLayout, planOwnersShare } from '@secagg/sandbox/regressions/owners-fleet';
 import { SimulatedFleet } from '@secagg/sandbox/regressions/simulated-fleet';
 import {
   createComparisons,
@@ -11,7 +11,7 @@ import {
   type Traffic,
 } from '@secagg/sandbox/regressions/traffic';
 import { getMean } from '@secagg/sandbox/statistics';
-import { DEFAULT_TASKS, getAdaptiveMinimum } from '@secagg/schema';
+import { DEFAULT_TASKS } from '@secagg/schema';
 
 const BASELINE_ROUNDS = 28;
 /** Each run draws its watched models from this many of the most accurate ones. */
@@ -34,7 +34,7 @@ function runSeed(outcomes: Outcomes, { routers, watched, loss }: StudyOptions, s
   );
   const traffic =
     watched > 0 ? createComparisons(outcomes, models.slice(0, watched)) : createSignals(outcomes, models[0]);
-  const fleet = new SimulatedFleet(traffic, routers, `${seed}/baseline`);
+  const fleet = SimulatedFleet.createRecommended(traffic, routers, `${seed}/baseline`);
   let earlyAlarms = 0;
   while (fleet.rounds.length < BASELINE_ROUNDS) earlyAlarms += fleet.runRound().length;
   const alarm = fleet.fork(`${seed}/degraded`).runUntilAlarm(7, { loss: loss / 100 });
@@ -56,9 +56,8 @@ function estimateFromPlan(
   models: number,
   { routers, watched }: StudyOptions,
 ): number | null {
-  const layout = createSignedRoundLayout(keys);
-  const minimum = Math.max(MIN_PARTICIPANTS, getAdaptiveMinimum(routers));
-  const noiseVariance = routers === 1 ? 0 : routers * planShareVariance(layout, minimum);
+  const layout = createOwnersLayout(keys);
+  const noiseVariance = routers === 1 ? 0 : routers * planOwnersShare(layout, routers);
   const catalogue = { watchedModels: watched, models, tasks: DEFAULT_TASKS.length, fields: layout.fields };
   return estimateDetection({ ...catalogue, routers, noiseVariance, intervalMs }).points;
 }

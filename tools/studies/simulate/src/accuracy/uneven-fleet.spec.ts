@@ -1,0 +1,64 @@
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { runAccuracy } from './command';
+import { parseAccuracyOptions } from './options';
+
+const directory = mkdtempSync(join(tmpdir(), 'secagg-uneven-'));
+const output = join(directory, 'result.json');
+
+beforeEach(() => void jest.spyOn(console, 'log').mockImplementation());
+afterEach(() => jest.restoreAllMocks());
+afterAll(() => rmSync(directory, { recursive: true }));
+
+function measure(...args: string[]): Record<string, number> {
+  expect(runAccuracy(parseAccuracyOptions(['--uneven', '--seed', 'spec', '--json', output, ...args]))).toBe(0);
+  return JSON.parse(readFileSync(output, 'utf8'));
+}
+
+function measureRecorded(volume: number, ...args: string[]): Record<string, number> {
+  writeFileSync(
+    join(directory, 'clients.csv'),
+    `model,client,round,requests,mean_output_tokens,sd_output_tokens\nm,0,0,${volume},1,1`,
+  );
+  writeFileSync(
+    join(directory, 'latencies.csv'),
+    'model,task,success,context_tokens,generated_tokens,latency_s,cost_usd\nm,t,0,1,1,3,',
+  );
+  return measure('--recorded', directory, '--repetitions', '1', ...args);
+}
+
+it('publishes accurate values for generated traffic', () => {
+  const result = measure('--repetitions', '5');
+  expect(result.pairs_published).toBeGreaterThan(0.98);
+  expect(result.success_error_points).toBeLessThan(0.5);
+  expect(result.latency_error).toBeLessThan(0.05);
+  expect(result.interval_coverage).toBeGreaterThan(0.9);
+});
+
+describe('when every router reaches every limit', () => {
+  it.each([
+    [6, 127],
+    [40, 38],
+  ])('matches the formulas for %i routers', (routers, allowance) => {
+    const result = measureRecorded(1e9, '--routers', String(routers));
+    const [requests, forged] = [2500 * routers, 2500 + allowance / Math.SQRT2];
+    expect(result.median_pair_requests).toBe(requests);
+    expect(Math.abs(result.noise_allowance_requests - allowance)).toBeLessThan(1);
+    const countError = (allowance / 10) * Math.sqrt(routers);
+    expect(result.success_error_points / ((100 * Math.hypot(0.5, 0.47) * countError) / requests)).toBeCloseTo(1, 0.5);
+    expect(result.attacked_success_error_points / ((97 * forged) / requests)).toBeCloseTo(1, 1.5);
+  });
+});
+
+it('counts a withheld latency as an error of 100%', () => {
+  expect(measureRecorded(1000, '--traffic', '0.001')).toMatchObject({ pairs_published: 0, latency_error: 1 });
+});
+
+it.each(['--recorded data', '--uneven --requests 10', '--uneven --routers 5', '--uneven --owners two'])(
+  'rejects %s',
+  (line) => {
+    jest.spyOn(process.stderr, 'write').mockImplementation(() => true);
+    expect(() => parseAccuracyOptions(line.split(' '))).toThrow(/--uneven|--owners/);
+  },
+);

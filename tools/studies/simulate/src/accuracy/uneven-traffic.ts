@@ -1,0 +1,90 @@
+/** Draws the requests that routers with different volumes and favourite models count in one round. */
+import { join } from 'node:path';
+import { type Rows } from '@secagg/sandbox/regressions/noisy-round';
+import { drawCount } from '@secagg/sandbox/regressions/traffic';
+import { OBSERVATION_COLUMNS, parseRow, readRows } from '@secagg/sandbox/rows-file';
+import { sum } from '@secagg/sandbox/statistics';
+import { joinKey, type RewardObservation, type RoundLayout, splitSignalKey } from '@secagg/schema';
+import { type DrawnRow, getPairLimit, ROWS_PER_NODE, selectRows } from '@secagg/schema/internal';
+import { gaussianFrom, type Uniform } from '@secagg/test-support/random';
+import { readClientRounds } from '../regressions/recordings';
+import { generateTraffic } from './heavy-tails';
+
+const SUCCESS_RATE = 0.97;
+const SCORED_SHARE = 0.02;
+const GOOD_SHARE = 0.8;
+/** The standard deviation of the logarithm of a router's preference for a model. */
+const MIX_SPREAD = 1.5;
+const GENERATED_VOLUMES = { count: 3000, median: 20_000, spread: 2 };
+
+export interface TrafficSource {
+  /** The requests of one router in one period. */
+  readonly volumes: readonly number[];
+  /** The latencies and costs of each kind of model, in ascending order of latency. */
+  readonly profiles: readonly (readonly RewardObservation[])[];
+}
+
+function groupProfiles(rows: readonly RewardObservation[]): TrafficSource['profiles'] {
+  const pairs = new Map<string, RewardObservation[]>();
+  for (const row of rows) {
+    const key = joinKey(row.model, row.task);
+    if (!pairs.get(key)?.push(row)) pairs.set(key, [row]);
+  }
+  return [...pairs.values()].map((profile) => profile.sort((a, b) => a.latency_s - b.latency_s));
+}
+
+export function readTrafficSource(directory: string): TrafficSource {
+  const volumes = readClientRounds(directory).flatMap(({ requests }) => (requests > 0 ? requests : []));
+  if (volumes.length === 0) throw new Error(`${join(directory, 'clients.csv')}: no client has any requests`);
+  const file = join(directory, 'latencies.csv');
+  const rows = readRows(file, () => OBSERVATION_COLUMNS, parseRow);
+  if (rows.length === 0) throw new Error(`${file}: the file has no data rows`);
+  return { volumes, profiles: groupProfiles(rows) };
+}
+
+export function generateTrafficSource(random: Uniform): TrafficSource {
+  const normal = gaussianFrom(random);
+  const { count, median, spread } = GENERATED_VOLUMES;
+  const volumes = Array.from({ length: count }, () => median * Math.exp(spread * normal()));
+  return { volumes, profiles: groupProfiles(generateTraffic(random)) };
+}
+
+/**
+ * Returns a function that divides a router's volume among the pairs by Zipf's law, with a log-normal factor for each,
+ * and returns the numbers of requests that the node selects. Selection reads no values, so those are drawn afterwards.
+ */
+export function createSelector(layout: RoundLayout, random: Uniform): (volume: number) => number[] {
+  const normal = gaussianFrom(random);
+  // Further requests beyond a pair's limit would not change how many are selected.
+  const candidates = layout.keys.map((key, pair) =>
+    Array.from({ length: getPairLimit(layout, key) + 1 }, (_, id) => ({ id, key, pair, draw: id })),
+  );
+  return (volume) => {
+    const weights = layout.keys.map((_, pair) => Math.exp(MIX_SPREAD * normal()) / (pair + 1));
+    const offered = candidates.map((rows, k) => rows.slice(0, drawCount((volume * weights[k]) / sum(weights), random)));
+    const rows = new Array<DrawnRow & { pair: number }>().concat(...offered);
+    const counts = layout.keys.map(() => 0);
+    for (const { pair } of selectRows(layout, rows, { maxRequests: ROWS_PER_NODE }).selected) counts[pair]++;
+    return counts;
+  };
+}
+
+/** Resamples a profile with new outcomes and scores. The rows retain its order. */
+export function drawRequests(key: string, profile: readonly RewardObservation[], count: number, random: Uniform): Rows {
+  const { model, task } = splitSignalKey(key);
+  const outcomes = [false, true].flatMap((success) => [0, 1, undefined].map((quality) => ({ success, quality })));
+  const tallies = new Uint32Array(profile.length * outcomes.length);
+  for (let i = 0; i < count; i++) {
+    const score = random() < SCORED_SHARE ? Number(random() < GOOD_SHARE) : 2;
+    const outcome = 3 * Number(random() < SUCCESS_RATE) + score;
+    tallies[Math.floor(random() * profile.length) * outcomes.length + outcome]++;
+  }
+  const rows: Rows[number][] = [];
+  tallies.forEach((tally, i) => {
+    if (tally === 0) return;
+    const { latency_s, cost_usd, tokens } = profile[Math.floor(i / outcomes.length)];
+    const { success, quality } = outcomes[i % outcomes.length];
+    rows.push([{ model, task, success, quality, latency_s, cost_usd, tokens }, tally]);
+  });
+  return rows;
+}
