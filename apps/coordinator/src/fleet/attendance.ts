@@ -23,7 +23,9 @@ export function checkAttendance(attendance: Attendance, withNames: boolean): Fou
       {
         reason: 'too_few_routers',
         detail: shortage + list(missing),
-        action: 'start the missing nodes; if one is already running, `secagg status` on its machine names the cause',
+        action:
+          'start the missing nodes, or revoke and replace those that will not return; ' +
+          'if one is already running, `secagg status` on its machine names the cause',
         severity: 'broken',
       },
     ];
@@ -40,7 +42,7 @@ export function checkAttendance(attendance: Attendance, withNames: boolean): Fou
     {
       reason: 'routers_missing',
       detail: `${connected} of ${admitted} routers are connected, and a round needs ${needed}${list(missing)}`,
-      action: 'start the missing nodes, because results lack their requests',
+      action: 'start the missing nodes, because results lack their requests; revoke those that will not return',
       severity: 'note',
     },
   ];

@@ -8,6 +8,10 @@ import { formatNames, toDue } from './due';
 /** Warn if less than this fraction of a freshness statement's lifetime remains: three days of the default seven. */
 const FRESHNESS_WARNING_FRACTION = 3 / 7;
 
+/** The authority chooses the names, because a malicious coordinator would suggest the nodes that it controls. */
+const CANDIDATES_COMMAND = 'secagg fleet policy --candidates <names>';
+const REPLACE_CANDIDATES = 'if they will not return, name other candidates and publish the policy';
+
 const date = (ms: number): string => new Date(ms).toISOString().slice(0, 10);
 
 export interface FleetFacts {
@@ -58,7 +62,9 @@ function committee(facts: FleetFacts, withNames: boolean): Found[] {
           (withNames && absent.length > 0 ? ` (missing: ${formatNames(absent)})` : ''),
         action:
           'start the nodes that the policy lists as committee candidates, each with a store key; ' +
-          `an epoch begins once ${minCommitteeSize(view.policy.committee)} of them have taken a seat`,
+          `an epoch begins once ${minCommitteeSize(view.policy.committee)} of them have taken a seat; ` +
+          REPLACE_CANDIDATES,
+        command: CANDIDATES_COMMAND,
         severity: 'broken',
       },
     ];
@@ -74,7 +80,8 @@ function committee(facts: FleetFacts, withNames: boolean): Found[] {
       detail: `${silent.length} of ${epoch.members.length} committee members are not responding${these(silent)}`,
       action: isEnough
         ? 'restart them; rounds continue, but fewer additional failures can be tolerated'
-        : 'restart them or check their logs; too few members remain to decide a round',
+        : `restart them, because too few members remain to decide a round; ${REPLACE_CANDIDATES}`,
+      ...(!isEnough && { command: CANDIDATES_COMMAND }),
       severity,
     });
   if (idle.length > 0)
@@ -105,7 +112,7 @@ function checkEmptySeat({ view, epoch, committee: { seats, to_decide: quorum } }
       action:
         'start the missing node, which takes its seat automatically; ' +
         'if it will not return, name another candidate and publish the policy',
-      command: 'secagg fleet policy --candidates <names>',
+      command: CANDIDATES_COMMAND,
     },
   ];
 }

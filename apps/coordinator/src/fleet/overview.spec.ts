@@ -39,6 +39,13 @@ it('distinguishes a degraded committee from a broken one', () => {
   expect(found({ epoch: null })).toEqual([['no_epoch', 'broken']]);
 });
 
+it('shows how to replace dead candidates, also after their epoch expires', () => {
+  for (const epoch of [createEpoch(true, true, false, false), null])
+    expect(listFleetActions(fleet({ epoch }), true)).toMatchObject([
+      { command: 'secagg fleet policy --candidates <names>' },
+    ]);
+});
+
 it('names the candidate whose seat is empty', () => {
   const members = ['router-0', 'router-1', 'router-3'].map((id) => member(id, true));
   expect(listFleetActions(fleet({ epoch: { epoch: 1, not_after: '', members } }), false)).toMatchObject([
