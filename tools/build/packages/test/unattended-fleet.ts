@@ -1,36 +1,29 @@
 /** A fleet that the installed package starts with `fleet up` and `join --start`, on a clock that the test can shift. */
 import { execFile } from 'node:child_process';
-import { renameSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { type Overview } from '@secagg/client';
 import { freePort } from '@secagg/test-support/ports';
 import { ServiceProcess } from '@secagg/sandbox/processes';
+import { ShiftedClock } from '@secagg/testbed/shifted-clock';
 
 export class UnattendedFleet {
   readonly nodes = new Map<string, ServiceProcess>();
   coordinator!: ServiceProcess;
-  private shiftMs = 0;
   private token = '';
+  private readonly clock: ShiftedClock;
   private readonly script: string;
-  private readonly environment: Record<string, string>;
 
   constructor(private readonly project: string) {
     this.script = join(project, 'node_modules/.bin/secagg');
-    this.environment = {
-      CLOCK_SHIFT_FILE: join(project, 'clock'),
-      NODE_OPTIONS: `--require ${JSON.stringify(require.resolve('./shifted-clock.cjs'))}`,
-    };
-    this.advance(0);
+    this.clock = new ShiftedClock(project);
   }
 
   get nowMs(): number {
-    return Date.now() + this.shiftMs;
+    return this.clock.nowMs;
   }
 
   advance(ms: number): void {
-    const file = this.environment.CLOCK_SHIFT_FILE;
-    writeFileSync(`${file}.next`, String((this.shiftMs += ms)));
-    renameSync(`${file}.next`, file);
+    this.clock.advance(ms);
   }
 
   async start(names: readonly string[], upOptions: string, joinOptions: string): Promise<void> {
@@ -50,7 +43,7 @@ export class UnattendedFleet {
   }
 
   run(line: string): Promise<{ status: unknown; output: string }> {
-    const options = { cwd: this.project, env: this.environment };
+    const options = { cwd: this.project, env: this.clock.environment };
     return new Promise((resolve) => {
       execFile(process.execPath, [this.script, ...line.split(' ')], options, (error, stdout, stderr) =>
         resolve({ status: error ? error.code : 0, output: stdout + stderr }),
@@ -72,7 +65,7 @@ export class UnattendedFleet {
       name: line,
       script: this.script,
       cwd: this.project,
-      environment: { ...this.environment, ...environment },
+      environment: { ...this.clock.environment, ...environment },
       wrap: (command) => [...command, ...line.split(' ')],
     });
   }

@@ -1,14 +1,12 @@
 /** Validates the systemd units and the sample nginx configuration with the real tools. */
-import { execFileSync, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { createServer, type IncomingHttpHeaders } from 'node:http';
 import { connect } from 'node:http2';
-import { connect as open } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { freePort, listen } from '@secagg/test-support/ports';
-import { until } from '@secagg/test-support/wait';
+import { canRunNginx, configureNginx, NGINX, startNginx } from '@secagg/testbed/nginx';
 import { findExecutable, run, readDeployText } from './files';
 
 const systemd = findExecutable('systemd-analyze');
@@ -43,41 +41,15 @@ it.each(['coordinator', 'router-node'])('does not restart the %s after errors th
   expect(readDeployText(`systemd/secagg-${name}.service`)).toContain('\nRestartPreventExitStatus=64 65 77 78\n');
 });
 
-const nginx = findExecutable('nginx');
-const openssl = findExecutable('openssl');
-
-(nginx && openssl ? describe : describe.skip)('the sample nginx configuration', () => {
+(canRunNginx() ? describe : describe.skip)('the sample nginx configuration', () => {
   let directory: string;
   beforeEach(() => {
     directory = mkdtempSync(join(tmpdir(), 'secagg-nginx-'));
   });
   afterEach(() => rmSync(directory, { recursive: true, force: true }));
 
-  /** Writes a configuration that includes the sample, plus a certificate, and returns the arguments for nginx. */
-  const configure = (changes: readonly (readonly [string, string])[] = []): string[] => {
-    const [certificate, key] = [join(directory, 'cert.pem'), join(directory, 'key.pem')];
-    const subject = ['-subj', '/CN=secagg.example', '-days', '1', '-nodes'];
-    execFileSync(
-      openssl as string,
-      ['req', '-x509', '-newkey', 'rsa:2048', ...subject, '-keyout', key, '-out', certificate],
-      { stdio: 'pipe' },
-    );
-    const files = [
-      ['/etc/nginx/tls/secagg.example.pem', certificate],
-      ['/etc/nginx/tls/secagg.example.key', key],
-    ] as const;
-    const sample = [...files, ...changes].reduce(
-      (text, [from, to]) => text.replace(from, to),
-      readDeployText('nginx/secagg.conf'),
-    );
-    const file = join(directory, 'nginx.conf');
-    const main = `pid ${directory}/nginx.pid;\nerror_log stderr;\nevents {}\nhttp {\naccess_log off;\n${sample}\n}\n`;
-    writeFileSync(file, main);
-    return ['-p', directory, '-c', file];
-  };
-
   it('passes nginx -t without warnings', () => {
-    const { status, output } = run(nginx as string, ['-t', ...configure()]);
+    const { status, output } = run(NGINX, ['-t', ...configureNginx(directory)]);
     expect({ status, output }).toEqual({ status: 0, output: expect.not.stringContaining('[warn]') as unknown });
   });
 
@@ -89,30 +61,15 @@ const openssl = findExecutable('openssl');
     });
     const { host } = new URL(await listen(coordinator));
     const port = await freePort();
-    const changes = [
-      ['127.0.0.1:8400', host],
-      ['listen 443', `listen 127.0.0.1:${port}`],
-      ['listen [::]:443 ssl http2;', ''],
-    ] as const;
-    const process = spawn(nginx as string, [...configure(changes), '-g', 'daemon off;'], { stdio: 'ignore' });
+    const stop = await startNginx(directory, port, host);
     try {
-      await until(async () => {
-        const probe = open(port, '127.0.0.1');
-        const isOpen = await once(probe, 'connect').then(
-          () => true,
-          () => false,
-        );
-        probe.destroy();
-        return isOpen;
-      });
       const browser = connect(`https://127.0.0.1:${port}`, { rejectUnauthorized: false, servername: 'secagg.example' });
       const call = browser.request({ ':path': '/', ':authority': `secagg.example:${port}` });
       await once(call.resume(), 'end');
       browser.close();
       expect(received).toMatchObject([{ host: `secagg.example:${port}`, 'x-forwarded-proto': 'https' }]);
     } finally {
-      process.kill();
-      await once(process, 'exit');
+      await stop();
       coordinator.closeAllConnections();
       coordinator.close();
     }

@@ -1,0 +1,53 @@
+/** Runs nginx with deploy/nginx/secagg.conf and a self-signed certificate. */
+import { execFileSync, spawn, spawnSync } from 'node:child_process';
+import { once } from 'node:events';
+import { existsSync, readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { pollUntil } from '@secagg/test-support/wait';
+
+const SAMPLE = join(__dirname, '../../../../deploy/nginx/secagg.conf');
+
+/** Debian installs nginx outside an ordinary user's PATH. */
+export const NGINX = existsSync('/usr/sbin/nginx') ? '/usr/sbin/nginx' : 'nginx';
+
+export const canRunNginx = (): boolean =>
+  spawnSync(NGINX, ['-v']).status === 0 && spawnSync('openssl', ['version']).status === 0;
+
+export const getCertificatePath = (directory: string): string => join(directory, 'cert.pem');
+
+/** Writes a configuration that includes the sample, plus a certificate, and returns the arguments for nginx. */
+export function configureNginx(directory: string, changes: Readonly<Record<string, string>> = {}): string[] {
+  const [certificate, key] = [getCertificatePath(directory), join(directory, 'key.pem')];
+  const request = 'req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -days 1 -nodes'.split(' ');
+  const subject = ['-subj', '/CN=secagg.example', '-addext', 'subjectAltName=IP:127.0.0.1'];
+  execFileSync('openssl', [...request, ...subject, '-keyout', key, '-out', certificate], { stdio: 'pipe' });
+  const files = { '/etc/nginx/tls/secagg.example.pem': certificate, '/etc/nginx/tls/secagg.example.key': key };
+  let sample = readFileSync(SAMPLE, 'utf8');
+  for (const [from, to] of Object.entries({ ...files, ...changes })) {
+    if (!sample.includes(from)) throw new Error(`the sample no longer contains ${from}`);
+    sample = sample.replace(from, to);
+  }
+  const file = join(directory, 'nginx.conf');
+  const main = `pid ${directory}/nginx.pid;\nerror_log stderr;\nevents {}\nhttp {\naccess_log off;\n${sample}\n}\n`;
+  writeFileSync(file, main);
+  return ['-p', directory, '-c', file];
+}
+
+/** Forwards a loopback port to `upstream` (host:port), and returns a function that stops nginx. */
+export async function startNginx(directory: string, port: number, upstream: string): Promise<() => Promise<void>> {
+  const args = configureNginx(directory, {
+    '127.0.0.1:8400': upstream,
+    'listen 443': `listen 127.0.0.1:${port}`,
+    'listen [::]:443 ssl http2;': '',
+  });
+  const child = spawn(NGINX, [...args, '-g', 'daemon off;'], { stdio: 'ignore' });
+  const exited = once(child, 'exit');
+  const stop = async (): Promise<void> => {
+    child.kill();
+    await exited;
+  };
+  // nginx writes this file after it has opened its sockets.
+  if (await pollUntil(() => existsSync(join(directory, 'nginx.pid')), 60_000)) return stop;
+  await stop();
+  throw new Error(`nginx did not start (exit status: ${child.exitCode})`);
+}
