@@ -104,7 +104,7 @@ it('retains the combinations of a policy and its announcements', async () => {
       return undefined;
     } catch (error) {
       if (!(error instanceof SecaggError)) throw error;
-      return `${error.code} ${String(error.details.check ?? error.details.path)}`;
+      return `${error.code} ${(error.details.check ?? error.details.path) as string}`;
     }
   });
   expect(verdicts).toMatchSnapshot();

@@ -11,7 +11,7 @@ import { secagg } from '../../apps/cli/test/support/secagg';
 import { CoordinatorFleet } from '../../apps/coordinator/test/support/fleet';
 import { InProcessCoordinator } from '../../apps/coordinator/test/support/in-process';
 import { HttpRouter, operatorRequest } from '../../apps/coordinator/test/support/parties';
-import { preparationMs } from '../../apps/router-node/src/rounds/slot';
+import { getDefaultSlotMs } from '../../apps/router-node/test/support/default-slot';
 
 const REMEDY = 'secagg routers revoke router-3';
 const fleet = new CoordinatorFleet({
@@ -106,8 +106,7 @@ describe('when a router sends invalid proofs from the second round', () => {
 
   it("leaves 26 seconds between a node's slot and the deadline", () => {
     const config = roundConfigMessage.decode(first.announcement.body);
-    const slotMs = preparationMs(config, { prepareMs: 2000, sendSpreadMs: 0, maxRequestsPerRound: 100_000 });
-    const marginMs = config.deadline_ms - config.round_time_ms - slotMs;
+    const marginMs = config.deadline_ms - config.round_time_ms - getDefaultSlotMs(config);
     expect(marginMs).toBeGreaterThan(26_100);
     expect(marginMs).toBeLessThan(27_000);
   });

@@ -66,7 +66,6 @@ export {
 export { buildSignedFields, createSignedLayout, getSignedBounds, type SignedLayout } from './layout/signed-layout';
 export {
   GENERAL_TASK,
-  getMaxPairLimit,
   getPairLimit,
   listSignedKeys,
   MAX_REQUESTS_PER_PAIR,
