@@ -5,8 +5,13 @@ import { readWaitingOutcomes } from './support/waiting-outcomes';
 const node = useTestNode();
 beforeEach(() => node.start());
 const START_MS = Date.now() - 60_000;
+const PROVIDER = { 'gen_ai.provider.name': 'openai' };
 
-function createSpan(position: number, error: string | undefined, attributes: Record<string, string> = {}): object {
+function createSpan(
+  position: number,
+  error: string | undefined,
+  attributes: Record<string, string> = PROVIDER,
+): object {
   const ending = error === undefined && { 'gen_ai.response.finish_reasons': 'stop' };
   const values = { 'gen_ai.operation.name': 'chat', 'gen_ai.request.model': 'm', ...ending, ...attributes };
   return {
@@ -73,11 +78,16 @@ describe('a retried step of ai 7', () => {
 
 it.each([
   ['ai', { 'ai.operationId': 'ai.streamText.doStream', 'ai.prompt.messages': '[{"content":"same"}]' }],
-  ['gen_ai', {}],
+  ['gen_ai', PROVIDER],
 ])('reports sibling calls of the tracer %s that look like retries', async (tracer, attributes) => {
   await send(tracer, [[createSpan(0, undefined, attributes), createSpan(1, undefined, attributes)]]);
   expect((await node.call('GET', '/v1/status')).json).toHaveProperty('reports.later_attempts', 1);
   expect(await readOutcomes()).toEqual(['success']);
+});
+
+it("counts each call of an application's own tracer named gen_ai", async () => {
+  await send('gen_ai', [[createSpan(0, undefined, {}), createSpan(1, undefined, {})]]);
+  expect(await readOutcomes()).toEqual(['success', 'success']);
 });
 
 it('notes missing costs until a successful call has one', async () => {

@@ -87,6 +87,12 @@ export function isModelCall(attributes: Attributes): boolean {
   );
 }
 
+/** `ai` 7 always names the provider. `LegacyOpenTelemetry` exports the spans of `ai` 6, whatever its tracer is called. */
+export const isFromAi7 = (attributes: Attributes): boolean =>
+  attributes.get(SCOPE_ATTRIBUTE) === AI_SDK_SCOPE &&
+  attributes.has('gen_ai.provider.name') &&
+  !attributes.has('ai.operationId');
+
 /** The Vercel AI SDK and Langfuse put a prefix before the attributes that the application sets. */
 export const withMetadataPrefixes = (name: string): string[] =>
   ['', 'ai.telemetry.metadata.', CONTEXT_PREFIX, 'langfuse.observation.metadata.', 'langfuse.trace.metadata.'].map(

@@ -4,10 +4,10 @@ import { type Names } from '../names';
 import { type CallTimes, idsOfSpan, type Row, type SkippedRow, type SkipReason, type SpanId } from '../rows';
 import { readRequestedModel } from '../served-model';
 import { type FormatSettings } from '../settings';
-import { isModelCall, NAMES, readUsage, withMetadataPrefixes } from './conventions';
+import { isFromAi7, isModelCall, NAMES, readUsage, withMetadataPrefixes } from './conventions';
 import { EVALUATION, type Evaluations, invalid, scoreRow } from './evaluations';
 import { type Attributes, findScalar, hexId, readAttributes } from './format';
-import { isFromAi7, readAttempt } from './span-attempt';
+import { readAttempt } from './span-attempt';
 import { readPrompt } from './span-content';
 import { judgeSpan, readFailure } from './span-outcome';
 

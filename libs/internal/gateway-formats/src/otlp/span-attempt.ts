@@ -2,7 +2,7 @@
 import { hash } from 'node:crypto';
 import { type JsonObject } from '../fields';
 import { type CallAttempt, type CallTimes } from '../rows';
-import { AI_SDK_SCOPE, SCOPE_ATTRIBUTE } from './conventions';
+import { isFromAi7 } from './conventions';
 import { type Attributes, hexId, readStructure } from './format';
 import { hasError } from './span-outcome';
 
@@ -21,7 +21,3 @@ export function readAttempt(span: JsonObject, attributes: Attributes, times: Cal
   if (!Array.isArray(prompt)) return { callId, ...times, sequence: hasError(span, attributes) ? 'error' : 'answer' };
   return { callId: `${callId}/${hash('sha256', JSON.stringify(prompt))}`, ...times };
 }
-
-/** `LegacyOpenTelemetry` exports the spans of `ai` 6, whatever its tracer is called. */
-export const isFromAi7 = (attributes: Attributes): boolean =>
-  attributes.get(SCOPE_ATTRIBUTE) === AI_SDK_SCOPE && !attributes.has('ai.operationId');

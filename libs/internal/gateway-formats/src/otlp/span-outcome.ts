@@ -5,7 +5,7 @@ import { asList, asNumber, asObject, asText, type JsonObject } from '../fields';
 import { classifyLogin, MARK_ATTRIBUTES } from '../internal-calls';
 import { type SkipReason } from '../rows';
 import { type FormatSettings } from '../settings';
-import { AI_SDK_SCOPE, NAMES, SCOPE_ATTRIBUTE, type Usage } from './conventions';
+import { isFromAi7, NAMES, SCOPE_ATTRIBUTE, type Usage } from './conventions';
 import { type Attributes, findScalar, readAttributes, readStructure } from './format';
 import { readAnswer, readRequestExpectations } from './span-content';
 
@@ -58,10 +58,8 @@ function isStopped({ status }: JsonObject, attributes: Attributes, { output }: U
       return attributes.get('gen_ai.request.stream') === true;
     case 'com.anthropic.sdk.python':
       return output === undefined && !STATUS_OK.includes(asObject(status)?.code);
-    case AI_SDK_SCOPE:
-      return output === undefined;
     default:
-      return output === undefined && readFinishReasons(attributes) !== undefined;
+      return output === undefined && (isFromAi7(attributes) || readFinishReasons(attributes) !== undefined);
   }
 }
 
