@@ -44,7 +44,8 @@ export function listFleetActions(facts: FleetFacts, withNames: boolean): Due[] {
         `${approvals.length === 1 ? '1 party is' : `${approvals.length} parties are`} waiting for approval: ` +
         `${formatNames(approvals)}`,
       action:
-        "confirm the party's key with its owner, then approve it; the maintainer admits a preapproved node itself, within one period",
+        'if the party is preapproved, wait up to one period for the maintainer, because approving it now can discard ' +
+        "the current period; otherwise, confirm the party's key with its owner, then approve it",
       command: 'secagg routers list',
     });
   return found.map(toDue);
