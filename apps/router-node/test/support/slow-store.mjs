@@ -34,6 +34,7 @@ parentPort.on('message', ({ id, name, argument }) => {
   }
   if (name === 'runFeatureJob' && argument[0] === 'regressions') return answer(readJson('report.json'));
   if (name === 'setPeriodTerms') return answer({ createdAtMs: 0, isOlder: false });
+  if (name === 'forecast') return answer({ isPartial: false, counted: 0, omitted: {} });
   if (name === 'release') released[`${argument.roundKey} ${argument.release}`] = 1;
   answer(name === 'status' ? status() : undefined);
   if (name === 'close') parentPort.close();
