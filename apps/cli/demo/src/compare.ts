@@ -1,7 +1,7 @@
 /** Compares each number in the aggregate with its true value. */
 import { type PublishedResult } from '@secagg/protocol';
 import { type FederatedRewardSignal, type Measure } from '@secagg/schema';
-import { MEASURES } from '@secagg/schema/internal';
+import { isPlaceholder, MEASURES } from '@secagg/schema/internal';
 
 const COMPARED: readonly Measure[] = ['total_samples', ...MEASURES.map(({ mean }) => mean)];
 
@@ -32,7 +32,7 @@ export function compareSignals(
         mismatches.push(`${key} ${measure}: ${value} instead of ${exact}`);
       const standardError = result.details[key]?.standard_errors[measure] ?? 0;
       const noisy = result.details[key]?.unclamped[measure];
-      if (standardError > 0 && noisy !== undefined) {
+      if (standardError > 0 && noisy !== undefined && !isPlaceholder(result.details[key], measure)) {
         const error = (noisy - (exact ?? 0)) / standardError;
         errors.push(error);
         if (measure === 'total_samples') largestCountError = Math.max(largestCountError, Math.abs(error));

@@ -1,5 +1,6 @@
 /** Formats a round's result for the demo's output. */
 import { type Measure } from '@secagg/schema';
+import { isPlaceholder } from '@secagg/schema/internal';
 import { type DemoPlan } from '../plan';
 import { type RoundReport } from '../run-round';
 
@@ -24,7 +25,8 @@ const number = (value: number | undefined, { digits, factor }: Column): string =
 function cell(column: Column, key: string, { result, truth: exact }: Finished): string {
   const entry = result.signal.reward_signals[key];
   const truth = exact.reward_signals[key];
-  if (!entry) return `withheld (${number(truth[column.measure], column)})`;
+  if (!entry || isPlaceholder(result.details[key], column.measure))
+    return `withheld (${number(truth[column.measure], column)})`;
   const error = result.details[key]?.standard_errors[column.measure] ?? 0;
   const spread = error > 0 ? ` ±${number(2 * error, column)}` : '';
   return `${number(entry[column.measure], column)}${spread} (${number(truth[column.measure], column)})`;
