@@ -5,7 +5,7 @@ import { type DisplayedValue } from '@secagg/schema/internal';
 import { readCell, RESULT_COLUMNS } from './result-columns';
 
 const VALUE_HEADINGS = RESULT_COLUMNS.flatMap(({ csvName }) => [csvName, `${csvName}_low`, `${csvName}_high`]);
-const HEADINGS = ['round', 'time', 'routers', 'model', 'task', ...VALUE_HEADINGS, 'withheld'];
+const HEADINGS = ['round', 'time', 'routers', 'model', 'task', ...VALUE_HEADINGS, 'latency_of', 'withheld'];
 const MAX_DECIMALS = 6;
 
 /** A spreadsheet can read these names as a formula, a number, a truth value or a date, even in quotes. */
@@ -34,7 +34,8 @@ function formatRows(result: PublishedSignal): string[] {
   return [...Object.keys(entries), ...reasons.keys()].sort().map((key) => {
     const { model, task } = splitSignalKey(key);
     const values = RESULT_COLUMNS.flatMap((column) => formatCells(readCell(result, key, column)));
-    return [round, timestamp, routers, quoteName(model), quoteName(task), ...values, reasons.get(key) ?? ''].join(',');
+    const notes = [result.latency_of ?? 'all', reasons.get(key) ?? ''];
+    return [round, timestamp, routers, quoteName(model), quoteName(task), ...values, ...notes].join(',');
   });
 }
 

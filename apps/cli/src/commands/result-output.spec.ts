@@ -121,3 +121,9 @@ it.each([
   const csv = formatResultCsv([{ ...createResult(), withheld: [{ key: `${model}:t`, reason: 'noise' }] }]);
   expect(csv).toContain(`,6,${cell},"t",`);
 });
+
+it("states each round's definition of latency in the CSV", () => {
+  const before = { ...createResult(), withheld: [] };
+  const lines = formatResultCsv([before, { ...before, latency_of: 'successes' }]).split('\n');
+  expect(lines.map((line) => line.split(',').at(-2))).toEqual(['latency_of', 'all', 'successes']);
+});
