@@ -13,7 +13,8 @@ function publishCount(trueCount) {
   // Store the spending before you publish the result, so that a crash cannot refund it.
   writeFileSync(`${file}.new`, JSON.stringify(budget), { flush: true });
   renameSync(`${file}.new`, file);
-  console.log(`${value} ± ${standardError.toFixed(1)} users, epsilon ${budget.remaining().epsilon.toFixed(2)} remains`);
+  const margin = (2 * standardError).toFixed(0);
+  console.log(`${value} ± ${margin} users (95% interval), epsilon ${budget.remaining().epsilon.toFixed(2)} remains`);
 }
 
 try {

@@ -16,7 +16,11 @@ const formatAccuracy = (result: Record<string, number>): string =>
   table(Object.keys(result), [Object.values(result).map((value) => value.toFixed(2))]);
 
 const formatTable = (report: QualityReport): string =>
-  `${formatPolicies(report)}\n\nall traffic while learning, compared with the default model:\n${formatTraffic(report)}`;
+  [
+    formatPolicies(report),
+    `all traffic while learning, compared with the default model:\n${formatTraffic(report)}`,
+    'Means are shown with their standard errors.',
+  ].join('\n\n');
 
 const formatTraffic = ({ policies }: QualityReport): string =>
   table(
