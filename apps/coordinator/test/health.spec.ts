@@ -2,13 +2,13 @@
 import { type Overview } from '@secagg/client';
 import { generateIdentityKey } from '@secagg/crypto';
 import { systemRandom } from '@secagg/host';
-import { partyId } from '@secagg/schema';
+import { type OpenRound, partyId } from '@secagg/schema';
 import { until } from '@secagg/test-support/wait';
 import { TestPostgres } from '@secagg/testbed/postgres';
 import { Contacts } from '../src/fleet/contacts';
 import { CoordinatorFleet } from './support/fleet';
 import { InProcessCoordinator } from './support/in-process';
-import { HttpRouter, operatorRequest } from './support/parties';
+import { type HttpMember, HttpRouter, operatorRequest } from './support/parties';
 import { type Caller, getKeys, signWith, stranger } from './support/readers';
 
 const MINUTE_MS = 60_000;
@@ -39,9 +39,21 @@ async function start(settings: object = {}, plan: object = {}): Promise<void> {
   running = await InProcessCoordinator.start(fleet, config);
 }
 
-async function startCommittee(): Promise<void> {
-  running.startCommittee(1, host);
+async function startCommittee(): Promise<HttpMember> {
+  const [member] = running.startCommittee(1, host);
   await running.waitForEpoch();
+  return member;
+}
+
+function startRound(overrides: object = {}): Promise<OpenRound> {
+  const { cluster } = fleet;
+  const request = operatorRequest(fleet, fleet.operator, { action: 'start-round', cluster, overrides });
+  return running.client.startRound(cluster, request);
+}
+
+async function contribute(open: OpenRound): Promise<void> {
+  for (const router of fleet.routers.map((identity) => new HttpRouter(fleet.view, identity, host)))
+    await router.send(running.client, open, router.build(open, 100));
 }
 
 const signAs = (index: number): Caller => signWith(getKeys(fleet, fleet.routers[index]));
@@ -160,13 +172,51 @@ it('reports an overdue result until the operator starts another round', async ()
   await pass(1, 4);
   await waitForPhase(2, 'aborted');
   await expectBlockers('result_overdue');
-  const { cluster, view, routers } = fleet;
-  expect((await readOverview()).due[0].command).toBe(`secagg round start --cluster ${cluster}`);
-  const request = operatorRequest(fleet, fleet.operator, { action: 'start-round', cluster });
-  const open = await running.client.startRound(cluster, request);
-  for (const router of routers.map((identity) => new HttpRouter(view, identity, host)))
-    await router.send(running.client, open, router.build(open, 100));
+  expect((await readOverview()).due[0].command).toBe(`secagg round start --cluster ${fleet.cluster}`);
+  await contribute(await startRound());
   await waitForPhase(3, 'published');
+  await expectBlockers();
+});
+
+it('reports a stuck round until the committee works again', async () => {
+  await start();
+  const member = await startCommittee();
+  member.ignores.add('answer');
+  await contribute(await startRound());
+  await waitForPhase(1, 'answering');
+  await pass(10, 4);
+  await expectBlockers();
+  await pass(6, 4);
+  await expectBlockers('result_overdue');
+  expect((await readOverview()).due[0].action).toBe("restart the committee's nodes");
+  member.ignores.clear();
+  await waitForPhase(1, 'published');
+  await expectBlockers();
+});
+
+it("is not blocked while an operator's long round delays the schedule", async () => {
+  await start({}, { trigger: { kind: 'interval', everyMs: 10 * MINUTE_MS } });
+  await startCommittee();
+  await waitForPhase(1, 'collecting');
+  await contribute((await running.client.openRound(fleet.cluster, { after: 0, router: 'router-0', waitMs: 0 }))!);
+  await waitForPhase(1, 'published');
+  await startRound({ duration_ms: 45 * MINUTE_MS });
+  await pass(30, 4);
+  await waitForPhase(2, 'collecting');
+  await expectBlockers();
+});
+
+it('is blocked while the allocated cost is too small for a round', async () => {
+  const privacy = { allocation: { kind: 'horizon', rounds: 100 } };
+  await start({}, { privacy, trigger: { kind: 'interval', everyMs: 1440 * MINUTE_MS } });
+  await running.client.putFleet(fleet.sign([], { max_round_rho_units: 1 }));
+  await startCommittee();
+  await pass(0, 4);
+  await until(async () => /round_waits_for\{.*reason="policy".* 1/.test(await read('/metrics', stranger)));
+  await expectBlockers('result_overdue');
+  await expect(startRound()).rejects.toThrow('invalid privacy parameters');
+  await running.client.putFleet(fleet.sign());
+  await waitForPhase(1, 'collecting');
   await expectBlockers();
 });
 
@@ -181,10 +231,17 @@ it('reports a small roster until another router is admitted', async () => {
   await expectBlockers();
 });
 
-it('says whom a forming fleet waits for', async () => {
+it('says whom a forming fleet waits for, until that node has joined', async () => {
   await start();
-  const members = ['late', 'router-0'].map((id) => partyId.parse(id));
+  const members = ['late', 'router-0', 'router-1'].map((id) => partyId.parse(id));
   await running.client.putFleet(fleet.sign([], { members }));
   await expectBlockers('fleet_forming');
   expect((await readOverview()).due[0].detail).toMatch(/a round needs 3; .* include late$/);
+  const late = fleet.certify('late', ['router']);
+  await running.client.putFleet(fleet.sign([], { members }));
+  await startCommittee();
+  await pass(3, 2);
+  await expectBlockers('too_few_routers');
+  await read(`/v1/clusters/${fleet.cluster}/rounds/open?router=late&wait_ms=0`, signWith(getKeys(fleet, late)));
+  await expectBlockers();
 });

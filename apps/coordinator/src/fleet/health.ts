@@ -75,8 +75,9 @@ function assessCluster(
     needed: plan ? plan.minParticipantsPerGroup * plan.groups : policy.min_participants_per_group,
   };
   const found = obstacles(facts);
-  if (planned && next && next.finishedAfter === undefined && facts.budget?.refusal?.code !== 'policy') {
-    found.unshift(...checkAttendance(countAttendance(state, sources, planned, facts.needed, nowMs), withParties));
+  if (planned && next && next.finishedAfter === undefined) {
+    if (facts.budget?.refusal?.code !== 'policy')
+      found.unshift(...checkAttendance(countAttendance(state, sources, planned, facts.needed, nowMs), withParties));
     // A known cause has a better remedy than its symptom.
     if (!isFleetBlocked && !found.some(isBroken)) found.unshift(...checkOverdue(state, planned, next, nowMs));
   }

@@ -259,7 +259,7 @@ export function obstacles(facts: NextFacts): Found[] {
         severity: 'note',
       },
     ];
-  // Policy violations are already reported by the readiness check.
+  // Policy violations are reported by the readiness check, or as an overdue result.
   if (budget?.refusal?.code === 'policy') return [];
   const found: Found[] = [];
   if (budget?.refusal) {

@@ -40,7 +40,11 @@ export function checkOverdue(
     return announced > ended
       ? report(`round ${ended} failed`, `wait for round ${announced}, which is in progress`, showRound)
       : report(`round ${ended} failed`, 'start another round once the cause is fixed', startRound);
-  if (next.waitsFor.has('other') || isLate(next.expectedMs ?? Infinity))
+  // An operator's round can last longer than the plan's, and the schedule waits for it.
+  if (next.waitsFor.has('contributions')) return [];
+  // The readiness check cannot foresee an allocated cost. An old rejection remains recorded after a change of plan.
+  const isRejected = next.waitsFor.has('policy') && nowMs >= (next.expectedMs ?? 0);
+  if (isRejected || next.waitsFor.has('other') || isLate(next.expectedMs ?? Infinity))
     return report('its round has not started', 'start the round; if that fails, the error names the cause', startRound);
   return [];
 }
