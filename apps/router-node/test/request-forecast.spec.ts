@@ -83,4 +83,14 @@ describe('with three reported requests', () => {
     const not_ready = [{ reason: 'coordinator_unreachable', detail: '', action: '' }];
     expect((await summarise({ not_ready }))?.summary).toContain('3 would count, but');
   });
+
+  it.each<[string, object]>([
+    ['cannot take part', { periods: { is_retention_too_short: true } }],
+    ['budget is exhausted', { privacy: { remaining_rho: 0 } }],
+    ['budget is exhausted', { last_refusal: { code: 'budget_exhausted' } }],
+    ['quarantined until round 9', { quarantine: { until_round: 9 } }],
+  ])('reports "%s" for a ready node with %j', async (cause, facts) => {
+    const requests = await summarise(facts as Partial<RouterNodeStatus>);
+    expect(requests?.summary).toMatch(new RegExp(`3 would count, but .*${cause}`));
+  });
 });

@@ -12,7 +12,9 @@ const CAUSES = {
   signal: "the limits on signals (see this node's problems)",
 };
 
-type Facts = Pick<Status, 'names' | 'not_ready' | 'reports' | 'signals'>;
+type Facts = Partial<
+  Pick<Status, 'last_refusal' | 'names' | 'not_ready' | 'periods' | 'privacy' | 'quarantine' | 'reports' | 'signals'>
+>;
 
 const formatCount = (count: number): string => count.toLocaleString('en-US');
 const sumCounts = (counts: Readonly<Record<string, number>>): number =>
@@ -58,8 +60,13 @@ export function summariseRequests(forecast: Forecast, facts: Facts, isSampled: b
   };
 }
 
-function describeOutlook(counted: string, { isPartial }: Forecast, { not_ready: notReady = [] }: Facts): string {
-  if (notReady.length > 0) return `${counted} would count, but the node cannot take part in rounds.`;
+function describeOutlook(counted: string, { isPartial }: Forecast, facts: Facts): string {
+  const { not_ready: notReady = [], last_refusal: rejection, periods, privacy, quarantine } = facts;
+  if (notReady.length > 0 || periods?.is_retention_too_short)
+    return `${counted} would count, but the node cannot take part in rounds.`;
+  if ((privacy && privacy.remaining_rho <= 0) || rejection?.code === 'budget_exhausted')
+    return `${counted} would count, but the node skips rounds while its privacy budget is exhausted.`;
+  if (quarantine) return `${counted} would count, but the node is quarantined until round ${quarantine.until_round}.`;
   if (isPartial)
     return `${counted} would count, but the fleet's period began earlier, so the node may have to skip one round.`;
   return `${counted} will count in the next round.`;
