@@ -54,4 +54,5 @@ async function verifyEntry(client: EvidenceClient, audited: AuditedRound, id: st
 }
 
 export const describeInvalidInput = ({ router }: InvalidInput): string =>
-  `${router} is not counted, and has sent an invalid proof; remove it with: secagg routers revoke ${router}`;
+  `${router} is not counted, and has sent an invalid proof in this or another round; ` +
+  `remove it with: secagg routers revoke ${router}`;
