@@ -58,7 +58,7 @@ function findInFile(file: string, location: NodeLocation, warn: (text: string) =
   );
 }
 
-function isOwnInvitation(file: string, name: string): boolean {
+function isOwnInvitation(file: string, name: string, location: NodeLocation): boolean {
   try {
     // Reading a pipe here would consume it.
     if (!statSync(file).isFile()) return false;
@@ -66,16 +66,17 @@ function isOwnInvitation(file: string, name: string): boolean {
     return tokens.size === 1 && tokens.has(name);
   } catch {
     // A node that has joined needs no file. For a new node, the caller reports the error.
-    return readMemberId(resolve(name)) === name;
+    return readMemberId(chooseDirectory(name, location)) === name;
   }
 }
 
-function listPossibleNames({ dir }: NodeLocation, file: string): string[] {
+function listPossibleNames(location: NodeLocation, file: string): string[] {
+  const { dir } = location;
   const id = process.env.SECAGG_ID?.trim();
   if (id) return [id];
   // With several owners, each node receives the file NAME.txt.
   const own = basename(file, '.txt');
-  if (isOwnInvitation(file, own)) return [own];
+  if (isOwnInvitation(file, own, location)) return [own];
   const host = hostname().toLowerCase();
   return [...new Set([...(dir === undefined ? [] : [basename(resolve(dir))]), host, host.split('.')[0]])];
 }
