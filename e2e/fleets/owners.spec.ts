@@ -1,7 +1,8 @@
 /** The commands of a fleet with `--owners`, against a coordinator that reads its own copy of the configuration. */
 import { existsSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
+import { CoordinatorClient } from '@secagg/client';
 import { epsilonToRho, rhoToBudgetUnits } from '@secagg/dp-noise';
-import { type ClusterPolicy } from '@secagg/schema';
+import { type ClusterPolicy, DEFAULT_TASKS, SecaggError } from '@secagg/schema';
 import { readInvitationFile } from '../../apps/cli/src/enrolment/invitation-file';
 import { readNodeSettings } from '../../apps/cli/src/enrolment/node-directory';
 import { readJson } from '../../apps/cli/src/files';
@@ -13,7 +14,10 @@ let fleet: MaintainedFleet;
 beforeEach(() => {
   fleet = new MaintainedFleet();
 });
-afterEach(() => fleet.close());
+afterEach(() => {
+  jest.restoreAllMocks();
+  return fleet.close();
+});
 
 interface Configuration {
   readonly host: string;
@@ -246,5 +250,54 @@ describe('fleet upgrade --owners', () => {
   ])('rejects a fleet with %s', async (options, remedy) => {
     await start(options);
     expect((await fleet.run('fleet upgrade --owners one --verified-inputs off')).err).toContain(remedy);
+  });
+});
+
+describe('a later command', () => {
+  it('publishes a removal whose first attempt failed', async () => {
+    await start('--owners one --models n');
+    jest.spyOn(CoordinatorClient.prototype, 'putFleet').mockRejectedValueOnce(new SecaggError('unavailable', 'down'));
+    expect((await fleet.run('cluster remove-model m')).status).toBe(1);
+    expect((await fleet.run('cluster remove-model x')).err).toContain('unknown model x');
+    expect(await fleet.json('cluster remove-model m')).toMatchObject({ models: ['n'], policy: 2 });
+    expect((await fleet.fetchPublished()).policy.version).toBe(2);
+  });
+
+  it('lowers the limit although the directory already records several owners', async () => {
+    await start('--owners one');
+    // The upgrade of another cluster, or an interrupted one, leaves this record.
+    fleet.directory.writeRecord({ ...fleet.directory.record(), owners: 'several' });
+    await fleet.json('fleet upgrade --owners several');
+    expect(readCluster().layout?.pairs?.max_requests).toBe(2500);
+  });
+
+  it('retains a chosen limit, and lists changed readers', async () => {
+    await start('--owners several --requests-per-pair 900');
+    const { changes } = await fleet.json('fleet upgrade --owners several --readers anyone');
+    expect(changes).toEqual(['readers: anyone (was: members)']);
+  });
+
+  it('does not let the coordinator change the signed tasks', async () => {
+    await start(`--tasks ${DEFAULT_TASKS.join()}`);
+    await fleet.json('fleet policy --cluster default --tasks chat');
+    const { err } = await fleet.run('fleet upgrade --owners one');
+    expect(readCluster().periods?.tasks).toEqual(['chat']);
+    await fleet.json(String(/secagg (fleet policy .*) first/.exec(err)?.[1]));
+    await fleet.json('fleet upgrade --owners one');
+  });
+
+  it.each([
+    ['the limit of 100 scores', '--verified-inputs 1000,100', 'upgrade --owners several'],
+    ['share invitations.txt', '--owners several', 'upgrade --owners one'],
+    ['does not inherit --owners', '--owners several --dev', 'policy --cluster second'],
+  ])('warns with "%s"', async (warning, options, command) => {
+    await start(options);
+    expect(String((await fleet.json(`fleet ${command} --dry-run`)).warnings)).toContain(warning);
+  });
+
+  it('rejects suites that cannot add up the signed pairs', async () => {
+    await fleet.init(`${NODES} --owners one --verified-inputs off`);
+    expect((await fleet.run('fleet policy --suites rlwe-2048')).err).toContain('a lower --requests-per-pair');
+    await fleet.json('fleet policy --suites pad');
   });
 });

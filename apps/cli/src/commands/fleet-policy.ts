@@ -12,7 +12,7 @@ import { fleetDir } from '../fleet-lookup';
 import { completeRoster } from '../maintenance/renewals';
 import { addWarnings, CommandError, UsageError } from '../output';
 import { describePairs } from '../owners/describe';
-import { reviewPairTerms } from '../owners/review';
+import { checkSuites, reviewPairTerms } from '../owners/review';
 import { collectList, positiveCount } from '../parse';
 import { checkPlanFits, findLocalPlan, readConfiguredBounds } from '../signed-terms/configured-terms';
 import { describeLayout, describePeriods, warnAboutNewTerms } from '../signed-terms/describe';
@@ -73,11 +73,17 @@ export function applyPolicyOptions(
   });
   const changed = next.terms.clusters.find(({ cluster }) => cluster === hash);
   if (changed) checkPlanFits(changed, plan);
+  if (options.suites) checkSuites(directory, next.terms);
   const review = earlier && reviewPairTerms(directory, next.terms, earlier, options.plannedKeys);
   const hasRoster = directory.document('roster') !== undefined;
   const affectsMembership = (candidates ?? committee ?? threshold ?? members ?? minParticipants) !== undefined;
   const warnings = hasRoster && affectsMembership ? warnAboutMembership(directory, next.terms, candidates) : [];
   if (changed) warnings.push(...warnAboutNewTerms(earlier, changed));
+  if (record.owners && before && next.terms.clusters.length > before.clusters.length)
+    warnings.push(
+      'a new cluster does not inherit --owners; once the coordinator has its plan, run secagg fleet upgrade ' +
+        `--cluster <id> --owners ${record.owners}`,
+    );
   if (everyS && scheduleS && everyS < scheduleS)
     warnings.push(
       `the coordinator still schedules a round every ${scheduleS} s; change that with secagg cluster apply`,

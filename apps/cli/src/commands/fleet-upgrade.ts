@@ -49,10 +49,7 @@ export const fleetUpgradeCommand = () =>
         throw new CommandError(`${oldNodes}; upgrade, start or revoke them, or pass --force`);
       const plan =
         owners && (await withCoordinator(url, { directory }, (client) => fetchRunningPlan(client, directory, hash)));
-      const warnings = [
-        ...(oldNodes ? [oldNodes] : []),
-        ...(owners === 'several' ? warnAboutSharedFile(directory) : []),
-      ];
+      const warnings = [...(oldNodes ? [oldNodes] : []), ...(owners ? warnAboutSharedFile(directory, owners) : [])];
       const sign = (): object => {
         const implied = owners && plan && chooseUpgradeOptions(directory, hash, owners, plan);
         const hint = !owners && !directory.record().owners && { recommendation: OWNERS_HINT };

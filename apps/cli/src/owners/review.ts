@@ -10,6 +10,13 @@ import { listWatchKeys } from '../watch/fleet-watch';
 import { checkWords, describeDisk, estimateCapacity, hasPairs } from './capacity';
 import { listChanges } from './describe';
 
+/** @throws UsageError if the suites, which apply to every cluster, cannot add up a cluster's signed pairs */
+export function checkSuites(directory: FleetDirectory, terms: PolicyTerms): void {
+  for (const entry of terms.clusters)
+    if (hasPairs(entry))
+      checkWords(terms, entry, findLocalPlan(directory, entry.cluster)?.maxParticipants ?? MAX_PARTICIPANTS);
+}
+
 /**
  * Returns the changes and the required disk, or undefined if the cluster does not sign pairs.
  * @param servedKeys the running coordinator's keys, if the command has requested them
@@ -24,6 +31,8 @@ export function reviewPairTerms(
   const after = terms.clusters.find(({ cluster }) => cluster === before.cluster);
   if (!hasPairs(after)) return undefined;
   const changes = listChanges(before, after);
+  const [earlierReaders, readers] = [directory.policy().readers ?? 'anyone', terms.readers ?? 'anyone'];
+  if (readers !== earlierReaders) changes.push(`readers: ${readers} (was: ${earlierReaders})`);
   if (isDeepStrictEqual(before.layout?.pairs, after.layout.pairs)) return { changes };
   const plan = findLocalPlan(directory, after.cluster);
   checkWords(terms, after, plan?.maxParticipants ?? MAX_PARTICIPANTS);

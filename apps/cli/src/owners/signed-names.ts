@@ -1,7 +1,7 @@
 /** Changes the models or tasks of a cluster with signed pairs, by publishing the next policy. */
 import { isDeepStrictEqual } from 'node:util';
 import { type CoordinatorClient } from '@secagg/client';
-import { type ClusterCatalogue } from '@secagg/schema';
+import { type ClusterCatalogue, type ClusterPolicy } from '@secagg/schema';
 import { GENERAL_TASK } from '@secagg/schema/internal';
 import { changePolicy, refreshStatement } from '../authority';
 import { type FleetDirectory } from '../fleet-directory';
@@ -25,24 +25,38 @@ export async function fetchCatalogue(client: CoordinatorClient, hash: string): P
   );
 }
 
+type Edit = (before: CatalogueNames) => readonly string[];
+
+/** Returns true if the edit turns the cluster's names into `names`. */
+function leadsTo(edit: Edit, cluster: ClusterPolicy | undefined, names: readonly string[]): boolean {
+  try {
+    return hasPairs(cluster) && isDeepStrictEqual(new Set(edit(cluster.layout.pairs)), new Set(names));
+  } catch (error) {
+    if (error instanceof CommandError) return false;
+    throw error;
+  }
+}
+
 /** @param edit returns the new names of `field` */
 export async function publishNames(
   { dir: directory, coordinator }: { readonly dir: FleetDirectory; readonly coordinator?: string },
   hash: string,
   field: keyof CatalogueNames,
-  edit: (before: CatalogueNames) => readonly string[],
+  edit: Edit,
 ): Promise<CommandResult> {
   // This also prevents a signature while the coordinator is unreachable, or has no plan for the cluster.
   const { keys } = await withCoordinator(coordinatorUrl(coordinator, directory), { directory }, (client) =>
     fetchCatalogue(client, hash),
   );
   let signedNames: readonly string[] | undefined;
-  return signAndPublish(directory, coordinator, () => {
+  return signAndPublish(directory, coordinator, (published) => {
     const before = findSignedCluster(directory, hash);
     if (!hasPairs(before)) throw new CommandError('the published policy does not sign pairs; repeat the command');
     const current = before.layout.pairs[field];
-    // After a conflict with another operator, the directory may already have this change.
-    const names = isDeepStrictEqual(current, signedNames) ? current : edit(before.layout.pairs);
+    const served = published?.policy.clusters.find(({ cluster }) => cluster === hash);
+    // After a conflict with another operator, or a failure to publish, the directory may already have this change.
+    const isSigned = isDeepStrictEqual(current, signedNames) || leadsTo(edit, served, current);
+    const names = isSigned ? current : edit(before.layout.pairs);
     if (field === 'tasks' && !names.includes(GENERAL_TASK))
       throw new CommandError(`cannot remove the task ${GENERAL_TASK}, because requests without a task count under it`);
     if (names.length === 0) throw new CommandError('cannot remove the last model; add another one first');

@@ -1,15 +1,17 @@
 /** Prepares `fleet upgrade`: checks the parties' releases, and reads the terms that `--owners` signs. */
 import { type CoordinatorClient } from '@secagg/client';
 import { rhoToBudgetUnits } from '@secagg/dp-noise';
+import { shellQuote } from '@secagg/host';
 import { allowsSampledRounds } from '@secagg/protocol/internal';
-import { splitSignalKey } from '@secagg/schema';
-import { isWatchKey } from '@secagg/schema/internal';
+import { type ClusterPolicy, splitSignalKey } from '@secagg/schema';
+import { GENERAL_TASK, isWatchKey, REQUESTS_PER_PAIR } from '@secagg/schema/internal';
 import { INVITATION_FILE, locateOwnInvitation, readInvitationFile } from '../enrolment/invitation-file';
 import { listOpenInvitations } from '../enrolment/invitations';
 import { isWritten } from '../files';
 import { type FleetDirectory } from '../fleet-directory';
+import { clusterName } from '../fleet-lookup';
 import { CommandError } from '../output';
-import { findLocalPlan, findSignedCluster } from '../signed-terms/configured-terms';
+import { findLocalPlan, findSignedCluster, listDetectable } from '../signed-terms/configured-terms';
 import { rejectConflicts } from '../signed-terms/conflicts';
 import { type Owners } from './options';
 import { type CatalogueNames, fetchCatalogue } from './signed-names';
@@ -54,6 +56,22 @@ export async function fetchRunningPlan(
   };
 }
 
+/** @throws CommandError if signing the served tasks would change the tasks that nodes detect */
+function checkDetectedTasks(
+  directory: FleetDirectory,
+  { cluster, periods }: ClusterPolicy,
+  served: readonly string[],
+): void {
+  if (!periods?.tasks) return;
+  const [before, after] = [periods.tasks, served].map((tasks) => listDetectable([...tasks, GENERAL_TASK]));
+  if (before === after) return;
+  throw new CommandError(
+    `the policy lets nodes detect the tasks ${before}, but the coordinator serves ${after}; correct its plan, or run ` +
+      `secagg fleet policy --cluster ${shellQuote(clusterName(cluster, directory))} --tasks ${after} first, which ` +
+      'discards the current period',
+  );
+}
+
 type ImpliedOptions = Partial<RunningPlan> & { readonly verifiedInputs?: 'on'; readonly requestsPerPair?: number };
 
 /** Returns the policy options that `--owners` implies. The coordinator cannot change terms that are already signed. */
@@ -66,18 +84,22 @@ export function chooseUpgradeOptions(
   const signed = findSignedCluster(directory, hash);
   if (!signed) throw new CommandError('the policy no longer has this cluster; see secagg fleet show');
   if (signed.layout?.pairs) {
-    const hasSameOwners = directory.record().owners === owners;
-    return {
-      plannedKeys: plan.plannedKeys,
-      ...(hasSameOwners && { requestsPerPair: signed.layout.pairs.max_requests }),
-    };
+    const limit = signed.layout.pairs.max_requests;
+    // The record may come from the upgrade of another cluster, or from an interrupted one.
+    const isChosen = directory.record().owners === owners && limit !== REQUESTS_PER_PAIR.one;
+    return { plannedKeys: plan.plannedKeys, ...(isChosen && { requestsPerPair: limit }) };
   }
+  checkDetectedTasks(directory, signed, plan.tasks);
   const maxRoundUnits = Math.min(plan.maxRoundUnits ?? Infinity, signed.max_round_rho_units);
   return { ...plan, maxRoundUnits, verifiedInputs: 'on' };
 }
 
 /** An owner who has the shared file could join under another node's name, and so gain a second committee seat. */
-export function warnAboutSharedFile(directory: FleetDirectory): string[] {
+export function warnAboutSharedFile(directory: FleetDirectory, owners: Owners): string[] {
+  if (owners === 'one')
+    return directory.record().owners === 'several'
+      ? [`later invitations of every cluster share ${INVITATION_FILE}; never give that file to another owner`]
+      : [];
   const path = directory.at(INVITATION_FILE);
   if (!isWritten(path)) return [];
   const shared = readInvitationFile(path);

@@ -39,6 +39,11 @@ export function warnAboutNewTerms(before: ClusterPolicy | undefined, after: Clus
     );
   else if (after.layout && !before?.layout)
     warnings.push('nodes, committee members, auditors and parents before 0.6.0 reject this policy');
+  if (after.layout?.pairs && before?.verified_inputs)
+    warnings.push(
+      `the limit of ${before.verified_inputs.max_scored_per_router} scores per router no longer applies, so a malicious ` +
+        `router can invent ${after.layout.pairs.max_requests} scores for each pair; --requests-per-pair sets that number`,
+    );
   if (after.periods && !before?.periods && after.layout?.input === 'signals')
     warnings.push(
       'with periods, a node rejects signals that lack a required latency bound; see secagg join --signal-measures',
