@@ -87,7 +87,12 @@ withBrowser('the dashboard', () => {
   it('shows the first steps for an empty system', async () => {
     const { page } = coordinator;
     await toggleDetails(page);
-    await expectText(page, 'There is no committee, so no round can start.', 'No rounds yet', 'No trends yet');
+    await expectText(
+      page,
+      'There is no committee, so no round can start (missing: router-0',
+      'No rounds yet',
+      'No trends yet',
+    );
     expect(await findPageProblems(page, 'coordinator-empty')).toEqual([]);
 
     routerUrls.push(await fleet.startRouter('router-0'));
