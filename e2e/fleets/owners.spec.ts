@@ -129,6 +129,12 @@ describe('fleet init without --owners', () => {
     expect(readInvitationFile(fleet.file).size).toBe(4);
   });
 
+  it('lets a later --measures or --candidates override an earlier one', async () => {
+    await fleet.init(`${NODES} --measures success,cost --measures success --candidates e,f --candidates a,b,c,d`);
+    const { clusters, committee } = fleet.directory.policy();
+    expect([clusters[0].layout?.measures, committee.candidates]).toEqual([['success'], ['a', 'b', 'c', 'd']]);
+  });
+
   it('configures the IPv6 loopback address of its URL', async () => {
     await fleet.init(`${NODES} --coordinator http://[::1]:8400`);
     expect(readConfiguration().host).toBe('::1');

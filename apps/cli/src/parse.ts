@@ -81,11 +81,11 @@ export const collectList = (text: string, before: string[] = []): string[] => [
  * Parses a member list. The policy represents "all routers" as an empty list, but the user must write `*`, because an
  * empty argument usually comes from an unset shell variable.
  */
-export const membersOrAll = (text: string, before?: string[]): string[] => {
+export const membersOrAll = (text: string): string[] => {
   if (text.trim() === '*') return [];
   return text.trim() === ''
     ? rejectValue("a list, separated by commas, or '*' for every router of the roster")
-    : collectList(text, before);
+    : list(text);
 };
 
 export const oneOf =

@@ -9,17 +9,7 @@ import { type Command } from '../command';
 import { UsageError } from '../output';
 import { rejectConflicts, warnAboutConflicts } from '../signed-terms/conflicts';
 import { type Committee, HONEST_BY_DEFAULT, countOtherColluders, withColluders } from './colluders';
-import {
-  collectList,
-  count,
-  delta,
-  inputLimits,
-  membersOrAll,
-  nonNegative,
-  oneOf,
-  positive,
-  positiveCount,
-} from '../parse';
+import { list, count, delta, inputLimits, membersOrAll, nonNegative, oneOf, positive, positiveCount } from '../parse';
 
 /**
  * @param signs whether the command signs the first policy or the next version, in which omitted options keep their
@@ -94,11 +84,7 @@ export function addPolicyOptions<Arguments extends unknown[], Options>(
       `number of rounds for which a suspected router is excluded, 0 to 10000${ofCluster('0, no quarantine')}`,
       count,
     )
-    .option(
-      '--candidates <ids>',
-      `parties eligible for the committee${byDefault('router-0 to router-<m-1>')}`,
-      collectList,
-    )
+    .option('--candidates <ids>', `parties eligible for the committee${byDefault('router-0 to router-<m-1>')}`, list)
     .option('--committee <m>', `number of committee members${byDefault('4')}`, positiveCount)
     .option(
       '--threshold <t>',
@@ -313,9 +299,7 @@ export function nextPolicy(
   });
 }
 
-const suiteList = (text: string, before?: PolicyTerms['suites']): PolicyTerms['suites'] => [
-  ...new Set(collectList(text, before).map(suiteName)),
-];
+const suiteList = (text: string): PolicyTerms['suites'] => [...new Set(list(text).map(suiteName))];
 const suiteName = oneOf('pad', 'rlwe-2048', 'rlwe-4096');
 
 /**

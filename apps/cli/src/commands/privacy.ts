@@ -30,7 +30,7 @@ import {
 } from '@secagg/schema/internal';
 import { command, group } from '../command';
 import { CommandResult, UsageError } from '../output';
-import { count, delta, number, oneOf, positive, positiveCount, collectList } from '../parse';
+import { count, delta, number, oneOf, positive, positiveCount, list } from '../parse';
 import { HONEST_BY_DEFAULT } from './colluders';
 
 const deltaOption = ['--delta <d>', 'delta, the probability that the epsilon bound fails', number] as const;
@@ -141,7 +141,7 @@ const planOptions = () =>
       'use the layout of `fleet init --input`, which has the same noise with --owners: requests or signals',
       oneOf('requests', 'signals'),
     )
-    .option('--measures <names>', 'with --input, the measures to publish (default: all four)', collectList)
+    .option('--measures <names>', 'with --input, the measures to publish (default: all four)', list)
     .option('--scores <n>', 'scored requests per model–task pair in a round (default: all requests)', positiveCount);
 type PlanOptions = OptionsOf<typeof planOptions>;
 

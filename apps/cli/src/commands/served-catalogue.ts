@@ -46,7 +46,7 @@ async function servesOtherCatalogue(
 }
 
 /** Another replica may respond before it has adopted the change. */
-const CHECK_DELAYS_MS = [0, 200, 800];
+const CHECK_DELAYS_MS = [0, 200, 800, 2000];
 
 /** @throws CommandError if the coordinator does not serve the catalogues in the file */
 export async function checkServed(

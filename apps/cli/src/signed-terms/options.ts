@@ -16,7 +16,7 @@ import {
 import { type Command } from '../command';
 import { UsageError } from '../output';
 import { type Owners, requestsPerPairOption } from '../owners/options';
-import { collectList, oneOf, positive } from '../parse';
+import { list, oneOf, positive } from '../parse';
 import { listDetectable } from './configured-terms';
 import { rejectConflicts } from './conflicts';
 
@@ -27,7 +27,7 @@ export const addSignedTermOptions = <Arguments extends unknown[], Options>(comma
       'what routers report: requests, or precomputed signals (default with --nodes: requests)',
       oneOf('requests', 'signals'),
     )
-    .option('--measures <names>', 'measures to publish (initially success,latency,quality,cost)', collectList)
+    .option('--measures <names>', 'measures to publish (initially success,latency,quality,cost)', list)
     .option(...requestsPerPairOption)
     .option('--max-latency-s <s>', 'with --input signals, the longest latency of a request (initially 60)', positive)
     .option(
