@@ -90,7 +90,7 @@ describe('with three reported requests', () => {
     ['budget is exhausted', { last_refusal: { code: 'budget_exhausted' } }],
     ['quarantined until round 9', { quarantine: { until_round: 9 } }],
   ])('reports "%s" for a ready node with %j', async (cause, facts) => {
-    const requests = await summarise(facts as Partial<RouterNodeStatus>);
+    const requests = await summarise(facts);
     expect(requests?.summary).toMatch(new RegExp(`3 would count, but .*${cause}`));
   });
 });
