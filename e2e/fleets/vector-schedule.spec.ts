@@ -10,7 +10,7 @@ import { eventually } from '@secagg/test-support/wait';
 import { bundled } from '@secagg/testbed/bundles';
 import { TestPostgres } from '@secagg/testbed/postgres';
 import { EmbeddedServices } from '../support/embedded-services';
-import { json } from '../../apps/cli/test/support/secagg';
+import { json, secagg } from '../../apps/cli/test/support/secagg';
 
 jest.setTimeout(300_000);
 
@@ -29,6 +29,15 @@ const INIT =
   let ports: number[];
   let settings: Record<string, string>;
   let node: RouterNodeClient;
+
+  /** The replicas get their database from the environment, so the CLI cannot see that they use this file. */
+  async function changeSchedule(line: string): Promise<void> {
+    const { status, err } = await secagg(...line.split(' '), '--dir', join(directory, 'fleet'));
+    expect({ status, err }).toEqual({
+      status: 0,
+      err: expect.stringMatching(/^warning: cannot confirm .*DATABASE_URL.*\n?$/),
+    });
+  }
 
   async function startReplicas(): Promise<void> {
     const script = await bundled('coordinator');
@@ -88,7 +97,7 @@ const INIT =
   });
 
   it('stops after the second result', async () => {
-    await operate('cluster set-vector --every-s 1 --rounds 2');
+    await changeSchedule('cluster set-vector --every-s 1 --rounds 2');
     await readResult();
     await readResult();
     await waitForReplicas('the end of the schedule', isFinished);
@@ -106,15 +115,15 @@ const INIT =
   });
 
   it('continues up to a higher total', async () => {
-    await operate('cluster set-vector --rounds 3');
+    await changeSchedule('cluster set-vector --rounds 3');
     await readResult();
     await waitForReplicas('the end of the schedule', isFinished);
   });
 
   it('stops an unlimited schedule on request', async () => {
-    await operate('cluster set-vector --rounds 0 --every-s 3600');
+    await changeSchedule('cluster set-vector --rounds 0 --every-s 3600');
     await waitForReplicas('a scheduled round', ({ clusters }) => clusters[0].next !== null);
-    await operate('cluster stop-schedule');
+    await changeSchedule('cluster stop-schedule');
     await waitForReplicas('no scheduled round', ({ clusters }) => clusters[0].next === null);
   });
 });

@@ -87,6 +87,7 @@ export function warnAboutUnconfirmed(
   if (!dataDir || databaseUrl || existsSync(resolve(dirname(path), dataDir))) return [];
   return [
     `cannot confirm the change: the dataDir of ${path} does not exist, so the coordinator may read another file; ` +
-      'in that case, repeat the command on its machine with --config',
+      'in that case, repeat the command on its machine with --config. If it reads this file, and gets DATABASE_URL ' +
+      'or SECAGG_DATA_DIR from its environment, the change is active',
   ];
 }
