@@ -212,6 +212,8 @@ export default tseslint.config(
       'tmp/**',
       'coverage/**',
       'tools/build/site/pages/**',
+      'tools/build/site/.vitepress/.temp/**',
+      'tools/build/site/.vitepress/*.timestamp-*',
       'libs/crypto/assembly/**',
       '**/*.generated.ts',
     ],
