@@ -109,11 +109,11 @@ describe.each(kinds)('the store on %s', (name, place, open) => {
     const transcript = bytes(100_001);
     await store.finishRound({ ...record, finishedAtMs: 1000 }, { transcript, signal: '{"round":1}' });
     await reopen();
-    expect(await store.transcript('a/1')).toEqual(transcript);
+    expect(await store.transcripts.read('a/1')).toEqual(transcript);
     expect(await store.finishedRound('a/1')).toEqual({ ...record, finishedAtMs: 1000 });
     expect(await store.pruneTranscripts(1000)).toBe(0);
     expect(await store.pruneTranscripts(1001)).toBe(1);
-    expect(await store.transcript('a/1')).toBeUndefined();
+    expect(await store.transcripts.read('a/1')).toBeUndefined();
     expect(await store.latestSignal('a')).toBe('{"round":1}');
   });
 

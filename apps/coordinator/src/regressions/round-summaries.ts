@@ -42,7 +42,7 @@ export async function recoverSummary(
   // Check the signal first, because the transcript of a vector round can be very large.
   const { vector, implausible } = JSON.parse((await store.signal(key)) ?? '{}') as Partial<PublishedResult>;
   if (vector || implausible) return NO_SUMMARY;
-  const transcript = await store.transcript(key);
+  const transcript = await store.transcripts.read(key);
   if (!transcript) return undefined;
   // The first authority key verifies the rounds both before and after a hand-over.
   const [authorityKey] = authorityKeysOf(journal.state.view);

@@ -68,7 +68,7 @@ function answeredRound() {
       records.set(round.key, round);
     },
     finishedRound: async (roundKey: string) => records.get(roundKey),
-    transcript: async () => undefined,
+    transcripts: { read: async () => undefined },
   };
   const journal = memoryJournal(coordinator.state);
   const runtime = {

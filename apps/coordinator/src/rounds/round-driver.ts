@@ -219,7 +219,7 @@ export class RoundFinisher {
       await this.written(key);
       // The write that this request waited for may have cached the transcript.
       const { latest } = this;
-      return latest?.key === key && latest !== shared ? latest.body : this.runtime.store.transcript(key);
+      return latest?.key === key && latest !== shared ? latest.body : this.runtime.store.transcripts.read(key);
     };
     const shared: CachedTranscript = this.latest?.key === key ? this.latest : { key, body: read() };
     this.cache(shared);

@@ -13,13 +13,13 @@ it('shares one transcript read, without caching misses or failures', async () =>
   ]);
   let broken = false;
   const store = {
-    transcript: async (key: string) => {
+    read: async (key: string) => {
       reads.push(key);
       if (broken) throw new Error('the disk fails');
       return found.get(key);
     },
   };
-  const runtime = { journal: { state: { rounds: new Map() } }, store } as unknown as RuntimeState;
+  const runtime = { journal: { state: { rounds: new Map() } }, store: { transcripts: store } } as unknown as RuntimeState;
   const shared = new RoundFinisher(
     runtime,
     async () => undefined,

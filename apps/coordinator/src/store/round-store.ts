@@ -8,6 +8,7 @@ import { ContactStore } from './contact-store';
 import { type StoredContribution } from './journal-log';
 import { SummaryStore } from './summary-store';
 import { type SuspicionRow, type Tables } from './tables';
+import { TranscriptStore } from './transcript-store';
 
 export interface FinishedRound {
   readonly key: string;
@@ -37,7 +38,6 @@ export type CountRound = (before: ClusterRecord) => ClusterRecord;
 
 /** The number of contributions per query. Most are a few kilobytes, but each can be up to 17 MB. */
 const PAGE = 16;
-const SLICE_BYTES = 16 * 1024 * 1024;
 
 type Stored = Omit<FinishedRound, 'decision'> & { readonly decision: Bytes | null };
 const toFinishedRound = ({ decision, ...row }: Stored): FinishedRound => ({ ...row, decision: decision ?? undefined });
@@ -54,6 +54,7 @@ interface RoundStoreOptions {
 export class RoundStore {
   readonly summaries: SummaryStore;
   readonly contacts: ContactStore;
+  readonly transcripts: TranscriptStore;
   protected readonly ask: RoundStoreOptions['ask'];
 
   constructor(
@@ -63,6 +64,7 @@ export class RoundStore {
     this.ask = options.ask;
     this.contacts = new ContactStore(db, options.ask);
     this.summaries = new SummaryStore(db, options.ask);
+    this.transcripts = new TranscriptStore(db, options.ask, options.sliceBytes);
   }
 
   /** Yields a round's stored contributions, optionally only those from the given routers. Skips missing ones. */
@@ -154,30 +156,6 @@ export class RoundStore {
   async signal(roundKey: string): Promise<string | undefined> {
     const found = this.db.selectFrom('finished_rounds').select('signal').where('round_key', '=', roundKey);
     return (await this.ask(() => found.executeTakeFirst()))?.signal ?? undefined;
-  }
-
-  /**
-   * Reads a transcript in slices, because PostgreSQL returns bytes as hexadecimal text, and both the server and
-   * JavaScript limit the length of a string.
-   */
-  async transcript(roundKey: string): Promise<Bytes | undefined> {
-    const { sliceBytes = SLICE_BYTES } = this.options;
-    const of = this.db.selectFrom('transcripts').where('round_key', '=', roundKey);
-    const found = await this.ask(() =>
-      of.select([sql<number>`length(body)`.as('length'), 'finished_at_ms']).executeTakeFirst(),
-    );
-    if (!found) return undefined;
-    const body = new Uint8Array(found.length);
-    for (let from = 0; from < body.length; from += sliceBytes) {
-      const slice = sql<Bytes>`substr(body, ${sql.lit(from + 1)}, ${sql.lit(sliceBytes)})`.as('slice');
-      const part = await this.ask(() =>
-        of.select(slice).where('finished_at_ms', '=', found.finished_at_ms).executeTakeFirst(),
-      );
-      // The transcript was replaced or deleted during the read, so discard the partial result.
-      if (!part) return undefined;
-      body.set(part.slice, from);
-    }
-    return body;
   }
 
   /** Returns the cluster's latest non-empty signal, or its latest signal if they are all empty. */
