@@ -1,4 +1,5 @@
 /** Tests fleet document updates, epoch changes and operator requests. */
+import { createHash } from 'node:crypto';
 import { type Certificate, SecaggError, type Signed, signedMessage } from '@secagg/schema';
 import { until } from '@secagg/test-support/wait';
 import { request } from 'undici';
@@ -49,13 +50,17 @@ describe('fleet documents and epochs', () => {
       headers: { 'if-none-match': reply.headers.etag as string },
     });
     expect(again.statusCode).toBe(304);
+    // Clients compute this ETag themselves, and also send it to released coordinators.
+    const signatures = Buffer.concat([first.policy.signature, first.roster.signature]);
+    expect(reply.headers.etag).toBe(`"${createHash('sha256').update(signatures).digest('hex')}"`);
+    expect(await running.client.fleet({ known: first })).toBe(first);
   });
 
   it('accepts only newer documents signed by the authority', async () => {
     const newer = fleet.sign();
     await running.client.putFleet(newer);
     await running.client.putFleet(newer);
-    expect(await running.client.fleet()).toEqual(newer);
+    expect(await running.client.fleet({ known: first })).toEqual(newer);
     expect(await getErrorCode(running.client.putFleet(first))).toBe('policy');
     const foreign = new CoordinatorFleet({ routers: 1, committee: { size: 1, threshold: 1 } });
     foreign.sign();

@@ -3,6 +3,7 @@
  * honest coordinator.
  */
 import { type IncomingMessage, type ServerResponse } from 'node:http';
+import { computeFleetEtag } from '@secagg/client/internal';
 import { signDocument } from '@secagg/protocol';
 import {
   type Bytes,
@@ -125,6 +126,22 @@ it('keeps joining rounds after rejecting a signed announcement', async () => {
   await offered(announcement(first, { round: Number.MAX_SAFE_INTEGER as never }));
   await offered(announcement(first, { round: 1000 as never, groups: 2 }));
   await contributed(coordinator.startRound(plan));
+});
+
+it('downloads the fleet documents only after they change', async () => {
+  const statuses: number[] = [];
+  coordinator.intercept = ({ url, headers }, response) => {
+    if (url !== '/v1/fleet') return false;
+    const isUnchanged = headers['if-none-match'] === computeFleetEtag(fleet.documents);
+    statuses.push(isUnchanged ? 304 : 200);
+    if (isUnchanged) response.writeHead(304).end();
+    return isUnchanged;
+  };
+  await eventually('a conditional poll', () => statuses.includes(304));
+  fleet.sign();
+  statuses.length = 0;
+  await eventually('a poll for the new documents', () => statuses.includes(304));
+  expect(statuses[0]).toBe(200);
 });
 
 it('joins a rejected round once the cause is resolved', async () => {

@@ -4,3 +4,4 @@ export { parseRetryAfter } from './http/backoff';
 export { createDispatcher, readBody } from './http/transport';
 export { fleetRegressionsSchema } from './regressions';
 export { serveSignal } from './serve-signal';
+export { computeFleetEtag } from './coordinator/fleet-etag';

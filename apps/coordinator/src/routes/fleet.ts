@@ -1,6 +1,6 @@
 /** Routes for fleet documents, certificate requests and evidence of misbehaviour. */
-import { createHash } from 'node:crypto';
 import { coordinatorEvidenceSchema, waitingEnrolmentsSchema } from '@secagg/client';
+import { computeFleetEtag } from '@secagg/client/internal';
 import {
   bytesReply,
   cbor,
@@ -44,7 +44,7 @@ export const fleetRoutes = ({ journal, now }: RuntimeState, { misbehaviour }: Ro
     },
     async handle(call) {
       const { policy, roster } = journal.state.view.documents;
-      const etag = `"${createHash('sha256').update(policy.signature).update(roster.signature).digest('hex')}"`;
+      const etag = computeFleetEtag({ policy, roster });
       if (call.headers['if-none-match'] === etag) return { status: 304, headers: { etag } };
       return { ...messageReply(fleetDocumentsMessage, { policy, roster }), headers: { etag } };
     },

@@ -174,11 +174,16 @@ export class FleetTracker {
   }
 
   private async fetch(signal: AbortSignal): Promise<void> {
-    const documents = await this.contact.ask('fleet', () => this.client.fleet({ signal, dueInMs: DOCUMENTS_DUE_MS }));
+    const documents = await this.fetchDocuments(signal);
     await this.unlocked();
     this.take(documents);
     await this.fetchStatement(signal);
     this.contact.polls.succeeded('documents');
+  }
+
+  private fetchDocuments(signal: AbortSignal): Promise<FleetDocuments> {
+    const known = this.view?.documents;
+    return this.contact.ask('fleet', () => this.client.fleet({ known, signal, dueInMs: DOCUMENTS_DUE_MS }));
   }
 
   /** Fetches the freshness statement, and also the documents if the statement names newer ones. */
@@ -199,7 +204,7 @@ export class FleetTracker {
     // Accept the statement even if the documents are withheld, because it shows that this node is out of date.
     if (isBehind) {
       try {
-        this.take(await this.contact.ask('fleet', () => this.client.fleet({ signal, dueInMs: DOCUMENTS_DUE_MS })));
+        this.take(await this.fetchDocuments(signal));
         this.contact.polls.succeeded('documents');
       } catch (error) {
         assertSecaggError(error, signal);

@@ -51,6 +51,7 @@ import { type FleetDocuments, ifFound, PartyClient } from '../http/service-clien
 import { type CallOptions, type TransportOptions } from '../http/transport';
 import { type PublishedSignal, publishedSignalSchema } from '../published-signal';
 import { type FleetRegressions, fleetRegressionsSchema } from '../regressions';
+import { computeFleetEtag } from './fleet-etag';
 import { OPERATOR_ATTEMPTS, sendOperatorRequest } from './operator-request';
 import {
   type ClusterBudget,
@@ -132,8 +133,18 @@ export class CoordinatorClient extends PartyClient {
 
   // --- fleet and epochs
 
-  fleet(call?: CallOptions): Promise<FleetDocuments> {
-    return this.getMessage(fleetDocumentsMessage, '/v1/fleet', call);
+  /**
+   * Fetches the policy and the roster without verifying them. If `known` matches the coordinator's documents, returns
+   * `known` without downloading them again.
+   */
+  async fleet(call?: CallOptions & { readonly known?: FleetDocuments }): Promise<FleetDocuments> {
+    const known = call?.known;
+    const headers = known && { 'if-none-match': computeFleetEtag(known) };
+    const { status, body } = await this.transport.send(
+      { method: 'GET', path: '/v1/fleet', headers, maxBytes: fleetDocumentsMessage.maxBytes, idempotent: true },
+      call,
+    );
+    return known && status === 304 ? known : fleetDocumentsMessage.decode(body);
   }
 
   /**
