@@ -7,9 +7,9 @@ import {
   problems,
   routerNodeReasons,
 } from '@secagg/schema';
-import { collectDefaultMetrics } from 'prom-client';
 import { fleetMetrics } from './fleet';
 import { Instruments } from './instruments';
+import { addProcessMetrics } from './process-metrics';
 import { budgetMetric, lastRoundMetric, roundMetrics, signalMetric, waitMetrics } from './rounds';
 import { contactMetrics, ingestMetrics } from './router-node';
 import { comparisonMetrics } from './comparison';
@@ -194,9 +194,6 @@ function expiryMetric(instruments: Instruments): (left: SecondsLeft) => void {
   };
 }
 
-/** These prom-client gauges have the suffix reserved for counters. Other gauges report the same values by type. */
-const MISNAMED = ['nodejs_active_handles_total', 'nodejs_active_requests_total', 'nodejs_active_resources_total'];
-
 /**
  * Creates the metrics that every service has.
  * @param reasons the reasons for which the service can be not ready
@@ -210,10 +207,7 @@ function serviceMetrics(
   instruments
     .gauge('secure_agg_build_info', 'Always 1; the labels give the service and its version', ['service', 'version'])
     .set({ service, version }, 1);
-  if (includeProcess) {
-    collectDefaultMetrics({ register: instruments.registry });
-    for (const name of MISNAMED) instruments.registry.removeSingleMetric(name);
-  }
+  if (includeProcess) addProcessMetrics(instruments.registry);
   const duration = instruments.histogram(
     'http_request_duration_seconds',
     'Time from receiving the request headers to the response, by operation and status class; excludes long polls',

@@ -22,7 +22,7 @@ const ROUNDS = 3;
 const LIMIT_MS = 120_000;
 /** LiteLLM's batch size. */
 const CALLS = 512;
-/** The sampling interval, which is included in the measured delay (prom-client's `eventLoopMonitoringPrecision`). */
+/** The sampling interval, which is included in the measured delay. */
 const RESOLUTION_MS = 10;
 /** A model–task pair that is in the catalogue. */
 const [key] = keys;

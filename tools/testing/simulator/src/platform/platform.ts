@@ -119,6 +119,7 @@ function createRequireFunction(scheduler: Scheduler, simulated: Modules, root: s
     // The services use this module only to compare addresses.
     'node:net': real('node:net'),
     'node:zlib': createUnusedStub('node:zlib'),
+    'node:perf_hooks': createUnusedStub('node:perf_hooks'),
     'node:v8': createUnusedStub('node:v8'),
     'node:child_process': createUnusedStub('node:child_process'),
     // Metrics of the real process do not belong to any simulated service.
