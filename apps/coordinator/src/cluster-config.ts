@@ -35,6 +35,8 @@ import {
 import { z } from 'zod';
 
 export const DEFAULT_REQUESTS_PER_ROUTER = 10_000;
+/** A limit that follows the roster starts here, which leaves capacity for routers that are admitted during a round. */
+const BASE_PARTICIPANTS = 1000;
 
 export const DAY_MS = 86_400_000;
 
@@ -43,6 +45,8 @@ export interface ClusterPlan extends Omit<RoundPlan, 'round' | 'privacy'> {
   readonly name?: string;
   /** Whether each round's minimum number of routers follows the participation in the previous round. */
   readonly adaptiveMinimum?: boolean;
+  /** True if the configuration omits `maxParticipants`. `withRosterLimit` then adjusts the plan's value. */
+  readonly followsRoster?: boolean;
   /** If false, the rounds are not sampled even if the policy allows it. */
   readonly sampled?: boolean;
   /** The models that the members compare. `keys` includes their pairs and the judge. */
@@ -190,7 +194,8 @@ export const cluster = z
     adaptiveMinimum: z.boolean().optional(),
     /** Rounds are sampled if the policy allows it. Set this to false for a cluster whose gateways only report. */
     sampled: z.boolean().optional(),
-    maxParticipants: count(1, 1_000_000),
+    /** The number of contributions that closes a round early. By default, it follows the roster. */
+    maxParticipants: count(1, 1_000_000).optional(),
     groups: count(1, 1024).default(1),
     /**
      * How the results of the groups are combined. `median` and `trimmed-mean` tolerate malicious routers and require
@@ -211,7 +216,7 @@ export const cluster = z
     // rounds/plan-problems.ts.
     const reject = (path: string[], message: string) => context.addIssue({ code: 'custom', path, message });
     const { minParticipantsPerGroup: least, maxParticipants: most, groups, combination: how, privacy: terms } = plan;
-    if (least * groups > most)
+    if (most !== undefined && least * groups > most)
       reject(
         ['maxParticipants'],
         `must be at least ${least * groups} for ${groups} groups of ${least} (minParticipantsPerGroup), got ${most}`,
@@ -242,7 +247,12 @@ export const cluster = z
     else if ((terms.unit === 'router') !== (terms.routerClipNorm !== undefined))
       reject(['privacy'], 'routerClipNorm is required if unit is `router`, and not allowed otherwise');
   })
-  .transform(({ trigger: when, keys, models, tasks, fields, privacy: terms, ...plan }, context): TriggeredCluster => {
+  .transform(({ trigger: when, keys, models, tasks, fields, privacy: terms, ...rest }, context): TriggeredCluster => {
+    const plan = {
+      ...rest,
+      maxParticipants: rest.maxParticipants ?? Math.max(BASE_PARTICIPANTS, rest.groups * rest.minParticipantsPerGroup),
+      ...(rest.maxParticipants === undefined && { followsRoster: true }),
+    };
     const planned = normalisePrivacy(terms, plan.vector ? getVectorUnit(plan.vector) : 'request');
     if (plan.vector) return { trigger: when, plan: { ...plan, keys: [], fields: [], privacy: planned } };
     const catalogue = buildCatalogue({ keys, models, tasks }, context);

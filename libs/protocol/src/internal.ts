@@ -8,6 +8,7 @@ export { minCommitteeSize } from './core/epoch/verified-epoch';
 export { DEFAULT_NODE_LIMITS, whileCounted } from './core/round/budget';
 export { isCheaperThanPad } from './core/round/choose-suite';
 export { isSameDecision } from './core/round/decision';
+export { getWaitFactor } from './core/round/committee-time';
 export { PREPARATION_MS } from './core/round/preparation-time';
 export { getSampling, PPM } from './core/round/privacy';
 export {

@@ -235,6 +235,18 @@ describe('with t - 1 malicious members', () => {
     expect(scenario.round.proposal?.set.excluded).toEqual([{ router: 'router-0', reason: 'unusable' }]);
   });
 
+  it('waits longer for the reports of a large round', () => {
+    const { fleet, round, closeMs } = start().contribute();
+    const { coordinator } = fleet;
+    const { proposalTimeoutMs } = coordinator.context.timings;
+    // Only the number of headers matters before the first report.
+    Object.assign(round, { headers: Array.from({ length: 6000 }, () => round.headers[0]) });
+    coordinator.tick(closeMs + 2 * proposalTimeoutMs);
+    expect(round.phase).toBe('checking');
+    coordinator.tick(closeMs + 10 * proposalTimeoutMs);
+    expect(round.abortReason).toBe('no_valid_proposal');
+  });
+
   it('stops reading a report at its first unjustified dispute', () => {
     const scenario = start().contribute();
     const disputes = scenario.openAs(6).opened.seeds.map((seeds = new Map(), index) => ({

@@ -5,11 +5,13 @@
 import { type Due, type Overview } from '@secagg/client';
 import { quorum } from '@secagg/crypto';
 import { type CoordinatorState, epochInForce, freshnessOf, pastRounds, waitingEnrolments } from '@secagg/protocol';
+import { countRouters } from '@secagg/protocol/internal';
 import { type ClusterPolicy } from '@secagg/schema';
 import { type TriggeredCluster } from '../cluster-config';
 import { budgetReport } from '../rounds/budget';
 import { type NextFacts, obstacles } from '../rounds/next-round';
 import { checkOverdue } from '../rounds/overdue';
+import { checkParticipantLimit } from '../rounds/participant-limit';
 import { hasPeriods, listExpectedRouters, withPeriodMinimum } from '../rounds/periods';
 import { listScheduleProblems } from '../rounds/plan-problems';
 import { type RouteParts } from '../routes/route';
@@ -76,8 +78,11 @@ function assessCluster(
   };
   const found = obstacles(facts);
   if (planned && next && next.finishedAfter === undefined) {
-    if (facts.budget?.refusal?.code !== 'policy')
-      found.unshift(...checkAttendance(countAttendance(state, sources, planned, facts.needed, nowMs), withParties));
+    const attendance = countAttendance(state, sources, planned, facts.needed, nowMs);
+    if (facts.budget?.refusal?.code !== 'policy') found.unshift(...checkAttendance(attendance, withParties));
+    // If several clusters admit every router, only the polls show which routers belong to this one.
+    const routers = Math.max(countRouters(state.view, policy), attendance.connected);
+    found.push(...checkParticipantLimit(state.view, planned.plan, routers));
     // A known cause has a better remedy than its symptom.
     if (!isFleetBlocked && !found.some(isBroken)) found.unshift(...checkOverdue(state, planned, next, nowMs));
   }

@@ -90,6 +90,7 @@ export function withOverrides(plan: ClusterPlan, overrides: RoundOverrides): Clu
     minParticipantsPerGroup: min_participants_per_group ?? plan.minParticipantsPerGroup,
     ...(min_participants_per_group !== undefined && { adaptiveMinimum: false }),
     maxParticipants: max_participants ?? plan.maxParticipants,
+    ...(max_participants !== undefined && { followsRoster: false }),
     privacy: rho_units === undefined ? plan.privacy : { ...plan.privacy, rho: unitsToRho(rho_units), givenAs: 'rho' },
   };
 }

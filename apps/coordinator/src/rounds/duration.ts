@@ -1,30 +1,42 @@
-/** Lets a round's deadline follow the pairs that the policy signs (docs/reference/rounds.md, "When a router sends"). */
+/** Lets a round's deadline follow the roster and the signed pairs (docs/reference/rounds.md, "When a router sends"). */
 import { type FleetView } from '@secagg/protocol';
 import { estimateProvenBytes, PREPARATION_MS } from '@secagg/protocol/internal';
 import { unlessRefused } from '@secagg/schema';
 import { ROWS_PER_NODE } from '@secagg/schema/internal';
 import { type ClusterPlan, DEFAULT_REQUESTS_PER_ROUTER } from '../cluster-config';
 import { eligibleRouters } from '../fleet/routers';
+import { withRosterLimit } from './participant-limit';
 import { withActiveFields } from './sampling';
 
 /** Uploads are assumed to have 1 Mbit/s at each node, and to share 100 Mbit/s at the coordinator. */
 const NODE_BYTES_PER_MS = 125;
 const COORDINATOR_BYTES_PER_MS = 12_500;
 const MAX_WORD_BYTES = 8;
+/** The coordinator's time to receive, verify and store a contribution, apart from its vector. */
+const INTAKE_MS = 10;
+/** The coordinator checks proofs one at a time, and allows each a tenth of the time for proving. */
+const VERIFY_MS_PER_COORDINATE = PREPARATION_MS.perProvenCoordinate / 10;
 
 /** Sizing a proof builds its statement, which is too slow to repeat at every check of the epoch. */
 const durations = new WeakMap<ClusterPlan, { readonly view: FleetView; readonly durationMs: number }>();
 
-/** Returns the configured duration, plus any further time that nodes need to prepare and upload the signed pairs. */
+/** Returns the configured duration, plus any further time that nodes need to prepare and upload contributions. */
 export function getActiveDuration(view: FleetView, plan: ClusterPlan): number {
   const known = durations.get(plan);
   if (known?.view === view) return known.durationMs;
-  const durationMs = plan.durationMs + computeExtension(view, plan);
+  const senders = Math.min(withRosterLimit(view, plan).maxParticipants, eligibleRouters(view, plan.cluster).length);
+  const durationMs = plan.durationMs + computeGrowthMs(plan, senders) + computePairsMs(view, plan, senders);
   durations.set(plan, { view, durationMs });
   return durationMs;
 }
 
-function computeExtension(view: FleetView, plan: ClusterPlan): number {
+/** The configured duration covers the plan's own limit, so only the routers beyond that limit add time. */
+function computeGrowthMs({ vector, keys, fields, maxParticipants }: ClusterPlan, senders: number): number {
+  const bytes = (vector?.length ?? keys.length * fields.length) * MAX_WORD_BYTES;
+  return Math.ceil(Math.max(0, senders - maxParticipants) * (INTAKE_MS + bytes / COORDINATOR_BYTES_PER_MS));
+}
+
+function computePairsMs(view: FleetView, plan: ClusterPlan, senders: number): number {
   const layout = view.policy.clusters.find(({ cluster }) => cluster === plan.cluster)?.layout;
   if (!layout?.pairs) return 0;
   const { proofs } = layout.pairs;
@@ -37,7 +49,7 @@ function computeExtension(view: FleetView, plan: ClusterPlan): number {
   const bytes = proofs
     ? (unlessRefused(() => estimateProvenBytes(layout, keys.length, view.policy.committee)) ?? 0)
     : dimension * MAX_WORD_BYTES;
-  const senders = Math.min(plan.maxParticipants, eligibleRouters(view, plan.cluster).length);
   const uploadMs = Math.max(bytes / NODE_BYTES_PER_MS, (senders * bytes) / COORDINATOR_BYTES_PER_MS);
-  return Math.max(0, Math.ceil(rowsMs + vectorMs + uploadMs));
+  const verifyMs = proofs ? senders * dimension * VERIFY_MS_PER_COORDINATE : 0;
+  return Math.max(0, Math.ceil(rowsMs + vectorMs + uploadMs + verifyMs));
 }

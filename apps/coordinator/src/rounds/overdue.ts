@@ -5,7 +5,7 @@ import { getActiveDuration } from './duration';
 import { isFinal } from './live-rounds';
 import { type Found, type NextRound } from './next-round';
 
-/** A round waits up to ten minutes for absent routers, and the committee has five minutes to decide. */
+/** A round waits up to ten minutes for absent routers, and the committee has 5 to 14 minutes to decide. */
 const GRACE_MS = 15 * 60_000;
 
 export function checkOverdue(

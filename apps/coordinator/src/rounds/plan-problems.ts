@@ -2,31 +2,28 @@
  * Checks a cluster's configuration against the active fleet policy. Reports each plan field that violates the policy,
  * and warns about schedules that do not fit. This lets operators see problems before a round is due.
  */
-import { pieces } from '@secagg/crypto';
 import { DAY_MS, rhoToEpsilon, unitsToRho, windowMs } from '@secagg/dp-noise';
 import { ConfigError } from '@secagg/host';
 import {
   type CheckName,
-  chooseSuite,
   clusterBudget,
   clusterLedger,
   type CoordinatorState,
   type FleetView,
   leastColluders,
-  noiseStdDevUnits,
-  planInputs,
-  planLayout,
 } from '@secagg/protocol';
-import { countRouters, findScheduleProblem, fitParticipants } from '@secagg/protocol/internal';
-import { type ClusterPolicy, requiredWordBits, SecaggError } from '@secagg/schema';
+import { findScheduleProblem } from '@secagg/protocol/internal';
+import { type ClusterPolicy, SecaggError } from '@secagg/schema';
 import { type ClusterPlan, type TriggeredCluster } from '../cluster-config';
 import { describeSmallRoster } from '../fleet/attendance';
 import { eligibleRouters, requireCluster } from '../fleet/routers';
-import { planRoundNoise, plannedCost, targetUnits } from './budget';
+import { plannedCost, targetUnits } from './budget';
 import { getActiveDuration } from './duration';
 import { type Found } from './next-round';
+import { withRosterLimit } from './participant-limit';
 import { withPeriodMinimum } from './periods';
-import { getSamplingPpm, listSamplingWarnings, withActiveFields, withActiveInterval } from './sampling';
+import { predictRoundSize } from './round-size';
+import { listSamplingWarnings, withActiveInterval } from './sampling';
 
 interface PlanProblem {
   /** The field's path, relative to the cluster's entry in the configuration. */
@@ -41,7 +38,7 @@ export const planProblemText = ({ field, text }: PlanProblem): string => `${fiel
 /** Returns the ways in which a plan violates the policy, or an empty list. Does not check the remaining budget. */
 export function planProblems(view: FleetView, configured: ClusterPlan): PlanProblem[] {
   const fleet = view.policy;
-  const plan = withPeriodMinimum(view, configured);
+  const plan = withPeriodMinimum(view, withRosterLimit(view, configured));
   const policy = fleet.clusters.find(({ cluster }) => cluster === plan.cluster);
   const asks = `the policy (version ${fleet.version})`;
   if (!policy) return [{ field: 'cluster', text: `${plan.cluster} is not listed in ${asks}` }];
@@ -72,7 +69,7 @@ export function planProblems(view: FleetView, configured: ClusterPlan): PlanProb
       'period.participants',
       'maxParticipants',
       plan.maxParticipants,
-      `${atLeast} ${least}`,
+      `${atLeast} ${least}; remove this setting so that it follows the roster`,
     );
   }
   if (policy.layout) {
@@ -101,51 +98,20 @@ export function planProblems(view: FleetView, configured: ClusterPlan): PlanProb
   const dishonest = `no honest router remains if ${assumed} are assumed to collude (set by privacy.assumedColluders or ${asks})`;
   ask(assumed < least, 'policy.colluders', 'minParticipantsPerGroup', least, dishonest);
   // Check the noise only if the values that it depends on are valid.
-  return found.length > 0 ? found : noiseProblems(plan, view, policy, assumed, asks);
+  return found.length > 0 ? found : noiseProblems(plan, view, policy, asks);
 }
 
-function noiseProblems(
-  requested: ClusterPlan,
-  view: FleetView,
-  policy: ClusterPolicy,
-  assumed: number,
-  asks: string,
-): PlanProblem[] {
-  const fleet = view.policy;
-  const { privacy, maxParticipants } = requested;
+function noiseProblems(plan: ClusterPlan, view: FleetView, policy: ClusterPolicy, asks: string): PlanProblem[] {
+  const { privacy } = plan;
   const field = `privacy.${privacy.givenAs ?? 'rho'}`;
   try {
-    const inputs = planInputs(fleet, policy, withActiveFields({ policy: fleet }, requested));
-    const plan = withActiveFields({ policy: fleet }, { ...requested, ...inputs?.changes });
-    const units = targetUnits(privacy);
-    const samplingPpm = getSamplingPpm({ policy: fleet }, plan);
-    const noise = units === undefined ? undefined : planRoundNoise(plan, units, assumed, samplingPpm, inputs?.clipNorm);
-    if (noise && noise.chargeUnits > policy.max_round_rho_units) {
-      const [cost, most] = [noise.chargeUnits, policy.max_round_rho_units].map((each) =>
-        costText(each, privacy.deltaInverse),
-      );
-      const text = `a round would cost ${cost}, but ${asks} allows at most ${most}`;
-      return [{ field, text, check: 'policy.noise_floor' }];
-    }
-    const { shape, dimension } = planLayout(plan);
-    const variance = noise?.shareVariance ?? { numerator: 0, denominator: 1 };
-    const bits = requiredWordBits({ ...shape, noiseStdDevUnits: noiseStdDevUnits(maxParticipants, variance) });
-    const { size, threshold } = fleet.committee;
-    const committee = { size, pieces: pieces(size, threshold) };
-    inputs?.wordBits(variance, committee);
-    const proven = { layout: shape, maxScored: plan.maxRequestsPerRouter, variance };
-    const fitting = policy.layout?.pairs?.proofs
-      ? fitParticipants(proven, committee, countRouters(view, policy))
-      : maxParticipants;
-    chooseSuite(plan.suite === undefined ? fleet.suites : [plan.suite], {
-      dimension,
-      bits,
-      maxParticipants: fitting,
-      groups: plan.groups,
-      members: size,
-      pieces: committee.pieces.length,
-    });
-    return [];
+    const { chargeUnits = 0 } = predictRoundSize(view, plan);
+    if (chargeUnits <= policy.max_round_rho_units) return [];
+    const [cost, most] = [chargeUnits, policy.max_round_rho_units].map((units) =>
+      costText(units, privacy.deltaInverse),
+    );
+    const text = `a round would cost ${cost}, but ${asks} allows at most ${most}`;
+    return [{ field, text, check: 'policy.noise_floor' }];
   } catch (error) {
     if (!(error instanceof SecaggError)) throw error;
     const isPrivacyProblem = error.details.privacy !== undefined;

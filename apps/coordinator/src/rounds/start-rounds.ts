@@ -12,6 +12,7 @@ import { withCost } from './budget';
 import { getActiveDuration } from './duration';
 import { collectingRounds, isFinal, liveRound, toOpenRound } from './live-rounds';
 import { nextDue, type NextRound, nextRound, type Deferral, type Situation } from './next-round';
+import { withRosterLimit } from './participant-limit';
 import { findNextPeriod, findWaitEnd, hasPeriods, type Marks, requireStart, withPeriodMinimum } from './periods';
 import { assertPlanAllowed } from './plan-problems';
 import { isAwaitingReconnection, isAwaitingResult, isScheduleFinished } from './vector-schedule';
@@ -211,7 +212,7 @@ export const createAnnouncementStep =
   (state: CoordinatorState): Step<CoordinatorEvent, Signed> => {
     assertPlanAllowed(state.view, plan);
     const startMs = requireStart(state, plan, marks, now());
-    const sized = withAdaptiveMinimum(state, withPeriodMinimum(state.view, plan));
+    const sized = withAdaptiveMinimum(state, withPeriodMinimum(state.view, withRosterLimit(state.view, plan)));
     const durationMs = getActiveDuration(state.view, plan);
     return announceRound(state, context, { ...withCost(state, sized, now()), startMs, durationMs }, now(), force);
   };

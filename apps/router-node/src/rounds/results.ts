@@ -3,12 +3,13 @@ import { type PublishedSignal } from '@secagg/client';
 import { failureFields } from '@secagg/host';
 import { type KnownRound } from '@secagg/node-feature/core-types';
 import { ofRoundKey, type OpenedSums, publishedResult, roundEvidence } from '@secagg/protocol';
-import { type AttestedOutcome } from '@secagg/schema';
+import { getWaitFactor } from '@secagg/protocol/internal';
+import { type AttestedOutcome, roundConfigMessage } from '@secagg/schema';
 import { addBounds, omitWatchKeys } from '@secagg/schema/internal';
 import { assertSecaggError } from '../connection/coordinator-contact';
 import { type StoredVectorResult } from '../store/router/vector-results';
 import { showBudget } from './budget';
-import { type Router } from './router';
+import { getRouterState, type Router } from './router';
 import { buildVectorResult } from './vector-rounds';
 
 export interface Result {
@@ -76,21 +77,18 @@ const ATTESTED_WITHIN_MS = 25_000;
  * @returns the result of `take`, or false if the outcome is missing or invalid, in which case nothing has changed
  */
 export async function tryAttested(
-  { client, contact, store, metrics, log }: Router,
+  router: Router,
   key: string,
   terms: boolean,
   signal: AbortSignal,
   take: (attested: AttestedOutcome) => boolean | Promise<boolean>,
 ): Promise<boolean> {
-  const { cluster, round } = ofRoundKey(key);
-  const attested = await contact
-    .ask('attested-outcome', () =>
-      client.outcome(cluster, round, { waitMs: ATTESTED_WITHIN_MS, terms }, { signal, attempts: 2 }),
-    )
-    .catch((error: unknown) => {
-      assertSecaggError(error, signal);
-      log.debug({ round, ...failureFields(error) }, 'no attested outcome');
-    });
+  const { store, metrics, log } = router;
+  const { round } = ofRoundKey(key);
+  const attested = await pollAttested(router, key, terms, signal).catch((error: unknown) => {
+    assertSecaggError(error, signal);
+    log.debug({ round, ...failureFields(error) }, 'no attested outcome');
+  });
   if (!attested) return false;
   await store.unlocked();
   try {
@@ -100,6 +98,26 @@ export async function tryAttested(
     metrics.messageRefused(error.code);
     log.warn({ round, ...failureFields(error) }, 'invalid attested outcome; falling back to the full transcript');
     return false;
+  }
+}
+
+/** Waits longer for a large round, because every participant would otherwise download its transcript. */
+async function pollAttested(
+  router: Router,
+  key: string,
+  terms: boolean,
+  signal: AbortSignal,
+): Promise<AttestedOutcome | undefined> {
+  const { cluster, round } = ofRoundKey(key);
+  const { participations, view } = getRouterState(router);
+  const announcement = participations.get(key)?.announcement;
+  const config = announcement && roundConfigMessage.decode(announcement.body);
+  const maxPolls = config ? getWaitFactor(config, Math.min(config.max_participants, view.certificates.size)) : 1;
+  for (let polls = 1; ; polls++) {
+    const attested = await router.contact.ask('attested-outcome', () =>
+      router.client.outcome(cluster, round, { waitMs: ATTESTED_WITHIN_MS, terms }, { signal, attempts: 2 }),
+    );
+    if (attested || polls >= maxPolls) return attested;
   }
 }
 

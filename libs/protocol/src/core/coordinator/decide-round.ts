@@ -17,6 +17,7 @@ import { bitOf, deriveSet, openReport, verifyVote } from '../round/decision';
 import { areEnoughGroups, isUsable, reachesMinimum, roundBinding } from '../round/verified-round';
 import { sameBytes, signDocument } from '../wire/documents';
 import { canAbort, isRepeated, noChange, getMemberId } from './round-helpers';
+import { getRoundTimings } from './round-timings';
 import {
   type CoordinatorContext,
   type CoordinatorEvent,
@@ -105,12 +106,13 @@ function abort(
 function proposeOrAbort(round: RoundState, context: CoordinatorContext, nowMs: number): CoordinatorEvent[] {
   const { config, epoch, key } = round.verified;
   const waited = waitedMs(round, nowMs);
+  const timings = getRoundTimings(round, context);
   const all = round.reports.size === epoch.size;
   const needed = Math.max(epoch.usableThreshold, epoch.quorum);
-  if (!all && (round.reports.size < needed || waited < context.timings.reportGraceMs)) {
-    return waited >= context.timings.proposalTimeoutMs ? [abort(round, context, 'no_valid_proposal', nowMs)] : [];
+  if (!all && (round.reports.size < needed || waited < timings.reportGraceMs)) {
+    return waited >= timings.proposalTimeoutMs ? [abort(round, context, 'no_valid_proposal', nowMs)] : [];
   }
-  if (config.verified_inputs && waited < context.timings.proposalTimeoutMs && dependsOnMissingReports(round)) return [];
+  if (config.verified_inputs && waited < timings.proposalTimeoutMs && dependsOnMissingReports(round)) return [];
   const reports = [...round.reports.values()].sort((a, b) => a.report.member - b.report.member);
   const opened = reports.map((entry) => entry.report);
   const set = deriveSet(round.verified, round.headers, opened);
@@ -137,9 +139,10 @@ function dependsOnMissingReports({ headers, reports, verified: round }: RoundSta
 
 function voteTimeouts(round: RoundState, context: CoordinatorContext, nowMs: number): CoordinatorEvent[] {
   const waited = waitedMs(round, nowMs);
-  if (waited >= context.timings.undecidedTimeoutMs) return [{ type: 'round-undecided', key: round.verified.key }];
+  const timings = getRoundTimings(round, context);
+  if (waited >= timings.undecidedTimeoutMs) return [{ type: 'round-undecided', key: round.verified.key }];
   // Allow one timeout after the close for the proposal, and a second one for the votes.
-  if (round.phase === 'voting' && waited >= 2 * context.timings.proposalTimeoutMs && canAbort(round))
+  if (round.phase === 'voting' && waited >= 2 * timings.proposalTimeoutMs && canAbort(round))
     return [abort(round, context, 'no_valid_proposal', nowMs)];
   return [];
 }

@@ -35,6 +35,7 @@ import {
   storedCiphertext,
   type StoredContributions,
 } from './round-helpers';
+import { getRoundTimings } from './round-timings';
 import {
   type CoordinatorContext,
   type CoordinatorEvent,
@@ -203,7 +204,7 @@ const hashHex = (round: VerifiedRound, decisionHash: Bytes, group: number, piece
  * missing piece.
  */
 export const answerTurn = (round: RoundState, context: CoordinatorContext, nowMs: number): number =>
-  Math.floor(Math.abs(nowMs - (round.decidedAtMs ?? nowMs)) / context.timings.answerGraceMs);
+  Math.floor(Math.abs(nowMs - (round.decidedAtMs ?? nowMs)) / getRoundTimings(round, context).answerGraceMs);
 
 /** Returns whether a round was decided `ready` and all its piece sums have arrived. */
 export function isOpenable(round: RoundState): boolean {

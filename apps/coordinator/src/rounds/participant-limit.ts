@@ -1,0 +1,74 @@
+/** Lets `maxParticipants` follow the roster, and reports a limit that excludes routers (docs/design/adr/0144). */
+import { type FleetView } from '@secagg/protocol';
+import { unlessRefused } from '@secagg/schema';
+import { type ClusterPlan } from '../cluster-config';
+import { eligibleRouters } from '../fleet/routers';
+import { type Found } from './next-round';
+import { withPeriodMinimum } from './periods';
+import { predictRoundSize } from './round-size';
+
+/** Sizing a proof is too slow to repeat at every health check. */
+const capacities = new WeakMap<ClusterPlan, { readonly view: FleetView; readonly capacity: number }>();
+
+/** Returns the plan with the limit of its next round. */
+export function withRosterLimit(view: FleetView, plan: ClusterPlan): ClusterPlan {
+  if (!plan.followsRoster) return plan;
+  // If no round fits, use the minimum, so that planProblems names the cause.
+  const minimum = plan.groups * withPeriodMinimum(view, plan).minParticipantsPerGroup;
+  return { ...plan, maxParticipants: Math.max(minimum, getCapacity(view, plan)) };
+}
+
+/** Reports if a round cannot include this many routers. */
+export function checkParticipantLimit(view: FleetView, plan: ClusterPlan, routers: number): Found[] {
+  const capacity = getCapacity(view, plan);
+  const limit = plan.followsRoster ? capacity : Math.min(capacity, plan.maxParticipants);
+  // A capacity of 0 means that the plan has another problem, which the readiness check reports.
+  if (routers <= limit || capacity === 0) return [];
+  const reason = 'round_too_small';
+  const effect = `a round can include only ${limit} of the cluster's ${routers} routers`;
+  if (limit < capacity)
+    return [
+      {
+        reason,
+        detail: `${effect}, because the coordinator's configuration sets maxParticipants`,
+        action: 'remove `maxParticipants` so that it follows the roster, and restart the coordinator or send it SIGHUP',
+        severity: 'note',
+      },
+    ];
+  const remedy = plan.vector
+    ? 'use a shorter vector'
+    : 'list fewer models or tasks (for the transcript), lower the limit on requests (for the words)';
+  return [
+    {
+      reason,
+      detail: `${effect}, because more contributions would not fit in its transcript or its words`,
+      action: `${remedy}, or divide the routers among several clusters`,
+    },
+  ];
+}
+
+function getCapacity(view: FleetView, plan: ClusterPlan): number {
+  const known = capacities.get(plan);
+  if (known?.view === view) return known.capacity;
+  const capacity = findCapacity(view, withPeriodMinimum(view, plan));
+  capacities.set(plan, { view, capacity });
+  return capacity;
+}
+
+/** Returns a limit that fits a round and covers the roster, or else the highest limit that fits. */
+function findCapacity(view: FleetView, plan: ClusterPlan): number {
+  const tryLimit = (maxParticipants: number): number | undefined => {
+    const size = unlessRefused(() => predictRoundSize(view, { ...plan, maxParticipants }));
+    return size?.fitsSuite ? size.maxParticipants : undefined;
+  };
+  const routers = Math.max(1, eligibleRouters(view, plan.cluster).length);
+  const limit = tryLimit(Math.max(routers, plan.maxParticipants)) ?? tryLimit(routers);
+  if (limit !== undefined) return limit;
+  let [fitting, excessive] = [0, routers];
+  while (excessive - fitting > 1) {
+    const middle = Math.floor((fitting + excessive) / 2);
+    if (tryLimit(middle) === middle) fitting = middle;
+    else excessive = middle;
+  }
+  return fitting;
+}

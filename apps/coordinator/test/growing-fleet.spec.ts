@@ -1,0 +1,75 @@
+/** Tests the size and the deadline of rounds in a fleet that has outgrown its first configuration. */
+import { rmSync } from 'node:fs';
+import { type Due } from '@secagg/client';
+import { type ClusterPolicy, type RoundConfig, roundConfigMessage, type RoundOverrides } from '@secagg/schema';
+import { createSignedLayout } from '@secagg/schema/internal';
+import { CoordinatorFleet } from './support/fleet';
+import { InProcessCoordinator } from './support/in-process';
+import { operatorRequest } from './support/parties';
+
+jest.setTimeout(60_000);
+
+let fleet: CoordinatorFleet;
+let running: InProcessCoordinator;
+
+/** Starts a coordinator for four routers, and then admits the others. */
+async function grow(routers: number, plan: object = {}, policy: Partial<ClusterPolicy> = {}): Promise<void> {
+  const fleetPolicy = { protocol_versions: [1, 3, 4] };
+  fleet = new CoordinatorFleet({ routers: 4, committee: { size: 1, threshold: 1 }, fleetPolicy, policy });
+  const config = fleet.config({ autoEpochs: false }, { maxParticipants: undefined, ...plan });
+  running = await InProcessCoordinator.start(fleet, config);
+  for (let i = 4; i < routers; i++) fleet.certify(`router-${i}`, ['router']);
+  await running.client.putFleet(fleet.sign());
+  running.startCommittee(1);
+  await running.client.startEpoch(operatorRequest(fleet, fleet.operator, { action: 'start-epoch' }));
+  await running.waitForEpoch();
+}
+
+async function announce(overrides: RoundOverrides = {}): Promise<RoundConfig> {
+  const { cluster, operator } = fleet;
+  const request = operatorRequest(fleet, operator, { action: 'start-round', cluster, overrides });
+  return roundConfigMessage.decode((await running.client.startRound(cluster, request)).announcement.body);
+}
+
+const findProblem = async (): Promise<Due | undefined> =>
+  (await running.client.overview()).due.find(({ reason }) => reason === 'round_too_small');
+
+afterEach(async () => {
+  await running.stop();
+  rmSync(fleet.folder, { recursive: true });
+});
+
+describe('without maxParticipants', () => {
+  it('announces a longer round for all of 1,200 routers', async () => {
+    await grow(1200);
+    const round = await announce();
+    expect(round.max_participants).toBe(1200);
+    expect(round.deadline_ms - round.round_time_ms).toBeGreaterThan(22_000);
+    expect(await findProblem()).toBeUndefined();
+  });
+
+  it('continues with fewer routers if the transcript is full, and reports it', async () => {
+    const models = Array.from({ length: 500 }, (_, i) => `m${i}`);
+    const layout = createSignedLayout({ pairs: { models, tasks: ['general'], maxRequests: 100_000, proofs: true } });
+    await grow(1000, { privacy: { epsilon: 0.5 } }, { layout, privacy_units: ['request'] });
+    const { max_participants: limit } = await announce();
+    expect(await findProblem()).toMatchObject({
+      severity: 'due',
+      detail: expect.stringContaining(`only ${limit} of the cluster's 1000 routers`),
+    });
+  });
+
+  it("honours the limit of an operator's round", async () => {
+    await grow(6);
+    expect((await announce({ max_participants: 3 })).max_participants).toBe(3);
+  });
+});
+
+it('honours and reports a configured limit below the roster', async () => {
+  await grow(6, { maxParticipants: 4 });
+  expect((await announce()).max_participants).toBe(4);
+  expect(await findProblem()).toMatchObject({
+    detail: expect.stringContaining("only 4 of the cluster's 6 routers"),
+    action: expect.stringContaining('remove `maxParticipants`'),
+  });
+});

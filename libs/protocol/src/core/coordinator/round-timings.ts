@@ -1,0 +1,18 @@
+import { getWaitFactor } from '../round/committee-time';
+import { type CoordinatorContext, type CoordinatorTimings, type RoundState } from './state';
+
+/** Returns the timings of a closed round. They exceed the configured timings if the round is large. */
+export function getRoundTimings(
+  { verified, headers }: RoundState,
+  { timings }: CoordinatorContext,
+): CoordinatorTimings {
+  const factor = getWaitFactor(verified.config, headers.length);
+  if (factor === 1) return timings;
+  return {
+    reportGraceMs: factor * timings.reportGraceMs,
+    answerGraceMs: factor * timings.answerGraceMs,
+    proposalTimeoutMs: factor * timings.proposalTimeoutMs,
+    // The proposal and the votes each have one proposal timeout.
+    undecidedTimeoutMs: timings.undecidedTimeoutMs + 2 * (factor - 1) * timings.proposalTimeoutMs,
+  };
+}
