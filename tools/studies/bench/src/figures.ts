@@ -8,6 +8,7 @@ import { longestBlockMs } from './http/large-store';
 import { rankCpuRatio } from './http/paced-ranking';
 import { rankP99Ms } from './http/ranking';
 import { batchCpuMs } from './http/reports';
+import { idleBenchmarks } from './idle';
 import { type Targets } from './targets';
 import { verifiedInputBenchmarks } from './verified-inputs';
 import { type Benchmark, isolated, simulated, timesFloor } from './benchmark';
@@ -97,6 +98,7 @@ export const figures: readonly Benchmark[] = [
   // inserts.
   isolated('ingest_postgres_ratio', replicaTargets, (bench) => bench.replicaRatio(1500)),
   isolated('router_loop_block_1m_ms', { target: 50, stretch: 20 }, (bench) => bench.onNode(longestBlockMs)),
+  ...idleBenchmarks,
   isolated('rank_p99_ms', { target: 1, stretch: 0.3 }, (bench) => bench.onNode(rankP99Ms)),
   isolated('rank_cpu_ratio', { target: 4, stretch: 2 }, (bench) => bench.onNode(rankCpuRatio)),
   isolated('litellm_batch_cpu_ms', { target: 50, stretch: 20 }, (bench) => bench.onNode(batchCpuMs)),
