@@ -48,7 +48,7 @@ import {
   workMessage,
 } from '@secagg/schema';
 import { type FleetDocuments, ifFound, PartyClient } from '../http/service-client';
-import { type CallOptions, type TransportOptions } from '../http/transport';
+import { type CallOptions, type Request, type TransportOptions } from '../http/transport';
 import { type PublishedSignal, publishedSignalSchema } from '../published-signal';
 import { type FleetRegressions, fleetRegressionsSchema } from '../regressions';
 import { computeFleetEtag } from './fleet-etag';
@@ -67,6 +67,7 @@ import {
   type WaitingEnrolments,
   waitingEnrolmentsSchema,
 } from './replies';
+import { viewTranscript } from './view-transcript';
 
 export type CoordinatorClientOptions = Omit<TransportOptions, 'name'>;
 
@@ -255,22 +256,19 @@ export class CoordinatorClient extends PartyClient {
     return (await this.poll(roundStatusMessage, roundPath(cluster, round), { waitMs, phase }, call))?.value;
   }
 
-  transcript(cluster: string, round: number, call?: CallOptions): Promise<Transcript> {
-    return this.getMessage(transcriptMessage, `${roundPath(cluster, round)}/transcript`, {
-      ...longMessage,
-      ...call,
-    });
+  /** Fetches a round's transcript without verifying it. Retaining a ciphertext or a piece retains the whole response. */
+  async transcript(cluster: string, round: number, call?: CallOptions): Promise<Transcript> {
+    const path = `${roundPath(cluster, round)}/transcript`;
+    return viewTranscript(await this.download(path, transcriptMessage.maxBytes, call));
   }
 
   /**
    * Fetches a round's decision with a proof that can be checked against the authority's public key. This method does
    * not verify the proof.
    */
-  decision(cluster: string, round: number, call?: CallOptions): Promise<DecisionProof> {
-    return this.getMessage(decisionProofMessage, `${roundPath(cluster, round)}/decision`, {
-      timeoutMs: 30_000,
-      ...call,
-    });
+  async decision(cluster: string, round: number, call?: CallOptions): Promise<DecisionProof> {
+    const path = `${roundPath(cluster, round)}/decision`;
+    return decisionProofMessage.decode(await this.download(path, decisionProofMessage.maxBytes, call));
   }
 
   /** Fetches a router's inclusion proof for a round that was decided `ready`. This method does not verify the proof. */
@@ -336,9 +334,11 @@ export class CoordinatorClient extends PartyClient {
     return reply && { work: reply.value, hash: createHash('sha256').update(reply.bytes).digest('hex') };
   }
 
-  views(cluster: string, round: number, member: number, call?: CallOptions): Promise<MemberViews> {
+  async views(cluster: string, round: number, member: number, call?: CallOptions): Promise<MemberViews> {
     const path = `${roundPath(cluster, round)}/views`;
-    return this.getMessage(memberViewsMessage, path, { ...longMessage, ...call }, { member, closing: 'true' });
+    return memberViewsMessage.decode(
+      await this.download(path, memberViewsMessage.maxBytes, call, { member, closing: 'true' }),
+    );
   }
 
   /** Fetches the contributions to an open round in arrival order, skipping the first `from`. */
@@ -385,6 +385,17 @@ export class CoordinatorClient extends PartyClient {
   /** Identifies the service at the URL. This also works for services other than a coordinator. */
   async service(call?: CallOptions): Promise<ServiceDescription> {
     return (await this.getJson(descriptionSchema, '/openapi.json', call)).info;
+  }
+
+  private async download(
+    path: string,
+    maxBytes: number,
+    call?: CallOptions,
+    query?: Request['query'],
+  ): Promise<Uint8Array> {
+    const { timeoutMs: defaultTimeoutMs, silenceMs } = longMessage;
+    const request: Request = { method: 'GET', path, query, maxBytes, idempotent: true, defaultTimeoutMs };
+    return (await this.transport.send(request, { silenceMs, ...call })).body;
   }
 
   private async deliver(path: string, body: Uint8Array, call?: CallOptions): Promise<void> {

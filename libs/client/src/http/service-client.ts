@@ -67,9 +67,16 @@ export abstract class ServiceClient {
     { waitMs, ...query }: Request['query'] & { readonly waitMs: number },
     call: CallOptions = {},
   ): Promise<{ value: T; bytes: Uint8Array } | undefined> {
-    const timeoutMs = waitMs + (call.timeoutMs ?? 10_000);
+    const timeoutMs = call.timeoutMs === undefined ? undefined : waitMs + call.timeoutMs;
     const { status, body } = await this.transport.send(
-      { method: 'GET', path, query: { ...query, wait_ms: waitMs }, maxBytes: message.maxBytes, idempotent: true },
+      {
+        method: 'GET',
+        path,
+        query: { ...query, wait_ms: waitMs },
+        maxBytes: message.maxBytes,
+        idempotent: true,
+        defaultTimeoutMs: waitMs + 10_000,
+      },
       { attempts: 1, ...call, timeoutMs },
     );
     return status === 204 ? undefined : { value: message.decode(body), bytes: body };

@@ -11,6 +11,7 @@ import { problemToError } from './error-response';
 import { planTimeouts, sendHedged, type Timeouts } from './hedging';
 import { type Environment, findProxy } from './proxy';
 import { ReadSigner } from './read-signer';
+import { readBody } from './response-body';
 import { parseServiceUrl, type ServiceUrl } from './service-url';
 
 export interface TransportOptions {
@@ -23,7 +24,10 @@ export interface TransportOptions {
   readonly name: string;
   /** Maximum number of open connections. Each pending long poll occupies one. Defaults to 8. */
   readonly connections?: number;
-  /** Timeout in milliseconds for requests that do not set their own. Defaults to 10,000. */
+  /**
+   * Timeout in milliseconds for requests that do not set their own. The default is 10,000, and restarts while a response
+   * makes progress.
+   */
   readonly timeoutMs?: number;
   /** Maximum attempts for an idempotent request, including the first. Defaults to 4. */
   readonly attempts?: number;
@@ -52,6 +56,7 @@ export interface TransportOptions {
 /** Per-call options to cancel a request or override the client's limits. */
 export interface CallOptions {
   readonly signal?: AbortSignal;
+  /** Limits a whole attempt. Unlike the default timeouts, it does not restart with every 16 KiB of the response. */
   readonly timeoutMs?: number;
   /**
    * Idle timeout before and during the response. For large responses, set it below `timeoutMs`, which covers the whole
@@ -83,6 +88,8 @@ export interface Request {
   readonly maxBytes: number;
   /** Whether the request is safe to retry. */
   readonly idempotent: boolean;
+  /** Replaces the client's timeout unless the call sets its own. It restarts while the response makes progress. */
+  readonly defaultTimeoutMs?: number;
 }
 
 export interface Reply {
@@ -212,7 +219,8 @@ export class Transport {
   private async sendOnce(request: Request, call: CallOptions): Promise<Reply> {
     call.signal?.throwIfAborted();
     this.assertOpen();
-    const timeoutMs = call.timeoutMs ?? this.options.timeoutMs ?? 10_000;
+    const fixedMs = call.timeoutMs ?? (request.defaultTimeoutMs === undefined ? this.options.timeoutMs : undefined);
+    const timeoutMs = fixedMs ?? request.defaultTimeoutMs ?? 10_000;
     const dueInMs = request.idempotent ? call.dueInMs : undefined;
     const timeouts = planTimeouts({ timeoutMs, silenceMs: call.silenceMs, dueInMs }, getBodyBytes(request));
     const limitMs = timeouts.totalMs;
@@ -231,7 +239,8 @@ export class Transport {
     call.signal?.addEventListener('abort', cancel, { once: true });
     try {
       const maxBytes = Math.min(request.maxBytes, call.maxBytes ?? Infinity);
-      return await this.exchange({ ...request, maxBytes }, timeouts, limit.signal);
+      const onProgress = fixedMs === undefined ? () => void timer.refresh() : undefined;
+      return await this.exchange({ ...request, maxBytes }, timeouts, limit.signal, onProgress);
     } catch (error) {
       call.signal?.throwIfAborted();
       if (error instanceof SecaggError) throw error;
@@ -275,7 +284,12 @@ export class Transport {
     });
   }
 
-  private async exchange(request: Request, timeouts: Timeouts, signal: AbortSignal): Promise<Reply> {
+  private async exchange(
+    request: Request,
+    timeouts: Timeouts,
+    signal: AbortSignal,
+    onProgress?: () => void,
+  ): Promise<Reply> {
     const send = (cancelled: AbortSignal, isCopy = false) => {
       if (isCopy) this.expirePool();
       return this.dispatch(request, timeouts, cancelled);
@@ -302,7 +316,7 @@ export class Transport {
         parseRetryAfter(response.headers['retry-after'], Date.now()),
       );
     }
-    const bytes = await readBody(response, request.maxBytes);
+    const bytes = await readBody(response, request.maxBytes, onProgress);
     const { etag } = response.headers;
     return { status: response.statusCode, body: bytes, ...(typeof etag === 'string' ? { etag } : {}) };
   }
@@ -324,23 +338,6 @@ function formatQuery(query: Request['query']): string {
   const params = new URLSearchParams();
   for (const [name, value] of Object.entries(query ?? {})) if (value !== undefined) params.set(name, String(value));
   return params.size === 0 ? '' : `?${params.toString()}`;
-}
-
-export async function readBody({ body, headers }: Dispatcher.ResponseData, maxBytes: number): Promise<Uint8Array> {
-  const rejectOversized = (): never => {
-    // Reusing the connection would require draining an unbounded body, so it is cheaper to reconnect.
-    body.on('error', () => undefined).destroy();
-    throw new SecaggError('too_large', `the response exceeds the limit of ${maxBytes} bytes`);
-  };
-  if (Number(headers['content-length'] ?? 0) > maxBytes) rejectOversized();
-  const chunks: Buffer[] = [];
-  let length = 0;
-  for await (const chunk of body as AsyncIterable<Buffer>) {
-    length += chunk.length;
-    if (length > maxBytes) rejectOversized();
-    chunks.push(chunk);
-  }
-  return chunks.length === 1 ? chunks[0] : Buffer.concat(chunks, length);
 }
 
 /**
