@@ -247,6 +247,7 @@ interface Ended {
       `SELECT journal_id::int, round_key, router, md5(bytes) AS bytes, md5(header) AS header FROM contributions WHERE NOT (${sentLater}) ORDER BY 1`,
       'SELECT * FROM finished_rounds',
       'SELECT round_key, md5(body) AS body FROM transcripts',
+      'SELECT round_key, start, md5(framing) AS framing, md5(ciphertext) FROM transcript_parts ORDER BY 1, 2',
       'SELECT * FROM suspicion_clusters',
       'SELECT * FROM suspicion ORDER BY router',
       'SELECT operator, md5(nonce) AS nonce FROM operator_nonces ORDER BY 2',

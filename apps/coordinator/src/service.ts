@@ -217,7 +217,7 @@ function wire(
     misbehaviour,
     scores,
     triggers,
-    proofs: new ProofSource(runtime, finisher),
+    proofs: new ProofSource(runtime),
     rounds: new RoundLister(runtime),
     reload: () => reload(activeSettings),
     metrics,

@@ -117,6 +117,10 @@ const seedByVersion: Record<number, (db: Kysely<Tables>) => Promise<unknown>> = 
   9: async (db) => {
     await db.insertInto('regression_checkpoints').values({ cluster: 'ab', round: 1, body: '{}' }).execute();
   },
+  10: async (db) => {
+    const part = { round_key: 'a/1', start: 0, framing: bytes(5), ciphertext: null };
+    await db.insertInto('transcript_parts').values(part).execute();
+  },
 };
 const tablesByVersion: Record<number, (keyof Tables)[]> = {
   1: ['journal', 'contributions', 'finished_rounds', 'transcripts', 'operator_nonces', 'snapshots'],
@@ -127,6 +131,7 @@ const tablesByVersion: Record<number, (keyof Tables)[]> = {
   7: [],
   8: ['open_rounds'],
   9: ['regression_checkpoints'],
+  10: ['transcript_parts'],
 };
 
 describe.each(databases)('migrations on %s', (_name, open) => {

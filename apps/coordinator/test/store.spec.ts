@@ -8,6 +8,7 @@ import { type Bytes, type PartyId } from '@secagg/schema';
 import { whenUnlocked } from '@secagg/journal/sqlite';
 import { lockedBy } from '@secagg/test-support/lock';
 import { TestPostgres } from '@secagg/testbed/postgres';
+import { type Kysely } from 'kysely';
 import Database from 'libsql';
 import { kyselyOn as kyselyOnServer, openPool } from '../src/replicas/connect';
 import { PostgresLog } from '../src/replicas/postgres-log';
@@ -16,8 +17,12 @@ import { type JournalEntry, type JournalLog, type Turn, type UsedNonce } from '.
 import { migrate, migrations, postgresTypes } from '../src/store/migrations';
 import { RoundStore } from '../src/store/round-store';
 import { openSqlite, sqliteLog } from '../src/store/sqlite';
+import { type Tables } from '../src/store/tables';
+import { PAGE_BYTES } from '../src/store/transcript-parts';
+import { createPublishedRound } from './support/published-round';
 
 interface Opened {
+  readonly db: Kysely<Tables>;
   readonly store: RoundStore;
   readonly log: JournalLog;
   close(): Promise<void>;
@@ -28,18 +33,18 @@ if (!server) console.error('PostgreSQL is not installed: skipping the store test
 afterAll(() => server?.stop());
 
 const path = () => join(mkdtempSync(join(tmpdir(), 'secagg-store-')), 'coordinator.db');
-/** Transcripts are read in slices of this many bytes. */
+/** The transcripts of earlier releases are read in slices of this many bytes. */
 const sliceBytes = 1000;
 const onFile = async (file: string): Promise<Opened> => {
   const { db, database, close } = await openSqlite(file);
   const store = new RoundStore(db, { ask: whenUnlocked, byteOrder: 'BINARY', sliceBytes });
-  return { store, log: sqliteLog({ db, database }, () => 1000), close };
+  return { db, store, log: sqliteLog({ db, database }, () => 1000), close };
 };
 const onServer = async (url: string): Promise<Opened> => {
   const pool = openPool(url, 4);
   await migrate(kyselyOnServer(pool), postgresTypes, migrations);
   const store = new ReplicaStore(kyselyOnServer(pool), 'one', () => undefined, sliceBytes);
-  return { store, log: new PostgresLog(pool), close: () => pool.end() };
+  return { db: kyselyOnServer(pool), store, log: new PostgresLog(pool), close: () => pool.end() };
 };
 type Kind = readonly [name: string, place: () => string, open: (place: string) => Promise<Opened>];
 const kinds: Kind[] = [
@@ -65,6 +70,7 @@ const contribution = (id: number, key: string, router: string) => ({
 });
 const append = (log: JournalLog, entries: readonly JournalEntry[]) => log.turn(0, (turn) => turn.append(entries));
 const replay = (log: JournalLog) => log.everything((entries) => all(entries));
+const published = createPublishedRound();
 
 describe.each(kinds)('the store on %s', (name, place, open) => {
   let at: string;
@@ -115,6 +121,66 @@ describe.each(kinds)('the store on %s', (name, place, open) => {
     expect(await store.pruneTranscripts(1001)).toBe(1);
     expect(await store.transcripts.read('a/1')).toBeUndefined();
     expect(await store.latestSignal('a')).toBe('{"round":1}');
+  });
+
+  describe('with a transcript of several pages', () => {
+    const { record, outline, contributions, expected } = published;
+    const { key } = record;
+    const readParts = () => opened.db.selectFrom('transcript_parts').selectAll().execute();
+    const isExpected = (actual: Bytes = bytes(0)) => Buffer.compare(actual, expected) === 0;
+    const openDownload = async () => (await store.transcripts.open(key))!;
+    beforeEach(() => opened.db.insertInto('contributions').values(contributions).execute());
+
+    it('streams the canonical encoding from one row per ciphertext', async () => {
+      await store.finishRound(record, outline);
+      await opened.db.deleteFrom('contributions').execute();
+      const { length, bufferBytes, chunks } = await openDownload();
+      const pages = await all(chunks);
+      expect(isExpected(Buffer.concat(pages))).toBe(true);
+      expect(length).toBe(expected.length);
+      expect(Math.max(...pages.map((page) => page.length))).toBeLessThanOrEqual(bufferBytes);
+      expect(bufferBytes).toBeLessThan(length);
+      expect((await readParts()).filter(({ ciphertext }) => ciphertext)).toHaveLength(contributions.length);
+    });
+
+    it('reads the outline without the ciphertexts', async () => {
+      await store.finishRound(record, outline);
+      expect(Buffer.compare((await store.transcripts.readOutline(key))!, outline.transcript)).toBe(0);
+    });
+
+    it('splits framing that is longer than a page', async () => {
+      await store.finishRound(record, { transcript: expected });
+      expect(await readParts()).toHaveLength(Math.ceil(expected.length / PAGE_BYTES));
+      expect(isExpected(await store.transcripts.read(key))).toBe(true);
+    });
+
+    it('stores one copy if two replicas finish the round', async () => {
+      await Promise.all([1, 2].map((finishedAtMs) => store.finishRound({ ...record, finishedAtMs }, outline)));
+      expect(isExpected(await store.transcripts.read(key))).toBe(true);
+    });
+
+    it('stores nothing if a contribution is missing', async () => {
+      await opened.db.deleteFrom('contributions').where('router', '=', outline.gaps!.at(-2)!.router).execute();
+      await expect(store.finishRound(record, outline)).rejects.toThrow();
+      expect(await store.finishedRound(key)).toBeUndefined();
+      expect(await readParts()).toHaveLength(0);
+    });
+
+    it('fails a download whose transcript is pruned', async () => {
+      await store.finishRound(record, outline);
+      const chunks = (await openDownload()).chunks[Symbol.asyncIterator]();
+      await chunks.next();
+      expect(await store.pruneTranscripts(record.finishedAtMs + 1)).toBe(1);
+      await expect(chunks.next()).rejects.toMatchObject({ code: 'not_found' });
+      expect(await readParts()).toHaveLength(0);
+    });
+  });
+
+  it('reads a transcript that an earlier release stored as one value', async () => {
+    const body = bytes(2 * sliceBytes + 1);
+    await opened.db.insertInto('transcripts').values({ round_key: 'a/1', finished_at_ms: 1, body }).execute();
+    expect(await store.transcripts.read('a/1')).toEqual(body);
+    expect(await store.transcripts.readOutline('a/1')).toEqual(body);
   });
 
   it('prefers and retains the latest non-empty signal', async () => {
@@ -375,7 +441,7 @@ describe('the embedded database', () => {
   });
 
   it('avoids retaining large values in cached statements', async () => {
-    const { log, store } = opened;
+    const { log } = opened;
     const prepare = jest.spyOn(Database.prototype, 'prepare');
     const prepared = (table: string) =>
       prepare.mock.calls.filter(([sql]) => /^insert/i.test(sql) && sql.includes(table));
@@ -387,10 +453,8 @@ describe('the embedded database', () => {
           Array.from({ length: size }, () => contribution(++id, 'a/1', `r${id}`)),
         );
       expect(prepared('contributions')).toHaveLength(1);
-      const record = { key: 'a/1', cluster: 'a', round: 1, phase: 'published' as const, contributions: id };
-      const transcript = new Uint8Array(2 ** 20 + 1);
-      for (const finishedAtMs of [1, 2]) await store.finishRound({ ...record, finishedAtMs }, { transcript });
-      expect(prepared('transcripts')).toHaveLength(2);
+      for (let i = 0; i < 2; i++) await append(log, [entry(++id, 'answer-received', 'a/1', bytes(2 ** 20 + 1))]);
+      expect(prepared('INTO journal')).toHaveLength(2);
     } finally {
       prepare.mockRestore();
     }

@@ -1,6 +1,7 @@
 /** Exports for Secagg's own projects. They are not public, and may change in any release. */
 export { canBeAccidental } from './accountability/evidence/verify-evidence';
 export { listEligibleCandidates, proposeWithEmptySeat } from './core/coordinator/epochs';
+export { assembleTranscript } from './core/coordinator/open-sums';
 export { type VerifiedReader, verifyReader } from './core/coordinator/readers';
 export { BACKDATED_MS, predates } from './core/fleet/enrolment';
 export { type ReaderKeys, signRead } from './core/fleet/signed-read';

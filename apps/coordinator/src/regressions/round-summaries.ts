@@ -46,7 +46,7 @@ export async function recoverSummary(
   if (!transcript) return undefined;
   // The first authority key verifies the rounds both before and after a hand-over.
   const [authorityKey] = authorityKeysOf(journal.state.view);
-  const audited = await runSteps(auditInSteps(authorityKey, transcriptMessage.decode(transcript)), signal);
+  const audited = await runSteps(auditInSteps(authorityKey, transcriptMessage.view(transcript)), signal);
   return audited.kind === 'opened' ? encodeSummary(audited, publishedResult(audited)) : NO_SUMMARY;
 }
 

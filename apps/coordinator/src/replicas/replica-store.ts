@@ -40,7 +40,7 @@ export class ReplicaStore extends RoundStore {
   /**
    * @param replica Identifies this process in leases.
    * @param onStoreError Called for every database failure. The failed call throws `unavailable`.
-   * @param sliceBytes The number of transcript bytes read per query.
+   * @param sliceBytes The number of bytes per query for a transcript that an earlier release stored.
    */
   constructor(
     db: Kysely<Tables>,

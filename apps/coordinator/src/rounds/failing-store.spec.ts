@@ -68,7 +68,6 @@ function answeredRound() {
       records.set(round.key, round);
     },
     finishedRound: async (roundKey: string) => records.get(roundKey),
-    transcripts: { read: async () => undefined },
   };
   const journal = memoryJournal(coordinator.state);
   const runtime = {
@@ -96,13 +95,12 @@ it('publishes a round after a failed read of its contributions', async () => {
   expect(errors).toEqual(['transient disk error']);
 });
 
-it("writes a round's record after failed reads and writes", async () => {
+it("writes a round's record after failed writes", async () => {
   const { key, left, driver, finisher, phase, errors, records } = answeredRound();
   finisher.watch();
   left.failingWrites = 2;
   driver.start();
   await until(() => phase() === 'published');
-  left.failingReads = 1;
   await finisher.written(key);
   driver.stop();
   await finisher.stop();

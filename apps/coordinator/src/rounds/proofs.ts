@@ -1,6 +1,6 @@
 /**
  * Caches the data that all parties to a round fetch at the same time: first the members fetch their views of the
- * contributions, then every node fetches the transcript and proofs. Each item is read once, and each round's Merkle
+ * contributions, then every node fetches its proofs. Each item is read once, and each round's Merkle
  * trees are built once. Caching is safe because a decision and its list never change.
  */
 import {
@@ -34,7 +34,6 @@ import {
 } from '@secagg/schema';
 import { type RuntimeState } from '../runtime-state';
 import { isFinal, recordedStatus } from './live-rounds';
-import { type RoundFinisher } from './round-driver';
 import { type RoundStore } from '../store/round-store';
 
 interface ProvableRound {
@@ -51,10 +50,7 @@ export class ProofSource {
   private readonly held = new Map<string, Promise<ProvableRound>>();
   private reading: Promise<unknown> = Promise.resolve();
 
-  constructor(
-    private readonly runtime: Pick<RuntimeState, 'journal' | 'store'>,
-    private readonly finisher: Pick<RoundFinisher, 'transcript'>,
-  ) {}
+  constructor(private readonly runtime: Pick<RuntimeState, 'journal' | 'store'>) {}
 
   /**
    * Returns an encoded decision proof. Throws `no_round`, `no_decision`, or `not_found` if the round is past retention.
@@ -109,7 +105,9 @@ export class ProofSource {
       return provable(live);
     }
     const { phase } = live ?? (await recordedStatus(store, cluster, round));
-    const list = live ? undefined : await this.oneAtATime(() => this.finisher.transcript(key).then(provableTranscript));
+    const list = live
+      ? undefined
+      : await this.oneAtATime(() => store.transcripts.readOutline(key).then(provableTranscript));
     if (list) return list;
     if (!live && (phase === 'published' || phase === 'aborted'))
       throw new SecaggError('not_found', "the round's record is past its retention period", { round });
@@ -125,7 +123,7 @@ function provable({ documents, verified: round, decision, headers, proposal }: R
   return { decision: proof, list: decidedList({ headers, set, reports: signed.reports, decision: decision.decision }) };
 }
 
-/** Builds the proofs for a round that has left memory. This reads the whole transcript, including its ciphertexts. */
+/** Builds the proofs for a round that has left memory. They do not depend on its ciphertexts. */
 function provableTranscript(body: Bytes | undefined): ProvableRound | undefined {
   if (!body) return undefined;
   const transcript = transcriptMessage.decode(body);

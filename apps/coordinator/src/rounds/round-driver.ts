@@ -8,9 +8,7 @@ import { type CiphertextSum, WordSum } from '@secagg/crypto';
 import { getErrorMessage, type Traces, Watch } from '@secagg/host';
 import {
   answerTurn,
-  buildTranscript,
   type CoordinatorEvent,
-  decidedRouters,
   headerHash,
   isOpenable,
   leftOut,
@@ -26,12 +24,13 @@ import {
   tickRound,
   type VerifiedDecision,
 } from '@secagg/protocol';
-import { type Bytes, decisionMessage, type PartyId, SecaggError, transcriptMessage } from '@secagg/schema';
+import { type Bytes, decisionMessage, type PartyId, SecaggError } from '@secagg/schema';
 import { addBounds, omitWatchKeys } from '@secagg/schema/internal';
 import { encodeSummary } from '../regressions/round-summaries';
 import { type RuntimeState } from '../runtime-state';
 import { getRoundKey } from '../journal-entries';
 import { type FinishedRound, type RoundOutput, type RoundStore } from '../store/round-store';
+import { encodeOutline } from '../store/transcript-parts';
 import { isFinal } from './live-rounds';
 import { countRound } from '../fleet/scores';
 
@@ -170,23 +169,14 @@ export function traceRounds({ journal, now }: Pick<RuntimeState, 'journal' | 'no
 /** The maximum wait for a transcript that is being written, and the polling interval during that wait. */
 const MAX_WAIT_MS = 8000;
 const POLL_MS = 50;
-/** How long the latest transcript stays cached after a request. */
-const CACHE_MS = 10_000;
 /** The initial and maximum delays for retrying a failed record write. The delay doubles after each attempt. */
 const RETRY_MS = 200;
 const MAX_RETRY_MS = 30_000;
-
-interface CachedTranscript {
-  readonly key: string;
-  readonly body: Promise<Bytes | undefined>;
-}
 
 /** Writes a finished round's record and, if the round was decided, its transcript and signal. */
 export class RoundFinisher {
   private readonly running = new Map<string, Promise<void>>();
   private readonly ended = new AbortController();
-  private latest: CachedTranscript | undefined;
-  private timer: NodeJS.Timeout | undefined;
 
   constructor(
     private readonly runtime: RuntimeState,
@@ -205,36 +195,6 @@ export class RoundFinisher {
       if ('key' in event && event.type !== 'outcome-attested') this.finish(event.key);
     });
     for (const key of journal.state.rounds.keys()) this.finish(key);
-  }
-
-  /**
-   * Returns the stored transcript, waiting if any replica is still writing it. Returns undefined if the round has no
-   * transcript or it has expired. Throws `unavailable` if the wait times out.
-   *
-   * Every node fetches the transcript right after publication, and it contains all of the round's contributions. To
-   * bound memory, all requests share one read and one copy.
-   */
-  async transcript(key: string): Promise<Bytes | undefined> {
-    const read = async (): Promise<Bytes | undefined> => {
-      await this.written(key);
-      // The write that this request waited for may have cached the transcript.
-      const { latest } = this;
-      return latest?.key === key && latest !== shared ? latest.body : this.runtime.store.transcripts.read(key);
-    };
-    const shared: CachedTranscript = this.latest?.key === key ? this.latest : { key, body: read() };
-    this.cache(shared);
-    const body = await shared.body.catch((error: unknown) => {
-      if (this.latest === shared) this.latest = undefined;
-      throw error;
-    });
-    if (body === undefined && this.latest === shared) this.latest = undefined;
-    return body;
-  }
-
-  private cache(transcript: CachedTranscript): void {
-    this.latest = transcript;
-    clearTimeout(this.timer);
-    this.timer = setTimeout(() => (this.latest = undefined), CACHE_MS).unref();
   }
 
   /** Waits until a finished round's record and output are stored. Throws `unavailable` if the wait times out. */
@@ -303,28 +263,25 @@ export class RoundFinisher {
       finishedAtMs: now(),
       ...(phase === 'aborted' && decision ? { decision: decisionMessage.encode(decision.decision) } : {}),
     };
-    const { output, scored, result } = phase === 'undecided' ? {} : await this.output(key, round);
+    const { output, scored, result } = phase === 'undecided' ? {} : this.output(key, round);
     await store.finishRound(record, output, scored && countRound(journal.state.view, cluster, scored));
-    // Members request the transcript now. Reading it back would make several more copies in the database driver.
-    if (output && phase === 'published') this.cache({ key, body: Promise.resolve(output.transcript) });
     await this.onFinished(record, round, result);
   }
 
-  private async output(
+  private output(
     key: string,
     round: RoundState,
-  ): Promise<{ output: RoundOutput; scored?: SuspicionEvent; result?: PublishedResult }> {
-    const { journal, store } = this.runtime;
-    const stored = await storedContributions(store, key, decidedRouters(round));
-    const transcript = transcriptMessage.encode(buildTranscript(journal.state, key, stored));
-    if (round.phase !== 'published') return { output: { transcript } };
+  ): { output: RoundOutput; scored?: SuspicionEvent; result?: PublishedResult } {
+    const { journal } = this.runtime;
+    const outline = encodeOutline(journal.state, key);
+    if (round.phase !== 'published') return { output: outline };
     const opened = openedRound(journal.state.view, round);
     const result = publishedResult(opened);
     const served = addBounds(omitWatchKeys(result), opened.round.config.layout);
     // Skip scoring if there is only one group, because there is nothing to compare and scoring would scan every key.
     return {
       output: {
-        transcript,
+        ...outline,
         signal: JSON.stringify(served),
         summary: encodeSummary(opened, result),
         isEmpty: countPublished(served) === 0,

@@ -5,6 +5,7 @@ import {
   bytesReply,
   cbor,
   defineOperation,
+  downloadReply,
   flagParameter,
   integerText,
   json,
@@ -247,9 +248,12 @@ export const roundRoutes = (
     async handle(call) {
       const { cluster, round } = call.params;
       const key = roundKey(cluster, round);
-      const body = await finisher.transcript(key);
-      if (body) return bytesReply(body);
-      const phase = journal.state.rounds.get(key)?.phase ?? (await recordedStatus(store, cluster, round)).phase;
+      // Read the phase first, because a round that finishes during the query would otherwise appear to have expired.
+      const livePhase = journal.state.rounds.get(key)?.phase;
+      await finisher.written(key);
+      const download = await store.transcripts.open(key);
+      if (download) return downloadReply(download);
+      const phase = livePhase ?? (await recordedStatus(store, cluster, round)).phase;
       if (phase === 'published' || phase === 'aborted')
         throw new SecaggError('not_found', 'the transcript is past its retention period', { round });
       throw new SecaggError('no_decision', `the round is ${phase}`, { round });

@@ -3,6 +3,7 @@
  * Writes happen in turns, each of which is one transaction. The process that holds the turn first reads what others
  * have appended, and then appends its own entries.
  */
+import { setImmediate as yieldToEventLoop } from 'node:timers/promises';
 import { type CoordinatorEvent, type CoordinatorState, type RestoredFrom } from '@secagg/protocol';
 import { type Bytes, type PartyId, type Signed } from '@secagg/schema';
 import { type Kysely, type RawBuilder, sql } from 'kysely';
@@ -206,8 +207,20 @@ export const turnOn = (db: Kysely<Tables>): Omit<Turn, 'newer' | 'shared' | 'app
 
 /** Yields entries in order, reading one page at a time. */
 export async function* readPages(read: Turn['newer']): AsyncIterable<JournalEntry> {
-  for (let page = await read(0); page.entries.length > 0; page = await read(page.entries.at(-1)!.id))
+  for (let page = await read(0); page.entries.length > 0; page = await read(page.entries.at(-1)!.id)) {
     yield* page.entries;
+    await yieldAfterLargePage(page.entries.flatMap(({ contribution }) => contribution ?? []));
+  }
+}
+
+const LARGE_PAGE_BYTES = 512 * 1024;
+
+/**
+ * Lets the event loop run after a page of large contributions. SQLite is synchronous, so a long read would otherwise
+ * block other requests, and the finalisers that free the driver's memory.
+ */
+export async function yieldAfterLargePage(page: readonly StoredContribution[]): Promise<void> {
+  if (page.reduce((sum, { bytes }) => sum + bytes.length, 0) >= LARGE_PAGE_BYTES) await yieldToEventLoop();
 }
 
 /** An arbitrary advisory lock id that identifies the journal within the database. */

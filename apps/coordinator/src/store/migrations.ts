@@ -247,5 +247,29 @@ const regressions: Migration = {
   ]),
 };
 
+/** Stores new transcripts as one row per ciphertext. Existing ones remain in `transcripts.body` until they expire. */
+const transcriptParts: Migration = {
+  version: 10,
+  up: statements(({ integer, bytes }) => [
+    `CREATE TABLE transcript_parts (
+      round_key text NOT NULL REFERENCES transcripts (round_key) ON DELETE CASCADE,
+      start ${integer} NOT NULL,
+      framing ${bytes} NOT NULL,
+      ciphertext ${bytes},
+      CONSTRAINT transcript_parts_key PRIMARY KEY (round_key, start))`,
+    ...(bytes === 'bytea' ? ['ALTER TABLE transcript_parts ALTER COLUMN ciphertext SET STORAGE EXTERNAL'] : []),
+  ]),
+};
+
 /** All migrations, in version order. */
-export const migrations = [journal, suspicion, replicas, restored, epochEntries, emptySignals, openRounds, regressions];
+export const migrations = [
+  journal,
+  suspicion,
+  replicas,
+  restored,
+  epochEntries,
+  emptySignals,
+  openRounds,
+  regressions,
+  transcriptParts,
+];

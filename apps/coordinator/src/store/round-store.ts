@@ -5,10 +5,11 @@ import { type Bytes, type PartyId, type RoundPhase } from '@secagg/schema';
 import { type Kysely, sql } from 'kysely';
 import { failpoint } from '../failpoint';
 import { ContactStore } from './contact-store';
-import { type StoredContribution } from './journal-log';
+import { type StoredContribution, yieldAfterLargePage } from './journal-log';
 import { SummaryStore } from './summary-store';
 import { type SuspicionRow, type Tables } from './tables';
-import { TranscriptStore } from './transcript-store';
+import { fillOutline, type TranscriptOutline } from './transcript-parts';
+import { insertTranscript, TranscriptStore } from './transcript-store';
 
 export interface FinishedRound {
   readonly key: string;
@@ -22,9 +23,7 @@ export interface FinishedRound {
 }
 
 /** The output of a decided round, written in the same transaction as its record. */
-export interface RoundOutput {
-  /** The encoded transcript. */
-  readonly transcript: Bytes;
+export interface RoundOutput extends TranscriptOutline {
   /** The aggregated signal as JSON. Present only if the round was published. */
   readonly signal?: string;
   /** Whether every key in the signal is withheld. */
@@ -47,7 +46,7 @@ interface RoundStoreOptions {
   readonly ask: <T>(query: () => Promise<T>) => Promise<T>;
   /** The collation that compares bytewise, which matches how ids are sorted elsewhere. */
   readonly byteOrder: 'BINARY' | 'C';
-  /** The number of transcript bytes read per query. */
+  /** The number of bytes per query for a transcript that an earlier release stored. */
   readonly sliceBytes?: number;
 }
 
@@ -68,8 +67,12 @@ export class RoundStore {
   }
 
   /** Yields a round's stored contributions, optionally only those from the given routers. Skips missing ones. */
-  async *contributions(roundKey: string, routers?: readonly PartyId[]): AsyncIterable<StoredContribution> {
-    const all = this.db.selectFrom('contributions').select(['router', 'bytes']).where('round_key', '=', roundKey);
+  async *contributions(
+    roundKey: string,
+    routers?: readonly PartyId[],
+    db: Kysely<Tables> = this.db,
+  ): AsyncIterable<StoredContribution> {
+    const all = db.selectFrom('contributions').select(['router', 'bytes']).where('round_key', '=', roundKey);
     for (let at = 0; routers && at < routers.length; at += PAGE) {
       const wanted = routers.slice(at, at + PAGE);
       const rows = new Map(
@@ -79,12 +82,14 @@ export class RoundStore {
         const row = rows.get(router);
         if (row) yield row;
       }
+      await yieldAfterLargePage([...rows.values()]);
     }
     if (routers) return;
     const router = sql<string>`router COLLATE ${sql.id(this.options.byteOrder)}`;
     for (let after = ''; ;) {
       const page = await this.ask(() => all.where(router, '>', after).orderBy(router).limit(PAGE).execute());
       yield* page;
+      await yieldAfterLargePage(page);
       if (page.length < PAGE) return;
       after = page[page.length - 1].router;
     }
@@ -120,16 +125,8 @@ export class RoundStore {
         .executeTakeFirstOrThrow();
       await transaction.updateTable('finished_rounds').set(outcome).where('round_key', '=', key).execute();
       if (output) {
-        await transaction
-          .insertInto('transcripts')
-          .values({ round_key: key, finished_at_ms: finishedAtMs, body: output.transcript })
-          .onConflict((conflict) =>
-            conflict.column('round_key').doUpdateSet(({ ref }) => ({
-              finished_at_ms: ref('excluded.finished_at_ms'),
-              body: ref('excluded.body'),
-            })),
-          )
-          .execute();
+        const parts = fillOutline(output, (routers) => this.contributions(key, routers, transaction));
+        await insertTranscript(transaction, key, finishedAtMs, parts);
       }
       if (count && before.phase !== 'published') await countSuspicion(transaction, cluster, count);
     });

@@ -40,7 +40,10 @@ export interface Tables {
     summary: Generated<string | null>;
   };
   regression_checkpoints: { cluster: string; round: number; body: string };
+  /** `body` is empty unless an earlier release wrote the row. Deleting a row also deletes its parts. */
   transcripts: { round_key: string; finished_at_ms: number; body: Bytes };
+  /** `start` is the part's byte offset in the encoded transcript. */
+  transcript_parts: { round_key: string; start: number; framing: Bytes; ciphertext: Bytes | null };
   operator_nonces: { operator: string; nonce: Bytes; expires_at_ms: number };
   snapshots: { name: string; body: Bytes };
   suspicion_clusters: { cluster: string; rounds: number; latest_round: number };

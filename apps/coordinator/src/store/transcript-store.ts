@@ -1,36 +1,129 @@
-/** Stores the transcripts of decided rounds. */
-import { type Bytes } from '@secagg/schema';
+/**
+ * Stores each transcript as one row per ciphertext, so that writing or serving it needs little memory
+ * (docs/design/adr/0140). The rows, concatenated in order, are the encoded transcript.
+ */
+import { setImmediate as yieldToEventLoop } from 'node:timers/promises';
+import { type Download } from '@secagg/http';
+import { type Bytes, SecaggError } from '@secagg/schema';
 import { type Kysely, sql } from 'kysely';
 import { type Tables } from './tables';
+import { getPartBytes, joinOutline, PAGE_BYTES, type TranscriptPart } from './transcript-parts';
+
+const ROWS_PER_INSERT = 16;
+/** Slices are large because SQLite loads the whole value for each one. */
+const SLICE_BYTES = 16 * 1024 * 1024;
+
+/**
+ * Writes a transcript within the transaction that writes its round's record. Does nothing if another replica has
+ * already written the transcript, so the bytes never change during a download.
+ */
+export async function insertTranscript(
+  transaction: Kysely<Tables>,
+  roundKey: string,
+  finishedAtMs: number,
+  parts: AsyncIterable<TranscriptPart>,
+): Promise<void> {
+  const inserted = await transaction
+    .insertInto('transcripts')
+    .values({ round_key: roundKey, finished_at_ms: finishedAtMs, body: new Uint8Array(0) })
+    .onConflict((conflict) => conflict.column('round_key').doNothing())
+    .returning('round_key')
+    .executeTakeFirst();
+  if (!inserted) return;
+  const rows: Tables['transcript_parts'][] = [];
+  const flush = () => transaction.insertInto('transcript_parts').values(rows.splice(0)).execute();
+  let start = 0;
+  for await (const part of parts) {
+    rows.push({ round_key: roundKey, start, ...part });
+    start += getPartBytes(part);
+    if (rows.length === ROWS_PER_INSERT || start - rows[0].start >= PAGE_BYTES) await flush();
+  }
+  if (rows.length > 0) await flush();
+}
 
 export class TranscriptStore {
+  /** @param sliceBytes The number of bytes per query for a transcript that an earlier release stored as one value. */
   constructor(
     private readonly db: Kysely<Tables>,
     private readonly ask: <T>(query: () => Promise<T>) => Promise<T>,
-    private readonly sliceBytes = 16 * 1024 * 1024,
+    private readonly sliceBytes = SLICE_BYTES,
   ) {}
 
   /**
-   * Reads a transcript in slices, because PostgreSQL returns bytes as hexadecimal text, and both the server and
-   * JavaScript limit the length of a string.
+   * Opens a transcript for streaming, or returns undefined if there is none. A reader holds no connection between
+   * chunks, so the iteration throws `not_found` if the transcript is pruned in the meantime.
    */
+  async open(roundKey: string): Promise<Download | undefined> {
+    const size = sql`length(framing) + coalesce(length(ciphertext), 0)`;
+    const sizes = this.selectParts(roundKey).select([
+      sql<number>`coalesce(sum(${size}), 0)`.as('length'),
+      sql<number>`coalesce(max(${size}), 0)`.as('largest'),
+    ]);
+    const { length, largest } = await this.ask(() => sizes.executeTakeFirstOrThrow());
+    if (length === 0) return this.openSingleValue(roundKey);
+    return createDownload(length, PAGE_BYTES + largest, async (from) => {
+      const page = this.selectParts(roundKey)
+        .select(['framing', 'ciphertext'])
+        .where('start', '>=', from)
+        .where('start', '<', from + PAGE_BYTES)
+        .orderBy('start');
+      const rows = await this.ask(() => page.execute());
+      return rows.flatMap(({ framing, ciphertext }) => (ciphertext ? [framing, ciphertext] : [framing]));
+    });
+  }
+
+  /** Reads a whole transcript into memory. Returns undefined if there is none, or if it is pruned during the read. */
   async read(roundKey: string): Promise<Bytes | undefined> {
-    const { sliceBytes } = this;
-    const of = this.db.selectFrom('transcripts').where('round_key', '=', roundKey);
-    const found = await this.ask(() =>
-      of.select([sql<number>`length(body)`.as('length'), 'finished_at_ms']).executeTakeFirst(),
-    );
-    if (!found) return undefined;
-    const body = new Uint8Array(found.length);
-    for (let from = 0; from < body.length; from += sliceBytes) {
-      const slice = sql<Bytes>`substr(body, ${sql.lit(from + 1)}, ${sql.lit(sliceBytes)})`.as('slice');
-      const part = await this.ask(() =>
-        of.select(slice).where('finished_at_ms', '=', found.finished_at_ms).executeTakeFirst(),
-      );
-      // The transcript was replaced or deleted during the read, so discard the partial result.
-      if (!part) return undefined;
-      body.set(part.slice, from);
+    const download = await this.open(roundKey);
+    if (!download) return undefined;
+    const body = new Uint8Array(download.length);
+    let length = 0;
+    try {
+      for await (const chunk of download.chunks) {
+        body.set(chunk, length);
+        length += chunk.length;
+      }
+    } catch (error) {
+      if (error instanceof SecaggError && error.code === 'not_found') return undefined;
+      throw error;
     }
     return body;
   }
+
+  /** Like {@link read}, but the ciphertexts are empty unless an earlier release stored the transcript. */
+  async readOutline(roundKey: string): Promise<Bytes | undefined> {
+    const query = this.selectParts(roundKey)
+      .select(['framing', sql<number | null>`length(ciphertext)`.as('ciphertextBytes')])
+      .orderBy('start');
+    const rows = await this.ask(() => query.execute());
+    return rows.length === 0 ? this.read(roundKey) : joinOutline(rows);
+  }
+
+  private async openSingleValue(roundKey: string): Promise<Download | undefined> {
+    const row = this.db.selectFrom('transcripts').where('round_key', '=', roundKey);
+    const found = await this.ask(() => row.select(sql<number>`length(body)`.as('length')).executeTakeFirst());
+    if (!found?.length) return undefined;
+    return createDownload(found.length, this.sliceBytes, async (from) => {
+      const query = row.select(sql<Bytes>`substr(body, ${sql.lit(from + 1)}, ${sql.lit(this.sliceBytes)})`.as('slice'));
+      return (await this.ask(() => query.execute())).map(({ slice }) => slice);
+    });
+  }
+
+  private selectParts(roundKey: string) {
+    return this.db.selectFrom('transcript_parts').where('round_key', '=', roundKey);
+  }
+}
+
+function createDownload(length: number, pageBytes: number, readPage: (from: number) => Promise<Bytes[]>): Download {
+  async function* readChunks(): AsyncIterable<Bytes> {
+    for (let from = 0; from < length;) {
+      // SQLite is synchronous, so a fast reader would otherwise block every other request.
+      if (from > 0) await yieldToEventLoop();
+      const page = Buffer.concat(await readPage(from));
+      if (page.length === 0) throw new SecaggError('not_found', 'the transcript expired while it was being read');
+      from += page.length;
+      yield page;
+    }
+  }
+  return { length, bufferBytes: Math.min(length, pageBytes), chunks: readChunks() };
 }

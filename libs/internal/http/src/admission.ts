@@ -79,7 +79,7 @@ export class Admission {
    * Reserves buffer space for a large response until the returned function is called. Throws `unavailable` if the
    * buffer limit is exceeded. If no other large response is being sent, any size is allowed.
    */
-  beginReply(body: Uint8Array | string | undefined): () => void {
+  beginReply(body: { readonly length: number } | string | undefined): () => void {
     if (body === undefined || body.length <= PIECE_BYTES) return () => undefined;
     // A string is encoded separately for each client, so it is never shared.
     const key = typeof body === 'string' ? {} : body;

@@ -23,6 +23,8 @@ export {
   bytesReply,
   type Call,
   defineOperation,
+  type Download,
+  downloadReply,
   jsonReply,
   messageReply,
   noContent,

@@ -36,6 +36,15 @@ export interface Call<Path = Readonly<Record<string, unknown>>, Query = Readonly
   stream(limit: number): AsyncIterable<Buffer>;
 }
 
+/** A body of known length that is produced as the client reads it. */
+export interface Download {
+  readonly length: number;
+  /** The maximum number of bytes in memory at a time, which counts against `limits.replyBytes`. */
+  readonly bufferBytes: number;
+  /** If the iteration throws, the connection is closed, so the client sees an incomplete response. */
+  readonly chunks: AsyncIterable<Uint8Array>;
+}
+
 export interface Reply {
   readonly status: number;
   readonly type?: string;
@@ -45,6 +54,8 @@ export interface Reply {
    * operation, whose slot the stream continues to hold.
    */
   readonly stream?: AsyncIterable<string>;
+  /** An alternative to `body` for a response that is too large to hold in memory. */
+  readonly download?: Download;
   readonly headers?: Readonly<Record<string, string>>;
 }
 
@@ -127,6 +138,9 @@ export const messageReply = <T>(message: Message<T>, value: T, status = 200): Re
 
 /** Responds with a message that is already encoded as CBOR. */
 export const bytesReply = (body: Uint8Array, status = 200): Reply => ({ status, type: CBOR_TYPE, body });
+
+/** Streams a message that is already encoded as CBOR. */
+export const downloadReply = (download: Download): Reply => ({ status: 200, type: CBOR_TYPE, download });
 
 export const jsonReply = (value: unknown, status = 200): Reply => ({
   status,

@@ -1,10 +1,13 @@
 /** Sends responses in chunks as the client reads them, so that a stalled client cannot pin them in memory. */
 import { type Response } from 'express';
 import { type Limits } from './limits';
-import { type Reply } from './operation';
+import { type Download, type Reply } from './operation';
 
 /** The chunk size for large responses. The operating system buffers anything smaller immediately. */
 export const PIECE_BYTES = 128 * 1024;
+/** The largest send buffer of a socket with Linux's default settings (`tcp_wmem`). */
+const SOCKET_BUFFER_BYTES = 4 * 1024 * 1024;
+const MAX_TIMER_MS = 2 ** 31 - 1;
 
 interface SendOptions {
   /** If this is aborted, the connection is closed after the response. */
@@ -20,7 +23,7 @@ interface SendOptions {
  */
 export async function sendReply(
   response: Response,
-  { status, headers, type, body, stream }: Reply,
+  { status, headers, type, body, stream, download }: Reply,
   { closing, limits }: SendOptions,
   last?: Promise<void>,
 ): Promise<void> {
@@ -28,11 +31,12 @@ export async function sendReply(
   response.statusCode = status;
   for (const [name, value] of Object.entries(headers ?? {})) response.setHeader(name, value);
   if (type !== undefined) response.setHeader('content-type', type);
-  const length = body === undefined ? undefined : Buffer.byteLength(body);
+  const length = body === undefined ? download?.length : Buffer.byteLength(body);
   if (length !== undefined) response.setHeader('content-length', length);
   if (stream) response.flushHeaders();
   // A HEAD response ends after its headers, which frees the connection for the next request.
   const isHead = response.req.method === 'HEAD';
+  if (download && !isHead) return sendDownload(response, download, limits);
   if (!isHead && !last && length !== undefined && length <= PIECE_BYTES) response.end(body);
   else {
     for await (const piece of isHead ? [] : (stream ?? splitIntoChunks(body)))
@@ -41,6 +45,23 @@ export async function sendReply(
     response.end();
   }
   if (!response.writableFinished) await waitForClient(response, 'finish', limits);
+}
+
+/**
+ * The operating system accepts more data only after the client has read much of the socket's buffer, so a slow client
+ * appears stalled until then. A download holds little memory, and can afford to wait for the whole buffer.
+ */
+async function sendDownload(response: Response, { chunks }: Download, limits: SendOptions['limits']): Promise<void> {
+  let unreadBytes = 0;
+  for await (const chunk of chunks) {
+    for (const piece of splitIntoChunks(chunk)) {
+      if (response.destroyed) return;
+      unreadBytes = Math.min(unreadBytes + piece.length, SOCKET_BUFFER_BYTES);
+      if (!response.write(piece)) await waitForClient(response, 'drain', limits, unreadBytes);
+    }
+  }
+  response.end();
+  if (!response.writableFinished) await waitForClient(response, 'finish', limits, unreadBytes);
 }
 
 function* splitIntoChunks(body: Reply['body'] = ''): Iterable<Uint8Array> {
@@ -52,9 +73,10 @@ const waitForClient = (
   response: Response,
   event: 'drain' | 'finish',
   { bodyGraceMs, bodyBytesPerSecond }: SendOptions['limits'],
+  unreadBytes = PIECE_BYTES,
 ): Promise<void> =>
   new Promise((resolve) => {
-    const allowedMs = bodyGraceMs + (1000 * PIECE_BYTES) / bodyBytesPerSecond;
+    const allowedMs = Math.min(bodyGraceMs + (1000 * unreadBytes) / bodyBytesPerSecond, MAX_TIMER_MS);
     // A response without a socket is queued behind an earlier one on the same connection, so do not time it out.
     const timer = response.socket ? setTimeout(() => response.destroy(), allowedMs) : undefined;
     const over = () => {

@@ -1,6 +1,7 @@
 /** Tests the HTTP layer with slow operations: which requests are rejected, and that all capacity is released. */
 import { createServer, type Server } from 'node:http';
 import { connect } from 'node:net';
+import { setTimeout as pause } from 'node:timers/promises';
 import { type ProblemCode, SecaggError } from '@secagg/schema';
 import { listen, getPort } from '@secagg/test-support/ports';
 import { until } from '@secagg/test-support/wait';
@@ -10,7 +11,7 @@ import { Admission, WorkQueue } from './admission';
 import { type Content } from './content';
 import { withEarlyRejection } from './access';
 import { limitsSchema } from './limits';
-import { type Call, noContent, type Operation, type Reply } from './operation';
+import { type Call, downloadReply, noContent, type Operation, type Reply } from './operation';
 import { createListener } from './serve';
 
 let server: Server;
@@ -254,6 +255,65 @@ it('defines no per-call getter, which would retain the request', async () => {
   expect(latest?.signal.aborted).toBeDefined();
   const members = Object.values(Object.getOwnPropertyDescriptors(latest as object));
   expect(members.filter(({ get }) => get !== undefined)).toEqual([]);
+});
+
+describe('a download', () => {
+  const page = new Uint8Array(1024 * 1024);
+  let pagesRead: number;
+  let isClosed: boolean;
+
+  async function* readPages(count: number, error?: Error): AsyncIterable<Uint8Array> {
+    [pagesRead, isClosed] = [0, false];
+    try {
+      for (; pagesRead < count; pagesRead++) yield page;
+      if (error) throw error;
+    } finally {
+      isClosed = true;
+    }
+  }
+
+  async function request(pages: number, chunks = readPages(pages)) {
+    const response = pool.request({ method: 'GET', path: '/poll' });
+    await until(() => waiting.length === 1);
+    waiting.pop()?.(downloadReply({ length: pages * page.length, bufferBytes: page.length, chunks }));
+    return response;
+  }
+
+  it('is sent whole, with its length', async () => {
+    await start({});
+    const { headers, body } = await request(3);
+    expect(headers['content-length']).toBe(String(3 * page.length));
+    expect((await body.arrayBuffer()).byteLength).toBe(3 * page.length);
+  });
+
+  it('counts only its buffer against the limit on responses', async () => {
+    await start({ replyBytes: 2 * page.length });
+    const responses = [await request(1000), await request(1000), await request(1000)];
+    for (const { body } of responses) body.on('error', () => undefined).destroy();
+    expect(responses.map(({ statusCode }) => statusCode)).toEqual([200, 200, 503]);
+  });
+
+  it('closes the connection and reports the error if its source fails', async () => {
+    await start({});
+    const chunks = readPages(1, new SecaggError('unavailable', 'the database is unavailable'));
+    await expect(request(3, chunks).then(({ body }) => body.arrayBuffer())).rejects.toThrow();
+    expect(failures).toEqual(['unavailable']);
+  });
+
+  it('stops reading its source if the client stalls', async () => {
+    await start({ bodyGraceMs: 100, bodyBytesPerSecond: 1000 * page.length });
+    (await request(1000)).body.on('error', () => undefined);
+    await until(() => isClosed);
+    expect(pagesRead).toBeLessThan(100);
+  });
+
+  it("allows the time that a client needs for the socket's buffer", async () => {
+    // At this rate, one chunk takes 500 ms.
+    await start({ bodyGraceMs: 100, bodyBytesPerSecond: page.length / 4 });
+    const { body } = await request(32);
+    await pause(1000);
+    expect((await body.arrayBuffer()).byteLength).toBe(32 * page.length);
+  });
 });
 
 describe('failure counting', () => {

@@ -131,7 +131,7 @@ async function serve(operation: Operation, shared: Shared, request: Request, res
   try {
     let reply = await answer(operation, shared, request, gone, held);
     try {
-      leaves = shared.admission.beginReply(reply.body);
+      leaves = shared.admission.beginReply(reply.download ? { length: reply.download.bufferBytes } : reply.body);
     } catch (error) {
       reply = rejectRequest(shared, error, operation, request);
     }
@@ -146,7 +146,12 @@ async function serve(operation: Operation, shared: Shared, request: Request, res
       shared.onAnswered?.(operation.id, reply.status, (performance.now() - startedMs) / 1000);
     // Release the concurrency slot now, so that a slow client counts only against the response buffer limit.
     if (!reply.stream) held.releaseAll();
-    await sent;
+    await sent.catch((error: unknown) => {
+      if (!reply.download) throw error;
+      // The status has already been sent, so closing the connection is the only way to notify the client.
+      response.destroy();
+      rejectRequest(shared, error, operation, request);
+    });
   } finally {
     leaves?.();
     held.releaseAll();

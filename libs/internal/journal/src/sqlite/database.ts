@@ -289,7 +289,7 @@ const OPEN_TIMEOUT_MS = 2000;
 /** The polling interval and the timeout for a locked database. */
 const POLL_MS = 25;
 const LOCK_TIMEOUT_MS = 5000;
-/** Statements with larger parameters are not cached. This affects transcripts, which can reach 1 GB. */
+/** Statements with larger parameters are not cached. */
 const MAX_CACHED_BYTES = 1024 * 1024;
 
 /**

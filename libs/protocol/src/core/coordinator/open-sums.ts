@@ -278,6 +278,15 @@ export const decidedRouters = ({ decision, proposal }: RoundState): PartyId[] =>
  * @throws SecaggError `no_decision` if the round has not finished.
  */
 export function buildTranscript(state: CoordinatorState, key: string, stored: StoredContributions): Transcript {
+  return assembleTranscript(state, key, (router) => storedCiphertext(stored, router));
+}
+
+/** Like {@link buildTranscript}, but calls `getCiphertext` for each decided router, in the transcript's order. */
+export function assembleTranscript(
+  state: CoordinatorState,
+  key: string,
+  getCiphertext: (router: PartyId) => Bytes,
+): Transcript {
   const round = roundOf(state, key);
   const { decision } = round;
   if (!decision || (round.phase !== 'published' && round.phase !== 'aborted'))
@@ -296,7 +305,7 @@ export function buildTranscript(state: CoordinatorState, key: string, stored: St
     ...shared,
     contributions: round.headers.map(({ signed, header: { router } }) => ({
       header: signed,
-      ...(decided.has(router) ? { ciphertext: storedCiphertext(stored, router) } : {}),
+      ...(decided.has(router) ? { ciphertext: getCiphertext(router) } : {}),
     })),
     reports: round.proposal?.proposal.reports ?? [],
     answers: [...round.answers.entries()].sort(([a], [b]) => a - b).map(([, entry]) => entry.body.answer),
