@@ -44,3 +44,9 @@ export const isolated = (
   targets: Targets & Pick<Benchmark, 'rising'>,
   measure: Benchmark['measure'],
 ): Benchmark => ({ name, ...targets, alone: true, measure });
+
+/** Lets several benchmarks share one run of a measurement. */
+export function shareRun<T>(measure: (bench: Bench) => T): (bench: Bench) => T {
+  let result: T | undefined;
+  return (bench) => (result ??= measure(bench));
+}

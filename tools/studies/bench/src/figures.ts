@@ -9,6 +9,7 @@ import { rankCpuRatio } from './http/paced-ranking';
 import { rankP99Ms } from './http/ranking';
 import { batchCpuMs } from './http/reports';
 import { idleBenchmarks } from './idle';
+import { ingestionBenchmarks } from './ingestion/benchmarks';
 import { type Targets } from './targets';
 import { verifiedInputBenchmarks } from './verified-inputs';
 import { type Benchmark, isolated, simulated, timesFloor } from './benchmark';
@@ -102,6 +103,7 @@ export const figures: readonly Benchmark[] = [
   isolated('rank_p99_ms', { target: 1, stretch: 0.3 }, (bench) => bench.onNode(rankP99Ms)),
   isolated('rank_cpu_ratio', { target: 4, stretch: 2 }, (bench) => bench.onNode(rankCpuRatio)),
   isolated('litellm_batch_cpu_ms', { target: 50, stretch: 20 }, (bench) => bench.onNode(batchCpuMs)),
+  ...ingestionBenchmarks,
   ...verifiedInputBenchmarks,
   simulated('simulate_n10000_s', ['--routers', '10000'], 'wall_s', { target: 60, stretch: 20 }),
 ];

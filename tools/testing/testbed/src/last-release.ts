@@ -16,22 +16,21 @@ export const RELEASES = ['5bcfcde0', 'd4c6b0b7', '5fcc3919', 'c4b41d3e', '614200
 type ReleaseId = (typeof RELEASES)[number];
 type FindProgram = (program: 'coordinator' | 'router-node' | 'parent' | 'cli') => string;
 
-function readArchive(release: ReleaseId): Release {
-  const archive = readFileSync(join(__dirname, `../releases/${release}.json.br`));
+const findWorkspace = (): string => join(__dirname, '../../../..');
+
+function readArchive(release: ReleaseId, workspace: string = findWorkspace()): Release {
+  const archive = readFileSync(join(workspace, `tools/testing/testbed/releases/${release}.json.br`));
   return JSON.parse(brotliDecompressSync(archive).toString()) as Release;
 }
 
 /**
  * Extracts a release to a directory in which its imports resolve. Returns a function that gives a program's main
  * script.
+ * @param workspace the repository's root, which a bundled tool must pass
  */
-export function extractRelease(release: ReleaseId): FindProgram {
-  const { commit, files } = readArchive(release);
-  const directory = join(
-    __dirname,
-    '../../../../node_modules/.cache/secagg-tests/releases',
-    `${commit}-${process.pid}`,
-  );
+export function extractRelease(release: ReleaseId, workspace: string = findWorkspace()): FindProgram {
+  const { commit, files } = readArchive(release, workspace);
+  const directory = join(workspace, 'node_modules/.cache/secagg-tests/releases', `${commit}-${process.pid}`);
   for (const [path, text] of Object.entries({ ...files, 'package.json': '{ "type": "module" }' })) {
     mkdirSync(dirname(join(directory, path)), { recursive: true });
     writeFileSync(join(directory, path), text);

@@ -1,0 +1,83 @@
+/** The benchmarks of a node with a full store: its use of the disk, and its CPU time and memory relative to 0.6.0. */
+import { rmSync } from 'node:fs';
+import { join } from 'node:path';
+import { extractRelease } from '@secagg/testbed/last-release';
+import { type Bench } from '../bench';
+import { type Benchmark, shareRun } from '../benchmark';
+import { BusyNode, SCALE } from './busy-node';
+import { type Cost, measureInTurns, measureSingleReports } from './cycles';
+import { OBSERVATIONS, SPANS, type Workload } from './workloads';
+
+/** The name of a trial run differs, so that its results cannot be mistaken for those of a full store. */
+const PREFIX = SCALE === 1 ? 'node' : 'node_trial';
+
+function recordCost({ note }: Bench, { variant, workload }: BusyNode, cost: Cost): void {
+  const name = `${PREFIX}_${variant}_${workload.name}`;
+  note(`${name}_reports`, cost.reports);
+  note(`${name}_cpu_ms`, cost.cpuMs);
+  note(`${name}_peak_memory_mb`, cost.peakMemoryMb);
+  if (variant === 'owners') return;
+  note(`${name}_written_bytes`, cost.writtenBytes);
+  note(`${name}_store_mb`, cost.storeMb);
+}
+
+function measureRecommended(bench: Bench, workload: Workload): Promise<Cost> {
+  return new BusyNode(bench.scripts, workload, 'owners').use(async (node) => {
+    const [cost] = await measureInTurns([node]);
+    recordCost(bench, node, cost);
+    const single = await measureSingleReports(node);
+    bench.note(`${PREFIX}_single_${workload.name}_written_bytes`, single.writtenBytes);
+    bench.note(`${PREFIX}_single_${workload.name}_cpu_ms`, single.cpuMs);
+    return cost;
+  });
+}
+
+/** Both nodes have the default limits, because the release cannot join a fleet with signed pairs. */
+async function compareWithRelease(bench: Bench, workload: Workload): Promise<{ cpu: number; memory: number }> {
+  const { scripts } = bench;
+  const routerNode = extractRelease('5bcfcde0', join(scripts.bench, '../../../..'))('router-node');
+  try {
+    return await new BusyNode(scripts, workload, 'current').use((current) =>
+      new BusyNode({ ...scripts, routerNode }, workload, 'release').use(async (release) => {
+        const [cost, releaseCost] = await measureInTurns([current, release]);
+        recordCost(bench, current, cost);
+        recordCost(bench, release, releaseCost);
+        return { cpu: cost.cpuMs / releaseCost.cpuMs, memory: cost.peakMemoryMb / releaseCost.peakMemoryMb };
+      }),
+    );
+  } finally {
+    rmSync(join(routerNode, '../..'), { recursive: true, force: true });
+  }
+}
+
+function defineRows(workload: Workload, cpuTargets: { target: number; stretch: number }): Benchmark[] {
+  const recommended = shareRun((bench) => measureRecommended(bench, workload));
+  const compared = shareRun((bench) => compareWithRelease(bench, workload));
+  const [disk, relative] = [`${PREFIX}_disk_${workload.name}`, `${PREFIX}_relative_${workload.name}`];
+  return [
+    {
+      name: `${disk}_written_bytes`,
+      target: 4000,
+      stretch: 3000,
+      measure: async (bench) => (await recommended(bench)).writtenBytes,
+    },
+    {
+      name: `${disk}_store_mb`,
+      target: 400,
+      stretch: 200,
+      measure: async (bench) => (await recommended(bench)).storeMb,
+    },
+    { name: `${relative}_cpu_ratio`, ...cpuTargets, measure: async (bench) => (await compared(bench)).cpu },
+    {
+      name: `${relative}_memory_ratio`,
+      target: 1.25,
+      stretch: 1,
+      measure: async (bench) => (await compared(bench)).memory,
+    },
+  ];
+}
+
+export const ingestionBenchmarks: readonly Benchmark[] = [
+  ...defineRows(SPANS, { target: 0.7, stretch: 0.55 }),
+  ...defineRows(OBSERVATIONS, { target: 0.8, stretch: 0.7 }),
+];
