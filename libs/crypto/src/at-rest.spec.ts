@@ -5,6 +5,7 @@ import released from '../vectors/at-rest.json';
 import { libsodium } from './libsodium';
 import { loadWasmCipher } from './libsodium-wasm';
 import { unsafeReplayRandom } from './sealing';
+import { domainMessage } from './transcript/hashing';
 import { aeadOverLibsodium, aeadOverNoble, atRest, atRestOverhead } from './at-rest';
 
 const random = (length: number) => new Uint8Array(randomBytes(length));
@@ -35,6 +36,14 @@ describe('atRest', () => {
       expect(hex(store.seal(Buffer.from(plaintext, 'hex'), context))).toBe(blob);
     },
   );
+
+  it.each(released.cases)('opens released blobs without libsodium: $context', ({ context, plaintext, blob }) => {
+    const [releasedKey, bytes] = [Buffer.from(released.key, 'hex'), Buffer.from(blob, 'hex')];
+    const associated = domainMessage('at-rest', Uint8Array.of(1), context);
+    const opened = aeadOverNoble.open(releasedKey, bytes.subarray(1, 25), associated, bytes.subarray(25));
+    expect(opened && hex(opened)).toBe(plaintext);
+    expect([hex(releasedKey), hex(bytes)]).toEqual([released.key, blob]);
+  });
 
   it('produces and opens the same bytes with every back end', async () => {
     const native = libsodium();

@@ -1,6 +1,6 @@
 import { randomBytes } from 'node:crypto';
 import { Aes128Gcm, Aes256Gcm, CipherSuite, DhkemX25519HkdfSha256, HkdfSha256 } from '@hpke/core';
-import { XWing } from '@noble/post-quantum/hybrid.js';
+import { ml_kem768_x25519 as XWing } from '@noble/post-quantum/hybrid.js';
 import { aes128Gcm, aes256Gcm, type Hpke, hpke } from './hpke';
 import { xWing } from './x-wing';
 import { dhkemX25519 } from './suites';

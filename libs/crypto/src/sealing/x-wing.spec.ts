@@ -1,8 +1,16 @@
 import { randomBytes } from 'node:crypto';
-import { XWing } from '@noble/post-quantum/hybrid.js';
+import { ml_kem768_x25519 as XWing } from '@noble/post-quantum/hybrid.js';
+import { ml_kem768 } from '@noble/post-quantum/ml-kem.js';
 import fc from 'fast-check';
 import vectors from '../../vectors/xwing.json';
+import released from '../../vectors/xwing-released.json';
 import { xWing } from './x-wing';
+
+// The library freezes its exports, so a spy needs a copy.
+jest.mock('@noble/post-quantum/ml-kem.js', () => {
+  const actual = jest.requireActual<{ ml_kem768: typeof ml_kem768 }>('@noble/post-quantum/ml-kem.js');
+  return { ...actual, ml_kem768: { ...actual.ml_kem768 } };
+});
 
 const bytes = (hex: string) => new Uint8Array(Buffer.from(hex, 'hex'));
 const hex = (data: Uint8Array) => Buffer.from(data).toString('hex');
@@ -18,13 +26,36 @@ describe('X-Wing', () => {
     expect(hex(xWing.opener(bytes(seed)).decapsulate(encapsulation))).toBe(ss);
   });
 
+  it('reproduces released keys and ciphertexts without changing its inputs', () => {
+    const [secretKey, seed] = [bytes(released.secretKey), bytes(released.seed)];
+    const opener = xWing.opener(secretKey);
+    const { encapsulation, sharedSecret } = xWing.recipient(opener.publicKey).encapsulate(seed);
+    expect(hex(opener.decapsulate(encapsulation))).toBe(released.sharedSecret);
+    expect(released).toMatchObject({
+      secretKey: hex(secretKey),
+      seed: hex(seed),
+      publicKey: hex(opener.publicKey),
+      encapsulation: hex(encapsulation),
+      sharedSecret: hex(sharedSecret),
+    });
+    encapsulation[0] ^= 1;
+    expect(hex(opener.decapsulate(encapsulation))).toBe(released.rejectionSecret);
+  });
+
+  it('wipes the ML-KEM seed after deriving a key', () => {
+    const keygen = jest.spyOn(ml_kem768, 'keygen');
+    xWing.publicKey(bytes(released.secretKey));
+    const [[seed]] = keygen.mock.calls;
+    keygen.mockRestore();
+    expect(seed && hex(seed)).toBe('00'.repeat(64));
+  });
+
   it('agrees with @noble/post-quantum byte for byte', () => {
     const seed = (length: number) => fc.uint8Array({ minLength: length, maxLength: length });
     fc.assert(
       fc.property(seed(32), seed(64), (secretKey, encapsulationSeed) => {
         const expected = XWing.keygen(secretKey);
-        // Pass a copy, because noble wipes the seed.
-        const theirs = XWing.encapsulate(expected.publicKey, encapsulationSeed.slice());
+        const theirs = XWing.encapsulate(expected.publicKey, encapsulationSeed);
         const ours = xWing.recipient(expected.publicKey).encapsulate(encapsulationSeed);
         expect(hex(xWing.publicKey(secretKey))).toBe(hex(expected.publicKey));
         expect(hex(ours.encapsulation)).toBe(hex(theirs.cipherText));

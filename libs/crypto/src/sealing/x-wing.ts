@@ -95,7 +95,7 @@ function opener(secretKey: Uint8Array): KemOpener {
 function expandSecretKey(secretKey: Uint8Array) {
   checkLength('X-Wing secret key', secretKey, seedLength, 'invalid');
   const expanded = createHash('shake256', { outputLength: 96 }).update(secretKey).digest();
-  const { publicKey: mlKemPublic, secretKey: mlKemSecret } = ml_kem768.keygen(new Uint8Array(expanded.subarray(0, 64)));
+  const { publicKey: mlKemPublic, secretKey: mlKemSecret } = ml_kem768.keygen(expanded.subarray(0, 64));
   const x25519 = x25519Secret(expanded.subarray(64));
   expanded.fill(0);
   const publicKey = new Uint8Array(publicKeyLength);
