@@ -24,8 +24,8 @@ import {
   type InvitationToken,
   type PartyId,
 } from '@secagg/schema';
-import { DAY_MS } from '../../apps/cli/src/authority';
-import { readInvitationFile } from '../../apps/cli/src/enrolment/invitation-file';
+import { DAY_MS } from '../../apps/cli/src/authority/signing/documents';
+import { readInvitationFile } from '../../apps/cli/src/invitation-format/invitation-file';
 import { readSecret } from '../../apps/cli/src/files';
 import { MaintainedFleet } from '../support/maintained-fleet';
 

@@ -4,8 +4,8 @@ import { runInThisContext } from 'node:vm';
 import { CoordinatorClient, type PublishedSignal } from '@secagg/client';
 import { unitsToRho } from '@secagg/dp-noise';
 import { eventually } from '@secagg/test-support/wait';
-import { readInvitationFile } from '../../apps/cli/src/enrolment/invitation-file';
-import { formatShortInvitation, parseAnyInvitation } from '../../apps/cli/src/enrolment/short-invitation';
+import { readInvitationFile } from '../../apps/cli/src/invitation-format/invitation-file';
+import { formatShortInvitation, parseAnyInvitation } from '../../apps/cli/src/invitation-format/short-invitation';
 import { withRouterNode } from '../../apps/cli/src/services';
 import { MaintainedFleet } from '../support/maintained-fleet';
 

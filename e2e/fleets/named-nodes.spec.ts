@@ -4,7 +4,7 @@ import { hostname } from 'node:os';
 import { readLedgerMarker } from '@secagg/host';
 import { eventually } from '@secagg/test-support/wait';
 import { type PartyId } from '@secagg/schema';
-import { readInvitationFile } from '../../apps/cli/src/enrolment/invitation-file';
+import { readInvitationFile } from '../../apps/cli/src/invitation-format/invitation-file';
 import { withRouterNode } from '../../apps/cli/src/services';
 import { MaintainedFleet } from '../support/maintained-fleet';
 import { secagg } from '../../apps/cli/test/support/secagg';

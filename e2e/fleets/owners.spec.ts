@@ -3,8 +3,8 @@ import { existsSync, readdirSync, readFileSync, statSync, writeFileSync } from '
 import { CoordinatorClient } from '@secagg/client';
 import { epsilonToRho, rhoToBudgetUnits } from '@secagg/dp-noise';
 import { type ClusterPolicy, DEFAULT_TASKS, SecaggError } from '@secagg/schema';
-import { readInvitationFile } from '../../apps/cli/src/enrolment/invitation-file';
-import { readNodeSettings } from '../../apps/cli/src/enrolment/node-directory';
+import { readInvitationFile } from '../../apps/cli/src/invitation-format/invitation-file';
+import { readNodeSettings } from '../../apps/cli/src/node/node-directory';
 import { readJson } from '../../apps/cli/src/files';
 import { MaintainedFleet } from '../support/maintained-fleet';
 

@@ -1,5 +1,5 @@
 import { readFileSync, writeFileSync } from 'node:fs';
-import { readNodeSettings } from '../../apps/cli/src/enrolment/node-directory';
+import { readNodeSettings } from '../../apps/cli/src/node/node-directory';
 import { MaintainedFleet } from '../support/maintained-fleet';
 
 let fleet: MaintainedFleet;

@@ -1,5 +1,5 @@
 /** The commands that choose a cluster's input, measures and periods. */
-import { readNodeSettings } from '../../apps/cli/src/enrolment/node-directory';
+import { readNodeSettings } from '../../apps/cli/src/node/node-directory';
 import { MaintainedFleet } from '../support/maintained-fleet';
 
 let fleet: MaintainedFleet;

@@ -7,7 +7,7 @@ import { parseWatchKeys } from '@secagg/schema/internal';
 import { ComparingNode } from '@secagg/testbed/comparing-node';
 import { MOCK_KEY, type MockGateway, startMockGateway } from '@secagg/test-support/mock-gateway';
 import { describeComparisons, setUpComparisons } from '../../apps/cli/src/compare/node-set-up';
-import { getConfigPath, readNodeSettings, writeNodeSettings } from '../../apps/cli/src/enrolment/node-directory';
+import { getConfigPath, readNodeSettings, writeNodeSettings } from '../../apps/cli/src/node/node-directory';
 import { EmbeddedServices } from '../support/embedded-services';
 import { json, secagg } from '../../apps/cli/test/support/secagg';
 

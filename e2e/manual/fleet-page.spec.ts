@@ -8,7 +8,7 @@ import { freePort } from '@secagg/test-support/ports';
 import { eventually } from '@secagg/test-support/wait';
 import { readGuideBlocks, readGuideCommands } from '@secagg/testbed/guide';
 import { MOCK_KEY, startMockGateway } from '@secagg/test-support/mock-gateway';
-import { FleetDirectory } from '../../apps/cli/src/fleet-directory';
+import { FleetDirectory } from '../../apps/cli/src/authority/directory/fleet-directory';
 import { withCoordinator } from '../../apps/cli/src/services';
 
 const root = resolve(__dirname, '../..');

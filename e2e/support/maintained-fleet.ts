@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type FleetView, verifyFleet } from '@secagg/protocol';
 import { freePort } from '@secagg/test-support/ports';
-import { FleetDirectory } from '../../apps/cli/src/fleet-directory';
+import { FleetDirectory } from '../../apps/cli/src/authority/directory/fleet-directory';
 import { withCoordinator } from '../../apps/cli/src/services';
 import { EmbeddedServices } from './embedded-services';
 import { json, secagg } from '../../apps/cli/test/support/secagg';

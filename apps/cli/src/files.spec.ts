@@ -6,7 +6,7 @@ import { readLogins } from '@secagg/host';
 import { type PartyId } from '@secagg/schema';
 import { lockedBy } from '@secagg/test-support/lock';
 import { json } from '../test/support/secagg';
-import { partyKey } from './enrolment/party-key';
+import { partyKey } from './node/party-key';
 import { replaceFile, replaceSecret, writeSecret } from './files';
 
 let folder: string;

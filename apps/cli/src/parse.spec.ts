@@ -3,7 +3,7 @@ import { existsSync, mkdtempSync, rmSync } from 'node:fs';
 import { homedir, tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { json, secagg } from '../test/support/secagg';
-import { FleetDirectory } from './fleet-directory';
+import { FleetDirectory } from './authority/directory/fleet-directory';
 import { publicKey, time, parseText } from './parse';
 
 it.each(['"eu"', '\u201ceu\u201d', 'eu ', '\u00a0eu', 'eu\u200b'])(

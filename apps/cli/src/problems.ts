@@ -1,6 +1,6 @@
 /** Presents the list of problems that a service reports, in the same way for `status` and `doctor`. */
 import { type Due, type Overview, type RouterNodeStatus } from '@secagg/client';
-import { clusterName } from './fleet-lookup';
+import { clusterName } from './authority/directory/fleet-lookup';
 
 export const needsAttention = (problems: readonly { readonly severity?: Due['severity'] }[]): boolean =>
   problems.some(({ severity = 'note' }) => severity !== 'note');

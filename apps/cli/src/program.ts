@@ -30,7 +30,7 @@ import { suspicionCommand } from './commands/suspicion';
 import { totalCommand } from './commands/total';
 import { unwatchCommand, watchCommand } from './commands/watch';
 import { describeFailure, USAGE } from './failure';
-import { withClusterNames } from './fleet-lookup';
+import { withClusterNames } from './authority/directory/fleet-lookup';
 import { addGroupedCommands } from './help';
 import { ExitWithStatus, type Output, sanitiseOutput } from './output';
 import { parseText } from './parse';

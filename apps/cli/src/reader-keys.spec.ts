@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { emptyCoordinator, verifyFleet } from '@secagg/protocol';
 import { signRead, verifyReader } from '@secagg/protocol/internal';
 import { json } from '../test/support/secagg';
-import { FleetDirectory } from './fleet-directory';
+import { FleetDirectory } from './authority/directory/fleet-directory';
 import { findReaderKeys } from './reader-keys';
 
 const root = mkdtempSync(join(tmpdir(), 'secagg-reader-keys-'));

@@ -4,10 +4,10 @@ import { join } from 'node:path';
 import { readIdentityFile, readStoreKey, settingName, takeStoreKey, wipeStoreKey } from '@secagg/host';
 import { type ReaderKeys } from '@secagg/protocol/internal';
 import { handOverMessage, invitationMessage, type InvitationToken, type PartyId, partyId } from '@secagg/schema';
-import { getConfigPath, readLocalSetUp } from './enrolment/node-directory';
+import { getConfigPath, readLocalSetUp } from './node/node-directory';
 import { describeFailure } from './failure';
-import { type FleetDirectory, readAuthorityKey, readCertificate } from './fleet-directory';
-import { findOperatorDirectory, getDefaultFleet } from './fleet-lookup';
+import { type FleetDirectory, readAuthorityKey, readCertificate } from './authority/directory/fleet-directory';
+import { findOperatorDirectory, getDefaultFleet } from './authority/directory/fleet-lookup';
 import { type SetUp } from './service-set-up';
 import { cliSettings } from './settings';
 

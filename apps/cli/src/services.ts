@@ -6,7 +6,7 @@ import { signRead } from '@secagg/protocol/internal';
 import { SecaggError } from '@secagg/schema';
 import { isReadDenied } from '@secagg/schema/internal';
 import { Option } from 'commander';
-import { coordinatorUrl } from './fleet-lookup';
+import { coordinatorUrl } from './authority/directory/fleet-lookup';
 import { findReaderKeys, type KeySource } from './reader-keys';
 
 /**

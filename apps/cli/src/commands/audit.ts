@@ -16,16 +16,16 @@ import {
 import { type AttestedOutcome, type ClusterHash, SecaggError, type Transcript } from '@secagg/schema';
 import { command } from '../command';
 import { readTree } from '../files';
-import { readAuthorityKey } from '../fleet-directory';
-import { cluster, clusterName, coordinatorUrl, onlyCluster, readTrustedKey } from '../fleet-lookup';
+import { readAuthorityKey } from '../authority/directory/fleet-directory';
+import { cluster, clusterName, coordinatorUrl, onlyCluster, readTrustedKey } from '../authority/directory/fleet-lookup';
 import { UsageError } from '../output';
 import { positiveCount } from '../parse';
-import { isUrl, parseRoundUrl } from '../proof-source';
+import { isUrl, parseRoundUrl } from '../verification/proof-source';
 import { type Credentials, tokenFile, withCoordinator } from '../services';
-import { describeImplausible } from './implausible';
+import { describeImplausible } from '../rounds/implausible';
 import { resolveRound } from './round';
-import { auditRegressions } from './audit-regressions';
-import { type Verdict, runVerification } from './verdict';
+import { auditRegressions } from '../verification/audit-regressions';
+import { type Verdict, runVerification } from '../verification/verdict';
 
 /**
  * Returns true if the coordinator reported that no round has finished, as opposed to serving a transcript that lacks

@@ -5,7 +5,7 @@ import { command, group } from '../command';
 import { CommandError } from '../output';
 import { delta, positiveCount, serviceUrl } from '../parse';
 import { withRouterNode, tokenFile } from '../services';
-import { summariseSpending } from './budget-summary';
+import { summariseSpending } from '../privacy/budget-summary';
 
 const url = ['<url>', 'URL of the router-node', serviceUrl] as const;
 

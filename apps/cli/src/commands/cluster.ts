@@ -20,20 +20,30 @@ import {
   onlyCluster,
   findOperatorDirectory,
   operatorOption,
-} from '../fleet-lookup';
+} from '../authority/directory/fleet-lookup';
 import { CommandError, type Output, UsageError } from '../output';
-import { type CatalogueNames, publishNames } from '../owners/signed-names';
+import { type CatalogueNames, publishNames } from '../authority/policy/owners/signed-names';
 import { count, list } from '../parse';
 import { withCoordinator } from '../services';
-import { checkPlanChanges, findSignedCluster } from '../signed-terms/configured-terms';
-import { createWatchSettings, DAILY_TRIGGER, describeWatch, fleetJudgeOption } from '../watch/fleet-watch';
-import { addNames, checkCatalogue, type NameKind, removeNames } from './catalogue-names';
+import { checkPlanChanges, findSignedCluster } from '../authority/policy/signed-terms/configured-terms';
+import { createWatchSettings, DAILY_TRIGGER, describeWatch, fleetJudgeOption } from '../authority/policy/fleet-watch';
+import { addNames, checkCatalogue, type NameKind, removeNames } from '../authority/policy/catalogue-names';
 import { checkAuthority } from './fleet-maintain';
-import { signRequest } from './operator';
-import { warnAboutRefill } from './policy-options';
-import { checkServed, type ConfiguredCatalogue, warnAboutUnconfirmed } from './served-catalogue';
-import { describeSchedule, warnAboutDuration, warnAboutSchedule, warnAboutSuites } from './vector-advice';
-import { addVectorOptions, createVectorSettings, type VectorOptions, type VectorSettings } from './vector-options';
+import { signRequest } from '../authority/signing/operator';
+import { warnAboutRefill } from '../authority/policy/policy-options';
+import { checkServed, type ConfiguredCatalogue, warnAboutUnconfirmed } from '../authority/clusters/served-catalogue';
+import {
+  describeSchedule,
+  warnAboutDuration,
+  warnAboutSchedule,
+  warnAboutSuites,
+} from '../authority/policy/vector-advice';
+import {
+  addVectorOptions,
+  createVectorSettings,
+  type VectorOptions,
+  type VectorSettings,
+} from '../authority/policy/vector-options';
 
 /** A cluster in the configuration file. The coordinator validates the remaining fields. */
 interface ConfiguredCluster extends ConfiguredCatalogue, Partial<VectorSettings> {

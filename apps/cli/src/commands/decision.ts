@@ -7,12 +7,18 @@ import { type DecidedRound, verifyDecisionProof } from '@secagg/protocol';
 import { SecaggError } from '@secagg/schema';
 import { command } from '../command';
 import { replaceFile } from '../files';
-import { authorityOption, cluster, clusterName, onlyCluster, readTrustedKey } from '../fleet-lookup';
+import {
+  authorityOption,
+  cluster,
+  clusterName,
+  onlyCluster,
+  readTrustedKey,
+} from '../authority/directory/fleet-lookup';
 import { UsageError } from '../output';
 import { positiveCount, serviceUrl } from '../parse';
-import { isUrl, readProof, parseRoundUrl } from '../proof-source';
+import { isUrl, readProof, parseRoundUrl } from '../verification/proof-source';
 import { withProofServer, withRouterNode, tokenFile } from '../services';
-import { type Verdict, runVerification } from './verdict';
+import { type Verdict, runVerification } from '../verification/verdict';
 
 export const decisionCommand = () =>
   command(

@@ -1,11 +1,11 @@
 import { type CoordinatorClient, pause } from '@secagg/client';
 import { epochMessage } from '@secagg/schema';
 import { command, group } from '../command';
-import { findOperatorDirectory, operatorOption, urlArgument } from '../fleet-lookup';
+import { findOperatorDirectory, operatorOption, urlArgument } from '../authority/directory/fleet-lookup';
 import { CommandError } from '../output';
 import { positiveCount } from '../parse';
 import { tokenFile, withCoordinator } from '../services';
-import { signRequest } from './operator';
+import { signRequest } from '../authority/signing/operator';
 
 export const epochCommand = () =>
   group(

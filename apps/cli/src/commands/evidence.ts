@@ -9,12 +9,12 @@ import {
 } from '@secagg/protocol';
 import { decodeCanonical, SecaggError } from '@secagg/schema';
 import { command, group } from '../command';
-import { authorityOption, clusterName, readTrustedKey, urlArgument } from '../fleet-lookup';
+import { authorityOption, clusterName, readTrustedKey, urlArgument } from '../authority/directory/fleet-lookup';
 import { CommandResult, UsageError } from '../output';
 import { serviceUrl } from '../parse';
-import { isUrl, readProof, splitUrl } from '../proof-source';
+import { isUrl, readProof, splitUrl } from '../verification/proof-source';
 import { withCoordinator, withProofServer, tokenFile, type Credentials } from '../services';
-import { type Verdict, runVerification } from './verdict';
+import { type Verdict, runVerification } from '../verification/verdict';
 
 /** Describes each kind of misbehaviour that a party's own signatures can prove. */
 const descriptions: Record<Misbehaviour['kind'], string> = {

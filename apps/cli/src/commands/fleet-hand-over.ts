@@ -5,12 +5,12 @@
 import { shellQuote } from '@secagg/host';
 import { hex, isSignedBy, signDocument } from '@secagg/protocol';
 import { certificateMessage, freshnessKeyMessage, type Message, rosterMessage, type Signed } from '@secagg/schema';
-import { changePolicy, signNextRoster } from '../authority';
+import { changePolicy, signNextRoster } from '../authority/signing/documents';
 import { command } from '../command';
-import { writeSigned } from '../enrolment/offline-transfer';
-import { type FleetDirectory } from '../fleet-directory';
-import { coordinatorOption, coordinatorUrl, fleetDir } from '../fleet-lookup';
-import { catchUp, published, publishDirectory } from '../publish';
+import { writeSigned } from '../authority/membership/offline-transfer';
+import { type FleetDirectory } from '../authority/directory/fleet-directory';
+import { coordinatorOption, coordinatorUrl, fleetDir } from '../authority/directory/fleet-lookup';
+import { catchUp, published, publishDirectory } from '../authority/publishing/publish';
 
 export const fleetHandOverCommand = () =>
   command(

@@ -5,33 +5,39 @@ import { DEFAULT_TASKS, type PartyId, partyId, DEFAULT_ROUND_PLAN } from '@secag
 import { SAMPLED_ROUND_INTERVAL_MS, findConflict } from '@secagg/schema/internal';
 import { type Command, command } from '../command';
 import { collectModels, groupedCount } from '../compare/options';
-import { addCoordinator } from '../enrolment/first-coordinator';
-import { type RoundCost, warnAboutInterval, MAX_PARTICIPANTS, warnAboutEpsilon } from '../enrolment/first-plan';
-import { issueInvitations, locateInvitations } from '../enrolment/invitations';
-import { chooseNodeDefaults, listInvitees, parseNodeNames, warnAboutSize } from '../enrolment/node-defaults';
+import { addCoordinator } from '../authority/init/first-coordinator';
+import { type RoundCost, warnAboutInterval, MAX_PARTICIPANTS, warnAboutEpsilon } from '../authority/policy/first-plan';
+import { issueInvitations, locateInvitations } from '../authority/membership/invitations';
+import { chooseNodeDefaults, listInvitees, parseNodeNames, warnAboutSize } from '../authority/init/node-defaults';
 import { makeDirectory, readSecret } from '../files';
-import { type FleetDirectory } from '../fleet-directory';
-import { fleetDir } from '../fleet-lookup';
+import { type FleetDirectory } from '../authority/directory/fleet-directory';
+import { fleetDir } from '../authority/directory/fleet-lookup';
 import { addWarnings, UsageError, type WithWarnings } from '../output';
-import { type Capacity, chooseRetentionDays, describeDisk, estimateCapacity, hasPairs } from '../owners/capacity';
-import { chooseOwnerDefaults, OWNERS_HINT, ownersOption } from '../owners/options';
+import {
+  type Capacity,
+  chooseRetentionDays,
+  describeDisk,
+  estimateCapacity,
+  hasPairs,
+} from '../authority/policy/owners/capacity';
+import { chooseOwnerDefaults, OWNERS_HINT, ownersOption } from '../authority/policy/owners/options';
 import { collectList, serviceUrl } from '../parse';
-import { checkPlanFits } from '../signed-terms/configured-terms';
-import { addSignedTermOptions, type SignedTermOptions } from '../signed-terms/options';
-import { describeDetectableLoss } from '../watch/detection-advice';
-import { chooseFirstWatch, describeWatch, fleetJudgeOption, listWatchKeys } from '../watch/fleet-watch';
-import { checkDecay, describeDecay, parseDecay } from './decay-option';
+import { checkPlanFits } from '../authority/policy/signed-terms/configured-terms';
+import { addSignedTermOptions, type SignedTermOptions } from '../authority/policy/signed-terms/options';
+import { describeDetectableLoss } from '../authority/init/detection-advice';
+import { chooseFirstWatch, describeWatch, fleetJudgeOption, listWatchKeys } from '../authority/policy/fleet-watch';
+import { checkDecay, describeDecay, parseDecay } from '../authority/policy/decay-option';
 import { describePolicy, preparePolicy, savePolicy } from './fleet-policy';
-import { addPolicyOptions } from './policy-options';
+import { addPolicyOptions } from '../authority/policy/policy-options';
 import {
   addVectorOptions,
   checkMaxParticipants,
   chooseFirstContent,
   type SignalSettings,
   type VectorSettings,
-} from './vector-options';
-import { addVectorPlan } from './vector-plan';
-import { readersOption } from '../signed-terms/readers';
+} from '../authority/policy/vector-options';
+import { addVectorPlan } from '../authority/init/vector-plan';
+import { readersOption } from '../authority/policy/signed-terms/readers';
 
 /** The defaults of `fleet up`, and of `fleet init` with `--nodes`. */
 export const LOCAL_DEFAULTS = { cluster: 'default', coordinator: 'http://127.0.0.1:8400' };

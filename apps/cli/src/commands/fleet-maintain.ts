@@ -5,9 +5,9 @@ import { wipe } from '@secagg/crypto';
 import { SecaggError } from '@secagg/schema';
 import { command } from '../command';
 import { describeFailure } from '../failure';
-import { type FleetDirectory } from '../fleet-directory';
-import { coordinatorOption, coordinatorUrl, fleetDir } from '../fleet-lookup';
-import { runPass } from '../maintenance/pass';
+import { type FleetDirectory } from '../authority/directory/fleet-directory';
+import { coordinatorOption, coordinatorUrl, fleetDir } from '../authority/directory/fleet-lookup';
+import { runPass } from '../authority/maintainer/pass';
 import { CommandError, CommandResult, ExitWithStatus, type Output } from '../output';
 import { withCoordinator } from '../services';
 

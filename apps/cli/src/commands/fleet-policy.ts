@@ -4,24 +4,29 @@ import { tolerance } from '@secagg/crypto';
 import { lookAlike } from '@secagg/host';
 import { type Authority, type PolicyTerms, signPolicy } from '@secagg/protocol';
 import { type ClusterHash, createClusterHash, policyMessage } from '@secagg/schema';
-import { refreshStatement } from '../authority';
+import { refreshStatement } from '../authority/signing/documents';
 import { command } from '../command';
-import { addCommitteeRoles, warnAboutMembership } from '../enrolment/membership';
-import { type FleetDirectory, type FleetRecord } from '../fleet-directory';
-import { fleetDir } from '../fleet-lookup';
-import { completeRoster } from '../maintenance/renewals';
+import { addCommitteeRoles, warnAboutMembership } from '../authority/membership/membership';
+import { type FleetDirectory, type FleetRecord } from '../authority/directory/fleet-directory';
+import { fleetDir } from '../authority/directory/fleet-lookup';
+import { completeRoster } from '../authority/maintainer/renewals';
 import { addWarnings, CommandError, UsageError } from '../output';
-import { describePairs } from '../owners/describe';
-import { checkSuites, reviewPairTerms } from '../owners/review';
+import { describePairs } from '../authority/policy/owners/describe';
+import { checkSuites, reviewPairTerms } from '../authority/policy/owners/review';
 import { collectList, positiveCount } from '../parse';
-import { checkPlanFits, findLocalPlan, readConfiguredBounds } from '../signed-terms/configured-terms';
-import { describeLayout, describePeriods, warnAboutNewTerms } from '../signed-terms/describe';
-import { addSignedTermOptions, applySignedTerms, type SignedTermOptions, hasOptions } from '../signed-terms/options';
-import { applyMinimums, listCountedRouters } from '../signed-terms/period-minimum';
-import { describeColluders } from './colluders';
+import { checkPlanFits, findLocalPlan, readConfiguredBounds } from '../authority/policy/signed-terms/configured-terms';
+import { describeLayout, describePeriods, warnAboutNewTerms } from '../authority/policy/signed-terms/describe';
+import {
+  addSignedTermOptions,
+  applySignedTerms,
+  type SignedTermOptions,
+  hasOptions,
+} from '../authority/policy/signed-terms/options';
+import { applyMinimums, listCountedRouters } from '../authority/signing/period-minimum';
+import { describeColluders } from '../authority/policy/colluders';
 import { checkSampledDelta, chooseVersions, describeRoutingGain, describeSampledRounds } from './fleet-sampling';
-import { addPolicyOptions, nextPolicy, type PolicyOptions, policyWarnings } from './policy-options';
-import { describeReaders, type Readers } from '../signed-terms/readers';
+import { addPolicyOptions, nextPolicy, type PolicyOptions, policyWarnings } from '../authority/policy/policy-options';
+import { describeReaders, type Readers } from '../authority/policy/signed-terms/readers';
 
 export const fleetPolicyCommand = () =>
   addPolicyOptions(

@@ -4,13 +4,13 @@ import { type PolicyTerms } from '@secagg/protocol';
 import { findSamplingObstacle, getNoiseUnits } from '@secagg/protocol/internal';
 import { type ClusterPolicy } from '@secagg/schema';
 import { MIN_ROUTERS_WITHOUT_SAMPLING, SAMPLED_ROUND_VERSION, TRIAL_SAMPLING_PPM } from '@secagg/schema/internal';
-import { changePolicy, refreshStatement } from '../authority';
+import { changePolicy, refreshStatement } from '../authority/signing/documents';
 import { command } from '../command';
-import { coordinatorOption, fleetDir } from '../fleet-lookup';
+import { coordinatorOption, fleetDir } from '../authority/directory/fleet-lookup';
 import { UsageError } from '../output';
 import { oneOf } from '../parse';
-import { signAndPublish } from '../publish';
-import { warnAboutConflicts } from '../signed-terms/conflicts';
+import { signAndPublish } from '../authority/publishing/publish';
+import { warnAboutConflicts } from '../authority/policy/signed-terms/conflicts';
 
 const DELTA_INVERSE = 1_000_000;
 const MIN_DAILY_SCORES = 2000;

@@ -9,12 +9,12 @@ import {
   policyMessage,
   rosterMessage,
 } from '@secagg/schema';
-import { DAY_MS } from '../authority';
+import { DAY_MS } from '../authority/signing/documents';
 import { command } from '../command';
-import { type FleetDirectory } from '../fleet-directory';
-import { fleetDir, WITH_OR_WITHOUT_KEY } from '../fleet-lookup';
+import { type FleetDirectory } from '../authority/directory/fleet-directory';
+import { fleetDir, WITH_OR_WITHOUT_KEY } from '../authority/directory/fleet-lookup';
 import { CommandResult } from '../output';
-import { describePairs } from '../owners/describe';
+import { describePairs } from '../authority/policy/owners/describe';
 
 /** Documents that expire within this time are flagged. */
 const SOON_MS = 14 * DAY_MS;

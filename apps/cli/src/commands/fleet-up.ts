@@ -6,11 +6,11 @@ import { describeMissingPeriods } from '@secagg/protocol/internal';
 import { type ClusterPolicy } from '@secagg/schema';
 import { type Command } from 'commander';
 import { command } from '../command';
-import { listOpenInvitations, locateInvitations } from '../enrolment/invitations';
-import { coordinatorUrl } from '../fleet-lookup';
+import { listOpenInvitations, locateInvitations } from '../authority/membership/invitations';
+import { coordinatorUrl } from '../authority/directory/fleet-lookup';
 import { CommandError, type Output } from '../output';
 import { runCoordinator } from '../programs';
-import { formatPeriod } from '../signed-terms/describe';
+import { formatPeriod } from '../authority/policy/signed-terms/describe';
 import { addInitOptions, initFleet, type InitOptions, listGivenOptions, LOCAL_DEFAULTS } from './fleet-init';
 import { checkAuthority, createEventOutput, maintainForever } from './fleet-maintain';
 

@@ -1,15 +1,26 @@
 /** The `fleet upgrade` command, which gives a running cluster a signed layout, signed pairs, periods or other readers. */
 import { command } from '../command';
-import { clusterName, coordinatorOption, coordinatorUrl, fleetDir, onlyCluster } from '../fleet-lookup';
+import {
+  clusterName,
+  coordinatorOption,
+  coordinatorUrl,
+  fleetDir,
+  onlyCluster,
+} from '../authority/directory/fleet-lookup';
 import { CommandError, UsageError, addWarnings } from '../output';
-import { OWNERS_HINT, ownersOption } from '../owners/options';
-import { chooseUpgradeOptions, describeOldNodes, fetchRunningPlan, warnAboutSharedFile } from '../owners/upgrade';
+import { OWNERS_HINT, ownersOption } from '../authority/policy/owners/options';
+import {
+  chooseUpgradeOptions,
+  describeOldNodes,
+  fetchRunningPlan,
+  warnAboutSharedFile,
+} from '../authority/policy/owners/upgrade';
 import { oneOf } from '../parse';
-import { signAndPublish } from '../publish';
+import { signAndPublish } from '../authority/publishing/publish';
 import { withCoordinator } from '../services';
-import { addSignedTermOptions } from '../signed-terms/options';
+import { addSignedTermOptions } from '../authority/policy/signed-terms/options';
 import { applyPolicyOptions } from './fleet-policy';
-import { readersOption } from '../signed-terms/readers';
+import { readersOption } from '../authority/policy/signed-terms/readers';
 
 export const fleetUpgradeCommand = () =>
   addSignedTermOptions(

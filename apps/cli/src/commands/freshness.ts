@@ -15,14 +15,14 @@ import {
   signNextRoster,
   signStatement,
   writeStatement,
-} from '../authority';
+} from '../authority/signing/documents';
 import { command, group } from '../command';
 import { readSecret, replaceSecret } from '../files';
-import { type FleetDirectory } from '../fleet-directory';
-import { coordinatorOption, fleetDir, WITH_OR_WITHOUT_KEY } from '../fleet-lookup';
+import { type FleetDirectory } from '../authority/directory/fleet-directory';
+import { coordinatorOption, fleetDir, WITH_OR_WITHOUT_KEY } from '../authority/directory/fleet-lookup';
 import { CommandError } from '../output';
 import { positive, positiveCount, publicKey, serviceUrl } from '../parse';
-import { published, publishTo, signAndPublish } from '../publish';
+import { published, publishTo, signAndPublish } from '../authority/publishing/publish';
 import { tokenFile } from '../services';
 
 /** Renewal attempts per statement lifetime, so that some can fail without harm. */

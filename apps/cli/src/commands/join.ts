@@ -16,11 +16,11 @@ import {
 import { parseWatchKeys, type SignalDeclarations } from '@secagg/schema/internal';
 import { command } from '../command';
 import { collectModels } from '../compare/options';
-import { isCertified } from '../enrolment/approve';
-import { listGatewayLines } from '../enrolment/gateway-lines';
-import { getInvitedId } from '../enrolment/invitation-file';
-import { chooseDirectory, findJoinSource, hasUsed, type JoinSource } from '../enrolment/join-source';
-import { assumeSpentOption, markLostLedger } from '../enrolment/lost-ledger';
+import { isCertified } from '../authority/membership/approve';
+import { listGatewayLines } from '../joining/gateway-lines';
+import { getInvitedId } from '../invitation-format/invitation-file';
+import { chooseDirectory, findJoinSource, hasUsed, type JoinSource } from '../joining/join-source';
+import { assumeSpentOption, markLostLedger } from '../joining/lost-ledger';
 import {
   describeCeiling,
   getConfigPath,
@@ -33,9 +33,9 @@ import {
   readStandaloneKey,
   STANDALONE_DIRECTORY,
   writeNodeSettings,
-} from '../enrolment/node-directory';
-import { describeGuarantee, maxDrawnEpsilonOption, recordConsent, chooseRowLimit } from '../enrolment/privacy-consent';
-import { checkNameIsFree, chooseEnrolmentKey } from '../enrolment/rejoin';
+} from '../node/node-directory';
+import { describeGuarantee, maxDrawnEpsilonOption, recordConsent, chooseRowLimit } from '../joining/privacy-consent';
+import { checkNameIsFree, chooseEnrolmentKey } from '../joining/rejoin';
 import {
   clusterHashOption,
   describeSignalTerms,
@@ -46,19 +46,19 @@ import {
   declareMeasures,
   signalMeasuresOption,
   warnAboutSignals,
-} from '../enrolment/signal-declarations';
+} from '../joining/signal-declarations';
 import { isOutcomeUnknown } from '../failure';
 import { runNode } from '../programs';
 import { ignoreSecretsInGit, makeDirectory, replaceFile, withFileLock } from '../files';
-import { readAuthorityKey } from '../fleet-directory';
+import { readAuthorityKey } from '../authority/directory/fleet-directory';
 import { addWarnings, CommandError } from '../output';
 import { listenPort, oneOf, serviceUrl } from '../parse';
 import { withCoordinator } from '../services';
-import { describePeriods } from '../signed-terms/describe';
-import { describeSharing } from '../watch/describe-sharing';
-import { addSharingOptions, listSharingOptions, planOptIn, type SharingOptions } from '../watch/opt-in';
-import { warnAboutRefill } from './policy-options';
-import { describeReaders } from '../signed-terms/readers';
+import { describePeriods } from '../authority/policy/signed-terms/describe';
+import { describeSharing } from '../joining/describe-sharing';
+import { addSharingOptions, listSharingOptions, planOptIn, type SharingOptions } from '../joining/opt-in';
+import { warnAboutRefill } from '../authority/policy/policy-options';
+import { describeReaders } from '../authority/policy/signed-terms/readers';
 
 const RETRY_INTERVAL_MS = 2000;
 

@@ -15,10 +15,15 @@ import {
 import { signedMessage } from '@secagg/schema';
 import { command, group } from '../command';
 import { makeDirectory, readText, replaceFile, withFileLock } from '../files';
-import { coordinatorUrl, findOperatorDirectory, operatorOption, urlArgument } from '../fleet-lookup';
+import {
+  coordinatorUrl,
+  findOperatorDirectory,
+  operatorOption,
+  urlArgument,
+} from '../authority/directory/fleet-lookup';
 import { CommandError } from '../output';
 import { oneOf } from '../parse';
-import { signRequest } from './operator';
+import { signRequest } from '../authority/signing/operator';
 
 const TOKEN_BYTES = 32;
 const fileOption = ['--file <file>', "the coordinator's loginsFile (SECAGG_LOGINS_FILE)"] as const;

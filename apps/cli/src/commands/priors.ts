@@ -31,12 +31,12 @@ import {
 import { recomputePriors } from '@secagg/priors/internal';
 import { command, group } from '../command';
 import { readJson, readTree, replaceFile } from '../files';
-import { authorityOption, clusterName, readTrustedKey } from '../fleet-lookup';
+import { authorityOption, clusterName, readTrustedKey } from '../authority/directory/fleet-lookup';
 import { CommandError } from '../output';
 import { oneOf, serviceUrl } from '../parse';
-import { isUrl } from '../proof-source';
+import { isUrl } from '../verification/proof-source';
 import { withCoordinator, withRouterNode, tokenFile } from '../services';
-import { type Verdict, runVerification } from './verdict';
+import { type Verdict, runVerification } from '../verification/verdict';
 
 const FORMATS = ['json', 'litellm-adaptive', 'semantic-router'] as const;
 

@@ -31,7 +31,7 @@ import {
 import { command, group } from '../command';
 import { CommandResult, UsageError } from '../output';
 import { count, delta, number, oneOf, positive, positiveCount, list } from '../parse';
-import { HONEST_BY_DEFAULT } from './colluders';
+import { HONEST_BY_DEFAULT } from '../authority/policy/colluders';
 
 const deltaOption = ['--delta <d>', 'delta, the probability that the epsilon bound fails', number] as const;
 

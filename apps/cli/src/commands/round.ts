@@ -3,7 +3,7 @@ import { epsilonToRho, rhoToBudgetUnits } from '@secagg/dp-noise';
 import { type ClusterHash, getVectorShape, roundConfigMessage, SecaggError, voteBodyMessage } from '@secagg/schema';
 import { MAX_POOLED_ROUNDS } from '@secagg/schema/internal';
 import { command, group } from '../command';
-import { readAuthorityKey } from '../fleet-directory';
+import { readAuthorityKey } from '../authority/directory/fleet-directory';
 import {
   authorityFile,
   findSigningAuthority,
@@ -12,15 +12,15 @@ import {
   findOperatorDirectory,
   operatorOption,
   urlArgument,
-} from '../fleet-lookup';
+} from '../authority/directory/fleet-lookup';
 import { CommandError, CommandResult, UsageError } from '../output';
 import { delta, positive, positiveCount } from '../parse';
 import { tokenFile, withCoordinator } from '../services';
-import { describeInvalidInput } from './invalid-inputs';
-import { signRequest } from './operator';
-import { formatResultCsv } from './result-csv';
-import { formatResultTable, markNoisyValues } from './result-output';
-import { fetchResult, fetchResults, type ResultSource, serveResult } from './verified-results';
+import { describeInvalidInput } from '../rounds/invalid-inputs';
+import { signRequest } from '../authority/signing/operator';
+import { formatResultCsv } from '../rounds/result-csv';
+import { formatResultTable, markNoisyValues } from '../rounds/result-output';
+import { fetchResult, fetchResults, type ResultSource, serveResult } from '../rounds/verified-results';
 
 const FINAL = ['published', 'aborted', 'undecided'];
 const numberOption = ['--round <n>', 'round number (default: the latest)', positiveCount] as const;

@@ -3,22 +3,28 @@ import { accessSync, constants } from 'node:fs';
 import { shellQuote } from '@secagg/host';
 import { invitationText, isClusterMember, LONGEST_INVITATION_MS } from '@secagg/protocol';
 import { type PartyId } from '@secagg/schema';
-import { HOUR_MS, listUnrevoked, signNextRoster } from '../authority';
+import { HOUR_MS, listUnrevoked, signNextRoster } from '../authority/signing/documents';
 import { command, group } from '../command';
-import { describeContact, listInvited } from '../contacts';
-import { classifyRequests } from '../enrolment/approve';
-import { approve, describeRequest, fetchRequests, formatProblem, warnAboutForeign } from '../enrolment/approve-command';
-import { INVITATION_FILE } from '../enrolment/invitation-file';
+import { describeContact, listInvited } from '../authority/membership/contacts';
+import { classifyRequests } from '../authority/membership/approve';
+import {
+  approve,
+  describeRequest,
+  fetchRequests,
+  formatProblem,
+  warnAboutForeign,
+} from '../authority/membership/approval-steps';
+import { INVITATION_FILE } from '../invitation-format/invitation-file';
 import {
   DEFAULT_INVITATION_HOURS,
   type Invitee,
   issueInvitations,
   parsePartyName,
   locateInvitations,
-} from '../enrolment/invitations';
-import { warnAboutMembership } from '../enrolment/membership';
-import { formatShortInvitation } from '../enrolment/short-invitation';
-import { type FleetDirectory } from '../fleet-directory';
+} from '../authority/membership/invitations';
+import { warnAboutMembership } from '../authority/membership/membership';
+import { formatShortInvitation } from '../invitation-format/short-invitation';
+import { type FleetDirectory } from '../authority/directory/fleet-directory';
 import {
   cluster,
   coordinatorOption,
@@ -27,14 +33,14 @@ import {
   onlyCluster,
   findOperatorDirectory,
   WITH_OR_WITHOUT_KEY,
-} from '../fleet-lookup';
+} from '../authority/directory/fleet-lookup';
 import { addWarnings, CommandResult, UsageError } from '../output';
 import { list, oneOf, positive, positiveCount, parseText } from '../parse';
-import { signAndPublish } from '../publish';
+import { signAndPublish } from '../authority/publishing/publish';
 import { withCoordinator } from '../services';
 import { checkAuthority } from './fleet-maintain';
 import { fleetOverview, formatCertificate } from './fleet-show';
-import { asOperator } from './operator';
+import { asOperator } from '../authority/signing/operator';
 
 export const routersCommand = () =>
   group(

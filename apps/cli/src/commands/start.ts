@@ -14,8 +14,8 @@ import {
   STANDALONE_DIRECTORY,
   STANDALONE_PARTY,
   writeNodeSettings,
-} from '../enrolment/node-directory';
-import { partyKey } from '../enrolment/party-key';
+} from '../node/node-directory';
+import { partyKey } from '../node/party-key';
 import { ignoreSecretsInGit, makeDirectory, withFileLock } from '../files';
 import { CommandError } from '../output';
 import { listenPort, oneOf, parseText } from '../parse';

@@ -16,15 +16,15 @@ import {
 } from '@secagg/comparison';
 import { SecaggError } from '@secagg/schema';
 import { command } from '../command';
-import { formatContacts, formatMinute, listInvited } from '../contacts';
-import { isStandaloneStopped, readLocalSetUp } from '../enrolment/node-directory';
-import { coordinatorUrl, getDefaultFleet } from '../fleet-lookup';
+import { formatContacts, formatMinute, listInvited } from '../authority/membership/contacts';
+import { isStandaloneStopped, readLocalSetUp } from '../node/node-directory';
+import { coordinatorUrl, getDefaultFleet } from '../authority/directory/fleet-lookup';
 import { CommandResult, ExitWithStatus } from '../output';
 import { serviceUrl } from '../parse';
 import { formatAction, formatCluster, listFleetProblems, listNodeProblems, needsAttention } from '../problems';
 import { getServiceUrl, isNode, readOwnToken, type SetUp } from '../service-set-up';
 import { readToken, tokenFile, withClient, withCoordinator } from '../services';
-import { describeReaders } from '../signed-terms/readers';
+import { describeReaders } from '../authority/policy/signed-terms/readers';
 
 const DEGRADED = 2;
 const CONFIG_IGNORED =

@@ -4,7 +4,7 @@
  */
 import { type SuspicionReport } from '@secagg/schema';
 import { command } from '../command';
-import { clusterName, clusterOption, onlyCluster, urlArgument } from '../fleet-lookup';
+import { clusterName, clusterOption, onlyCluster, urlArgument } from '../authority/directory/fleet-lookup';
 import { alignColumns, CommandResult } from '../output';
 import { tokenFile, withCoordinator } from '../services';
 

@@ -4,10 +4,10 @@ import { checkTotal, openTotal } from '@secagg/protocol';
 import { SecaggError, type Total } from '@secagg/schema';
 import { InvalidArgumentError } from 'commander';
 import { command } from '../command';
-import { readAuthorityKey } from '../fleet-directory';
+import { readAuthorityKey } from '../authority/directory/fleet-directory';
 import { publicKey, serviceUrl, time, parseText } from '../parse';
 import { readToken, tokenFile, withClient } from '../services';
-import { type Verdict, runVerification } from './verdict';
+import { type Verdict, runVerification } from '../verification/verdict';
 
 export const totalCommand = () =>
   command(

@@ -1,6 +1,6 @@
 import { createClusterHash } from '@secagg/schema';
 import { inputLimits } from '../parse';
-import { nextPolicy, type PolicyOptions } from './policy-options';
+import { nextPolicy, type PolicyOptions } from '../authority/policy/policy-options';
 
 const cluster = createClusterHash('eu', 'a-salt-for-tests-only');
 const first = nextPolicy(undefined, cluster, { verifiedInputs: inputLimits('2000,200') }, 0);

@@ -9,13 +9,13 @@ import {
   readNodeSettings,
   STANDALONE_DIRECTORY,
   writeNodeSettings,
-} from '../enrolment/node-directory';
+} from '../node/node-directory';
 import { withFileLock } from '../files';
 import { CommandError } from '../output';
 import { parseText } from '../parse';
 import { withCoordinator } from '../services';
-import { describeSharing } from '../watch/describe-sharing';
-import { addSharingOptions, planOptIn } from '../watch/opt-in';
+import { describeSharing } from '../joining/describe-sharing';
+import { addSharingOptions, planOptIn } from '../joining/opt-in';
 
 const directoryOption = ['--dir <directory>', "the node's directory", parseText, STANDALONE_DIRECTORY] as const;
 const RESTART = 'restart the router-node; until then, it uses its previous settings';

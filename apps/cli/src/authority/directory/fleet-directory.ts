@@ -1,0 +1,347 @@
+/**
+ * The fleet directory, which stays on the authority's machine. It contains:
+ * - authority.key: the authority's private key, with mode 0600
+ * - authority.pub: its public key in hexadecimal, for configuring new parties. Former keys are authority-1.pub and so
+ *   on.
+ * - fleet.json: the fleet's name, next serial number, revoked serial numbers, and cluster ids with their salts
+ * - fleet-extra.json: the fields of that record that earlier releases reject, unless the fleet has `init_options`
+ * - invitations.txt: the preapproved invitations, with mode 0600. With several owners, invitations/<id>.txt instead.
+ * - policy.cbor, roster.cbor: the latest signed documents
+ * - spending-history.json, deferred-admissions.json: see owners/spending-history.ts and maintenance/deferrals.ts
+ * - .lock: an empty file that a command locks while it changes the directory
+ * - freshness.cbor: the latest freshness statement
+ * - freshness-key.cbor, freshness.key: the online key's delegation and private key, if there is one
+ * - parties/<id>/: files to give to the party: certificate.cbor, authority.pub, and identity.key unless the party
+ *   generated its own
+ */
+import { existsSync, readdirSync, readFileSync, renameSync, rmSync } from 'node:fs';
+import { join } from 'node:path';
+import { generateIdentityKey, identityPublicKey } from '@secagg/crypto';
+import { systemRandom } from '@secagg/host';
+import { type Authority, decodeAuthorityKey, type FleetDocuments, handOver, hex } from '@secagg/protocol';
+import {
+  type Certificate,
+  certificateMessage,
+  decodeCanonical,
+  encodeCanonical,
+  type FleetPolicy,
+  type FreshnessProof,
+  freshnessProofMessage,
+  type HandOver,
+  policyMessage,
+  rosterMessage,
+  SecaggError,
+  type Signed,
+  signedMessage,
+} from '@secagg/schema';
+import { z } from 'zod';
+import { INVITATION_DIRECTORY, INVITATION_FILE } from '../../invitation-format/invitation-file';
+import {
+  isWritten,
+  jsonText,
+  ignoreSecretsInGit,
+  readJson,
+  readSecret,
+  replaceFile,
+  replaceSecret,
+  withFileLock,
+  writeSecret,
+} from '../../files';
+import { CommandError } from '../../output';
+import { recordPolicy, recordRoster } from './spending-history';
+
+const invitationSchema = z.strictObject({
+  id: z.string(),
+  roles: z.array(z.string()),
+  not_after_ms: z.int(),
+  /** The hash of the invitation's body. */
+  sha256: z.string(),
+  /** The maintainer approves only `preapproved` invitations, and no command approves `cancelled` ones. */
+  state: z.enum(['issued', 'preapproved', 'cancelled']),
+});
+export type InvitationRecord = z.infer<typeof invitationSchema>;
+
+const recordSchema = z.strictObject({
+  fleet: z.string(),
+  next_serial: z.int().min(1),
+  revoked_serials: z.array(z.int().min(1)),
+  /**
+   * The old and new serial numbers of a revoked certificate that is being reissued because another party has its
+   * number. Both stay revoked until the new certificate has been written.
+   */
+  moved_serial: z.strictObject({ from: z.int().min(1), to: z.int().min(1) }).optional(),
+  /** Maps each cluster id to its hash and the salt that hides the id. */
+  clusters: z.record(z.string(), z.strictObject({ hash: z.string(), salt: z.string() })),
+  /** The default coordinator URL for commands. */
+  coordinator: z.string().optional(),
+  /** Maps the key of each used invitation to the key that it certified, in hexadecimal. */
+  used_invitations: z.record(z.string(), z.string()).optional(),
+  /** The invitations that this directory issued, by their public keys in hexadecimal. */
+  invitations: z.record(z.string(), invitationSchema).optional(),
+  /** The options of the `fleet up` or `fleet init --nodes` that created the fleet. */
+  init_options: z.record(z.string(), z.string()).optional(),
+  /** The latest `--owners`. Releases that reject this field cannot read the policy of such a fleet either. */
+  owners: z.enum(['one', 'several']).optional(),
+  /** The `--min-participants` of each cluster with periods, by hash. The signed minimum also follows the roster. */
+  chosen_minimums: z.record(z.string(), z.union([z.int().min(1), z.literal('all')])).optional(),
+  /** The policy's original period of validity, if it has been signed again with the same expiry. */
+  policy_validity: z.strictObject({ from_ms: z.int(), until_ms: z.int() }).optional(),
+  /** The chain of hand-overs from the first authority key to the current one, in hexadecimal. */
+  hand_overs: z.array(z.string()).optional(),
+});
+export type FleetRecord = z.infer<typeof recordSchema>;
+
+const EXTRA_FILE = 'fleet-extra.json';
+const extraSchema = recordSchema.pick({ invitations: true, policy_validity: true });
+
+const authorityKeyText = (key: Uint8Array) => Buffer.from(`${hex(key)}\n`);
+
+/** The documents that the authority signs. `freshness-key` is the delegation to an online key. */
+type DocumentName = 'policy' | 'roster' | 'freshness-key';
+
+/** Deduplicates and sorts serial numbers. */
+export const normaliseSerials = (serials: readonly number[]): number[] => [...new Set(serials)].sort((a, b) => a - b);
+
+export class FleetDirectory {
+  constructor(readonly path: string) {}
+
+  /** Runs a change under the directory's lock. Other commands wait until this one finishes or is killed. */
+  withLock<T>(change: () => T | Promise<T>): Promise<T> {
+    if (!existsSync(this.path)) throw this.createNoFleetError();
+    return withFileLock(this.path, change);
+  }
+
+  /** Returns false if the directory is new, or has only what an interrupted `fleet init` left. */
+  isInitialised(): boolean {
+    return (this.document('policy') !== undefined || this.certificates().length > 0) && !this.isUnfinished();
+  }
+
+  /** A fleet with recorded options is complete once its invitations are recorded. No node can have joined before. */
+  private isUnfinished(): boolean {
+    const record = this.findRecord();
+    if (!record?.init_options || record.invitations) return false;
+    return this.certificates().every(({ certificate: { id } }) => id === 'coordinator' || id === 'operator');
+  }
+
+  create(authority: Authority, options?: FleetRecord['init_options']): void {
+    if (existsSync(this.at('authority.key')) && this.isInitialised())
+      throw new CommandError(`${this.path} already contains a fleet authority`);
+    if (this.isUnfinished())
+      for (const name of [
+        'parties',
+        'policy.cbor',
+        'roster.cbor',
+        'freshness.cbor',
+        INVITATION_FILE,
+        INVITATION_DIRECTORY,
+      ])
+        rmSync(this.at(name), { recursive: true, force: true });
+    ignoreSecretsInGit(this.path);
+    replaceSecret(this.at('authority.key'), authority.secretKey);
+    this.writeAuthorityKey(authority.publicKey);
+    this.writeRecord({
+      fleet: authority.fleet,
+      next_serial: 1,
+      revoked_serials: [],
+      clusters: {},
+      init_options: options,
+    });
+  }
+
+  authority(): Authority {
+    const secretKey = readSecret(this.at('authority.key'));
+    const publicKey = identityPublicKey(secretKey);
+    if (Buffer.compare(publicKey, this.publicKey()) !== 0)
+      throw new CommandError(`authority.key and authority.pub in ${this.path} do not match`);
+    return { fleet: this.record().fleet, publicKey, secretKey };
+  }
+
+  /**
+   * Generates the next authority key, signs the hand-over to it, and replaces the current key. If it is interrupted,
+   * the next call resumes it.
+   */
+  handOver(): void {
+    const [keyFile, nextFile] = [this.at('authority.key'), this.at('authority.key.next')];
+    if (!isWritten(nextFile)) writeSecret(nextFile, generateIdentityKey(systemRandom).secretKey);
+    const record = this.record();
+    const [from, to] = [keyFile, nextFile].map((file) => {
+      const secretKey = readSecret(file);
+      return { fleet: record.fleet, publicKey: identityPublicKey(secretKey), secretKey };
+    });
+    const before = record.hand_overs ?? [];
+    // Signatures are deterministic, so a resumed hand-over produces the same link.
+    const link = hex(encodeCanonical(handOver(from, to)));
+    if (!before.includes(link)) this.writeRecord({ ...record, hand_overs: [...before, link] });
+    const number = new Set([...before, link]).size;
+    replaceFile(this.at(`authority-${number}.pub`), authorityKeyText(from.publicKey));
+    this.writeAuthorityKey(to.publicKey);
+    renameSync(nextFile, keyFile);
+  }
+
+  /** Whether {@link handOver} was interrupted. */
+  isHandingOver(): boolean {
+    return existsSync(this.at('authority.key.next'));
+  }
+
+  /** Returns the chain of hand-overs that leads to the current authority key. */
+  handOvers(): readonly HandOver[] {
+    return (this.record().hand_overs ?? []).map((text) => decodeCanonical(Buffer.from(text, 'hex')) as HandOver);
+  }
+
+  writeAuthorityKey(publicKey: Uint8Array): void {
+    replaceFile(this.at('authority.pub'), authorityKeyText(publicKey));
+  }
+
+  record(): FleetRecord {
+    const record = this.findRecord();
+    if (!record) throw this.createNoFleetError();
+    return record;
+  }
+
+  /** Like {@link record}, but returns undefined if the directory contains no fleet. */
+  findRecord(): FleetRecord | undefined {
+    const path = this.at('fleet.json');
+    return existsSync(path) ? { ...this.readExtra(), ...recordSchema.parse(readJson(path)) } : undefined;
+  }
+
+  private readExtra(): z.infer<typeof extraSchema> {
+    return existsSync(this.at(EXTRA_FILE)) ? extraSchema.parse(readJson(this.at(EXTRA_FILE))) : {};
+  }
+
+  private createNoFleetError(): CommandError {
+    return new CommandError(`${this.path} contains no fleet; create one with secagg fleet init`);
+  }
+
+  /**
+   * Releases before 0.6 reject unknown fields in fleet.json, so the fields that ordinary commands add go to a second
+   * file. Those releases cannot read a fleet with `init_options` anyway, and its copies need the invitations.
+   */
+  writeRecord(record: FleetRecord): void {
+    const { invitations, policy_validity, ...compatible } = record;
+    const extra = jsonText(record.init_options ? {} : { invitations, policy_validity });
+    if (Buffer.compare(extra, jsonText(this.readExtra())) !== 0) replaceFile(this.at(EXTRA_FILE), extra);
+    replaceFile(this.at('fleet.json'), jsonText(record.init_options ? record : compatible));
+  }
+
+  /** Returns undefined if the document has not been signed yet. */
+  document(name: DocumentName): Signed | undefined {
+    return existsSync(this.at(`${name}.cbor`)) ? readSigned(this.at(`${name}.cbor`)) : undefined;
+  }
+
+  writeDocument(name: DocumentName, signed: Signed): string {
+    if (name === 'policy') recordPolicy(this.path, this.document(name), signed);
+    if (name === 'roster') recordRoster(this.path, this.document(name), signed);
+    replaceFile(this.at(`${name}.cbor`), signedMessage.encode(signed));
+    return this.at(`${name}.cbor`);
+  }
+
+  onRoster(): Certificate[] {
+    const roster = this.document('roster');
+    return roster
+      ? rosterMessage.decode(roster.body).certificates.map(({ body }) => certificateMessage.decode(body))
+      : [];
+  }
+
+  /** Records serial numbers to revoke in the next roster. */
+  revoke(serials: readonly number[]): void {
+    const record = this.record();
+    this.writeRecord({ ...record, revoked_serials: normaliseSerials([...record.revoked_serials, ...serials]) });
+  }
+
+  /** Cancels every invitation that this directory has issued to these parties so far. */
+  cancelInvitations(ids: readonly string[]): void {
+    const record = this.record();
+    const cancelled = Object.values(record.invitations ?? {}).filter(({ id }) => ids.includes(id));
+    for (const invitation of cancelled) invitation.state = 'cancelled';
+    if (cancelled.length > 0) this.writeRecord(record);
+  }
+
+  /**
+   * Returns the policy and the roster.
+   * @throws CommandError if either has not been signed yet
+   */
+  documents(): FleetDocuments {
+    const [policy, roster] = (['policy', 'roster'] as const).map((name) => {
+      const signed = this.document(name);
+      if (!signed) throw new CommandError(`${this.path} has no ${name}.cbor; sign one with secagg fleet ${name}`);
+      return signed;
+    });
+    return { policy, roster };
+  }
+
+  policy(): FleetPolicy {
+    return policyMessage.decode(this.documents().policy.body);
+  }
+
+  /** Returns the latest freshness statement, or undefined if there is none. */
+  freshness(): FreshnessProof | undefined {
+    const path = this.at('freshness.cbor');
+    return existsSync(path) ? freshnessProofMessage.decode(new Uint8Array(readFileSync(path))) : undefined;
+  }
+
+  writeFreshness(proof: FreshnessProof): string {
+    replaceFile(this.at('freshness.cbor'), freshnessProofMessage.encode(proof));
+    return this.at('freshness.cbor');
+  }
+
+  publicKey(): Uint8Array {
+    return readAuthorityKey(this.at('authority.pub'));
+  }
+
+  /**
+   * Writes a party's files and returns their directory. The certificate is written last, so after an interruption the
+   * party does not exist yet and the command can be repeated.
+   */
+  writeParty(id: string, certificate: Signed, authorityKey: Uint8Array, secretKey?: Uint8Array): string {
+    const directory = this.at('parties', id);
+    if (secretKey) replaceSecret(join(directory, 'identity.key'), secretKey);
+    // Keep the party's original authority key. The party follows later hand-overs from that key.
+    if (!existsSync(join(directory, 'authority.pub')))
+      replaceFile(join(directory, 'authority.pub'), authorityKeyText(authorityKey));
+    replaceFile(join(directory, 'certificate.cbor'), signedMessage.encode(certificate));
+    return directory;
+  }
+
+  /**
+   * Generates a key for a new party, or reuses the key left by a command that was interrupted before it wrote the
+   * certificate.
+   */
+  partyKey(id: string): { publicKey: Uint8Array; secretKey: Uint8Array } {
+    const [key, certificate] = ['identity.key', 'certificate.cbor'].map((name) => this.at('parties', id, name));
+    if (!isWritten(key) || existsSync(certificate)) return generateIdentityKey(systemRandom);
+    const secretKey = readSecret(key);
+    return { publicKey: identityPublicKey(secretKey), secretKey };
+  }
+
+  certificates(): { signed: Signed; certificate: Certificate }[] {
+    const directory = this.at('parties');
+    if (!existsSync(directory)) return [];
+    // Skip stray files, such as those that file managers create.
+    return readdirSync(directory)
+      .sort()
+      .map((id) => join(directory, id, 'certificate.cbor'))
+      .filter((path) => existsSync(path))
+      .map(readCertificate);
+  }
+
+  at(...names: string[]): string {
+    return join(this.path, ...names);
+  }
+}
+
+const readSigned = (path: string): Signed => signedMessage.decode(new Uint8Array(readFileSync(path)));
+
+export function readCertificate(path: string): { signed: Signed; certificate: Certificate } {
+  const signed = readSigned(path);
+  return { signed, certificate: certificateMessage.decode(signed.body) };
+}
+
+/** Reads the public key from an `authority.pub` file. */
+export function readAuthorityKey(path: string): Uint8Array {
+  try {
+    return decodeAuthorityKey(new Uint8Array(readFileSync(path)));
+  } catch (error) {
+    if (error instanceof SecaggError) throw new CommandError(`${path}: ${error.message}`);
+    throw error;
+  }
+}

@@ -1,0 +1,130 @@
+/**
+ * Resolves names to cluster hashes, directories and URLs, using the fleet directory or a copy of it without
+ * authority.key.
+ */
+import { existsSync } from 'node:fs';
+import { join } from 'node:path';
+import { formatSuggestion, type TypedOption } from '@secagg/host';
+import { type FleetDocuments, isSignedBy } from '@secagg/protocol';
+import { type ClusterHash, clusterHash, handOverMessage, policyMessage } from '@secagg/schema';
+import { InvalidArgumentError, Option } from 'commander';
+import { FleetDirectory, readAuthorityKey } from './fleet-directory';
+import { CommandError, UsageError } from '../../output';
+import { serviceUrl, parseText } from '../../parse';
+import { cliSettings } from '../../settings';
+
+const VARIABLE = 'SECAGG_FLEET_DIR';
+export const WITH_OR_WITHOUT_KEY = 'fleet directory, or a copy of it without authority.key';
+
+export const fleetDir = (description = 'fleet directory'): TypedOption<{ readonly dir: FleetDirectory }> =>
+  new Option('--dir <directory>', description)
+    .env(VARIABLE)
+    .default(new FleetDirectory('fleet'), '"fleet"')
+    // An empty variable is treated as unset.
+    .argParser((text) => new FleetDirectory(text === '' ? 'fleet' : parseText(text)));
+
+export const getDefaultFleet = (): FleetDirectory => new FleetDirectory(cliSettings(process.env).fleetDir);
+
+/** Parses a cluster's name in the fleet directory, or its hash. */
+export function cluster(text: string): ClusterHash {
+  const clusters = getDefaultFleet().findRecord()?.clusters ?? {};
+  const named = Object.hasOwn(clusters, text) ? clusters[text].hash : text.toLowerCase();
+  const result = clusterHash.safeParse(named);
+  if (result.success) return result.data;
+  const names = Object.keys(clusters);
+  throw new InvalidArgumentError(
+    names.length > 0
+      ? `It must be one of ${names.join(', ')}, or a cluster hash${formatSuggestion(text, names)}.`
+      : `It must be a cluster hash of 16 to 64 hexadecimal digits. To use names, set ${VARIABLE} to the ` +
+          'fleet directory.',
+  );
+}
+
+/** Returns a cluster's name if the fleet directory knows it, and its hash otherwise. */
+export const clusterName = (hash: string, directory = getDefaultFleet()): string =>
+  Object.entries(directory.findRecord()?.clusters ?? {}).find(([, known]) => known.hash === hash)?.[0] ?? hash;
+
+/** Replaces every known cluster hash in a text with the cluster's name. */
+export const withClusterNames = (text: string): string =>
+  text.replace(/\b[0-9a-f]{64}\b/g, (hash) => clusterName(hash));
+
+export const clusterOption = [
+  '--cluster <name>',
+  "cluster name or hash (default: the fleet's only cluster)",
+  cluster,
+] as const;
+
+/** Returns the fleet's only cluster, as the default for `--cluster`. */
+export function onlyCluster(directory = getDefaultFleet()): ClusterHash {
+  const clusters = Object.values(directory.findRecord()?.clusters ?? {});
+  if (clusters.length !== 1) throw new UsageError('no cluster specified; pass --cluster <name or hash>');
+  return clusters[0].hash as ClusterHash;
+}
+
+/** The argument for commands that contact a coordinator. */
+export const urlArgument = ['[url]', "URL of the coordinator (default: the fleet's coordinator)", serviceUrl] as const;
+export const coordinatorOption = [
+  '--coordinator <url>',
+  "URL of the coordinator (default: the fleet's coordinator)",
+  serviceUrl,
+] as const;
+
+/** @param given the file from the command line; defaults to authority.pub in the fleet directory */
+export const authorityFile = (given: string | undefined): string => given ?? getDefaultFleet().at('authority.pub');
+
+export const authorityOption = [
+  '--authority <file>',
+  "the fleet's authority.pub, the only trusted input (default: the file in the fleet directory)",
+] as const;
+
+/** Reads the key that a verification relies on, from `--authority` or else from the fleet directory. */
+export function readTrustedKey(given: string | undefined): Uint8Array {
+  const file = authorityFile(given);
+  if (given === undefined && !existsSync(file))
+    throw new UsageError(`${file} does not exist; pass the fleet's authority.pub with --authority <file>`);
+  return readAuthorityKey(file);
+}
+
+/** Returns the current or former authority key that signed a transcript's policy. */
+export function findSigningAuthority({ policy }: Pick<FleetDocuments, 'policy'>, present: Uint8Array): Uint8Array {
+  const directory = getDefaultFleet();
+  const handOvers = directory.findRecord() ? directory.handOvers() : [];
+  const former = handOvers.map(({ body }) => handOverMessage.decode(body).previous);
+  const { fleet } = policyMessage.decode(policy.body);
+  return [present, ...former].find((key) => isSignedBy(policyMessage, fleet, policy, key)) ?? present;
+}
+
+/** @param given the URL from the command line, if any */
+export function coordinatorUrl(given: string | undefined, directory = getDefaultFleet()): string {
+  const url = given ?? directory.findRecord()?.coordinator;
+  if (url === undefined) throw new UsageError(`no coordinator is configured in ${directory.path}; pass its URL`);
+  return serviceUrl(url);
+}
+
+export const operatorOption = [
+  '--operator <name>',
+  'operator name or party directory (default: the only operator with a local key)',
+] as const;
+
+/**
+ * Returns an operator's party directory.
+ * @param given its name or directory; defaults to the only operator with a key in the fleet directory
+ */
+export function findOperatorDirectory(given: string | undefined, directory = getDefaultFleet()): string {
+  const certificates = directory.findRecord() ? directory.onRoster() : [];
+  const operators = certificates.flatMap(({ id, roles }) => (roles.includes('operator') ? [id] : []));
+  if (given !== undefined) {
+    const folders = [given, directory.at('parties', given)];
+    const found = folders.find((each) => existsSync(join(each, 'certificate.cbor')));
+    if (found === undefined)
+      throw new CommandError(`no operator has the name or directory ${given}${formatSuggestion(given, operators)}`);
+    return found;
+  }
+  const found = operators.filter((id) => existsSync(directory.at('parties', id, 'identity.key')));
+  if (found.length === 1) return directory.at('parties', found[0]);
+  throw new CommandError(
+    found.length === 0
+      ? `${directory.path} has no operator with a key; pass --operator <directory>`
+      : `several operators have a key here; pass --operator ${found.join(' or ')}`,
+  );
+}

@@ -1,0 +1,72 @@
+/** Creates the operator and the configured coordinator that a new fleet needs before it can invite routers. */
+import { copyFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { type Authority, type PolicyTerms } from '@secagg/protocol';
+import { SAMPLED_ROUND_VERSION } from '@secagg/schema/internal';
+import { certify, signNextRoster, DAY_MS } from '../signing/documents';
+import { type SignalSettings, type VectorSettings } from '../policy/vector-options';
+import { jsonText, writeSecret } from '../../files';
+import { type FleetDirectory } from '../directory/fleet-directory';
+import { type Capacity, chooseRetentionDays } from '../policy/owners/capacity';
+import {
+  createFirstPlan,
+  createFirstVectorPlan,
+  type RoundCost,
+  TRANSCRIPT_RETENTION_DAYS,
+} from '../policy/first-plan';
+
+const DAYS = 365;
+const DOCUMENTS = ['policy.cbor', 'roster.cbor', 'freshness.cbor'] as const;
+
+/** Returns the path of the coordinator's configuration. */
+export function addCoordinator(
+  directory: FleetDirectory,
+  authority: Authority,
+  { clusters: [cluster], suites, protocol_versions: versions }: PolicyTerms,
+  url: string,
+  content: SignalSettings | VectorSettings,
+  cost: RoundCost,
+  capacity?: Capacity,
+): string {
+  for (const id of ['coordinator', 'operator'] as const) {
+    const { publicKey, secretKey } = directory.partyKey(id);
+    certify(directory, authority, { id, roles: [id], publicKey, organisation: authority.fleet }, DAYS, secretKey);
+  }
+  directory.writeRecord({ ...directory.record(), coordinator: url });
+  signNextRoster(directory);
+  const own = directory.at('parties', 'coordinator');
+  const documents = DOCUMENTS.filter((name) => name !== 'freshness.cbor' || directory.freshness() !== undefined);
+  for (const name of documents) copyFileSync(directory.at(name), join(own, name));
+  const retentionDays = capacity ? chooseRetentionDays(capacity) : TRANSCRIPT_RETENTION_DAYS;
+  const configuration = {
+    ...chooseListenAddress(url),
+    dataDir: 'data',
+    identityKeyFile: 'identity.key',
+    authorityKeyFile: 'authority.pub',
+    policyFile: 'policy.cbor',
+    rosterFile: 'roster.cbor',
+    ...(documents.length === DOCUMENTS.length ? { freshnessFile: 'freshness.cbor' } : {}),
+    ...(!('vector' in content) && { transcriptRetentionMs: retentionDays * DAY_MS }),
+    clusters: [
+      {
+        cluster: cluster.cluster,
+        name: Object.keys(directory.record().clusters)[0],
+        ...('vector' in content
+          ? { ...createFirstVectorPlan(cluster, cost), ...content }
+          : { ...createFirstPlan(cluster, suites, cost, versions?.includes(SAMPLED_ROUND_VERSION)), ...content }),
+        ...(capacity && { maxParticipants: capacity.maxParticipants }),
+      },
+    ],
+  };
+  const path = join(own, 'coordinator.json');
+  writeSecret(path, jsonText(configuration));
+  return path;
+}
+
+/** Listens on loopback behind a TLS proxy, and on all addresses if other machines connect directly. */
+function chooseListenAddress(url: string): { host: string; port: number } {
+  const { protocol, hostname, port } = new URL(url);
+  const isDirect = protocol === 'http:' && !['localhost', '127.0.0.1', '[::1]'].includes(hostname);
+  const loopback = protocol === 'http:' && hostname === '[::1]' ? '::1' : '127.0.0.1';
+  return { host: isDirect ? '::' : loopback, port: protocol === 'http:' ? Number(port || 80) : 8400 };
+}

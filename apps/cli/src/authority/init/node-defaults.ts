@@ -1,0 +1,70 @@
+/** Derives a first policy and the invitations from the names in `--nodes`. */
+import { corruptCandidates, type PolicyTerms } from '@secagg/protocol';
+import { minCommitteeSize } from '@secagg/protocol/internal';
+import { type PartyId } from '@secagg/schema';
+import { HONEST_BY_DEFAULT } from '../policy/colluders';
+import { type PolicyOptions } from '../policy/policy-options';
+import { UsageError } from '../../output';
+import { collectList } from '../../parse';
+import { MIN_HONEST } from '../signing/period-minimum';
+import { type Invitee, parsePartyName } from '../membership/invitations';
+
+const RESERVED_NAMES = ['coordinator', 'operator'];
+
+export const parseNodeNames = (text: string, before?: PartyId[]): PartyId[] => checkNames(collectList(text, before));
+
+function checkNames(names: readonly string[]): PartyId[] {
+  const seen = new Set<PartyId>();
+  for (const id of names.map(parsePartyName)) {
+    if (RESERVED_NAMES.includes(id)) throw new UsageError(`the name ${id} is reserved; choose another for the node`);
+    if (seen.has(id)) throw new UsageError(`${id} is listed twice; give every node its own name`);
+    seen.add(id);
+  }
+  return [...seen];
+}
+
+/** Fills in the omitted options so that the fleet survives the loss of one node, if it has enough nodes for that. */
+export function chooseNodeDefaults(nodes: readonly PartyId[], options: PolicyOptions): Partial<PolicyOptions> {
+  const { threshold = 2 } = options;
+  const recommendedSize = 3 * threshold - 2;
+  const candidates = checkNames(options.candidates ?? nodes.slice(0, options.committee ?? recommendedSize));
+  const { committee = Math.max(2 * threshold - 1, Math.min(recommendedSize, candidates.length)) } = options;
+  if (candidates.length < committee)
+    throw new UsageError(
+      `the committee needs ${committee} candidates, got ${candidates.length}; name more in --nodes or --candidates`,
+    );
+  // Without a list of members, the policy would have to assume that committee-only candidates are routers too.
+  const { members = candidates.every((id) => nodes.includes(id)) ? [] : [...nodes] } = options;
+  const corrupt = corruptCandidates({ candidates, threshold }, { members: members as PartyId[] });
+  const survivors = nodes.length - 1;
+  const { assumedColluders = survivors > corrupt + MIN_HONEST ? 1 : 0 } = options;
+  const colluders = corrupt + assumedColluders;
+  const honest = Math.max(MIN_HONEST, Math.min(HONEST_BY_DEFAULT, survivors - colluders));
+  const { minParticipants = colluders + honest } = options;
+  return { candidates, committee, members, assumedColluders, minParticipants };
+}
+
+export function warnAboutSize(nodes: readonly PartyId[], { committee, clusters: [cluster] }: PolicyTerms): string[] {
+  const minimum = cluster.min_participants_per_group;
+  if (nodes.length < minimum)
+    return [
+      `no round can start, because a round needs ${minimum} routers and --nodes names ${nodes.length}; add more with ` +
+        'secagg routers invite NAME --preapprove',
+    ];
+  if (committee.candidates.length <= minCommitteeSize(committee))
+    return [
+      nodes.length === 3 && committee.size === 3
+        ? 'rounds stop while any node is down; add a fourth node to survive the loss of one, and then run secagg fleet policy --committee 4 --candidates NAMES'
+        : 'rounds stop while any candidate is down; use --committee 4 --threshold 2, or another size of 3t-2',
+    ];
+  return nodes.length === minimum
+    ? ['rounds stop while any router is down; add a node to survive the loss of one']
+    : [];
+}
+
+export function listInvitees(nodes: readonly PartyId[], candidates: readonly PartyId[]): Invitee[] {
+  return [
+    ...nodes.map((id): Invitee => ({ id, roles: candidates.includes(id) ? ['committee', 'router'] : ['router'] })),
+    ...candidates.filter((id) => !nodes.includes(id)).map((id): Invitee => ({ id, roles: ['committee'] })),
+  ];
+}

@@ -1,0 +1,58 @@
+/** Decides which certificate requests the maintainer approves. The caller must hold the directory's lock. */
+import { renewsAt } from '@secagg/protocol';
+import { type Certificate, SecaggError } from '@secagg/schema';
+import { listUnrevoked, renewCertificate } from '../signing/documents';
+import { classifyRequests, issueAll, type RelayedRequest } from '../membership/approve';
+import { getInvitationState } from '../membership/invitations';
+import { type FleetDirectory } from '../directory/fleet-directory';
+import { deferAdmissions, type LatestResults } from './deferrals';
+
+const CERTIFICATE_DAYS = 365;
+
+/** Approves preapproved invitations and due renewals. The caller must then sign a roster. */
+export function approveRequests(
+  directory: FleetDirectory,
+  requests: readonly RelayedRequest[],
+  results: LatestResults,
+): { approved: string[]; renewed: string[]; warnings: string[] } {
+  const { waiting, refused } = classifyRequests(directory, requests);
+  const record = directory.record();
+  const approved: string[] = [];
+  const certificates = new Map(listUnrevoked(directory).map((certificate) => [certificate.id, certificate]));
+  const latestMs = Date.now() + directory.policy().clock_tolerance_ms;
+  const renewed: string[] = [];
+  const warnings = refused.map(({ id, problem }) => `rejected the request of ${id}: ${problem}`);
+  const preapproved = waiting.flatMap(({ invitation }) =>
+    invitation && getInvitationState(record, invitation) === 'preapproved' ? invitation : [],
+  );
+  const deferred = deferAdmissions(directory, preapproved, results);
+  warnings.push(...deferred.values());
+  for (const request of waiting.filter(({ id }) => !deferred.has(id))) {
+    const { id, enrolment, invitation } = request;
+    const certificate = certificates.get(id);
+    if (invitation && preapproved.includes(invitation)) {
+      try {
+        issueAll(directory, [request], CERTIFICATE_DAYS);
+        approved.push(id);
+      } catch (error) {
+        // A node that the policy cannot include must not block other nodes or the renewals.
+        if (!(error instanceof SecaggError)) throw error;
+        warnings.push(`cannot approve ${id}: ${error.message}`);
+      }
+    } else if (!invitation && certificate && isRoutineRenewal(certificate, latestMs)) {
+      renewCertificate(directory, { ...certificate, public_key: enrolment.public_key });
+      renewed.push(id);
+    } else {
+      const reason = invitation ? 'this directory did not preapprove its invitation' : 'no renewal request is expected';
+      warnings.push(`${id} is waiting for manual approval, because ${reason}; see secagg routers list`);
+    }
+  }
+  return { approved, renewed, warnings };
+}
+
+/**
+ * Only nodes request renewals, and only near the expiry. Approving other requests would let one node force a new roster
+ * in every pass, and let the coordinator's machine replace the operator's key.
+ */
+const isRoutineRenewal = (certificate: Certificate, nowMs: number): boolean =>
+  nowMs >= renewsAt(certificate) && certificate.roles.every((role) => role === 'router' || role === 'committee');

@@ -1,0 +1,34 @@
+/** Shows the operator which nodes are running, and which have yet to join. */
+import { type Overview } from '@secagg/client';
+import { listOpenInvitations } from './invitations';
+import { type FleetRecord } from '../directory/fleet-directory';
+
+type Contact = NonNullable<Overview['contacts']>[number];
+
+const MAX_CONTACTS_SHOWN = 20;
+
+export const formatMinute = (time: string): string => `${time.slice(0, 16).replace('T', ' ')} UTC`;
+
+export function describeContact({ in_contact: isConnected, last_seen: lastSeen }: Contact): string {
+  const state = isConnected === null ? 'not connected yet' : isConnected ? 'connected' : 'missing';
+  return `${state}, ${lastSeen === null ? 'no known contact' : `last contact ${formatMinute(lastSeen)}`}`;
+}
+
+/** Lists the missing nodes first. */
+export function formatContacts({ contacts = [] }: Overview): string[] {
+  const shown = [...contacts].sort((a, b) => Number(a.in_contact) - Number(b.in_contact)).slice(0, MAX_CONTACTS_SHOWN);
+  const width = Math.max(...shown.map(({ party }) => party.length));
+  const omitted = contacts.length - shown.length;
+  return [
+    ...shown.map((contact) => `node       ${contact.party.padEnd(width)}  ${describeContact(contact)}`),
+    ...(omitted > 0 ? [`           and ${omitted} more; run secagg routers list`] : []),
+  ];
+}
+
+/** Returns the invited nodes that have not been admitted. Only the fleet directory knows them. */
+export function listInvited(record: FleetRecord | undefined, { fleet, contacts }: Overview): string[] {
+  if (record?.fleet !== fleet || !contacts) return [];
+  const invited = new Set(listOpenInvitations(record).map(({ id }) => id));
+  for (const { party } of contacts) invited.delete(party);
+  return [...invited].sort();
+}

@@ -1,0 +1,97 @@
+/** Checks that the parties in a fleet directory can fill the committee and the rounds that its policy requires. */
+import { shellQuote } from '@secagg/host';
+import { isClusterMember } from '@secagg/protocol';
+import { minCommitteeSize } from '@secagg/protocol/internal';
+import { type Certificate, type FleetPolicy, type Role } from '@secagg/schema';
+import { listUnrevoked, renewCertificate } from '../signing/documents';
+import { type FleetDirectory } from '../directory/fleet-directory';
+import { clusterName } from '../directory/fleet-lookup';
+import { listCountedRouters, MIN_HONEST } from '../signing/period-minimum';
+import { listOpenInvitations } from './invitations';
+
+type Terms = Pick<FleetPolicy, 'committee' | 'clusters'>;
+
+const listValid = (directory: FleetDirectory): Certificate[] =>
+  listUnrevoked(directory).filter(({ not_after_ms: endMs }) => Date.now() <= endMs);
+
+/**
+ * Adds the committee role to the routers that are candidates, and returns their names. An invited router receives the
+ * role when it is approved. The caller must then sign a roster.
+ */
+export function addCommitteeRoles(directory: FleetDirectory, candidates: readonly string[]): string[] {
+  const lacksRole = ({ id, roles }: { id: string; roles: readonly string[] }): boolean =>
+    candidates.includes(id) && roles.includes('router') && !roles.includes('committee');
+  const record = directory.record();
+  const invited = listOpenInvitations(record).filter(lacksRole);
+  for (const invitation of invited) invitation.roles = ['committee', 'router'];
+  if (invited.length > 0) directory.writeRecord(record);
+  const lacking = listValid(directory).filter(lacksRole);
+  for (const certificate of lacking)
+    renewCertificate(directory, { ...certificate, roles: [...certificate.roles, 'committee' as const].sort() });
+  return [...new Set([...lacking, ...invited].map(({ id }) => id))];
+}
+
+/**
+ * Warns if too few parties are certified or invited for rounds to run, and names the remedy.
+ * @param promoted the routers that are about to receive the committee role
+ */
+export function warnAboutMembership(
+  directory: FleetDirectory,
+  terms: Terms = directory.policy(),
+  promoted: readonly string[] = [],
+): string[] {
+  const record = directory.findRecord();
+  if (!record) return [];
+  const parties = [...listValid(directory), ...listOpenInvitations(record)];
+  const listIds = (role: Role): string[] => [
+    ...new Set(parties.filter(({ roles }) => roles.some((held) => held === role)).map(({ id }) => id)),
+  ];
+  const routers = listIds('router');
+  const eligible = [...listIds('committee'), ...routers.filter((id) => promoted.includes(id))];
+  const warnings = warnAboutCommittee(terms.committee, eligible, routers);
+  for (const cluster of terms.clusters) {
+    const count = routers.filter((id) => isClusterMember(cluster, id)).length;
+    const name = clusterName(cluster.cluster, directory);
+    if (cluster.layout && cluster.min_participants_per_group - cluster.min_assumed_colluders < MIN_HONEST)
+      warnings.push(
+        `no round can run in cluster ${name}, because its minimum leaves only one honest router; raise --min-participants, ` +
+          'lower --assumed-colluders, or set SECAGG_MIN_HONEST_PER_GROUP=1 on every node',
+      );
+    const expired = cluster.periods ? listCountedRouters(directory).filter((id) => !routers.includes(id)) : [];
+    if (expired.length > 0)
+      warnings.push(
+        `the minimum of a round still counts ${expired.join(', ')}, whose invitations or certificates have expired; run ` +
+          'secagg routers revoke NAME, or secagg routers invite NAME --preapprove',
+      );
+    if (count < cluster.min_participants_per_group)
+      warnings.push(
+        `no round can run in cluster ${name}, which needs ${cluster.min_participants_per_group} routers and has ` +
+          `${count} invited or certified; add routers with secagg routers invite, or lower the minimum with secagg ` +
+          `fleet policy --cluster ${shellQuote(name)} --min-participants N and in the coordinator's configuration`,
+      );
+  }
+  return warnings;
+}
+
+function warnAboutCommittee(
+  committee: Terms['committee'],
+  eligible: readonly string[],
+  routers: readonly string[],
+): string[] {
+  const { candidates, size } = committee;
+  const present = candidates.filter((id) => eligible.includes(id));
+  if (present.length >= size) return [];
+  const missing = candidates.filter((id) => !present.includes(id));
+  const needed = minCommitteeSize(committee);
+  const effect =
+    present.length < needed
+      ? `no round can run, because the committee needs ${needed} candidates and has ${present.length}`
+      : 'a committee seat is empty, so rounds stop if another candidate fails';
+  const promotable = missing.filter((id) => routers.includes(id));
+  const proposed = [...new Set([...present, ...promotable, ...eligible, ...routers])].slice(0, size);
+  return [
+    `${effect} (not invited or certified for the committee: ${missing.join(', ')}); invite the missing candidates, ` +
+      `or run secagg fleet policy --candidates ${proposed.length === size ? proposed.join(',') : 'NAMES'} and then ` +
+      'secagg fleet publish',
+  ];
+}

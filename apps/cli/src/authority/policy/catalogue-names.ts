@@ -1,0 +1,40 @@
+/** Validates and edits the lists of models and tasks whose combinations form a cluster's catalogue. */
+import { formatSuggestion, lookAlike } from '@secagg/host';
+import { DEFAULT_TASKS, MAX_LAYOUT_KEYS, signalKeySchema } from '@secagg/schema';
+import { isWatchKey } from '@secagg/schema/internal';
+import { CommandError, UsageError } from '../../output';
+
+export type NameKind = 'model' | 'task';
+
+/** @throws UsageError if the combinations are not a valid catalogue */
+export function checkCatalogue(models: readonly string[], tasks: readonly string[] = DEFAULT_TASKS): void {
+  const pair = tasks.find((task) => task.includes(':'));
+  if (pair !== undefined)
+    throw new UsageError(`invalid task ${pair}: a task must not contain ":"; pass its name without the model`);
+  const size = models.length * tasks.length;
+  if (size > MAX_LAYOUT_KEYS)
+    throw new UsageError(`the models and tasks form ${size} pairs (limit: ${MAX_LAYOUT_KEYS})`);
+  for (const key of models.flatMap((model) => tasks.map((task) => `${model}:${task}`))) {
+    if (isWatchKey(key)) throw new UsageError(`the task of ${key} is reserved for watched models`);
+    const { error } = signalKeySchema.safeParse(key);
+    if (error) throw new UsageError(`the pair ${JSON.stringify(key)} ${error.issues[0].message}`);
+  }
+}
+
+/** @param isNew whether to accept a name that differs from an existing name only in case or spacing */
+export function addNames(kind: NameKind, before: readonly string[], added: readonly string[], isNew = false): string[] {
+  for (const name of isNew ? [] : added) {
+    const alike = before.includes(name) ? undefined : lookAlike(name, before);
+    if (alike !== undefined)
+      throw new CommandError(
+        `a ${kind} named ${alike} already exists; pass --new to add ${name} as a separate ${kind}`,
+      );
+  }
+  return [...new Set([...before, ...added])];
+}
+
+export function removeNames(kind: NameKind, before: readonly string[], removed: readonly string[]): string[] {
+  const unknown = removed.find((name) => !before.includes(name));
+  if (unknown !== undefined) throw new CommandError(`unknown ${kind} ${unknown}${formatSuggestion(unknown, before)}`);
+  return before.filter((name) => !removed.includes(name));
+}

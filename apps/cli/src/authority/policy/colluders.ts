@@ -1,0 +1,59 @@
+/**
+ * Counts the routers whose noise a cluster cannot rely on: corrupt committee members that may be among its routers,
+ * plus any other colluders that the operator assumes.
+ */
+import { type ClusterTerms, corruptCandidates } from '@secagg/protocol';
+import { type ClusterPolicy, type FleetPolicy } from '@secagg/schema';
+import { CommandError } from '../../output';
+
+export type Committee = Pick<FleetPolicy['committee'], 'candidates' | 'size' | 'threshold'>;
+
+/** Returns the number of assumed colluders in addition to the corrupt committee candidates. */
+export const countOtherColluders = (committee: Committee, cluster: ClusterPolicy): number =>
+  Math.max(0, cluster.min_assumed_colluders - corruptCandidates(committee, cluster));
+
+/** The number of honest routers in the smallest group, unless the operator sets the group size. */
+export const HONEST_BY_DEFAULT = 3;
+
+/** Returns the cluster's terms, assuming that the corrupt candidates and `others` further routers collude. */
+export function withColluders(terms: ClusterTerms, others: number, committee: Committee): ClusterTerms {
+  const corrupt = corruptCandidates(committee, terms);
+  const least = terms.min_participants_per_group;
+  if (corrupt + others >= least)
+    throw new CommandError(
+      `a group of ${least} with ${corrupt} corrupt committee members and ${others} other assumed colluders ` +
+        'has no honest router; raise --min-participants, lower --assumed-colluders, or choose --members that ' +
+        'are not candidates',
+    );
+  return { ...terms, min_assumed_colluders: corrupt + others };
+}
+
+/** Describes the cluster's collusion assumption in one sentence. */
+export function describeColluders(committee: Committee, terms: ClusterPolicy): string {
+  const { min_participants_per_group: least, min_assumed_colluders: colluders } = terms;
+  const corrupt = corruptCandidates(committee, terms);
+  const which =
+    corrupt > 0
+      ? `${corrupt} corrupt committee members that may be routers of the cluster and ${colluders - corrupt} others`
+      : 'no committee candidate is a router of the cluster';
+  return (
+    `of at least ${least} routers in a group, ${colluders} are assumed to collude or to add no noise ` +
+    `(${which}), so privacy relies on the noise of ${least - colluders}`
+  );
+}
+
+/**
+ * Throws if the policy assumes fewer colluders than there may be corrupt candidates. Older releases could sign such a
+ * policy, but every party rejects its rounds.
+ */
+export function checkColluders({ clusters, committee }: FleetPolicy): void {
+  for (const terms of clusters) {
+    const corrupt = corruptCandidates(committee, terms);
+    if (!terms.unsafe_no_noise && terms.min_assumed_colluders < corrupt)
+      throw new CommandError(
+        `cluster ${terms.cluster} assumes ${terms.min_assumed_colluders} colluders in a group, but ` +
+          `${corrupt} corrupt committee candidates may be among its routers, so every party would reject its ` +
+          'rounds. Sign a new policy: secagg fleet policy --cluster <id>',
+      );
+  }
+}

@@ -1,0 +1,50 @@
+/** The option `fleet init --decay`, which adjusts each round's noise to the remaining privacy budget. */
+import { rhoToEpsilon, unitsToRho } from '@secagg/dp-noise';
+import { type ClusterPolicy } from '@secagg/schema';
+import { InvalidArgumentError } from 'commander';
+import { UsageError } from '../../output';
+import { type PolicyOptions } from './policy-options';
+
+const DENOMINATOR = 1_000_000;
+
+/** Parses `0.02`, `2%` or `1/50`, and rounds the fraction to millionths. */
+export function parseDecay(text: string): number {
+  const [numerator, denominator = 1, ...rest] = text.trim().replace(/%$/, '/100').split('/').map(Number);
+  const fraction = Math.round((numerator / denominator) * DENOMINATOR) / DENOMINATOR;
+  if (rest.length === 0 && fraction > 0 && fraction < 1) return fraction;
+  throw new InvalidArgumentError('It must be a fraction from 0.000001 to 0.999999, such as 0.02, 2% or 1/50.');
+}
+
+/** @throws UsageError if `--decay` would have no effect, or contradicts another option */
+export function checkDecay(options: PolicyOptions & { readonly decay?: number; readonly coordinator?: string }): void {
+  if (options.decay === undefined) return;
+  if (options.coordinator === undefined) throw new UsageError('--decay requires --coordinator');
+  if (options.rounds !== undefined) throw new UsageError('--decay and --rounds are mutually exclusive');
+  if (options.unsafeNoNoise) throw new UsageError('--decay and --unsafe-no-noise are mutually exclusive');
+  if (options.budgetProtects === 'event')
+    throw new UsageError('--decay requires --budget-protects window, because otherwise rounds share no budget');
+}
+
+export const createDecayAllocation = (fraction: number): object => ({
+  kind: 'decay',
+  numerator: Math.round(fraction * DENOMINATOR),
+  denominator: DENOMINATOR,
+});
+
+/** Returns the rho of a round, counted from 1, if the earlier rounds cost their maximum and no budget has returned. */
+export function predictDecayedRho(policy: ClusterPolicy, fraction: number, round: number): number {
+  const allocate = (units: number): number => Math.min(policy.max_round_rho_units, Math.floor(units * fraction));
+  let remaining = policy.budget_rho_units;
+  for (let earlier = 1; earlier < round; earlier++) remaining -= allocate(remaining);
+  return unitsToRho(allocate(remaining));
+}
+
+export function describeDecay(policy: ClusterPolicy, fraction: number, delta = 1e-6): string {
+  const [first, later] = [1, 100].map((round) =>
+    Number(rhoToEpsilon(predictDecayedRho(policy, fraction, round), delta).toPrecision(3)),
+  );
+  return (
+    `each round may spend ${Number((100 * fraction).toPrecision(6))}% of the remaining budget, up to --epsilon; ` +
+    `round 1 gets epsilon ${first}, and round 100 gets at least ${later}`
+  );
+}

@@ -1,0 +1,129 @@
+/** The round plan that `secagg fleet init` writes into the coordinator's configuration. */
+import { epsilonToRho, rhoToBudgetUnits, unitsToRho } from '@secagg/dp-noise';
+import { DEFAULT_NODE_LIMITS } from '@secagg/protocol/internal';
+import { type ClusterPolicy, DEFAULT_ROUND_PLAN, defaultFields, type FleetPolicy, requestNorm } from '@secagg/schema';
+import { SAMPLED_ROUND_INTERVAL_MS } from '@secagg/schema/internal';
+import { createDecayAllocation, predictDecayedRho } from './decay-option';
+import { EPSILON_IS_A_LIMIT } from './signed-terms/describe';
+
+export const MAX_PARTICIPANTS = 1000;
+/** Long enough to recompute regressions from daily rounds, even if a quarter of the rounds fail. */
+export const TRANSCRIPT_RETENTION_DAYS = 120;
+export const FIRST_FIELDS = { ...DEFAULT_ROUND_PLAN.fields, latencySamples: true };
+/** The delta at which the coordinator interprets `epsilon` by default. */
+const DELTA = 1e-6;
+/** With unit `router`, the noise hides this many requests of each router. */
+const REQUESTS_PER_ROUTER = 1000;
+/** A resolution at which the sums fit the 36-bit words of the suite `rlwe-2048`. */
+const COARSE_UNITS_PER_REQUEST = 1024;
+/** Half of the largest standard deviation that the noise sampler supports. */
+const MAX_NOISE_UNITS = 2 ** 24;
+/** The number of rounds in a budget window with the default settings. */
+const ROUNDS_PER_WINDOW = 124;
+
+export interface RoundCost {
+  /** The value of `--epsilon`, which may refer to another delta. */
+  readonly epsilon: number;
+  /** The fraction of the remaining budget that a round may spend. By default, every round has the same cost. */
+  readonly decay?: number;
+}
+
+/** Returns the fields of a cluster's configuration that must fit its policy. */
+export function createFirstPlan(
+  policy: ClusterPolicy,
+  suites: FleetPolicy['suites'],
+  roundCost: RoundCost,
+  isSampled = false,
+): object {
+  const { rho, cost } = planSignalCost(policy, roundCost);
+  return {
+    // With periods, the coordinator raises this value to the signed minimum, which follows the roster.
+    minParticipantsPerGroup: policy.periods ? policy.min_assumed_colluders + 1 : policy.min_participants_per_group,
+    adaptiveMinimum: true,
+    maxParticipants: Math.max(MAX_PARTICIPANTS, policy.min_participants_per_group),
+    ...(!policy.layout && {
+      fields: {
+        ...FIRST_FIELDS,
+        ...(suites.every((suite) => suite === 'rlwe-2048') && { unitsPerRequest: COARSE_UNITS_PER_REQUEST }),
+      },
+    }),
+    ...(policy.privacy_units.includes('request') ? { privacy: cost } : planUnitRouter(policy, rho, cost)),
+    durationMs: 30_000,
+    trigger: {
+      kind: 'interval',
+      everyMs: DEFAULT_ROUND_PLAN.intervalMs,
+      ...(isSampled && { sampledEveryMs: SAMPLED_ROUND_INTERVAL_MS }),
+    },
+  };
+}
+
+/**
+ * Returns the same fields for a vector cluster. Its rounds cost the policy's maximum and start only on request, because
+ * a round spends budget even if no node has a vector.
+ */
+export function createFirstVectorPlan(policy: ClusterPolicy, { epsilon, decay }: RoundCost): object {
+  return {
+    minParticipantsPerGroup: policy.min_participants_per_group,
+    maxParticipants: Math.max(MAX_PARTICIPANTS, policy.min_participants_per_group),
+    privacy: planCost(policy, epsilon, decay).cost,
+    durationMs: 30_000,
+    trigger: { kind: 'manual' },
+  };
+}
+
+/** Warns if the budget cannot pay for a round of signals in every interval. */
+export function warnAboutInterval(policy: ClusterPolicy, maxEpsilon: number, everySeconds: number): string[] {
+  const { budget_window_days: days, budget_rho_units: budget } = policy;
+  if (policy.unsafe_no_noise || policy.budget_protects === 'event' || days === 0) return [];
+  const rounds = Math.floor(unitsToRho(budget) / planSignalCost(policy, { epsilon: maxEpsilon }).rho);
+  if (rounds * everySeconds >= days * 86_400) return [];
+  return [
+    `the budget pays for only ${rounds} rounds in ${days} days, so the coordinator will space them further apart ` +
+      `than ${everySeconds} s; pass a longer --every-s or a lower --epsilon`,
+  ];
+}
+
+/** Warns if rounds of signals will not run at the epsilon that the operator passed. */
+export function warnAboutEpsilon(policy: ClusterPolicy, epsilon: number): string[] {
+  if (policy.unsafe_no_noise || epsilon <= DEFAULT_ROUND_PLAN.epsilon) return [];
+  if (!policy.layout?.pairs)
+    return [`rounds are planned at epsilon ${DEFAULT_ROUND_PLAN.epsilon}, because ${EPSILON_IS_A_LIMIT}`];
+  const { rho } = planSignalCost(policy, { epsilon });
+  if (rho <= DEFAULT_NODE_LIMITS.maxRoundRho) return [];
+  return [
+    `nodes decline rounds at this epsilon unless their owners set maxRoundRho to ${Math.ceil(1000 * rho) / 1000}`,
+  ];
+}
+
+export const planSignalCost = (policy: ClusterPolicy, { epsilon, decay }: RoundCost): ReturnType<typeof planCost> =>
+  planCost(policy, policy.layout?.pairs ? epsilon : Math.min(epsilon, DEFAULT_ROUND_PLAN.epsilon), decay);
+
+/** Limits the cost of a round to what the policy allows. With a decay, `rho` is that of a window's noisiest round. */
+function planCost(
+  policy: ClusterPolicy,
+  epsilon: number,
+  decay?: number,
+): { readonly rho: number; readonly cost: object } {
+  if (decay !== undefined)
+    return {
+      rho: predictDecayedRho(policy, decay, ROUNDS_PER_WINDOW),
+      cost: { allocation: createDecayAllocation(decay) },
+    };
+  const wantedUnits = rhoToBudgetUnits(epsilonToRho(epsilon, DELTA));
+  const units = Math.min(wantedUnits, policy.max_round_rho_units, policy.budget_rho_units);
+  const rho = unitsToRho(units);
+  return { rho, cost: policy.unsafe_no_noise ? { rho: 'unsafe-none' } : units === wantedUnits ? { epsilon } : { rho } };
+}
+
+/** Chooses the clip norm, and a resolution that is coarse enough for the noise to stay within the sampler's range. */
+function planUnitRouter(policy: ClusterPolicy, rho: number, cost: object): object {
+  const honest = policy.min_participants_per_group - policy.min_assumed_colluders;
+  // Each router's noise has the standard deviation norm / sqrt(2 rho honest). A request's norm is below 2 resolutions.
+  const finest = Math.floor((MAX_NOISE_UNITS * Math.sqrt(2 * rho * honest)) / (2 * REQUESTS_PER_ROUTER));
+  const fields = {
+    ...DEFAULT_ROUND_PLAN.fields,
+    unitsPerRequest: Math.max(16, Math.min(COARSE_UNITS_PER_REQUEST, finest)),
+  };
+  const routerClipNorm = requestNorm({ fields: defaultFields(fields) }) * REQUESTS_PER_ROUTER;
+  return { fields, maxRequestsPerRouter: REQUESTS_PER_ROUTER, privacy: { unit: 'router', routerClipNorm, ...cost } };
+}

@@ -1,0 +1,68 @@
+/** The settings with which `fleet init` and `cluster watch` make a cluster watch models. */
+import { lookAlike } from '@secagg/host';
+import { SecaggError } from '@secagg/schema';
+import { buildWatchKeys } from '@secagg/schema/internal';
+import { DAY_MS } from '../signing/documents';
+import { oneModel } from '../../compare/options';
+import { UsageError } from '../../output';
+import { rejectConflicts } from './signed-terms/conflicts';
+
+export interface WatchSettings {
+  readonly models: readonly string[];
+  readonly judge?: string;
+}
+
+export const listWatchKeys = (watch: WatchSettings | undefined): string[] =>
+  watch ? buildWatchKeys(watch.models, watch.judge ?? undefined) : [];
+
+export const DAILY_TRIGGER = { kind: 'interval', everyMs: DAY_MS };
+
+export const fleetJudgeOption = [
+  '--judge <model>',
+  'the judge that members should use for the watched models',
+  oneModel,
+] as const;
+
+/** @throws UsageError if the models cannot be watched */
+export function createWatchSettings(models: readonly string[], judge: string | undefined): WatchSettings {
+  const watch = { models, ...(judge !== undefined && { judge }) };
+  for (const [index, model] of models.entries()) {
+    const alike = lookAlike(model, models.slice(0, index));
+    if (alike !== undefined)
+      throw new UsageError(`${alike} and ${model} differ only in case or spacing; list each model once`);
+  }
+  try {
+    buildWatchKeys(models, watch.judge);
+  } catch (error) {
+    throw error instanceof SecaggError ? new UsageError(error.message) : error;
+  }
+  return watch;
+}
+
+/** Returns what the options of `fleet init` watch, if anything. */
+export function chooseFirstWatch(options: {
+  readonly watch?: readonly string[];
+  readonly judge?: string;
+  readonly coordinator?: string;
+  readonly sampled?: true;
+  readonly unit?: string;
+  readonly vectorLength?: number;
+}): WatchSettings | undefined {
+  const { watch, judge, unit = 'request' } = options;
+  if (!watch && judge !== undefined) throw new UsageError('--judge requires --watch');
+  if (!watch) return undefined;
+  if (options.coordinator === undefined) throw new UsageError('--watch requires --coordinator');
+  const otherUnit = unit !== 'request' && unit !== 'both';
+  rejectConflicts({ watch: true, sampled: options.sampled, vectors: options.vectorLength !== undefined, otherUnit });
+  return createWatchSettings(watch, judge);
+}
+
+export const describeWatch = ({ models, judge }: WatchSettings): string[] => [
+  `members compare ${models.join(', ')} only if their owners allow these models with secagg join --watch or secagg watch`,
+  judge === undefined
+    ? 'name a judge with --judge, because a change of judges can cause false alarms'
+    : `a node warns its owner if its judge is not ${judge}`,
+  ...(judge !== undefined && models.includes(judge)
+    ? [`the judge ${judge} is also watched, so its own regression could distort the verdicts; choose another judge`]
+    : []),
+];

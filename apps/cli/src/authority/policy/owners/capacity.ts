@@ -1,0 +1,106 @@
+/** Sizes the rounds and the storage of a cluster with signed pairs. */
+import { suiteHasRoom } from '@secagg/crypto';
+import { unitsToRho } from '@secagg/dp-noise';
+import { type PolicyTerms } from '@secagg/protocol';
+import { estimateProvenBytes, HEADER_BYTES, MAX_CONTRIBUTIONS_BYTES } from '@secagg/protocol/internal';
+import {
+  type ClusterPolicy,
+  DEFAULT_ROUND_PLAN,
+  MAX_WORD_BITS,
+  requestNorm,
+  SecaggError,
+  wordBitsFor,
+} from '@secagg/schema';
+import { buildSignedFields, isWatchKey, type SignedLayout, type SignedPairs } from '@secagg/schema/internal';
+import { DAY_MS } from '../../signing/documents';
+import { MAX_PARTICIPANTS, TRANSCRIPT_RETENTION_DAYS } from '../first-plan';
+import { UsageError } from '../../../output';
+
+/** A new fleet shortens the retention of its transcripts to stay within this size, but retains at least a week. */
+const DISK_TARGET_BYTES = 20e9;
+const MIN_RETENTION_DAYS = 7;
+
+export type PairCluster = ClusterPolicy & { readonly layout: SignedLayout & { readonly pairs: SignedPairs } };
+
+export const hasPairs = (cluster: ClusterPolicy | undefined): cluster is PairCluster =>
+  cluster?.layout?.pairs !== undefined;
+
+interface Load {
+  readonly routers: number;
+  /** The keys of the coordinator's plan. Its watched pairs add to the signed ones. */
+  readonly plannedKeys: readonly string[];
+  /** Defaults to the cluster's period. */
+  readonly intervalMs?: number;
+}
+
+export interface Capacity {
+  readonly maxParticipants: number;
+  readonly transcriptBytes: number;
+  readonly dailyBytes: number;
+}
+
+function estimateContributionBytes({ committee }: PolicyTerms, { layout }: PairCluster, keys: number): number {
+  if (!layout.pairs.proofs) return HEADER_BYTES + (keys * buildSignedFields(layout).length * MAX_WORD_BITS) / 8;
+  try {
+    return estimateProvenBytes(layout, keys, committee);
+  } catch (error) {
+    if (!(error instanceof SecaggError)) throw error;
+    throw new UsageError(`${error.message}; list fewer models or tasks, or use --verified-inputs off`);
+  }
+}
+
+/** Returns true if an allowed suite has words that are wide enough for the sum of this many contributions. */
+function fitsWords({ suites }: PolicyTerms, cluster: PairCluster, participants: number): boolean {
+  const { models, tasks, max_requests: limit } = cluster.layout.pairs;
+  const fields = buildSignedFields(cluster.layout);
+  // Assume the noisiest round at the signed cost, in which every router adds all the required noise.
+  const rho = unitsToRho(Math.max(1, cluster.max_round_rho_units));
+  const bits = wordBitsFor({
+    fields,
+    max_requests_per_router: limit,
+    max_requests_per_pair: limit,
+    max_participants: participants,
+    noiseStdDevUnits: Math.ceil(requestNorm({ fields }) * Math.sqrt(participants / (2 * rho))),
+  });
+  const dimension = models.length * tasks.length * fields.length;
+  return bits <= MAX_WORD_BITS && suites.some((suite) => suiteHasRoom(suite, dimension, bits, participants));
+}
+
+/** @throws UsageError if the sum of this many contributions could overflow */
+export function checkWords(terms: PolicyTerms, cluster: PairCluster, participants: number): void {
+  if (fitsWords(terms, cluster, participants)) return;
+  throw new UsageError(
+    `the suites ${terms.suites.join(', ')} cannot add up ${participants} contributions with ` +
+      `${cluster.layout.pairs.max_requests} requests per pair; pass a lower --requests-per-pair`,
+  );
+}
+
+/** @throws UsageError if a round cannot contain all the routers */
+export function estimateCapacity(terms: PolicyTerms, cluster: PairCluster, load: Load): Capacity {
+  const { models, tasks } = cluster.layout.pairs;
+  const { intervalMs = cluster.periods?.min_ms ?? DEFAULT_ROUND_PLAN.intervalMs } = load;
+  const routers = Math.max(load.routers, cluster.min_participants_per_group);
+  const keys = models.length * tasks.length + load.plannedKeys.filter(isWatchKey).length;
+  const bytes = estimateContributionBytes(terms, cluster, keys);
+  const storable = Math.floor(MAX_CONTRIBUTIONS_BYTES / bytes);
+  if (storable < routers)
+    throw new UsageError(
+      `a transcript can store ${storable} contributions with ${keys} pairs, but the cluster has ${routers} routers; ` +
+        'list fewer models or tasks',
+    );
+  checkWords(terms, cluster, routers);
+  let maxParticipants = Math.min(storable, Math.max(MAX_PARTICIPANTS, routers));
+  while (!fitsWords(terms, cluster, maxParticipants))
+    maxParticipants = Math.max(routers, Math.floor(0.9 * maxParticipants));
+  return { maxParticipants, transcriptBytes: routers * bytes, dailyBytes: (routers * bytes * DAY_MS) / intervalMs };
+}
+
+export const chooseRetentionDays = ({ dailyBytes }: Capacity): number =>
+  Math.max(MIN_RETENTION_DAYS, Math.min(TRANSCRIPT_RETENTION_DAYS, Math.floor(DISK_TARGET_BYTES / dailyBytes)));
+
+const formatBytes = (bytes: number): string =>
+  bytes < 1e9 ? `${Number((bytes / 1e6).toPrecision(2))} MB` : `${Number((bytes / 1e9).toPrecision(2))} GB`;
+
+export const describeDisk = ({ transcriptBytes, dailyBytes }: Capacity, days = TRANSCRIPT_RETENTION_DAYS): string =>
+  `a transcript has about ${formatBytes(transcriptBytes)}, so the coordinator needs about ` +
+  `${formatBytes(dailyBytes * days)} to retain them for ${days} days (transcriptRetentionMs)`;

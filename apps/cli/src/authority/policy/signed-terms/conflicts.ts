@@ -1,0 +1,46 @@
+/** Applies the table of conflicting modes, and names each mode by the option that selects it. */
+import { type PolicyTerms } from '@secagg/protocol';
+import { type ClusterPolicy } from '@secagg/schema';
+import {
+  describeConflict,
+  getModes,
+  listConflicts,
+  type Mode,
+  MODE_NAMES,
+  type Modes,
+  SAMPLED_ROUND_VERSION,
+} from '@secagg/schema/internal';
+import { UsageError } from '../../../output';
+
+const OPTION_NAMES: Readonly<Record<Mode, string>> = {
+  ...MODE_NAMES,
+  layout: 'a signed layout (--owners, --input, --measures or --periods)',
+  signals: '--input signals',
+  pairs: '--owners',
+  proofs: 'the proofs of --owners',
+  verified: '--verified-inputs <requests>,<scored>',
+  watch: '--watch',
+  xwing: '--sealing xwing',
+};
+
+const REMEDIES: Readonly<Partial<Record<Mode, string>>> = {
+  sampled: 'omit --sampled, or run secagg fleet sampling off',
+  verified: 'with --owners, pass --verified-inputs on or off',
+  robust: 'the policy needs --max-groups 1',
+  groups: 'pass --max-groups 1',
+  otherUnit: 'it requires --unit request',
+  lattice: 'add pad to --suites, or pass --verified-inputs off',
+};
+
+/** @throws UsageError if two of the modes cannot be combined */
+export function rejectConflicts(modes: Modes): void {
+  const conflict = listConflicts(modes).find(({ isTolerated }) => !isTolerated);
+  if (!conflict) return;
+  const remedy = REMEDIES[conflict.excluded];
+  throw new UsageError(`${describeConflict(conflict, OPTION_NAMES)}${remedy ? `; ${remedy}` : ''}`);
+}
+
+export const warnAboutConflicts = (terms: PolicyTerms, cluster: ClusterPolicy): string[] =>
+  listConflicts(getModes({ ...terms, ...cluster, sampled: terms.protocol_versions?.includes(SAMPLED_ROUND_VERSION) }))
+    .filter(({ isTolerated }) => isTolerated)
+    .map((conflict) => describeConflict(conflict, OPTION_NAMES));

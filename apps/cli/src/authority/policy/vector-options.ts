@@ -1,0 +1,134 @@
+/** The options that declare a vector cluster, shared by `fleet init` and `cluster set-vector`. */
+import { type OptionsOf } from '@secagg/host';
+import { MAX_L2_BOUND, MAX_VECTOR_LENGTH, MIN_L2_BOUND, type VectorShape } from '@secagg/schema';
+import { MAX_EXAMPLES } from '@secagg/schema/internal';
+import { type Command } from '../../command';
+import { UsageError } from '../../output';
+import { positive, positiveCount } from '../../parse';
+import { rejectConflicts } from './signed-terms/conflicts';
+import { DAILY_TRIGGER, type WatchSettings } from './fleet-watch';
+import { checkCatalogue } from './catalogue-names';
+
+const DEFAULT_MAX_EXAMPLES = 10_000;
+const MAX_PARTICIPANTS = 1_000_000;
+const MAX_ROUND_SECONDS = 7 * 86_400;
+const MAX_INTERVAL_SECONDS = 30 * 86_400;
+
+export const addVectorOptions = <Arguments extends unknown[], Options>(command: Command<Arguments, Options>) =>
+  command
+    .option(
+      '--vector-length <n>',
+      'sum vectors with this many elements (up to 100000) instead of signals',
+      positiveCount,
+    )
+    .option('--l2-bound <b>', "maximum L2 norm of one router's vector, or of one example with --unit example", positive)
+    .option(
+      '--max-examples <n>',
+      "with the privacy unit example, the most examples in one router's vector (initially 10000)",
+      positiveCount,
+    )
+    .option('--max-participants <n>', 'close a vector round as soon as it has this many contributions', positiveCount)
+    .option('--round-s <n>', 'seconds for which a vector round collects contributions (initially 30)', positiveCount)
+    .option(
+      '--every-s <n>',
+      'seconds between rounds (initially 6 hours, or a day with --watch or --sampled); for vectors, seconds from a result to the ' +
+        'next round (initially no schedule)',
+      positiveCount,
+    );
+export type VectorOptions = OptionsOf<typeof addVectorOptions> & { readonly rounds?: number };
+
+/** The fields of a cluster's configuration that the vector options set. */
+export interface VectorSettings {
+  readonly vector: VectorShape;
+  readonly maxParticipants?: number;
+  readonly durationMs?: number;
+  readonly trigger?: { readonly kind: string; readonly everyMs?: number; readonly spreadBudget?: boolean };
+  readonly maxRounds?: number;
+}
+
+/** The same for a cluster that aggregates reward signals. */
+export interface SignalSettings {
+  readonly models: readonly string[];
+  readonly tasks?: readonly string[];
+  readonly watch?: WatchSettings;
+  readonly trigger?: { readonly kind: string; readonly everyMs: number; readonly sampledEveryMs?: number };
+}
+
+const hasVectorOptions = ({ vectorLength, l2Bound, maxExamples, maxParticipants, roundS }: VectorOptions): boolean =>
+  [vectorLength, l2Bound, maxExamples, maxParticipants, roundS].some((value) => value !== undefined);
+
+/**
+ * Converts the options to settings.
+ * @param before the cluster's current vector, which supplies the length or bound if its option is omitted
+ */
+export function createVectorSettings(options: VectorOptions, before?: VectorShape): VectorSettings {
+  const { vectorLength: length = before?.length, l2Bound = before?.l2Bound, maxParticipants, roundS, everyS } = options;
+  const { maxExamples = before?.maxExamples, rounds } = options;
+  if (length === undefined || l2Bound === undefined)
+    throw new UsageError('a vector cluster requires both --vector-length and --l2-bound');
+  checkRange('--vector-length', length, 1, MAX_VECTOR_LENGTH);
+  checkRange('--l2-bound', l2Bound, MIN_L2_BOUND, MAX_L2_BOUND);
+  checkRange('--max-examples', maxExamples, 1, MAX_EXAMPLES);
+  checkRange('--max-participants', maxParticipants, 1, MAX_PARTICIPANTS);
+  checkRange('--round-s', roundS, 1, MAX_ROUND_SECONDS);
+  checkRange('--every-s', everyS, 1, MAX_INTERVAL_SECONDS);
+  return {
+    vector: { length, l2Bound, ...(maxExamples !== undefined && { maxExamples }) },
+    ...(maxParticipants !== undefined && { maxParticipants }),
+    ...(roundS !== undefined && { durationMs: roundS * 1000 }),
+    ...(rounds !== undefined && { maxRounds: rounds === 0 ? undefined : rounds }),
+    // A training run spends its budget in one session, so do not spread its rounds over the budget window.
+    ...(everyS !== undefined && { trigger: { kind: 'interval', everyMs: everyS * 1000, spreadBudget: false } }),
+  };
+}
+
+/** Returns what the first cluster of a new fleet aggregates: the signals of some models, or a vector. */
+export function chooseFirstContent(
+  options: VectorOptions & {
+    readonly coordinator?: string;
+    readonly models?: string[];
+    readonly tasks?: string[];
+    readonly unit?: string;
+    readonly verifiedInputs?: unknown;
+  },
+  watch?: WatchSettings,
+): SignalSettings | VectorSettings {
+  const { coordinator, models = watch?.models ?? [], tasks, unit = 'router', everyS } = options;
+  if (tasks && models.length === 0) throw new UsageError('--tasks requires --coordinator and --models');
+  if (!hasVectorOptions(options)) {
+    if ((coordinator === undefined) !== (models.length === 0))
+      throw new UsageError(
+        '--coordinator and --models must be used together; for vectors, use --vector-length instead of --models',
+      );
+    if (unit === 'example') throw new UsageError('--unit example requires --vector-length and --l2-bound');
+    const names = {
+      models: [...new Set(models)],
+      ...(tasks && { tasks: [...new Set(tasks)] }),
+      ...(watch && { watch }),
+    };
+    checkCatalogue(names.models, names.tasks);
+    if (everyS === undefined) return watch ? { ...names, trigger: DAILY_TRIGGER } : names;
+    if (coordinator === undefined) throw new UsageError('--every-s requires --coordinator');
+    checkRange('--every-s', everyS, 1, MAX_INTERVAL_SECONDS);
+    return { ...names, trigger: { kind: 'interval', everyMs: everyS * 1000, sampledEveryMs: everyS * 1000 } };
+  }
+  const settings = createVectorSettings(
+    unit === 'example' ? { maxExamples: DEFAULT_MAX_EXAMPLES, ...options } : options,
+  );
+  if (coordinator === undefined) throw new UsageError('--vector-length requires --coordinator');
+  if (models.length > 0) throw new UsageError('--vector-length and --models are mutually exclusive');
+  rejectConflicts({ vectors: true, verified: (options.verifiedInputs ?? 'off') !== 'off' });
+  if (unit !== 'router' && unit !== 'example')
+    throw new UsageError(`a vector cluster requires --unit router or --unit example, got ${unit}`);
+  if (unit === 'router' && options.maxExamples !== undefined)
+    throw new UsageError('--max-examples requires --unit example');
+  return settings;
+}
+
+export const checkMaxParticipants = ({ maxParticipants }: VectorOptions, minParticipants: number): void =>
+  checkRange('--max-participants', maxParticipants, minParticipants, MAX_PARTICIPANTS);
+
+function checkRange(option: string, value: number | undefined, min: number, max: number): void {
+  if (value !== undefined && (value < min || value > max))
+    throw new UsageError(`${option} must be from ${min} to ${max}, got ${value}`);
+}

@@ -1,0 +1,95 @@
+/** Publishes fleet documents to coordinators and nodes, which accept them through the same API. */
+import { CoordinatorClient, parseServiceUrl, RouterNodeClient } from '@secagg/client';
+import { type FleetDocuments, type FleetView } from '@secagg/protocol';
+import { type FreshnessProof, rosterMessage, SecaggError } from '@secagg/schema';
+import { type FleetDirectory } from '../directory/fleet-directory';
+import { coordinatorUrl } from '../directory/fleet-lookup';
+import { CommandResult, CommandError, UsageError } from '../../output';
+import { isBehind, fetchPublishedFleet, mergePublished } from './published-fleet';
+import { withClient, readToken } from '../../services';
+
+/** Maps each URL to `taken` or an error message. */
+type Outcomes = Readonly<Record<string, string>>;
+
+/**
+ * Sends the documents to every URL. An unreachable service does not affect the others.
+ * @param tokenFile the file with a node's bearer token
+ */
+export async function publishTo(
+  urls: readonly string[],
+  { documents, freshness }: { readonly documents?: FleetDocuments; readonly freshness?: FreshnessProof },
+  tokenFile?: string,
+): Promise<Outcomes> {
+  if (tokenFile !== undefined && urls.length > 1)
+    throw new UsageError(
+      '--token-file can only be used with a single URL, so that the token is not sent to other services',
+    );
+  const token = tokenFile === undefined ? undefined : readToken(tokenFile);
+  const give = async (client: CoordinatorClient | RouterNodeClient): Promise<string> => {
+    try {
+      // Send the documents first, because the statement may refer to them.
+      if (documents) await client.putFleet(documents);
+      if (freshness) await client.putFreshness(freshness);
+      return 'taken';
+    } catch (error) {
+      if (error instanceof SecaggError) return `${error.code}: ${error.message}`;
+      throw error;
+    }
+  };
+  const outcomes = urls.map(async (url): Promise<[string, string]> => {
+    const client = token === undefined ? new CoordinatorClient({ url }) : new RouterNodeClient({ url, token });
+    return [parseServiceUrl(url).shown, await withClient(client, give)];
+  });
+  return Object.fromEntries(await Promise.all(outcomes));
+}
+
+const listFailures = (published: Outcomes): string[] =>
+  Object.entries(published).flatMap(([url, outcome]) => (outcome === 'taken' ? [] : [`${url}: ${outcome}`]));
+
+/** Returns the result, with a failure that lists any services that did not accept the documents. */
+export function published<Done extends { readonly published?: Outcomes }>(done: Done): CommandResult {
+  const failed = listFailures(done.published ?? {});
+  return new CommandResult(done, undefined, failed.length > 0 ? new CommandError(failed.join('\n')) : undefined);
+}
+
+export async function publishDirectory(directory: FleetDirectory, urls: readonly string[], tokenFile?: string) {
+  const documents = directory.documents();
+  return {
+    published: await publishTo(urls, { documents, freshness: directory.freshness() }, tokenFile),
+    policy: directory.policy().version,
+    roster: rosterMessage.decode(documents.roster.body).version,
+  };
+}
+
+/**
+ * Imports changes published from another copy of the fleet directory, so that the next roster does not drop any party.
+ */
+export async function catchUp(directory: FleetDirectory, url: string): Promise<FleetView | undefined> {
+  const found = await fetchPublishedFleet(directory, url);
+  if (found) mergePublished(directory, found);
+  return found;
+}
+
+const MAX_ATTEMPTS = 3;
+
+/**
+ * Signs and publishes, and retries if another operator published from a copy of the fleet directory in the meantime.
+ * @param coordinator defaults to the fleet's coordinator
+ * @param sign receives the coordinator's current documents; must be safe to call again
+ */
+export function signAndPublish(
+  directory: FleetDirectory,
+  coordinator: string | undefined,
+  sign: (published: FleetView | undefined) => object,
+): Promise<CommandResult> {
+  const url = coordinatorUrl(coordinator, directory);
+  return directory.withLock(async () => {
+    for (let tries = 1; ; tries++) {
+      const signed = sign(await catchUp(directory, url));
+      const done = await publishDirectory(directory, [url]);
+      const rival =
+        listFailures(done.published).length > 0 && tries < MAX_ATTEMPTS && (await fetchPublishedFleet(directory, url));
+      if (!rival || !isBehind(directory, rival)) return published({ ...signed, ...done });
+    }
+  });
+}

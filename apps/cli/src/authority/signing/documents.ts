@@ -1,0 +1,197 @@
+/** Signs certificates, rosters, policies and freshness statements in the authority's directory. */
+import { formatSuggestion } from '@secagg/host';
+import {
+  type Authority,
+  type CertificateRequest,
+  issueCertificate,
+  type PolicyTerms,
+  signFreshness,
+  signPolicy,
+  signRoster,
+  storedFreshness,
+  verifyFleet,
+} from '@secagg/protocol';
+import {
+  type Certificate,
+  freshnessMessage,
+  type FreshnessProof,
+  freshnessProofMessage,
+  rosterMessage,
+} from '@secagg/schema';
+import { BACKDATED_MS } from '@secagg/protocol/internal';
+import { type FleetDirectory, normaliseSerials } from '../directory/fleet-directory';
+import { CommandError } from '../../output';
+import { applyMinimums, listCountedRouters } from './period-minimum';
+
+export const HOUR_MS = 3_600_000;
+export const DAY_MS = 24 * HOUR_MS;
+
+type Subject = Pick<CertificateRequest, 'id' | 'roles' | 'publicKey' | 'organisation'>;
+
+/**
+ * Signs a certificate, writes it to the party's directory and returns its serial number. The certificate takes effect
+ * once a roster includes it.
+ */
+export function certify(
+  directory: FleetDirectory,
+  authority: Authority,
+  subject: Subject,
+  days: number,
+  secretKey?: Uint8Array,
+): { serial: number; path: string } {
+  const record = directory.record();
+  const now = Date.now();
+  const certificate = issueCertificate(authority, {
+    ...subject,
+    serial: record.next_serial,
+    notBeforeMs: now - BACKDATED_MS,
+    notAfterMs: Math.round(now + days * DAY_MS),
+  });
+  // Persist the counter first, so that a serial number is never reused.
+  directory.writeRecord({ ...record, next_serial: record.next_serial + 1 });
+  const path = directory.writeParty(subject.id, certificate, authority.publicKey, secretKey);
+  return { serial: record.next_serial, path };
+}
+
+/** Issues a certificate with the same terms and lifetime, valid from now. */
+export function renewCertificate(directory: FleetDirectory, certificate: Certificate): void {
+  const { id, roles, organisation, public_key: publicKey, not_before_ms: fromMs, not_after_ms: endMs } = certificate;
+  // No command issues a certificate for less than a day, but a merge may have reissued one just before its expiry.
+  const days = Math.max(1, (endMs - fromMs - BACKDATED_MS) / DAY_MS);
+  certify(directory, directory.authority(), { id, roles, organisation, publicKey }, days);
+}
+
+export function listUnrevoked(directory: FleetDirectory): Certificate[] {
+  const revoked = new Set(directory.record().revoked_serials);
+  const issued = directory.certificates().map(({ certificate }) => certificate);
+  return issued.filter(({ serial }) => !revoked.has(serial));
+}
+
+/**
+ * Signs the next roster and its freshness statement. The roster contains all certificates issued so far and revokes
+ * those of the parties in `revoke`, whose invitations are also cancelled.
+ * @throws CommandError if a party would be dropped from the roster without being revoked
+ */
+export function signNextRoster(directory: FleetDirectory, revoke: readonly string[] = [], days = 365) {
+  const issued = directory.certificates();
+  const before = directory.document('roster');
+  const onRoster = directory.onRoster();
+  const rosterIds = onRoster.map(({ id }) => id);
+  const invited = new Set(Object.values(directory.record().invitations ?? {}).map(({ id }) => id));
+  const revoked = revoke.flatMap((id) => {
+    const found = [...issued.map(({ certificate }) => certificate), ...onRoster].filter((each) => each.id === id);
+    if (found.length === 0 && !invited.has(id))
+      throw new CommandError(`${id} has no certificate${formatSuggestion(id, rosterIds)}`);
+    return found.map(({ serial }) => serial);
+  });
+  const ended = new Set([...directory.record().revoked_serials, ...revoked]);
+  const now = Date.now();
+  const missing = onRoster.filter(
+    ({ id, serial, not_after_ms: endMs }) =>
+      !ended.has(serial) && now <= endMs && !issued.some(({ certificate }) => certificate.id === id),
+  );
+  if (missing.length > 0)
+    throw new CommandError(
+      `${missing.map(({ id }) => id).join(', ')}: on the roster but missing from ${directory.at('parties')}; ` +
+        'restore the missing directories, or revoke the parties that are leaving the fleet',
+    );
+  const serials = normaliseSerials([...ended]);
+  const version = before ? rosterMessage.decode(before.body).version + 1 : 1;
+  const roster = signRoster(directory.authority(), {
+    version,
+    issuedAtMs: now,
+    notAfterMs: Math.round(now + days * DAY_MS),
+    certificates: issued.map(({ signed }) => signed),
+    revokedSerials: serials,
+    handOvers: directory.handOvers(),
+  });
+  // Persist the revocations first, so that a crash cannot lose them.
+  directory.cancelInvitations(revoke);
+  directory.revoke(serials);
+  // The first roster of `fleet init --nodes` precedes the invitations.
+  if (before) updateMinimums(directory);
+  const file = directory.writeDocument('roster', roster);
+  return {
+    file,
+    version,
+    certificates: issued.length,
+    revoked: serials.length,
+    statement: refreshStatement(directory),
+  };
+}
+
+/** Signs the policy again if the number of routers has changed the minimum of a cluster with periods. */
+function updateMinimums(directory: FleetDirectory): void {
+  const before = directory.document('policy') ? directory.policy().clusters : [];
+  if (!before.some(({ periods }) => periods)) return;
+  const clusters = applyMinimums(before, listCountedRouters(directory), directory.record().chosen_minimums);
+  const hasChanged = clusters.some(
+    (cluster, i) => cluster.min_participants_per_group !== before[i].min_participants_per_group,
+  );
+  if (hasChanged) changePolicy(directory, directory.authority(), { clusters });
+}
+
+/** Returns when the policy's lifetime began. Signing it again with the same expiry does not shorten that lifetime. */
+export function getPolicyStart(directory: FleetDirectory): number {
+  const { issued_at_ms: issuedAtMs, not_after_ms: endMs } = directory.policy();
+  const validity = directory.record().policy_validity;
+  return validity?.until_ms === endMs ? validity.from_ms : issuedAtMs;
+}
+
+/** Applies the changes to the current policy and signs the result as the next version. */
+export function changePolicy(directory: FleetDirectory, authority: Authority, changes: Partial<PolicyTerms>): void {
+  const { v: _v, fleet: _fleet, ...before } = directory.policy();
+  const next = { ...before, version: before.version + 1, issued_at_ms: Date.now(), ...changes };
+  if (next.not_after_ms === before.not_after_ms) {
+    const validity = { from_ms: getPolicyStart(directory), until_ms: next.not_after_ms };
+    directory.writeRecord({ ...directory.record(), policy_validity: validity });
+  }
+  directory.writeDocument('policy', signPolicy(authority, next));
+}
+
+/** The lifetime of a freshness statement if the policy does not set a maximum age. */
+const DEFAULT_LIFETIME_MS = 7 * DAY_MS;
+
+/** @param hours overrides the policy's maximum age */
+export const getStatementLifetime = (directory: FleetDirectory, hours?: number): number =>
+  hours === undefined ? (directory.policy().freshness?.max_age_ms ?? DEFAULT_LIFETIME_MS) : hours * HOUR_MS;
+
+/**
+ * Signs a freshness statement with the authority's key, if both documents exist and the policy requires a statement.
+ */
+export const refreshStatement = (directory: FleetDirectory): object | undefined =>
+  directory.document('policy') && directory.document('roster') && directory.policy().freshness
+    ? signStatement(directory, getStatementLifetime(directory))
+    : undefined;
+
+export function signStatement(directory: FleetDirectory, lifetimeMs: number): object {
+  const issuedAtMs = Date.now();
+  const terms = { issuedAtMs, notAfterMs: issuedAtMs + lifetimeMs };
+  return writeStatement(directory, signFreshness(directory.authority(), directory.documents(), terms));
+}
+
+export function writeStatement(directory: FleetDirectory, proof: FreshnessProof): object {
+  // Do not write a statement for documents that the parties would reject.
+  verifyFleet(directory.publicKey(), directory.documents());
+  const before = directory.freshness();
+  const next = freshnessMessage.decode(proof.statement.body);
+  for (const { name, version } of before ? freshnessMessage.decode(before.statement.body).documents : []) {
+    const named = next.documents.find((entry) => entry.name === name);
+    if (named && named.version < version)
+      throw new CommandError(
+        `the ${name} in ${directory.path} (version ${named.version}) is older than the one in the last ` +
+          `freshness statement (version ${version}); copy the latest documents to that directory`,
+      );
+  }
+  return { file: directory.writeFreshness(proof), ...describeStatement(proof) };
+}
+
+export function describeStatement(proof: FreshnessProof): object {
+  const { statement, key } = storedFreshness(freshnessProofMessage.encode(proof));
+  return {
+    ...Object.fromEntries(statement.documents.map(({ name, version }) => [name, version])),
+    issued_at: new Date(statement.issued_at_ms).toISOString(),
+    ends_at: new Date(statement.not_after_ms).toISOString(),
+    signed_by: key ? `online key ${key.serial}` : 'authority',
+  };
+}

@@ -1,0 +1,107 @@
+/** Determines which node `secagg join` is for, and finds its invitation and its directory. */
+import { existsSync, readFileSync, statSync } from 'node:fs';
+import { hostname } from 'node:os';
+import { basename, join, resolve } from 'node:path';
+import { text as readAll } from 'node:stream/consumers';
+import { expandHome } from '@secagg/host';
+import { sameDocument } from '@secagg/protocol';
+import { enrolmentRequestMessage, type InvitationToken, unlessRefused } from '@secagg/schema';
+import { CommandError, UsageError } from '../output';
+import { getInvitedId, readInvitationFile } from '../invitation-format/invitation-file';
+import { isStandalone, NEW_NODE_SETTINGS, readNodeSettings, STANDALONE_DIRECTORY } from '../node/node-directory';
+import { parseAnyInvitation } from '../invitation-format/short-invitation';
+
+interface NodeLocation {
+  readonly dir?: string;
+  readonly port?: number;
+}
+
+/** `joined` is the directory of a node that has already joined. Such a node needs no invitation. */
+export type JoinSource = { readonly isFromFile?: true } & (
+  | { readonly token: InvitationToken; readonly joined?: string }
+  | { readonly token?: undefined; readonly joined: string }
+);
+
+/** @param argument an invitation, `-` for standard input, or `@FILE` */
+export async function findJoinSource(
+  argument: string,
+  location: NodeLocation,
+  warn: (text: string) => void,
+): Promise<JoinSource> {
+  if (argument === '@') throw new UsageError('@ must be followed by the path of an invitation file');
+  if (argument.startsWith('@'))
+    return { ...findInFile(expandHome(argument.slice(1)), location, warn), isFromFile: true };
+  const token = parseAnyInvitation(argument === '-' ? await readAll(process.stdin) : argument);
+  const directory = chooseDirectory(getInvitedId(token), location);
+  return { token, ...(readMemberId(directory) && hasUsed(directory, token) && { joined: directory }) };
+}
+
+function findInFile(file: string, location: NodeLocation, warn: (text: string) => void): JoinSource {
+  const names = listPossibleNames(location, file);
+  for (const joined of names.map((name) => chooseDirectory(name, location))) {
+    const id = readMemberId(joined);
+    if (id === undefined) continue;
+    try {
+      const token = existsSync(file) ? readInvitationFile(file).get(id) : undefined;
+      return token ? { token, joined } : { joined };
+    } catch (error) {
+      warn(`ignoring the invitation file, because ${id} has already joined: ${(error as Error).message}`);
+      return { joined };
+    }
+  }
+  const tokens = readInvitationFile(file);
+  const token = names.map((name) => tokens.get(name)).find((found) => found !== undefined);
+  if (token) return { token };
+  throw new CommandError(
+    `${file} has ${names.map((name) => `no invitation for ${name}`).join(' and ')}; set SECAGG_ID to this node's ` +
+      'name, or add the node with secagg routers invite NAME --preapprove',
+  );
+}
+
+function isOwnInvitation(file: string, name: string, location: NodeLocation): boolean {
+  try {
+    // Reading a pipe here would consume it.
+    if (!statSync(file).isFile()) return false;
+    const tokens = readInvitationFile(file);
+    return tokens.size === 1 && tokens.has(name);
+  } catch {
+    // A node that has joined needs no file. For a new node, the caller reports the error.
+    return readMemberId(chooseDirectory(name, location)) === name;
+  }
+}
+
+function listPossibleNames(location: NodeLocation, file: string): string[] {
+  const { dir } = location;
+  const id = process.env.SECAGG_ID?.trim();
+  if (id) return [id];
+  // With several owners, each node receives the file NAME.txt.
+  const own = basename(file, '.txt');
+  if (isOwnInvitation(file, own, location)) return [own];
+  const host = hostname().toLowerCase();
+  return [...new Set([...(dir === undefined ? [] : [basename(resolve(dir))]), host, host.split('.')[0]])];
+}
+
+/** Returns the name of the node in a directory, if it has joined a fleet. */
+function readMemberId(directory: string): string | undefined {
+  const settings = readNodeSettings(directory);
+  return typeof settings?.id === 'string' && !isStandalone(settings) ? settings.id : undefined;
+}
+
+/** Returns true if the node's stored certificate request was made with this invitation. */
+export function hasUsed(directory: string, { invitation }: InvitationToken): boolean {
+  const path = join(directory, 'enrolment.cbor');
+  if (!existsSync(path)) return false;
+  const used = unlessRefused(() => enrolmentRequestMessage.decode(new Uint8Array(readFileSync(path))))?.invitation;
+  return used !== undefined && sameDocument(used, invitation);
+}
+
+/**
+ * Without `--dir`, continues with the node that `secagg start` set up in the working directory, unless that node is
+ * another router or its gateway expects it on another port.
+ */
+export function chooseDirectory(id: string, { dir, port }: NodeLocation): string {
+  if (dir !== undefined) return resolve(dir);
+  const settings = existsSync(id) ? undefined : readNodeSettings(STANDALONE_DIRECTORY);
+  const isSamePort = port === undefined || port === Number(settings?.port ?? NEW_NODE_SETTINGS.port);
+  return resolve((isStandalone(settings) && isSamePort) || settings?.id === id ? STANDALONE_DIRECTORY : id);
+}

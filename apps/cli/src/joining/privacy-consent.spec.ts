@@ -1,0 +1,29 @@
+import { randomBytes } from 'node:crypto';
+import { rhoToBudgetUnits } from '@secagg/dp-noise';
+import { LocalFleet } from '@secagg/protocol';
+import { type NodeSettings } from '../node/node-directory';
+import { recordConsent } from './privacy-consent';
+
+function record(roundRho: number, budgetRho: number, days: number, settings: NodeSettings = {}) {
+  const cluster = {
+    max_round_rho_units: rhoToBudgetUnits(roundRho),
+    budget_rho_units: rhoToBudgetUnits(budgetRho),
+    budget_window_days: days,
+  };
+  const committee = { size: 1, threshold: 1 };
+  const { view } = new LocalFleet({ routers: 1, committee, cluster, random: randomBytes, nowMs: Date.UTC(2026, 0) });
+  return recordConsent(view, view.policy.clusters[0], settings);
+}
+
+it.each([0, 30, 365])('records the limits of a policy with a window of %i days', (days) => {
+  expect(record(1 / 64, 1 / 4, days)).toMatchObject({ maxRoundRho: 1 / 64, budgetRho: 1 / 4, budgetWindowDays: days });
+});
+
+it('does not let a policy relax the defaults', () => {
+  expect(record(5, 50, 1)).toMatchObject({ maxRoundRho: 0.1, budgetRho: 1.06, budgetWindowDays: 30 });
+});
+
+it("retains the owner's settings", () => {
+  const own = { maxRoundRho: 1, budgetRho: 2, budgetWindowDays: 7, maxDrawnEpsilon: 3 };
+  expect(record(1 / 64, 1 / 4, 0, own)).toEqual(own);
+});

@@ -1,0 +1,106 @@
+/** States the privacy guarantee of the fleet that a node joins, and records what the node's owner accepts. */
+import { rhoToEpsilon, unitsToRho } from '@secagg/dp-noise';
+import { clusterBudget, type FleetView, protectionStatement } from '@secagg/protocol';
+import { DEFAULT_NODE_LIMITS, getDrawnEpsilonLimit } from '@secagg/protocol/internal';
+import { type ClusterPolicy } from '@secagg/schema';
+import {
+  type PrivacyUnit,
+  buildSignedFields,
+  getChangedRequestFactor,
+  listSignedKeys,
+  ROWS_PER_NODE,
+} from '@secagg/schema/internal';
+import { describePairs } from '../authority/policy/owners/describe';
+import { positive } from '../parse';
+import { REMAINING_EXPOSURE } from '../authority/policy/signed-terms/describe';
+import { type NodeSettings } from '../node/node-directory';
+
+const DEFAULT_DELTA = 1e-6;
+/** The policy does not fix the layout. In any layout, two units are at most twice the sensitivity apart. */
+const MAX_CHANGED_FACTOR = 4;
+
+export const maxDrawnEpsilonOption = [
+  '--max-drawn-epsilon <e>',
+  "highest epsilon to accept in sampled rounds for a request that is known to be drawn (default: the current policy's limit)",
+  positive,
+] as const;
+
+const roundUp = (epsilon: number): number => Math.ceil(100 * epsilon) / 100;
+
+function readTerms(view: FleetView, policy: ClusterPolicy, settings: NodeSettings) {
+  const delta = Number(settings.budgetDelta ?? DEFAULT_DELTA);
+  return {
+    delta,
+    unit: (settings.privacyUnit ?? 'request') as PrivacyUnit,
+    drawn: getDrawnEpsilonLimit(view, policy, delta),
+    toEpsilon: (units: number): number => roundUp(rhoToEpsilon(unitsToRho(units), delta)),
+  };
+}
+
+/**
+ * Adds the current policy's limits to a new member's settings, so that a later policy cannot exceed them unnoticed. It
+ * never relaxes a default, and retains the owner's own settings.
+ */
+export function recordConsent(view: FleetView, policy: ClusterPolicy, settings: NodeSettings): NodeSettings {
+  const { unit, drawn, toEpsilon } = readTerms(view, policy, settings);
+  const { max_round_rho_units: round, budget_rho_units: budget, budget_window_days: days } = policy;
+  // The settings must be positive, but a policy for rounds without noise may have limits of zero.
+  const toRho = (units: number, max: number): number => Math.min(unitsToRho(Math.max(1, units)), max);
+  const limits = {
+    maxRoundRho: toRho(round, DEFAULT_NODE_LIMITS.maxRoundRho),
+    budgetRho: toRho(budget, DEFAULT_NODE_LIMITS.budgetRho),
+    budgetWindowDays: days === 0 ? 0 : Math.max(days, DEFAULT_NODE_LIMITS.budgetWindowDays),
+    ...(unit === 'request' && { maxDrawnEpsilon: drawn ?? toEpsilon(round) }),
+  };
+  const missing = Object.entries(limits).filter(([name]) => settings[name] === undefined);
+  return { ...settings, ...Object.fromEntries(missing) };
+}
+
+/** Signed pairs have no limit per router, so the node's own limit decides how many requests count. */
+export const chooseRowLimit = (policy: ClusterPolicy | undefined, settings: NodeSettings | undefined): NodeSettings =>
+  policy?.layout?.pairs && settings?.maxRequestsPerRound === undefined ? { maxRequestsPerRound: ROWS_PER_NODE } : {};
+
+function describePairLimit(
+  { layout, max_round_rho_units: round }: ClusterPolicy,
+  toEpsilon: (units: number) => number,
+): string[] {
+  if (!layout?.pairs) return [];
+  const factor = getChangedRequestFactor(buildSignedFields(layout), listSignedKeys(layout.pairs).length);
+  const displaced = toEpsilon(Math.ceil((layout.input === 'requests' ? factor : MAX_CHANGED_FACTOR) * round));
+  return [
+    `The policy signs the ${describePairs(layout.pairs)}.`,
+    `These values of epsilon apply below the limits. A request that is added at a pair's limit displaces another, and ` +
+      `has an epsilon of up to ${displaced}. It can be higher with a limit per requester or a full store; see ` +
+      'docs/reference/privacy.md.',
+  ];
+}
+
+export function describeGuarantee(view: FleetView, policy: ClusterPolicy, settings: NodeSettings): string[] {
+  const { delta, unit, drawn, toEpsilon } = readTerms(view, policy, settings);
+  const budget = clusterBudget(policy);
+  const round = policy.max_round_rho_units;
+  const lines = [
+    protectionStatement(budget, unit),
+    `The policy allows epsilon ${toEpsilon(round)} per round and a budget of epsilon ${toEpsilon(budget.units)}, at ` +
+      `delta ${delta}. A later policy cannot exceed your settings maxRoundRho, budgetRho and budgetWindowDays, ` +
+      'in which a new node records these limits unless its defaults are stricter.',
+    `Epsilon compares one ${unit}'s data with its absence. Between two different values of that data, an ordinary ` +
+      `round has an epsilon of at most ${toEpsilon(MAX_CHANGED_FACTOR * round)}.`,
+    ...describePairLimit(policy, toEpsilon),
+  ];
+  if (policy.unsafe_no_noise) lines.push('The policy also allows rounds without noise, which have no guarantee.');
+  if (unit !== 'request') return lines;
+  const sampling =
+    drawn === undefined
+      ? 'The policy does not allow sampled rounds, which have a higher epsilon for a request that is known to be drawn.'
+      : `The policy allows sampled rounds, with an epsilon of up to ${drawn} against a caller, provider or judge that ` +
+        'knows that a request was drawn. The budget does not limit this value.';
+  return [...lines, `${sampling} ${describeOwnLimit(settings)}`, REMAINING_EXPOSURE];
+}
+
+function describeOwnLimit({ sampledRounds, maxDrawnEpsilon }: NodeSettings): string {
+  if (String(sampledRounds) === 'false') return 'Your node declines them, because sampledRounds is false.';
+  return maxDrawnEpsilon === undefined
+    ? 'Your node has no limit for it; set one with --max-drawn-epsilon.'
+    : `Your node accepts up to ${Number(maxDrawnEpsilon)}, which is recorded as maxDrawnEpsilon in its configuration.`;
+}

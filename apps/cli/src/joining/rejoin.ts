@@ -1,0 +1,50 @@
+/** Handles a `join` under a name that is already on the roster. */
+import { join } from 'node:path';
+import { generateIdentityKey, identityPublicKey, sealIdentityKey } from '@secagg/crypto';
+import { promoteNextIdentity, readIdentityFile, readStoreKey, systemRandom, writeNextIdentity } from '@secagg/host';
+import { type FleetView, sameBytes } from '@secagg/protocol';
+import { type Invitation, type PartyId, SecaggError } from '@secagg/schema';
+import { predates } from '@secagg/protocol/internal';
+import { partyKey } from '../node/party-key';
+
+/**
+ * Returns the key to request a certificate for. A revoked key may have been stolen, so it is never certified again. The
+ * node gets a next key instead, as in a rotation, and retains its data and its ledger.
+ */
+export async function chooseEnrolmentKey(directory: string, id: PartyId, view: FleetView): Promise<Uint8Array> {
+  const current = await partyKey(directory, id);
+  const certificate = view.certificates.get(id);
+  if (!certificate) return current;
+  const file = join(directory, 'identity.key');
+  const { sealing } = readStoreKey('store.key', join(directory, 'store.key'));
+  const { nextKey } = readIdentityFile('identity.key', file, id, sealing);
+  const certified = [current, nextKey].find((key) => key && sameBytes(identityPublicKey(key), certificate.public_key));
+  if (!certified || !view.revoked.has(certificate.serial)) return certified ?? current;
+  if (nextKey === certified) promoteNextIdentity(file);
+  else if (nextKey) return nextKey;
+  const { secretKey } = generateIdentityKey(systemRandom);
+  writeNextIdentity(file, sealIdentityKey(sealing, secretKey, id));
+  return secretKey;
+}
+
+/**
+ * Rejects an invitation for a name that another key holds, or held until it was revoked. The coordinator would accept
+ * the latter, but the authority would never approve it.
+ */
+export function checkNameIsFree(view: FleetView, invitation: Invitation): void {
+  const { id } = invitation;
+  const certificate = view.certificates.get(id);
+  if (!certificate) return;
+  const isRevoked = view.revoked.has(certificate.serial);
+  if (!isRevoked && Date.now() <= certificate.not_after_ms)
+    throw new SecaggError(
+      'duplicate',
+      `${id} already has a certificate for a different key; to replace that node, the operator must run secagg ` +
+        `routers revoke ${id} and then secagg routers invite ${id} --preapprove`,
+    );
+  if (isRevoked && predates(invitation, certificate))
+    throw new SecaggError(
+      'duplicate',
+      `${id} was revoked after this invitation was issued; the operator must run secagg routers invite ${id} --preapprove`,
+    );
+}

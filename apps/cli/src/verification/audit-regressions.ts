@@ -1,0 +1,72 @@
+/** Recomputes a cluster's regressions from the transcripts, and compares them with the coordinator's report. */
+import { type CoordinatorClient } from '@secagg/client';
+import { auditTranscript, publishedResult, roundEvidence } from '@secagg/protocol';
+import {
+  buildRegressionReport,
+  describeDetection,
+  describeRegression,
+  type RoundSummary,
+  summariseWithinLimit,
+} from '@secagg/regressions';
+import { SecaggError } from '@secagg/schema';
+import { type RegressionReport } from '@secagg/schema/internal';
+import { clusterName } from '../authority/directory/fleet-lookup';
+import { type Verdict } from './verdict';
+
+type Client = Pick<CoordinatorClient, 'regressions' | 'transcript'>;
+
+/** @throws SecaggError if a transcript is invalid, or if the regressions differ */
+export async function auditRegressions(client: Client, authorityKey: Uint8Array, cluster: string): Promise<Verdict> {
+  const served = await client.regressions(cluster);
+  if (served.rounds.length === 0) throw new SecaggError('no_round', 'no round has published model–task pairs');
+  const { summaries, expiredRound } = await auditRounds(client, authorityKey, cluster, served.rounds);
+  const report = buildRegressionReport(summaries);
+  const expiry = expiredRound === undefined ? '' : `; the transcripts up to round ${expiredRound} have expired`;
+  const [expected, actual] = [report, served].map(listFindings);
+  if (expected.join() !== actual.join())
+    throw new SecaggError(
+      'invalid',
+      `the transcripts show "${expected.join(' ')}", but the coordinator reports "${actual.join(' ')}"${expiry}`,
+    );
+  const lines = [
+    `VERIFIED regressions of cluster ${clusterName(cluster)} (transcripts: ${summaries.length}${expiry})`,
+    ...expected,
+    describeDetection(report),
+  ];
+  const rounds = summaries.map(({ round }) => round);
+  return { text: lines.join('\n  '), json: { cluster, rounds, expired_round: expiredRound ?? null, report } };
+}
+
+/** The sentences contain rounded numbers, so the last bits of another JavaScript engine do not matter. */
+const listFindings = ({ regressions, baseline, latest }: RegressionReport): string[] => [
+  `Rounds used: ${baseline.rounds}${latest ? `, up to round ${latest.round}` : ''}.`,
+  ...(regressions.length === 0 ? ['No regression was found.'] : regressions.map(describeRegression).sort()),
+];
+
+/** Audits every retained transcript up to the latest listed round, including those that the coordinator did not list. */
+async function auditRounds(
+  client: Client,
+  authorityKey: Uint8Array,
+  cluster: string,
+  listed: readonly number[],
+): Promise<{ summaries: RoundSummary[]; expiredRound?: number }> {
+  const summaries: RoundSummary[] = [];
+  for (let round = Math.max(...listed); round > 0; round--) {
+    const transcript = await client.transcript(cluster, round).catch((error: unknown) => {
+      const code = error instanceof SecaggError ? error.code : undefined;
+      if (code === 'not_found' || code === 'no_round' || code === 'no_decision') return code;
+      throw error;
+    });
+    if (transcript === 'not_found') return { summaries, expiredRound: round };
+    // A restored coordinator skips many numbers, so continue with the next listed round.
+    if (transcript === 'no_round') round = 1 + Math.max(0, ...listed.filter((other) => other < round));
+    if (typeof transcript === 'string') continue;
+    const audited = auditTranscript(authorityKey, transcript);
+    const { config } = audited.round;
+    if (config.cluster !== cluster || config.round !== round)
+      throw new SecaggError('wrong_config', `the coordinator returned another transcript for round ${round}`);
+    const evidence = audited.kind === 'opened' && roundEvidence(audited, publishedResult(audited));
+    if (evidence) summaries.unshift(summariseWithinLimit(evidence));
+  }
+  return { summaries };
+}
