@@ -348,6 +348,23 @@ export default tseslint.config(
       ],
     },
   },
+  {
+    files: ['apps/cli/src/**/*.ts'],
+    ignores: ['apps/cli/src/program.ts'],
+    rules: {
+      'no-restricted-imports': [
+        'error',
+        {
+          patterns: [
+            {
+              regex: '(^|/)commands/',
+              message: 'only program.ts may import a command; move the shared code to the directory of its subject',
+            },
+          ],
+        },
+      ],
+    },
+  },
   ...protocolZones,
   ...nodeZones,
 );

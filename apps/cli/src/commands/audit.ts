@@ -23,7 +23,7 @@ import { positiveCount } from '../parse';
 import { isUrl, parseRoundUrl } from '../verification/proof-source';
 import { type Credentials, tokenFile, withCoordinator } from '../services';
 import { describeImplausible } from '../rounds/implausible';
-import { resolveRound } from './round';
+import { resolveRound } from '../rounds/waiting';
 import { auditRegressions } from '../verification/audit-regressions';
 import { type Verdict, runVerification } from '../verification/verdict';
 

@@ -11,8 +11,9 @@ import { coordinatorUrl } from '../authority/directory/fleet-lookup';
 import { CommandError, type Output } from '../output';
 import { runCoordinator } from '../programs';
 import { formatPeriod } from '../authority/policy/signed-terms/describe';
-import { addInitOptions, initFleet, type InitOptions, listGivenOptions, LOCAL_DEFAULTS } from './fleet-init';
-import { checkAuthority, createEventOutput, maintainForever } from './fleet-maintain';
+import { initFleet } from '../authority/init/init-fleet';
+import { addInitOptions, type InitOptions, listGivenOptions, LOCAL_DEFAULTS } from '../authority/init/init-options';
+import { checkAuthority, createEventOutput, maintainForever } from '../authority/maintainer/loop';
 
 const COMMON_OPTIONS = ['owners', 'nodes', 'tasks', 'dev', 'dir', 'input'];
 /** The common options whose help in `fleet init` does not fit this command. */

@@ -19,7 +19,7 @@ import { oneOf } from '../parse';
 import { signAndPublish } from '../authority/publishing/publish';
 import { withCoordinator } from '../services';
 import { addSignedTermOptions } from '../authority/policy/signed-terms/options';
-import { applyPolicyOptions } from './fleet-policy';
+import { applyPolicyOptions } from '../authority/policy/next-policy';
 import { readersOption } from '../authority/policy/signed-terms/readers';
 
 export const fleetUpgradeCommand = () =>

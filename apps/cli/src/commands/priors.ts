@@ -4,41 +4,26 @@
  */
 import { readdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import {
-  type CataloguedRound,
-  checkPack,
-  differenceOf,
-  type LatestRound,
-  missingRounds,
-  type PriorsPack,
-  priorsPackSchema,
-  type RoundSource,
-  type TaskMapping,
-  toLitellm,
-  toSemanticRouter,
-} from '@secagg/client';
+import { checkPack, type PriorsPack } from '@secagg/client';
 import { type OptionsOf } from '@secagg/host';
-import { SecaggError, taskSchema } from '@secagg/schema';
-import { z } from 'zod';
-import {
-  type AuditedRound,
-  auditFiles,
-  auditTranscript,
-  publishedResult,
-  roundEvidence,
-  verifyDecisionProof,
-} from '@secagg/protocol';
-import { recomputePriors } from '@secagg/priors/internal';
+import { type AuditedRound, auditFiles, auditTranscript } from '@secagg/protocol';
 import { command, group } from '../command';
-import { readJson, readTree, replaceFile } from '../files';
-import { authorityOption, clusterName, readTrustedKey } from '../authority/directory/fleet-lookup';
+import { readTree, replaceFile } from '../files';
+import { authorityOption, readTrustedKey } from '../authority/directory/fleet-lookup';
 import { CommandError } from '../output';
 import { oneOf, serviceUrl } from '../parse';
 import { isUrl } from '../verification/proof-source';
-import { withCoordinator, withRouterNode, tokenFile } from '../services';
-import { type Verdict, runVerification } from '../verification/verdict';
-
-const FORMATS = ['json', 'litellm-adaptive', 'semantic-router'] as const;
+import { withCoordinator, tokenFile } from '../services';
+import { runVerification } from '../verification/verdict';
+import { FORMATS, fetchPack, readPack, readMapping, formatPack } from '../priors/pack-export';
+import {
+  createRoundError,
+  checkDecision,
+  createUncheckedError,
+  type Audit,
+  recompute,
+  buildVerdict,
+} from '../priors/pack-verification';
 
 export const priorsCommand = () =>
   group(
@@ -97,81 +82,6 @@ const exportCommand = () =>
       else replaceFile(out, new TextEncoder().encode(`${text}\n`));
     });
 
-/** Fetches a node's priors, and adds the decision proofs that the node still has for their rounds. */
-async function fetchPack(url: string, kind: PriorsPack['kind'], token: string | undefined): Promise<PriorsPack> {
-  return withRouterNode(url, token, async (node) => {
-    const found = await node.priors({ kind });
-    if (!found) throw new CommandError('the node has no priors');
-    const { pack } = found;
-    const rounds: PriorsPack['rounds'] = [];
-    for (const round of pack.rounds) {
-      const proof = await node.decision(pack.cluster, round.round);
-      rounds.push(proof ? { ...round, decision: Buffer.from(proof).toString('base64') } : round);
-    }
-    return { ...pack, rounds };
-  });
-}
-
-function readPack(path: string): PriorsPack {
-  const pack = priorsPackSchema.safeParse(readJson(path));
-  if (pack.success) return pack.data;
-  const [{ path: at, message }] = pack.error.issues;
-  throw new CommandError(`${path} is not a pack of priors: ${at.join('.') || 'the file'}: ${message}`);
-}
-
-const mappingSchema = z.record(taskSchema, z.string().min(1));
-
-function readMapping(path: string | undefined): TaskMapping {
-  if (path === undefined) return {};
-  const mapping = mappingSchema.safeParse(readJson(path));
-  if (!mapping.success)
-    throw new CommandError(`${path} is not a valid task mapping: ${mapping.error.issues[0].message}`);
-  return mapping.data;
-}
-
-/** Formats a pack. `left` lists the omitted priors, grouped by reason. */
-function formatPack(
-  pack: PriorsPack,
-  format: (typeof FORMATS)[number],
-  mapping: TaskMapping,
-): { readonly text: string; readonly left: ReadonlyMap<string, string> } {
-  if (format === 'json') return { text: JSON.stringify(pack, null, 2), left: new Map() };
-  const { file, left } =
-    format === 'litellm-adaptive' ? toLitellm(pack, mapping) : nestInSignals(toSemanticRouter(pack, mapping));
-  const reasons = new Map<string, string[]>();
-  for (const { model, task, why } of left) reasons.set(why, [...(reasons.get(why) ?? []), `${model}:${task}`]);
-  const shown = (keys: string[]): string =>
-    keys.length > 5 ? `${keys.slice(0, 5).join(', ')} and ${keys.length - 5} more` : keys.join(', ');
-  return {
-    // JSON is valid YAML, and YAML comments keep the provenance with the configuration.
-    text: [...provenance(pack).map((line) => `# ${line}`), JSON.stringify(file, null, 2)].join('\n'),
-    left: new Map([...reasons].map(([why, keys]) => [why, shown(keys)])),
-  };
-}
-
-/** Nests the categories where the semantic router expects them in version 0.3 and later. */
-const nestInSignals = ({ file, left }: ReturnType<typeof toSemanticRouter>) => ({
-  file: { routing: { signals: { domains: file.categories } } },
-  left,
-});
-
-function provenance({ kind, fleet, cluster, made_at, expires_at, rounds }: PriorsPack): string[] {
-  const epsilons = rounds.flatMap(({ epsilon }) => (epsilon === null ? [] : [epsilon]));
-  const drawn = rounds.flatMap(({ drawn_epsilon: epsilon }) => epsilon ?? []);
-  const span = rounds.length === 0 ? 'none' : `${rounds.length}, ${rounds.at(-1)?.round} to ${rounds[0].round}`;
-  return [
-    kind === 'private'
-      ? "Secagg priors, PRIVATE: includes this gateway's own requests. Do not share."
-      : 'Secagg priors, from published rounds only.',
-    `fleet ${fleet ?? 'unknown'}, cluster ${cluster}`,
-    `rounds ${span}; epsilon of one round at most ${epsilons.length > 0 ? Math.max(...epsilons).toPrecision(4) : 'none'}`,
-    ...(drawn.length > 0
-      ? [`sampled rounds: epsilon at most ${Math.max(...drawn).toPrecision(4)} for a request that is known to be drawn`]
-      : []),
-    `made ${made_at}, expires ${expires_at ?? 'now: there is no evidence'}`,
-  ];
-}
-
 /**
  * Verifies a pack of priors using only the authority's key. The decisions in the pack, signed by the coordinator and
  * the committee, prove which rounds took place and how many routers contributed. Posteriors are not signed, so they are
@@ -193,35 +103,6 @@ const verifyOptions = () =>
     )
     .option('--rounds-only', 'verify only the round decisions, leaving the priors unchecked')
     .option('--any-options', "accept non-default options chosen by the pack's author");
-
-const createRoundError = (round: number, what: string): SecaggError =>
-  new SecaggError('invalid', `round ${round}: ${what}`, { round });
-
-function checkDecision(key: Uint8Array, pack: PriorsPack, round: RoundSource): void {
-  if (round.decision === undefined) throw createRoundError(round.round, 'the pack contains no decision for this round');
-  const decided = verifyDecisionProof(key, new Uint8Array(Buffer.from(round.decision, 'base64')));
-  const { body } = decided.decision;
-  const { deadline_ms: deadlineMs, round_time_ms: beganMs } = decided.verified.config;
-  if (decided.round !== round.round || decided.cluster !== pack.cluster || decided.fleet !== pack.fleet)
-    throw createRoundError(round.round, 'the decision is for another round, cluster or fleet');
-  if (body.kind !== 'ready') throw createRoundError(round.round, 'the round was aborted');
-  if (deadlineMs !== Date.parse(round.time))
-    throw createRoundError(round.round, "the time in the pack differs from the round's deadline");
-  // Compare with the start time, because a full round is published before its deadline.
-  if (beganMs > Date.parse(pack.made_at))
-    throw createRoundError(round.round, `the round began after the pack was made (${pack.made_at})`);
-  const routers = body.groups.reduce((sum, { size }) => sum + size, 0);
-  if (routers !== round.participants)
-    throw createRoundError(
-      round.round,
-      `the decision has ${routers} routers, but the pack states ${round.participants}`,
-    );
-}
-
-const createUncheckedError = (why: string): SecaggError =>
-  new SecaggError('invalid', `the numbers were not checked: ${why}`);
-
-type Audit = (round: number) => Promise<AuditedRound>;
 
 /** Returns a function that loads and audits a round's transcript from the selected source. */
 function createAuditor(
@@ -253,72 +134,4 @@ function createAuditor(
     if (!audited) throw createRoundError(round, 'its transcript is not in the directory');
     return audited;
   };
-}
-
-async function recompute(pack: PriorsPack, audit: Audit): Promise<void> {
-  if (pack.priors.some(({ from }) => from === undefined))
-    throw createUncheckedError(
-      'the pack was made by an older version that computes priors differently; export it again, or pass ' +
-        '--rounds-only',
-    );
-  const rounds: CataloguedRound[] = [];
-  for (const source of pack.rounds) {
-    const audited = await audit(source.round);
-    const evidence = audited.kind === 'opened' ? roundEvidence(audited, publishedResult(audited)) : undefined;
-    if (evidence?.cluster !== pack.cluster || evidence.round !== source.round)
-      throw createRoundError(source.round, 'the transcript is for another round, or has no usable result');
-    if (evidence.isOfUse !== source.of_use || (evidence.epsilon ?? null) !== source.epsilon)
-      throw createRoundError(source.round, 'the epsilon or of_use field in the pack differs from the transcript');
-    if (source.drawn_epsilon !== evidence.drawnEpsilon)
-      throw createRoundError(source.round, 'the drawn_epsilon field in the pack differs from the transcript');
-    rounds.push(evidence);
-  }
-  const priors = recomputePriors(pack, rounds);
-  const difference = differenceOf(pack.priors, priors);
-  if (difference !== undefined)
-    throw new SecaggError('invalid', `${difference} differs from the value recomputed from the rounds`, {
-      path: difference,
-    });
-}
-
-function buildVerdict(pack: PriorsPack, isRoundsOnly: boolean, latest: LatestRound | undefined): Verdict {
-  const { kind, fleet, cluster, rounds, priors, options, made_at, expires_at } = pack;
-  const [first, last] = [Math.min(...rounds.map(({ round }) => round)), Math.max(...rounds.map(({ round }) => round))];
-  const missing = missingRounds(rounds, Math.max(last, latest?.round ?? 0));
-  return {
-    text: [
-      `${isRoundsOnly ? 'ROUNDS VERIFIED, NUMBERS NOT CHECKED:' : 'VERIFIED'} ${kind} priors of cluster ${clusterName(cluster)} (fleet ${fleet})`,
-      `  rounds   ${rounds.length}, ${first} to ${last}, each decided by a quorum of its committee`,
-      `  missing  ${missing.length === 0 ? 'none' : formatRanges(missing)}: aborted, not kept, or left out`,
-      ...(latest ? [`  latest   ${latest.round} (${latest.phase}), according to the coordinator`] : []),
-      `  numbers  ${isRoundsOnly ? `NOT checked: the ${priors.length} priors` : `all ${priors.length} priors follow from the transcripts`}`,
-      `  options  ${Object.entries(options)
-        .map(([name, value]) => `${name} ${value}`)
-        .join(', ')}`,
-      `  made     ${made_at}, expires ${expires_at}`,
-    ].join('\n'),
-    json: {
-      kind,
-      fleet,
-      cluster,
-      rounds: rounds.map(({ round }) => round),
-      missing,
-      latest: latest?.round ?? null,
-      recomputed: !isRoundsOnly,
-      options,
-      made_at,
-      expires_at,
-    },
-  };
-}
-
-/** Formats ascending numbers as ranges, such as `1, 3 to 5`. */
-function formatRanges(numbers: readonly number[]): string {
-  const found: [number, number][] = [];
-  for (const number of numbers) {
-    const at = found.at(-1);
-    if (at && at[1] === number - 1) at[1] = number;
-    else found.push([number, number]);
-  }
-  return found.map(([from, to]) => (from === to ? `${from}` : `${from} to ${to}`)).join(', ');
 }

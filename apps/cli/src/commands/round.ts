@@ -1,7 +1,5 @@
-import { type CoordinatorClient, pause } from '@secagg/client';
 import { epsilonToRho, rhoToBudgetUnits } from '@secagg/dp-noise';
-import { type ClusterHash, getVectorShape, roundConfigMessage, SecaggError, voteBodyMessage } from '@secagg/schema';
-import { MAX_POOLED_ROUNDS } from '@secagg/schema/internal';
+import { getVectorShape, roundConfigMessage, voteBodyMessage } from '@secagg/schema';
 import { command, group } from '../command';
 import { readAuthorityKey } from '../authority/directory/fleet-directory';
 import {
@@ -13,16 +11,14 @@ import {
   operatorOption,
   urlArgument,
 } from '../authority/directory/fleet-lookup';
-import { CommandError, CommandResult, UsageError } from '../output';
+import { CommandError } from '../output';
 import { delta, positive, positiveCount } from '../parse';
 import { tokenFile, withCoordinator } from '../services';
-import { describeInvalidInput } from '../rounds/invalid-inputs';
 import { signRequest } from '../authority/signing/operator';
-import { formatResultCsv } from '../rounds/result-csv';
-import { formatResultTable, markNoisyValues } from '../rounds/result-output';
-import { fetchResult, fetchResults, type ResultSource, serveResult } from '../rounds/verified-results';
+import { type ResultSource } from '../rounds/verified-results';
+import { resolveRound, waitForRound, waitForFinalStatus } from '../rounds/waiting';
+import { checkResultFormat, showResult } from '../rounds/show-result';
 
-const FINAL = ['published', 'aborted', 'undecided'];
 const numberOption = ['--round <n>', 'round number (default: the latest)', positiveCount] as const;
 
 export const roundCommand = () =>
@@ -110,70 +106,3 @@ export const roundCommand = () =>
         });
       }),
   );
-
-interface ResultFormat {
-  readonly table?: true;
-  readonly csv?: true;
-  readonly json?: true;
-  readonly rounds?: number;
-}
-
-function checkResultFormat({ table, csv, json, rounds = 1 }: ResultFormat): void {
-  if (csv && (table || json)) throw new UsageError(`--csv cannot be combined with ${table ? '--table' : '--json'}`);
-  if (!csv && rounds > MAX_POOLED_ROUNDS)
-    throw new UsageError(`--rounds pools at most ${MAX_POOLED_ROUNDS} rounds, got ${rounds}; use --csv to list more`);
-}
-
-async function showResult(
-  source: ResultSource,
-  round: number,
-  { table, csv, rounds }: ResultFormat,
-): Promise<CommandResult> {
-  const results = rounds === undefined ? [await fetchResult(source, round)] : await fetchResults(source, round, rounds);
-  const [latest] = results;
-  if ((table || csv) && latest.result.vector)
-    throw new UsageError(`round ${round} is a vector round; omit ${table ? '--table' : '--csv'}`);
-  const notes = results.flatMap(({ evidence, invalidInputs }) =>
-    invalidInputs.map((input) => `round ${evidence.round}: ${describeInvalidInput(input)}`),
-  );
-  if (csv) for (const note of notes) source.warn(note);
-  if (csv) return new CommandResult(undefined, formatResultCsv(results.map((entry) => serveResult(entry)).reverse()));
-  const served = serveResult(latest, rounds === undefined ? undefined : results);
-  const json = served.pooled ? served : markNoisyValues(latest.result);
-  const invalid = results.flatMap(({ evidence: { round }, invalidInputs }) =>
-    invalidInputs.map((input) => ({ round, ...input })),
-  );
-  return new CommandResult(
-    { ...json, ...(invalid.length > 0 && { invalid_inputs: invalid }) },
-    table && [formatResultTable(served, latest.layout), ...notes].join('\n'),
-  );
-}
-
-/**
- * Returns the given round number, or the latest.
- * @throws SecaggError `no_round` if no round has started yet
- */
-export async function resolveRound(client: CoordinatorClient, cluster: ClusterHash, round?: number): Promise<number> {
-  if (round !== undefined) return round;
-  const latest = await client.latestRound(cluster);
-  if (!latest) throw new SecaggError('no_round', 'no round has started in this cluster yet');
-  return latest.round;
-}
-
-async function waitForRound(client: CoordinatorClient, cluster: ClusterHash, round: number | undefined, waitS: number) {
-  const endMs = Date.now() + waitS * 1000;
-  while (round === undefined && Date.now() < endMs && !(await client.latestRound(cluster))) await pause(1000);
-  await waitForFinalStatus(client, cluster, await resolveRound(client, cluster, round), (endMs - Date.now()) / 1000);
-}
-
-async function waitForFinalStatus(client: CoordinatorClient, cluster: ClusterHash, round: number, waitS: number) {
-  const deadline = Date.now() + waitS * 1000;
-  for (;;) {
-    const found = await client.roundStatus(cluster, round, {
-      waitMs: Math.max(0, Math.min(25_000, deadline - Date.now())),
-    });
-    if (found && FINAL.includes(found.phase)) return found;
-    if (Date.now() >= deadline)
-      throw new CommandError(`round ${round} has not finished after ${waitS} s${found ? `: ${found.phase}` : ''}`);
-  }
-}

@@ -1,9 +1,8 @@
 /** The `routers` commands, which invite, approve and revoke parties by name. */
 import { accessSync, constants } from 'node:fs';
 import { shellQuote } from '@secagg/host';
-import { invitationText, isClusterMember, LONGEST_INVITATION_MS } from '@secagg/protocol';
-import { type PartyId } from '@secagg/schema';
-import { HOUR_MS, listUnrevoked, signNextRoster } from '../authority/signing/documents';
+import { invitationText, LONGEST_INVITATION_MS } from '@secagg/protocol';
+import { HOUR_MS, signNextRoster } from '../authority/signing/documents';
 import { command, group } from '../command';
 import { describeContact, listInvited } from '../authority/membership/contacts';
 import { classifyRequests } from '../authority/membership/approve';
@@ -17,14 +16,12 @@ import {
 import { INVITATION_FILE } from '../invitation-format/invitation-file';
 import {
   DEFAULT_INVITATION_HOURS,
-  type Invitee,
   issueInvitations,
   parsePartyName,
   locateInvitations,
 } from '../authority/membership/invitations';
 import { warnAboutMembership } from '../authority/membership/membership';
 import { formatShortInvitation } from '../invitation-format/short-invitation';
-import { type FleetDirectory } from '../authority/directory/fleet-directory';
 import {
   cluster,
   coordinatorOption,
@@ -38,9 +35,10 @@ import { addWarnings, CommandResult, UsageError } from '../output';
 import { list, oneOf, positive, positiveCount, parseText } from '../parse';
 import { signAndPublish } from '../authority/publishing/publish';
 import { withCoordinator } from '../services';
-import { checkAuthority } from './fleet-maintain';
-import { fleetOverview, formatCertificate } from './fleet-show';
+import { checkAuthority } from '../authority/maintainer/loop';
+import { fleetOverview, formatCertificate } from '../authority/membership/overview';
 import { asOperator } from '../authority/signing/operator';
+import { assignRoles, warnAboutCertified } from '../authority/membership/invitees';
 
 export const routersCommand = () =>
   group(
@@ -171,31 +169,4 @@ function isWritable(path: string): boolean {
   } catch {
     return false;
   }
-}
-
-/** In a fleet that was created with `--nodes`, a candidate outside the cluster's members serves only on the committee. */
-function assignRoles(
-  directory: FleetDirectory,
-  ids: readonly PartyId[],
-  hash: string,
-  given?: Invitee['roles'],
-): Invitee[] {
-  const { committee, clusters } = directory.policy();
-  const hasNamedNodes = directory.findRecord()?.init_options?.['--nodes'] !== undefined;
-  const terms = clusters.find((entry) => entry.cluster === hash);
-  return ids.map((id): Invitee => {
-    if (given) return { id, roles: [...new Set(given)].sort() };
-    if (!committee.candidates.includes(id)) return { id, roles: ['router'] };
-    const isOutside = hasNamedNodes && terms && !isClusterMember(terms, id);
-    return { id, roles: isOutside ? ['committee'] : ['committee', 'router'] };
-  });
-}
-
-function warnAboutCertified(directory: FleetDirectory, ids: readonly PartyId[]): string[] {
-  return (directory.findRecord() ? listUnrevoked(directory) : [])
-    .filter(({ id, not_after_ms: endMs }) => ids.includes(id) && Date.now() <= endMs)
-    .map(
-      ({ id }) =>
-        `${id} already has a certificate; to replace the node, run secagg routers revoke ${id} and then invite it again`,
-    );
 }

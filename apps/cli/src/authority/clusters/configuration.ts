@@ -1,0 +1,122 @@
+/** Changes the clusters in the coordinator's configuration. */
+import { existsSync, readFileSync, rmSync } from 'node:fs';
+import { isDeepStrictEqual } from 'node:util';
+import { replaceKeyFile, type OptionsOf } from '@secagg/host';
+import { SecaggError } from '@secagg/schema';
+import { type Command } from '../../command';
+import { describeFailure, isOutcomeUnknown } from '../../failure';
+import { jsonText, readJson, withFileLock } from '../../files';
+import {
+  coordinatorOption,
+  coordinatorUrl,
+  fleetDir,
+  findOperatorDirectory,
+  operatorOption,
+} from '../directory/fleet-lookup';
+import { CommandError, type Output } from '../../output';
+import { withCoordinator } from '../../services';
+import { checkPlanChanges } from '../policy/signed-terms/configured-terms';
+import { signRequest } from '../signing/operator';
+import { checkServed, type ConfiguredCatalogue, warnAboutUnconfirmed } from './served-catalogue';
+import { type VectorSettings } from '../policy/vector-options';
+
+/** A cluster in the configuration file. The coordinator validates the remaining fields. */
+export interface ConfiguredCluster extends ConfiguredCatalogue, Partial<VectorSettings> {
+  readonly privacy?: { readonly allocation?: { readonly kind: string } };
+  readonly adaptiveMinimum?: boolean;
+  readonly sampled?: boolean;
+}
+
+type Change = (before: readonly ConfiguredCluster[]) => readonly ConfiguredCluster[];
+
+export const addConfigOptions = <Arguments extends unknown[], Options>(command: Command<Arguments, Options>) =>
+  command
+    .option('--config <file>', "the coordinator's configuration file (default: the one in the fleet directory)")
+    .option(...coordinatorOption)
+    .option(...operatorOption)
+    .addOption(fleetDir());
+type ClusterOptions = OptionsOf<typeof addConfigOptions>;
+
+export function readClusters(path: string): { clusters: ConfiguredCluster[] } {
+  const value = readJson(path) as { clusters?: unknown } | null;
+  if (!Array.isArray(value?.clusters)) throw new CommandError(`${path} has no list of clusters`);
+  return value as { clusters: ConfiguredCluster[] };
+}
+
+/** Changes the configuration under a lock, so that concurrent commands cannot overwrite each other. */
+export async function apply(
+  { dir: directory, config, coordinator, operator }: ClusterOptions,
+  output: Output,
+  change: Change,
+): Promise<readonly ConfiguredCluster[]> {
+  const path = config ?? directory.at('parties', 'coordinator', 'coordinator.json');
+  if (!existsSync(path))
+    throw new CommandError(`${path} does not exist; pass the coordinator's configuration with --config <file>`);
+  const checkedChange: Change = (before) => {
+    const after = change(before);
+    checkPlanChanges(directory, before, after);
+    return after;
+  };
+  return withCoordinator(coordinatorUrl(coordinator, directory), { directory, operator }, (client) =>
+    withFileLock(path, async () => {
+      const request = await signRequest(findOperatorDirectory(operator, directory), { action: 'reload' });
+      const before = readClusters(path).clusters;
+      const clusters = await changeAndReload(path, checkedChange, () => client.reload(request));
+      await checkServed(client, directory, path, clusters);
+      for (const warning of warnAboutUnconfirmed(path, before, clusters)) output.err(`warning: ${warning}`);
+      return clusters;
+    }),
+  );
+}
+
+/**
+ * Writes the configuration and asks the coordinator to reload it. The change is rolled back only if the coordinator
+ * rejects it. If the outcome is unknown, the new file stays and the old one is kept as `.before` until the command is
+ * repeated.
+ */
+async function changeAndReload(
+  path: string,
+  change: Change,
+  reload: () => Promise<unknown>,
+): Promise<readonly ConfiguredCluster[]> {
+  const beforePath = `${path}.before`;
+  const found = readClusters(path);
+  const unsure = existsSync(beforePath) ? readClusters(beforePath).clusters : undefined;
+  const isRepeated = unsure !== undefined && leadsTo(change, unsure, found.clusters);
+  const clusters = isRepeated ? found.clusters : change(found.clusters);
+  const before = isRepeated ? jsonText({ ...found, clusters: unsure }) : new Uint8Array(readFileSync(path));
+  replaceKeyFile(beforePath, before, path);
+  replaceKeyFile(path, jsonText({ ...found, clusters }));
+  await reload().catch((error: unknown) => {
+    if (!isRejection(error)) throw unknownOutcome(path, error);
+    replaceKeyFile(path, before);
+    rmSync(beforePath);
+    throw error;
+  });
+  rmSync(beforePath);
+  return clusters;
+}
+
+function leadsTo(change: Change, before: readonly ConfiguredCluster[], after: readonly ConfiguredCluster[]): boolean {
+  try {
+    return isDeepStrictEqual(change(before), after);
+  } catch (error) {
+    if (error instanceof CommandError) return false;
+    throw error;
+  }
+}
+
+/** Returns true if the coordinator itself, not a proxy, rejected the request. */
+const isRejection = (error: unknown): boolean =>
+  error instanceof SecaggError &&
+  typeof error.details.status === 'number' &&
+  error.details.foreign !== true &&
+  !isOutcomeUnknown(error.code);
+
+const unknownOutcome = (path: string, error: unknown): SecaggError =>
+  new SecaggError(
+    'unavailable',
+    `cannot tell whether the coordinator loaded the new clusters: ${describeFailure(error).message}. They are ` +
+      `saved in ${path} and take effect at its next start at the latest. Repeat the command to confirm; ` +
+      `the previous configuration is in ${path}.before`,
+  );

@@ -1,0 +1,81 @@
+/** The options that `fleet init` and `fleet up` share. */
+import { type OptionsOf } from '@secagg/host';
+import { DEFAULT_TASKS } from '@secagg/schema';
+import { type Command } from '../../command';
+import { collectModels, groupedCount } from '../../compare/options';
+import { parseNodeNames } from './node-defaults';
+import { fleetDir } from '../directory/fleet-lookup';
+import { ownersOption } from '../policy/owners/options';
+import { collectList, serviceUrl } from '../../parse';
+import { addSignedTermOptions } from '../policy/signed-terms/options';
+import { fleetJudgeOption } from '../policy/fleet-watch';
+import { parseDecay } from '../policy/decay-option';
+import { addPolicyOptions } from '../policy/policy-options';
+import { addVectorOptions } from '../policy/vector-options';
+import { readersOption } from '../policy/signed-terms/readers';
+
+/** The defaults of `fleet up`, and of `fleet init` with `--nodes`. */
+export const LOCAL_DEFAULTS = { cluster: 'default', coordinator: 'http://127.0.0.1:8400' };
+
+export const addInitOptions = (base: Command) =>
+  addPolicyOptions(
+    addVectorOptions(
+      addSignedTermOptions(base)
+        .argument('<name>', 'a-z 0-9 . _ -')
+        .option(...ownersOption)
+        .option(...readersOption)
+        .option(
+          '--nodes <names>',
+          'nodes to preapprove and invite; also sizes the committee and the minimum of a round',
+          parseNodeNames,
+        )
+        .option(
+          '--dev',
+          "omit periods, so that rounds can start at any time; a round can then publish one router's totals",
+        )
+        .option(
+          '--coordinator <url>',
+          'also create an operator and a configured coordinator for this URL, so that you can invite routers',
+          serviceUrl,
+        )
+        .option(
+          '--models <names>',
+          'models to aggregate signals for (default: the watched ones); requires --coordinator',
+          collectList,
+        )
+        .option(
+          '--watch <models>',
+          'compare these models in daily rounds to detect regressions; recommended for LiteLLM fleets',
+          collectModels,
+        )
+        .option(...fleetJudgeOption)
+        .option('--routers <n>', 'expected number of gateways, used only to estimate the detectable loss', groupedCount)
+        .option(
+          '--tasks <names>',
+          `tasks to aggregate for each model (default: ${DEFAULT_TASKS.join(', ')}; with --owners, only general)`,
+          collectList,
+        )
+        .option(
+          '--sampled',
+          'use sampled rounds, which contain only requests that nodes route; for LiteLLM fleets, prefer --watch',
+        )
+        .option(
+          '--decay <fraction>',
+          'spend this fraction of the remaining budget per round, such as 2%, so that the noise adapts',
+          parseDecay,
+        )
+        .addOption(fleetDir()),
+    ),
+    'first',
+  );
+export type InitOptions = OptionsOf<typeof addInitOptions>;
+
+/** Returns the options that define the fleet, by flag. */
+export function listGivenOptions({ dir: _dir, json: _json, ...options }: InitOptions): Record<string, string> {
+  return Object.fromEntries(
+    Object.entries(options).map(([name, value]: [string, unknown]) => [
+      `--${name.replace(/[A-Z]/g, '-$&').toLowerCase()}`,
+      typeof value === 'string' ? value : JSON.stringify(value),
+    ]),
+  );
+}

@@ -1,0 +1,61 @@
+/** Runs the maintainer's passes and reports their events. */
+import { existsSync } from 'node:fs';
+import { pause } from '@secagg/client';
+import { wipe } from '@secagg/crypto';
+import { describeFailure } from '../../failure';
+import { type FleetDirectory } from '../directory/fleet-directory';
+import { coordinatorUrl } from '../directory/fleet-lookup';
+import { runPass } from './pass';
+import { CommandError, type Output } from '../../output';
+import { withCoordinator } from '../../services';
+
+const POLL_INTERVAL_MS = 5000;
+export const EXPIRY_WARNING =
+  'every unrevoked certificate is renewed, so expiry no longer removes anyone; remove a node with secagg routers ' +
+  'revoke, in this directory';
+
+/** Fails at startup if the directory cannot sign, because retrying would not help. */
+export function checkAuthority(directory: FleetDirectory): void {
+  const { fleet } = directory.record();
+  if (!existsSync(directory.at('authority.key')))
+    throw new CommandError(`${directory.path} has no authority.key; maintain ${fleet} in the directory that has it`);
+  wipe(directory.authority().secretKey);
+}
+
+/** Prints events and warnings as lines of text or of JSON. */
+export const createEventOutput = (output: Output, isJson = false): Output => ({
+  out: (event) => output.out(isJson ? JSON.stringify({ event }) : event),
+  err: (warning) => output.err(isJson ? JSON.stringify({ warning }) : `warning: ${warning}`),
+});
+
+/**
+ * Repeats the pass until the process exits. A warning is printed once for as long as its cause lasts.
+ * @param coordinator defaults to the fleet's coordinator at the time of each pass
+ */
+export async function maintainForever(
+  directory: FleetDirectory,
+  coordinator: string | undefined,
+  output: Output,
+): Promise<never> {
+  output.err(EXPIRY_WARNING);
+  let previous = new Set<string>();
+  let hasFailed = false;
+  for (;;) {
+    const warnings = new Set<string>();
+    try {
+      await withCoordinator(coordinatorUrl(coordinator, directory), { directory }, (client) =>
+        runPass(directory, client, { event: (text) => output.out(text), warn: (text) => void warnings.add(text) }),
+      );
+      if (hasFailed) output.out('resumed maintenance');
+      hasFailed = false;
+    } catch (error) {
+      hasFailed = true;
+      warnings.add(
+        `maintenance failed, retrying every ${POLL_INTERVAL_MS / 1000} s: ${describeFailure(error).message}`,
+      );
+    }
+    for (const warning of warnings) if (!previous.has(warning)) output.err(warning);
+    previous = warnings;
+    await pause(POLL_INTERVAL_MS);
+  }
+}

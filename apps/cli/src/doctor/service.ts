@@ -1,0 +1,219 @@
+/** Checks a service's settings, keys, data directory and port. */
+import { spawnSync } from 'node:child_process';
+import { accessSync, constants, existsSync } from 'node:fs';
+import { connect, createServer } from 'node:net';
+import { dirname } from 'node:path';
+import { CoordinatorClient, RouterNodeClient } from '@secagg/client';
+import { ConfigError, HostFault, readIdentityFile, readPublicKey, settingName, takeStoreKey } from '@secagg/host';
+import { type PartyId } from '@secagg/schema';
+import { version } from '../../package.json';
+import { checkCoordinator, COORDINATOR_TITLE } from './coordinator';
+import { fault, type Finding, ok, toFindings } from './finding';
+import { type NodeAddress } from './litellm';
+import { isStandaloneStopped, readLocalSetUp } from '../node/node-directory';
+import { describeFailure } from '../failure';
+import { getDefaultFleet, readTrustedKey } from '../authority/directory/fleet-lookup';
+import { serviceUrl } from '../parse';
+import { listNodeProblems } from '../problems';
+import {
+  getServiceUrl,
+  isConfigured,
+  isNode,
+  readOwnToken,
+  readServiceSetUp,
+  type SetUp,
+  setUpSchema,
+} from '../service-set-up';
+import { readToken, withClient } from '../services';
+
+export const DEFAULT_NODE_URL = 'http://127.0.0.1:8500';
+
+export async function examine(
+  start: readonly string[],
+  coordinator: string | undefined,
+  hasProxy: boolean,
+): Promise<Finding[]> {
+  const { setUp, found: settings } = readSetUp();
+  const { keys, found } = await checkKeys(setUp);
+  const port = await checkPort(setUp);
+  // If the service is a running coordinator, query it directly.
+  const own = port.runs && !isNode(setUp) ? getServiceUrl(setUp) : undefined;
+  const url = coordinator ?? setUp.coordinatorUrl ?? own;
+  const fleet = settings.length > 0 || url !== undefined || hasProxy ? [] : await checkFleetDirectory(setUp);
+  return [
+    ok('versions', `secagg ${version}, Node ${process.versions.node}`),
+    ...(start.length > 0 ? checkSettings(start) : []),
+    ...settings,
+    ...found,
+    ...checkDataDirectory(setUp),
+    ...port.found,
+    ...(url === undefined ? [] : await checkCoordinator(url, setUp, keys)),
+    ...fleet,
+  ];
+}
+
+/** Checks the coordinator of the fleet directory, unless the environment selects a service. */
+async function checkFleetDirectory(setUp: SetUp): Promise<Finding[]> {
+  if (isConfigured(readServiceSetUp(process.env))) return [];
+  const url = getDefaultFleet().findRecord()?.coordinator;
+  if (url === undefined) return isConfigured(setUp) ? [] : [nothingSet];
+  return checkCoordinator(url, {}, { identity: undefined, authorityKey: readTrustedKey(undefined) });
+}
+
+/** Locates the proxy's node. A token from the environment is used only with the URL from the same source. */
+export function findNode(url: string | undefined, file: string | undefined): NodeAddress {
+  const token = file === undefined ? undefined : readToken(file);
+  if (url !== undefined) return { url, token };
+  const { setUp } = readSetUp();
+  if (isNode(setUp) && (setUp.port || setUp.socketPath)) {
+    return { url: getServiceUrl(setUp), token: token ?? readOwnToken(setUp) };
+  }
+  const { ROUTER_NODE_URL: hookUrl, ROUTER_NODE_TOKEN: hookToken } = process.env;
+  return { url: serviceUrl(hookUrl || DEFAULT_NODE_URL), token: token ?? (hookToken?.trim() || undefined) };
+}
+
+// Local checks
+
+/**
+ * Reads the settings. If they are invalid, returns the errors and the defaults, so that the remaining checks can run.
+ */
+function readSetUp(): { readonly setUp: SetUp; readonly found: Finding[] } {
+  try {
+    return { setUp: readLocalSetUp(), found: [] };
+  } catch (error) {
+    if (!(error instanceof ConfigError)) throw error;
+    return { setUp: setUpSchema.parse({}), found: error.message.split('\n').map(settingErrorToFinding) };
+  }
+}
+
+const settingErrorToFinding = (line: string): Finding => fault('settings', line.trim(), 'correct this setting');
+
+const nothingSet = fault(
+  'settings',
+  'no service is configured in this environment',
+  "run the command with the service's settings, such as SECAGG_CONFIG=FILE, or pass --coordinator or --litellm",
+);
+
+/** Runs the service's start command with `--check-config`. */
+function checkSettings([program, ...args]: readonly string[]): Finding[] {
+  const { env } = process;
+  const { status, stderr, error } = spawnSync(program, [...args, '--check-config'], { encoding: 'utf8', env });
+  if (error)
+    return [
+      fault('settings', `${program} cannot be run: ${error.message}`, 'pass the command that starts the service'),
+    ];
+  if (status === 0) return [ok('settings', 'the service accepts its settings and files')];
+  // Skip Node's own warnings, which also go to stderr.
+  const reported = stderr.split('\n').filter((line) => line.trim() !== '' && !line.startsWith('('));
+  if (reported.length === 0)
+    return [fault('settings', `the service exited with status ${status}`, 'run the command directly to see why')];
+  return reported.map(settingErrorToFinding);
+}
+
+async function checkKeys({ id = 'coordinator' as PartyId, groupAccess, ...files }: SetUp) {
+  const found: Finding[] = [];
+  /** Reads a key file and records a finding. Error messages already state the required mode or content. */
+  const reading = async <T>(
+    check: string,
+    setting: 'identityKeyFile' | 'authorityKeyFile',
+    read: (name: string, file: string) => T | Promise<T>,
+  ): Promise<T | undefined> => {
+    const file = files[setting];
+    if (file === undefined) return undefined;
+    try {
+      const value = await read(settingName(setting), file);
+      found.push(ok(check, 'is readable and has safe permissions'));
+      return value;
+    } catch (error) {
+      if (!(error instanceof HostFault)) throw error;
+      const { code, message } = describeFailure(error);
+      const isMode = code === 'no_permission';
+      const action = isMode
+        ? 'change the file mode as shown above'
+        : 'replace the file, or correct the path in the setting';
+      found.push(fault(check, message, action));
+      return undefined;
+    }
+  };
+  const identity = await reading('identity_key', 'identityKeyFile', (name, file) => {
+    const { storeKeyFile } = files;
+    const variables = { ...process.env };
+    const sealedBy = settingName('storeKeyFile');
+    const storeKey = takeStoreKey(variables, sealedBy, storeKeyFile, groupAccess, () => undefined);
+    const { secretKey, nextKey } = readIdentityFile(name, file, id, storeKey?.sealing, groupAccess);
+    return { id, secretKey, nextKey };
+  });
+  const authorityKey = await reading('authority_key', 'authorityKeyFile', readPublicKey);
+  return { keys: { identity, authorityKey }, found };
+}
+
+function checkDataDirectory({ dataDir }: SetUp): Finding[] {
+  if (dataDir === undefined) return [];
+  let existing = dataDir;
+  while (!existsSync(existing)) existing = dirname(existing);
+  try {
+    accessSync(existing, constants.W_OK | constants.X_OK);
+    return [ok('data_folder', `${dataDir} is writable`)];
+  } catch {
+    const action = `make the service's user its owner (chown), or set ${settingName('dataDir')}`;
+    return [fault('data_folder', `${existing} is not writable by this user`, action)];
+  }
+}
+
+/** Checks the port or socket. `runs` is true if the service itself is listening on it. */
+async function checkPort(setUp: SetUp): Promise<{ readonly runs: boolean; readonly found: Finding[] }> {
+  const { host, port, socketPath } = setUp;
+  if (!port && socketPath === undefined) return { runs: false, found: [] };
+  const code = await (socketPath === undefined ? probePort(setUp) : probeSocket(socketPath));
+  const where = socketPath ?? `port ${port} of ${host}`;
+  const isInUse = code === 'EADDRINUSE';
+  const problems = isInUse && !isStandaloneStopped(setUp) ? await queryService(setUp) : undefined;
+  const runs = problems !== undefined;
+  if (runs) return { runs, found: [ok('port', `the service is running on ${where}`), ...problems] };
+  if (code === undefined) return { runs, found: [ok('port', `${where} is free, so the service is not running`)] };
+  const detail = isInUse ? `another process is listening on ${where}` : `${where} cannot be used: ${code}`;
+  const action = `stop that process, or change ${settingName(socketPath === undefined ? 'port' : 'socketPath')}`;
+  return { runs, found: [fault('port_taken', detail, action)] };
+}
+
+/** Returns the code of the error that prevents listening, or undefined if the port is free. */
+const probePort = ({ host, port }: SetUp): Promise<string | undefined> =>
+  new Promise((resolve) => {
+    const server = createServer();
+    server.once('error', (error: NodeJS.ErrnoException) => resolve(error.code ?? 'unknown'));
+    // Bind as the services do: :: falls back to 0.0.0.0 if IPv6 is unavailable.
+    server.listen({ port, ...(host === '::' ? {} : { host }) }, () => server.close(() => resolve(undefined)));
+  });
+
+/** Connects instead of listening, because a service replaces the socket that a killed process has left behind. */
+const probeSocket = (path: string): Promise<string | undefined> =>
+  new Promise((resolve) => {
+    const socket = connect(path, () => {
+      socket.destroy();
+      resolve('EADDRINUSE');
+    });
+    socket.on('error', ({ code }: NodeJS.ErrnoException) =>
+      resolve(code === 'ENOENT' || code === 'ECONNREFUSED' ? undefined : code),
+    );
+  });
+
+// Network checks
+
+const once = { attempts: 1 };
+
+/**
+ * Returns the problems of the service on the port, or undefined if it is not the expected service: a node with the
+ * configured id, or any coordinator.
+ */
+function queryService(setUp: SetUp): Promise<Finding[] | undefined> {
+  const url = getServiceUrl(setUp);
+  const problems = !isNode(setUp)
+    ? withClient(new CoordinatorClient({ url }), async (client) =>
+        (await client.service(once)).title === COORDINATOR_TITLE ? [] : undefined,
+      )
+    : withClient(new RouterNodeClient({ url, token: readOwnToken(setUp) }), async (client) => {
+        const status = await client.status(once);
+        return status.id === setUp.id ? toFindings(listNodeProblems(status)) : undefined;
+      });
+  return problems.catch(() => undefined);
+}

@@ -1,0 +1,84 @@
+/** Reads packs of priors and formats them for gateways. */
+import { type PriorsPack, priorsPackSchema, type TaskMapping, toLitellm, toSemanticRouter } from '@secagg/client';
+import { taskSchema } from '@secagg/schema';
+import { z } from 'zod';
+import { readJson } from '../files';
+import { CommandError } from '../output';
+import { withRouterNode } from '../services';
+
+export const FORMATS = ['json', 'litellm-adaptive', 'semantic-router'] as const;
+
+/** Fetches a node's priors, and adds the decision proofs that the node still has for their rounds. */
+export async function fetchPack(url: string, kind: PriorsPack['kind'], token: string | undefined): Promise<PriorsPack> {
+  return withRouterNode(url, token, async (node) => {
+    const found = await node.priors({ kind });
+    if (!found) throw new CommandError('the node has no priors');
+    const { pack } = found;
+    const rounds: PriorsPack['rounds'] = [];
+    for (const round of pack.rounds) {
+      const proof = await node.decision(pack.cluster, round.round);
+      rounds.push(proof ? { ...round, decision: Buffer.from(proof).toString('base64') } : round);
+    }
+    return { ...pack, rounds };
+  });
+}
+
+export function readPack(path: string): PriorsPack {
+  const pack = priorsPackSchema.safeParse(readJson(path));
+  if (pack.success) return pack.data;
+  const [{ path: at, message }] = pack.error.issues;
+  throw new CommandError(`${path} is not a pack of priors: ${at.join('.') || 'the file'}: ${message}`);
+}
+
+const mappingSchema = z.record(taskSchema, z.string().min(1));
+
+export function readMapping(path: string | undefined): TaskMapping {
+  if (path === undefined) return {};
+  const mapping = mappingSchema.safeParse(readJson(path));
+  if (!mapping.success)
+    throw new CommandError(`${path} is not a valid task mapping: ${mapping.error.issues[0].message}`);
+  return mapping.data;
+}
+
+/** Formats a pack. `left` lists the omitted priors, grouped by reason. */
+export function formatPack(
+  pack: PriorsPack,
+  format: (typeof FORMATS)[number],
+  mapping: TaskMapping,
+): { readonly text: string; readonly left: ReadonlyMap<string, string> } {
+  if (format === 'json') return { text: JSON.stringify(pack, null, 2), left: new Map() };
+  const { file, left } =
+    format === 'litellm-adaptive' ? toLitellm(pack, mapping) : nestInSignals(toSemanticRouter(pack, mapping));
+  const reasons = new Map<string, string[]>();
+  for (const { model, task, why } of left) reasons.set(why, [...(reasons.get(why) ?? []), `${model}:${task}`]);
+  const shown = (keys: string[]): string =>
+    keys.length > 5 ? `${keys.slice(0, 5).join(', ')} and ${keys.length - 5} more` : keys.join(', ');
+  return {
+    // JSON is valid YAML, and YAML comments keep the provenance with the configuration.
+    text: [...provenance(pack).map((line) => `# ${line}`), JSON.stringify(file, null, 2)].join('\n'),
+    left: new Map([...reasons].map(([why, keys]) => [why, shown(keys)])),
+  };
+}
+
+/** Nests the categories where the semantic router expects them in version 0.3 and later. */
+const nestInSignals = ({ file, left }: ReturnType<typeof toSemanticRouter>) => ({
+  file: { routing: { signals: { domains: file.categories } } },
+  left,
+});
+
+function provenance({ kind, fleet, cluster, made_at, expires_at, rounds }: PriorsPack): string[] {
+  const epsilons = rounds.flatMap(({ epsilon }) => (epsilon === null ? [] : [epsilon]));
+  const drawn = rounds.flatMap(({ drawn_epsilon: epsilon }) => epsilon ?? []);
+  const span = rounds.length === 0 ? 'none' : `${rounds.length}, ${rounds.at(-1)?.round} to ${rounds[0].round}`;
+  return [
+    kind === 'private'
+      ? "Secagg priors, PRIVATE: includes this gateway's own requests. Do not share."
+      : 'Secagg priors, from published rounds only.',
+    `fleet ${fleet ?? 'unknown'}, cluster ${cluster}`,
+    `rounds ${span}; epsilon of one round at most ${epsilons.length > 0 ? Math.max(...epsilons).toPrecision(4) : 'none'}`,
+    ...(drawn.length > 0
+      ? [`sampled rounds: epsilon at most ${Math.max(...drawn).toPrecision(4)} for a request that is known to be drawn`]
+      : []),
+    `made ${made_at}, expires ${expires_at ?? 'now: there is no evidence'}`,
+  ];
+}

@@ -1,0 +1,111 @@
+/** Verifies a pack of priors against its rounds' decisions and transcripts. */
+import {
+  type CataloguedRound,
+  differenceOf,
+  type LatestRound,
+  missingRounds,
+  type PriorsPack,
+  type RoundSource,
+} from '@secagg/client';
+import { SecaggError } from '@secagg/schema';
+import { type AuditedRound, publishedResult, roundEvidence, verifyDecisionProof } from '@secagg/protocol';
+import { recomputePriors } from '@secagg/priors/internal';
+import { clusterName } from '../authority/directory/fleet-lookup';
+import { type Verdict } from '../verification/verdict';
+
+export const createRoundError = (round: number, what: string): SecaggError =>
+  new SecaggError('invalid', `round ${round}: ${what}`, { round });
+
+export function checkDecision(key: Uint8Array, pack: PriorsPack, round: RoundSource): void {
+  if (round.decision === undefined) throw createRoundError(round.round, 'the pack contains no decision for this round');
+  const decided = verifyDecisionProof(key, new Uint8Array(Buffer.from(round.decision, 'base64')));
+  const { body } = decided.decision;
+  const { deadline_ms: deadlineMs, round_time_ms: beganMs } = decided.verified.config;
+  if (decided.round !== round.round || decided.cluster !== pack.cluster || decided.fleet !== pack.fleet)
+    throw createRoundError(round.round, 'the decision is for another round, cluster or fleet');
+  if (body.kind !== 'ready') throw createRoundError(round.round, 'the round was aborted');
+  if (deadlineMs !== Date.parse(round.time))
+    throw createRoundError(round.round, "the time in the pack differs from the round's deadline");
+  // Compare with the start time, because a full round is published before its deadline.
+  if (beganMs > Date.parse(pack.made_at))
+    throw createRoundError(round.round, `the round began after the pack was made (${pack.made_at})`);
+  const routers = body.groups.reduce((sum, { size }) => sum + size, 0);
+  if (routers !== round.participants)
+    throw createRoundError(
+      round.round,
+      `the decision has ${routers} routers, but the pack states ${round.participants}`,
+    );
+}
+
+export const createUncheckedError = (why: string): SecaggError =>
+  new SecaggError('invalid', `the numbers were not checked: ${why}`);
+
+export type Audit = (round: number) => Promise<AuditedRound>;
+
+export async function recompute(pack: PriorsPack, audit: Audit): Promise<void> {
+  if (pack.priors.some(({ from }) => from === undefined))
+    throw createUncheckedError(
+      'the pack was made by an older version that computes priors differently; export it again, or pass ' +
+        '--rounds-only',
+    );
+  const rounds: CataloguedRound[] = [];
+  for (const source of pack.rounds) {
+    const audited = await audit(source.round);
+    const evidence = audited.kind === 'opened' ? roundEvidence(audited, publishedResult(audited)) : undefined;
+    if (evidence?.cluster !== pack.cluster || evidence.round !== source.round)
+      throw createRoundError(source.round, 'the transcript is for another round, or has no usable result');
+    if (evidence.isOfUse !== source.of_use || (evidence.epsilon ?? null) !== source.epsilon)
+      throw createRoundError(source.round, 'the epsilon or of_use field in the pack differs from the transcript');
+    if (source.drawn_epsilon !== evidence.drawnEpsilon)
+      throw createRoundError(source.round, 'the drawn_epsilon field in the pack differs from the transcript');
+    rounds.push(evidence);
+  }
+  const priors = recomputePriors(pack, rounds);
+  const difference = differenceOf(pack.priors, priors);
+  if (difference !== undefined)
+    throw new SecaggError('invalid', `${difference} differs from the value recomputed from the rounds`, {
+      path: difference,
+    });
+}
+
+export function buildVerdict(pack: PriorsPack, isRoundsOnly: boolean, latest: LatestRound | undefined): Verdict {
+  const { kind, fleet, cluster, rounds, priors, options, made_at, expires_at } = pack;
+  const [first, last] = [Math.min(...rounds.map(({ round }) => round)), Math.max(...rounds.map(({ round }) => round))];
+  const missing = missingRounds(rounds, Math.max(last, latest?.round ?? 0));
+  return {
+    text: [
+      `${isRoundsOnly ? 'ROUNDS VERIFIED, NUMBERS NOT CHECKED:' : 'VERIFIED'} ${kind} priors of cluster ${clusterName(cluster)} (fleet ${fleet})`,
+      `  rounds   ${rounds.length}, ${first} to ${last}, each decided by a quorum of its committee`,
+      `  missing  ${missing.length === 0 ? 'none' : formatRanges(missing)}: aborted, not kept, or left out`,
+      ...(latest ? [`  latest   ${latest.round} (${latest.phase}), according to the coordinator`] : []),
+      `  numbers  ${isRoundsOnly ? `NOT checked: the ${priors.length} priors` : `all ${priors.length} priors follow from the transcripts`}`,
+      `  options  ${Object.entries(options)
+        .map(([name, value]) => `${name} ${value}`)
+        .join(', ')}`,
+      `  made     ${made_at}, expires ${expires_at}`,
+    ].join('\n'),
+    json: {
+      kind,
+      fleet,
+      cluster,
+      rounds: rounds.map(({ round }) => round),
+      missing,
+      latest: latest?.round ?? null,
+      recomputed: !isRoundsOnly,
+      options,
+      made_at,
+      expires_at,
+    },
+  };
+}
+
+/** Formats ascending numbers as ranges, such as `1, 3 to 5`. */
+function formatRanges(numbers: readonly number[]): string {
+  const found: [number, number][] = [];
+  for (const number of numbers) {
+    const at = found.at(-1);
+    if (at && at[1] === number - 1) at[1] = number;
+    else found.push([number, number]);
+  }
+  return found.map(([from, to]) => (from === to ? `${from}` : `${from} to ${to}`)).join(', ');
+}

@@ -1,0 +1,45 @@
+/** Fetches verified results in the requested format. */
+import { MAX_POOLED_ROUNDS } from '@secagg/schema/internal';
+import { CommandResult, UsageError } from '../output';
+import { describeInvalidInput } from './invalid-inputs';
+import { formatResultCsv } from './result-csv';
+import { formatResultTable, markNoisyValues } from './result-output';
+import { fetchResult, fetchResults, type ResultSource, serveResult } from './verified-results';
+
+interface ResultFormat {
+  readonly table?: true;
+  readonly csv?: true;
+  readonly json?: true;
+  readonly rounds?: number;
+}
+
+export function checkResultFormat({ table, csv, json, rounds = 1 }: ResultFormat): void {
+  if (csv && (table || json)) throw new UsageError(`--csv cannot be combined with ${table ? '--table' : '--json'}`);
+  if (!csv && rounds > MAX_POOLED_ROUNDS)
+    throw new UsageError(`--rounds pools at most ${MAX_POOLED_ROUNDS} rounds, got ${rounds}; use --csv to list more`);
+}
+
+export async function showResult(
+  source: ResultSource,
+  round: number,
+  { table, csv, rounds }: ResultFormat,
+): Promise<CommandResult> {
+  const results = rounds === undefined ? [await fetchResult(source, round)] : await fetchResults(source, round, rounds);
+  const [latest] = results;
+  if ((table || csv) && latest.result.vector)
+    throw new UsageError(`round ${round} is a vector round; omit ${table ? '--table' : '--csv'}`);
+  const notes = results.flatMap(({ evidence, invalidInputs }) =>
+    invalidInputs.map((input) => `round ${evidence.round}: ${describeInvalidInput(input)}`),
+  );
+  if (csv) for (const note of notes) source.warn(note);
+  if (csv) return new CommandResult(undefined, formatResultCsv(results.map((entry) => serveResult(entry)).reverse()));
+  const served = serveResult(latest, rounds === undefined ? undefined : results);
+  const json = served.pooled ? served : markNoisyValues(latest.result);
+  const invalid = results.flatMap(({ evidence: { round }, invalidInputs }) =>
+    invalidInputs.map((input) => ({ round, ...input })),
+  );
+  return new CommandResult(
+    { ...json, ...(invalid.length > 0 && { invalid_inputs: invalid }) },
+    table && [formatResultTable(served, latest.layout), ...notes].join('\n'),
+  );
+}
