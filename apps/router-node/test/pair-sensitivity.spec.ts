@@ -50,6 +50,7 @@ describe.each<[string, Partial<PairLimits>, number]>([
   ['a requester limit', { requester: 2 }, 2],
   ['all three limits', { requester: 2, pair: 6, node: 16, startMs: 5 }, 4],
   ['a full store', { capacity: 60 }, 2],
+  ['a full store that evicts a third', { capacity: 30, node: 20 }, 2],
   ['a full store and both limits', { capacity: 40, pair: 9, node: 24, startMs: 12 }, 4],
   ['a full store and all three limits', { capacity: 40, requester: 2, pair: 6, node: 17, startMs: 12 }, 8],
 ])('with %s', (_, limits, maxRows) => {
@@ -110,7 +111,7 @@ describe('when the store is full', () => {
 
   it('evicts the spare rows before the buckets change', () => {
     store.replay(createRequests(1, 100));
-    store.tables.reservoir.setSignedPairs({ ...store.tables.buckets.signed!, models: ['x'] }, 100);
+    store.tables.reservoir.setSignedPairs({ ...store.tables.buckets.signed!, models: ['x'] }, store.sample);
     expect(store.tables.reservoir.size).toBe(95);
   });
 

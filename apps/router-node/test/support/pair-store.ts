@@ -2,7 +2,7 @@
 import { type RewardObservation, type RoundConfig } from '@secagg/schema';
 import { buildSignedFields, createSignedLayout, listSignedKeys, sumPairLimits } from '@secagg/schema/internal';
 import { type ObservationTables, openObservationTables } from '../../src/store/observations/observation-tables';
-import { countRetainedRows } from '../../src/store/observations/reservoir';
+import { countRetainedRows, type SampleLimits } from '../../src/store/observations/sample-limits';
 import { chooseData } from '../../src/worker/observations/choose-data';
 import { RowAdder } from '../../src/worker/observations/row-adder';
 
@@ -25,6 +25,7 @@ export interface PairLimits {
 export class PairStore {
   readonly tables: ObservationTables;
   readonly config: RoundConfig;
+  readonly sample: SampleLimits;
   private readonly adder: RowAdder;
   private current = { draw: 0, atMs: 0 };
 
@@ -33,12 +34,13 @@ export class PairStore {
     private readonly limits: PairLimits,
   ) {
     const { pair, capacity, requester, startMs } = limits;
+    this.sample = { maxObservations: capacity, maxRequestsPerRound: limits.node };
     const signed = createSignedLayout({ pairs: { models: ['a', 'b', 'c'], maxRequests: pair } });
     const draw = (): number => this.current.draw;
     this.tables = openObservationTables({ dataDir, hash: (id) => id, draw, requestsPerRequester: requester });
-    this.tables.reservoir.setSignedPairs(signed.pairs, capacity);
+    this.tables.reservoir.setSignedPairs(signed.pairs, this.sample);
     if (startMs !== undefined) this.tables.periods.setTerms({ minMs: 100, layout: signed });
-    const intake = { maxObservations: capacity, maxUnlistedObservations: 0 };
+    const intake = { ...this.sample, maxUnlistedObservations: 0 };
     this.adder = new RowAdder(this.tables, intake, () => this.current.atMs);
     const keys = listSignedKeys(signed.pairs!);
     const bounds = { max_requests_per_pair: pair, max_requests_per_router: sumPairLimits(keys, pair) };
@@ -60,14 +62,14 @@ export class PairStore {
 
   /** Also returns the latencies of the selected rows, by which tests identify them. */
   choose(): ReturnType<typeof chooseData> & { latencies: number[] } {
-    const { node, capacity, requester = Number.MAX_SAFE_INTEGER } = this.limits;
+    const { node, requester = Number.MAX_SAFE_INTEGER } = this.limits;
     const { observations, reservoir } = this.tables;
     const read = jest.spyOn(observations, 'read');
     const data = chooseData(this.tables, this, {
       requestsPerRequester: requester,
       maxRequests: node,
-      maxDraw: reservoir.findMaxDraw(capacity),
-      retainedRows: countRetainedRows(capacity),
+      maxDraw: reservoir.findMaxDraw(this.sample),
+      retainedRows: countRetainedRows(this.sample),
       nowMs: 0,
     });
     const [[ids]] = read.mock.calls;

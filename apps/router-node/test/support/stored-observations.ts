@@ -4,7 +4,7 @@ import { type ObservationTables } from '../../src/store/observations/observation
 
 /** Reads the waiting observations of these keys, in the order of arrival. */
 export const readWaiting = (store: ObservationTables, keys: readonly string[]) => [
-  ...store.observations.read(store.observations.ready(keys).map(({ id }) => id)),
+  ...store.observations.read(store.observations.waiting.ready(keys).map(({ id }) => id)),
 ];
 
 /** Claims the waiting observations of these keys for a round, up to the id `until`. */

@@ -41,7 +41,7 @@ export const mutations: readonly Mutation[] = [
   {
     name: 'a retried batch is counted as a new batch',
     formerName: 'a retried batch is taken for a new one',
-    file: 'apps/router-node/src/store/observations/reported-requests.ts',
+    file: 'apps/router-node/src/store/observations/accepted-batches.ts',
     find: 'if (!before) return undefined;',
     replace: 'return undefined;',
   },
@@ -131,7 +131,7 @@ export const mutations: readonly Mutation[] = [
   {
     name: 'contributed observations remain queued',
     formerName: 'what was contributed waits for the next round as well',
-    file: 'apps/router-node/src/worker/observations/observation-service.ts',
+    file: 'apps/router-node/src/worker/observations/prepare-round.ts',
     find: 'data.take(roundKey(round.config.cluster, round.config.round));',
     replace: '',
   },

@@ -10,8 +10,9 @@
 import { type Database } from '@secagg/journal/sqlite';
 import { ensure } from '@secagg/protocol';
 import { type LocalSignalTable } from './local-signal';
-import { type ClaimedKeys, type IdRange, type ObservationTable } from './observations';
+import { type IdRange, type ObservationTable } from './observations';
 import { type Reservoir } from './reservoir';
+import { type ClaimedKeys } from './waiting-rows';
 import { type WorkerFeatures } from './worker-features';
 
 /** Data that is `unused` waits for the next round. Other data is deleted, because an `abandoned` round may be public. */

@@ -1,4 +1,4 @@
-/** Applies the retention periods to every table of `observations.db`. */
+/** Deletes data from every table of `observations.db`, after its retention period or after a restore. */
 import { type Config } from '../../config';
 import { HOUR_MS } from '../retention-limits';
 import { type ObservationTables } from './observation-tables';
@@ -17,6 +17,7 @@ export function dropSomeExpired(
   const { observations, reservoir, requests, batches, features } = tables;
   const observedBeforeMs = nowMs - retention.observationRetentionHours * HOUR_MS;
   const reportedBeforeMs = nowMs - retention.requestWindowHours * HOUR_MS;
+  requests.trimIndex();
   return tables.transaction(() => {
     const before = observations.counts();
     const oldestRememberedId = observations.nextId - retention.maxRememberedRequests;
@@ -44,4 +45,19 @@ export function dropSomeExpired(
     if (tables.periods.terms) tables.periods.countExpired({ retention: deleted, unsampled });
     return { observations: deleted, isDone };
   });
+}
+
+/** Deletes everything that a round could use, and leaves no copy in the write-ahead log. */
+export function dropAllData(tables: ObservationTables, nowMs: number): void {
+  tables.transaction(() => {
+    tables.observations.clear();
+    tables.localSignal.clear(nowMs);
+    tables.localVector.clear();
+    tables.claims.clear();
+    tables.contributed.clear();
+    tables.trial.close(nowMs);
+    tables.features.notify({ kind: 'cleared' });
+    tables.reservoir.countOmitted(-tables.reservoir.omitted);
+  });
+  tables.checkpoint();
 }

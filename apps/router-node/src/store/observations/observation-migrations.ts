@@ -274,4 +274,52 @@ export const observationMigrations: readonly Migration[] = [
         WHERE taken_by IS NULL AND served_key IS NOT NULL;
       DROP INDEX IF EXISTS observation_by_requester;
     `,
+  `
+      -- These tables and indexes are in order of arrival, so that a batch of reports writes few pages.
+      -- names: the keyed hashes of a report's names, separated by commas. name-migration.ts moves reported_request here.
+      CREATE TABLE request_names (id INTEGER PRIMARY KEY AUTOINCREMENT, observation INTEGER NOT NULL, at_ms INTEGER NOT NULL, names TEXT NOT NULL);
+      CREATE INDEX request_names_by_age ON request_names (at_ms);
+      CREATE INDEX request_names_by_observation ON request_names (observation);
+
+      DROP INDEX observation_by_key;
+      DROP INDEX observation_by_served;
+      CREATE INDEX observation_waiting ON observation (id, key, draw, requester, served_key) WHERE taken_by IS NULL;
+
+      -- The numbers of waiting rows that have a served key.
+      CREATE TABLE served_count (
+        key TEXT NOT NULL, served_key TEXT NOT NULL, key_is_answer INTEGER NOT NULL, waiting INTEGER NOT NULL, PRIMARY KEY (key, served_key, key_is_answer)
+      ) WITHOUT ROWID;
+      INSERT INTO served_count SELECT key, served_key, key_is_answer, count(*) FROM observation
+        WHERE taken_by IS NULL AND served_key IS NOT NULL GROUP BY 1, 2, 3;
+      CREATE TRIGGER served_is_added AFTER INSERT ON observation WHEN new.taken_by IS NULL AND new.served_key IS NOT NULL BEGIN
+        INSERT INTO served_count VALUES (new.key, new.served_key, new.key_is_answer, 1) ON CONFLICT DO UPDATE SET waiting = waiting + 1;
+      END;
+      CREATE TRIGGER served_is_deleted AFTER DELETE ON observation WHEN old.taken_by IS NULL AND old.served_key IS NOT NULL BEGIN
+        UPDATE served_count SET waiting = waiting - 1 WHERE key = old.key AND served_key = old.served_key AND key_is_answer = old.key_is_answer;
+        DELETE FROM served_count WHERE key = old.key AND served_key = old.served_key AND key_is_answer = old.key_is_answer AND waiting = 0;
+      END;
+      CREATE TRIGGER served_enters AFTER UPDATE OF taken_by, served_key ON observation WHEN new.taken_by IS NULL AND new.served_key IS NOT NULL BEGIN
+        INSERT INTO served_count VALUES (new.key, new.served_key, new.key_is_answer, 1) ON CONFLICT DO UPDATE SET waiting = waiting + 1;
+      END;
+      CREATE TRIGGER served_leaves AFTER UPDATE OF taken_by, served_key ON observation WHEN old.taken_by IS NULL AND old.served_key IS NOT NULL BEGIN
+        UPDATE served_count SET waiting = waiting - 1 WHERE key = old.key AND served_key = old.served_key AND key_is_answer = old.key_is_answer;
+        DELETE FROM served_count WHERE key = old.key AND served_key = old.served_key AND key_is_answer = old.key_is_answer AND waiting = 0;
+      END;
+
+      -- A ranking id authenticates its time, so the time and the nonce identify it just as the nonce alone does.
+      ALTER TABLE trial_ticket RENAME TO old_trial_ticket;
+      CREATE TABLE trial_ticket (nonce BLOB NOT NULL, ranked_at_ms INTEGER NOT NULL, PRIMARY KEY (ranked_at_ms, nonce)) WITHOUT ROWID;
+      INSERT INTO trial_ticket SELECT nonce, ranked_at_ms FROM old_trial_ticket ORDER BY ranked_at_ms;
+      DROP TABLE old_trial_ticket;
+
+      ALTER TABLE compared_request RENAME TO old_compared_request;
+      CREATE TABLE compared_request (
+        id INTEGER PRIMARY KEY AUTOINCREMENT, nonce BLOB NOT NULL, observation INTEGER, ranked_at_ms INTEGER NOT NULL, body TEXT NOT NULL,
+        UNIQUE (ranked_at_ms, nonce)
+      );
+      UPDATE sqlite_sequence SET name = 'compared_request' WHERE name = 'old_compared_request';
+      INSERT INTO compared_request SELECT * FROM old_compared_request;
+      DROP TABLE old_compared_request;
+      CREATE INDEX compared_request_by_observation ON compared_request (observation);
+    `,
 ].map((sql, before) => ({ number: before + 1, sql }));

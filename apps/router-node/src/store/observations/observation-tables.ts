@@ -6,16 +6,18 @@ import { type DrawRules } from '@secagg/node-feature/pair-draw/draw';
 import { splitSignalKey } from '@secagg/schema';
 import { isWatchKey } from '@secagg/schema/internal';
 import { HOUR_MS } from '../retention-limits';
+import { AcceptedBatches } from './accepted-batches';
 import { Claims, type Release } from './claims';
 import { ContributedPairs } from './contributed-pairs';
 import { LocalSignalTable } from './local-signal';
 import { LocalVectorTable } from './local-vector';
+import { migrateSomeNames } from './name-migration';
 import { observationMigrations, OBSERVATIONS_FILE } from './observation-migrations';
 import { ObservationTable } from './observations';
 import { PairBuckets } from './pair-buckets';
 import { PeriodTable } from './periods';
 import { type RankingIds } from './ranking-ids';
-import { AcceptedBatches, ReportedRequests } from './reported-requests';
+import { ReportedRequests } from './reported-requests';
 import { Reservoir } from './reservoir';
 import { RoutedRequests } from './routed-requests';
 import { openRowSeal, type RequesterHash, type RowSealOptions } from './row-seal';
@@ -30,6 +32,7 @@ interface TablesOptions {
   readonly cluster?: string;
   readonly privacyUnit?: string;
   readonly observationRetentionHours?: number;
+  readonly maxRememberedRequests?: number;
   readonly hash: RequesterHash;
   /** Without it, no report counts as a trial request. */
   readonly rankingIds?: RankingIds;
@@ -50,6 +53,7 @@ export function openObservationTables({ dataDir, cluster = '', hash, groupAccess
   const database = Database.open(join(dataDir, OBSERVATIONS_FILE), observationMigrations, { groupAccess });
   try {
     const sealed = openRowSeal(database, options.sealing);
+    for (let isMigrated = false; !isMigrated;) isMigrated = migrateSomeNames(database);
     const observations = new ObservationTable(database, hash, sealed, options.draw);
     const periods = new PeriodTable(database, options.now);
     const buckets = new PairBuckets(database);
@@ -69,7 +73,15 @@ export function openObservationTables({ dataDir, cluster = '', hash, groupAccess
     );
     const localVector = new LocalVectorTable(database, sealed, cluster);
     const routed = new RoutedRequests(database, observations);
-    const requests = new ReportedRequests(database, observations, hash, sealed, routed, features);
+    const requests = new ReportedRequests(
+      database,
+      observations,
+      hash,
+      sealed,
+      routed,
+      features,
+      options.maxRememberedRequests,
+    );
     const { drawRules } = options;
     const pairDraws = new SharedComparisons(database, sealed, { observations, requests, routed }, drawRules, () =>
       periods.stamp(),

@@ -135,7 +135,7 @@ describe('preparing a round', () => {
         ).map(([, , , detail]) => ({ sql, detail })),
       ),
     );
-    for (const index of ['observation_by_key', 'observation_by_age', 'observation_by_round'])
+    for (const index of ['observation_waiting', 'observation_by_age', 'observation_by_round'])
       expect(plans.some(({ detail }) => detail.includes(index))).toBe(true);
     expect(plans.filter(({ detail }) => /^SCAN observation\b/.test(detail))).toEqual([]);
   });

@@ -3,12 +3,11 @@ import { type Database, type SqlValue } from '@secagg/journal/sqlite';
 import { type ScoredRequest } from '@secagg/node-feature/core-types';
 import { nextId, type RowSeal, unsealed } from '@secagg/node-feature/sealed-rows';
 import { type RewardObservation, signalKey } from '@secagg/schema';
-import { type DrawnRow, isWatchKey } from '@secagg/schema/internal';
 import { createDraws } from './draws';
-import { COIN_RANGE } from './ranking-ids';
 import { type RequesterHash } from './row-seal';
 import { type ServedColumns, ServedKeys } from './served-keys';
 import { type UnsampledRequest, UnsampledRequests } from './unsampled-requests';
+import { type ClaimedKeys, matchUsableRows, WaitingRows } from './waiting-rows';
 
 /** An observation without its requester and ids. */
 export type HeldObservation = Omit<RewardObservation, 'requester' | 'id' | 'ranking_id'>;
@@ -27,11 +26,6 @@ export interface ObservationRow extends Partial<ServedColumns> {
 
 type WaitingRequest = Omit<ScoredRequest, 'before'> & { readonly observation: HeldObservation };
 
-export interface ReadyObservation {
-  readonly id: number;
-  readonly requester: string | null;
-}
-
 export interface ObservationCounts {
   readonly waiting: number;
   readonly taken: number;
@@ -43,34 +37,25 @@ export interface IdRange {
   readonly until: number;
 }
 
-/** The keys or the served keys that a round claims. Null in a round with a period, which claims every key. */
-export type ClaimedKeys = readonly string[] | { readonly served: readonly string[] } | null;
-
 /** Maximum number of rows that one step of a long job changes. */
 export const CHUNK = 2000;
 /** SQL condition whose argument is a JSON array of ids. */
 const HAS_ID = 'id IN (SELECT value FROM json_each(?))';
 
-/** An SQL query for the waiting rows that arrived before a time. It reads only an index. */
-const selectEarlier = (time: string): string =>
-  `SELECT id FROM observation INDEXED BY observation_by_age WHERE taken_by IS NULL AND received_at_ms < ${time}`;
+/** SQL expressions for the arguments of {@link decodeBody}, because JSON cannot contain a blob. */
+const BODY_AS_JSON = "typeof(body) = 'blob', iif(typeof(body) = 'blob', hex(body), body)";
+const decodeBody = (isSealed: number, body: string): SqlValue => (isSealed ? Buffer.from(body, 'hex') : body);
 
-/**
- * Returns an SQL condition for the rows that a round with these keys may use. Releases before 0.5 accepted requests
- * under the reserved keys. Such rows wait until they expire, because a round would count them as verdicts.
- */
-function matchUsableRows(claimed: NonNullable<ClaimedKeys>): { sql: string; values: string[] } {
-  const [column, keys] = 'served' in claimed ? ['coalesce(served_key, key)', claimed.served] : ['key', claimed];
-  const hasKey = `${column} IN (SELECT value FROM json_each(?))`;
-  return {
-    sql: `${hasKey} AND (draw < ${-COIN_RANGE} OR NOT ${hasKey})`,
-    values: [JSON.stringify(keys), JSON.stringify(keys.filter(isWatchKey))],
-  };
+/** Splits ids into chunks in ascending order, so that each page is visited once. */
+function* splitIds(ids: readonly number[]): Generator<number[]> {
+  const sorted = Float64Array.from(ids).sort();
+  for (let at = 0; at < sorted.length; at += CHUNK) yield Array.from(sorted.subarray(at, at + CHUNK));
 }
 
 export class ObservationTable {
   readonly unsampled: UnsampledRequests;
   readonly served: ServedKeys;
+  readonly waiting: WaitingRows;
 
   /**
    * @param hash hashes a requester or caller id before it is stored
@@ -84,6 +69,7 @@ export class ObservationTable {
   ) {
     this.unsampled = new UnsampledRequests(database, sealed);
     this.served = new ServedKeys(database);
+    this.waiting = new WaitingRows(database);
   }
 
   rowOf(
@@ -208,95 +194,19 @@ export class ObservationTable {
   }
 
   /**
-   * Returns the waiting observations of these keys that have the lowest draws, in ascending order of draws.
-   * @param maxDraw the highest draw to return. Unless it is negative, it does not apply to keys that wait in the
-   * quota of unlisted rows.
-   * @param startMs the earliest arrival, in a round with a period. No rows wait in the quota then.
-   */
-  ready(
-    keys: readonly string[],
-    limit = -1,
-    afterId = 0,
-    maxDraw = Number.MAX_SAFE_INTEGER,
-    startMs?: number,
-  ): ReadyObservation[] {
-    const usable = matchUsableRows(keys);
-    // Return a single JSON value, which is much cheaper than having the driver return one row per observation.
-    const [json] = this.database.get(
-      `SELECT json_group_array(json_object('id', id, 'requester', requester)) FROM (
-         SELECT id, requester FROM observation INDEXED BY observation_by_key
-         WHERE taken_by IS NULL AND ${usable.sql} AND id > ?3 AND (?6 IS NULL OR id NOT IN (${selectEarlier('?6')}))
-           AND (draw <= ?4 OR (?4 >= 0 AND ?6 IS NULL AND EXISTS (SELECT 1 FROM catalogue) AND key NOT IN (SELECT key FROM catalogue)))
-         ORDER BY draw LIMIT ?5
-       )`,
-      ...usable.values,
-      afterId,
-      maxDraw,
-      limit,
-      startMs ?? null,
-    ) as [string];
-    return JSON.parse(json) as ReadyObservation[];
-  }
-
-  /** Lists the waiting rows above `afterId` under their served keys, without their values. It reads only indexes. */
-  listDraws(afterId = 0, withRequesters = false, usesServedKeys = true): DrawnRow[] {
-    const groups = this.database.all(
-      `SELECT key, json_group_array(id), json_group_array(draw), ${withRequesters ? 'json_group_array(requester)' : "'[]'"}
-       FROM observation INDEXED BY observation_by_key WHERE taken_by IS NULL AND id > ? GROUP BY key`,
-      afterId,
-    ) as unknown as string[][];
-    const served = usesServedKeys ? this.served.listById() : new Map<number, string>();
-    const rows: DrawnRow[] = [];
-    for (const [key, ...columns] of groups) {
-      const [ids, draws, requesters] = JSON.parse(`[${columns.join()}]`) as [number[], number[], (string | null)[]];
-      ids.forEach((id, i) => rows.push({ id, key: served.get(id) ?? key, draw: draws[i], requester: requesters[i] }));
-    }
-    return rows;
-  }
-
-  /** Lists the ids above `afterId` of the waiting rows that arrived before `startMs`. */
-  listEarlier(afterId: number, startMs: number): number[] {
-    const sql = `SELECT json_group_array(id) FROM (${selectEarlier('?')}) WHERE id > ?`;
-    return JSON.parse(this.database.get(sql, startMs, afterId)?.[0] as string) as number[];
-  }
-
-  /** Divides the waiting rows above `afterId` into those before a period, and the period's listed and unlisted rows. */
-  countByPeriod(
-    keys: readonly string[],
-    afterId: number,
-    startMs: number,
-  ): Record<'earlier' | 'listed' | 'unlisted', number> {
-    const usable = matchUsableRows(keys);
-    const isEarlier = `id IN (${selectEarlier('?3')})`;
-    const [listed, earlier, all] = this.database.get(
-      `SELECT total(${usable.sql} AND NOT ${isEarlier}), total(${isEarlier}), count(*)
-       FROM observation INDEXED BY observation_by_key WHERE taken_by IS NULL AND id > ?4`,
-      ...usable.values,
-      startMs,
-      afterId,
-    ) as [number, number, number];
-    return { earlier, listed, unlisted: all - earlier - listed };
-  }
-
-  /**
    * Reads observations in ascending order of their ids. A failed trial request has no score, because a score under its
    * id may describe the answer of a fallback, which private state selected.
    * @param names replaces the model and task of the rows with these ids
    */
   *read(ids: readonly number[], names?: ReadonlyMap<number, PairName>): Generator<HeldObservation> {
-    const sorted = Array.from(Float64Array.from(ids).sort());
-    for (let at = 0; at < sorted.length; at += CHUNK) {
-      const chunk = JSON.stringify(sorted.slice(at, at + CHUNK));
+    for (const chunk of splitIds(ids)) {
       // Reading a single JSON value takes half as long as reading the rows through the driver.
       const [json] = this.database.get(
-        `SELECT json_group_array(
-           json_array(id, typeof(body) = 'blob', iif(typeof(body) = 'blob', hex(body), body), draw < 0)
-         )
-         FROM observation WHERE ${HAS_ID}`,
-        chunk,
+        `SELECT json_group_array(json_array(id, ${BODY_AS_JSON}, draw < 0)) FROM observation WHERE ${HAS_ID}`,
+        JSON.stringify(chunk),
       ) as [string];
       for (const [id, isSealed, body, isTrial] of JSON.parse(json) as [number, number, string, number][]) {
-        const held = Object.assign(this.open(id, isSealed ? Buffer.from(body, 'hex') : body), names?.get(id));
+        const held = Object.assign(this.open(id, decodeBody(isSealed, body)), names?.get(id));
         yield isTrial && !held.success ? { ...held, quality: undefined } : held;
       }
     }
@@ -338,16 +248,21 @@ export class ObservationTable {
 
   /** Removes waiting rows from the sample. The requests that have an id can still receive a score. */
   evict(ids: readonly number[]): void {
-    if (ids.length === 0) return;
-    const named = this.database.rows<Omit<ScoredRequest, 'before'> & { id: number; body: SqlValue; draw: number }>(
-      `SELECT id, key, body, draw, caller, received_at_ms AS receivedAtMs FROM observation
-       WHERE ${HAS_ID} AND EXISTS (SELECT 1 FROM reported_request WHERE observation = observation.id)`,
-      JSON.stringify(ids),
-    );
-    this.unsampled.add(
-      named.map(({ body, draw, ...row }) => ({ ...row, isRouted: draw < 0, quality: this.open(row.id, body).quality })),
-    );
-    this.delete(ids);
+    for (const chunk of splitIds(ids)) {
+      const [json] = this.database.get(
+        `SELECT json_group_array(json_array(id, ${BODY_AS_JSON}, key, draw, caller, received_at_ms)) FROM observation
+         WHERE ${HAS_ID} AND EXISTS (SELECT 1 FROM request_names WHERE observation = observation.id)`,
+        JSON.stringify(chunk),
+      ) as [string];
+      const named = JSON.parse(json) as [number, number, string, string, number, string | null, number][];
+      this.unsampled.add(
+        named.map(([id, isSealed, body, key, draw, caller, receivedAtMs]) => {
+          const { quality } = this.open(id, decodeBody(isSealed, body));
+          return { id, key, caller, receivedAtMs, quality, isRouted: draw < 0 };
+        }),
+      );
+      this.delete(chunk);
+    }
   }
 
   /**
@@ -378,7 +293,7 @@ export class ObservationTable {
       Omit<ObservationRow, 'key' | 'body'> & { id: number; body: SqlValue; receivedAtMs: number }
     >(
       `SELECT id, body, requester, caller, served_key AS servedKey, key_is_answer AS keyIsAnswer, received_at_ms AS receivedAtMs, draw
-       FROM observation WHERE key = ? AND taken_by IS NULL AND id <= ? ORDER BY id LIMIT ?`,
+       FROM observation INDEXED BY observation_waiting WHERE key = ? AND taken_by IS NULL AND id <= ? ORDER BY id LIMIT ?`,
       key,
       until,
       CHUNK,

@@ -31,10 +31,9 @@ const rename = (models: Record<string, string>): number => {
 };
 const waiting = () => Object.fromEntries(store.observations.waitingByKey(10));
 const read = (...keys: string[]) =>
-  [...store.observations.read([...store.observations.ready(keys)].map(({ id }) => id))].map(({ model, latency_s }) => [
-    model,
-    latency_s,
-  ]);
+  [...store.observations.read([...store.observations.waiting.ready(keys)].map(({ id }) => id))].map(
+    ({ model, latency_s }) => [model, latency_s],
+  );
 
 it('renames waiting observations incrementally and leaves claimed ones unchanged', () => {
   const first = add('vendor/m', 2500);
@@ -100,7 +99,7 @@ it('retains requesters and request ids', () => {
   reports.put(ids, 1);
   reports.write(1000);
   rename({ a: 'b' });
-  expect(store.observations.ready(['b:t']).map(({ requester }) => requester)).toEqual(
+  expect(store.observations.waiting.ready(['b:t']).map(({ requester }) => requester)).toEqual(
     Array(4).fill('hash of somebody'),
   );
   expect(waiting()).toEqual({ 'b:t': 4 });

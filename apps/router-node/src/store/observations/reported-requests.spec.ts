@@ -1,7 +1,9 @@
+import { statSync } from 'node:fs';
 import { join } from 'node:path';
 import { idsOfLitellm, idsOfPlain, scoredRequest } from '@secagg/gateway-formats/rows';
 import { Database } from '@secagg/journal/sqlite';
 import { useTestFolder } from '../../../test/support/test-directory';
+import { RowAdder } from '../../worker/observations/row-adder';
 import { observationMigrations, OBSERVATIONS_FILE } from './observation-migrations';
 import { type ObservationTables, openObservationTables } from './observation-tables';
 import { requesterHash } from './row-seal';
@@ -11,8 +13,8 @@ const hash = requesterHash(new Uint8Array(32).fill(1));
 const observation = { model: 'm', task: 't', success: true, latency_s: 1 };
 const HOUR_MS = 3_600_000;
 
-function withTables<T>(use: (tables: ObservationTables) => T): T {
-  const tables = openObservationTables({ dataDir: directory(), hash });
+function withTables<T>(use: (tables: ObservationTables) => T, maxRememberedRequests?: number): T {
+  const tables = openObservationTables({ dataDir: directory(), hash, maxRememberedRequests });
   try {
     return use(tables);
   } finally {
@@ -30,7 +32,7 @@ function withDatabase<T>(use: (database: Database) => T): T {
 
 it('finds requests stored in the hash format of earlier releases', () => {
   const ids = idsOfPlain('before');
-  const first = withTables(({ observations }) => observations.add([observations.rowOf(observation)], HOUR_MS));
+  const first = 1;
   withDatabase((database) =>
     database.insert('reported_request', {
       request: hash(`request ${ids.own}`),
@@ -39,6 +41,7 @@ it('finds requests stored in the hash format of earlier releases', () => {
     }),
   );
   withTables(({ requests, observations }) => {
+    observations.add([observations.rowOf(observation)], HOUR_MS);
     expect(requests.reports([ids]).isAgain(ids)).toBe(true);
     expect(requests.reports([idsOfPlain('other')]).isAgain(idsOfPlain('other'))).toBe(false);
     expect(requests.score(scoredRequest({ response: 'before' }), 0.5, HOUR_MS)).toBe('accepted');
@@ -48,7 +51,7 @@ it('finds requests stored in the hash format of earlier releases', () => {
   });
 });
 
-it("stores a request's names hashed and adjacent in the index", () => {
+it("stores a request's names hashed and in one row", () => {
   const all = Array.from({ length: 50 }, (_, i) => idsOfLitellm(`call-${i}`, { start: 1e9 + i, end: 1e9 + i + 1 }));
   withTables(({ requests }) => {
     const reports = requests.reports(all);
@@ -56,9 +59,39 @@ it("stores a request's names hashed and adjacent in the index", () => {
     reports.write(HOUR_MS);
     for (const ids of all) expect(requests.reports([ids]).isAgain(ids)).toBe(true);
   });
-  const rows = withDatabase((database) => database.all('SELECT request, observation FROM reported_request ORDER BY 1'));
-  expect(rows).toHaveLength(150);
-  const owners = rows.map(([, owner]) => owner);
-  expect(owners.filter((owner, i) => owner !== owners[i - 1])).toHaveLength(50);
-  expect(rows.filter(([request]) => !/^~[\w-]{22}$/.test(request as string))).toEqual([]);
+  const rows = withDatabase((database) => database.all('SELECT names FROM request_names'));
+  expect(rows).toEqual(all.map(() => [expect.stringMatching(/^(~[\w-]{22},?){3}$/) as string]));
+});
+
+/** Reports consecutive ids for 50 pairs in one transaction. */
+function report(tables: ObservationTables, from: number, length: number): string[] {
+  const adder = new RowAdder(tables, { maxObservations: 100_000, maxUnlistedObservations: 0 }, () => HOUR_MS);
+  const rows = Array.from({ length }, (_, i) => ({
+    kind: 'observation' as const,
+    observation: { ...observation, task: `task-${i % 50}` },
+    servedModel: 'served',
+    ids: idsOfPlain(`request-${from + i}`),
+  }));
+  return tables.transaction(() => adder.add(rows));
+}
+
+describe('when more than maxRememberedRequests arrive', () => {
+  it('remembers exactly the latest requests, also after a restart', () => {
+    withTables((tables) => report(tables, 0, 110), 100);
+    expect(withTables((tables) => report(tables, 9, 2), 100)).toEqual(['accepted', 'duplicate']);
+  });
+
+  it('deletes the older names without waiting for the periodic cleanup', () => {
+    withTables((tables) => [report(tables, 0, 500), report(tables, 500, 1)], 100);
+    expect(withDatabase((database) => database.get('SELECT count(*) FROM request_names'))).toEqual([101]);
+  });
+});
+
+it('logs less than 2 KB for each report of a batch', () => {
+  withTables((tables) => {
+    report(tables, 0, 8000);
+    tables.checkpoint();
+    report(tables, 8000, 100);
+    expect(statSync(join(directory(), `${OBSERVATIONS_FILE}-wal`)).size).toBeLessThan(100 * 2000);
+  });
 });

@@ -1,10 +1,10 @@
 /** Remembers which requests were reported, so that each counts once and scores can be joined to it. */
-import { createHash, hash as digestOf } from 'node:crypto';
+import { hash as digestOf } from 'node:crypto';
 import { type RequestIds } from '@secagg/gateway-formats/request-ids';
 import { type Database } from '@secagg/journal/sqlite';
 import { nextId, type RowSeal } from '@secagg/node-feature/sealed-rows';
-import { SecaggError } from '@secagg/schema';
-import { type ObservationRow, type ObservationTable } from './observations';
+import { MARK, NameLog } from './name-log';
+import { type ObservationTable } from './observations';
 import { type RoutedRequests } from './routed-requests';
 import { type RequesterHash } from './row-seal';
 import { type WorkerFeatures } from './worker-features';
@@ -12,11 +12,17 @@ import { type WorkerFeatures } from './worker-features';
 /** A score waits for its request until this many later scores have had to wait. */
 const MAX_WAITING_SCORES = 100_000;
 const CHUNK = 1000;
+/** Forgotten requests are deleted in groups of at least this size, so that a single report writes fewer pages. */
+const MIN_DELETED_REQUESTS = 64;
+/** Deletion must outpace the reports, which append further rows for attempts and comparisons. */
+const DELETED_ROWS_PER_REPORT = 8;
 
 export class ReportedRequests {
   private mayHaveWaitingScores = false;
-  /** Whether some names are stored in the format of earlier releases. */
-  private hasOld = false;
+  private readonly log: NameLog;
+  /** The names of observations with lower ids are forgotten, even if their rows still exist. */
+  private oldestId = 0;
+  private deletedBeforeId = 0;
 
   constructor(
     private readonly database: Database,
@@ -25,8 +31,27 @@ export class ReportedRequests {
     private readonly sealed: RowSeal,
     private readonly routed: Pick<RoutedRequests, 'merge'>,
     private readonly features: WorkerFeatures,
+    private readonly maxRemembered?: number,
   ) {
+    this.log = new NameLog(database, maxRemembered);
     this.recount();
+  }
+
+  /**
+   * Forgets all but the latest `maxRemembered` requests before a batch is added, in the batch's transaction. The
+   * boundary is exact, because otherwise the one request that triggers a deletion would affect many others.
+   */
+  forgetOldest(nextObservationId: number, batchSize: number): void {
+    this.oldestId = Math.max(0, nextObservationId - (this.maxRemembered ?? Infinity));
+    if (this.oldestId < this.deletedBeforeId + MIN_DELETED_REQUESTS) return;
+    const limit = CHUNK + DELETED_ROWS_PER_REPORT * batchSize;
+    this.observations.unsampled.dropSomeBefore(this.oldestId, limit);
+    if (this.log.dropSomeBelow('observation', this.oldestId, limit)) this.deletedBeforeId = this.oldestId;
+  }
+
+  /** Frees the memory of deleted names. Call this between transactions. */
+  trimIndex(): void {
+    this.log.trimIndex();
   }
 
   /** Looks up the names of a batch of reports. */
@@ -52,7 +77,7 @@ export class ReportedRequests {
   }
 
   move(from: number, to: number): void {
-    this.database.run('UPDATE reported_request SET observation = ? WHERE observation = ?', to, from);
+    this.log.move(from, to);
     this.features.notify({ kind: 'moved', from, to });
   }
 
@@ -92,33 +117,24 @@ export class ReportedRequests {
 
   /** Deletes some of the entries that arrived before `beforeMs`. @returns whether none remain */
   dropSomeOlder(beforeMs: number): boolean {
-    const gone = ['reported_request', 'waiting_score'].map((table) => {
-      const key = table === 'waiting_score' ? 'id' : 'request';
-      return this.database.run(
-        `DELETE FROM ${table} WHERE ${key} IN (SELECT ${key} FROM ${table} WHERE at_ms < ? LIMIT ?)`,
-        beforeMs,
-        CHUNK,
-      );
-    });
+    const sql = 'DELETE FROM waiting_score WHERE id IN (SELECT id FROM waiting_score WHERE at_ms < ? LIMIT ?)';
+    const scores = this.database.run(sql, beforeMs, CHUNK);
     this.recount();
-    return gone.every((count) => count < CHUNK);
+    return this.log.dropSomeBelow('at_ms', beforeMs, CHUNK) && scores < CHUNK;
   }
 
   /** Forgets some of the ids of requests whose observation id is below `beforeId`. @returns whether none remain */
   dropSomeBefore(beforeId: number): boolean {
-    const sql =
-      'DELETE FROM reported_request WHERE request IN (SELECT request FROM reported_request WHERE observation < ? LIMIT ?)';
-    return this.database.run(sql, beforeId, CHUNK) < CHUNK;
+    return this.log.dropSomeBelow('observation', beforeId, CHUNK);
   }
 
   recount(): void {
     this.mayHaveWaitingScores = this.database.get('SELECT 1 FROM waiting_score LIMIT 1') !== undefined;
-    this.hasOld = this.database.get('SELECT 1 FROM reported_request WHERE request < ? LIMIT 1', MARK) !== undefined;
   }
 
   /** Looks up names with one statement. */
   known(names: readonly string[]): Reports {
-    return new Reports(this.database, this.hash, this.hasOld, names, (duplicate) => this.absorb(duplicate));
+    return new Reports(this.log, this.hash, this.oldestId, names, (duplicate) => this.absorb(duplicate));
   }
 
   private join(observation: number, quality: number): 'accepted' | 'taken' {
@@ -149,8 +165,6 @@ export class ReportedRequests {
 /** Hashes the name of a waiting score, or of a request that an earlier release stored. */
 const hashedName = (hash: RequesterHash, name: string): string => hash(`request ${name}`);
 
-/** The prefix of hashes in the current format. It sorts after every hash in the format of earlier releases. */
-const MARK = '~';
 /** Matches the time suffix of names whose id is unique only in combination with a time. */
 const TIME = /[@~]\d+$/;
 
@@ -179,9 +193,9 @@ class Reports {
   private readonly idHashes = new Map<string, string>();
 
   constructor(
-    private readonly database: Database,
+    private readonly log: NameLog,
     private readonly hash: RequesterHash,
-    private readonly hasOld: boolean,
+    private readonly oldestId: number,
     names: readonly string[],
     private readonly absorb: (duplicate: Duplicate) => void,
   ) {
@@ -228,26 +242,24 @@ class Reports {
   /** Must run after the observations are added, in the same transaction. */
   write(nowMs: number): void {
     if (this.added.size === 0) return;
-    this.database.run(
-      `INSERT INTO reported_request (request, observation, at_ms) SELECT key, value, ? FROM json_each(?) WHERE true
-       ON CONFLICT (request) DO UPDATE SET observation = excluded.observation, at_ms = excluded.at_ms`,
-      nowMs,
-      // Build the JSON by hand: hashes need no escaping, and an object with hundreds of new keys is five times slower.
-      `{${Array.from(this.added, ([name, observation]) => `"${this.hashOf(name)}":${observation}`).join()}}`,
-    );
+    const rows = new Map<number, string[]>();
+    for (const [name, observation] of this.added) {
+      const hashes = rows.get(observation) ?? [];
+      hashes.push(this.hashOf(name));
+      rows.set(observation, hashes);
+    }
+    this.log.append(rows, nowMs);
     this.added.clear();
     for (const duplicate of this.duplicates.splice(0)) this.absorb(duplicate);
   }
 
   private lookUp(names: readonly string[]): void {
-    if (names.length === 0) return;
-    const byHash = new Map(names.map((name) => [this.hashOf(name), name]));
-    if (this.hasOld) for (const name of names) byHash.set(hashedName(this.hash, name), name);
-    const found = this.database.all(
-      'SELECT request, observation FROM reported_request WHERE request IN (SELECT value FROM json_each(?))',
-      JSON.stringify([...byHash.keys()]),
-    ) as [string, number][];
-    for (const [hashed, observation] of found) this.known.set(byHash.get(hashed) as string, observation);
+    const find = (hashes: readonly string[]): void =>
+      this.log.find(hashes, this.oldestId).forEach((observation, i) => {
+        if (observation !== undefined) this.known.set(names[i], observation);
+      });
+    if (this.log.hasLegacyNames) find(names.map((name) => hashedName(this.hash, name)));
+    find(names.map((name) => this.hashOf(name)));
   }
 
   /** LiteLLM's log and the hook give a call the same id, but only the hook reports the ids that scores refer to. */
@@ -275,8 +287,8 @@ class Reports {
   }
 
   /**
-   * Hashes a name. All names of one id share a prefix, so that they are adjacent in the index and do not each touch a
-   * different disk page. The suffix is hashed with a part of the id's hash that is never stored.
+   * Hashes a name. All names of one id share one keyed hash, which is the expensive part. The suffix is hashed with a
+   * part of the id's hash that is never stored.
    */
   private hashOf(name: string): string {
     const [idAt, time] = [name.indexOf(':') + 1, TIME.exec(name)?.[0] ?? ''];
@@ -285,50 +297,5 @@ class Reports {
     this.idHashes.set(id, hash);
     const rest = digestOf('sha256', `${hash.slice(6)}${name.slice(0, idAt)}${time}`, 'base64url');
     return `${MARK}${hash.slice(0, 6)}${rest.slice(0, 16)}`;
-  }
-}
-
-interface Accepted {
-  readonly accepted: number;
-  /** The number of rows discarded because the catalogue lacks their keys and the quota for such rows is full. */
-  readonly unlisted: number;
-}
-
-/** Batches that were accepted under an idempotency key. */
-export class AcceptedBatches {
-  constructor(
-    private readonly database: Database,
-    private readonly sealed: RowSeal,
-  ) {}
-
-  /**
-   * Returns the earlier result for the same batch, if there is one.
-   * @throws SecaggError `duplicate` if the idempotency key was used for a different batch
-   */
-  find(idempotencyKey: string, rows: readonly ObservationRow[]): Accepted | undefined {
-    const before = this.database.get(
-      'SELECT digest, accepted, skipped FROM accepted_batch WHERE idempotency_key = ?',
-      idempotencyKey,
-    );
-    if (!before) return undefined;
-    const [digest, accepted, unlisted] = before as [Uint8Array, number, number];
-    if (!this.computeDigest(rows).equals(digest))
-      throw new SecaggError('duplicate', 'a different batch was already accepted under this idempotency key');
-    return { accepted, unlisted };
-  }
-
-  /** Records a batch, in the transaction that adds its rows. */
-  put(idempotencyKey: string, rows: readonly ObservationRow[], { accepted, unlisted }: Accepted, nowMs: number): void {
-    const outcome = { digest: this.computeDigest(rows), accepted, skipped: unlisted };
-    this.database.insert('accepted_batch', { idempotency_key: idempotencyKey, ...outcome, at_ms: nowMs });
-  }
-
-  dropOlder(beforeMs: number): void {
-    this.database.run('DELETE FROM accepted_batch WHERE at_ms < ?', beforeMs);
-  }
-
-  private computeDigest(rows: readonly ObservationRow[]): Buffer {
-    const text = JSON.stringify(rows.map(({ body, requester }) => (requester === null ? body : [body, requester])));
-    return Buffer.from(this.sealed.keyedDigest(createHash('sha256').update(text).digest()));
   }
 }

@@ -15,20 +15,13 @@ import { type DrawnRow, getPairLimit, type SignedPairs } from '@secagg/schema/in
 import { CHUNK, type ObservationRow, type ObservationTable } from './observations';
 import { type PairBuckets } from './pair-buckets';
 import { type PeriodTable } from './periods';
+import { countRetainedRows, type SampleLimits } from './sample-limits';
 
-/** Finding the highest draws reads the whole sample, so each eviction also frees this fraction of the capacity. */
-const SPARE_FRACTION = 0.05;
-const MAX_SPARE_ROWS = 10_000;
 /**
  * With periods, a requester's rows displace each other only within this fraction of the shortest period. Otherwise, the
  * coordinator could stall the rounds until older rows had displaced those of the period that it then announces.
  */
 const REQUESTER_STEPS = 4;
-
-const countSpareRows = (capacity: number): number => Math.min(Math.floor(capacity * SPARE_FRACTION), MAX_SPARE_ROWS);
-
-/** Returns how many of the lowest draws a store of this capacity holds, even immediately after an eviction. */
-export const countRetainedRows = (capacity: number): number => capacity - countSpareRows(capacity);
 
 export type Sampling = NonNullable<RouterNodeStatus['sampling']>;
 
@@ -37,6 +30,8 @@ export class Reservoir {
   unlistedDiscarded = 0;
   /** The lowest draw that each bucket has evicted. A report with this draw or a higher one is not stored at all. */
   private readonly thresholds = new Map<string, number>();
+  /** The rows that the eviction in progress has yet to remove, in ascending order of ids. */
+  private evicting: DrawnRow[] = [];
 
   /** @param requestsPerRequester maximum number of requests of one requester in a round, if there is a limit */
   constructor(
@@ -63,13 +58,15 @@ export class Reservoir {
   /** Admits every report again. Call this whenever anything other than {@link trim} changes the waiting rows. */
   reset(): void {
     this.thresholds.clear();
+    this.evicting = [];
   }
 
   /** Adopts the policy's pairs. It first evicts the spare rows, which new buckets would otherwise expose to a round. */
-  setSignedPairs(signed: SignedPairs | undefined, capacity: number): void {
+  setSignedPairs(signed: SignedPairs | undefined, limits: SampleLimits): void {
     if (isDeepStrictEqual(signed, this.buckets.signed)) return;
-    this.database.transaction(() => this.evict(this.findExcess(this.size - countRetainedRows(capacity))));
+    this.database.transaction(() => this.evict(this.findExcess(this.size - countRetainedRows(limits))));
     this.buckets.set(signed);
+    this.reset();
   }
 
   /** Counts the waiting rows that a round can select. Without a quota of unlisted rows, that is all of them. */
@@ -121,24 +118,25 @@ export class Reservoir {
   }
 
   /**
-   * Evicts the rows with the highest draws if more than `capacity` rows wait. A large excess, which an aborted round or
-   * a lowered limit can leave, is removed over several calls.
+   * Evicts the rows with the highest draws if more than `maxObservations` rows wait. A large eviction continues over
+   * several calls, so that it never delays a round. Rounds ignore its remaining rows (see {@link findMaxDraw}).
    *
    * @param size the current {@link size}, which the caller tracks because counting is slow for a large catalogue
    * @param added the rows of listed keys that were just stored
    * @param addedAtMs the arrival time of those rows
    * @returns the new size
    */
-  trim(size: number, capacity: number, added: readonly ObservationRow[], addedAtMs: number): number {
+  trim(size: number, limits: SampleLimits, added: readonly ObservationRow[], addedAtMs: number): number {
     const overLimit = this.findOverRequesterLimit(added, addedAtMs);
     this.evict(overLimit);
-    const excess = size - overLimit.length - capacity;
-    const spare = countSpareRows(capacity);
-    const highest = excess > 0 ? this.findExcess(Math.min(excess, added.length + CHUNK) + spare) : [];
-    this.evict(highest);
-    for (const { key, draw } of highest)
-      if (this.admits(key, draw)) this.thresholds.set(this.buckets.getBucket(key), draw);
-    return size - overLimit.length - highest.length;
+    const step = added.length + CHUNK;
+    let remaining = size - overLimit.length - this.continueEviction(step);
+    const excess = remaining - limits.maxObservations;
+    if (excess > 0 && this.evicting.length === 0) {
+      this.beginEviction(Math.min(excess, step) + limits.maxObservations - countRetainedRows(limits));
+      remaining -= this.continueEviction(step);
+    }
+    return remaining;
   }
 
   /**
@@ -147,9 +145,22 @@ export class Reservoir {
    * requests from the round's sum, and the periods before and after an aborted round would have different weights.
    * Signed pairs have no common limit, so their rounds use `PairBuckets.divide` instead.
    */
-  findMaxDraw(capacity: number): number | undefined {
-    const spare = this.size - countRetainedRows(capacity);
+  findMaxDraw(limits: SampleLimits): number | undefined {
+    const spare = this.size - countRetainedRows(limits);
     return spare > 0 && !this.buckets.signed ? this.findHighest(1, spare)[0].draw : undefined;
+  }
+
+  private beginEviction(count: number): void {
+    this.evicting = [...this.findExcess(count)].sort((a, b) => a.id - b.id);
+    for (const { key, draw } of this.evicting)
+      if (this.admits(key, draw)) this.thresholds.set(this.buckets.getBucket(key), draw);
+  }
+
+  /** Returns the number of evicted rows. A later report may have withdrawn some rows since the eviction began. */
+  private continueEviction(limit: number): number {
+    const rows = this.observations.waiting.filter(this.evicting.splice(0, limit));
+    this.evict(rows);
+    return rows.length;
   }
 
   /** Counts the waiting rows that a round can select, and how many of them the fleet's limit allows. */
@@ -177,13 +188,13 @@ export class Reservoir {
   private findExcess(count: number): readonly DrawnRow[] {
     if (count <= 0) return [];
     if (!this.buckets.signed) return this.findHighest(count);
-    const rows = this.observations.listDraws();
+    const rows = this.observations.waiting.listDraws();
     return this.buckets.divide(rows, rows.length - count).spare;
   }
 
   private findHighest(count: number, offset = 0): DrawnRow[] {
     return this.database.rows<DrawnRow>(
-      `SELECT id, key, draw FROM observation INDEXED BY observation_by_key
+      `SELECT id, key, draw FROM observation INDEXED BY observation_waiting
        WHERE taken_by IS NULL ${this.catalogue.hasQuota ? 'AND key IN (SELECT key FROM catalogue)' : ''}
        ORDER BY draw DESC LIMIT ? OFFSET ?`,
       count,

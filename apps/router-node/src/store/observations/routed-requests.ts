@@ -53,7 +53,7 @@ export class RoutedRequests {
   /** Removes the waiting trial rows of unlisted keys, because a later round would not count them as eligible. */
   evictUnlistedTrialRows(): void {
     const rows = this.database.all(
-      `SELECT id FROM observation INDEXED BY observation_by_key WHERE taken_by IS NULL AND draw < 0
+      `SELECT id FROM observation INDEXED BY observation_waiting WHERE taken_by IS NULL AND draw < 0
          AND key IN (SELECT key FROM observation_count WHERE key NOT IN (SELECT key FROM catalogue))`,
     );
     this.observations.evict(rows.map(([id]) => id as number));

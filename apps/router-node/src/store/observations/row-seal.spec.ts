@@ -27,7 +27,7 @@ describe('a requester id', () => {
     expect(() => tables.batches.find('k', rows('somebody-else'))).toThrow(
       expect.objectContaining({ code: 'duplicate' }),
     );
-    expect([...tables.observations.ready(['m:t'])]).toEqual([
+    expect([...tables.observations.waiting.ready(['m:t'])]).toEqual([
       { id: 1, requester: requesterHash(key)('somebody-in-particular') },
     ]);
     expect([...tables.observations.read([1])]).toEqual([row]);

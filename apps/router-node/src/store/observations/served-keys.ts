@@ -8,7 +8,6 @@ import { type Database } from '@secagg/journal/sqlite';
 import { joinKey, signalKeySchema, splitSignalKey } from '@secagg/schema';
 import { isWatchKey } from '@secagg/schema/internal';
 
-const TABLE = 'observation INDEXED BY observation_by_served';
 const IS_WAITING = 'taken_by IS NULL AND served_key IS NOT NULL';
 
 export interface ServedCount {
@@ -48,26 +47,13 @@ export function renameServedKey(aliases: Aliases, { key, servedKey, keyIsAnswer 
 export class ServedKeys {
   constructor(private readonly database: Database) {}
 
-  /** Returns the served keys of the waiting rows that have one, by id. It reads only an index. */
-  listById(): Map<number, string> {
-    const sql = `SELECT served_key, json_group_array(id) FROM ${TABLE} WHERE ${IS_WAITING} GROUP BY key, served_key`;
-    const keys = new Map<number, string>();
-    for (const [key, ids] of this.database.all(sql) as [string, string][])
-      for (const id of JSON.parse(ids) as number[]) keys.set(id, key);
-    return keys;
-  }
-
   /** Counts all waiting rows. A row without a served key has its own key in that place. */
   countWaiting(): ServedCount[] {
     return this.database.rows<ServedCount>(
-      `WITH served AS MATERIALIZED (
-         SELECT key, served_key, key_is_answer, count(*) AS waiting FROM ${TABLE}
-         WHERE ${IS_WAITING} GROUP BY key, served_key, key_is_answer
-       )
-       SELECT key, served_key AS servedKey, key_is_answer AS keyIsAnswer, waiting FROM served
+      `SELECT key, served_key AS servedKey, key_is_answer AS keyIsAnswer, waiting FROM served_count
        UNION ALL
        SELECT key, key, 0, sum(waiting)
-       FROM (SELECT key, waiting FROM observation_count UNION ALL SELECT key, -waiting FROM served)
+       FROM (SELECT key, waiting FROM observation_count UNION ALL SELECT key, -waiting FROM served_count)
        GROUP BY key HAVING sum(waiting) > 0`,
     );
   }
@@ -78,6 +64,7 @@ export class ServedKeys {
       .filter(({ key, servedKey, keyIsAnswer }) => key !== servedKey || keyIsAnswer === 1)
       .map((count) => [count.key, count.servedKey, renameServedKey(aliases, count), count.keyIsAnswer])
       .filter(([, before, after]) => before !== after);
+    if (changes.length === 0) return;
     this.database.run(
       `WITH change AS MATERIALIZED (
          SELECT value ->> 0 AS label, value ->> 1 AS old_key, value ->> 2 AS new_key, value ->> 3 AS is_answer FROM json_each(?)

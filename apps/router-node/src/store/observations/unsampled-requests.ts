@@ -57,6 +57,12 @@ export class UnsampledRequests {
     return this.database.run(sql, ROWS_PER_STEP, beforeMs, beforeId) < ROWS_PER_STEP;
   }
 
+  /** Deletes up to `limit` requests whose id is below `beforeId`. */
+  dropSomeBefore(beforeId: number, limit: number): void {
+    const sql = 'DELETE FROM unsampled_request WHERE id IN (SELECT id FROM unsampled_request WHERE id < ? LIMIT ?)';
+    this.database.run(sql, beforeId, limit);
+  }
+
   /** Forgets a request that turned out to be a duplicate. @returns its last state, or undefined if it is unknown */
   withdraw(id: number): ScoredRequest | undefined {
     const request = this.find(id);

@@ -43,7 +43,7 @@ it('deletes only the observations that carry a charge', () => {
     requestsPerRequester: 2,
   });
   const waitingIds = () =>
-    store.observations
+    store.observations.waiting
       .ready(['a:x'])
       .map(({ id }) => id)
       .sort();

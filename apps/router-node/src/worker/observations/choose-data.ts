@@ -106,7 +106,7 @@ function choosePeriod(
   const matched = addTotals([totals], createRoundMatcher(config.layout));
   const { vector, report } = encodeAndReport(config, matched, systemRandom);
   const range = claims.findUnclaimedRange();
-  const rows = observations.countByPeriod([], range.after, startMs);
+  const rows = observations.waiting.countByPeriod([], range.after, startMs);
   const unlisted = sumPairs(selectPairs(matched, config.layout, false), 'requests');
   return {
     vector,
@@ -208,7 +208,7 @@ function sampleUniformly(
   const maxRead = requestsPerRequester >= maxRequests ? maxRequests : 4 * maxRequests + 10_000;
   const countByRequester = new Map<string, number>();
   const ids: number[] = [];
-  for (const { id, requester } of observations.ready(keys, maxRead, afterId, rules.maxDraw, startMs)) {
+  for (const { id, requester } of observations.waiting.ready(keys, maxRead, afterId, rules.maxDraw, startMs)) {
     if (requester !== null) {
       const count = countByRequester.get(requester) ?? 0;
       if (count >= requestsPerRequester) continue;
@@ -216,7 +216,10 @@ function sampleUniformly(
     }
     if (ids.push(id) === maxRequests) break;
   }
-  return { ids, counts: startMs === undefined ? undefined : observations.countByPeriod(keys, afterId, startMs) };
+  return {
+    ids,
+    counts: startMs === undefined ? undefined : observations.waiting.countByPeriod(keys, afterId, startMs),
+  };
 }
 
 /** If the round limits scores, the sample's ids must be in increasing order of their draws. */

@@ -105,7 +105,7 @@ describe('intake', () => {
     await accept(subject, rows(1));
     expect(store.observations.dropSomeOlder(nowMs)).toBe(true);
     expect(store.observations.counts()).toEqual({ waiting: 1, taken: 0 });
-    expect([...store.observations.ready(['m:t'])].map(({ id }) => id)).toEqual([3]);
+    expect([...store.observations.waiting.ready(['m:t'])].map(({ id }) => id)).toEqual([3]);
   });
 });
 
@@ -180,7 +180,7 @@ describe('requests with an id', () => {
   });
   const score = (request: readonly string[], quality = 0.5): IncomingRow => ({ kind: 'score', request, quality });
   const qualities = () =>
-    [...store.observations.read([...store.observations.ready(['m:t'])].map(({ id }) => id))].map(
+    [...store.observations.read([...store.observations.waiting.ready(['m:t'])].map(({ id }) => id))].map(
       ({ quality }) => quality,
     );
 

@@ -67,6 +67,7 @@ export class Intake {
     const replies: (() => void)[] = [];
     const { unlistedSkipped, unverifiedMarks, laterAttempts } = this.rows;
     try {
+      this.tables.requests.trimIndex();
       this.tables.durably('observations-accepted', () => {
         for (let bytes = 0; bytes < BYTES_PER_COMMIT;) {
           const next = this.pending.shift();

@@ -6,33 +6,25 @@ import { type SignalStatus } from '@secagg/client/internal';
 import { wipe } from '@secagg/crypto';
 import { type Aliases, createAliases, isEmpty } from '@secagg/gateway-formats/aliases';
 import { createNames } from '@secagg/gateway-formats/names';
-import { createStoreKey, Jobs, systemRandom, type Urgency } from '@secagg/host';
+import { Jobs, type Urgency } from '@secagg/host';
 import { type WorkerFeature, type WorkerHost } from '@secagg/node-feature/worker';
-import { toDrawRules } from '@secagg/node-feature/pair-draw/draw';
-import { describeRound } from '@secagg/node-feature/pair-draw/ledger';
 import { type PriorOptions } from '@secagg/priors';
 import { computePublishedPriorsInSteps, type PublishedPriors } from '@secagg/priors/internal';
-import { deriveEpoch, prepareContribution, readAnnouncement, roundKey } from '@secagg/protocol';
 import { type SignalLayout, type SignalReport, type SignedPairs } from '@secagg/schema/internal';
-import { readRequestCounts } from './request-counts';
 import { acceptSignal } from '../signals/accept-signal';
 import { describeSignals } from '../signals/describe-signals';
 import { type SignalSubmission } from '../../store/observations/accepted-signals';
 import { type Release } from '../../store/observations/claims';
-import { dropSomeExpired } from '../../store/observations/expiry';
+import { dropAllData, dropSomeExpired } from '../../store/observations/expiry';
 import { type LocalVector, type StoredVectorStatus } from '../../store/observations/local-vector';
-import { type ObservationTables, openObservationTables } from '../../store/observations/observation-tables';
+import { type ObservationTables } from '../../store/observations/observation-tables';
 import { type PeriodTerms, type StoreAge, isSignedTask } from '../../store/observations/periods';
-import { RankingIds } from '../../store/observations/ranking-ids';
-import { countRetainedRows } from '../../store/observations/reservoir';
-import { requesterHash } from '../../store/observations/row-seal';
+import { countRoundRows, getSampleLimits, type SampleLimits } from '../../store/observations/sample-limits';
 import { CallMarks } from './call-marks';
-import { chooseData } from './choose-data';
-import { checkAgainstFleet, selectComparablePairs } from './fleet-differences';
+import { checkAgainstFleet } from './fleet-differences';
 import { Intake } from './intake';
 import {
   type BatchOutcome,
-  getRequestLimit,
   type IngestProgress,
   type IngestStep,
   type ObservationSettings,
@@ -44,12 +36,12 @@ import {
 } from './messages';
 import { checkAliasPatterns } from './name-warnings';
 import { OpenBatches } from './open-batch';
+import { openTables } from './open-tables';
+import { prepareRound, readRound } from './prepare-round';
 import { type Forecast, RequestForecast } from './request-forecast';
 import { formatVectorJson, parseVectorBody, type VectorBody, type VectorFields } from './vector-bodies';
 import { type RoundsChange, VerifiedRounds } from './verified-rounds';
 import { WaitingNames } from './waiting-names';
-
-const MIN_DEFAULT_CAPACITY = 100_000;
 
 export type OpenFeatures = (host: WorkerHost, config: ObservationSettings) => Record<string, WorkerFeature>;
 
@@ -65,7 +57,7 @@ export class ObservationService {
   private isFlushing = false;
   private expired = 0;
   private readonly verified = new VerifiedRounds();
-  private readonly maxObservations: number;
+  private readonly limits: SampleLimits;
 
   private constructor(
     private readonly tables: ObservationTables,
@@ -77,18 +69,16 @@ export class ObservationService {
     this.aliases = aliases;
     if (openFeatures)
       tables.features.add(openFeatures({ ...tables.shared, listRounds: () => this.verified }, options.config));
-    const { maxRequestsPerRound, maxUnlistedObservations } = options.config;
-    const maxObservations = options.config.maxObservations ?? Math.max(MIN_DEFAULT_CAPACITY, 2 * maxRequestsPerRound);
-    this.maxObservations = maxObservations;
+    this.limits = getSampleLimits(options.config);
     this.intake = new Intake(
       tables,
-      { maxObservations, maxUnlistedObservations },
+      { ...this.limits, maxUnlistedObservations: options.config.maxUnlistedObservations },
       () => tables.periods.stamp(),
       isEmpty(options.aliases) ? undefined : aliases,
     );
     this.waitingNames = new WaitingNames(tables);
     this.requests = new RequestForecast(tables, this.intake.rows, this.waitingNames, {
-      maxRequests: Math.min(maxRequestsPerRound, countRetainedRows(maxObservations)),
+      maxRequests: countRoundRows(this.limits),
       requestsPerRequester: options.config.requestsPerRequester ?? Infinity,
     });
     const names = createNames(
@@ -117,19 +107,7 @@ export class ObservationService {
     openFeatures?: OpenFeatures,
     now = Date.now,
   ): Promise<ObservationService> {
-    const { config, identity } = options;
-    const storeKey = options.storeKey && createStoreKey(options.storeKey, options.previousStoreKey);
-    const sealing = storeKey && { storeKey, router: identity.id, random: systemRandom };
-    const tables = openObservationTables({
-      ...config,
-      hash: requesterHash(identity.secretKey),
-      rankingIds: new RankingIds(identity.secretKey),
-      sealing,
-      drawRules: toDrawRules(config, createAliases(options.aliases).model),
-      now,
-    });
-    wipe(options.previousStoreKey);
-    return new ObservationService(tables, options, now, openFeatures);
+    return new ObservationService(openTables(options, now), options, now, openFeatures);
   }
 
   /** Takes ownership of the batch's body and resolves when the batch is on disk. Throws like `Intake.accept`. */
@@ -219,13 +197,13 @@ export class ObservationService {
   setSignedPairs(pairs: SignedPairs | undefined): Promise<void> {
     return this.once('round', () => {
       this.intake.rows.recount();
-      this.tables.reservoir.setSignedPairs(pairs, this.maxObservations);
+      this.tables.reservoir.setSignedPairs(pairs, this.limits);
     });
   }
 
   /** Atomically claims the data for a round and builds the contribution. */
   async prepare(preparation: Preparation): Promise<Prepared> {
-    const built = await this.once('round', () => this.take(preparation));
+    const built = await this.once('round', () => prepareRound(this.tables, this.options, preparation, this.now));
     const { catalogue, claims, features, routed } = this.tables;
     void this.repeat('release', () => claims.markSome()).catch(ignore);
     void this.once('release', () => {
@@ -280,17 +258,7 @@ export class ObservationService {
    */
   clear(): Promise<void> {
     return this.once('other', () => {
-      this.tables.transaction(() => {
-        this.tables.observations.clear();
-        this.tables.localSignal.clear(this.now());
-        this.tables.localVector.clear();
-        this.tables.claims.clear();
-        this.tables.contributed.clear();
-        this.tables.trial.close(this.now());
-        this.tables.features.notify({ kind: 'cleared' });
-        this.tables.reservoir.countOmitted(-this.tables.reservoir.omitted);
-      });
-      this.tables.checkpoint();
+      dropAllData(this.tables, this.now());
       this.intake.rows.recount();
     });
   }
@@ -314,9 +282,7 @@ export class ObservationService {
       return {
         waiting,
         taken,
-        sampling: this.tables.reservoir.describe(
-          Math.min(this.options.config.maxRequestsPerRound, countRetainedRows(this.maxObservations)),
-        ),
+        sampling: this.tables.reservoir.describe(countRoundRows(this.limits)),
         trial: this.tables.trial.describe(),
         isFullOfUnlisted: this.intake.rows.isFullOfUnlisted,
         unlistedSkipped: this.intake.rows.unlistedSkipped + this.tables.reservoir.unlistedDiscarded,
@@ -356,35 +322,6 @@ export class ObservationService {
     });
   }
 
-  private take(preparation: Preparation): Prepared {
-    const round = readRound(preparation);
-    const { identity, config } = this.options;
-    const signer = { id: identity.id, secretKey: preparation.secretKey };
-    return this.tables.durably('observations-taken', () => {
-      const maxRequests = getRequestLimit(round.config, config);
-      if (!round.config.layout.vector) this.tables.reservoir.setRoundLimit(maxRequests);
-      const data = chooseData(this.tables, round, {
-        requestsPerRequester: config.requestsPerRequester ?? Number.MAX_SAFE_INTEGER,
-        maxRequests,
-        maxDraw: this.tables.reservoir.findMaxDraw(this.maxObservations),
-        retainedRows: countRetainedRows(this.maxObservations),
-        minVectorAfter: preparation.minVectorAfter,
-        nowMs: this.now(),
-      });
-      const counts = readRequestCounts(round.config.layout, data.vector);
-      const pairs = selectComparablePairs(round.config.layout, data.vector);
-      if (pairs) this.tables.contributed.put(round.key, pairs, this.now());
-      const contribution = prepareContribution(round, signer, data.vector, systemRandom, preparation.seenAtMs);
-      data.take(roundKey(round.config.cluster, round.config.round));
-      const drawTerms = describeRound(round.config, data.signalRequests !== undefined, this.now());
-      const requests = data.signalRequests ?? data.observations;
-      this.tables.periods.claim(round.key, round.config, { requests, expired: data.expired ?? {}, drawTerms });
-      // With periods, an announcement that only some nodes see must not change what they draw.
-      if (round.config.start_ms === undefined) this.tables.pairDraws.learnRound(drawTerms);
-      return { ...contribution, counts, observations: data.observations, warnings: data.warnings ?? [] };
-    });
-  }
-
   /** Repeats a step that modifies the stored rows until it returns true. */
   private repeat(urgency: Urgency, step: () => boolean): Promise<void> {
     return this.jobs.do(urgency, () => {
@@ -398,8 +335,6 @@ export class ObservationService {
     return this.jobs.do(urgency, () => ({ done: act() }));
   }
 }
-
-const readRound = ({ open }: Preparation) => readAnnouncement(deriveEpoch(open.epoch_certificate), open.announcement);
 
 /** The interface of the observation store, implemented by the service and by the proxy for its worker thread. */
 export type ObservationStore = Pick<ObservationService, keyof ObservationService>;

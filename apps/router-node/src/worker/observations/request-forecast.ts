@@ -62,14 +62,14 @@ export class RequestForecast {
     const { observations, claims } = this.tables;
     const { requestsPerRequester } = this.limits;
     const { after } = claims.findUnclaimedRange();
-    const earlier = new Set(startMs === undefined ? [] : observations.listEarlier(after, startMs));
+    const earlier = new Set(startMs === undefined ? [] : observations.waiting.listEarlier(after, startMs));
     // The dashboard polls the status, so read individual rows only if the totals are not enough.
     if (after === 0 && earlier.size === 0 && requestsPerRequester === Infinity)
       return observations.served
         .countWaiting()
         .filter(({ key }) => !isWatchKey(key))
         .map(({ key, servedKey, waiting }) => [this.tables.buckets.signed ? servedKey : key, waiting]);
-    const rows = observations
+    const rows = observations.waiting
       .listDraws(after, requestsPerRequester < Infinity, this.tables.buckets.signed !== undefined)
       .filter(({ id, key }) => !earlier.has(id) && !isWatchKey(key));
     const listed = rows.filter(({ key }) => this.isListed(key));

@@ -49,7 +49,9 @@ function report(from: number, to: number, change: (index: number) => Partial<Rew
 const score = (index: number, quality: number) =>
   add([{ kind: 'score', request: scoredRequest({ response: `request-${index}` }), quality }])[0];
 const sample = (size = -1) =>
-  [...store.observations.read(store.observations.ready(['m:t'], size).map(({ id }) => id))].map((row) => row.latency_s);
+  [...store.observations.read(store.observations.waiting.ready(['m:t'], size).map(({ id }) => id))].map(
+    (row) => row.latency_s,
+  );
 const lowestDraws = (indexes: number[], size: number) =>
   [...indexes]
     .sort((a, b) => drawAt(a) - drawAt(b))

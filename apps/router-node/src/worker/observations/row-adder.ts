@@ -16,12 +16,12 @@ import { isWatchKey } from '@secagg/schema/internal';
 import { excludeLaterAttempts, withdrawFailures } from '../../store/observations/call-attempts';
 import { type ObservationTables } from '../../store/observations/observation-tables';
 import { type ObservationRow } from '../../store/observations/observations';
+import { type SampleLimits } from '../../store/observations/sample-limits';
 import { readServedColumns } from '../../store/observations/served-keys';
 import { type UnsampledRequest } from '../../store/observations/unsampled-requests';
 import { MisnamedModels } from './name-warnings';
 
-export interface IntakeLimits {
-  readonly maxObservations: number;
+export interface IntakeLimits extends SampleLimits {
   readonly maxUnlistedObservations: number;
 }
 
@@ -68,6 +68,8 @@ export class RowAdder {
     const { observations, reservoir, catalogue, requests, trial, features, periods } = this.tables;
     const nowMs = this.now();
     const waiting = this.countWaiting();
+    let id = observations.nextId;
+    requests.forgetOldest(id, rows.length);
     const reports = requests.reports(rows.flatMap((row) => (row.kind === 'observation' && row.ids) || []));
     const added: AddedRequest[] = [];
     const callerHashes = new Map<string, string>();
@@ -75,7 +77,6 @@ export class RowAdder {
     const routedDuplicates: [RequestIds, ReportedRow][] = [];
     const omittedKeys: string[] = [];
     let unwritten: (ObservationRow | UnsampledRequest)[] = [];
-    let id = observations.nextId;
     let stale = 0;
     const write = (): void => {
       if (unwritten.length > 0) observations.add(unwritten, nowMs);
@@ -153,7 +154,7 @@ export class RowAdder {
     // Linking reports of one call can withdraw rows that were already counted.
     if (waiting.listed + waiting.unlisted !== observations.counts().waiting) this.cachedCounts = undefined;
     const current = this.countWaiting();
-    current.listed = reservoir.trim(current.listed, this.limits.maxObservations, sampled, nowMs);
+    current.listed = reservoir.trim(current.listed, this.limits, sampled, nowMs);
     return outcomes;
   }
 

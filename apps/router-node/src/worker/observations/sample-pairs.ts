@@ -4,8 +4,9 @@ import { type Warning } from '@secagg/node-feature/warning';
 import { type RoundConfig, splitSignalKey } from '@secagg/schema';
 import { type DrawnRow, isWatchKey, ROWS_PER_NODE, selectRows } from '@secagg/schema/internal';
 import { type ObservationTables } from '../../store/observations/observation-tables';
-import { type ClaimedKeys, type PairName } from '../../store/observations/observations';
+import { type PairName } from '../../store/observations/observations';
 import { COIN_RANGE } from '../../store/observations/ranking-ids';
+import { type ClaimedKeys } from '../../store/observations/waiting-rows';
 
 export interface RowLimits {
   readonly requestsPerRequester: number;
@@ -49,10 +50,10 @@ export function samplePairs(
   limits: RowLimits,
 ): Sample {
   const { maxDraw = Infinity, retainedRows = Infinity } = limits;
-  const waiting = observations.listDraws(afterId, limits.requestsPerRequester < Number.MAX_SAFE_INTEGER);
+  const waiting = observations.waiting.listDraws(afterId, limits.requestsPerRequester < Number.MAX_SAFE_INTEGER);
   // Ignore what the next eviction would remove, or the one request that triggers it would change many rows.
   const { retained, spare } = buckets.divide(waiting, retainedRows);
-  const earlier = new Set(startMs === undefined ? [] : observations.listEarlier(afterId, startMs));
+  const earlier = new Set(startMs === undefined ? [] : observations.waiting.listEarlier(afterId, startMs));
   // Releases before 0.5 accepted requests under the reserved keys, and those must not count as verdicts.
   const drawBounds = new Map(keys.map((key) => [key, isWatchKey(key) ? -COIN_RANGE : Infinity]));
   const matchKey = createRoundMatcher(layout);

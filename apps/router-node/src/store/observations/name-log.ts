@@ -1,0 +1,110 @@
+/**
+ * Stores the hashed names of reports in order of arrival. An index on disk would write one random page for each name,
+ * so the index is in memory and is rebuilt at startup. Every hit is checked against its row, so a rollback needs no
+ * undo (docs/design/adr/0138-request-names-are-a-log.md).
+ */
+import { type Database } from '@secagg/journal/sqlite';
+import { nextId } from '@secagg/node-feature/sealed-rows';
+import { NameIndex } from './name-index';
+
+/** The prefix of hashes in the current format. Hashes in the format of earlier releases never start with it. */
+export const MARK = '~';
+
+const ROWS_PER_READ = 250;
+const MAX_BUCKETS = 2 ** 23;
+const MIN_BUCKETS = 2 ** 16;
+
+type NameRow = readonly [id: number, observation: number, names: string];
+
+/** All methods that write run in the caller's transaction. */
+export class NameLog {
+  private readonly index: NameIndex;
+  private lastLegacyRow: number | undefined;
+
+  /** @param expectedRequests determines the size of the index, and is not a limit */
+  constructor(
+    private readonly database: Database,
+    expectedRequests = 0,
+  ) {
+    this.index = new NameIndex(Math.min(Math.max(2 * expectedRequests, MIN_BUCKETS), MAX_BUCKETS));
+    this.rebuildIndex();
+  }
+
+  /** Whether some names are stored in the format of earlier releases. */
+  get hasLegacyNames(): boolean {
+    return this.lastLegacyRow !== undefined;
+  }
+
+  /** Appends one row for each observation id. Names must not contain commas. */
+  append(namesByObservation: ReadonlyMap<number, readonly string[]>, nowMs: number): void {
+    const first = nextId(this.database, 'request_names');
+    const rows = Array.from(namesByObservation, ([observation, names], i): NameRow => {
+      for (const name of names) this.index.add(name, first + i);
+      return [first + i, observation, names.join()];
+    });
+    this.database.insertAll(
+      'request_names',
+      ['id', 'observation', 'names', 'at_ms'],
+      rows.map((row) => [...row, nowMs]),
+    );
+  }
+
+  /** Returns the observation id of the latest row with each name. Ignores ids below `minObservation`. */
+  find(names: readonly string[], minObservation = 0): (number | undefined)[] {
+    // The first candidate is almost always right, so one statement usually reads all rows.
+    const candidates = names.map((name) => this.index.find(name, () => true));
+    const rows = new Map(this.read(candidates.filter((id) => id !== undefined)).map((row) => [row[0], row]));
+    const readRow = (id: number): NameRow | undefined => rows.get(id) ?? this.read([id]).at(0);
+    return names.map((name, i) => {
+      if (candidates[i] === undefined) return undefined;
+      const id = this.index.find(name, (candidate) => {
+        const row = readRow(candidate);
+        return row !== undefined && row[1] >= minObservation && row[2].split(',').includes(name);
+      });
+      return id === undefined ? undefined : readRow(id)?.[1];
+    });
+  }
+
+  move(from: number, to: number): void {
+    this.database.run('UPDATE request_names SET observation = ? WHERE observation = ?', to, from);
+  }
+
+  /** Deletes up to `limit` rows whose value in `column` is below `bound`. @returns whether none remain */
+  dropSomeBelow(column: 'at_ms' | 'observation', bound: number, limit: number): boolean {
+    const sql = `DELETE FROM request_names WHERE id IN (SELECT id FROM request_names WHERE ${column} < ? LIMIT ?)`;
+    return this.database.run(sql, bound, limit) < limit;
+  }
+
+  /** Frees the memory of deleted rows. It does nothing in a transaction, because a rollback could restore them. */
+  trimIndex(): void {
+    if (this.database.inTransaction) return;
+    const firstRow = (this.database.get('SELECT min(id) FROM request_names')?.[0] as number | null) ?? Infinity;
+    this.index.dropBefore(firstRow);
+    if (firstRow > (this.lastLegacyRow ?? 0)) this.lastLegacyRow = undefined;
+  }
+
+  private rebuildIndex(): void {
+    for (let last = 0; ;) {
+      const rows = this.select(`id > ? ORDER BY id LIMIT ${ROWS_PER_READ}`, last);
+      if (rows.length === 0) return;
+      for (const [id, , names] of rows) {
+        for (const name of names.split(',')) {
+          this.index.add(name, id);
+          if (!name.startsWith(MARK)) this.lastLegacyRow = id;
+        }
+        last = id;
+      }
+    }
+  }
+
+  private read(ids: readonly number[]): NameRow[] {
+    return ids.length === 0 ? [] : this.select('id IN (SELECT value FROM json_each(?))', JSON.stringify(ids));
+  }
+
+  /** Reads a single JSON value, which is much cheaper than having the driver return each row. */
+  private select(condition: string, value: string | number): NameRow[] {
+    const sql = `SELECT json_group_array(json_array(id, observation, names))
+                 FROM (SELECT id, observation, names FROM request_names WHERE ${condition})`;
+    return JSON.parse(this.database.get(sql, value)?.[0] as string) as NameRow[];
+  }
+}

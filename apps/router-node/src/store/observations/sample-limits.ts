@@ -1,0 +1,32 @@
+/** Derives the size of the store's sample from the node's settings. No announcement can change it. */
+export interface SampleLimits {
+  readonly maxObservations: number;
+  /** Without it, a round may use the whole sample. */
+  readonly maxRequestsPerRound?: number;
+}
+
+const MIN_DEFAULT_CAPACITY = 100_000;
+/** An eviction rewrites almost every page of the sample, however few rows it removes, so it removes many. */
+const PREFERRED_SPARE = { fraction: 1 / 3, maxRows: 100_000 };
+/** An eviction frees this much even if a round could use every row. Otherwise each report would cause one. */
+const MIN_SPARE = { fraction: 0.05, maxRows: 10_000 };
+
+export function getSampleLimits(config: {
+  readonly maxObservations?: number | undefined;
+  readonly maxRequestsPerRound: number;
+}): SampleLimits {
+  const { maxRequestsPerRound, maxObservations = Math.max(MIN_DEFAULT_CAPACITY, 2 * maxRequestsPerRound) } = config;
+  return { maxObservations, maxRequestsPerRound };
+}
+
+/** Returns how many of the lowest draws the store holds, even immediately after an eviction. */
+export function countRetainedRows({ maxObservations, maxRequestsPerRound = Infinity }: SampleLimits): number {
+  const [preferred, max] = [PREFERRED_SPARE, MIN_SPARE].map(
+    ({ fraction, maxRows }) => maxObservations - Math.min(Math.floor(maxObservations * fraction), maxRows),
+  );
+  return Math.min(Math.max(preferred, maxRequestsPerRound), max);
+}
+
+/** Returns the maximum number of rows that the node includes in a round. */
+export const countRoundRows = (limits: SampleLimits): number =>
+  Math.min(limits.maxRequestsPerRound ?? Infinity, countRetainedRows(limits));

@@ -1,0 +1,129 @@
+/** Lists and counts the waiting observations for sampling. It reads only indexes, and never a row's values. */
+import { type Database } from '@secagg/journal/sqlite';
+import { type DrawnRow, isWatchKey } from '@secagg/schema/internal';
+import { COIN_RANGE } from './ranking-ids';
+
+export interface ReadyObservation {
+  readonly id: number;
+  readonly requester: string | null;
+}
+
+/** The keys or the served keys that a round claims. Null in a round with a period, which claims every key. */
+export type ClaimedKeys = readonly string[] | { readonly served: readonly string[] } | null;
+
+const ROWS_PER_READ = 2000;
+
+/** An SQL query for the waiting rows that arrived before a time. It reads only an index. */
+const selectEarlier = (time: string): string =>
+  `SELECT id FROM observation INDEXED BY observation_by_age WHERE taken_by IS NULL AND received_at_ms < ${time}`;
+
+/**
+ * Returns an SQL condition for the rows that a round with these keys may use. Releases before 0.5 accepted requests
+ * under the reserved keys. Such rows wait until they expire, because a round would count them as verdicts.
+ */
+export function matchUsableRows(claimed: NonNullable<ClaimedKeys>): { sql: string; values: string[] } {
+  const [column, keys] = 'served' in claimed ? ['coalesce(served_key, key)', claimed.served] : ['key', claimed];
+  const hasKey = `${column} IN (SELECT value FROM json_each(?))`;
+  return {
+    sql: `${hasKey} AND (draw < ${-COIN_RANGE} OR NOT ${hasKey})`,
+    values: [JSON.stringify(keys), JSON.stringify(keys.filter(isWatchKey))],
+  };
+}
+
+export class WaitingRows {
+  constructor(private readonly database: Database) {}
+
+  /**
+   * Returns the waiting observations of these keys that have the lowest draws, in ascending order of draws.
+   * @param maxDraw the highest draw to return. Unless it is negative, it does not apply to keys that wait in the
+   * quota of unlisted rows.
+   * @param startMs the earliest arrival, in a round with a period. No rows wait in the quota then.
+   */
+  ready(
+    keys: readonly string[],
+    limit = -1,
+    afterId = 0,
+    maxDraw = Number.MAX_SAFE_INTEGER,
+    startMs?: number,
+  ): ReadyObservation[] {
+    const usable = matchUsableRows(keys);
+    // Return a single JSON value, which is much cheaper than having the driver return one row per observation.
+    const [json] = this.database.get(
+      `SELECT json_group_array(json_object('id', id, 'requester', requester)) FROM (
+         SELECT id, requester FROM observation INDEXED BY observation_waiting
+         WHERE taken_by IS NULL AND ${usable.sql} AND id > ?3 AND (?6 IS NULL OR id NOT IN (${selectEarlier('?6')}))
+           AND (draw <= ?4 OR (?4 >= 0 AND ?6 IS NULL AND EXISTS (SELECT 1 FROM catalogue) AND key NOT IN (SELECT key FROM catalogue)))
+         ORDER BY draw LIMIT ?5
+       )`,
+      ...usable.values,
+      afterId,
+      maxDraw,
+      limit,
+      startMs ?? null,
+    ) as [string];
+    return JSON.parse(json) as ReadyObservation[];
+  }
+
+  /** Lists the waiting rows above `afterId` under their served keys, in ascending order of ids. */
+  listDraws(afterId = 0, withRequesters = false, usesServedKeys = true): DrawnRow[] {
+    const sql = `SELECT json_group_array(id), json_group_array(key), json_group_array(draw),
+                   ${withRequesters ? 'json_group_array(requester)' : "'[]'"}
+                 FROM (
+                   SELECT id, ${usesServedKeys ? 'coalesce(served_key, key)' : 'key'} AS key, draw, requester
+                   FROM observation INDEXED BY observation_waiting WHERE taken_by IS NULL AND id > ? ORDER BY id LIMIT ?
+                 )`;
+    const rows: DrawnRow[] = [];
+    // Rows share one copy of each key, which saves memory.
+    const sharedKeys = new Map<string, string>();
+    for (;;) {
+      const columns = this.database.get(sql, rows.at(-1)?.id ?? afterId, ROWS_PER_READ) as string[];
+      const [ids, keys, draws, requesters] = JSON.parse(`[${columns.join()}]`) as [
+        number[],
+        string[],
+        number[],
+        (string | null)[],
+      ];
+      keys.forEach((key, i) => {
+        if (!sharedKeys.has(key)) sharedKeys.set(key, key);
+        rows.push({ id: ids[i], key: sharedKeys.get(key) as string, draw: draws[i], requester: requesters[i] });
+      });
+      if (ids.length < ROWS_PER_READ) return rows;
+    }
+  }
+
+  /** Returns those of the rows that still wait. */
+  filter(rows: readonly DrawnRow[]): DrawnRow[] {
+    if (rows.length === 0) return [];
+    const [json] = this.database.get(
+      `SELECT json_group_array(id) FROM observation INDEXED BY observation_waiting
+       WHERE taken_by IS NULL AND id IN (SELECT value FROM json_each(?))`,
+      JSON.stringify(rows.map(({ id }) => id)),
+    ) as [string];
+    const ids = new Set(JSON.parse(json) as number[]);
+    return rows.filter(({ id }) => ids.has(id));
+  }
+
+  /** Lists the ids above `afterId` of the waiting rows that arrived before `startMs`. */
+  listEarlier(afterId: number, startMs: number): number[] {
+    const sql = `SELECT json_group_array(id) FROM (${selectEarlier('?')}) WHERE id > ?`;
+    return JSON.parse(this.database.get(sql, startMs, afterId)?.[0] as string) as number[];
+  }
+
+  /** Divides the waiting rows above `afterId` into those before a period, and the period's listed and unlisted rows. */
+  countByPeriod(
+    keys: readonly string[],
+    afterId: number,
+    startMs: number,
+  ): Record<'earlier' | 'listed' | 'unlisted', number> {
+    const usable = matchUsableRows(keys);
+    const isEarlier = `id IN (${selectEarlier('?3')})`;
+    const [listed, earlier, all] = this.database.get(
+      `SELECT total(${usable.sql} AND NOT ${isEarlier}), total(${isEarlier}), count(*)
+       FROM observation INDEXED BY observation_waiting WHERE taken_by IS NULL AND id > ?4`,
+      ...usable.values,
+      startMs,
+      afterId,
+    ) as [number, number, number];
+    return { earlier, listed, unlisted: all - earlier - listed };
+  }
+}
