@@ -10,6 +10,7 @@ import { rankP99Ms } from './http/ranking';
 import { batchCpuMs } from './http/reports';
 import { idleBenchmarks } from './idle';
 import { ingestionBenchmarks } from './ingestion/benchmarks';
+import { ownersProofBenchmarks } from './owners-proofs';
 import { type Targets } from './targets';
 import { verifiedInputBenchmarks } from './verified-inputs';
 import { type Benchmark, isolated, simulated, timesFloor } from './benchmark';
@@ -105,6 +106,7 @@ export const figures: readonly Benchmark[] = [
   isolated('litellm_batch_cpu_ms', { target: 50, stretch: 20 }, (bench) => bench.onNode(batchCpuMs)),
   ...ingestionBenchmarks,
   ...verifiedInputBenchmarks,
+  ...ownersProofBenchmarks,
   simulated('simulate_n10000_s', ['--routers', '10000'], 'wall_s', { target: 60, stretch: 20 }),
 ];
 

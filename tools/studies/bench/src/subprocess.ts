@@ -33,6 +33,11 @@ export interface SimulatorFigures {
   readonly coordinator_contribution_cpu_ms: number;
   readonly committee_cpu_ms: number;
   readonly upload_bytes: number;
+  readonly ciphertext_bytes: number;
+  readonly prove_cpu_ms: number;
+  readonly verify_proof_cpu_ms: number;
+  readonly router_cpu_ms: number;
+  readonly audit_cpu_ms: number;
   readonly settle_cpu_ms: number;
   readonly settle_download_bytes: number;
   readonly reference_verify_ms: number;

@@ -19,7 +19,7 @@ import { UnsafeRecorder } from './randomness';
 import { SecondThread } from './second-thread';
 
 export const DELTA_INVERSE = 1_000_000;
-const ROUND_MS = 60_000;
+export const ROUND_MS = 60_000;
 const DURATION_MS = 1000;
 /**
  * Contributions are delivered in batches of this size, as a real coordinator would receive them. Interleaving them with
@@ -66,8 +66,9 @@ export class CheckedFleet {
   }
 
   announce(plan: Plan): Announced {
+    const period = this.fleet.view.policy.clusters[0].periods && { startMs: this.nowMs };
     this.nowMs += ROUND_MS;
-    return this.fleet.announce({ ...plan, sendDelayMs: 0, durationMs: DURATION_MS }, this.nowMs);
+    return this.fleet.announce({ ...plan, ...period, sendDelayMs: 0, durationMs: DURATION_MS }, this.nowMs);
   }
 
   /**

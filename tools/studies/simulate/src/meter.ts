@@ -46,6 +46,10 @@ export class CpuMeter {
 
   constructor(private readonly clock: () => number = processClock) {}
 
+  get role(): Role | undefined {
+    return this.stack.at(-1);
+  }
+
   /** Runs `work` as the given role and returns its result. */
   run<T>(role: Role, work: () => T): T {
     if (this.stack.length === 0 && performance.now() - this.sampledAtMs >= SAMPLE_EVERY_MS) {
@@ -94,7 +98,7 @@ export class CpuMeter {
 
   private lap(): void {
     const now = this.clock();
-    const role = this.stack.at(-1);
+    const { role } = this;
     if (role !== undefined) this.spentUs.set(role, (this.spentUs.get(role) ?? 0) + now - this.last);
     this.last = now;
   }

@@ -10,6 +10,8 @@ type Suite = RoundConfig['suite'];
 /** A second thread pays off at this number of routers. */
 const LARGE = 2000;
 
+const SET_BY_PAIRS = ['dimension', 'suite', 'groups', 'minParticipants', 'check', 'rho', 'unsafeNoNoise', 'threads'];
+
 const command = () =>
   toolCommand('simulate', 'Runs rounds of a whole fleet in one process and measures their cost.')
     .option('--routers <n>', 'number of routers (default: 300, or 50 for routing)', wholeNumber(1, 1_000_000))
@@ -19,6 +21,7 @@ const command = () =>
       wholeNumber(1, 458_752),
       1024,
     )
+    .option('--pairs <p>', 'use the policy of --owners several, with this many model–task pairs', wholeNumber(1, 512))
     .option('--dropout <p>', 'fraction of routers that drop out after the announcement', numberFrom(0, 0.999), 0)
     .option(
       '--suite <s>',
@@ -78,12 +81,18 @@ export function parseCommandLine(args: readonly string[]) {
   if (routers < size) program.error(`error: --routers must be at least the committee size (${size}), got ${routers}`);
   if ((rest.minParticipants ?? 1) > routers)
     program.error(`error: --min-participants must not exceed --routers (${routers})`);
+  const replaced = SET_BY_PAIRS.find((name) => program.getOptionValueSource(name) === 'cli');
+  if (rest.pairs && replaced) {
+    const flag = program.options.find((option) => option.attributeName() === replaced)?.long;
+    program.error(`error: --pairs cannot be combined with ${flag}`);
+  }
   const isChecked = rest.check === 'requests';
   if (rest.invalid && !isChecked) program.error('error: --invalid requires --check requests');
   if (isChecked && rest.threads === 2) program.error('error: --check requests requires --threads 1');
   if ((rest.invalid ?? 0) >= routers - Math.round(routers * rest.dropout) && isChecked)
     program.error('error: --invalid must be less than the number of participants');
-  const benefitsFromSecondThread = !isChecked && routers >= LARGE && hasThreadClock() && availableParallelism() > 1;
+  const benefitsFromSecondThread =
+    !isChecked && !rest.pairs && routers >= LARGE && hasThreadClock() && availableParallelism() > 1;
   const { seed, threads = benefitsFromSecondThread ? 2 : 1 } = rest;
   return {
     json,

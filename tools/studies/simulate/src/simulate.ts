@@ -4,14 +4,16 @@
  */
 import { type LocalFleet, publishedResult, type PublishedResult, verifyEvidence } from '@secagg/protocol';
 import { getMean } from '@secagg/sandbox/statistics';
-import { type ClusterPolicy, layoutDimension, type RoundConfig } from '@secagg/schema';
+import { type ClusterPolicy, contributionMessage, layoutDimension, type RoundConfig } from '@secagg/schema';
 import { median } from '@secagg/testbed/measure';
 import { hashSeed, uniform } from '@secagg/test-support/random';
 import { catalogueFor } from './catalogue';
-import { CheckedFleet, DELTA_INVERSE, type Plan } from './checked-fleet';
+import { CheckedFleet, DELTA_INVERSE, type Plan, type RoundParts } from './checked-fleet';
 import { sendInvalid } from './invalid-inputs';
 import { CpuMeter, threadClock } from './meter';
 import { type SimulationOptions } from './options';
+import { measureProofs } from './proof-meter';
+import { createRecommendedPlan, createRecommendedPolicy } from './recommended-fleet';
 import { sample, trafficVector } from './traffic';
 
 export interface RoundFigures {
@@ -34,6 +36,11 @@ export interface RoundFigures {
   readonly reference_verify_ms: number;
   /** Body size of the largest contribution. */
   readonly upload_bytes: number;
+  /** The part of `upload_bytes` that is the ciphertext with its proof. Requires `pairs`. */
+  readonly ciphertext_bytes?: number;
+  /** Mean time per contribution that a router spends proving, and the coordinator verifying. Requires `pairs`. */
+  readonly prove_cpu_ms?: number;
+  readonly verify_proof_cpu_ms?: number;
   /** Time for a member to recompute and attest the round. Requires `settle`. */
   readonly attest_cpu_ms?: number;
   /** Time for a router to verify the attestation and its own inclusion, and to adopt the result. Requires `settle`. */
@@ -121,6 +128,7 @@ class Simulation {
       groups,
       suite: options.suite,
       privacy: { unit: 'request', rho: unsafeNoNoise ? 'unsafe-none' : options.rho, deltaInverse: DELTA_INVERSE },
+      ...(options.pairs && createRecommendedPlan(routers)),
     };
     const fleet = {
       routers,
@@ -128,6 +136,7 @@ class Simulation {
       cluster: { unsafe_no_noise: unsafeNoNoise, ...(options.check === 'requests' && verifiedCluster(options)) },
       policy: { suites: [options.suite] },
       limits: { unsafeNoNoise },
+      ...(options.pairs && createRecommendedPolicy(options.pairs)),
     };
     this.checked = new CheckedFleet(seed, fleet, script);
     this.meter = script ? new CpuMeter(threadClock()) : new CpuMeter();
@@ -172,8 +181,8 @@ class Simulation {
       before = now;
       return { router: now.router - last.router, build: now.build - last.build, receive: now.receive - last.receive };
     };
-    let largest = 0;
-    const opened = checked.runRound(announced, {
+    let largest: Uint8Array = new Uint8Array();
+    const parts: RoundParts = {
       vectorOf: (i) => (present.has(i) ? trafficVector(config.layout, options.requestsPerRouter, next) : undefined),
       run: (role, work) => meter.run(role, work),
       onBuilt: () => {
@@ -184,12 +193,13 @@ class Simulation {
       onSent: (router, bytes) => {
         // Release the round state. No real process would hold thousands of copies of the announcement.
         if (!options.settle) router.forget(key);
-        largest = Math.max(largest, bytes.length);
+        if (bytes.length > largest.length) largest = bytes;
         const { router: receipt, receive } = spent();
         samples.router[samples.receive.length] += receipt;
         samples.receive.push(receive);
       },
-    });
+    };
+    const [opened, { proveMs, verifyMs }] = measureProofs(meter, () => checked.runRound(announced, parts));
     const settled = options.settle ? settleSome(fleet, key, publishedResult(opened), checked.nowMs) : {};
     checked.forget(key);
     const usual = options.threads === 2 ? getMean : median;
@@ -200,7 +210,12 @@ class Simulation {
         router_cpu_ms: usual(samples.router),
         build_cpu_ms: usual(samples.build),
         coordinator_contribution_cpu_ms: usual(samples.receive),
-        upload_bytes: largest,
+        upload_bytes: largest.length,
+        ...(options.pairs && {
+          ciphertext_bytes: contributionMessage.view(largest).ciphertext.length,
+          prove_cpu_ms: proveMs / present.size,
+          verify_proof_cpu_ms: verifyMs / present.size,
+        }),
         coordinator_cpu_ms: meter.ms('coordinator') + meter.ms('receive'),
         committee_cpu_ms: median(members),
         audit_cpu_ms: meter.ms('auditor'),
