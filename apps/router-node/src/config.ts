@@ -6,7 +6,7 @@ import { limitsSchema } from '@secagg/http';
 import { SCORED_SHARE } from '@secagg/priors/internal';
 import { clusterHash, partyId } from '@secagg/schema';
 import { DEFAULT_NODE_LIMITS } from '@secagg/protocol/internal';
-import { signalClusterHash, signalDeclarationFields } from '@secagg/schema/internal';
+import { CONTINUOUS_MEASURE_NAMES, signalClusterHash, signalDeclarationFields } from '@secagg/schema/internal';
 import { z } from 'zod';
 import { checkFeatureSettings, featureSettings } from './features/settings';
 
@@ -133,7 +133,7 @@ const settings = z.strictObject({
     .describe('Join rounds that add no noise. Use this only for trials with data that needs no protection.'),
   ...signalDeclarationFields,
   signalMeasures: z
-    .array(z.enum(['latency', 'quality', 'cost']))
+    .array(z.enum(CONTINUOUS_MEASURE_NAMES))
     .describe(
       'The measures that every request in your precomputed signals has. Latency and cost also need their bounds.',
     )

@@ -1,6 +1,6 @@
 /** Combines round results and the router's own requests into the prior for one model–task pair. */
 import { splitSignalKey } from '@secagg/schema';
-import { findHistogram, findMeasureBound, KNOTS } from '@secagg/schema/internal';
+import { type HistogramMeasureName, findHistogram, findMeasureBound, KNOTS } from '@secagg/schema/internal';
 import { type Catalogue } from './catalogue';
 import {
   type CellEvidence,
@@ -217,7 +217,7 @@ function addSummary(total: Summary, { count, sum, squares }: Summary, weight: nu
 function estimatePositiveMean(
   own: OwnStatistics,
   used: readonly WeightedCell[],
-  measure: 'latency' | 'cost',
+  measure: HistogramMeasureName,
   { variation }: PriorOptions,
 ): Prior['latency_s'] {
   const cells = resolveHistograms(used, measure);
@@ -244,7 +244,7 @@ function estimatePositiveMean(
   return { ...summarise(moments), shape: (mean * mean) / variance, rate: mean / variance };
 }
 
-function getBound({ source }: RoundEvidence, measure: 'latency' | 'cost'): number | undefined {
+function getBound({ source }: RoundEvidence, measure: HistogramMeasureName): number | undefined {
   return source.kind === 'sums' ? findMeasureBound(source.layout.fields, measure) : undefined;
 }
 

@@ -9,6 +9,7 @@ import {
 } from '@secagg/schema';
 import { z } from 'zod';
 
+// This tuple is a released type, so it does not grow with the measures that the schema declares.
 export const MEASURES = ['success', 'latency', 'quality', 'cost'] as const;
 export type Measure = (typeof MEASURES)[number];
 

@@ -1,11 +1,15 @@
 /** Converts the histograms of several rounds into noisy sums and counts. */
-import { findHistogram, readKnotCounts, selectKnots, sumKnots } from '@secagg/schema/internal';
+import {
+  type HistogramMeasureName,
+  findHistogram,
+  readKnotCounts,
+  selectKnots,
+  sumKnots,
+} from '@secagg/schema/internal';
 import { TOTALS } from './evidence';
 import { type WeightedCell } from './likelihood';
 
-type Measure = 'latency' | 'cost';
-
-function readCounts({ cell, round: { source } }: WeightedCell, measure: Measure) {
+function readCounts({ cell, round: { source } }: WeightedCell, measure: HistogramMeasureName) {
   if (source.kind !== 'sums' || cell.kind !== 'measured' || cell.histogramStart === undefined) return undefined;
   const histogram = findHistogram(source.layout.fields, measure);
   if (!histogram) return undefined;
@@ -14,7 +18,7 @@ function readCounts({ cell, round: { source } }: WeightedCell, measure: Measure)
   return { cell, knots: histogram.knots, counts, variance: source.noiseVariance / histogram.scale ** 2 };
 }
 
-function resolveTogether(cells: readonly WeightedCell[], measure: Measure): readonly WeightedCell[] {
+function resolveTogether(cells: readonly WeightedCell[], measure: HistogramMeasureName): readonly WeightedCell[] {
   const rounds = cells.flatMap((weighted) => {
     const found = readCounts(weighted, measure);
     return found ? [{ ...found, weighted, factor: weighted.weight * weighted.use.weight }] : [];
@@ -42,7 +46,10 @@ function resolveTogether(cells: readonly WeightedCell[], measure: Measure): read
  * Returns the cells from which to estimate a measure. Knots are selected in the sum of all rounds, so that a pair with
  * little traffic still gets an estimate. Other cohorts cannot influence the selection for this cluster's rounds.
  */
-export function resolveHistograms(cells: readonly WeightedCell[], measure: Measure): readonly WeightedCell[] {
+export function resolveHistograms(
+  cells: readonly WeightedCell[],
+  measure: HistogramMeasureName,
+): readonly WeightedCell[] {
   if (!cells.some(({ cell }) => cell.kind === 'measured' && cell.histogramStart !== undefined)) return cells;
   return [false, true].flatMap((isTotal) =>
     resolveTogether(

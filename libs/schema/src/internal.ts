@@ -13,7 +13,10 @@ export {
 } from './signal/declarations';
 export {
   BOUNDED_MEASURES,
+  CONTINUOUS_MEASURE_NAMES,
   CONTINUOUS_MEASURES,
+  HISTOGRAM_MEASURES,
+  type HistogramMeasureName,
   MEASURES,
   type MeasureSpec,
   readMeasure,

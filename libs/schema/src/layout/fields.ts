@@ -19,7 +19,7 @@ export const LAYOUT_FIELD_NAMES: readonly FieldName[] = [
   ...new Set<FieldName>([...FIELD_NAMES, 'latency_samples', ...MEASURES.flatMap(({ name, count }) => [name, count])]),
 ];
 
-export const MAX_FIELDS = LAYOUT_FIELD_NAMES.length + KNOTS.latency.length + KNOTS.cost.length;
+export const MAX_FIELDS = LAYOUT_FIELD_NAMES.length + Object.values(KNOTS).flat().length;
 
 /** Maps each field to the count that is the denominator of its mean, in a layout without `latency_samples`. */
 export const DENOMINATOR = toRecord(MEASURES, ({ name, count }) => [name, count]) as {

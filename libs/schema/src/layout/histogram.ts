@@ -1,15 +1,15 @@
 /** Encodes and decodes latency and cost as histograms on fixed knots (docs/design/protocol.md, "Signed layouts"). */
-
-const listKnots = (first: number, count: number): number[] => [
-  0,
-  ...Array.from({ length: count }, (_, i) => first * (1 << i)),
-];
+import { HISTOGRAM_MEASURES, toRecord } from '../signal/measures';
 
 /** The values at which a histogram counts requests, in seconds and in USD per token. */
-export const KNOTS = { latency: listKnots(1 / 16, 17), cost: listKnots(1e-6 / 64, 16) } as const;
+export const KNOTS = toRecord(HISTOGRAM_MEASURES, ({ name, histogram }) => [name, histogram.knots]);
 
 /** A layout repeats such a field once for each knot, so every field is still one coordinate. */
-export const KNOT_FIELD_NAMES = ['latency_knot', 'cost_knot'] as const;
+export const KNOT_FIELD_NAMES = HISTOGRAM_MEASURES.map(({ name }) => `${name}_knot` as const);
+
+const KNOTS_BY_FIELD = new Map<string, readonly number[]>(
+  HISTOGRAM_MEASURES.map(({ name, histogram }) => [`${name}_knot`, histogram.knots]),
+);
 
 export interface Histogram {
   /** The position of the first knot among the fields. */
@@ -20,8 +20,7 @@ export interface Histogram {
 }
 
 /** Returns the knots of a field, or undefined if the field is not part of a histogram. */
-export const getKnots = (field: string): readonly number[] | undefined =>
-  field === 'latency_knot' ? KNOTS.latency : field === 'cost_knot' ? KNOTS.cost : undefined;
+export const getKnots = (field: string): readonly number[] | undefined => KNOTS_BY_FIELD.get(field);
 
 /** Returns a measure's histogram, or undefined if the layout lacks the measure or has a linear field for it. */
 export function findHistogram(

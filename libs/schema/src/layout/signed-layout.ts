@@ -2,6 +2,13 @@
 import { z } from 'zod';
 import { SecaggError } from '../problems';
 import { compareKeys } from '../signal/key';
+import {
+  CONTINUOUS_MEASURE_NAMES,
+  HISTOGRAM_MEASURES,
+  MEASURES,
+  SIGNED_MEASURES,
+  type SignedLayoutKind,
+} from '../signal/measures';
 import { type FieldName, type FieldSpec, fieldMagnitude, LAYOUT_FIELD_NAMES } from './fields';
 import { getKnots } from './histogram';
 import { GENERAL_TASK, type SignedPairs, signedPairsSchema } from './signed-pairs';
@@ -9,7 +16,6 @@ import { GENERAL_TASK, type SignedPairs, signedPairsSchema } from './signed-pair
 /** What a cluster's routers report: individual requests, or precomputed signals. */
 export const clusterInputSchema = z.enum(['requests', 'signals']);
 
-export const SIGNED_MEASURES = ['success', 'latency', 'quality', 'cost'] as const;
 type SignedMeasure = (typeof SIGNED_MEASURES)[number];
 
 /** Every weight of an ordinary round is a whole number of these units, and no coordinate exceeds 2^15. */
@@ -90,7 +96,8 @@ export function createSignedLayout(options: SignedLayoutOptions = {}): SignedLay
   const requested = options.measures ?? SIGNED_MEASURES;
   const layout: SignedLayout = { input, measures: sortMeasures(requested) };
   if (layout.measures[0] !== 'success' || layout.measures.length !== new Set(requested).size) {
-    const problem = `expected success and any of latency, quality and cost, got ${JSON.stringify(requested.join())}`;
+    const others = `${CONTINUOUS_MEASURE_NAMES.slice(0, -1).join(', ')} and ${CONTINUOUS_MEASURE_NAMES.at(-1)}`;
+    const problem = `expected success and any of ${others}, got ${JSON.stringify(requested.join())}`;
     throw new SecaggError('invalid', `invalid measures: ${problem}`, { path: 'measures' });
   }
   if (latency !== undefined) layout.max_latency_ms = toWholeUnits(latency, 1000, MAX_LATENCY_MS, 'latency', 's');
@@ -106,13 +113,18 @@ export const getSignedBounds = (layout: SignedLayout): { latency: number; cost: 
   cost: (layout.max_cost_nano_usd_per_token ?? DEFAULT_MAX_COST_NANO_USD) / NANO,
 });
 
-const SHARED_WEIGHTS = { samples: 1, successes: 1, quality: 1, quality_samples: 0.75 };
-const KNOT_WEIGHTS = { latency: 1.5, cost: 0.75 };
-const LINEAR_WEIGHTS: Record<SignedLayout['input'] | 'sampled', Partial<Record<FieldName, number>>> = {
-  requests: SHARED_WEIGHTS,
-  signals: { ...SHARED_WEIGHTS, latency: 1.06, latency_samples: 1.06, cost: 0.53, cost_samples: 0.53 },
-  sampled: { ...SHARED_WEIGHTS, samples: 0.5, successes: 0.375, latency: 0.25, cost: 0.25, cost_samples: 0.25 },
-};
+function getLinearWeights(
+  measures: readonly SignedMeasure[],
+  kind: SignedLayoutKind,
+): Partial<Record<FieldName, number>> {
+  const byField: Partial<Record<FieldName, number>> = {};
+  for (const { name, policyName, weights } of MEASURES) {
+    if (!measures.includes(policyName)) continue;
+    byField[name] = weights[kind]?.sum;
+    byField[name === 'successes' ? 'samples' : (`${name}_samples` as const)] = weights[kind]?.count;
+  }
+  return byField;
+}
 
 const createCount = (name: FieldSpec['name'], scale: number): FieldSpec => ({
   name,
@@ -140,22 +152,24 @@ function addComparisonScales(fields: readonly FieldSpec[]): FieldSpec[] {
 /** Returns the only fields that a round may announce under these terms. */
 export function buildSignedFields(layout: SignedLayout, isSampled = false): FieldSpec[] {
   const { input, measures, units_per_request: units = DEFAULT_UNITS } = layout;
-  const omitted = SIGNED_MEASURES.filter((measure) => !measures.includes(measure));
-  if (isSampled && layout.max_cost_nano_usd_per_token === undefined) omitted.push('cost');
+  const omitsCost = isSampled && layout.max_cost_nano_usd_per_token === undefined;
+  const included = omitsCost ? measures.filter((measure) => measure !== 'cost') : measures;
+  const weights = getLinearWeights(included, isSampled ? 'sampled' : input);
   const bounds: Partial<Record<FieldName, number>> = getSignedBounds(layout);
   const linear = LAYOUT_FIELD_NAMES.flatMap((name) => {
-    const weight = LINEAR_WEIGHTS[isSampled ? 'sampled' : input][name];
-    if (weight === undefined || omitted.some((measure) => name.startsWith(measure))) return [];
+    const weight = weights[name];
+    if (weight === undefined) return [];
     const range = Math.round(units * weight);
     return name.endsWith('samples') ? createCount(name, range) : createSum(name, range, bounds[name]);
   });
   if (isSampled) return linear;
-  const histograms = (['latency', 'cost'] as const)
-    .filter((measure) => input === 'requests' && measures.includes(measure))
-    .map((measure): FieldSpec => ({
-      ...createCount(`${measure}_knot`, Math.round(units * KNOT_WEIGHTS[measure])),
-      ...(measure === 'latency' && layout.pairs && { successes_only: true }),
-    }));
+  const withKnots = HISTOGRAM_MEASURES.filter(
+    ({ policyName }) => input === 'requests' && measures.includes(policyName),
+  );
+  const histograms = withKnots.map(({ name, histogram }): FieldSpec => ({
+    ...createCount(`${name}_knot`, Math.round(units * histogram.weight)),
+    ...(name === 'latency' && layout.pairs && { successes_only: true }),
+  }));
   return addComparisonScales([...linear, ...histograms]).flatMap(
     (field) => getKnots(field.name)?.map(() => ({ ...field })) ?? field,
   );

@@ -5,11 +5,26 @@ import { type RewardSignal } from './signal';
 interface Declaration {
   /** The layout field that sums the values. For an optional measure, it is also the option that enables it. */
   readonly name: string;
+  /** The measure's name in a signed policy, in settings and on the command line. */
+  readonly policyName: string;
   /** The layout field that counts the values. A measure is optional if it has its own count. */
   readonly count: 'samples' | `${string}_samples`;
   readonly mean: keyof RewardSignal;
   /** Undefined for a rate, which ranges from 0 to 1. */
   readonly bound: Bound | undefined;
+  /** The linear fields in each kind of signed layout (docs/design/protocol.md, "Signed layouts"). */
+  readonly weights: Readonly<Record<SignedLayoutKind, LinearWeights | undefined>>;
+  /** Replaces the linear fields in a signed layout of the kind `requests`. The knots are in the measure's unit. */
+  readonly histogram: { readonly knots: readonly number[]; readonly weight: number } | undefined;
+}
+
+export type SignedLayoutKind = 'requests' | 'signals' | 'sampled';
+
+/** The most that one request adds to each field, as a multiple of `units_per_request`. */
+interface LinearWeights {
+  readonly sum: number;
+  /** Undefined if the measure shares the count of successes. */
+  readonly count: number | undefined;
 }
 
 interface Bound {
@@ -23,18 +38,43 @@ interface Bound {
   readonly negligibleError: number;
 }
 
+const listKnots = (first: number, count: number): number[] => [
+  0,
+  ...Array.from({ length: count }, (_, i) => first * (1 << i)),
+];
+
 /** The order is part of the wire format, so add a new measure at the end. */
 export const MEASURES = [
-  { name: 'successes', count: 'samples', mean: 'success_rate', bound: undefined },
+  {
+    name: 'successes',
+    policyName: 'success',
+    count: 'samples',
+    mean: 'success_rate',
+    bound: undefined,
+    weights: { requests: { sum: 1, count: 1 }, signals: { sum: 1, count: 1 }, sampled: { sum: 0.375, count: 0.5 } },
+    histogram: undefined,
+  },
   {
     name: 'latency',
+    policyName: 'latency',
     count: 'samples',
     mean: 'avg_latency',
     bound: { option: 'latencyBoundSeconds', declared: 'latency_s', default: 60, min: 1e-3, negligibleError: 0.05 },
+    weights: { requests: undefined, signals: { sum: 1.06, count: 1.06 }, sampled: { sum: 0.25, count: undefined } },
+    histogram: { knots: listKnots(1 / 16, 17), weight: 1.5 },
   },
-  { name: 'quality', count: 'quality_samples', mean: 'quality_score', bound: undefined },
+  {
+    name: 'quality',
+    policyName: 'quality',
+    count: 'quality_samples',
+    mean: 'quality_score',
+    bound: undefined,
+    weights: { requests: { sum: 1, count: 0.75 }, signals: { sum: 1, count: 0.75 }, sampled: { sum: 1, count: 0.75 } },
+    histogram: undefined,
+  },
   {
     name: 'cost',
+    policyName: 'cost',
     count: 'cost_samples',
     mean: 'cost_efficiency',
     bound: {
@@ -44,6 +84,8 @@ export const MEASURES = [
       min: 1e-9,
       negligibleError: 1e-7,
     },
+    weights: { requests: undefined, signals: { sum: 0.53, count: 0.53 }, sampled: { sum: 0.25, count: 0.25 } },
+    histogram: { knots: listKnots(1e-6 / 64, 16), weight: 0.75 },
   },
 ] as const satisfies readonly Declaration[];
 
@@ -68,6 +110,12 @@ export type ContinuousMeasure = Exclude<MeasureSpec, { name: 'successes' }>;
 export const CONTINUOUS_MEASURES = MEASURES.filter((measure) => measure.name !== 'successes');
 export const OPTIONAL_MEASURES = MEASURES.filter((measure) => measure.count !== 'samples');
 export const BOUNDED_MEASURES = MEASURES.filter((measure) => measure.bound !== undefined);
+export const HISTOGRAM_MEASURES = MEASURES.filter((measure) => measure.histogram !== undefined);
+export type HistogramMeasureName = (typeof HISTOGRAM_MEASURES)[number]['name'];
+
+/** The names that a signed policy can list, in the required order. */
+export const SIGNED_MEASURES = MEASURES.map(({ policyName }) => policyName);
+export const CONTINUOUS_MEASURE_NAMES = CONTINUOUS_MEASURES.map(({ policyName }) => policyName);
 
 /** Returns the measure that a layout field sums, or undefined if the field is a count. */
 export const findMeasure = (field: string): MeasureSpec | undefined => MEASURES.find(({ name }) => name === field);

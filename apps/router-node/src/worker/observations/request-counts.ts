@@ -1,6 +1,6 @@
 /** Reads the counts in a vector that can single out a router. */
 import { type RoundLayout } from '@secagg/schema';
-import { isWatchKey, omitsFailedLatencies } from '@secagg/schema/internal';
+import { CONTINUOUS_MEASURE_NAMES, isWatchKey, omitsFailedLatencies } from '@secagg/schema/internal';
 
 export interface RequestCounts {
   /** The measure that these requests lack, or undefined if all requests are counted. */
@@ -16,7 +16,7 @@ export function readRequestCounts(
   { keys, fields }: Pick<RoundLayout, 'keys' | 'fields'>,
   vector: ArrayLike<number>,
 ): RequestCounts[] {
-  return [undefined, 'latency', 'quality', 'cost'].flatMap((without) => {
+  return [undefined, ...CONTINUOUS_MEASURE_NAMES].flatMap((without) => {
     // These requests are the failures, whose latency every router omits.
     if (without === 'latency' && omitsFailedLatencies(fields)) return [];
     const terms = fields.flatMap(({ name, scale }, offset) => {

@@ -1,5 +1,5 @@
 /** Reads the node's own statistics with each caller's weight bounded (docs/reference/priors.md, "Callers"). */
-import { type OwnBucket, type OwnStatistics, type PriorOptions, type Summary } from '@secagg/priors';
+import { type Measure, type OwnBucket, type OwnStatistics, type PriorOptions, type Summary } from '@secagg/priors';
 import { addSummaries, NO_VALUES, QUALITY_HALF_LIFE_FACTOR, readSuccessLatency } from '@secagg/priors/internal';
 import { MIN_OTHER_CALLS } from '@secagg/routing/internal';
 import { isAttributed, isGroup, sumParts, UNATTRIBUTED } from '../store/caller-parts';
@@ -14,7 +14,7 @@ const MAX_REPORTERS = 10_000;
 const HOUR_MS = 3_600_000;
 
 /** A quantity that is weighted separately. A number is the size class of a prompt, for the length of answers. */
-type Quantity = 'success' | 'latency' | 'quality' | 'cost' | `${number}`;
+type Quantity = Measure | `${number}`;
 
 /** The evidence that the shared priors withhold from one caller. */
 export interface Loss {

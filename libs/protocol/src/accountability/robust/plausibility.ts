@@ -1,6 +1,7 @@
 /** Detects groups whose sums could not have come from honest routers (docs/design/protocol.md, "The signal"). */
 import { computeUnitNorm, DENOMINATOR, type FieldSpec, NOISE_TAIL_STD_DEVS, type RoundConfig } from '@secagg/schema';
 import {
+  HISTOGRAM_MEASURES,
   findHistogram,
   getDenominator,
   getKeyFields,
@@ -118,7 +119,7 @@ export function implausibility(config: RoundConfig, { size, values }: GroupSums)
 
 /** Builds a check that no histogram counts more requests than `samples`. */
 function histogramCheck(fields: readonly FieldSpec[], noise: number): Check {
-  const histograms = ['latency', 'cost'].flatMap((measure) => findHistogram(fields, measure) ?? []);
+  const histograms = HISTOGRAM_MEASURES.flatMap(({ name }) => findHistogram(fields, name) ?? []);
   return (values, start) => {
     const excessive = histograms.find(({ offset, scale, knots }) => {
       const factor = scale / fields[0].scale;
