@@ -65,7 +65,9 @@ export function makePlan(rows: readonly RewardObservation[], options: DemoOption
     }) <= MAX_WORD_BITS;
   while (options.unsafeNoNoise && units > 16 && !fits()) units /= 2;
   const fieldOptions = fieldOptionsWith(units);
-  const measures = ['success', 'latency', ...(['quality', 'cost'] as const).filter((name) => optional[name])];
+  const measures = MEASURES.filter((measure) => measure.count === 'samples' || optional[measure.name]).map(
+    ({ policyName }) => policyName,
+  );
   const layout = hasHistograms(options) ? createSignedLayout({ measures, suites: [suiteUnderTest()] }) : undefined;
   const fields = layout ? buildSignedFields(layout) : defaultFields(fieldOptions);
   const deltaInverse = Math.round(1 / options.delta);

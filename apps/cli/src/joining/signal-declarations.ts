@@ -1,6 +1,7 @@
 /** The options with which the owner of an existing router declares what its precomputed signals cannot show. */
 import { type ClusterPolicy } from '@secagg/schema';
 import {
+  CONTINUOUS_MEASURE_NAMES,
   ROUTED_REQUESTS_NOTE,
   signalDeclarationFields,
   type SignalDeclarations,
@@ -44,14 +45,12 @@ export const rateDecimalsOption = [
   (text: string): number => signalRateDecimals.safeParse(count(text)).data ?? rejectValue('a number from 1 to 15'),
 ] as const;
 
-const DECLARABLE = ['latency', 'quality', 'cost'] as const;
-
 export const signalMeasuresOption = [
   '--signal-measures <names>',
   "declare that every request in your router's signals has these measures, within the fleet's bounds: all, or any of latency, quality and cost",
   (text: string): string[] => {
-    const names = list(text).map(oneOf('all', 'success', ...DECLARABLE));
-    return DECLARABLE.filter((name) => names.includes(name) || names.includes('all'));
+    const names = list(text).map(oneOf('all', 'success', ...CONTINUOUS_MEASURE_NAMES));
+    return CONTINUOUS_MEASURE_NAMES.filter((name) => names.includes(name) || names.includes('all'));
   },
 ] as const;
 
