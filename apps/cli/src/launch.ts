@@ -12,7 +12,8 @@ const SERVICES = ['coordinator', 'router-node', 'parent'] as const;
 export async function launch(args: readonly string[]): Promise<void> {
   const [name, ...options] = args;
   const service = SERVICES.find((known) => known === name);
-  if (service && options.length === 0 && existsSync(locateProgram(service))) return runProgram(service);
+  if (service && options.every((option) => option === '--json') && existsSync(locateProgram(service)))
+    return runProgram(service, options);
   if (name === 'start' || (name === 'join' && options.includes('--start'))) return setUpAndRunNode(args);
   if (name === SET_UP_FOR_PARENT) exitWithParent();
   const { run } = await import('./run');

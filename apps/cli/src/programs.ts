@@ -28,6 +28,8 @@ function requireProgram(name: ProgramName): string {
   return path;
 }
 
+const getLogOptions = (): string[] => (process.argv.includes('--json') ? ['--json'] : []);
+
 /** Loads another executable, which then owns this process: its signals and its exit status. */
 export async function runProgram(name: ProgramName, args: readonly string[] = []): Promise<void> {
   const path = requireProgram(name);
@@ -58,7 +60,7 @@ export async function runNode(config: string, notice = ''): Promise<void> {
     process.exitCode = 1;
   });
   process.once('router-node:listening', () => process.stderr.write(notice));
-  await runProgram('router-node');
+  await runProgram('router-node', getLogOptions());
 }
 
 /**
@@ -69,6 +71,6 @@ export async function runCoordinator(config: string): Promise<string> {
   process.env.SECAGG_CONFIG = config;
   delete process.env.SECAGG_FLEET_DIR;
   const listening = new Promise<string>((resolve) => process.once('coordinator:listening', resolve));
-  await runProgram('coordinator');
+  await runProgram('coordinator', getLogOptions());
   return listening;
 }

@@ -13,6 +13,7 @@ import { type SecaggError, voteBodyMessage } from '@secagg/schema';
 import { type Logger } from 'pino';
 import { type RuntimeState } from './runtime-state';
 import { getRoundKey } from './journal-entries';
+import { type JoiningPeriod } from './fleet/joining';
 import { type NewSuspect } from './fleet/scores';
 import { type Deferral } from './rounds/next-round';
 import { type FinishedRound } from './store/round-store';
@@ -22,6 +23,7 @@ export function attachLogsAndMetrics(
   { journal }: RuntimeState,
   metrics: CoordinatorMetrics,
   logger: Logger,
+  joining: JoiningPeriod,
   activeRouters: (cluster: string) => number,
 ) {
   journal.onEvent((event, elsewhere) => {
@@ -47,7 +49,12 @@ export function attachLogsAndMetrics(
     },
     roundRefused: (cluster: string, problem: SecaggError, cause: unknown) => {
       metrics.roundFailed(problem.code);
-      logger.warn({ cluster, ...failureFields(problem, cause) }, 'failed to start a scheduled round');
+      const warn = () =>
+        logger.warn({ cluster, ...failureFields(problem, cause) }, 'failed to start a scheduled round');
+      if (problem.code !== 'committee_unavailable' || !joining.isActive) return warn();
+      joining.defer(`first round of ${cluster}`, () => {
+        if (journal.state.latestRound.size === 0) warn();
+      });
     },
     /** Logs the warnings about a cluster's configuration. */
     scheduleDoesNotFit: (cluster: string, warnings: readonly string[]) => {

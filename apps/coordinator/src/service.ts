@@ -24,6 +24,7 @@ import { ReadAccess } from './access/read-access';
 import { type Config, configSchema, type CoordinatorSettings, formatSetting } from './config';
 import { type RuntimeState } from './runtime-state';
 import { Contacts, persistContacts } from './fleet/contacts';
+import { JoiningPeriod } from './fleet/joining';
 import { assessHealth } from './fleet/health';
 import { listInvalidSenders } from './fleet/invalid-inputs';
 import { AutoEpochs } from './fleet/epochs';
@@ -114,7 +115,8 @@ function wire(
   const waiting = new WaitingRouters();
   const routerActivity = new RouterActivity();
   const activeRouters = (cluster?: string) => routerActivity.countActive(now(), cluster);
-  const observer = attachLogsAndMetrics(runtime, metrics, logger, activeRouters);
+  const joining = new JoiningPeriod(() => journal.state.latestRound.size > 0);
+  const observer = attachLogsAndMetrics(runtime, metrics, logger, joining, activeRouters);
   const { roundFailed, unexpected } = observer;
 
   const misbehaviour = new EvidenceRecorder(runtime, logger, metrics.misbehaviourProven);
@@ -137,7 +139,8 @@ function wire(
   });
   const warnAboutSchedules = () => {
     for (const entry of clusters.all)
-      observer.scheduleDoesNotFit(entry.plan.cluster, scheduleWarnings(journal.state, entry));
+      observer.scheduleDoesNotFit(entry.plan.cluster, scheduleWarnings(journal.state, entry, joining.isActive));
+    if (joining.isActive) joining.defer('schedules', warnAboutSchedules);
   };
   warnAboutSchedules();
   logUnsignedModels(journal.state.view, clusters.all, logger);
@@ -145,7 +148,7 @@ function wire(
     if (type === 'fleet-updated') warnAboutSchedules();
   });
   const checkFreshness = followFreshness(runtime, logger);
-  const readiness = new Readiness(runtime, clusters.all, closing.signal, logger, metrics);
+  const readiness = new Readiness(runtime, clusters.all, closing.signal, logger, metrics, joining);
   const triggers = new RoundTriggers(
     runtime,
     clusters.all,
@@ -271,6 +274,7 @@ function wire(
     ...(replica?.activityTasks ?? []),
     driver,
     every(1000, checkFreshness, true),
+    joining,
     readiness,
     config.autoEpochs ? new AutoEpochs(runtime, epochs, observer.epochStarted, unexpected, memberLiveness) : undefined,
     triggers,

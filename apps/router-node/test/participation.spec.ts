@@ -284,6 +284,18 @@ it('fetches newer fleet documents that an announcement names', async () => {
   await eventually('settlement', async () => (await participation(node))?.state === 'included');
 });
 
+it('does not warn about a round from before its admission', async () => {
+  await begin();
+  await ended(coordinator.startRound({ ...plain, maxParticipants: 2 }));
+  fleet.writeStoreKey(fleet.enrol('newcomer', ['router']).id);
+  coordinator.local.commit({ events: [{ type: 'fleet-updated', documents: fleet.sign() }], reply: undefined });
+  const node = await LocalNode.start(fleet.environment('newcomer', coordinator.port));
+  nodes.push(node);
+  const listLines = () => node.log.filter(({ round, level }) => round === 1 && Number(level) >= 30);
+  await eventually('a line about the round', () => listLines().length > 0);
+  expect(listLines()).toMatchObject([{ level: 30, msg: 'skipping rounds from before this node was admitted' }]);
+});
+
 it('stops taking part and logs the reason when it is revoked', async () => {
   const node = await begin({ SECAGG_POLL_WAIT_MS: '500' });
   // Wait until the node has started with the old roster.

@@ -17,6 +17,7 @@ import { type Logger } from 'pino';
 import { type ClusterPlan, type TriggeredCluster } from '../cluster-config';
 import { type RuntimeState } from '../runtime-state';
 import { planProblems, planProblemText } from '../rounds/plan-problems';
+import { type JoiningPeriod } from './joining';
 
 type Problem = NotReady<CoordinatorReason>;
 
@@ -38,6 +39,7 @@ export class Readiness extends Watch {
     private readonly closing: AbortSignal,
     logger: Logger,
     metrics: Pick<CoordinatorMetrics, 'notReady'>,
+    private readonly joining: Pick<JoiningPeriod, 'isActive'>,
   ) {
     super(1000);
     this.log = new ReadinessLog(logger, (reasons) => metrics.notReady(reasons));
@@ -47,7 +49,8 @@ export class Readiness extends Watch {
   check(): void {
     if (!this.isWritable && performance.now() - (this.storeCheck?.atMs ?? 0) > FAILED_STORE_CHECK_MS)
       void this.checkStore();
-    this.log.report(this.problems());
+    if (this.joining.isActive) this.log.reportWhileJoining(this.problems());
+    else this.log.report(this.problems());
   }
 
   /** Returns the known readiness problems without checking the store. */

@@ -152,13 +152,13 @@ export function listWarnings(state: CoordinatorState, triggered: TriggeredCluste
 }
 
 /** Returns warnings about a cluster's schedule. The list is empty if the cluster is not in the policy. */
-export function scheduleWarnings(state: CoordinatorState, triggered: TriggeredCluster): string[] {
+export function scheduleWarnings(state: CoordinatorState, triggered: TriggeredCluster, isJoining = false): string[] {
   const plan = withPeriodMinimum(state.view, triggered.plan);
   if (!state.view.policy.clusters.some(({ cluster }) => cluster === plan.cluster)) return [];
   const routers = eligibleRouters(state.view, plan.cluster).length;
   const needed = plan.groups * plan.minParticipantsPerGroup;
   return [
-    ...(routers < needed ? [describeSmallRoster(needed, routers).detail] : []),
+    ...(routers < needed && !isJoining ? [describeSmallRoster(needed, routers).detail] : []),
     ...listSamplingWarnings(state.view, triggered.plan).map(({ detail, action }) => `${detail}; ${action}`),
     ...checkBudget(state, triggered).map(({ detail, action }) => (action ? `${detail}. ${action}` : detail)),
   ];

@@ -1,6 +1,6 @@
 /** Determines whether this node is ready (docs/reference/troubleshooting.md, "Readiness and what to do"). */
 import { pause } from '@secagg/client';
-import { ReadinessLog } from '@secagg/host';
+import { JOINING_MS, ReadinessLog } from '@secagg/host';
 import {
   certificateProblem,
   clusterPolicy,
@@ -12,7 +12,7 @@ import {
 import { type NotReady, type RouterNodeReason } from '@secagg/schema';
 import { named } from '../config';
 import { type Participant } from '../rounds/participant';
-import { type Router } from '../rounds/router';
+import { getRouterState, type Router } from '../rounds/router';
 
 const CHECK_INTERVAL_MS = 1000;
 /** How long to wait for a lock, because another process may hold one briefly. */
@@ -20,6 +20,8 @@ const STORE_LOCK_TIMEOUT_MS = 2000;
 /** The minimum interval between store checks. Each check is a write, so it runs only on demand. */
 const STORE_CHECK_INTERVAL_MS = 1000;
 const FAILED_STORE_CHECK_INTERVAL_MS = 10_000;
+/** How long the log waits for the outcome of the first poll, before which a node is never ready. */
+const CONNECTING_MS = 10_000;
 
 type Problem = NotReady<RouterNodeReason>;
 
@@ -38,12 +40,22 @@ export class Readiness {
   }
 
   async run(signal: AbortSignal): Promise<void> {
+    const startedAtMs = performance.now();
     for (;;) {
       await pause(CHECK_INTERVAL_MS, signal);
       if (!this.isWritable && performance.now() - this.checkedAtMs > FAILED_STORE_CHECK_INTERVAL_MS)
         void this.checkStore();
-      this.log.report(this.problems());
+      this.report(performance.now() - startedAtMs);
     }
+  }
+
+  private report(uptimeMs: number): void {
+    const found = this.problems();
+    const lacksCommittee = found.some(({ reason }) => reason === 'too_few_candidates');
+    if (uptimeMs < CONNECTING_MS && this.router.contact.polls.isFirstPending) this.log.show(found);
+    else if (uptimeMs < JOINING_MS && lacksCommittee && getRouterState(this.router).highestEpoch === 0)
+      this.log.reportWhileJoining(found);
+    else this.log.report(found);
   }
 
   show(): void {

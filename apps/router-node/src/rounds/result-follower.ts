@@ -13,7 +13,7 @@ import {
   roundKey,
 } from '@secagg/protocol';
 import { RETAINED_ROUNDS } from '@secagg/regressions';
-import { type DecisionProof, roundConfigMessage, type Signed } from '@secagg/schema';
+import { certificateMessage, type DecisionProof, rosterMessage, roundConfigMessage, type Signed } from '@secagg/schema';
 import { audit } from '../fleet/audit';
 import { assertSecaggError, isTransient } from '../connection/coordinator-contact';
 import { pollRoundStatus, isReportedFinished, ElapsedBackoff } from '../fleet/unsigned-responses';
@@ -41,6 +41,7 @@ export class ResultFollower {
   /** The number of consecutive incomplete catch-up attempts. `catchUpAtMs` is the monotonic time of the next one. */
   private attempts = 0;
   private catchUpAtMs = 0;
+  private hasLoggedAdmission = false;
   private readonly reminder: Reminder;
   /** The last rejected transcript. It is not fetched again immediately, because transcripts can be large. */
   private lastRejection: { readonly round: number; readonly times: number; readonly untilMs: number } | undefined;
@@ -166,16 +167,18 @@ export class ResultFollower {
     const before = this.lastRejection?.round === round ? this.lastRejection : undefined;
     if (before && performance.now() < before.untilMs) return true;
     try {
-      await observeRound(router, roundKey(config.cluster, round), signal);
+      if ((await observeRound(router, roundKey(config.cluster, round), signal)) === 'verified') return true;
+      if (!this.hasLoggedAdmission) log.info({ round }, 'skipping rounds from before this node was admitted');
+      this.hasLoggedAdmission = true;
     } catch (error) {
       assertSecaggError(error, signal);
       if (isTransient(error)) return false;
-      router.roundFeed.markMissed(round);
-      const times = (before?.times ?? 0) + 1;
-      this.lastRejection = { round, times, untilMs: performance.now() + config.retryMaxMs * 2 ** Math.min(times, 10) };
       router.metrics.messageRefused(error.code);
       log.warn({ round, ...failureFields(error) }, 'the outcome of the round could not be verified');
     }
+    router.roundFeed.markMissed(round);
+    const times = (before?.times ?? 0) + 1;
+    this.lastRejection = { round, times, untilMs: performance.now() + config.retryMaxMs * 2 ** Math.min(times, 10) };
     return true;
   }
 }
@@ -239,13 +242,20 @@ class Reminder {
 }
 
 /** Verifies and stores the result of a round that the node did not join, using attestations or the full transcript. */
-async function observeRound(router: Router, key: string, signal: AbortSignal): Promise<void> {
+async function observeRound(
+  router: Router,
+  key: string,
+  signal: AbortSignal,
+): Promise<'verified' | 'before-admission'> {
   const { client, contact, store, now } = router;
   const { cluster, round } = ofRoundKey(key);
   const newest = () => store.aggregates.latest(cluster)?.round ?? 0;
   const isStored = await tryAttested(router, key, true, signal, async (attested) => {
     if (!attested.terms) return false;
     await refreshFor(router, attested.terms.announcement, signal);
+    // Only the transcript shows whether an earlier roster included this node.
+    const { roster_version: version } = roundConfigMessage.decode(attested.terms.announcement.body);
+    if (version < getRouterState(router).view.roster.version) return false;
     const opened = observeAttested(getRouterState(router), attested, { cluster, round }, newest(), now());
     const result = buildResult(router, opened, false);
     if (needsRecord(result)) return false;
@@ -253,13 +263,24 @@ async function observeRound(router: Router, key: string, signal: AbortSignal): P
     storeObserved(router, key, result, proofOfRound(documents, opened.round, opened.decision));
     return true;
   });
-  if (isStored) return;
+  if (isStored) return 'verified';
   const transcript = await contact.ask('transcript', () => client.transcript(cluster, round, { signal }));
   await refreshFor(router, transcript.announcement, signal);
   const shown = await audit(getRouterState(router).view, transcript, { cluster, round }, signal);
+  if (precedesAdmission(router, transcript.roster)) return 'before-admission';
   const audited = verifyObserved(getRouterState(router), transcript, { cluster, round }, newest(), now(), shown);
   if (audited.kind === 'opened')
     storeObserved(router, key, buildResult(router, audited, false), decisionProofOf(transcript));
+  return 'verified';
+}
+
+/** @param roster the roster of an audited transcript */
+function precedesAdmission(router: Router, roster: Signed): boolean {
+  const { version, certificates } = rosterMessage.decode(roster.body);
+  return (
+    version < getRouterState(router).view.roster.version &&
+    !certificates.some(({ body }) => certificateMessage.decode(body).id === router.context.identity.id)
+  );
 }
 
 /**

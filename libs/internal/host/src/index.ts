@@ -46,7 +46,8 @@ export {
 } from './identity-file';
 export { createDataDirectory, ensurePrivateDatabase, HEX_KEY, readKeyFile, readTokenFile, syncPath } from './key-file';
 export { getLedgerMarkerPath, readLedgerMarker, writeLedgerMarker } from './ledger-marker';
-export { failureFields, FreshnessLog, logRejection, ReadinessLog } from './logs';
+export { failureFields, FreshnessLog, JOINING_MS, logRejection, ReadinessLog } from './logs';
+export { escapeControls } from './terminal-log';
 export {
   checkStoredAuthority,
   hashToken,

@@ -18,9 +18,15 @@ export const failureFields = (problem: SecaggError, cause: unknown = problem) =>
 export const logRejection = (log: Logger, problem: SecaggError, cause: unknown, operation: string): void =>
   log[cause === problem ? 'debug' : 'error']({ operation, ...failureFields(problem, cause) }, 'request rejected');
 
+/** How long after its start a service waits for a new fleet's nodes before it warns that they are missing. */
+export const JOINING_MS = 300_000;
+
+const MISSING_NODES: ReadonlySet<string> = new Set(['members_unknown', 'too_few_candidates']);
+
 /** Reports a service's readiness as a metric, and logs one line per change regardless of how often it is polled. */
 export class ReadinessLog {
   private lastLogged = '';
+  private hasLoggedWait = false;
 
   constructor(
     private readonly log: Logger,
@@ -30,6 +36,15 @@ export class ReadinessLog {
   /** Updates the metric. */
   show(found: readonly NotReady[]): void {
     this.metric(new Set(found.map(({ reason }) => reason)));
+  }
+
+  /** Like `report`, but does not warn if the only problem is that nodes are missing. */
+  reportWhileJoining(found: readonly NotReady[]): void {
+    const isWaiting = found.length > 0 && found.every(({ reason }) => MISSING_NODES.has(reason));
+    if (!isWaiting) return this.report(found);
+    this.show(found);
+    if (!this.hasLoggedWait) this.log.info('waiting for nodes to join');
+    this.hasLoggedWait = true;
   }
 
   /** Updates the metric, and logs a line if the reasons have changed. */

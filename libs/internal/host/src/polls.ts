@@ -21,6 +21,10 @@ export class Polls<Poll extends string = string> {
     private readonly monotonicMs: () => number = () => performance.now(),
   ) {}
 
+  get isFirstPending(): boolean {
+    return this.succeededOnce.size === 0 && this.failing.size === 0;
+  }
+
   succeeded(poll: Poll): void {
     this.succeededOnce.add(poll);
     this.failing.delete(poll);

@@ -2,7 +2,7 @@
  * Runs a service as a process: parses the command line, loads the configuration, sets up logging, starts the service,
  * and stops it on a signal or failure.
  */
-import { pino } from 'pino';
+import { type DestinationStream, pino } from 'pino';
 import { type z } from 'zod';
 import { Command, CommanderError } from 'commander';
 import { enableFailpoints } from './failpoint';
@@ -10,6 +10,7 @@ import { exitCodes, toHostFault, HostFault, toStartupFault } from './faults';
 import { readSettings, type SettingRow, settingRows } from './settings/read-settings';
 import { InvalidValueError, rejectLongDashes } from './settings/text-value';
 import { ServiceProcess } from './start-service';
+import { createLogFormatter } from './terminal-log';
 
 export interface Program<Config> extends Service {
   readonly schema: z.ZodType<Config>;
@@ -56,11 +57,15 @@ async function start<Config extends { id: string; logLevel: string }>(
     process.stdout.write([...notices, 'the configuration is ok'].map((text) => `${text}\n`).join(''));
     return;
   }
-  const log = pino({
-    level: config.logLevel,
-    base: { service: program.name, id: config.id },
-    serializers: { error: pino.stdSerializers.err },
-  });
+  const isReadable = process.stdout.isTTY && action !== 'start-with-json';
+  const log = pino(
+    {
+      level: config.logLevel,
+      base: { service: program.name, id: config.id },
+      serializers: { error: pino.stdSerializers.err },
+    },
+    isReadable ? await openTerminalLog(config.logLevel) : undefined,
+  );
   for (const notice of notices) log.warn(notice);
   const fail = (error: unknown): void => {
     const { message, exitCode } = toHostFault(error);
@@ -82,9 +87,16 @@ async function start<Config extends { id: string; logLevel: string }>(
   });
 }
 
+async function openTerminalLog(level: string): Promise<DestinationStream> {
+  const format = await createLogFormatter({ verbose: level === 'debug' || level === 'trace' });
+  // Write synchronously, so that a fatal error appears before the process exits.
+  const destination = pino.destination({ sync: true });
+  return { write: (line) => void destination.write(format(line)) };
+}
+
 // The actions that the command line can select. Everything else is set through the configuration.
 
-export type ServiceAction = 'start' | 'check-config';
+export type ServiceAction = 'start' | 'start-with-json' | 'check-config';
 
 /** Runs a check and reports any failure other than a bug with exit code 78, as `--check-config` documents. */
 export async function runConfigCheck(check: () => Promise<unknown>): Promise<void> {
@@ -120,6 +132,7 @@ export function parseServiceArgs(
     )
     .option('--check-config', 'validate the configuration and its files, then exit with status 0 or 78')
     .option('--settings', 'list all settings as JSON, then exit')
+    .option('--json', 'log JSON even on a terminal')
     .allowExcessArguments(false)
     .exitOverride()
     .configureOutput({ writeOut: (text) => print(text.trimEnd()), writeErr: () => undefined })
@@ -136,12 +149,13 @@ export function parseServiceArgs(
       `${error.message.replace(/^error: /, '').replace(/\s+/g, ' ')} (use --help to list the options)`,
     );
   }
-  const { checkConfig, settings } = command.opts<{ checkConfig?: true; settings?: true }>();
+  const { checkConfig, settings, json } = command.opts<{ json?: true; checkConfig?: true; settings?: true }>();
   if (settings) {
     print(JSON.stringify(settingRows(schema), null, 2));
     return undefined;
   }
-  return checkConfig ? 'check-config' : 'start';
+  if (checkConfig) return 'check-config';
+  return json ? 'start-with-json' : 'start';
 }
 
 const formatSettingHelp = ({ variable, field, default: value, description }: SettingRow): string =>

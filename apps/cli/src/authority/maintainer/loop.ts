@@ -2,6 +2,7 @@
 import { existsSync } from 'node:fs';
 import { pause } from '@secagg/client';
 import { wipe } from '@secagg/crypto';
+import { escapeControls } from '@secagg/host';
 import { describeFailure } from '../../failure';
 import { type FleetDirectory } from '../directory/fleet-directory';
 import { coordinatorUrl } from '../directory/fleet-lookup';
@@ -24,8 +25,8 @@ export function checkAuthority(directory: FleetDirectory): void {
 
 /** Prints events and warnings as lines of text or of JSON. */
 export const createEventOutput = (output: Output, isJson = false): Output => ({
-  out: (event) => output.out(isJson ? JSON.stringify({ event }) : event),
-  err: (warning) => output.err(isJson ? JSON.stringify({ warning }) : `warning: ${warning}`),
+  out: (event) => output.out(isJson ? JSON.stringify({ event }) : escapeControls(event)),
+  err: (warning) => output.err(isJson ? JSON.stringify({ warning }) : `warning: ${escapeControls(warning)}`),
 });
 
 /**
