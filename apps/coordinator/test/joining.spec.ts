@@ -23,6 +23,6 @@ it('warns about missing nodes only after the joining period', async () => {
     await until(() => warnings.every((warning) => log.includes(warning)));
   } finally {
     jest.restoreAllMocks();
-    await running.close();
+    await running.stop();
   }
 });

@@ -2,8 +2,9 @@
 import { readFileSync } from 'node:fs';
 import { pause } from '@secagg/client';
 import { identityPublicKey } from '@secagg/crypto';
+import { JOINING_MS } from '@secagg/host';
 import { askToRenew, certificateProblem, type FleetView, ownKey, renewsAt, sameBytes } from '@secagg/protocol';
-import { type EnrolmentRequest, enrolmentRequestMessage } from '@secagg/schema';
+import { type EnrolmentRequest, enrolmentRequestMessage, type NotReady } from '@secagg/schema';
 import { type Node } from '../node';
 import { assertSecaggError } from '../connection/coordinator-contact';
 import { describe } from '../connection/fleet-tracker';
@@ -87,6 +88,10 @@ export class Enrolment {
   }
 }
 
+/** Returns true for the problem that a node has between `secagg join` and the approval of its request. */
+export const isAwaitingApproval = (config: Node['config'], { reason }: NotReady): boolean =>
+  reason === 'not_on_roster' && config.enrolmentFile !== undefined;
+
 const MAX_PAUSE_MS = 60_000;
 /** The number of initial polls that use a short interval, because a new node is often approved within minutes. */
 const FAST_POLLS = 120;
@@ -108,12 +113,16 @@ export async function untilOnRoster(
   waited: () => unknown = () => undefined,
 ): Promise<void> {
   const { poll, level, text } = ROLES[role];
+  const joinsByMs = performance.now() + JOINING_MS;
   for (let lastMessage: string | undefined, polls = 1; ; polls++) {
     const problem = certificateProblem(viewNow(), context.identity, role, now());
     if (problem === undefined) return;
     contact.polls.ended(poll);
-    if (problem.detail !== lastMessage) log[level]({ detail: problem.detail }, text);
-    lastMessage = problem.detail;
+    const isJoining = performance.now() < joinsByMs && isAwaitingApproval(config, problem);
+    if (!isJoining && problem.detail !== lastMessage) {
+      log[level]({ detail: problem.detail }, text);
+      lastMessage = problem.detail;
+    }
     await pause(Math.min(MAX_PAUSE_MS, polls < FAST_POLLS ? config.retryMaxMs : 12 * config.retryMaxMs), signal);
     await waited();
     await fleet.refresh(signal).catch((error: unknown) => assertSecaggError(error, signal));

@@ -11,6 +11,7 @@ import {
 } from '@secagg/protocol';
 import { type NotReady, type RouterNodeReason } from '@secagg/schema';
 import { named } from '../config';
+import { isAwaitingApproval } from '../fleet/enrolment';
 import { type Participant } from '../rounds/participant';
 import { getRouterState, type Router } from '../rounds/router';
 
@@ -50,9 +51,12 @@ export class Readiness {
   }
 
   private report(uptimeMs: number): void {
+    const { config, contact } = this.router;
     const found = this.problems();
+    const isConnecting = uptimeMs < CONNECTING_MS && contact.polls.isFirstPending;
+    const isUnapproved = uptimeMs < JOINING_MS && found.length === 1 && isAwaitingApproval(config, found[0]);
     const lacksCommittee = found.some(({ reason }) => reason === 'too_few_candidates');
-    if (uptimeMs < CONNECTING_MS && this.router.contact.polls.isFirstPending) this.log.show(found);
+    if (isConnecting || isUnapproved) this.log.show(found);
     else if (uptimeMs < JOINING_MS && lacksCommittee && getRouterState(this.router).highestEpoch === 0)
       this.log.reportWhileJoining(found);
     else this.log.report(found);
