@@ -22,7 +22,7 @@ beforeAll(async () => {
   url = `http://127.0.0.1:${await freePort()}`;
   up = [
     ...secagg,
-    ...`fleet up demo --owners one --dev --models m --nodes a,b,c,d,e,f --coordinator ${url}`.split(' '),
+    ...`fleet up demo --owners several --dev --models m --nodes a,b,c,d,e,f --coordinator ${url}`.split(' '),
   ];
 });
 afterEach(() => Promise.all(terminals.splice(0).map((terminal) => terminal.close())));
