@@ -121,6 +121,7 @@ const seedByVersion: Record<number, (db: Kysely<Tables>) => Promise<unknown>> = 
     const part = { round_key: 'a/1', start: 0, framing: bytes(5), ciphertext: null };
     await db.insertInto('transcript_parts').values(part).execute();
   },
+  11: async () => undefined,
 };
 const tablesByVersion: Record<number, (keyof Tables)[]> = {
   1: ['journal', 'contributions', 'finished_rounds', 'transcripts', 'operator_nonces', 'snapshots'],
@@ -132,6 +133,7 @@ const tablesByVersion: Record<number, (keyof Tables)[]> = {
   8: ['open_rounds'],
   9: ['regression_checkpoints'],
   10: ['transcript_parts'],
+  11: [],
 };
 
 describe.each(databases)('migrations on %s', (_name, open) => {

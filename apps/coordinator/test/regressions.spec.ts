@@ -85,6 +85,7 @@ describe('regressions', () => {
 
   it('recovers the history from the transcripts after an upgrade', async () => {
     await restart([
+      'DROP INDEX finished_round_with_summary',
       'ALTER TABLE finished_rounds DROP COLUMN summary',
       'DROP TABLE regression_checkpoints',
       'DELETE FROM schema_migrations WHERE version = 9',

@@ -350,7 +350,9 @@ export const roundRoutes = (
       const source = await regressions.findRound(cluster, stored.signal.aggregation_round);
       return jsonReply({
         ...serveSignal(stored, recent, source),
-        newer_implausible: findNewerImplausible(signal, await store.newestSignal(cluster)),
+        newer_implausible: findNewerImplausible(
+          await store.latestEmptySignal(cluster, stored.signal.aggregation_round),
+        ),
       });
     },
   }),
@@ -363,8 +365,8 @@ function describeNext(atMs: number, deferral: Deferral | undefined): LatestRound
 }
 
 /** Describes the latest round if it is later than the served one, and was withheld as implausible. */
-function findNewerImplausible(signal: string, newest: string | undefined): PublishedSignal['newer_implausible'] {
-  if (newest === undefined || newest === signal) return undefined;
+function findNewerImplausible(newest: string | undefined): PublishedSignal['newer_implausible'] {
+  if (newest === undefined) return undefined;
   const { signal: header, implausible } = JSON.parse(newest) as PublishedSignal;
   return implausible && { round: header.aggregation_round, groups: implausible };
 }

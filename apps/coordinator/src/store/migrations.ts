@@ -261,6 +261,19 @@ const transcriptParts: Migration = {
   ]),
 };
 
+/** Lets polls and retention find their rounds without reading the others. Queries must repeat these expressions. */
+const historyIndexes: Migration = {
+  version: 11,
+  up: statements(() => [
+    `CREATE INDEX finished_round_with_signal ON finished_rounds (cluster, coalesce(is_empty, 0), round DESC)
+      WHERE signal IS NOT NULL`,
+    `CREATE INDEX finished_round_with_summary ON finished_rounds (cluster, phase, round)
+      WHERE coalesce(summary <> '', phase = 'published')`,
+    'CREATE INDEX finished_round_by_age ON finished_rounds (finished_at_ms)',
+    'CREATE INDEX transcript_by_age ON transcripts (finished_at_ms)',
+  ]),
+};
+
 /** All migrations, in version order. */
 export const migrations = [
   journal,
@@ -272,4 +285,5 @@ export const migrations = [
   openRounds,
   regressions,
   transcriptParts,
+  historyIndexes,
 ];

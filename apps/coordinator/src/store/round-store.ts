@@ -163,9 +163,12 @@ export class RoundStore {
     return (await this.ask(() => newest.executeTakeFirst()))?.signal ?? undefined;
   }
 
-  /** Returns the cluster's latest signal, even if every key in it is withheld. */
-  async newestSignal(cluster: string): Promise<string | undefined> {
-    const newest = this.selectSignals(cluster).orderBy('round', 'desc');
+  /** Returns the cluster's latest signal after the given round in which every key is withheld. */
+  async latestEmptySignal(cluster: string, afterRound: number): Promise<string | undefined> {
+    const newest = this.selectSignals(cluster)
+      .where(sql<boolean>`coalesce(is_empty, 0) = 1`)
+      .where('round', '>', afterRound)
+      .orderBy('round', 'desc');
     return (await this.ask(() => newest.executeTakeFirst()))?.signal ?? undefined;
   }
 

@@ -19,8 +19,8 @@ export class SummaryStore {
       .select('round')
       .where('cluster', '=', cluster)
       .where('phase', '=', 'published')
-      // Every request runs this query. Comparing the text would make SQLite read each row, including its large signal.
-      .where(sql<boolean>`coalesce(octet_length(summary), 1) > 0`)
+      // This is the condition of the index finished_round_with_summary, so the query reads no signal or summary.
+      .where(sql<boolean>`coalesce(summary <> '', phase = 'published')`)
       .orderBy('round', 'desc')
       .limit(RETAINED_ROUNDS);
     return (await this.ask(() => query.execute())).map(({ round }) => round).reverse();
