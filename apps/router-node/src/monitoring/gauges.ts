@@ -23,15 +23,15 @@ export class Gauges {
 
   private showSignal(): void {
     const { store, config, metrics, now } = this.router;
-    const latest = store.aggregates.latest(config.cluster);
-    if (!latest) return;
-    if (latest.round !== this.shown?.round) {
+    const isCurrent = store.aggregates.latestRound(config.cluster) === this.shown?.round;
+    const latest = isCurrent ? undefined : store.aggregates.latest(config.cluster);
+    if (latest) {
       const stored = JSON.parse(latest.json) as PublishedSignal;
       metrics.signalServed(config.cluster, signalSummary(stored));
       this.showResult(serveSignal(stored, undefined, store.history.get(config.cluster, latest.round)));
       this.shown = { round: latest.round, timeMs: Date.parse(stored.signal.timestamp) };
     }
-    metrics.fleetResultAge(config.cluster, (now() - this.shown.timeMs) / 1000);
+    if (this.shown) metrics.fleetResultAge(config.cluster, (now() - this.shown.timeMs) / 1000);
   }
 
   private showResult(served: PublishedSignal): void {

@@ -249,7 +249,7 @@ async function observeRound(
 ): Promise<'verified' | 'before-admission'> {
   const { client, contact, store, now } = router;
   const { cluster, round } = ofRoundKey(key);
-  const newest = () => store.aggregates.latest(cluster)?.round ?? 0;
+  const newest = () => store.aggregates.latestRound(cluster) ?? 0;
   const isStored = await tryAttested(router, key, true, signal, async (attested) => {
     if (!attested.terms) return false;
     await refreshFor(router, attested.terms.announcement, signal);

@@ -34,7 +34,7 @@ export class EvidenceTable {
   list(): EvidenceEntry[] {
     return this.database
       .rows<Omit<EvidenceEntry, 'hasMessage'> & { readonly hasMessage: 0 | 1 }>(
-        `SELECT round_key AS roundKey, receipt, message IS NOT NULL AS hasMessage, at_ms AS atMs FROM evidence
+        `SELECT round_key AS roundKey, receipt, typeof(message) <> 'null' AS hasMessage, at_ms AS atMs FROM evidence
          ORDER BY at_ms DESC LIMIT 100`,
       )
       .map((entry) => ({ ...entry, hasMessage: entry.hasMessage === 1 }));
@@ -85,7 +85,7 @@ export class MisbehaviourTable {
 
   listKinds(party: string, publicKey: Uint8Array): string[] {
     return this.database
-      .all('SELECT kind FROM misbehaviour WHERE party = ? AND public_key = ?', party, publicKey)
+      .all('SELECT kind FROM misbehaviour WHERE party = ? AND public_key = ? ORDER BY kind', party, publicKey)
       .map(([kind]) => kind as string);
   }
 }

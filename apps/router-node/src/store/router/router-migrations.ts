@@ -125,4 +125,57 @@ export const routerMigrations: readonly Migration[] = [
       -- The date of the charge, or NULL if it is at_ms.
       ALTER TABLE restored ADD COLUMN dated_ms INTEGER;
     `,
+  `
+      -- A search in a WITHOUT ROWID table reads the whole of every row that it compares, so large rows need ordinary tables.
+      -- Large columns come last, because SQLite reads through all the columns that precede the selected one.
+      CREATE TABLE rebuilt (
+        cluster TEXT NOT NULL, round INTEGER NOT NULL, round_time_ms INTEGER NOT NULL, of_use INTEGER NOT NULL, bytes INTEGER NOT NULL,
+        body TEXT NOT NULL, sums BLOB, PRIMARY KEY (cluster, round)
+      );
+      INSERT INTO rebuilt SELECT * FROM round_history;
+      DROP TABLE round_history;
+      ALTER TABLE rebuilt RENAME TO round_history;
+      CREATE INDEX round_history_by_age ON round_history (cluster, round_time_ms, round, of_use, bytes);
+
+      CREATE TABLE rebuilt (
+        cluster TEXT NOT NULL PRIMARY KEY, round INTEGER NOT NULL, round_time_ms INTEGER NOT NULL DEFAULT 0,
+        of_use INTEGER NOT NULL DEFAULT 1, body TEXT NOT NULL
+      );
+      INSERT INTO rebuilt SELECT cluster, round, round_time_ms, of_use, body FROM aggregate;
+      DROP TABLE aggregate;
+      ALTER TABLE rebuilt RENAME TO aggregate;
+
+      CREATE TABLE rebuilt (
+        digest BLOB NOT NULL PRIMARY KEY, body BLOB NOT NULL
+      );
+      INSERT INTO rebuilt SELECT * FROM fleet_document;
+      DROP TABLE fleet_document;
+      ALTER TABLE rebuilt RENAME TO fleet_document;
+
+      CREATE TABLE rebuilt (
+        round_key TEXT NOT NULL PRIMARY KEY, at_ms INTEGER NOT NULL, policy BLOB NOT NULL, roster BLOB NOT NULL,
+        decision BLOB NOT NULL, epoch_certificate BLOB NOT NULL, announcement BLOB NOT NULL
+      );
+      INSERT INTO rebuilt SELECT round_key, at_ms, policy, roster, decision, epoch_certificate, announcement FROM decided_round;
+      DROP TABLE decided_round;
+      ALTER TABLE rebuilt RENAME TO decided_round;
+      CREATE INDEX decided_round_by_age ON decided_round (at_ms DESC, round_key, policy, roster);
+
+      CREATE TABLE rebuilt (
+        round_key TEXT NOT NULL PRIMARY KEY, receipt BLOB NOT NULL, at_ms INTEGER NOT NULL, message BLOB
+      );
+      INSERT INTO rebuilt SELECT * FROM evidence;
+      DROP TABLE evidence;
+      ALTER TABLE rebuilt RENAME TO evidence;
+      CREATE INDEX evidence_by_age ON evidence (at_ms DESC, round_key);
+
+      CREATE TABLE rebuilt (
+        kind TEXT NOT NULL, party TEXT NOT NULL, public_key BLOB NOT NULL, serial INTEGER NOT NULL, cluster TEXT, round INTEGER,
+        at_ms INTEGER NOT NULL, message BLOB NOT NULL, PRIMARY KEY (kind, party, public_key)
+      );
+      INSERT INTO rebuilt SELECT kind, party, public_key, serial, cluster, round, at_ms, message FROM misbehaviour;
+      DROP TABLE misbehaviour;
+      ALTER TABLE rebuilt RENAME TO misbehaviour;
+      CREATE INDEX misbehaviour_by_age ON misbehaviour (at_ms DESC, kind, party, public_key);
+    `,
 ].map((sql, before) => ({ number: before + 1, sql }));
