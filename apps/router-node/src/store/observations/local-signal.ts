@@ -86,6 +86,8 @@ function parseBody(text: string, isPerRequest: boolean): SignalBatch & Pick<Row,
 export class LocalSignalTable {
   readonly records: SignalRecords;
   readonly accepted: AcceptedSignals;
+  /** Increases with every change to the rows. A rollback does not change it, so read it only outside a transaction. */
+  revision = 0;
 
   constructor(
     private readonly database: Database,
@@ -179,11 +181,11 @@ export class LocalSignalTable {
 
   /** Claims every waiting row for a round with a period. */
   takeAll(roundKey: string): void {
-    this.database.run('UPDATE local_signal SET taken_by = ? WHERE taken_by IS NULL', roundKey);
+    this.change('UPDATE local_signal SET taken_by = ? WHERE taken_by IS NULL', roundKey);
   }
 
   remove(roundKey: string): void {
-    this.database.run('DELETE FROM local_signal WHERE taken_by = ?', roundKey);
+    this.change('DELETE FROM local_signal WHERE taken_by = ?', roundKey);
   }
 
   /** Returns a round's totals to the waiting state, unless a later signal includes them. */
@@ -196,7 +198,7 @@ export class LocalSignalTable {
     if (later) {
       this.remove(roundKey);
       this.records.count('replaced', countRequests([returned]), later.endMs);
-    } else this.database.run('UPDATE local_signal SET taken_by = NULL WHERE taken_by = ?', roundKey);
+    } else this.change('UPDATE local_signal SET taken_by = NULL WHERE taken_by = ?', roundKey);
   }
 
   /** Renames the waiting pairs, and offers the unlisted ones to the next round again. */
@@ -224,7 +226,7 @@ export class LocalSignalTable {
   /** Deletes all signals after a restore. Any request before `nowMs` may have been published since the backup. */
   clear(nowMs: number): void {
     this.records.count('discarded', countRequests(this.read()), nowMs);
-    this.database.run('DELETE FROM local_signal');
+    this.change('DELETE FROM local_signal');
     this.previous = { endMs: nowMs };
     this.accepted.horizonMs = Math.max(this.accepted.horizonMs, nowMs);
   }
@@ -265,10 +267,16 @@ export class LocalSignalTable {
       'local_signal',
       id,
     );
+    this.revision += 1;
     this.database.insert('local_signal', { id, body, is_per_request: Number(isPerRequest), ...columns });
   }
 
+  private change(sql: string, ...values: SqlValue[]): void {
+    this.revision += 1;
+    this.database.run(sql, ...values);
+  }
+
   private delete(rows: readonly Row[]): void {
-    for (const { id } of rows) this.database.run('DELETE FROM local_signal WHERE id = ?', id);
+    for (const { id } of rows) this.change('DELETE FROM local_signal WHERE id = ?', id);
   }
 }

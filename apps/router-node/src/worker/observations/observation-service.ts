@@ -12,7 +12,7 @@ import { type PriorOptions } from '@secagg/priors';
 import { computePublishedPriorsInSteps, type PublishedPriors } from '@secagg/priors/internal';
 import { type SignalLayout, type SignalReport, type SignedPairs } from '@secagg/schema/internal';
 import { acceptSignal } from '../signals/accept-signal';
-import { describeSignals } from '../signals/describe-signals';
+import { describeSignals, type WaitingReport } from '../signals/describe-signals';
 import { type SignalSubmission } from '../../store/observations/accepted-signals';
 import { type Release } from '../../store/observations/claims';
 import { dropAllData, dropSomeExpired } from '../../store/observations/expiry';
@@ -23,6 +23,7 @@ import { countRoundRows, getSampleLimits, type SampleLimits } from '../../store/
 import { CallMarks } from './call-marks';
 import { checkAgainstFleet } from './fleet-differences';
 import { Intake } from './intake';
+import { LastResult } from './last-result';
 import {
   type BatchOutcome,
   type IngestProgress,
@@ -54,6 +55,7 @@ export class ObservationService {
   private readonly batches: OpenBatches;
   private readonly waitingNames: WaitingNames;
   private readonly requests: RequestForecast;
+  private readonly signalReport = new LastResult<WaitingReport>();
   private isFlushing = false;
   private expired = 0;
   private readonly verified = new VerifiedRounds();
@@ -163,7 +165,7 @@ export class ObservationService {
   }
 
   describeSignals(layout?: SignalLayout): Promise<SignalStatus | undefined> {
-    return this.once('other', () => describeSignals(this.tables, layout, this.now()));
+    return this.once('other', () => describeSignals(this.tables, layout, this.now(), this.signalReport));
   }
 
   /** Returns what a recent round did with this node's signals, or undefined if it used none. */

@@ -8,6 +8,7 @@ import { compareKeys, joinKey, signalKeySchema, splitSignalKey, withoutNulls } f
 import { isWatchKey, listSignedKeys } from '@secagg/schema/internal';
 import { type ObservationTables } from '../../store/observations/observation-tables';
 import { renameServedKey, type ServedCount } from '../../store/observations/served-keys';
+import { LastResult } from './last-result';
 import { type NameCounts, type StoreStatus } from './messages';
 
 const KEYS_SHOWN = 10_000;
@@ -19,6 +20,7 @@ const NONE = createAliases(NO_ALIASES);
 
 export class WaitingNames {
   planned: ReadonlySet<string> | undefined;
+  private readonly signalCounts = new LastResult<SignalCounts>();
 
   constructor(
     private readonly tables: Pick<ObservationTables, 'observations' | 'localSignal' | 'catalogue' | 'buckets'>,
@@ -36,7 +38,7 @@ export class WaitingNames {
     if (!catalogue.isKnown) return { unlisted: 0, missingKeys: {}, names: this.counts() };
     return {
       unlisted: observations.counts().waiting - observations.countListed(),
-      missingKeys: sortByKey(this.listUnlisted(MISSING_KEYS_SHOWN)),
+      missingKeys: this.listMissing(observations.listUnlisted(MISSING_KEYS_SHOWN)),
       names: this.counts(),
     };
   }
@@ -46,17 +48,8 @@ export class WaitingNames {
     const { waiting } = observations.counts();
     const kind = this.kind();
     const listed = kind === 'announced' ? observations.countListed() : this.countPlanned();
-    const counts = { catalogue: kind, listed, unlisted: waiting - listed };
-    for (const [key, requests] of this.tables.localSignal.countByKey())
-      counts[this.isListed(key) ? 'listed' : 'unlisted'] += requests;
-    return counts;
-  }
-
-  /** Returns the pairs outside the announced catalogue that have the most waiting requests. */
-  listUnlisted(limit: number): KeyCount[] {
-    const { observations, localSignal, catalogue } = this.tables;
-    const signalled = localSignal.countByKey().filter(([key]) => !catalogue.lists(key));
-    return selectLargest([...observations.listUnlisted(limit), ...signalled], limit);
+    const signals = this.countSignals();
+    return { catalogue: kind, listed: listed + signals.listed, unlisted: waiting - listed + signals.unlisted };
   }
 
   /**
@@ -77,16 +70,37 @@ export class WaitingNames {
   }
 
   private describeSigned(): NameStatus {
-    const { observations, localSignal, buckets } = this.tables;
-    const isUnlisted = ([key]: KeyCount): boolean => buckets.isUnlisted(key);
+    const { observations, buckets } = this.tables;
     const rows = observations.served.countWaiting().map(({ servedKey, waiting }): KeyCount => [servedKey, waiting]);
-    const all = [...rows, ...localSignal.countByKey()];
-    const missing = all.filter(isUnlisted);
+    const missing = rows.filter(([key]) => buckets.isUnlisted(key));
+    const unlisted = sumCounts(missing);
+    const signals = this.countSignals();
+    const listed = sumCounts(rows) - unlisted + signals.listed;
     return {
-      unlisted: sumCounts(rows.filter(isUnlisted)),
-      missingKeys: sortByKey(selectLargest(missing, MISSING_KEYS_SHOWN)),
-      names: { catalogue: this.kind(), listed: sumCounts(all) - sumCounts(missing), unlisted: sumCounts(missing) },
+      unlisted,
+      missingKeys: this.listMissing(missing),
+      names: { catalogue: this.kind(), listed, unlisted: unlisted + signals.unlisted },
     };
+  }
+
+  /** Adds the signals to the unlisted observations, and returns the pairs that have the most waiting requests. */
+  private listMissing(observed: readonly KeyCount[]): NameStatus['missingKeys'] {
+    const { missing, largest } = this.countSignals();
+    const candidates = new Set([...observed, ...largest].map(([key]) => key));
+    const signalled = [...candidates].map((key): KeyCount => [key, missing.get(key) ?? 0]);
+    return sortByKey(selectLargest([...observed, ...signalled], MISSING_KEYS_SHOWN));
+  }
+
+  /** The counts are cached, because every status request and every scrape needs them. */
+  private countSignals(): SignalCounts {
+    const { localSignal, catalogue, buckets } = this.tables;
+    return this.signalCounts.get([localSignal.revision, buckets.signed ?? [catalogue.list(), this.planned]], () => {
+      const all = localSignal.countByKey();
+      const missing = all.filter(([key]) => (buckets.signed ? buckets.isUnlisted(key) : !this.isListed(key)));
+      const unlisted = sumCounts(missing);
+      const largest = selectLargest(missing, MISSING_KEYS_SHOWN);
+      return { listed: sumCounts(all) - unlisted, unlisted, missing: new Map(missing), largest };
+    });
   }
 
   private listKnownKeys(): readonly string[] | undefined {
@@ -121,6 +135,13 @@ export class WaitingNames {
 
 type KeyCount = [key: string, requests: number];
 type NameStatus = Pick<StoreStatus, 'unlisted' | 'missingKeys' | 'names'>;
+
+interface SignalCounts extends Pick<NameCounts, 'listed' | 'unlisted'> {
+  /** The requests of each unlisted pair. */
+  readonly missing: ReadonlyMap<string, number>;
+  /** The unlisted pairs that have the most requests. */
+  readonly largest: readonly KeyCount[];
+}
 
 const sumCounts = (counts: readonly KeyCount[]): number => counts.reduce((sum, [, count]) => sum + count, 0);
 const sortByKey = (counts: KeyCount[]): Record<string, number> =>

@@ -7,10 +7,11 @@ import { openRoutingTables, type RoutingTables } from '../../../test/support/rou
 import { release } from '../../../test/support/stored-observations';
 import { useTestFolder } from '../../../test/support/test-directory';
 import { chooseData } from '../observations/choose-data';
+import { LastResult } from '../observations/last-result';
 import { WaitingNames } from '../observations/waiting-names';
 import { observationMigrations, OBSERVATIONS_FILE } from '../../store/observations/observation-migrations';
 import { acceptSignal } from './accept-signal';
-import { describeSignals } from './describe-signals';
+import { describeSignals, type WaitingReport } from './describe-signals';
 
 const CLUSTER = 'ab'.repeat(16);
 const DAY_MS = 86_400_000;
@@ -68,6 +69,40 @@ function observe() {
   store.observations.add([store.observations.rowOf(row)], nowMs);
   store.own.addByCaller('m:t', new Map([['', statisticsOf(row)]]), nowMs);
 }
+
+describe('when the status is polled', () => {
+  function createPoll() {
+    const [names, cache] = [new WaitingNames(store), new LastResult<WaitingReport>()];
+    return (keys = layout.keys) => [names.describe(), describeSignals(store, { ...layout, keys }, nowMs, cache)];
+  }
+
+  it('does not read unchanged signals again', () => {
+    const poll = createPoll();
+    put(takeSignal(3));
+    const first = structuredClone(poll());
+    const sumWaiting = jest.spyOn(store.localSignal, 'sumWaiting');
+    expect(poll()).toEqual(first);
+    expect(sumWaiting).not.toHaveBeenCalled();
+  });
+
+  it('reflects every change to the signals and the catalogue', () => {
+    const poll = createPoll();
+    for (const change of [
+      () => put(takeSignal(3)),
+      () => put(takeSignal(2, { model: 'M' })),
+      () => store.catalogue.learn(['m:t']),
+      () => store.buckets.set({ models: ['m'], tasks: ['general', 't'], max_requests: 10 }),
+      () => store.localSignal.takeAll('c/1'),
+      () => store.localSignal.requeue('c/1'),
+      () => store.localSignal.clear(nowMs),
+      () => put(createPlainSignal(9), { severalSenders: true }),
+    ]) {
+      change();
+      expect(poll()).toEqual(createPoll()());
+    }
+    expect(poll(['other:t'])).toEqual(createPoll()(['other:t']));
+  });
+});
 
 it('adds up the signals of separate periods, across an aborted round', () => {
   put(takeSignal(1));
@@ -166,7 +201,7 @@ describe('when a round does not list a pair', () => {
   it('names the pair', () => {
     expect(explain('signal_not_in_catalogue')).toMatch(/^5 requests.*"m:chat"/);
     const names = new WaitingNames(store);
-    expect([names.counts().unlisted, names.listUnlisted(10)]).toEqual([5, [['m:chat', 5]]]);
+    expect([names.counts().unlisted, names.describe().missingKeys]).toEqual([5, { 'm:chat': 5 }]);
   });
 
   it('contributes it once to a later round that lists it', () => {

@@ -2,36 +2,50 @@
 import { type SignalStatus } from '@secagg/client/internal';
 import { type Warning } from '@secagg/node-feature/warning';
 import { defaultFields, QUALITY_FIELD_OPTIONS } from '@secagg/schema';
-import { addTotals, formatNames, reportTotals, ROUTED_REQUESTS_NOTE, type SignalLayout } from '@secagg/schema/internal';
+import {
+  addTotals,
+  formatNames,
+  reportTotals,
+  ROUTED_REQUESTS_NOTE,
+  type SignalLayout,
+  type SignalReport,
+} from '@secagg/schema/internal';
 import { type ObservationTables } from '../../store/observations/observation-tables';
 import { FALSE_BOUND_MS, RECENT_MS, type SignalRecords } from '../../store/observations/signal-records';
+import { LastResult } from '../observations/last-result';
 
 type Tables = Pick<ObservationTables, 'localSignal' | 'features' | 'observations' | 'buckets'>;
+
+export interface WaitingReport {
+  readonly isEmpty: boolean;
+  readonly report: SignalReport;
+}
 
 /** Finds the missing declarations while the fleet's fields are unknown. */
 const ALL_FIELDS = defaultFields({ ...QUALITY_FIELD_OPTIONS, cost: true, latencySamples: true });
 
 /**
  * @param layout the layout of the latest or the planned round, if the node knows one
+ * @param cache saves each poll from adding up the waiting signals, which takes seconds if they have many pairs
  * @returns undefined if nothing waits and no signal has arrived recently
  */
 export function describeSignals(
   tables: Tables,
   layout: SignalLayout | undefined,
   nowMs: number,
+  cache = new LastResult<WaitingReport>(),
 ): SignalStatus | undefined {
   const { localSignal } = tables;
   const { records, scope } = localSignal;
   const sinceMs = nowMs - RECENT_MS;
-  const totals = addTotals([localSignal.sumWaiting(layout)], (key) => tables.buckets.matcher?.matchKey(key) ?? key);
-  const keys = Object.keys(totals.pairs).sort();
+  const inputs = [localSignal.revision, layout, tables.buckets.signed];
+  const { isEmpty, report } = structuredClone(cache.get(inputs, () => reportWaiting(tables, layout)));
   const [latest, discarded] = [records.get('latest', sinceMs), records.get('discarded', sinceMs)];
   const lastRound = records.getLatestRound(sinceMs);
   const repeated = records.get('repeated', sinceMs);
   const errors = describeRouterErrors(records, nowMs);
-  if (keys.length === 0 && errors.length === 0 && !latest && !discarded && !repeated && !lastRound) return undefined;
+  if (isEmpty && errors.length === 0 && !latest && !discarded && !repeated && !lastRound) return undefined;
 
-  const report = reportTotals(layout ?? { keys, fields: ALL_FIELDS, max_requests_per_router: Infinity }, totals);
   const { warnings, notes } = report;
   // Unlisted pairs still wait, so the report already covers them.
   const covered = new Set(['signal_not_in_catalogue', ...[...warnings, ...notes].map(({ code }) => code)]);
@@ -49,6 +63,14 @@ export function describeSignals(
   }
   if (scope.isPerRequest) notes.push(ROUTED_REQUESTS_NOTE);
   return { ...report, counted: layout ? report.counted : null };
+}
+
+function reportWaiting({ localSignal, buckets: { matcher } }: Tables, layout: SignalLayout | undefined): WaitingReport {
+  const waiting = localSignal.sumWaiting(layout);
+  const totals = matcher ? addTotals([waiting], (key) => matcher.matchKey(key)) : waiting;
+  const keys = Object.keys(totals.pairs);
+  const assumed = layout ?? { keys: keys.sort(), fields: ALL_FIELDS, max_requests_per_router: Infinity };
+  return { isEmpty: keys.length === 0, report: reportTotals(assumed, totals) };
 }
 
 /** An existing router may not check the response, so its owner must also find these errors in the status. */
