@@ -37,6 +37,10 @@ export async function request<T>(path: string, method = 'GET', body?: unknown): 
   }
 }
 
+/** The interval for a response that is expensive to compute, and that changes only together with `after`. */
+export const UNTIL_CHANGED = Infinity;
+const RETRY_MS = 60_000;
+
 export interface Polled<T> {
   /** The last successful response. It is retained if later requests fail. */
   readonly data?: T;
@@ -63,7 +67,8 @@ export function usePolled<T>(path: string | undefined, everyMs: number, after?: 
         setPolled((before) =>
           'data' in result ? { ...result, path } : { ...(before.path === path ? before : {}), ...result, path },
         );
-      timer = setTimeout(() => void poll(), everyMs);
+      if (everyMs !== UNTIL_CHANGED) timer = setTimeout(() => void poll(), everyMs);
+      else if (result && 'problem' in result) timer = setTimeout(() => void poll(), RETRY_MS);
     };
     const pollIfVisible = () => void (document.hidden || poll());
     void poll();

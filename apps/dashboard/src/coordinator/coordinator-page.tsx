@@ -11,7 +11,7 @@ import {
 import { type SuspicionReport } from '@secagg/schema';
 import { type RegressionReport } from '@secagg/schema/internal';
 import { useEffect, useState } from 'preact/hooks';
-import { type Polled, useNow, usePolled } from '../api/request';
+import { type Polled, UNTIL_CHANGED, useNow, usePolled } from '../api/request';
 import { ModelsPanel, REPORT_POLL_MS } from '../models/models-panel';
 import { PageHeader, type PageProps } from '../parts/page-header';
 import { Select } from '../parts/select';
@@ -71,7 +71,7 @@ export function CoordinatorPage({ session, onLogOut, onExpired }: PageProps) {
   const ended = rounds.data?.rounds.find(({ phase }) => !isRunning(phase))?.round;
   const pooled = usePolled<PublishedSignal>(
     published && path ? `${path}/signal?rounds=${POOLED_ROUNDS}` : undefined,
-    SLOW_POLL_MS,
+    UNTIL_CHANGED,
     ended,
   );
   const budget = usePolled<ClusterBudget>(
@@ -102,10 +102,10 @@ export function CoordinatorPage({ session, onLogOut, onExpired }: PageProps) {
         {isFailing ? null : headline}
         <Details title="Results by task">
           {path && published && pooled.data ? (
-            <EstimatesPanel path={path} latest={published.round} published={pooled.data} />
+            <EstimatesPanel path={path} latest={ended ?? published.round} published={pooled.data} />
           ) : null}
           <Aggregate signal={signal} isEmpty={rounds.data !== undefined && !published} />
-          <TrendsPanel path={path} latest={published?.round} signal={signal.data} />
+          <TrendsPanel path={path} latest={published && (ended ?? published.round)} signal={signal.data} />
         </Details>
         <Details title="Rounds, routers and privacy">
           <RoundPanel progress={progress} newest={latestRound} cluster={cluster} now={now} />

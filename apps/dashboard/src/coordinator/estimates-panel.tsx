@@ -1,7 +1,7 @@
 /** Shows each model's results by task, combined over the published rounds. */
 import { type PublishedSignal, type TrendMeasure, type Trends } from '@secagg/client';
 import { useState } from 'preact/hooks';
-import { usePolled } from '../api/request';
+import { UNTIL_CHANGED, usePolled } from '../api/request';
 import { formatRounds } from '../parts/format';
 import { type HeatCell, HeatMap } from '../parts/heat-map';
 import {
@@ -15,14 +15,12 @@ import {
 import { Loaded, Panel } from '../parts/panel';
 import { Select } from '../parts/select';
 
-/** The coordinator reads every round for this request, and the result changes only when a round is published. */
-const POLL_MS = 600_000;
 /** The most that the coordinator returns. */
 const MAX_ROUNDS = 100;
 
 interface Props {
   readonly path: string;
-  /** The latest published round. The estimates are fetched again when it changes. */
+  /** The latest finished round. The estimates are fetched again when it changes. */
   readonly latest: number;
   /** The signal of several pooled rounds. */
   readonly published: PublishedSignal;
@@ -36,7 +34,7 @@ export function EstimatesPanel({ path, latest, published }: Props) {
   const isPooled = published.pooled?.models !== undefined;
   const trends = usePolled<Trends>(
     isPooled ? undefined : `${path}/trends?rounds=${MAX_ROUNDS}&measure=${measure}`,
-    POLL_MS,
+    UNTIL_CHANGED,
     latest,
   );
   const count = (isPooled ? published.pooled : trends.data)?.rounds.length;

@@ -2,7 +2,7 @@
 import { type PublishedSignal, type TrendMeasure, type Trends } from '@secagg/client';
 import { LOWER_BOUND_NOTE } from '@secagg/schema/internal';
 import { useState } from 'preact/hooks';
-import { usePolled } from '../api/request';
+import { UNTIL_CHANGED, usePolled } from '../api/request';
 import { Chart } from '../parts/chart';
 import { formatEstimate, formatNumber, isKnown } from '../parts/format';
 import { getBounds, listSeries, markLowerBound, MEASURE_LABELS, readEstimate, splitPair } from '../parts/measures';
@@ -10,13 +10,12 @@ import { Empty, Loaded, Panel } from '../parts/panel';
 import { Select } from '../parts/select';
 import { formatTick, TIME_STEPS } from '../parts/time-axis';
 
-const SLOW_POLL_MS = 60_000;
 /** Maximum number of lines, limited by the distinguishable colours in the style sheet. */
 const MAX_LINES = 6;
 
 interface Props {
   readonly path: string | undefined;
-  /** The latest published round. The trends are fetched again when it changes. */
+  /** The latest finished round. The trends are fetched again when it changes. */
   readonly latest: number | undefined;
   readonly signal: PublishedSignal | undefined;
 }
@@ -26,7 +25,7 @@ export function TrendsPanel({ path, latest, signal }: Props) {
   const [chosen, setChosen] = useState<string>();
   const trends = usePolled<Trends>(
     path && latest !== undefined ? `${path}/trends?measure=${measure}` : undefined,
-    SLOW_POLL_MS,
+    UNTIL_CHANGED,
     latest,
   );
   const tasks = [...new Set(Object.keys(trends.data?.keys ?? {}).map((key) => splitPair(key).task))].sort();

@@ -3,7 +3,7 @@ import { type PublishedSignal } from '@secagg/client';
 import { COST_NOTE, LOWER_BOUND_NOTE, type RegressionReport } from '@secagg/schema/internal';
 import { type JSX } from 'preact';
 import { useState } from 'preact/hooks';
-import { usePolled } from '../api/request';
+import { UNTIL_CHANGED, usePolled } from '../api/request';
 import { formatCount, formatDate, formatRounds, LIMIT_NOTE } from '../parts/format';
 import { Loaded } from '../parts/panel';
 import { Select } from '../parts/select';
@@ -22,7 +22,6 @@ import {
 } from './rows';
 import { describeSparseModels } from './wording';
 
-const POLL_MS = 60_000;
 /** The most that a service pools. */
 const MAX_ROUNDS = 100;
 const MAX_MODELS = 50;
@@ -40,11 +39,11 @@ export function ModelsTable({ report, signalPath, round }: ModelsProps): JSX.Ele
   const [order, setOrder] = useState(orderBestFirst('total_samples'));
   const [selected, setSelected] = useState<string>();
   const version = `${round} ${report.latest?.round}`;
-  const all = usePolled<PublishedSignal>(signalPath && `${signalPath}?rounds=${MAX_ROUNDS}`, POLL_MS, version);
+  const all = usePolled<PublishedSignal>(signalPath && `${signalPath}?rounds=${MAX_ROUNDS}`, UNTIL_CHANGED, version);
   const available = all.data?.pooled;
   const count = countRounds(available, period);
   const isPart = available !== undefined && count < available.rounds.length + available.skipped.length;
-  const part = usePolled<PublishedSignal>(isPart ? `${signalPath}?rounds=${count}` : undefined, POLL_MS, version);
+  const part = usePolled<PublishedSignal>(isPart ? `${signalPath}?rounds=${count}` : undefined, UNTIL_CHANGED, version);
   const shown = isPart ? part : all;
   const view = { report, order, selected, onOrder: setOrder, onSelect: setSelected };
   return (
