@@ -4,6 +4,7 @@ import { availableParallelism } from 'node:os';
 import { pack, PackedSum, unpack } from '@secagg/crypto';
 import { median } from '@secagg/testbed/measure';
 import { contributionFloor, inSeconds, longRoundFloor, memberFloor, routerFloor, settleFloor } from './floors';
+import { historyBenchmarks } from './history';
 import { longestBlockMs } from './http/large-store';
 import { rankCpuRatio } from './http/paced-ranking';
 import { rankP99Ms } from './http/ranking';
@@ -105,6 +106,7 @@ export const figures: readonly Benchmark[] = [
   isolated('rank_cpu_ratio', { target: 4, stretch: 2 }, (bench) => bench.onNode(rankCpuRatio)),
   isolated('litellm_batch_cpu_ms', { target: 50, stretch: 20 }, (bench) => bench.onNode(batchCpuMs)),
   ...ingestionBenchmarks,
+  ...historyBenchmarks,
   ...verifiedInputBenchmarks,
   ...ownersProofBenchmarks,
   simulated('simulate_n10000_s', ['--routers', '10000'], 'wall_s', { target: 60, stretch: 20 }),
