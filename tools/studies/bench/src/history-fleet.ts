@@ -46,13 +46,13 @@ export class HistoryFleet extends BenchFleet {
   }
 
   protected async startProcesses(): Promise<void> {
-    const [reader] = NODES.map((id) => this.enrol(id, ['router', 'committee']));
+    const [reader, member] = NODES.map((id) => this.enrol(id, ['router', 'committee']));
     for (const id of NODES) this.writeStoreKey(id);
     const terms = { ...createRecommendedTerms({ models: MODELS, tasks: TASKS }, 1), ...UNLIMITED_BUDGET };
     this.signDocuments({
       ...RECOMMENDED_FLEET_TERMS,
       clusters: [clusterTerms(this.cluster, { ...terms, min_participants_per_group: NODES.length })],
-      committee: { candidates: ['peer'], size: 1, threshold: 1 },
+      committee: { candidates: [member.id], size: 1, threshold: 1 },
     });
     this.writeDocuments();
     await this.startServices(NODES);
