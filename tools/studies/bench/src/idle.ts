@@ -1,8 +1,9 @@
 /** Measures the traffic and the wakeups of real nodes between rounds, in a recommended fleet of 300. Linux only. */
 import { readdirSync, readFileSync } from 'node:fs';
 import { connect, createServer, type Server } from 'node:net';
-import { pause } from '@secagg/client';
+import { CoordinatorClient, pause } from '@secagg/client';
 import { clusterTerms } from '@secagg/protocol';
+import { signRead } from '@secagg/protocol/internal';
 import { DAY_MS } from '@secagg/sandbox/fleet';
 import { createRecommendedTerms, RECOMMENDED_FLEET_TERMS } from '@secagg/sandbox/recommended';
 import { listen } from '@secagg/test-support/ports';
@@ -79,6 +80,9 @@ class IdleFleet extends BenchFleet {
     this.writeDocuments();
     const plan = { cluster: this.cluster, ...PAIRS, minParticipantsPerGroup: 3, privacy: { epsilon: 0.5 } };
     const coordinator = await this.startCoordinator({ clusters: [plan] });
+    const reader = { authorityKey: this.authority.publicKey, secretKeys: [this.authority.secretKey] };
+    await this.api.close();
+    this.api = new CoordinatorClient({ url: await coordinator.url, signRead: (...read) => signRead(reader, ...read) });
     await this.renewStatement();
     const port = await coordinator.port;
     await Promise.all(
@@ -88,12 +92,6 @@ class IdleFleet extends BenchFleet {
         await this.startNode(id, { coordinatorUrl: await listen(meter.server), ...STEADY_STATE });
       }),
     );
-  }
-
-  /** Uses the readiness check, because only members may read the epoch. */
-  override async waitForEpoch(): Promise<void> {
-    const url = `${await this.coordinator.url}/readyz`;
-    await this.waitFor('the first epoch', 'coordinator', WINDOW_MS, async () => (await fetch(url)).ok || undefined);
   }
 
   override async stop(): Promise<void> {
