@@ -34,13 +34,16 @@ interface CoordinatorState {
 const CALL = { attempts: 1 };
 const MAX_ATTEMPTS = 3;
 
+const areSameDocuments = (a: FleetDocuments, b: FleetDocuments): boolean =>
+  sameDocument(a.policy, b.policy) && sameDocument(a.roster, b.roster);
+
 export async function runPass(directory: FleetDirectory, client: CoordinatorClient, report: Reporter): Promise<void> {
   for (let attempt = 1; ; attempt++) {
-    const state = await fetchState(client, report).catch(async (error: unknown) => {
+    const state = await fetchState(directory, client, report).catch(async (error: unknown) => {
       // A coordinator that has missed a hand-over learns the authority's new key only from the documents.
       if (!(error instanceof SecaggError) || !isReadDenied(error) || directory.handOvers().length === 0) throw error;
       await client.putFleet(await directory.withLock(() => directory.documents()), CALL);
-      return fetchState(client, report);
+      return fetchState(directory, client, report);
     });
     const results: LatestResults = state.requests.length > 0 ? await fetchLatestResults(directory, client) : new Map();
     const { documents, freshness } = await directory.withLock(() => {
@@ -58,8 +61,12 @@ export async function runPass(directory: FleetDirectory, client: CoordinatorClie
   }
 }
 
-async function fetchState(client: CoordinatorClient, report: Reporter): Promise<CoordinatorState> {
-  const documents = await client.fleet(CALL);
+async function fetchState(
+  directory: FleetDirectory,
+  client: CoordinatorClient,
+  report: Reporter,
+): Promise<CoordinatorState> {
+  const documents = await client.fleet({ ...CALL, known: unlessRefused(() => directory.documents()) });
   const freshness = await client.freshness(CALL);
   try {
     const requests = (await client.enrolments(CALL)).map(({ request }) => decodeRequest(request));
@@ -83,7 +90,9 @@ function updateDirectory(
       `the documents in ${directory.path} do not match the authority's key; if secagg fleet hand-over was ` +
         'interrupted, run it again',
     );
-  const published = unlessRefused(() => verifyFleet(directory.publicKey(), state.documents));
+  const published = areSameDocuments(own.documents, state.documents)
+    ? own
+    : unlessRefused(() => verifyFleet(directory.publicKey(), state.documents));
   if (published) adoptLaterDocuments(directory, own, published);
   checkColluders(directory.policy());
   const signedAtMs = readStatement(directory)?.issued_at_ms;
@@ -121,8 +130,7 @@ function findUnpublished(
   state: CoordinatorState,
 ): { documents?: FleetDocuments; freshness?: FreshnessProof } {
   const documents = directory.documents();
-  const hasDocuments =
-    sameDocument(documents.policy, state.documents.policy) && sameDocument(documents.roster, state.documents.roster);
+  const hasDocuments = areSameDocuments(documents, state.documents);
   const needsStatement = directory.policy().freshness && !isLatestStatement(directory, state.freshness);
   return { ...(!hasDocuments && { documents }), ...(needsStatement && { freshness: directory.freshness() }) };
 }
