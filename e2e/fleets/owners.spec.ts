@@ -22,7 +22,7 @@ afterEach(() => {
 interface Configuration {
   readonly host: string;
   readonly transcriptRetentionMs: number;
-  readonly clusters: { readonly privacy: object; readonly maxParticipants: number }[];
+  readonly clusters: { readonly privacy: object; readonly maxParticipants?: number }[];
 }
 
 const NODES = '--nodes a,b,c,d,e,f';
@@ -32,6 +32,16 @@ const readCluster = (): ClusterPolicy => fleet.directory.policy().clusters[0];
 const readConfiguration = (): Configuration =>
   readJson(fleet.directory.at('parties/coordinator/coordinator.json')) as Configuration;
 const locateFile = (name: string): string => fleet.directory.at('invitations', `${name}.txt`);
+
+/** Sets a limit, as earlier releases did. */
+function configureLimit(maxParticipants: number): void {
+  const configuration = readConfiguration();
+  const clusters = configuration.clusters.map((plan) => ({ ...plan, maxParticipants }));
+  writeFileSync(
+    fleet.directory.at('parties/coordinator/coordinator.json'),
+    JSON.stringify({ ...configuration, clusters }),
+  );
+}
 
 async function start(options = ''): Promise<void> {
   await fleet.init(`${NODES} ${options}`.trim());
@@ -107,10 +117,10 @@ describe('fleet init --owners', () => {
     expect((await fleet.init(`--nodes ${listNames(count)} ${options} --dry-run`)).committee).toContain(expected);
   });
 
-  it('fits the participants and the retention to large proofs', async () => {
+  it('fits the retention to large proofs, and configures no participant limit', async () => {
     const { disk } = await fleet.init(`--owners one --nodes ${listNames(100)} --models ${listNames(250)}`);
     const { clusters, transcriptRetentionMs } = readConfiguration();
-    expect(clusters[0].maxParticipants).toBeLessThan(1000);
+    expect(clusters[0].maxParticipants).toBeUndefined();
     expect(disk).toContain(`20 GB to retain them for ${transcriptRetentionMs / 86_400_000} days`);
   });
 });
@@ -255,11 +265,31 @@ describe('fleet upgrade --owners', () => {
     ['--suites rlwe-2048', 'a lower --requests-per-pair'],
   ])('rejects a fleet with %s', async (options, remedy) => {
     await start(options);
+    configureLimit(1000);
     expect((await fleet.run('fleet upgrade --owners one --verified-inputs off')).err).toContain(remedy);
   });
 });
 
 describe('a later command', () => {
+  it('warns if an invitation exceeds the configured maxParticipants', async () => {
+    await fleet.init(`${NODES} --owners several`);
+    configureLimit(7);
+    expect(String((await fleet.json('routers invite g')).warnings)).not.toContain('cannot include');
+    expect(String((await fleet.json('routers invite h')).warnings)).toMatch(/all 8 routers.*maxParticipants to 7/);
+  });
+
+  it("invites even if the coordinator's configuration is unreadable", async () => {
+    await fleet.init(`${NODES} --owners several`);
+    writeFileSync(fleet.directory.at('parties/coordinator/coordinator.json'), '{');
+    expect((await fleet.run('routers invite g')).status).toBe(0);
+  });
+
+  it('checks that the routers still fit in a transcript', async () => {
+    await fleet.init(`${NODES} --cluster eu --owners one --input signals --models ${listNames(250)}`);
+    await fleet.json('fleet policy --cluster eu --min-participants 900');
+    expect((await fleet.run('fleet policy --cluster eu --input requests')).err).toContain('a transcript can store');
+  });
+
   it('publishes a removal whose first attempt failed', async () => {
     await start('--owners one --models n');
     jest.spyOn(CoordinatorClient.prototype, 'putFleet').mockRejectedValueOnce(new SecaggError('unavailable', 'down'));
@@ -303,6 +333,7 @@ describe('a later command', () => {
 
   it('rejects suites that cannot add up the signed pairs', async () => {
     await fleet.init(`${NODES} --owners one --verified-inputs off`);
+    configureLimit(1000);
     expect((await fleet.run('fleet policy --suites rlwe-2048')).err).toContain('a lower --requests-per-pair');
     await fleet.json('fleet policy --suites pad');
   });

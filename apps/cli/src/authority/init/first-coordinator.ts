@@ -54,7 +54,6 @@ export function addCoordinator(
         ...('vector' in content
           ? { ...createFirstVectorPlan(cluster, cost), ...content }
           : { ...createFirstPlan(cluster, suites, cost, versions?.includes(SAMPLED_ROUND_VERSION)), ...content }),
-        ...(capacity && { maxParticipants: capacity.maxParticipants }),
       },
     ],
   };

@@ -6,10 +6,11 @@ import { type Certificate, type FleetPolicy, type Role } from '@secagg/schema';
 import { listUnrevoked, renewCertificate } from '../signing/documents';
 import { type FleetDirectory } from '../directory/fleet-directory';
 import { clusterName } from '../directory/fleet-lookup';
+import { warnAboutRoundLimit } from '../policy/round-limit';
 import { listCountedRouters, MIN_HONEST } from '../signing/period-minimum';
 import { listOpenInvitations } from './invitations';
 
-type Terms = Pick<FleetPolicy, 'committee' | 'clusters'>;
+type Terms = Pick<FleetPolicy, 'committee' | 'clusters' | 'suites'>;
 
 const listValid = (directory: FleetDirectory): Certificate[] =>
   listUnrevoked(directory).filter(({ not_after_ms: endMs }) => Date.now() <= endMs);
@@ -32,7 +33,7 @@ export function addCommitteeRoles(directory: FleetDirectory, candidates: readonl
 }
 
 /**
- * Warns if too few parties are certified or invited for rounds to run, and names the remedy.
+ * Warns if too few parties are certified or invited for rounds to run, or too many for one round, and names the remedy.
  * @param promoted the routers that are about to receive the committee role
  */
 export function warnAboutMembership(
@@ -57,6 +58,9 @@ export function warnAboutMembership(
         `no round can run in cluster ${name}, because its minimum leaves only one honest router; raise --min-participants, ` +
           'lower --assumed-colluders, or set SECAGG_MIN_HONEST_PER_GROUP=1 on every node',
       );
+    // If several clusters admit every router, only the coordinator knows which routers belong to this one.
+    if (cluster.members.length > 0 || terms.clusters.length === 1)
+      warnings.push(...warnAboutRoundLimit(directory, terms, cluster, count));
     const expired = cluster.periods ? listCountedRouters(directory).filter((id) => !routers.includes(id)) : [];
     if (expired.length > 0)
       warnings.push(

@@ -6,6 +6,7 @@ import { SAMPLED_ROUND_INTERVAL_MS } from '@secagg/schema/internal';
 import { createDecayAllocation, predictDecayedRho } from './decay-option';
 import { EPSILON_IS_A_LIMIT } from './signed-terms/describe';
 
+/** The largest fleet for which `fleet init` estimates the detectable loss. */
 export const MAX_PARTICIPANTS = 1000;
 /** Long enough to recompute regressions from daily rounds, even if a quarter of the rounds fail. */
 export const TRANSCRIPT_RETENTION_DAYS = 120;
@@ -40,7 +41,6 @@ export function createFirstPlan(
     // With periods, the coordinator raises this value to the signed minimum, which follows the roster.
     minParticipantsPerGroup: policy.periods ? policy.min_assumed_colluders + 1 : policy.min_participants_per_group,
     adaptiveMinimum: true,
-    maxParticipants: Math.max(MAX_PARTICIPANTS, policy.min_participants_per_group),
     ...(!policy.layout && {
       fields: {
         ...FIRST_FIELDS,
@@ -64,7 +64,6 @@ export function createFirstPlan(
 export function createFirstVectorPlan(policy: ClusterPolicy, { epsilon, decay }: RoundCost): object {
   return {
     minParticipantsPerGroup: policy.min_participants_per_group,
-    maxParticipants: Math.max(MAX_PARTICIPANTS, policy.min_participants_per_group),
     privacy: planCost(policy, epsilon, decay).cost,
     durationMs: 30_000,
     trigger: { kind: 'manual' },

@@ -10,7 +10,7 @@ import { type FleetDirectory, type FleetRecord } from '../directory/fleet-direct
 import { completeRoster } from '../maintainer/renewals';
 import { addWarnings, CommandError, UsageError } from '../../output';
 import { describePairs } from './owners/describe';
-import { checkSuites, reviewPairTerms } from './owners/review';
+import { checkFleetTerms, reviewPairTerms } from './owners/review';
 import { checkPlanFits, findLocalPlan, readConfiguredBounds } from './signed-terms/configured-terms';
 import { describeLayout, describePeriods, warnAboutNewTerms } from './signed-terms/describe';
 import { applySignedTerms, type SignedTermOptions, hasOptions } from './signed-terms/options';
@@ -52,7 +52,7 @@ export function applyPolicyOptions(
   });
   const changed = next.terms.clusters.find(({ cluster }) => cluster === hash);
   if (changed) checkPlanFits(changed, plan);
-  if (options.suites) checkSuites(directory, next.terms);
+  if (before) checkFleetTerms(directory, next.terms, before);
   const review = earlier && reviewPairTerms(directory, next.terms, earlier, options.plannedKeys);
   const hasRoster = directory.document('roster') !== undefined;
   const affectsMembership = (candidates ?? committee ?? threshold ?? members ?? minParticipants) !== undefined;

@@ -13,7 +13,7 @@ import {
 } from '@secagg/schema';
 import { buildSignedFields, isWatchKey, type SignedLayout, type SignedPairs } from '@secagg/schema/internal';
 import { DAY_MS } from '../../signing/documents';
-import { MAX_PARTICIPANTS, TRANSCRIPT_RETENTION_DAYS } from '../first-plan';
+import { TRANSCRIPT_RETENTION_DAYS } from '../first-plan';
 import { UsageError } from '../../../output';
 
 /** A new fleet shortens the retention of its transcripts to stay within this size, but retains at least a week. */
@@ -25,6 +25,8 @@ export type PairCluster = ClusterPolicy & { readonly layout: SignedLayout & { re
 export const hasPairs = (cluster: ClusterPolicy | undefined): cluster is PairCluster =>
   cluster?.layout?.pairs !== undefined;
 
+export type SizeTerms = Pick<PolicyTerms, 'committee' | 'suites'>;
+
 interface Load {
   readonly routers: number;
   /** The keys of the coordinator's plan. Its watched pairs add to the signed ones. */
@@ -34,12 +36,11 @@ interface Load {
 }
 
 export interface Capacity {
-  readonly maxParticipants: number;
   readonly transcriptBytes: number;
   readonly dailyBytes: number;
 }
 
-function estimateContributionBytes({ committee }: PolicyTerms, { layout }: PairCluster, keys: number): number {
+function estimateContributionBytes({ committee }: SizeTerms, { layout }: PairCluster, keys: number): number {
   if (!layout.pairs.proofs) return HEADER_BYTES + (keys * buildSignedFields(layout).length * MAX_WORD_BITS) / 8;
   try {
     return estimateProvenBytes(layout, keys, committee);
@@ -50,7 +51,7 @@ function estimateContributionBytes({ committee }: PolicyTerms, { layout }: PairC
 }
 
 /** Returns true if an allowed suite has words that are wide enough for the sum of this many contributions. */
-function fitsWords({ suites }: PolicyTerms, cluster: PairCluster, participants: number): boolean {
+function fitsWords({ suites }: SizeTerms, cluster: PairCluster, participants: number): boolean {
   const { models, tasks, max_requests: limit } = cluster.layout.pairs;
   const fields = buildSignedFields(cluster.layout);
   // Assume the noisiest round at the signed cost, in which every router adds all the required noise.
@@ -67,16 +68,16 @@ function fitsWords({ suites }: PolicyTerms, cluster: PairCluster, participants: 
 }
 
 /** @throws UsageError if the sum of this many contributions could overflow */
-export function checkWords(terms: PolicyTerms, cluster: PairCluster, participants: number): void {
+export function checkWords(terms: SizeTerms, cluster: PairCluster, participants: number): void {
   if (fitsWords(terms, cluster, participants)) return;
   throw new UsageError(
     `the suites ${terms.suites.join(', ')} cannot add up ${participants} contributions with ` +
-      `${cluster.layout.pairs.max_requests} requests per pair; pass a lower --requests-per-pair`,
+      `${cluster.layout.pairs.max_requests} requests per pair; sign a policy with a lower --requests-per-pair`,
   );
 }
 
 /** @throws UsageError if a round cannot contain all the routers */
-export function estimateCapacity(terms: PolicyTerms, cluster: PairCluster, load: Load): Capacity {
+export function estimateCapacity(terms: SizeTerms, cluster: PairCluster, load: Load): Capacity {
   const { models, tasks } = cluster.layout.pairs;
   const { intervalMs = cluster.periods?.min_ms ?? DEFAULT_ROUND_PLAN.intervalMs } = load;
   const routers = Math.max(load.routers, cluster.min_participants_per_group);
@@ -89,10 +90,18 @@ export function estimateCapacity(terms: PolicyTerms, cluster: PairCluster, load:
         'list fewer models or tasks',
     );
   checkWords(terms, cluster, routers);
-  let maxParticipants = Math.min(storable, Math.max(MAX_PARTICIPANTS, routers));
-  while (!fitsWords(terms, cluster, maxParticipants))
-    maxParticipants = Math.max(routers, Math.floor(0.9 * maxParticipants));
-  return { maxParticipants, transcriptBytes: routers * bytes, dailyBytes: (routers * bytes * DAY_MS) / intervalMs };
+  return { transcriptBytes: routers * bytes, dailyBytes: (routers * bytes * DAY_MS) / intervalMs };
+}
+
+/** Returns why a round cannot contain all the routers, with the remedy, or undefined if it can. */
+export function findCapacityProblem(terms: SizeTerms, cluster: PairCluster, load: Load): string | undefined {
+  try {
+    estimateCapacity(terms, cluster, load);
+    return undefined;
+  } catch (error) {
+    if (error instanceof UsageError) return error.message;
+    throw error;
+  }
 }
 
 export const chooseRetentionDays = ({ dailyBytes }: Capacity): number =>

@@ -2,19 +2,37 @@
 import { isDeepStrictEqual } from 'node:util';
 import { type PolicyTerms } from '@secagg/protocol';
 import { type ClusterPolicy } from '@secagg/schema';
-import { MAX_PARTICIPANTS } from '../first-plan';
 import { type FleetDirectory } from '../../directory/fleet-directory';
 import { findLocalPlan } from '../signed-terms/configured-terms';
 import { countClusterRouters } from '../../signing/period-minimum';
 import { listWatchKeys } from '../fleet-watch';
-import { checkWords, describeDisk, estimateCapacity, hasPairs } from './capacity';
+import { type Capacity, checkWords, describeDisk, estimateCapacity, hasPairs, type PairCluster } from './capacity';
 import { listChanges } from './describe';
 
-/** @throws UsageError if the suites, which apply to every cluster, cannot add up a cluster's signed pairs */
-export function checkSuites(directory: FleetDirectory, terms: PolicyTerms): void {
-  for (const entry of terms.clusters)
-    if (hasPairs(entry))
-      checkWords(terms, entry, findLocalPlan(directory, entry.cluster)?.maxParticipants ?? MAX_PARTICIPANTS);
+/** The limit that earlier releases configured. It applies if the directory has no copy of the plan. */
+const ASSUMED_PARTICIPANTS = 1000;
+
+/** @throws UsageError if new suites or a new committee, which apply to every cluster, do not fit its signed pairs */
+export function checkFleetTerms(directory: FleetDirectory, terms: PolicyTerms, before: PolicyTerms): void {
+  const listSizes = ({ suites, committee }: PolicyTerms): unknown[] => [suites, committee.size, committee.threshold];
+  if (isDeepStrictEqual(listSizes(before), listSizes(terms))) return;
+  for (const cluster of terms.clusters) if (hasPairs(cluster)) checkCapacity(directory, terms, cluster);
+}
+
+function checkCapacity(
+  directory: FleetDirectory,
+  terms: PolicyTerms,
+  cluster: PairCluster,
+  servedKeys?: readonly string[],
+): Capacity {
+  const plan = findLocalPlan(directory, cluster.cluster);
+  const configuredLimit = plan ? plan.maxParticipants : ASSUMED_PARTICIPANTS;
+  if (configuredLimit !== undefined) checkWords(terms, cluster, configuredLimit);
+  return estimateCapacity(terms, cluster, {
+    routers: countClusterRouters(directory, cluster),
+    plannedKeys: servedKeys ?? listWatchKeys(plan?.watch),
+    intervalMs: plan?.trigger?.everyMs,
+  });
 }
 
 /**
@@ -33,13 +51,7 @@ export function reviewPairTerms(
   const changes = listChanges(before, after);
   const [earlierReaders, readers] = [directory.policy().readers ?? 'anyone', terms.readers ?? 'anyone'];
   if (readers !== earlierReaders) changes.push(`readers: ${readers} (was: ${earlierReaders})`);
-  if (isDeepStrictEqual(before.layout?.pairs, after.layout.pairs)) return { changes };
-  const plan = findLocalPlan(directory, after.cluster);
-  checkWords(terms, after, plan?.maxParticipants ?? MAX_PARTICIPANTS);
-  const capacity = estimateCapacity(terms, after, {
-    routers: countClusterRouters(directory, after),
-    plannedKeys: servedKeys ?? listWatchKeys(plan?.watch),
-    intervalMs: plan?.trigger?.everyMs,
-  });
+  if (isDeepStrictEqual([before.layout, before.members], [after.layout, after.members])) return { changes };
+  const capacity = checkCapacity(directory, terms, after, servedKeys);
   return { changes, disk: describeDisk(capacity) };
 }
