@@ -37,7 +37,8 @@ class FieldSum implements CiphertextSum {
     const { field, length } = this;
     field.scoped(() => {
       const sum = field.unpack(this.packed, length);
-      field.call.addMultiples(sum, computeWords(), length, sign);
+      if (sign === 1) field.call.addFieldWords(sum, computeWords(), length);
+      else field.call.addMultiples(sum, computeWords(), length, sign);
       const packed = field.pack(sum, length);
       this.packed.set(packed);
       packed.fill(0);

@@ -61,12 +61,12 @@ export function toDigits({ runs, digitCount, dimension, shift }: Circuit, values
   let [index, at] = [0, 0];
   for (const { count, width, topWeight } of runs) {
     const lowerDigitsMax = 16 ** (width - 1) - 1;
+    const highestWeight = 16 ** (width - 2);
     for (const end = index + count; index < end; index++, at += width) {
       const value = values[index] + (index < dimension ? shift : 0);
       const top = Math.max(0, Math.ceil((value - lowerDigitsMax) / topWeight));
       let rest = value - top * topWeight;
-      for (let position = width - 2; position > 0; position--) {
-        const weight = 2 ** (4 * position);
+      for (let position = width - 2, weight = highestWeight; position > 0; position--, weight /= 16) {
         digits[at + position] = Math.max(0, Math.floor(rest / weight));
         rest -= digits[at + position] * weight;
       }

@@ -1,5 +1,6 @@
 /** The base class of benchmark fleets. It profiles their processes, checks their rounds and cleans up. */
 import { type AuditedRound, auditTranscript } from '@secagg/protocol';
+import { cleanUpOnExit } from '@secagg/sandbox/launcher';
 import { ProcessFleet, type Scripts as FleetScripts } from '@secagg/sandbox/process-fleet';
 import { type ProcessSpec } from '@secagg/sandbox/processes';
 import { getProfilingOptions } from './profile';
@@ -30,6 +31,10 @@ export abstract class BenchFleet extends ProcessFleet {
 
   /** Starts the fleet and runs a measurement. Afterwards, no process or file of the fleet remains. */
   async use<T>(measure: (fleet: this) => Promise<T>): Promise<T> {
+    const removeHandlers = cleanUpOnExit(() => {
+      this.launcher.signalAll('SIGKILL');
+      this.removeFiles();
+    });
     try {
       await this.startProcesses();
       await this.waitForEpoch();
@@ -39,6 +44,7 @@ export abstract class BenchFleet extends ProcessFleet {
       if (this.profiles) await this.launcher.stopAll();
       await this.stop();
       this.removeFiles();
+      removeHandlers();
     }
   }
 

@@ -50,6 +50,7 @@ describe('simulate options', () => {
     ['--committee', '31'],
     ['--rho', '0'],
     ['--scenario', 'other'],
+    ['--pairs=12', '--dimension=100'],
     ['--nonsense', '1'],
   ])('rejects %s %s', (name, value) => {
     expect(() => parseCommandLine([name, value])).toThrow();

@@ -57,6 +57,15 @@ describe('simulation', () => {
     expect(simulate(small).settle_download_bytes).toBeUndefined();
   });
 
+  it('verifies the sums and times the proofs of the recommended fleet', () => {
+    const result = simulate({ ...small, routers: 6, dropout: 0, pairs: 3, rounds: 2 });
+    expect(result).toMatchObject({ checked: true, keys: 3, participants: 6 });
+    expect(Math.round(Number(result.ciphertext_bytes) / 1000)).toBe(15);
+    expect(result.prove_cpu_ms).toBeGreaterThan(0);
+    expect(result.verify_proof_cpu_ms).toBeGreaterThan(0);
+    expect(result.verify_proof_cpu_ms).toBeLessThan(result.coordinator_cpu_ms / 6);
+  });
+
   it('fails if too few routers remain', () => {
     expect(() => simulate({ ...small, minParticipants: 10 })).toThrow('aborted');
   });

@@ -6,7 +6,7 @@ import { INITIAL_MAX_COST_RATIO } from '@secagg/routing/internal';
 import { cleanUpOnExit } from '@secagg/sandbox/launcher';
 import { getCpuSeconds, type ProcessSpec, type ServiceProcess } from '@secagg/sandbox/processes';
 import { createRecommendedTerms, RECOMMENDED_FLEET_TERMS } from '@secagg/sandbox/recommended';
-import { ROWS_PER_NODE } from '@secagg/schema/internal';
+import { REQUESTS_PER_PAIR, ROWS_PER_NODE } from '@secagg/schema/internal';
 import { postJson } from '../http/ranking';
 import { BenchFleet, type Scripts, UNLIMITED_BUDGET } from '../services';
 import { CLEANUP_PRELOAD, CleanupTimer } from './cleanup-timer';
@@ -90,6 +90,9 @@ export class BusyNode extends BenchFleet {
     const { sampling, observations } = await this.router(this.id).status();
     if (sampling?.reported !== this.reports)
       throw new Error(`expected ${this.id} to count ${this.reports} reports, got ${sampling?.reported}`);
+    const limit = PAIRS.models.length * PAIRS.tasks.length * REQUESTS_PER_PAIR.several;
+    if (this.variant === 'owners' && sampling.sampled > limit)
+      throw new Error(`expected the signed pairs to limit a round to ${limit} requests, got ${sampling.sampled}`);
     return observations.waiting;
   }
 
