@@ -83,8 +83,8 @@ export function parseCommandLine(args: readonly string[]) {
     program.error(`error: --min-participants must not exceed --routers (${routers})`);
   const replaced = SET_BY_PAIRS.find((name) => program.getOptionValueSource(name) === 'cli');
   if (rest.pairs && replaced) {
-    const flag = program.options.find((option) => option.attributeName() === replaced)?.long;
-    program.error(`error: --pairs cannot be combined with ${flag}`);
+    const flag = replaced.replace(/[A-Z]/g, (letter) => `-${letter.toLowerCase()}`);
+    program.error(`error: --pairs cannot be combined with --${flag}`);
   }
   const isChecked = rest.check === 'requests';
   if (rest.invalid && !isChecked) program.error('error: --invalid requires --check requests');
