@@ -12,6 +12,7 @@ import { batchCpuMs } from './http/reports';
 import { idleBenchmarks } from './idle';
 import { ingestionBenchmarks } from './ingestion/benchmarks';
 import { ownersProofBenchmarks } from './owners-proofs';
+import { ownersRoundBenchmarks } from './owners/benchmarks';
 import { type Targets } from './targets';
 import { verifiedInputBenchmarks } from './verified-inputs';
 import { type Benchmark, isolated, simulated, timesFloor } from './benchmark';
@@ -110,6 +111,7 @@ export const figures: readonly Benchmark[] = [
   ...verifiedInputBenchmarks,
   ...ownersProofBenchmarks,
   simulated('simulate_n10000_s', ['--routers', '10000'], 'wall_s', { target: 60, stretch: 20 }),
+  ...ownersRoundBenchmarks,
 ];
 
 const ADDITIONS = 301;

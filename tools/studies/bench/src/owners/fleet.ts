@@ -1,0 +1,78 @@
+/** Runs the policy of `--owners several` with a real coordinator and committee. This process acts as the routers. */
+import { CoordinatorClient } from '@secagg/client';
+import { clusterTerms, type Identity } from '@secagg/protocol';
+import { type ServiceProcess } from '@secagg/sandbox/processes';
+import { createRecommendedTerms, RECOMMENDED_FLEET_TERMS } from '@secagg/sandbox/recommended';
+import { DEFAULT_ROUND_PLAN } from '@secagg/schema';
+import { GENERAL_TASK } from '@secagg/schema/internal';
+import { createReadSigner } from '@secagg/testbed/signed-reads';
+import { BenchFleet, type Scripts, UNLIMITED_BUDGET } from '../services';
+
+export const ROUTERS = 300;
+const COMMITTEE = { size: 7, threshold: 3 } as const;
+const TASKS = ['chat', 'code', GENERAL_TASK, 'math'];
+/** Rounds can follow each other without a pause. */
+const PERIOD_MS = 1;
+/** One process builds all the proofs, and the members share its cores, so a round takes longer than in a real fleet. */
+const DURATION_MS = 600_000;
+const TIMINGS = {
+  reportGraceMs: 60_000,
+  answerGraceMs: 60_000,
+  proposalTimeoutMs: 120_000,
+  undecidedTimeoutMs: 300_000,
+};
+
+export class OwnersFleet extends BenchFleet {
+  readonly routers = Array.from({ length: ROUTERS }, (_, i) => this.certify(`router-${i}`, ['router']));
+  members: readonly ServiceProcess[] = [];
+  private readonly createdAtMs = Date.now();
+
+  /** @param pairs The number of model–task pairs, which must be a multiple of four. */
+  constructor(
+    scripts: Scripts,
+    private readonly pairs: number,
+  ) {
+    super(scripts);
+  }
+
+  /** Polls once as each router, because a round with a period starts only if enough routers are connected. */
+  async connectRouters(): Promise<void> {
+    for (const router of this.routers) {
+      const client = await this.connectAs(router);
+      const query = { after: 0, router: router.id, waitMs: 0, mark_ms: this.createdAtMs };
+      await client.openRound(this.cluster, query).finally(() => client.close());
+    }
+  }
+
+  protected async startProcesses(): Promise<void> {
+    const candidates = Array.from({ length: COMMITTEE.size }, (_, i) => this.enrol(`member-${i}`, ['committee']).id);
+    for (const id of candidates) this.writeStoreKey(id);
+    const models = Array.from({ length: this.pairs / TASKS.length }, (_, i) => `model-${i}`);
+    const minimum = 0.75 * ROUTERS;
+    const terms = clusterTerms(this.cluster, {
+      ...createRecommendedTerms({ models, tasks: TASKS }, PERIOD_MS),
+      min_participants_per_group: minimum,
+      min_assumed_colluders: COMMITTEE.threshold,
+      ...UNLIMITED_BUDGET,
+    });
+    this.signDocuments({ ...RECOMMENDED_FLEET_TERMS, clusters: [terms], committee: { candidates, ...COMMITTEE } });
+    this.writeDocuments();
+    const plan = {
+      cluster: this.cluster,
+      keys: models.flatMap((model) => TASKS.map((task) => `${model}:${task}`)).sort(),
+      minParticipantsPerGroup: minimum,
+      maxParticipants: ROUTERS,
+      privacy: { epsilon: DEFAULT_ROUND_PLAN.epsilon },
+      durationMs: DURATION_MS,
+    };
+    await this.startCoordinator({ clusters: [plan], timings: TIMINGS });
+    await this.api.close();
+    this.api = await this.connectAs(this.operator);
+    this.members = await Promise.all(candidates.map((id) => this.startNode(id)));
+  }
+
+  private async connectAs(party: Identity): Promise<CoordinatorClient> {
+    const signRead = createReadSigner(this.authority.publicKey, party);
+    return new CoordinatorClient({ url: await this.coordinator.url, connections: 32, signRead });
+  }
+}

@@ -1,0 +1,69 @@
+/** Measures what consecutive rounds of the recommended fleet cost the coordinator and the committee. */
+import { auditTranscript } from '@secagg/protocol';
+import { getCpuSeconds, type ServiceProcess } from '@secagg/sandbox/processes';
+import { transcriptMessage } from '@secagg/schema';
+import { median } from '@secagg/testbed/measure';
+import { prepareContributions } from '../http/contributions';
+import { type OwnersFleet, ROUTERS } from './fleet';
+
+const TIMEOUT_MS = 300_000;
+const MIB = 1024 * 1024;
+
+interface RoundCost {
+  readonly coordinator_cpu_s: number;
+  /** The CPU time of the busiest member, which also audits the transcript. */
+  readonly member_cpu_s: number;
+  readonly transcript_mb: number;
+}
+
+export interface FleetCost extends RoundCost {
+  readonly coordinator_peak_mb: number;
+  readonly member_peak_mb: number;
+}
+
+/** Returns the median cost of a round, and the peak memory over all rounds. Throws if any sum is incorrect. */
+export async function measureRounds(fleet: OwnersFleet, count: number): Promise<FleetCost> {
+  const rounds: RoundCost[] = [];
+  while (rounds.length < count) rounds.push(await measureRound(fleet));
+  const getMedian = (metric: keyof RoundCost): number => median(rounds.map((round) => round[metric]));
+  return {
+    coordinator_cpu_s: getMedian('coordinator_cpu_s'),
+    member_cpu_s: getMedian('member_cpu_s'),
+    transcript_mb: getMedian('transcript_mb'),
+    coordinator_peak_mb: readPeakMb(fleet.coordinator),
+    member_peak_mb: Math.max(...fleet.members.map(readPeakMb)),
+  };
+}
+
+async function measureRound(fleet: OwnersFleet): Promise<RoundCost> {
+  const { api, cluster } = fleet;
+  const readCpuSeconds = () => [fleet.coordinator, ...fleet.members].map(({ pid }) => getCpuSeconds(pid));
+  await fleet.connectRouters();
+  const before = readCpuSeconds();
+  const { round, ...open } = await fleet.startRound({ force: true });
+  const { bodies, sum } = prepareContributions(fleet.view, open, fleet.routers);
+  await Promise.all(bodies.map((body) => api.contribute(cluster, round, body, { timeoutMs: TIMEOUT_MS })));
+  await fleet.untilPublished(round);
+  await fleet.waitFor('the attestations', 'member-0', TIMEOUT_MS, () =>
+    api.outcome(cluster, round, { waitMs: 25_000 }),
+  );
+  const [coordinator, ...members] = readCpuSeconds().map((spent, i) => spent - before[i]);
+
+  const transcript = await api.transcript(cluster, round);
+  const audited = auditTranscript(fleet.authority.publicKey, transcript);
+  if (audited.kind !== 'opened' || audited.sums[0].size !== ROUTERS || !audited.round.proofs())
+    throw new Error(`expected round ${round} to open the sum of ${ROUTERS} contributions with proofs`);
+  if (sum.some((value, i) => value !== audited.sums[0].values[i]))
+    throw new Error('the published sum is not the sum of the vectors and noise that were sent');
+  return {
+    coordinator_cpu_s: coordinator,
+    member_cpu_s: Math.max(...members),
+    transcript_mb: transcriptMessage.encode(transcript).length / MIB,
+  };
+}
+
+function readPeakMb(service: ServiceProcess): number {
+  const peak = service.memoryMb('VmHWM');
+  if (peak === undefined) throw new Error(`cannot read the peak memory of ${service.name}`);
+  return peak;
+}
