@@ -11,7 +11,7 @@ it('selects the lattice suite for long vectors and `pad` for short ones', () => 
 
 it('selects `pad` when only its shorter ciphertexts fit in the transcript', () => {
   const many = { ...shape, maxParticipants: 2500 };
-  expect(() => chooseSuite(['rlwe-4096'], many)).toThrow('the database limit is 1 GB');
+  expect(() => chooseSuite(['rlwe-4096'], many)).toThrow('the limit is 1 GB');
   expect(chooseSuite(['pad', 'rlwe-4096'], many)).toBe('pad');
 });
 

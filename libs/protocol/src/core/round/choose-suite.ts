@@ -16,8 +16,7 @@ export function isCheaperThanPad(suite: SuiteName, dimension: number): boolean {
 }
 
 /**
- * The maximum size of a transcript, which is stored as a single value. SQLite accepts up to 10^9 bytes and a PostgreSQL
- * message up to 2^30. Readers accept more (`MAX_TRANSCRIPT_BYTES`).
+ * The maximum size of a transcript, which an audit loads into memory. Readers accept more (`MAX_TRANSCRIPT_BYTES`).
  */
 const MAX_STORED_BYTES = 1_000_000_000;
 
@@ -37,7 +36,7 @@ export function chooseSuite(allowed: readonly SuiteName[], shape: TranscriptShap
   if (possible.length > 0 && fitting.length === 0) {
     const gigabytes = (largestTranscript(possible[0], shape) / 1e9).toFixed(1);
     const transcript = `the transcript of ${maxParticipants} contributions in suite ${possible[0]}`;
-    const problem = `${transcript} can reach ${gigabytes} GB, but the database limit is 1 GB`;
+    const problem = `${transcript} can reach ${gigabytes} GB, but the limit is 1 GB`;
     throw new SecaggError('invalid', problem, { path: 'maxParticipants' });
   }
   const plain = fitting.find((name) => suiteByName(name).keyWords === null);
