@@ -45,8 +45,10 @@ it('logs JSON with --json', async () => {
   expect((await start([...up, '--json'])).text).toContain('"msg":"coordinator is listening"');
 });
 
-it('logs JSON into a pipe', async () => {
-  expect((await start(['sh', '-c', '"$@" | (trap "" INT; cat)', 'sh', ...up])).text).toContain(
-    '"msg":"coordinator is listening"',
-  );
+it('logs JSON into a pipe, and stops together with its reader', async () => {
+  const fleet = await start(['sh', '-c', 'trap : INT; "$@" | cat; echo both exited', 'sh', ...up]);
+  expect(fleet.text).toContain('"msg":"coordinator is listening"');
+  await fleet.waitFor(/is up/);
+  fleet.interrupt();
+  await fleet.waitFor(/both exited/);
 });

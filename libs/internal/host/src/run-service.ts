@@ -64,7 +64,8 @@ async function start<Config extends { id: string; logLevel: string }>(
       base: { service: program.name, id: config.id },
       serializers: { error: pino.stdSerializers.err },
     },
-    isReadable ? await openTerminalLog(config.logLevel) : undefined,
+    // If the reader has exited, pino's default destination retries its last write forever, and the process never exits.
+    isReadable ? await openTerminalLog(config.logLevel) : process.stdout,
   );
   for (const notice of notices) log.warn(notice);
   const fail = (error: unknown): void => {
@@ -89,9 +90,7 @@ async function start<Config extends { id: string; logLevel: string }>(
 
 async function openTerminalLog(level: string): Promise<DestinationStream> {
   const format = await createLogFormatter({ verbose: level === 'debug' || level === 'trace' });
-  // Write synchronously, so that a fatal error appears before the process exits.
-  const destination = pino.destination({ sync: true });
-  return { write: (line) => void destination.write(format(line)) };
+  return { write: (line) => void process.stdout.write(format(line)) };
 }
 
 // The actions that the command line can select. Everything else is set through the configuration.
