@@ -23,7 +23,7 @@ import { type CatalogueNames, fetchCatalogue } from './signed-names';
 export async function describeOldNodes(client: CoordinatorClient, needsPairs: boolean): Promise<string | undefined> {
   const overview = await client.overview();
   const old = needsPairs ? overview.not_upgraded_for_pairs : overview.not_upgraded;
-  const release = needsPairs ? 'the first release with --owners' : '0.6.0';
+  const release = needsPairs ? '0.7.0' : '0.6.0';
   if (!old) throw new CommandError(`the coordinator is too old; upgrade it to ${release} or later first`);
   if (old.length === 0) return undefined;
   return `these nodes are older than ${release}, or have not connected since the coordinator started: ${old.join(', ')}`;
