@@ -6,8 +6,10 @@ import { createHistogram, performance, type RecordableHistogram } from 'node:per
 
 const RESOLUTION_MS = 10;
 const IDLE_INTERVAL_MS = 500;
-/** How long the timer runs at full resolution after the last activity. */
-const ACTIVE_MS = 1000;
+/** How long the timer runs at full resolution after a request. */
+const AFTER_REQUEST_MS = 1000;
+/** The same after other work. It is short, because on a loaded machine even a poll can appear to be heavy work. */
+const AFTER_WORK_MS = 50;
 /** The share of an interval that the loop must spend working to count as active. */
 const ACTIVE_UTILISATION = 0.2;
 const NS_PER_MS = 1e6;
@@ -23,7 +25,7 @@ export class EventLoopMonitor {
 
   /** Switches to full resolution, so that a burst of short tasks is not mistaken for one long task. */
   recordActivity(): void {
-    this.activeUntilMs = performance.now() + ACTIVE_MS;
+    this.activeUntilMs = performance.now() + AFTER_REQUEST_MS;
     this.flush();
   }
 
@@ -46,7 +48,7 @@ export class EventLoopMonitor {
     if (this.isIdle) this.recordIdleInterval(elapsedMs, workMs);
     else this.record(elapsedMs);
     if (workMs > ACTIVE_UTILISATION * (this.isIdle ? IDLE_INTERVAL_MS : RESOLUTION_MS))
-      this.activeUntilMs = nowMs + ACTIVE_MS;
+      this.activeUntilMs = Math.max(this.activeUntilMs, nowMs + AFTER_WORK_MS);
     this.sampledAtMs = nowMs;
     this.utilisation = utilisation;
     this.isIdle = nowMs >= this.activeUntilMs;
