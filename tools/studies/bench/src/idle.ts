@@ -17,7 +17,7 @@ const COMMITTEE = { size: 4, threshold: 2 };
 const CANDIDATES = COMMITTEE.size + 1;
 const PAIRS = { models: ['large', 'medium', 'small'], tasks: ['chat', 'code', 'writing'] };
 const SETTLE_MS = 8000;
-/** Every frequent poll repeats within a minute. */
+/** The slowest frequent polls repeat about once a minute. */
 const WINDOW_MS = 60_000;
 /** Starts a node at the interval with which it polls the roster after its first ten minutes. */
 const STEADY_STATE = { retryMaxMs: 60_000 };
@@ -64,7 +64,8 @@ class IdleFleet extends BenchFleet {
       (_, i) => this.enrol(`router-${i}`, i < CANDIDATES ? ['committee', 'router'] : ['router']).id,
     );
     const candidates = ids.slice(0, CANDIDATES);
-    for (const id of candidates) this.writeStoreKey(id);
+    // `secagg join` gives every node a store key, and a node with that key polls the roster for its promotion.
+    for (const id of ids) this.writeStoreKey(id);
     this.signDocuments({
       ...RECOMMENDED_FLEET_TERMS,
       freshness: { max_age_ms: 7 * DAY_MS, grace_ms: DAY_MS },
