@@ -56,7 +56,7 @@ export class ReportedRequests {
 
   /** Looks up the names of a batch of reports. */
   reports(all: readonly RequestIds[]): Reports {
-    return this.known(all.flatMap(namesToLookUp));
+    return this.known(listNamesToLookUp(all));
   }
 
   /** Returns the stored reports that were never selected for `purpose` before, each with the id of its request. */
@@ -168,10 +168,14 @@ const hashedName = (hash: RequesterHash, name: string): string => hash(`request 
 /** Matches the time suffix of names whose id is unique only in combination with a time. */
 const TIME = /[@~]\d+$/;
 
-const namesToLookUp = ({ own, links = [] }: RequestIds): string[] => [
-  own,
-  ...links.flatMap(({ rivals, partners }) => [...rivals, ...partners]),
-];
+function listNamesToLookUp(all: readonly RequestIds[]): string[] {
+  const names: string[] = [];
+  for (const { own, links = [] } of all) {
+    names.push(own);
+    for (const { rivals, partners } of links) names.push(...rivals, ...partners);
+  }
+  return names;
+}
 
 /** A further report of a call that already has an observation. */
 interface Duplicate {
@@ -191,6 +195,8 @@ class Reports {
   private readonly mergedInto = new Map<number, number>();
   private readonly duplicates: Duplicate[] = [];
   private readonly idHashes = new Map<string, string>();
+  /** Most names are hashed for the lookup, and needed again for the write. */
+  private readonly nameHashes = new Map<string, string>();
 
   constructor(
     private readonly log: NameLog,
@@ -204,7 +210,8 @@ class Reports {
 
   /** Returns the observation of the first known name. */
   first(names: readonly string[]): number | undefined {
-    let observation = this.known.get(names.find((name) => this.known.has(name)) ?? '');
+    let observation: number | undefined;
+    for (const name of names) observation ??= this.known.get(name);
     while (observation !== undefined && this.mergedInto.has(observation))
       observation = this.mergedInto.get(observation);
     return observation;
@@ -291,11 +298,18 @@ class Reports {
    * part of the id's hash that is never stored.
    */
   private hashOf(name: string): string {
+    const cached = this.nameHashes.get(name);
+    if (cached !== undefined) return cached;
     const [idAt, time] = [name.indexOf(':') + 1, TIME.exec(name)?.[0] ?? ''];
     const id = name.slice(idAt, name.length - time.length);
-    const hash = this.idHashes.get(id) ?? this.hash(`request id ${id}`);
-    this.idHashes.set(id, hash);
+    let hash = this.idHashes.get(id);
+    if (hash === undefined) {
+      hash = this.hash(`request id ${id}`);
+      this.idHashes.set(id, hash);
+    }
     const rest = digestOf('sha256', `${hash.slice(6)}${name.slice(0, idAt)}${time}`, 'base64url');
-    return `${MARK}${hash.slice(0, 6)}${rest.slice(0, 16)}`;
+    const hashed = `${MARK}${hash.slice(0, 6)}${rest.slice(0, 16)}`;
+    this.nameHashes.set(name, hashed);
+    return hashed;
   }
 }
