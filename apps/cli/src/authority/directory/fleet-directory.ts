@@ -7,7 +7,7 @@
  * - fleet-extra.json: the fields of that record that earlier releases reject, unless the fleet has `init_options`
  * - invitations.txt: the preapproved invitations, with mode 0600. With several owners, invitations/<id>.txt instead.
  * - policy.cbor, roster.cbor: the latest signed documents
- * - spending-history.json, deferred-admissions.json: see owners/spending-history.ts and maintenance/deferrals.ts
+ * - spending-history.json, deferred-admissions.json: see spending-history.ts and ../maintainer/deferrals.ts
  * - .lock: an empty file that a command locks while it changes the directory
  * - freshness.cbor: the latest freshness statement
  * - freshness-key.cbor, freshness.key: the online key's delegation and private key, if there is one
@@ -103,7 +103,11 @@ type DocumentName = 'policy' | 'roster' | 'freshness-key';
 export const normaliseSerials = (serials: readonly number[]): number[] => [...new Set(serials)].sort((a, b) => a - b);
 
 export class FleetDirectory {
-  constructor(readonly path: string) {}
+  /** @param now the authority's clock in Unix milliseconds, which dates what it signs and decides what has expired */
+  constructor(
+    readonly path: string,
+    readonly now: () => number = () => Date.now(),
+  ) {}
 
   /** Runs a change under the directory's lock. Other commands wait until this one finishes or is killed. */
   withLock<T>(change: () => T | Promise<T>): Promise<T> {
@@ -229,7 +233,7 @@ export class FleetDirectory {
   }
 
   writeDocument(name: DocumentName, signed: Signed): string {
-    if (name === 'policy') recordPolicy(this.path, this.document(name), signed);
+    if (name === 'policy') recordPolicy(this.path, this.document(name), signed, this.now());
     if (name === 'roster') recordRoster(this.path, this.document(name), signed);
     replaceFile(this.at(`${name}.cbor`), signedMessage.encode(signed));
     return this.at(`${name}.cbor`);

@@ -50,18 +50,22 @@ const getTerms = ({ clusters, committee, clock_tolerance_ms }: FleetPolicy): Spe
   );
 
 /** A coordinator can withhold the next policy until this one is stale, and an online key can keep it fresh. */
-function findLastUse(path: string, { freshness, not_after_ms: endMs, clock_tolerance_ms }: FleetPolicy): number {
+function findLastUse(
+  path: string,
+  { freshness, not_after_ms: endMs, clock_tolerance_ms }: FleetPolicy,
+  nowMs: number,
+): number {
   if (!freshness || existsSync(join(path, 'freshness-key.cbor'))) return endMs + clock_tolerance_ms;
-  return Date.now() + freshness.max_age_ms + freshness.grace_ms + clock_tolerance_ms;
+  return nowMs + freshness.max_age_ms + freshness.grace_ms + clock_tolerance_ms;
 }
 
 /** Call this before the policy in the directory at `path` is replaced. */
-export function recordPolicy(path: string, current: Signed | undefined, signed: Signed): void {
+export function recordPolicy(path: string, current: Signed | undefined, signed: Signed, nowMs: number): void {
   if (current && sameDocument(current, signed)) return;
   const next = policyMessage.decode(signed.body);
   const stored = readHistory(path);
   if (!stored && !next.clusters.some(({ layout }) => layout?.pairs)) return;
-  const history = stored ?? { started_at_ms: Date.now(), policy_version: 0, superseded: [], admitted: [] };
+  const history = stored ?? { started_at_ms: nowMs, policy_version: 0, superseded: [], admitted: [] };
   if (!current && next.version === 1) return writeHistory(path, { ...history, policy_version: 1 });
   const before = current ? policyMessage.decode(current.body) : next;
   // Versions from before an upgrade, or from another copy of the directory, may have had no periods.
@@ -70,7 +74,7 @@ export function recordPolicy(path: string, current: Signed | undefined, signed: 
   const same = history.superseded.find((entry) => isDeepStrictEqual({ ...entry.terms }, terms));
   const superseded = [
     ...history.superseded.filter((entry) => entry !== same),
-    { terms, until_ms: Math.max(same?.until_ms ?? 0, findLastUse(path, before)) },
+    { terms, until_ms: Math.max(same?.until_ms ?? 0, findLastUse(path, before, nowMs)) },
   ];
   writeHistory(path, { ...history, policy_version: next.version, superseded });
 }
@@ -94,10 +98,14 @@ export function recordRoster(path: string, current: Signed | undefined, signed: 
 }
 
 /** Returns the statement for a node that replaces the revoked `id`, or undefined if the history gives no bound. */
-export function describePredecessor(path: string, policy: FleetPolicy, id: string): Predecessor | undefined {
+export function describePredecessor(
+  path: string,
+  policy: FleetPolicy,
+  id: string,
+  nowMs: number,
+): Predecessor | undefined {
   const history = readHistory(path);
   if (!history || history.policy_version < policy.version) return undefined;
-  const nowMs = Date.now();
   const admittedMs = new Map(history.admitted).get(id) ?? history.started_at_ms;
   const earlier = history.superseded.filter(({ until_ms: untilMs }) => untilMs >= admittedMs);
   const windowDays = Math.max(...policy.clusters.map(({ budget_window_days: days }) => days || Infinity));

@@ -19,7 +19,7 @@ export function approveRequests(
   const record = directory.record();
   const approved: string[] = [];
   const certificates = new Map(listUnrevoked(directory).map((certificate) => [certificate.id, certificate]));
-  const latestMs = Date.now() + directory.policy().clock_tolerance_ms;
+  const latestMs = directory.now() + directory.policy().clock_tolerance_ms;
   const renewed: string[] = [];
   const warnings = refused.map(({ id, problem }) => `rejected the request of ${id}: ${problem}`);
   const preapproved = waiting.flatMap(({ invitation }) =>

@@ -44,7 +44,7 @@ export function deferAdmissions(
   const { clusters, committee } = directory.policy();
   const counted = listCountedRouters(directory);
   const deferrals = readDeferrals(directory);
-  const nowMs = Date.now();
+  const nowMs = directory.now();
   let hasChanged = false;
   for (const policy of clusters) {
     if (!policy.periods) continue;

@@ -116,7 +116,7 @@ function adoptLaterDocuments(directory: FleetDirectory, own: FleetView, publishe
   const unrevoked = [...published.certificates.values()]
     .filter(({ serial }) => published.revoked.has(serial) && !revoked.has(serial))
     .map(({ id }) => id);
-  const disputed = [...listDropped(directory, published, Date.now()), ...unrevoked];
+  const disputed = [...listDropped(directory, published, directory.now()), ...unrevoked];
   if (disputed.length > 0)
     throw new CommandError(
       `the coordinator's older roster disagrees with ${directory.path} about ${disputed.join(', ')}; if you ` +

@@ -7,18 +7,14 @@ import { FleetDirectory } from '../directory/fleet-directory';
 import { readStatement, renewStatement } from './renewals';
 
 const root = mkdtempSync(join(tmpdir(), 'secagg-cli-'));
-afterAll(() => {
-  jest.restoreAllMocks();
-  rmSync(root, { recursive: true });
-});
+afterAll(() => rmSync(root, { recursive: true }));
 
 it('replaces a future-dated freshness statement after the clock is corrected', async () => {
   const path = join(root, 'fleet');
   await json('fleet', 'init', 'trial', '--cluster', 'eu', '--committee', '1', '--threshold', '1', '--dir', path);
   await json('fleet', 'roster', '--dir', path);
-  const directory = new FleetDirectory(path);
   const renewAt = (timeMs: number): number | undefined => {
-    jest.spyOn(Date, 'now').mockReturnValue(timeMs);
+    const directory = new FleetDirectory(path, () => timeMs);
     renewStatement(directory);
     return readStatement(directory)?.issued_at_ms;
   };

@@ -37,7 +37,7 @@ export function completeRoster(directory: FleetDirectory): void {
  * request, because the coordinator could otherwise remove a party by withholding its requests.
  */
 export function renewDocuments(directory: FleetDirectory): string[] {
-  const nowMs = Date.now();
+  const nowMs = directory.now();
   const due = listUnrevoked(directory).filter((held) => isRenewalDue(held.not_before_ms, held.not_after_ms, nowMs));
   for (const certificate of due) renewCertificate(directory, certificate);
   const renewed: string[] = due.map(({ id }) => id);
@@ -75,7 +75,7 @@ export function renewStatement(directory: FleetDirectory): void {
   const statement = readStatement(directory);
   if (statement && confirmsDocuments(directory, statement)) {
     const lifetimeMs = Math.min(maxAgeMs, statement.not_after_ms - statement.issued_at_ms);
-    const ageMs = Date.now() - statement.issued_at_ms;
+    const ageMs = directory.now() - statement.issued_at_ms;
     // A negative age means that the clock has been corrected, and parties reject a statement from the future.
     if (ageMs >= 0 && ageMs < lifetimeMs / STATEMENTS_PER_LIFETIME) return;
   }

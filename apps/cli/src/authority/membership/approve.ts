@@ -60,7 +60,7 @@ export function classifyRequests(directory: FleetDirectory, requests: readonly R
         signed.push({ id: enrolment.id, enrolment });
         continue;
       }
-      const verified = verifyEnrolment(view, request, Date.now());
+      const verified = verifyEnrolment(view, request, directory.now());
       checkUnused(directory, verified);
       if (verified.invitation && getInvitationState(directory.record(), verified.invitation) === 'cancelled')
         throw new SecaggError('revoked', 'its invitation was cancelled or replaced');

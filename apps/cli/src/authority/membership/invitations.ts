@@ -58,7 +58,7 @@ export function issueInvitations(
   const { fleet } = directory.policy();
   const { cluster, hours = DEFAULT_INVITATION_HOURS, organisation = fleet, preapprove } = options;
   const name = clusterName(cluster, directory);
-  const issuedAtMs = Date.now();
+  const issuedAtMs = directory.now();
   const notAfterMs = issuedAtMs + Math.round(hours * HOUR_MS);
   const terms = { fleet, authorityKey: directory.publicKey(), organisation, cluster, issuedAtMs, notAfterMs };
   const replaced = listReplaceable(directory);
@@ -87,7 +87,7 @@ function listReplaceable(directory: FleetDirectory): string[] {
 }
 
 function statePredecessor(directory: FleetDirectory, id: string): Pick<InvitationToken, 'predecessor'> {
-  const predecessor = describePredecessor(directory.path, directory.policy(), id);
+  const predecessor = describePredecessor(directory.path, directory.policy(), id, directory.now());
   return predecessor ? { predecessor } : {};
 }
 
@@ -133,8 +133,8 @@ export function getInvitationState(record: FleetRecord, invitation: Invitation):
 }
 
 /** Lists the invitations that can still lead to a certificate. */
-export const listOpenInvitations = (record: FleetRecord | undefined): InvitationRecord[] =>
+export const listOpenInvitations = (record: FleetRecord | undefined, nowMs = Date.now()): InvitationRecord[] =>
   Object.entries(record?.invitations ?? {})
     .filter(([key]) => record?.used_invitations?.[key] === undefined)
     .map(([, invitation]) => invitation)
-    .filter(({ state, not_after_ms: endMs }) => state !== 'cancelled' && Date.now() <= endMs);
+    .filter(({ state, not_after_ms: endMs }) => state !== 'cancelled' && nowMs <= endMs);

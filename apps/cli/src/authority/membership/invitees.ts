@@ -25,7 +25,7 @@ export function assignRoles(
 
 export function warnAboutCertified(directory: FleetDirectory, ids: readonly PartyId[]): string[] {
   return (directory.findRecord() ? listUnrevoked(directory) : [])
-    .filter(({ id, not_after_ms: endMs }) => ids.includes(id) && Date.now() <= endMs)
+    .filter(({ id, not_after_ms: endMs }) => ids.includes(id) && directory.now() <= endMs)
     .map(
       ({ id }) =>
         `${id} already has a certificate; to replace the node, run secagg routers revoke ${id} and then invite it again`,

@@ -13,7 +13,7 @@ import { listOpenInvitations } from './invitations';
 type Terms = Pick<FleetPolicy, 'committee' | 'clusters' | 'suites'>;
 
 const listValid = (directory: FleetDirectory): Certificate[] =>
-  listUnrevoked(directory).filter(({ not_after_ms: endMs }) => Date.now() <= endMs);
+  listUnrevoked(directory).filter(({ not_after_ms: endMs }) => directory.now() <= endMs);
 
 /**
  * Adds the committee role to the routers that are candidates, and returns their names. An invited router receives the
@@ -23,7 +23,7 @@ export function addCommitteeRoles(directory: FleetDirectory, candidates: readonl
   const lacksRole = ({ id, roles }: { id: string; roles: readonly string[] }): boolean =>
     candidates.includes(id) && roles.includes('router') && !roles.includes('committee');
   const record = directory.record();
-  const invited = listOpenInvitations(record).filter(lacksRole);
+  const invited = listOpenInvitations(record, directory.now()).filter(lacksRole);
   for (const invitation of invited) invitation.roles = ['committee', 'router'];
   if (invited.length > 0) directory.writeRecord(record);
   const lacking = listValid(directory).filter(lacksRole);
@@ -43,7 +43,7 @@ export function warnAboutMembership(
 ): string[] {
   const record = directory.findRecord();
   if (!record) return [];
-  const parties = [...listValid(directory), ...listOpenInvitations(record)];
+  const parties = [...listValid(directory), ...listOpenInvitations(record, directory.now())];
   const listIds = (role: Role): string[] => [
     ...new Set(parties.filter(({ roles }) => roles.some((held) => held === role)).map(({ id }) => id)),
   ];

@@ -103,7 +103,7 @@ function reissue(directory: FleetDirectory, certificate: Certificate): void {
     directory,
     directory.authority(),
     { id, roles, organisation, publicKey },
-    Math.max(0, endMs - Date.now()) / DAY_MS,
+    Math.max(0, endMs - directory.now()) / DAY_MS,
   );
   completeSerialMove(directory);
 }

@@ -40,7 +40,7 @@ export function certify(
   secretKey?: Uint8Array,
 ): { serial: number; path: string } {
   const record = directory.record();
-  const now = Date.now();
+  const now = directory.now();
   const certificate = issueCertificate(authority, {
     ...subject,
     serial: record.next_serial,
@@ -85,7 +85,7 @@ export function signNextRoster(directory: FleetDirectory, revoke: readonly strin
     return found.map(({ serial }) => serial);
   });
   const ended = new Set([...directory.record().revoked_serials, ...revoked]);
-  const now = Date.now();
+  const now = directory.now();
   const missing = onRoster.filter(
     ({ id, serial, not_after_ms: endMs }) =>
       !ended.has(serial) && now <= endMs && !issued.some(({ certificate }) => certificate.id === id),
@@ -141,7 +141,7 @@ export function getPolicyStart(directory: FleetDirectory): number {
 /** Applies the changes to the current policy and signs the result as the next version. */
 export function changePolicy(directory: FleetDirectory, authority: Authority, changes: Partial<PolicyTerms>): void {
   const { v: _v, fleet: _fleet, ...before } = directory.policy();
-  const next = { ...before, version: before.version + 1, issued_at_ms: Date.now(), ...changes };
+  const next = { ...before, version: before.version + 1, issued_at_ms: directory.now(), ...changes };
   if (next.not_after_ms === before.not_after_ms) {
     const validity = { from_ms: getPolicyStart(directory), until_ms: next.not_after_ms };
     directory.writeRecord({ ...directory.record(), policy_validity: validity });
@@ -165,7 +165,7 @@ export const refreshStatement = (directory: FleetDirectory): object | undefined 
     : undefined;
 
 export function signStatement(directory: FleetDirectory, lifetimeMs: number): object {
-  const issuedAtMs = Date.now();
+  const issuedAtMs = directory.now();
   const terms = { issuedAtMs, notAfterMs: issuedAtMs + lifetimeMs };
   return writeStatement(directory, signFreshness(directory.authority(), directory.documents(), terms));
 }

@@ -32,7 +32,7 @@ export function lend(
   const authority = directory.authority();
   const record = directory.record();
   const made = given ? undefined : generateIdentityKey(systemRandom);
-  const nowMs = Date.now();
+  const nowMs = directory.now();
   const key = lendFreshnessKey(authority, {
     serial: record.next_serial,
     publicKey: given ?? (made as { publicKey: Uint8Array }).publicKey,
@@ -63,7 +63,7 @@ export function renewStatement(directory: FleetDirectory, file = directory.at('f
   try {
     if (!sameBytes(identityPublicKey(secretKey), public_key))
       throw new CommandError('the key is not the one that freshness-key.cbor authorises');
-    const issuedAtMs = Date.now();
+    const issuedAtMs = directory.now();
     const lifetimeMs = Math.min(getStatementLifetime(directory, hours), max_lifetime_ms, not_after_ms - issuedAtMs);
     if (lifetimeMs <= 0) throw ended(`has expired (${new Date(not_after_ms).toISOString()})`);
     const terms = { issuedAtMs, notAfterMs: Math.floor(issuedAtMs + lifetimeMs) };

@@ -103,7 +103,7 @@ export function warnAboutSharedFile(directory: FleetDirectory, owners: Owners): 
   const path = directory.at(INVITATION_FILE);
   if (!isWritten(path)) return [];
   const shared = readInvitationFile(path);
-  const names = listOpenInvitations(directory.record())
+  const names = listOpenInvitations(directory.record(), directory.now())
     .filter(({ id, state }) => state === 'preapproved' && shared.has(id))
     .map(({ id }) => id)
     .filter((id) => !isWritten(locateOwnInvitation(directory.path, id)));
