@@ -56,3 +56,14 @@ it('reads nothing for an invalid member index', async () => {
   await expect(source.views('c/1', round, 1 as MemberIndex)).rejects.toMatchObject({ code: 'no_seat' });
   expect(contributions).not.toHaveBeenCalled();
 });
+
+it('lists arrivals without retaining their ciphertexts', async () => {
+  async function* contributions() {
+    yield { router, bytes };
+  }
+  const open = { ...round, phase: 'collecting', accepted: new Map([[router, {}]]) } as unknown as RoundState;
+  const { views } = await new ViewSource({ contributions }, () => false).arrivals('c/1', open, 0 as MemberIndex, 0);
+  expect(views).toEqual([{ header, commitments, box: boxes[0] }]);
+  for (const part of [views[0].header.body, views[0].commitments, views[0].box.ciphertext])
+    expect(part.buffer.byteLength).toBeLessThan(1000);
+});

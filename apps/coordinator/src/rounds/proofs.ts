@@ -20,8 +20,9 @@ import {
 import {
   type Bytes,
   type ClusterHash,
-  type Contribution,
   decisionProofMessage,
+  decodeCanonical,
+  encodeCanonical,
   type InclusionProof,
   type MemberIndex,
   type MemberViews,
@@ -132,6 +133,14 @@ function provableTranscript(body: Bytes | undefined): ProvableRound | undefined 
   return kind === 'abort' ? { decision: proof } : { decision: proof, list: listOfTranscript(transcript) };
 }
 
+type MemberView = MemberViews['views'][number];
+
+/** Copies the parts of a contribution that a member sees, because views of them would retain the ciphertext. */
+function copyView(bytes: Bytes, member: MemberIndex): MemberView {
+  const { header, commitments, boxes } = acceptedParts(bytes);
+  return decodeCanonical(encodeCanonical({ header, commitments, box: boxes[member] })) as MemberView;
+}
+
 /**
  * Serves each committee member's view of a closed round. All members request it right after the round closes, so each
  * contribution is read and parsed only once. Only the parts that members see are cached, until the round finishes.
@@ -169,14 +178,11 @@ export class ViewSource {
       throw new SecaggError('stale_round', 'the round is closed', { round: config.round });
     if (member >= epoch.size) throw new SecaggError('no_seat', `epoch ${config.epoch} has no member ${member}`);
     const routers = [...round.accepted.keys()].slice(from, from + 100);
-    const shown = new Map<PartyId, Contribution>();
+    const shown = new Map<PartyId, MemberView>();
     if (routers.length > 0)
       for await (const { router, bytes } of this.store.contributions(key, routers))
-        shown.set(router, acceptedParts(bytes));
-    const views = routers.flatMap((router) => {
-      const parts = shown.get(router);
-      return parts ? [{ header: parts.header, commitments: parts.commitments, box: parts.boxes[member] }] : [];
-    });
+        shown.set(router, copyView(bytes, member));
+    const views = routers.flatMap((router) => shown.get(router) ?? []);
     return { cluster: config.cluster, round: config.round, member, views };
   }
 
