@@ -169,18 +169,21 @@ const settings = z.strictObject({
   }),
   maxObservations: count(1, 100_000_000)
     .describe(
-      'Maximum number of observations that wait for a round. Beyond it, the node retains a uniform random sample. ' +
+      'Maximum number of observations that wait for a round. Beyond it, the node retains a random sample. ' +
         'The default is 100000, or twice maxRequestsPerRound if that is larger.',
     )
     .optional(),
   maxUnlistedObservations: count(0, 100_000_000)
     .default(10_000)
-    .describe('Maximum number of observations for keys outside the latest catalogue, in addition to maxObservations.'),
+    .describe(
+      'Maximum number of observations for keys outside the latest catalogue, in addition to maxObservations. ' +
+        'Has no effect with periods or signed pairs.',
+    ),
   maxRequestsPerRound: count(1, 1_000_000)
     .default(50_000)
     .describe(
       'Maximum number of requests that the node includes in a round, even if the round allows more. Each adds ' +
-        '0.2 ms to the delay before the node sends.',
+        '0.2 ms to the delay before the node sends. With signed pairs, `secagg join` writes 100000.',
     ),
   prepareMs: milliseconds(0)
     .default(2_000)
