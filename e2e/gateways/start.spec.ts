@@ -20,7 +20,7 @@ import { freePort } from '@secagg/test-support/ports';
 import { ServiceProcess } from '@secagg/sandbox/processes';
 import { eventually } from '@secagg/test-support/wait';
 import { clusterHash, invitationMessage } from '@secagg/schema';
-import { json, secagg } from '../../apps/cli/test/support/secagg';
+import { json, onTerminal, secagg } from '../../apps/cli/test/support/secagg';
 
 jest.setTimeout(180_000);
 
@@ -288,9 +288,7 @@ it.each([
 });
 
 it('prints short invitations that join accepts on a terminal', async () => {
-  const { isTTY } = process.stdout;
-  process.stdout.isTTY = true;
-  const { out } = await secagg('routers', 'invite', 'b', ...fleet).finally(() => (process.stdout.isTTY = isTTY));
+  const { out } = await onTerminal('routers', 'invite', 'b', ...fleet);
   const [, invitation] = /^npx secagg join http:\S+ (\S{1,320}) --start$/m.exec(out) ?? [];
   expect(await json('join', coordinatorUrl, invitation, '--dir', join(cwd, 'b'))).toMatchObject({ id: 'b' });
 });

@@ -2,31 +2,56 @@
 import { type TypedCommand } from '@secagg/host';
 import { Command as Commander } from 'commander';
 import { CommandResult, type Output } from './output';
+import { formatSummary } from './terminal/summary';
 
 /**
  * An action returns a {@link CommandResult}, a value to print as JSON, or undefined to print nothing. `runCli` adds
- * `--json` to every command.
+ * `--json` to every command. On a terminal, the command's form in `terminal/forms` presents the result.
  */
 export type Command<Arguments extends unknown[] = [], Options = { readonly json?: true }> = TypedCommand<
   Arguments,
   Options,
-  Output
+  CommandOutput
 >;
 
-class PrintingCommand extends Commander {
+export interface CommandOutput extends Output {
+  /** True if standard output is a terminal and `--json` is absent. */
+  readonly isReadable: boolean;
+  /** Prints a result immediately, for a command that continues to run. */
+  print(result: unknown): void;
+}
+
+export class PrintingCommand extends Commander {
+  /** See {@link Output.columns}. */
+  columns?: number;
+
   override action(run: (...given: unknown[]) => unknown): this {
     return super.action(async (...given: unknown[]) => {
       const { writeOut: out, writeErr: err } = this.configureOutput();
-      const result = await run(...given.slice(0, -1), { out, err });
-      if (result === undefined) return;
-      const { json, text, failure } = result instanceof CommandResult ? result : new CommandResult(result);
-      const isText = text !== undefined && (json === undefined || !this.opts<{ json?: true }>().json);
-      const printed = isText ? text : JSON.stringify(json, null, 2);
-      if (printed !== '') out?.(printed);
-      if (failure) throw failure;
+      const print = (value: unknown): void => {
+        const result = value instanceof CommandResult ? value : new CommandResult(value);
+        const printed = this.formatResult(result);
+        if (printed !== '') out?.(printed);
+        if (result.failure) throw result.failure;
+      };
+      const isReadable = this.columns !== undefined && !this.opts().json;
+      const result = await run(...given.slice(0, -1), { out, err, isReadable, print });
+      if (result !== undefined) print(result);
     });
   }
+
+  private formatResult(result: CommandResult): string {
+    const options = this.opts();
+    if (this.columns !== undefined && !options.json)
+      return formatSummary(getFullName(this), result, { args: this.processedArgs, options }, this.columns);
+    const { json, text } = result;
+    return text !== undefined && (json === undefined || !options.json) ? text : JSON.stringify(json, null, 2);
+  }
 }
+
+/** Returns the words that follow `secagg`, such as `fleet init`. */
+export const getFullName = (child: Commander): string =>
+  child.parent?.parent ? `${getFullName(child.parent)} ${child.name()}` : child.name();
 
 export const command = (name: string, about: string): Command =>
   new PrintingCommand(name).description(about) as unknown as Command;

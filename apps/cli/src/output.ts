@@ -2,6 +2,8 @@
 export interface Output {
   out(text: string): void;
   err(text: string): void;
+  /** The width of the terminal, or undefined if standard output is a pipe or a file. */
+  readonly columns?: number;
 }
 
 /** Matches characters that could move the terminal's cursor or hide text. Some output comes from untrusted services. */
@@ -11,7 +13,8 @@ const CONTROL_CHARACTERS = /[^\P{Cc}\n\t]|[\u202a-\u202e\u2066-\u2069]/gu;
 const INVITATION = /secagg[12]-[\w-]{32,}/g;
 
 /** Wraps an output to replace control characters, and invitations in errors. */
-export const sanitiseOutput = ({ out, err }: Output): Output => ({
+export const sanitiseOutput = ({ out, err, columns }: Output): Output => ({
+  columns,
   out: (text) => out(text.replace(CONTROL_CHARACTERS, '\ufffd')),
   err: (text) => err(text.replace(CONTROL_CHARACTERS, '\ufffd').replace(INVITATION, '[invitation]')),
 });

@@ -1,7 +1,7 @@
 import { rejectLongDashes } from '@secagg/host';
 import { type Command, CommanderError } from 'commander';
 import { version } from '../package.json';
-import { group } from './command';
+import { group, PrintingCommand } from './command';
 import { auditCommand } from './commands/audit';
 import { backupCommand, restoreCommand } from './commands/backup';
 import { budgetCommand } from './commands/budget';
@@ -114,6 +114,7 @@ function configure(command: Command, output: Output, children: readonly Command[
       writeOut: (text) => output.out(text.trimEnd()),
       writeErr: (text) => output.err(text.trimEnd()),
     });
+  if (command instanceof PrintingCommand) command.columns = output.columns;
   for (const option of command.options)
     if (!option.parseArg && (option.required || option.optional) && !option.variadic) option.argParser(parseText);
   for (const argument of command.registeredArguments) {
@@ -122,6 +123,6 @@ function configure(command: Command, output: Output, children: readonly Command[
     else argument.argParser(parseText);
   }
   for (const child of children) configure(child, output);
-  // Every command accepts --json, even if it always prints JSON, so that scripts can pass it unconditionally.
+  // Every command accepts --json, even if it has no JSON form, so that scripts can pass it unconditionally.
   if (command.commands.length === 0) command.option('--json', 'print output and errors as JSON');
 }

@@ -5,6 +5,8 @@ import { runCli } from './program';
 export async function run(args: readonly string[]): Promise<void> {
   ignoreBrokenPipe();
   process.exitCode = await runCli(args, {
+    // A pseudo-terminal without a size reports zero columns.
+    columns: process.stdout.isTTY ? process.stdout.columns || 80 : undefined,
     out: (text) => process.stdout.write(`${text}\n`),
     err: (text) => process.stderr.write(`${text}\n`),
   });

@@ -26,6 +26,7 @@ import { describeImplausible } from '../rounds/implausible';
 import { resolveRound } from '../rounds/waiting';
 import { auditRegressions } from '../verification/audit-regressions';
 import { type Verdict, runVerification } from '../verification/verdict';
+import { roundUpCost } from '../privacy/round-up';
 
 /**
  * Returns true if the coordinator reported that no round has finished, as opposed to serving a transcript that lacks
@@ -140,11 +141,11 @@ function buildVerdict({ audited, result }: Verified, isKeyFromDirectory: boolean
   lines.push(
     privacy.epsilon === null
       ? '  privacy    none: the round has no noise'
-      : `  privacy    epsilon ${privacy.epsilon.toPrecision(4)} at delta ${privacy.delta} for one ${privacy.unit}`,
+      : `  privacy    epsilon ${roundUpCost(privacy.epsilon).toPrecision(4)} at delta ${roundUpCost(privacy.delta ?? 0)} for one ${privacy.unit}`,
   );
   if (privacy.sampling)
     lines.push(
-      `  sampling   rate ${privacy.sampling.rate}; epsilon ${privacy.sampling.drawn_epsilon.toPrecision(4)} ` +
+      `  sampling   rate ${privacy.sampling.rate}; epsilon ${roundUpCost(privacy.sampling.drawn_epsilon).toPrecision(4)} ` +
         'for a request that is known to be drawn',
     );
   return { json: { ...about, participants, left_out, keys, vector, implausible, privacy }, text: lines.join('\n') };

@@ -1,10 +1,10 @@
 /** The `fleet maintain` command, which admits preapproved nodes and renews the fleet's documents. */
 import { SecaggError } from '@secagg/schema';
-import { command } from '../command';
+import { command, type CommandOutput } from '../command';
 import { type FleetDirectory } from '../authority/directory/fleet-directory';
 import { coordinatorOption, coordinatorUrl, fleetDir } from '../authority/directory/fleet-lookup';
 import { runPass } from '../authority/maintainer/pass';
-import { CommandResult, ExitWithStatus, type Output } from '../output';
+import { CommandResult, ExitWithStatus } from '../output';
 import { withCoordinator } from '../services';
 import { EXPIRY_WARNING, checkAuthority, createEventOutput, maintainForever } from '../authority/maintainer/loop';
 
@@ -25,7 +25,7 @@ export const fleetMaintainCommand = () =>
 async function maintainOnce(
   directory: FleetDirectory,
   url: string,
-  output: Output,
+  output: CommandOutput,
   isJson = false,
 ): Promise<CommandResult> {
   const events: string[] = [];
@@ -39,5 +39,7 @@ async function maintainOnce(
     failure = error instanceof SecaggError ? new ExitWithStatus(1, error) : (error as Error);
   }
   if (!isJson) for (const warning of warnings) createEventOutput(output).err(warning);
-  return new CommandResult({ events, warnings: [...warnings] }, events.join('\n'), failure);
+  const isIdle = output.isReadable && events.length === 0 && !failure;
+  const text = isIdle ? 'Nothing was admitted or renewed.' : events.join('\n');
+  return new CommandResult({ events, warnings: [...warnings] }, text, failure);
 }

@@ -73,7 +73,7 @@ export const freshnessCommand = () =>
           try {
             const renewal = await once();
             ({ lifetimeMs } = renewal);
-            output.out(JSON.stringify(renewal.done, null, 2));
+            output.print(renewal.done);
           } catch (error) {
             output.err(getErrorMessage(error));
           }

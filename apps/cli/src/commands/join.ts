@@ -61,8 +61,9 @@ export const joinCommand = () =>
     const warn = (text: string): void => output.err(text);
     const source = await findJoinSource(invitation, options, warn);
     const joined = await (start ? joinToStart(url, source, options, warn) : joinOnce(url, source, options));
-    if (!start) return { ...joined, start: formatStartCommand(joined.config) };
-    output.out(JSON.stringify(joined, null, 2));
+    const result = output.isReadable ? joined : { ...joined, privacySummary: undefined };
+    if (!start) return { ...result, start: formatStartCommand(joined.config) };
+    output.print(result);
     output.err('starting the router-node; it will join rounds once its certificate is on the roster');
     return runNode(joined.config);
   });

@@ -1,5 +1,5 @@
 /**
- * The `privacy` commands, which each print one JSON object (docs/design/protocol.md, "Privacy cost and ledger"). Inputs
+ * The `privacy` commands, which calculate costs and noise (docs/design/protocol.md, "Privacy cost and ledger"). Inputs
  * without a meaningful result are rejected with an error code.
  */
 import {
@@ -28,7 +28,7 @@ import {
   buildSignedFields,
   createSignedLayout,
 } from '@secagg/schema/internal';
-import { command, group } from '../command';
+import { command, type CommandOutput, group } from '../command';
 import { CommandResult, UsageError } from '../output';
 import { count, delta, number, oneOf, positive, positiveCount, list } from '../parse';
 import { HONEST_BY_DEFAULT } from '../authority/policy/colluders';
@@ -42,15 +42,17 @@ export const privacyCommand = () =>
     command('rho-to-epsilon', 'convert a zCDP cost (rho) to epsilon at a given delta')
       .requiredOption('--rho <r>', 'zCDP cost', number)
       .requiredOption(...deltaOption)
-      .action(({ rho, delta }) => runCalculation(() => ({ epsilon: rhoToEpsilon(rho, delta), rho, tau: 0, delta }))),
+      .action(({ rho, delta }, output) =>
+        runCalculation(output, () => ({ epsilon: rhoToEpsilon(rho, delta), rho, tau: 0, delta })),
+      ),
     command(
       'epsilon-to-rho',
       'convert epsilon at a given delta to the largest zCDP cost (rho) it allows, for use in settings',
     )
       .requiredOption('--epsilon <e>', 'privacy cost', number)
       .requiredOption(...deltaOption)
-      .action(({ epsilon, delta }) =>
-        runCalculation(() => ({ epsilon, rho: epsilonToRho(epsilon, delta), tau: 0, delta })),
+      .action(({ epsilon, delta }, output) =>
+        runCalculation(output, () => ({ epsilon, rho: epsilonToRho(epsilon, delta), tau: 0, delta })),
       ),
     command('sum', 'calculate the privacy cost of a sum in which every contribution has discrete Gaussian noise')
       .requiredOption('--contributors <n>', 'honest contributions in the sum', positiveCount)
@@ -58,21 +60,21 @@ export const privacyCommand = () =>
       .requiredOption('--sensitivity <d2>', 'largest L2 norm of one privacy unit, in integer units', positive)
       .requiredOption('--dimension <d>', 'length of the vector', positiveCount)
       .requiredOption(...deltaOption)
-      .action((options) =>
-        runCalculation(() => {
+      .action((options, output) =>
+        runCalculation(output, () => {
           const { rho, tau } = privacyOfSum(options);
           return { epsilon: rhoToEpsilon(rho, options.delta), rho, tau, delta: options.delta };
         }),
       ),
-    planOptions().action((options) => runCalculation(() => plan(options))),
+    planOptions().action((options, output) => runCalculation(output, () => plan(options))),
   );
 
-/** Prints the result or the error as one JSON object. The exit status distinguishes the two. */
-function runCalculation(make: () => object): CommandResult {
+/** In a pipe, prints the result or the error as one JSON object. The exit status distinguishes the two. */
+function runCalculation({ isReadable }: CommandOutput, make: () => object): CommandResult {
   try {
     return new CommandResult(make());
   } catch (error) {
-    if (!(error instanceof DpNoiseError)) throw error;
+    if (isReadable || !(error instanceof DpNoiseError)) throw error;
     const { code, message, details } = error;
     return new CommandResult({ code, message, details }, undefined, error);
   }

@@ -86,7 +86,7 @@ export const roundCommand = () =>
       .option('--authority <file>', "trusted authority key (default: the fleet's authority.pub)")
       .option(...numberOption)
       .option('--wait-s <n>', 'wait up to this many seconds for the round to start and finish', positiveCount)
-      .option('--table', 'print a table instead of JSON, without the values that are mostly noise')
+      .option('--table', 'print a table even in a pipe, without the values that are mostly noise')
       .option('--csv', 'print one row for each round and model–task pair, for a spreadsheet')
       .option('--rounds <n>', 'pool this many published rounds, up to --round; --csv lists them instead', positiveCount)
       .addOption(tokenFile())
@@ -102,7 +102,10 @@ export const roundCommand = () =>
           };
           if (waitS !== undefined) await waitForRound(client, cluster, round, waitS);
           const source: ResultSource = { client, cluster, findKey, warn: (text) => output.err(text) };
-          return showResult(source, await resolveRound(client, cluster, round), format);
+          return showResult(source, await resolveRound(client, cluster, round), {
+            ...format,
+            isReadable: output.isReadable,
+          });
         });
       }),
   );

@@ -39,6 +39,7 @@ import { checkAuthority } from '../authority/maintainer/loop';
 import { fleetOverview, formatCertificate } from '../authority/membership/overview';
 import { asOperator } from '../authority/signing/operator';
 import { assignRoles, warnAboutCertified } from '../authority/membership/invitees';
+import { repeatLocation, suggest } from '../terminal/suggestions';
 
 export const routersCommand = () =>
   group(
@@ -123,7 +124,7 @@ const inviteCommand = () =>
     .option('--operator <name>', 'operator that signs the invitations (default: the only operator with a local key)')
     .option(...coordinatorOption)
     .addOption(fleetDir())
-    .action(async (names, options) => {
+    .action(async (names, options, output) => {
       const { dir: directory } = options;
       const url = coordinatorUrl(options.coordinator, directory);
       const { cluster = onlyCluster(directory) } = options;
@@ -150,16 +151,17 @@ const inviteCommand = () =>
       }));
       const warnings = [...warnAboutCertified(directory, ids), ...warnAboutMembership(directory)];
       const result = addWarnings({ ends_at: expires, invitations, file }, warnings);
+      const coordinator = repeatLocation(options.coordinator).flatMap((shown) => ['--coordinator', shown]);
       const paragraphs = [
         `Send each operator their command, as you would send a password. The invitations expire at ${expires}.`,
         ...invited.map(({ id, token }) => `${id}:\nnpx ${join} ${formatShortInvitation(token)} --start`),
         file
           ? `The invitations are also in ${file}, and secagg fleet maintain admits the routers.`
-          : 'When they have run it, admit them with: npx secagg routers approve --all',
+          : `When they have run it, admit them with: ${suggest({ args: [], options }, 'routers approve --all', ...coordinator)}`,
         ...warnings.map((warning) => `Warning: ${warning}.`),
       ];
       // Scripts read the JSON without passing --json, so only a terminal gets the text.
-      return process.stdout.isTTY ? new CommandResult(result, paragraphs.join('\n\n')) : result;
+      return output.isReadable ? new CommandResult(result, paragraphs.join('\n\n')) : result;
     });
 
 function isWritable(path: string): boolean {

@@ -31,7 +31,7 @@ import {
   STANDALONE_DIRECTORY,
   writeNodeSettings,
 } from '../node/node-directory';
-import { describeGuarantee, recordConsent, chooseRowLimit } from './privacy-consent';
+import { describeGuarantee, recordConsent, summariseGuarantee, chooseRowLimit } from './privacy-consent';
 import { checkNameIsFree, chooseEnrolmentKey } from './rejoin';
 import { describeSignalTerms, pickDeclarations, declareMeasures, warnAboutSignals } from './signal-declarations';
 import { isOutcomeUnknown } from '../failure';
@@ -44,6 +44,7 @@ import { describeSharing } from './describe-sharing';
 import { listSharingOptions, planOptIn, type SharingOptions } from './opt-in';
 import { warnAboutRefill } from '../authority/policy/policy-options';
 import { describeReaders } from '../authority/policy/signed-terms/readers';
+import { saveGuarantee } from './guarantee';
 
 const RETRY_INTERVAL_MS = 2000;
 
@@ -192,6 +193,8 @@ const join = (url: string, token: InvitationToken, options: JoinOptions) =>
     if (needsRestart) warnings.push('the standalone node is still running; restart it to connect it to the fleet');
     if (isMember && hasPredecessor && isNodeRunning(readLocalSetUp(directory)))
       warnings.push('the node is still running; restart it to use its new key');
+    const privacy = policy && describeGuarantee(present, policy, settings);
+    if (privacy) saveGuarantee(directory, present.policy.version, privacy);
     const next = isAdmitted
       ? 'start or restart the router-node; it is already on the roster'
       : 'unless the invitation is preapproved, ask the fleet authority to run secagg routers approve';
@@ -201,7 +204,11 @@ const join = (url: string, token: InvitationToken, options: JoinOptions) =>
       public_key: hex(enrolment.public_key),
       folder: directory,
       config,
-      ...(policy && { privacy: describeGuarantee(present, policy, settings), periods: describePeriods(policy) }),
+      ...(policy && {
+        privacy,
+        privacySummary: summariseGuarantee(present, policy, settings),
+        periods: describePeriods(policy),
+      }),
       readers: describeReaders(present.policy),
       signals: describeSignalTerms(settings),
       ...(policy?.layout?.input !== 'signals' && { spending_ceiling: describeCeiling(config) }),

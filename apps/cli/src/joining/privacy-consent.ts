@@ -18,6 +18,7 @@ import { type NodeSettings } from '../node/node-directory';
 const DEFAULT_DELTA = 1e-6;
 /** The policy does not fix the layout. In any layout, two units are at most twice the sensitivity apart. */
 const MAX_CHANGED_FACTOR = 4;
+const NO_NOISE_NOTE = 'The policy also allows rounds without noise, which have no guarantee.';
 
 export const maxDrawnEpsilonOption = [
   '--max-drawn-epsilon <e>',
@@ -88,7 +89,7 @@ export function describeGuarantee(view: FleetView, policy: ClusterPolicy, settin
       `round has an epsilon of at most ${toEpsilon(MAX_CHANGED_FACTOR * round)}.`,
     ...describePairLimit(policy, toEpsilon),
   ];
-  if (policy.unsafe_no_noise) lines.push('The policy also allows rounds without noise, which have no guarantee.');
+  if (policy.unsafe_no_noise) lines.push(NO_NOISE_NOTE);
   if (unit !== 'request') return lines;
   const sampling =
     drawn === undefined
@@ -96,6 +97,30 @@ export function describeGuarantee(view: FleetView, policy: ClusterPolicy, settin
       : `The policy allows sampled rounds, with an epsilon of up to ${drawn} against a caller, provider or judge that ` +
         'knows that a request was drawn. The budget does not limit this value.';
   return [...lines, `${sampling} ${describeOwnLimit(settings)}`, REMAINING_EXPOSURE];
+}
+
+/** Shortens {@link describeGuarantee} for a terminal. */
+export function summariseGuarantee(view: FleetView, policy: ClusterPolicy, settings: NodeSettings): string[] {
+  const { delta, unit, drawn, toEpsilon } = readTerms(view, policy, settings);
+  const { units, window, protects } = clusterBudget(policy);
+  const round = policy.max_round_rho_units;
+  const span = protects === 'event' || window === 'lifetime' ? 'in total' : `in any ${window.days} days`;
+  const lines = [
+    `Noise protects each ${unit}${unit === 'example' ? ' that your trainer clips' : ''} with an epsilon of at most ` +
+      `${toEpsilon(round)} per round and ${toEpsilon(units)} ${span}, at delta ${delta}.`,
+    `This assumes that fewer than ${view.policy.committee.threshold} committee members collude, and that enough routers add their noise.`,
+    'Epsilon compares data with its absence. It is higher if the data changes, or displaces other data at a limit.',
+  ];
+  if (policy.unsafe_no_noise) lines.push(NO_NOISE_NOTE);
+  if (unit !== 'request') return lines;
+  if (drawn !== undefined)
+    lines.push(
+      `In sampled rounds, a request that is known to be drawn has an epsilon of up to ${drawn}, which the budget does not limit.`,
+    );
+  return [
+    ...lines,
+    "Sums can still reveal your router's averages, for example if it alone uses a model or the coordinator isolates it.",
+  ];
 }
 
 function describeOwnLimit({ sampledRounds, maxDrawnEpsilon }: NodeSettings): string {

@@ -11,6 +11,8 @@ interface ResultFormat {
   readonly csv?: true;
   readonly json?: true;
   readonly rounds?: number;
+  /** Selects the table, unless the round has a vector. */
+  readonly isReadable?: boolean;
 }
 
 export function checkResultFormat({ table, csv, json, rounds = 1 }: ResultFormat): void {
@@ -22,7 +24,7 @@ export function checkResultFormat({ table, csv, json, rounds = 1 }: ResultFormat
 export async function showResult(
   source: ResultSource,
   round: number,
-  { table, csv, rounds }: ResultFormat,
+  { table, csv, rounds, isReadable }: ResultFormat,
 ): Promise<CommandResult> {
   const results = rounds === undefined ? [await fetchResult(source, round)] : await fetchResults(source, round, rounds);
   const [latest] = results;
@@ -40,6 +42,8 @@ export async function showResult(
   );
   return new CommandResult(
     { ...json, ...(invalid.length > 0 && { invalid_inputs: invalid }) },
-    table && [formatResultTable(served, latest.layout), ...notes].join('\n'),
+    table || (isReadable && !latest.result.vector)
+      ? [formatResultTable(served, latest.layout), ...notes].join('\n')
+      : undefined,
   );
 }

@@ -1,11 +1,20 @@
 /** Runs the CLI in this process. */
 import { runCli } from '../../src/program';
 
-export async function secagg(...args: string[]): Promise<{ status: number; out: string; err: string }> {
+async function run(args: readonly string[], columns?: number): Promise<{ status: number; out: string; err: string }> {
   const lines = { out: [] as string[], err: [] as string[] };
-  const status = await runCli(args, { out: (text) => lines.out.push(text), err: (text) => lines.err.push(text) });
+  const status = await runCli(args, {
+    columns,
+    out: (text) => lines.out.push(text),
+    err: (text) => lines.err.push(text),
+  });
   return { status, out: lines.out.join('\n'), err: lines.err.join('\n') };
 }
+
+export const secagg = (...args: string[]) => run(args);
+
+/** Runs a command as if its output were a terminal. */
+export const onTerminal = (...args: string[]) => run(args, 120);
 
 /** Runs a command, asserts that it succeeds, and returns its JSON output. */
 export const json = async (...args: string[]) => {

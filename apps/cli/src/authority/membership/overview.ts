@@ -83,7 +83,7 @@ export function fleetOverview(directory: FleetDirectory, nowMs: number) {
 
 export type Overview = ReturnType<typeof fleetOverview>;
 
-const STATE_LABELS: Readonly<Record<State, string>> = {
+export const STATE_LABELS: Readonly<Record<State, string>> = {
   valid: 'valid',
   ends_soon: 'expires soon',
   ended: 'EXPIRED',

@@ -1,0 +1,35 @@
+/** Defines how a command presents its result on a terminal. */
+import { type FleetDirectory } from '../authority/directory/fleet-directory';
+
+export type Fields = Readonly<Record<string, unknown>>;
+
+/** A command's parsed arguments and options. */
+export interface Invocation {
+  readonly args: readonly unknown[];
+  readonly options: Fields & { readonly dir?: FleetDirectory | string };
+}
+
+/** What to do next. The purpose completes "Next, ...". A step has no command if it happens outside this shell. */
+export type Step = readonly [purpose: string, command?: string];
+
+export interface Summary {
+  /** States what the command did. It is omitted if the command fails or has its own text. */
+  readonly title?: string;
+  /**
+   * Replaces fields of the result, or hides them with undefined. All other fields are shown, and `warnings` cannot be
+   * hidden. Without this property, a command that has its own text prints that text instead of the fields.
+   */
+  readonly fields?: Fields;
+  /** Follows the fields without wrapping, so that the user can copy it. */
+  readonly verbatim?: string;
+  readonly next?: Step;
+}
+
+/** Maps a command's name, such as `fleet init`, to a function that summarises its JSON result. */
+export type TerminalForms = Readonly<Record<string, TerminalForm>>;
+export type TerminalForm = (result: Fields, invocation: Invocation) => Summary;
+
+/** The form of a command whose own text is complete, including any next step. */
+export const ownText: TerminalForm = () => ({});
+
+export const hide = (...names: readonly string[]): Fields => Object.fromEntries(names.map((name) => [name, undefined]));

@@ -1,0 +1,149 @@
+/** The terminal forms of the authority's commands: `fleet`, `cluster` and `routers`. */
+import { type FleetDirectory } from '../../authority/directory/fleet-directory';
+import { describeContact } from '../../authority/membership/contacts';
+import { type Overview, STATE_LABELS } from '../../authority/membership/overview';
+import { type Fields, hide, type Invocation, ownText, type Step, type TerminalForm, type TerminalForms } from '../form';
+import { repeatLocation, suggest, suggestService } from '../suggestions';
+
+const getDirectory = ({ options }: Invocation): FleetDirectory => options.dir as FleetDirectory;
+
+function checkFleet(invocation: Invocation): Step {
+  const url = repeatLocation(invocation.options.coordinator);
+  return url.length > 0 || getDirectory(invocation).findRecord()?.coordinator
+    ? ['check the running fleet', suggest(invocation, 'status', ...url)]
+    : ["record the coordinator's URL with `secagg fleet coordinator`"];
+}
+
+function publishDocuments(invocation: Invocation): Step {
+  const directory = getDirectory(invocation);
+  if (!directory.document('roster'))
+    return ['sign the roster once every party has a certificate', suggest(invocation, 'fleet roster')];
+  return directory.findRecord()?.coordinator
+    ? ['send the documents to the running coordinator', suggest(invocation, 'fleet publish')]
+    : ["pass the coordinator's URL to `secagg fleet publish`"];
+}
+
+/** Replaces the outcome `taken`, which the JSON retains. */
+function describePublication({ published }: Fields): Fields {
+  const outcomes = published ? Object.entries(published as Record<string, string>) : undefined;
+  return { published: outcomes?.map(([url, outcome]) => `${url}: ${outcome === 'taken' ? 'accepted' : outcome}`) };
+}
+
+const dryRun: TerminalForm = () => ({
+  title: 'This is a dry run, so nothing was changed.',
+  next: ['repeat the command without --dry-run'],
+});
+
+/** Creates the form of a command that changes the fleet. By default, unpublished changes must be published next. */
+const changed =
+  (title: string, chooseNext: (invocation: Invocation) => Step = publishDocuments): TerminalForm =>
+  (result, invocation) =>
+    invocation.options.dryRun
+      ? dryRun(result, invocation)
+      : {
+          title,
+          fields: { ...hide('statement', 'next'), ...describePublication(result) },
+          next: result.published ? checkFleet(invocation) : chooseNext(invocation),
+        };
+
+const publishFile = (invocation: Invocation): Step => [
+  'copy the file to the online machine, and publish it there',
+  suggest(invocation, 'fleet publish --signed', invocation.options.out),
+];
+
+function startFleet({ invitations, coordinator }: Fields, invocation: Invocation): Step {
+  if (invitations) return ['start the fleet', suggest(invocation, 'fleet up', invocation.args[0])];
+  if (coordinator) return ['start the coordinator', suggestService('coordinator', coordinator)];
+  return ['issue a certificate to each party', suggest(invocation, 'fleet issue coordinator --roles coordinator')];
+}
+
+const created: TerminalForm = (result, invocation) =>
+  invocation.options.dryRun
+    ? dryRun(result, invocation)
+    : {
+        title: `Created the fleet ${String(invocation.args[0])} in the directory ${getDirectory(invocation).path}.`,
+        fields: {
+          ...hide('file', 'version', 'cluster', 'statement', 'colluders', 'routing', 'detection', 'invitations_end_at'),
+          'valid until': result.invitations_end_at,
+        },
+        verbatim: 'To see all terms and estimates, repeat the command with --dry-run.',
+        next: startFleet(result, invocation),
+      };
+
+const routerList: TerminalForm = (result, invocation) => {
+  const contacts = (result.contacts ?? []) as Parameters<typeof describeContact>[0][];
+  const lastContacts = new Map<string, string>(contacts.map((contact) => [contact.party, describeContact(contact)]));
+  const routers = (result.routers as Overview['certificates']).map(({ id, roles, state, not_after: expires }) => ({
+    id,
+    roles,
+    certificate: STATE_LABELS[state],
+    expires,
+    contact: lastContacts.get(id),
+  }));
+  return {
+    fields: { ...hide('contacts', 'refused'), rejected: result.refused, routers },
+    next:
+      (result.waiting as unknown[]).length > 0
+        ? ['admit the routers that you expect, by passing their names to `secagg routers approve`']
+        : checkFleet(invocation),
+  };
+};
+
+export const FLEET_FORMS: TerminalForms = {
+  // Only a dry run returns a result. Otherwise, the command logs until it is stopped.
+  'fleet up': dryRun,
+  'fleet init': created,
+  'fleet maintain': (_, invocation) => ({ next: checkFleet(invocation) }),
+  'fleet policy': changed('Signed the next policy.'),
+  'fleet issue': changed('Issued the certificate.', (invocation) => [
+    'add it to the roster',
+    suggest(invocation, 'fleet roster'),
+  ]),
+  'fleet roster': changed('Signed the next roster.'),
+  'fleet publish': changed("Published the fleet's documents."),
+  'fleet sign': changed('Issued the certificates and signed the roster.', publishFile),
+  'fleet coordinator': changed("Recorded the coordinator's URL.", checkFleet),
+  'fleet renew': changed('Renewed the certificates.'),
+  'fleet upgrade': changed("Upgraded the fleet's policy."),
+  'fleet sampling': changed('Signed the next policy.'),
+  'fleet hand-over': changed("Rotated the authority's key.", publishFile),
+  'fleet show': (_, invocation) => ({ next: checkFleet(invocation) }),
+  'fleet freshness sign': changed('Signed a freshness statement.'),
+  'fleet freshness lend': changed('Authorised the online key.', (invocation) => [
+    'copy these files to the online machine, and sign a statement there',
+    suggest(invocation, 'fleet freshness renew'),
+  ]),
+  'fleet freshness renew': (result, invocation) => ({
+    ...changed('Signed a freshness statement with the online key.')(result, invocation),
+    ...(result.published !== undefined && {
+      next: ['repeat the command before the statement expires, or add --every'],
+    }),
+    ...(invocation.options.every !== undefined && { next: undefined }),
+  }),
+  'fleet freshness revoke': changed('Revoked the online key.'),
+  'fleet freshness show': (_, invocation) => ({ next: checkFleet(invocation) }),
+  'cluster add-model': changed('Added the models to future rounds.', checkFleet),
+  'cluster remove-model': changed('Removed the models from future rounds.', checkFleet),
+  'cluster add-task': changed('Added the tasks to future rounds.', checkFleet),
+  'cluster remove-task': changed('Removed the tasks from future rounds.', checkFleet),
+  'cluster watch': changed('Set the watched models. Each member opts in with `secagg watch`.', checkFleet),
+  'cluster unwatch': changed('Stopped the shared comparisons.', checkFleet),
+  'cluster set-vector': changed("Set the cluster's vector.", checkFleet),
+  'cluster stop-schedule': changed('Stopped the schedule.', checkFleet),
+  'cluster add-quality': changed('Added quality scores to future rounds.', checkFleet),
+  'cluster apply': changed("Replaced the coordinator's clusters.", checkFleet),
+  'routers invite': ownText,
+  'routers list': routerList,
+  'routers approve': (result, invocation) =>
+    result.published
+      ? changed('Admitted the routers.')(result, invocation)
+      : {
+          title: "Wrote the requests to a file, because this directory lacks the authority's key.",
+          fields: { ...hide('approved', 'next'), requests: result.approved },
+          next: [
+            "copy the file to the authority's machine, and sign it there",
+            suggest(invocation, 'fleet sign', result.file, '--all'),
+          ],
+        },
+  'routers revoke': changed('Revoked the certificates and unused invitations.'),
+};

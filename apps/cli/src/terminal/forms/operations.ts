@@ -1,0 +1,52 @@
+/** The terminal forms of the commands for keys, logins, backups and diagnosis. */
+import { type Fields, hide, ownText, type TerminalForms } from '../form';
+import { repeatOptions, suggest } from '../suggestions';
+
+export const OPERATION_FORMS: TerminalForms = {
+  status: ownText,
+  doctor: ownText,
+  completion: ownText,
+  settings: ({ entries }, invocation) => ({
+    fields: hide('entries'),
+    verbatim: (entries as Fields[]).map(formatSetting).join('\n'),
+    next: ["list a service's settings", suggest(invocation, 'router-node --settings')],
+  }),
+  'identity create': () => ({
+    title: 'Generated a private key.',
+    next: ["send the public key to the fleet's authority, for `secagg fleet issue --public-key`"],
+  }),
+  'identity next': () => ({
+    title: 'Generated the next private key.',
+    next: ["send the public key to the fleet's authority, for `secagg fleet renew --public-key`"],
+  }),
+  'identity seal': ({ file }, invocation) => ({
+    title: 'Encrypted the private key.',
+    next: [
+      'check that the store key decrypts it',
+      suggest(invocation, 'identity show', file, ...repeatOptions(invocation, 'id', 'storeKey')),
+    ],
+  }),
+  'identity change-store-key': () => ({
+    title: 'Rotated the store key.',
+    next: ['restart the service, and delete the previous key when its log tells you to'],
+  }),
+  'identity show': () => ({ title: 'You can share this public key.' }),
+  'login add': () => ({
+    title: 'Created the login. Its token is secret, and is shown only once.',
+    next: ["log in to the coordinator's dashboard with the token"],
+  }),
+  'login remove': () => ({ title: 'Removed the login.', fields: hide('removed') }),
+  'login link': ({ link }) => ({
+    fields: hide('link'),
+    verbatim: String(link),
+    next: ['open this secret, single-use link in a browser within a minute'],
+  }),
+  backup: () => ({
+    title: 'Wrote the backup.',
+    next: ['copy the file to private storage on another machine; `secagg restore` reads it'],
+  }),
+  restore: () => ({ title: 'Restored the backup.', next: ['start the service, which compensates for the lost state'] }),
+};
+
+const formatSetting = ({ variable, default: value, description }: Fields): string =>
+  `${String(variable)}${value ? ` (default: ${value as string})` : ''}\n  ${String(description)}`;

@@ -1,0 +1,63 @@
+/** The terminal forms of the commands that run and verify rounds. */
+import { type ClusterHash } from '@secagg/schema';
+import { clusterName } from '../../authority/directory/fleet-lookup';
+import { type Fields, hide, type Invocation, ownText, type Step, type TerminalForms } from '../form';
+import { repeatOptions, suggestForService } from '../suggestions';
+
+const SPARE_WAIT_S = 120;
+
+const nameRound = ({ round, cluster }: Fields): string =>
+  `round ${String(round)} of the cluster ${clusterName(cluster as ClusterHash)}`;
+
+const checkFleet = (invocation: Invocation): Step => ['check the fleet', suggestForService(invocation, 'status')];
+
+const suggestForRound = (invocation: Invocation, command: string, ...args: readonly unknown[]): string =>
+  suggestForService(invocation, command, ...repeatOptions(invocation, 'cluster', 'authority'), ...args);
+
+function auditRound({ signal }: Fields, invocation: Invocation): Step {
+  const round = signal ? ['--round', (signal as Fields).aggregation_round] : [];
+  return ['see who took part and who decided the round', suggestForRound(invocation, 'audit', ...round)];
+}
+
+function awaitResult({ round, deadline }: Fields, invocation: Invocation): Step {
+  const waitS = Math.max(0, Math.ceil((Date.parse(String(deadline)) - Date.now()) / 1000)) + SPARE_WAIT_S;
+  return ['wait for the result', suggestForRound(invocation, 'round result', '--round', round, '--wait-s', waitS)];
+}
+
+function followRound({ round, phase }: Fields, invocation: Invocation): Step {
+  if (phase === 'aborted') return checkFleet(invocation);
+  return phase === 'published'
+    ? ['see the result', suggestForRound(invocation, 'round result', '--round', round)]
+    : ['check it again later', suggestForRound(invocation, 'round status', '--round', round)];
+}
+
+export const ROUND_FORMS: TerminalForms = {
+  'round start': (result, invocation) =>
+    result.deadline === undefined || invocation.options.wait
+      ? { next: auditRound(result, invocation) }
+      : {
+          title: `Started ${nameRound(result)}.`,
+          fields: { ...hide('cluster', 'round', 'keys'), pairs: result.keys || undefined },
+          next: awaitResult(result, invocation),
+        },
+  'round status': (result, invocation) => ({
+    title: `The status of ${nameRound(result)}:`,
+    fields: { ...hide('cluster', 'round', 'next'), next_round: result.next },
+    next: followRound(result, invocation),
+  }),
+  'round result': (result, invocation) => ({
+    ...(result.vector !== undefined && {
+      title: `Round ${String((result.signal as Fields).aggregation_round)}, verified:`,
+      fields: hide('signal', 'details', 'withheld'),
+    }),
+    next: auditRound(result, invocation),
+  }),
+  'epoch start': (_, invocation) => ({ title: 'Started a committee epoch.', next: checkFleet(invocation) }),
+  'epoch show': (_, invocation) => ({ next: checkFleet(invocation) }),
+  'evidence list': (_, invocation) => ({ next: checkFleet(invocation) }),
+  suspicion: (_, invocation) => ({ next: checkFleet(invocation) }),
+  audit: ownText,
+  decision: ownText,
+  total: ownText,
+  'evidence check': ownText,
+};

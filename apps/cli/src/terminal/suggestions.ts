@@ -1,0 +1,43 @@
+/** Builds commands that the user can paste into the same shell. */
+import { shellQuote } from '@secagg/host';
+import { parseServiceUrl } from '@secagg/client';
+import { getDefaultFleet } from '../authority/directory/fleet-lookup';
+import { type Invocation } from './form';
+
+/** Returns the command with which the user runs the CLI, because only a global installation puts it on the PATH. */
+export function getExecutable(): string {
+  if (process.env.npm_lifecycle_event === 'secagg') return 'npm run --silent secagg --';
+  return process.env.npm_lifecycle_event === 'npx' ? 'npx secagg' : 'secagg';
+}
+
+/** Formats a command for the invocation's fleet directory. It uses the variable, because some commands lack `--dir`. */
+export function suggest({ options: { dir } }: Invocation, command: string, ...args: readonly unknown[]): string {
+  const isElsewhere = typeof dir === 'object' && dir.path !== getDefaultFleet().path;
+  const variables = isElsewhere ? [`SECAGG_FLEET_DIR=${shellQuote(dir.path)}`] : [];
+  return [...variables, getExecutable(), command, ...args.map((value) => shellQuote(String(value)))].join(' ');
+}
+
+/** Returns the flags and values of the named options, if the invocation has them. */
+export const repeatOptions = ({ options }: Invocation, ...names: readonly string[]): unknown[] =>
+  names
+    .filter((name) => options[name] !== undefined)
+    .flatMap((name) => [`--${name.replace(/[A-Z]/g, '-$&').toLowerCase()}`, options[name]]);
+
+/** Returns an optional URL or path as a list of arguments, without any password. */
+export function repeatLocation(location: unknown): string[] {
+  if (typeof location !== 'string') return [];
+  return [/^https?:/i.test(location) ? parseServiceUrl(location).shown : location];
+}
+
+/** Formats a command for the service in the invocation's first argument, with the same token file. */
+export const suggestForService = (invocation: Invocation, command: string, ...args: readonly unknown[]): string =>
+  suggest(
+    invocation,
+    command,
+    ...repeatLocation(invocation.args[0]),
+    ...args,
+    ...repeatOptions(invocation, 'tokenFile'),
+  );
+
+export const suggestService = (service: 'coordinator' | 'router-node', config: unknown): string =>
+  `SECAGG_CONFIG=${shellQuote(String(config))} ${getExecutable()} ${service}`;

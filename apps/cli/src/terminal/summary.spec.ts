@@ -1,0 +1,65 @@
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { type Command } from 'commander';
+import { json, onTerminal, secagg } from '../../test/support/secagg';
+import { getFullName } from '../command';
+import { createProgram } from '../program';
+import { programs } from '../programs';
+import { formatFields } from './layout';
+import { TERMINAL_FORMS } from './summary';
+
+const directory = mkdtempSync(join(tmpdir(), 'secagg-summary-'));
+afterAll(() => rmSync(directory, { recursive: true }));
+
+const listCommands = (parent: Command): string[] =>
+  parent.commands.length === 0 ? [getFullName(parent)] : parent.commands.flatMap(listCommands);
+
+it('has a terminal form for every command', () => {
+  const commands = listCommands(createProgram({ out: jest.fn(), err: jest.fn() }));
+  expect(Object.keys(TERMINAL_FORMS).sort()).toEqual(commands.filter((name) => !(name in programs)).sort());
+});
+
+it.each([
+  ['settings', /^SECAGG_FLEET_DIR/m],
+  ['privacy rho-to-epsilon --rho 0.5 --delta 1e-6', /^rho +0.5$/m],
+  ['privacy plan --epsilon 1', /^standard errors +total samples +\d/m],
+  ['fleet init trial --cluster eu --salt 0123456789abcdef --dry-run', /^This is a dry run/],
+])('summarises %s only on a terminal without --json', async (line, summary) => {
+  const args = line.split(' ');
+  expect((await onTerminal(...args)).out).toMatch(summary);
+  expect(JSON.parse((await onTerminal(...args, '--json')).out)).toEqual(await json(...args));
+});
+
+it('prints every warning of the JSON', async () => {
+  const args = 'privacy plan --epsilon 1 --budget-epsilon 2 --rounds 100'.split(' ');
+  const { warnings } = await json(...args);
+  expect(warnings).toHaveLength(1);
+  expect((await onTerminal(...args)).out.match(/(?<=^Warning: ).*/gm)).toEqual(warnings);
+});
+
+it.each(['completion bash', 'epoch show ftp://x'])('adds nothing to %s', async (line) =>
+  expect(await onTerminal(...line.split(' '))).toEqual(await secagg(...line.split(' '))),
+);
+
+it('prints only the error of a failed calculation', async () => {
+  const args = 'privacy rho-to-epsilon --rho 1 --delta 2'.split(' ');
+  expect(await onTerminal(...args)).toEqual({ ...(await secagg(...args)), out: '' });
+});
+
+it('quotes the fleet directory in the next step', async () => {
+  const path = join(directory, 'my fleet');
+  const { out } = await onTerminal('fleet', 'init', 'trial', '--cluster', 'eu', '--dir', path);
+  expect(out).toContain(`\n  SECAGG_FLEET_DIR='${path}' `);
+});
+
+it('lays out a list of objects as a table', () => {
+  expect(formatFields({ rows: [{ id: 'a_b' }, { id: 'c', is_new: true }], key: null }, 80)).toEqual([
+    'key  none',
+    '',
+    'rows:',
+    '  id   is new',
+    '  a_b  -',
+    '  c    yes',
+  ]);
+});

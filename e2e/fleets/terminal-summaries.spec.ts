@@ -1,0 +1,88 @@
+/** Tests what commands print on a terminal, and runs the next steps that they suggest. */
+import { readFileSync } from 'node:fs';
+import { resolve } from 'node:path';
+import { Terminal } from '@secagg/testbed/terminal';
+import { json, onTerminal } from '../../apps/cli/test/support/secagg';
+import { MaintainedFleet } from '../support/maintained-fleet';
+
+jest.setTimeout(120_000);
+
+const fleet = new MaintainedFleet();
+const main = resolve(__dirname, '../../dist/tools/cli/main.js');
+
+async function show(line: string): Promise<string> {
+  const { status, out, err } = await onTerminal(...line.split(' '));
+  expect({ status, err }).toMatchObject({ status: 0 });
+  expect(out).not.toMatch(/undefined|NaN|\[object|": /);
+  return out;
+}
+
+const readNextCommand = (text: string): string => /^Next, .*:\n +(.*)/m.exec(text)![1];
+
+beforeAll(async () => {
+  process.env.SECAGG_FLEET_DIR = fleet.directory.path;
+  await fleet.init('--owners several --nodes a,b,c,d,e,f');
+  await fleet.startCoordinator();
+});
+afterAll(() => {
+  delete process.env.SECAGG_FLEET_DIR;
+  return fleet.close();
+});
+
+it('summarises the guarantee, and names the file with all of it', async () => {
+  const line = `join ${fleet.url} @${fleet.directory.at('invitations', 'a.txt')} --dir ${fleet.at('a')}`;
+  const out = await show(line);
+  const whole = readFileSync(/^ {2}cat (.*)/m.exec(out)![1], 'utf8');
+  const [, round, budget] = /epsilon (\S+) per round and a budget of epsilon (\S+),/.exec(whole)!;
+  expect(out.replace(/\s+/g, ' ')).toContain(`at most ${round} per round and ${budget} in any 30 days`);
+  const result = await json(...line.split(' '));
+  expect(whole).toContain((result.privacy as string[]).join('\n\n'));
+  expect(result).not.toHaveProperty('privacySummary');
+});
+
+it.each([
+  ['routers approve --all', /^ +a +operator +committee, router/m],
+  ['routers list', /^ +a +committee, router +valid/m],
+  ['routers revoke f', /^Warning: /m],
+  ['cluster add-model x', /^models +m, x$/m],
+  ['fleet issue alice --roles operator', /secagg fleet roster$/],
+  ['fleet roster', /secagg fleet publish$/],
+  ['fleet renew', /: accepted$/m],
+  ['fleet freshness lend', /secagg fleet freshness renew$/],
+  ['fleet maintain --once', /^Nothing was admitted/],
+  [`fleet hand-over --out ${fleet.at('signed.json')}`, /publish --signed/],
+  ['epoch show', /^epoch +none/],
+  ['evidence list', /^evidence +none/],
+])('summarises %s with a next step that works', async (line, summary) => {
+  const out = await show(line);
+  expect(out).toMatch(summary);
+  const next = readNextCommand(out).replace(/^(npx )?secagg /, '');
+  expect(await onTerminal(...next.split(' '))).toMatchObject({ err: '', out: expect.stringMatching(/^\w/) });
+});
+
+it('reports no success if publishing fails', async () => {
+  await fleet.services.close();
+  const { status, out } = await onTerminal('fleet', 'publish');
+  expect(status).toBe(1);
+  expect(out).not.toMatch(/Published|Next/);
+});
+
+describe('on a real pseudo-terminal', () => {
+  async function paste(line: string): Promise<string> {
+    const terminal = new Terminal(['sh', '-c', `secagg() { "$NODE" "$MAIN" "$@"; }; ${line}`], {
+      cwd: fleet.root,
+      env: { NODE: process.execPath, MAIN: main, npm_lifecycle_event: undefined },
+    });
+    expect({ status: await terminal.exited, text: terminal.text }).toMatchObject({ status: 0 });
+    return terminal.text;
+  }
+
+  it('suggests a command that can be pasted', async () => {
+    const out = await paste("secagg fleet init trial --cluster eu --dir 'my fleet'");
+    expect(await paste(readNextCommand(out))).toMatch(/^Issued the certificate[^]*my fleet/);
+  });
+
+  it.each(['--json', '| cat'])('prints JSON with %s', async (suffix) =>
+    expect(JSON.parse(await paste(`secagg settings ${suffix}`))).toEqual(await json('settings')),
+  );
+});
