@@ -7,7 +7,7 @@ import { createSignedLayout } from '@secagg/schema/internal';
 import { random } from '@secagg/test-support/random';
 import { until } from '@secagg/test-support/wait';
 import { pino } from 'pino';
-import { secagg } from '../../apps/cli/test/support/secagg';
+import { onTerminal, secagg } from '../../apps/cli/test/support/secagg';
 import { CoordinatorFleet } from '../../apps/coordinator/test/support/fleet';
 import { InProcessCoordinator } from '../../apps/coordinator/test/support/in-process';
 import { HttpRouter, operatorRequest } from '../../apps/coordinator/test/support/parties';
@@ -122,6 +122,13 @@ describe('when a router sends invalid proofs from the second round', () => {
   it('names it in the JSON and the table of a result', async () => {
     expect(JSON.parse((await showResult(3)).out)).toMatchObject({ invalid_inputs: [{ router: 'router-3' }] });
     expect((await showResult(3, '--table')).out).toContain(REMEDY);
+  });
+
+  it('prints the same table on a terminal, and suggests an audit', async () => {
+    const target = [running.origin, '--cluster', cluster, '--authority', fleet.at('authority.pub'), '--round', '3'];
+    const { out } = await onTerminal('round', 'result', ...target);
+    expect(out).toContain((await showResult(3, '--table')).out);
+    expect(out).toContain(`secagg audit ${target.join(' ')}`);
   });
 
   it('names it on standard error with --csv', async () => {

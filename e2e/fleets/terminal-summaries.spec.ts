@@ -43,7 +43,7 @@ it('summarises the guarantee, and names the file with all of it', async () => {
 it.each([
   ['routers approve --all', /^ +a +operator +committee, router/m],
   ['routers list', /^ +a +committee, router +valid/m],
-  ['routers revoke f', /^Warning: /m],
+  ['routers revoke d e f', /^Warning: /m],
   ['cluster add-model x', /^models +m, x$/m],
   ['fleet issue alice --roles operator', /secagg fleet roster$/],
   ['fleet roster', /secagg fleet publish$/],

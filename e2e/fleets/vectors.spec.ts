@@ -9,7 +9,7 @@ import { extractRelease } from '@secagg/testbed/last-release';
 import { freePort } from '@secagg/test-support/ports';
 import { Launcher } from '@secagg/sandbox/launcher';
 import { eventually } from '@secagg/test-support/wait';
-import { json, secagg } from '../../apps/cli/test/support/secagg';
+import { json, onTerminal, secagg } from '../../apps/cli/test/support/secagg';
 
 jest.setTimeout(240_000);
 
@@ -175,6 +175,7 @@ describe('in the first round, for which node c has no vector', () => {
 
   it('shows the operator a usable result that passes the audit', async () => {
     expect(await json('round', 'result')).toMatchObject({ vector: { length: LENGTH, l2_bound: 1 } });
+    expect((await onTerminal('round', 'result')).out).toMatch(/^vector +length +10000$/m);
   });
 
   it('returns the stored result to a caller that repeats the step', async () => {

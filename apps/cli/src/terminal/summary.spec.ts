@@ -53,6 +53,11 @@ it('quotes the fleet directory in the next step', async () => {
   expect(out).toContain(`\n  SECAGG_FLEET_DIR='${path}' `);
 });
 
+it('retains the advice that a new fleet is too small', async () => {
+  const init = 'fleet init trial --owners several --models m,n --nodes a,b,c,d,e,f --dir'.split(' ');
+  expect((await onTerminal(...init, join(directory, 'small'))).out).toContain('This fleet is too small');
+});
+
 it('lays out a list of objects as a table', () => {
   expect(formatFields({ rows: [{ id: 'a_b' }, { id: 'c', is_new: true }], key: null }, 80)).toEqual([
     'key  none',

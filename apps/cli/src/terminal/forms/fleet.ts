@@ -64,9 +64,8 @@ const created: TerminalForm = (result, invocation) =>
         title: `Created the fleet ${String(invocation.args[0])} in the directory ${getDirectory(invocation).path}.`,
         fields: {
           ...hide('file', 'version', 'cluster', 'statement', 'colluders', 'routing', 'detection', 'invitations_end_at'),
-          'valid until': result.invitations_end_at,
         },
-        verbatim: 'To see all terms and estimates, repeat the command with --dry-run.',
+        verbatim: 'To see all terms, repeat the command with --dry-run.',
         next: startFleet(result, invocation),
       };
 

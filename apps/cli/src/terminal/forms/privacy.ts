@@ -3,6 +3,8 @@ import { roundUpCost } from '../../privacy/round-up';
 import { type Fields, hide, type TerminalForm, type TerminalForms } from '../form';
 import { repeatOptions, suggest, suggestForService } from '../suggestions';
 
+const HASH_DIGITS = 16;
+
 const roundCosts = (result: Fields): Fields =>
   Object.fromEntries(
     Object.entries(result).flatMap(([name, value]) =>
@@ -44,8 +46,14 @@ export const PRIVACY_FORMS: TerminalForms = {
       next: ['list the charges', suggestForService(invocation, 'budget history')],
     };
   },
-  'budget history': ({ next_before: before }, invocation) => ({
-    fields: hide('protects', 'next_before'),
+  'budget history': ({ entries, next_before: before }, invocation) => ({
+    fields: {
+      ...hide('protects', 'next_before'),
+      entries: (entries as Fields[]).map((entry) => ({
+        ...entry,
+        cluster: String(entry.cluster).slice(0, HASH_DIGITS),
+      })),
+    },
     next: before
       ? ['list earlier entries', suggestForService(invocation, 'budget history', '--before', before)]
       : ['see the remaining budget', suggestForService(invocation, 'budget show')],

@@ -1,7 +1,7 @@
 /** The terminal forms of the commands that run and verify rounds. */
 import { type ClusterHash } from '@secagg/schema';
 import { clusterName } from '../../authority/directory/fleet-lookup';
-import { type Fields, hide, type Invocation, ownText, type Step, type TerminalForms } from '../form';
+import { type Fields, hide, type Invocation, ownText, type Step, type TerminalForm, type TerminalForms } from '../form';
 import { repeatOptions, suggestForService } from '../suggestions';
 
 const SPARE_WAIT_S = 120;
@@ -31,10 +31,19 @@ function followRound({ round, phase }: Fields, invocation: Invocation): Step {
     : ['check it again later', suggestForRound(invocation, 'round status', '--round', round)];
 }
 
+/** A vector round has no table, so it shows its fields. */
+const verified: TerminalForm = (result, invocation) => ({
+  ...(result.vector !== undefined && {
+    title: `Round ${String((result.signal as Fields).aggregation_round)}, verified:`,
+    fields: hide('signal', 'details', 'withheld'),
+  }),
+  next: auditRound(result, invocation),
+});
+
 export const ROUND_FORMS: TerminalForms = {
   'round start': (result, invocation) =>
-    result.deadline === undefined || invocation.options.wait
-      ? { next: auditRound(result, invocation) }
+    invocation.options.wait
+      ? verified(result, invocation)
       : {
           title: `Started ${nameRound(result)}.`,
           fields: { ...hide('cluster', 'round', 'keys'), pairs: result.keys || undefined },
@@ -45,13 +54,7 @@ export const ROUND_FORMS: TerminalForms = {
     fields: { ...hide('cluster', 'round', 'next'), next_round: result.next },
     next: followRound(result, invocation),
   }),
-  'round result': (result, invocation) => ({
-    ...(result.vector !== undefined && {
-      title: `Round ${String((result.signal as Fields).aggregation_round)}, verified:`,
-      fields: hide('signal', 'details', 'withheld'),
-    }),
-    next: auditRound(result, invocation),
-  }),
+  'round result': verified,
   'epoch start': (_, invocation) => ({ title: 'Started a committee epoch.', next: checkFleet(invocation) }),
   'epoch show': (_, invocation) => ({ next: checkFleet(invocation) }),
   'evidence list': (_, invocation) => ({ next: checkFleet(invocation) }),
