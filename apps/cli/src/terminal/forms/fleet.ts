@@ -62,9 +62,7 @@ const created: TerminalForm = (result, invocation) =>
     ? dryRun(result, invocation)
     : {
         title: `Created the fleet ${String(invocation.args[0])} in the directory ${getDirectory(invocation).path}.`,
-        fields: {
-          ...hide('file', 'version', 'cluster', 'statement', 'colluders', 'routing', 'detection', 'invitations_end_at'),
-        },
+        fields: hide('file', 'version', 'cluster', 'statement', 'colluders'),
         verbatim: 'To see all terms, repeat the command with --dry-run.',
         next: startFleet(result, invocation),
       };
