@@ -160,7 +160,7 @@ export const mutations: readonly Mutation[] = [
     name: 'a round has no deadline for reports',
     formerName: 'a round waits for reports for ever',
     file: 'libs/protocol/src/core/coordinator/decide-round.ts',
-    find: 'return waited >= context.timings.proposalTimeoutMs ?',
+    find: 'return waited >= timings.proposalTimeoutMs ?',
     replace: 'return waited >= Infinity ?',
   },
   {
