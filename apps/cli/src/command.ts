@@ -1,28 +1,10 @@
 /** Builds commands whose actions return the output to print. */
-import { type TypedCommand } from '@secagg/host';
 import { Command as Commander } from 'commander';
-import { CommandResult, type Output } from './output';
+import { type Command, CommandResult } from './output';
 import { formatSummary } from './terminal/summary';
 
-/**
- * An action returns a {@link CommandResult}, a value to print as JSON, or undefined to print nothing. `runCli` adds
- * `--json` to every command. On a terminal, the command's form in `terminal/forms` presents the result.
- */
-export type Command<Arguments extends unknown[] = [], Options = { readonly json?: true }> = TypedCommand<
-  Arguments,
-  Options,
-  CommandOutput
->;
-
-export interface CommandOutput extends Output {
-  /** True if standard output is a terminal and `--json` is absent. */
-  readonly isReadable: boolean;
-  /** Prints a result immediately, for a command that continues to run. */
-  print(result: unknown): void;
-}
-
 export class PrintingCommand extends Commander {
-  /** See {@link Output.columns}. */
+  /** See `Output.columns`. */
   columns?: number;
 
   override action(run: (...given: unknown[]) => unknown): this {

@@ -1,9 +1,28 @@
+import { type TypedCommand } from '@secagg/host';
+
 /** A command's standard output and standard error. */
 export interface Output {
   out(text: string): void;
   err(text: string): void;
   /** The width of the terminal, or undefined if standard output is a pipe or a file. */
   readonly columns?: number;
+}
+
+/**
+ * An action returns a {@link CommandResult}, a value to print as JSON, or undefined to print nothing. `runCli` adds
+ * `--json` to every command. On a terminal, the command's form in `terminal/forms` presents the result.
+ */
+export type Command<Arguments extends unknown[] = [], Options = { readonly json?: true }> = TypedCommand<
+  Arguments,
+  Options,
+  CommandOutput
+>;
+
+export interface CommandOutput extends Output {
+  /** True if standard output is a terminal and `--json` is absent. */
+  readonly isReadable: boolean;
+  /** Prints a result immediately, for a command that continues to run. */
+  print(result: unknown): void;
 }
 
 /** Matches characters that could move the terminal's cursor or hide text. Some output comes from untrusted services. */

@@ -1,10 +1,10 @@
 /** The `fleet maintain` command, which admits preapproved nodes and renews the fleet's documents. */
 import { SecaggError } from '@secagg/schema';
-import { command, type CommandOutput } from '../command';
+import { command } from '../command';
 import { type FleetDirectory } from '../authority/directory/fleet-directory';
 import { coordinatorOption, coordinatorUrl, fleetDir } from '../authority/directory/fleet-lookup';
 import { runPass } from '../authority/maintainer/pass';
-import { CommandResult, ExitWithStatus } from '../output';
+import { CommandResult, ExitWithStatus, type CommandOutput } from '../output';
 import { withCoordinator } from '../services';
 import { EXPIRY_WARNING, checkAuthority, createEventOutput, maintainForever } from '../authority/maintainer/loop';
 

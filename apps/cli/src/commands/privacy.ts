@@ -28,8 +28,8 @@ import {
   buildSignedFields,
   createSignedLayout,
 } from '@secagg/schema/internal';
-import { command, type CommandOutput, group } from '../command';
-import { CommandResult, UsageError } from '../output';
+import { command, group } from '../command';
+import { CommandResult, UsageError, type CommandOutput } from '../output';
 import { count, delta, number, oneOf, positive, positiveCount, list } from '../parse';
 import { HONEST_BY_DEFAULT } from '../authority/policy/colluders';
 

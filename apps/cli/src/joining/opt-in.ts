@@ -6,7 +6,6 @@ import { createAliases, parseAliases } from '@secagg/gateway-formats/aliases';
 import { type OptionsOf, shellQuote } from '@secagg/host';
 import { comparisonSettings } from '@secagg/node-comparison/settings';
 import { type WatchList } from '@secagg/schema/internal';
-import { type Command } from '../command';
 import {
   type ComparisonSetUp,
   parseTraffic,
@@ -17,7 +16,7 @@ import {
 import { dollars, groupedCount, oneModel, parseGatewayUrl } from '../compare/options';
 import { getConfigPath, type NodeSettings } from '../node/node-directory';
 import { readJson, replaceSecret } from '../files';
-import { CommandError, UsageError } from '../output';
+import { CommandError, UsageError, type Command } from '../output';
 
 const KEY_FILE = 'shared-gateway.key';
 

@@ -3,7 +3,6 @@ import { existsSync, readFileSync, rmSync } from 'node:fs';
 import { isDeepStrictEqual } from 'node:util';
 import { replaceKeyFile, type OptionsOf } from '@secagg/host';
 import { SecaggError } from '@secagg/schema';
-import { type Command } from '../../command';
 import { describeFailure, isOutcomeUnknown } from '../../failure';
 import { jsonText, readJson, withFileLock } from '../../files';
 import {
@@ -13,7 +12,7 @@ import {
   findOperatorDirectory,
   operatorOption,
 } from '../directory/fleet-lookup';
-import { CommandError, type Output } from '../../output';
+import { CommandError, type Output, type Command } from '../../output';
 import { withCoordinator } from '../../services';
 import { checkPlanChanges } from '../policy/signed-terms/configured-terms';
 import { signRequest } from '../signing/operator';

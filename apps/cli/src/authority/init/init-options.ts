@@ -1,7 +1,7 @@
 /** The options that `fleet init` and `fleet up` share. */
 import { type OptionsOf } from '@secagg/host';
 import { DEFAULT_TASKS } from '@secagg/schema';
-import { type Command } from '../../command';
+import { type Command } from '../../output';
 import { collectModels, groupedCount } from '../../compare/options';
 import { parseNodeNames } from './node-defaults';
 import { fleetDir } from '../directory/fleet-lookup';

@@ -5,8 +5,7 @@ import { type ClusterTerms, clusterTerms, corruptCandidates, type PolicyTerms, p
 import { type ClusterHash, type ClusterPolicy, type PartyId } from '@secagg/schema';
 import { getModes } from '@secagg/schema/internal';
 import { DAY_MS, HOUR_MS } from '../signing/documents';
-import { type Command } from '../../command';
-import { UsageError } from '../../output';
+import { UsageError, type Command } from '../../output';
 import { rejectConflicts, warnAboutConflicts } from './signed-terms/conflicts';
 import { type Committee, HONEST_BY_DEFAULT, countOtherColluders, withColluders } from './colluders';
 import {

@@ -2,8 +2,7 @@
 import { type OptionsOf } from '@secagg/host';
 import { MAX_L2_BOUND, MAX_VECTOR_LENGTH, MIN_L2_BOUND, type VectorShape } from '@secagg/schema';
 import { MAX_EXAMPLES } from '@secagg/schema/internal';
-import { type Command } from '../../command';
-import { UsageError } from '../../output';
+import { UsageError, type Command } from '../../output';
 import { positive, positiveCount } from '../../parse';
 import { rejectConflicts } from './signed-terms/conflicts';
 import { DAILY_TRIGGER, type WatchSettings } from './fleet-watch';

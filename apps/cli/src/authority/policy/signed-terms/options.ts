@@ -13,8 +13,7 @@ import {
   REQUESTS_PER_PAIR,
   type SignedPairs,
 } from '@secagg/schema/internal';
-import { type Command } from '../../../command';
-import { UsageError } from '../../../output';
+import { UsageError, type Command } from '../../../output';
 import { type Owners, requestsPerPairOption } from '../owners/options';
 import { list, oneOf, positive } from '../../../parse';
 import { listDetectable } from './configured-terms';
