@@ -2,28 +2,22 @@
  * The `cluster` commands, which reconfigure a running coordinator. They edit its configuration file, so they must run
  * on the same machine. If the policy signs the models and tasks, their commands publish a policy instead.
  */
-import { type OptionsOf } from '@secagg/host';
-import { DEFAULT_TASKS, QUALITY_FIELD_OPTIONS } from '@secagg/schema';
-import { SAMPLED_ROUND_VERSION } from '@secagg/schema/internal';
 import { command, group } from '../command';
 import { modelList } from '../compare/options';
-import { cluster, clusterName, onlyCluster } from '../authority/directory/fleet-lookup';
-import { CommandError, type Output, UsageError } from '../output';
-import { type CatalogueNames, publishNames } from '../authority/policy/owners/signed-names';
+import { cluster, clusterName } from '../authority/directory/fleet-lookup';
 import { count, list } from '../parse';
-import { findSignedCluster } from '../authority/policy/signed-terms/configured-terms';
-import { createWatchSettings, DAILY_TRIGGER, describeWatch, fleetJudgeOption } from '../authority/policy/fleet-watch';
-import { addNames, checkCatalogue, type NameKind, removeNames } from '../authority/policy/catalogue-names';
-import { checkAuthority } from '../authority/maintainer/loop';
-import { warnAboutRefill } from '../authority/policy/policy-options';
+import { fleetJudgeOption } from '../authority/policy/fleet-watch';
+import { addNames, type NameKind, removeNames } from '../authority/policy/catalogue-names';
+import { addVectorOptions } from '../authority/policy/vector-options';
+import { addConfigOptions, readClusters, apply } from '../authority/clusters/configuration';
 import {
-  describeSchedule,
-  warnAboutDuration,
-  warnAboutSchedule,
-  warnAboutSuites,
-} from '../authority/policy/vector-advice';
-import { addVectorOptions, createVectorSettings, type VectorOptions } from '../authority/policy/vector-options';
-import { type ConfiguredCluster, addConfigOptions, readClusters, apply } from '../authority/clusters/configuration';
+  addQuality,
+  watchModels,
+  changeNames,
+  setVector,
+  stopSchedule,
+  changeCluster,
+} from '../authority/clusters/changes';
 
 const createChangeCommand = (name: string, what: string) =>
   addConfigOptions(command(name, what)).option(
@@ -31,8 +25,6 @@ const createChangeCommand = (name: string, what: string) =>
     "cluster to change (default: the fleet's only cluster)",
     cluster,
   );
-
-type ChangeOptions = OptionsOf<typeof createChangeCommand>;
 
 const createNameCommands = (kind: NameKind) => [
   createChangeCommand(`add-${kind}`, `add ${kind}s to future rounds`)
@@ -96,128 +88,3 @@ export const clusterCommand = () =>
       return { clusters: applied.map((entry) => clusterName(entry.cluster, options.dir)) };
     }),
   );
-
-/** Retains the bounds and the resolution. If the cluster aggregates costs, they get the same weight as latency. */
-function addQuality(entry: ConfiguredCluster): ConfiguredCluster {
-  if (entry.vector) throw new UsageError('the cluster sums arbitrary vectors, so it has no quality scores');
-  const { quality, weights } = QUALITY_FIELD_OPTIONS;
-  const costWeights = entry.fields?.cost ? { cost: weights.latency, cost_samples: weights.latency } : {};
-  return {
-    adaptiveMinimum: true,
-    ...entry,
-    fields: { ...entry.fields, quality, weights: { ...weights, ...costWeights } },
-  };
-}
-
-/** A cluster that already watches models retains its schedule, and its judge unless another one is given. */
-async function watchModels(
-  models: string[],
-  options: ChangeOptions & { readonly judge?: string },
-  output: Output,
-): Promise<object> {
-  const { dir: directory, judge } = options;
-  const changed = await changeCluster(options, output, (entry) => ({
-    ...(entry.fields?.quality || findSignedCluster(directory, entry.cluster)?.layout ? entry : addQuality(entry)),
-    ...(!entry.watch && { trigger: DAILY_TRIGGER }),
-    watch: createWatchSettings(models, judge ?? entry.watch?.judge),
-  }));
-  const allowsSampling =
-    directory.document('policy') && directory.policy().protocol_versions?.includes(SAMPLED_ROUND_VERSION);
-  return {
-    cluster: clusterName(changed.cluster, directory),
-    watch: changed.watch && describeWatch(changed.watch),
-    trigger: changed.trigger,
-    privacy: changed.privacy,
-    ...(allowsSampling &&
-      changed.sampled !== false && {
-        warnings: ["the cluster's rounds are not sampled while it watches models, so routing learns less from them"],
-      }),
-  };
-}
-
-async function changeNames(
-  kind: NameKind,
-  options: ChangeOptions,
-  output: Output,
-  change: (before: readonly string[]) => string[],
-): Promise<object> {
-  const field = `${kind}s` as const;
-  const edit = (before: CatalogueNames): string[] => {
-    const names = change(before[field]);
-    const { models, tasks }: CatalogueNames = { ...before, [field]: names };
-    checkCatalogue(models, tasks);
-    return names;
-  };
-  const { dir: directory, cluster: hash = onlyCluster(directory) } = options;
-  if (findSignedCluster(directory, hash)?.layout?.pairs) {
-    checkAuthority(directory);
-    return publishNames(options, hash, field, edit);
-  }
-  const after = await changeCluster(options, output, (entry) => {
-    if (entry.vector) throw new UsageError(`the cluster sums vectors, so it has no ${field}`);
-    if (!entry.models)
-      throw new UsageError('the cluster is configured with keys instead of models; use secagg cluster apply <file>');
-    return { ...entry, [field]: edit({ models: entry.models, tasks: entry.tasks ?? DEFAULT_TASKS }) };
-  });
-  return { cluster: clusterName(after.cluster, options.dir), [field]: after[field] };
-}
-
-/** The fields that only a cluster with a catalogue has. */
-const CATALOGUE_FIELDS = ['keys', 'models', 'tasks', 'watch', 'fields', 'maxRequestsPerRouter', 'trigger'];
-
-async function setVector(options: ChangeOptions & VectorOptions, output: Output): Promise<object> {
-  const { dir: directory } = options;
-  const convert = (entry: ConfiguredCluster): ConfiguredCluster => ({
-    ...omit(entry, CATALOGUE_FIELDS),
-    cluster: entry.cluster,
-    privacy: omit(entry.privacy ?? {}, ['unit', 'routerClipNorm']),
-  });
-  const changed = await changeCluster(options, output, (entry) => ({
-    ...(entry.vector ? entry : convert(entry)),
-    ...createVectorSettings(options, entry.vector),
-  }));
-  const { cluster, vector, durationMs, trigger, maxRounds, privacy } = changed;
-  const everyMs = privacy?.allocation?.kind === 'decay' ? undefined : trigger?.everyMs;
-  const signed = directory.document('policy') && directory.policy().clusters.find((entry) => entry.cluster === cluster);
-  const warnings = [
-    ...(vector ? warnAboutDuration({ vector, durationMs }) : []),
-    ...(signed && vector ? warnAboutSuites(directory.policy(), vector.length) : []),
-    ...(signed ? [...warnAboutSchedule(signed, everyMs && everyMs / 1000, maxRounds), ...warnAboutRefill(signed)] : []),
-  ];
-  return {
-    cluster: clusterName(cluster, directory),
-    vector,
-    schedule: describeSchedule(changed),
-    ...(warnings.length > 0 && { warnings }),
-  };
-}
-
-async function stopSchedule(options: ChangeOptions, output: Output): Promise<object> {
-  const changed = await changeCluster(options, output, (entry) => {
-    if (!entry.vector)
-      throw new UsageError('the cluster does not sum vectors; change its trigger with secagg cluster apply <file>');
-    return { ...entry, trigger: { kind: 'manual' } };
-  });
-  return { cluster: clusterName(changed.cluster, options.dir), schedule: describeSchedule(changed) };
-}
-
-const omit = (value: object, names: readonly string[]): object =>
-  Object.fromEntries(Object.entries(value).filter(([name]) => !names.includes(name)));
-
-/** Changes the selected cluster, and returns its new configuration. */
-async function changeCluster(
-  options: ChangeOptions,
-  output: Output,
-  change: (entry: ConfiguredCluster) => ConfiguredCluster,
-): Promise<ConfiguredCluster> {
-  const { dir: directory, cluster: wanted = onlyCluster(directory) } = options;
-  const isSelected = (entry: ConfiguredCluster): boolean => entry.cluster === wanted;
-  const after = await apply(options, output, (before) => {
-    if (before.some(isSelected)) return before.map((entry) => (isSelected(entry) ? change(entry) : entry));
-    const name = clusterName(wanted, directory);
-    throw new CommandError(
-      `the coordinator has no plan for the cluster ${name}; add it with secagg cluster apply <file>`,
-    );
-  });
-  return after.find(isSelected) as ConfiguredCluster;
-}

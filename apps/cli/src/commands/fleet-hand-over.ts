@@ -2,15 +2,9 @@
  * The `fleet hand-over` command, which rotates the authority's key and re-signs all documents so that the old key can
  * be destroyed.
  */
-import { shellQuote } from '@secagg/host';
-import { hex, isSignedBy, signDocument } from '@secagg/protocol';
-import { certificateMessage, freshnessKeyMessage, type Message, rosterMessage, type Signed } from '@secagg/schema';
-import { changePolicy, signNextRoster } from '../authority/signing/documents';
 import { command } from '../command';
-import { writeSigned } from '../authority/membership/offline-transfer';
-import { type FleetDirectory } from '../authority/directory/fleet-directory';
-import { coordinatorOption, coordinatorUrl, fleetDir } from '../authority/directory/fleet-lookup';
-import { catchUp, published, publishDirectory } from '../authority/publishing/publish';
+import { coordinatorOption, fleetDir } from '../authority/directory/fleet-lookup';
+import { handOver } from '../authority/signing/hand-over';
 
 export const fleetHandOverCommand = () =>
   command(
@@ -23,31 +17,4 @@ export const fleetHandOverCommand = () =>
       'for an offline machine: write the signed documents to this file instead of publishing them',
     )
     .addOption(fleetDir())
-    .action(({ dir: directory, coordinator, out }) =>
-      directory.withLock(async () => {
-        const url = out === undefined ? coordinatorUrl(coordinator, directory) : undefined;
-        if (url !== undefined) await catchUp(directory, url);
-        const { roster } = directory.documents();
-        // If the roster is not signed by the current key, the previous hand-over was interrupted and is resumed.
-        const isComplete = isSignedBy(rosterMessage, directory.record().fleet, roster, directory.publicKey());
-        if (isComplete || directory.isHandingOver()) directory.handOver();
-        signAll(directory);
-        const authority = hex(directory.publicKey());
-        if (url !== undefined) return published({ authority, ...(await publishDirectory(directory, [url])) });
-        writeSigned(out as string, directory, directory.document('freshness-key'));
-        return { authority, file: out, next: `secagg fleet publish --signed ${shellQuote(out as string)}` };
-      }),
-    );
-
-/** Re-signs all documents. The roster is signed last, because it marks the hand-over as complete. */
-function signAll(directory: FleetDirectory): void {
-  const authority = directory.authority();
-  const again = <T>(message: Message<T>, { body }: Signed): Signed =>
-    signDocument(message, authority.fleet, message.decode(body), authority.secretKey);
-  for (const { signed, certificate } of directory.certificates())
-    directory.writeParty(certificate.id, again(certificateMessage, signed), authority.publicKey);
-  const lent = directory.document('freshness-key');
-  if (lent) directory.writeDocument('freshness-key', again(freshnessKeyMessage, lent));
-  changePolicy(directory, authority, {});
-  signNextRoster(directory);
-}
+    .action(({ dir: directory, coordinator, out }) => directory.withLock(() => handOver(directory, coordinator, out)));

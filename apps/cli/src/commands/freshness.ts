@@ -2,25 +2,13 @@
  * The `fleet freshness` commands. A freshness statement confirms that the policy and roster are current. It is signed
  * by the authority or by an online key that the authority has delegated to.
  */
-import { pause } from '@secagg/client';
-import { getErrorMessage } from '@secagg/host';
-import { freshnessKeyMessage } from '@secagg/schema';
-import {
-  describeStatement,
-  HOUR_MS,
-  getStatementLifetime,
-  signNextRoster,
-  signStatement,
-} from '../authority/signing/documents';
+import { describeStatement, getStatementLifetime, signStatement } from '../authority/signing/documents';
 import { command, group } from '../command';
 import { coordinatorOption, fleetDir, WITH_OR_WITHOUT_KEY } from '../authority/directory/fleet-lookup';
 import { positive, positiveCount, publicKey, serviceUrl } from '../parse';
-import { published, publishTo, signAndPublish } from '../authority/publishing/publish';
 import { tokenFile } from '../services';
-import { readDelegation, describeKey, lend, renewStatement } from '../authority/signing/online-key';
-
-/** Renewal attempts per statement lifetime, so that some can fail without harm. */
-const RENEWALS = 4;
+import { describeKey, lend } from '../authority/signing/online-key';
+import { renewAndPublish, revokeOnlineKey } from '../authority/publishing/freshness';
 
 export const freshnessCommand = () =>
   group(
@@ -60,37 +48,11 @@ export const freshnessCommand = () =>
       )
       .addOption(fleetDir(WITH_OR_WITHOUT_KEY))
       .addOption(tokenFile())
-      .action(async (given, { dir: directory, key, hours, every, tokenFile: token }, output) => {
-        const urls = given.map(serviceUrl);
-        const once = async () => {
-          const { lifetimeMs, statement } = await directory.withLock(() => renewStatement(directory, key, hours));
-          const outcomes = await publishTo(urls, { freshness: directory.freshness() }, token);
-          return { lifetimeMs, done: { ...statement, published: urls.length > 0 ? outcomes : undefined } };
-        };
-        if (every === undefined) return published((await once()).done);
-        for (;;) {
-          let lifetimeMs = HOUR_MS;
-          try {
-            const renewal = await once();
-            ({ lifetimeMs } = renewal);
-            output.print(renewal.done);
-          } catch (error) {
-            output.err(getErrorMessage(error));
-          }
-          await pause(every === true ? lifetimeMs / RENEWALS : every * HOUR_MS);
-        }
-      }),
+      .action((urls, options, output) => renewAndPublish(urls.map(serviceUrl), options, output)),
     command('revoke', 'revoke the online key and publish a roster that invalidates its statements')
       .option(...coordinatorOption)
       .addOption(fleetDir())
-      .action(({ dir: directory, coordinator }) => {
-        const { serial } = freshnessKeyMessage.decode(readDelegation(directory).body);
-        return signAndPublish(directory, coordinator, () => {
-          directory.revoke([serial]);
-          signNextRoster(directory);
-          return { revoked: serial };
-        });
-      }),
+      .action(({ dir: directory, coordinator }) => revokeOnlineKey(directory, coordinator)),
     command('show', 'show the latest statement and the online key')
       .addOption(fleetDir(WITH_OR_WITHOUT_KEY))
       .action(({ dir: directory }) => {

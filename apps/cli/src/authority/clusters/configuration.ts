@@ -34,7 +34,7 @@ export const addConfigOptions = <Arguments extends unknown[], Options>(command: 
     .option(...coordinatorOption)
     .option(...operatorOption)
     .addOption(fleetDir());
-type ClusterOptions = OptionsOf<typeof addConfigOptions>;
+export type ClusterOptions = OptionsOf<typeof addConfigOptions>;
 
 export function readClusters(path: string): { clusters: ConfiguredCluster[] } {
   const value = readJson(path) as { clusters?: unknown } | null;

@@ -1,0 +1,141 @@
+/** Changes one cluster's catalogue, measures, vector or schedule. */
+import { DEFAULT_TASKS, QUALITY_FIELD_OPTIONS, type ClusterHash } from '@secagg/schema';
+import { SAMPLED_ROUND_VERSION } from '@secagg/schema/internal';
+import { clusterName, onlyCluster } from '../directory/fleet-lookup';
+import { CommandError, type Output, UsageError } from '../../output';
+import { type CatalogueNames, publishNames } from '../policy/owners/signed-names';
+import { findSignedCluster } from '../policy/signed-terms/configured-terms';
+import { createWatchSettings, DAILY_TRIGGER, describeWatch } from '../policy/fleet-watch';
+import { checkCatalogue, type NameKind } from '../policy/catalogue-names';
+import { checkAuthority } from '../maintainer/loop';
+import { warnAboutRefill } from '../policy/policy-options';
+import { describeSchedule, warnAboutDuration, warnAboutSchedule, warnAboutSuites } from '../policy/vector-advice';
+import { createVectorSettings, type VectorOptions } from '../policy/vector-options';
+import { type ConfiguredCluster, apply, type ClusterOptions } from './configuration';
+
+type ChangeOptions = ClusterOptions & { readonly cluster?: ClusterHash };
+
+/** Retains the bounds and the resolution. If the cluster aggregates costs, they get the same weight as latency. */
+export function addQuality(entry: ConfiguredCluster): ConfiguredCluster {
+  if (entry.vector) throw new UsageError('the cluster sums arbitrary vectors, so it has no quality scores');
+  const { quality, weights } = QUALITY_FIELD_OPTIONS;
+  const costWeights = entry.fields?.cost ? { cost: weights.latency, cost_samples: weights.latency } : {};
+  return {
+    adaptiveMinimum: true,
+    ...entry,
+    fields: { ...entry.fields, quality, weights: { ...weights, ...costWeights } },
+  };
+}
+
+/** A cluster that already watches models retains its schedule, and its judge unless another one is given. */
+export async function watchModels(
+  models: string[],
+  options: ChangeOptions & { readonly judge?: string },
+  output: Output,
+): Promise<object> {
+  const { dir: directory, judge } = options;
+  const changed = await changeCluster(options, output, (entry) => ({
+    ...(entry.fields?.quality || findSignedCluster(directory, entry.cluster)?.layout ? entry : addQuality(entry)),
+    ...(!entry.watch && { trigger: DAILY_TRIGGER }),
+    watch: createWatchSettings(models, judge ?? entry.watch?.judge),
+  }));
+  const allowsSampling =
+    directory.document('policy') && directory.policy().protocol_versions?.includes(SAMPLED_ROUND_VERSION);
+  return {
+    cluster: clusterName(changed.cluster, directory),
+    watch: changed.watch && describeWatch(changed.watch),
+    trigger: changed.trigger,
+    privacy: changed.privacy,
+    ...(allowsSampling &&
+      changed.sampled !== false && {
+        warnings: ["the cluster's rounds are not sampled while it watches models, so routing learns less from them"],
+      }),
+  };
+}
+
+export async function changeNames(
+  kind: NameKind,
+  options: ChangeOptions,
+  output: Output,
+  change: (before: readonly string[]) => string[],
+): Promise<object> {
+  const field = `${kind}s` as const;
+  const edit = (before: CatalogueNames): string[] => {
+    const names = change(before[field]);
+    const { models, tasks }: CatalogueNames = { ...before, [field]: names };
+    checkCatalogue(models, tasks);
+    return names;
+  };
+  const { dir: directory, cluster: hash = onlyCluster(directory) } = options;
+  if (findSignedCluster(directory, hash)?.layout?.pairs) {
+    checkAuthority(directory);
+    return publishNames(options, hash, field, edit);
+  }
+  const after = await changeCluster(options, output, (entry) => {
+    if (entry.vector) throw new UsageError(`the cluster sums vectors, so it has no ${field}`);
+    if (!entry.models)
+      throw new UsageError('the cluster is configured with keys instead of models; use secagg cluster apply <file>');
+    return { ...entry, [field]: edit({ models: entry.models, tasks: entry.tasks ?? DEFAULT_TASKS }) };
+  });
+  return { cluster: clusterName(after.cluster, options.dir), [field]: after[field] };
+}
+
+/** The fields that only a cluster with a catalogue has. */
+const CATALOGUE_FIELDS = ['keys', 'models', 'tasks', 'watch', 'fields', 'maxRequestsPerRouter', 'trigger'];
+
+export async function setVector(options: ChangeOptions & VectorOptions, output: Output): Promise<object> {
+  const { dir: directory } = options;
+  const convert = (entry: ConfiguredCluster): ConfiguredCluster => ({
+    ...omit(entry, CATALOGUE_FIELDS),
+    cluster: entry.cluster,
+    privacy: omit(entry.privacy ?? {}, ['unit', 'routerClipNorm']),
+  });
+  const changed = await changeCluster(options, output, (entry) => ({
+    ...(entry.vector ? entry : convert(entry)),
+    ...createVectorSettings(options, entry.vector),
+  }));
+  const { cluster, vector, durationMs, trigger, maxRounds, privacy } = changed;
+  const everyMs = privacy?.allocation?.kind === 'decay' ? undefined : trigger?.everyMs;
+  const signed = directory.document('policy') && directory.policy().clusters.find((entry) => entry.cluster === cluster);
+  const warnings = [
+    ...(vector ? warnAboutDuration({ vector, durationMs }) : []),
+    ...(signed && vector ? warnAboutSuites(directory.policy(), vector.length) : []),
+    ...(signed ? [...warnAboutSchedule(signed, everyMs && everyMs / 1000, maxRounds), ...warnAboutRefill(signed)] : []),
+  ];
+  return {
+    cluster: clusterName(cluster, directory),
+    vector,
+    schedule: describeSchedule(changed),
+    ...(warnings.length > 0 && { warnings }),
+  };
+}
+
+export async function stopSchedule(options: ChangeOptions, output: Output): Promise<object> {
+  const changed = await changeCluster(options, output, (entry) => {
+    if (!entry.vector)
+      throw new UsageError('the cluster does not sum vectors; change its trigger with secagg cluster apply <file>');
+    return { ...entry, trigger: { kind: 'manual' } };
+  });
+  return { cluster: clusterName(changed.cluster, options.dir), schedule: describeSchedule(changed) };
+}
+
+const omit = (value: object, names: readonly string[]): object =>
+  Object.fromEntries(Object.entries(value).filter(([name]) => !names.includes(name)));
+
+/** Changes the selected cluster, and returns its new configuration. */
+export async function changeCluster(
+  options: ChangeOptions,
+  output: Output,
+  change: (entry: ConfiguredCluster) => ConfiguredCluster,
+): Promise<ConfiguredCluster> {
+  const { dir: directory, cluster: wanted = onlyCluster(directory) } = options;
+  const isSelected = (entry: ConfiguredCluster): boolean => entry.cluster === wanted;
+  const after = await apply(options, output, (before) => {
+    if (before.some(isSelected)) return before.map((entry) => (isSelected(entry) ? change(entry) : entry));
+    const name = clusterName(wanted, directory);
+    throw new CommandError(
+      `the coordinator has no plan for the cluster ${name}; add it with secagg cluster apply <file>`,
+    );
+  });
+  return after.find(isSelected) as ConfiguredCluster;
+}

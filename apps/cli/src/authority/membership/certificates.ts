@@ -1,0 +1,47 @@
+/** Issues and renews certificates at the operator's request. */
+import { formatSuggestion } from '@secagg/host';
+import { type Role } from '@secagg/schema';
+import { certify, changePolicy, DAY_MS, listUnrevoked, signNextRoster } from '../signing/documents';
+import { type FleetDirectory } from '../directory/fleet-directory';
+import { CommandError } from '../../output';
+
+interface IssueOptions {
+  readonly dir: FleetDirectory;
+  readonly roles: Role[];
+  readonly days: number;
+  readonly publicKey?: Uint8Array;
+  readonly organisation?: string;
+}
+
+/**
+ * Reissues certificates with new serial numbers and later expiry dates, without revoking the old ones. The keys stay
+ * the same unless `next` is given.
+ */
+export function signRenewals(directory: FleetDirectory, names: readonly string[], days: number, next?: Uint8Array) {
+  const authority = directory.authority();
+  const renewable = listUnrevoked(directory);
+  const ids = renewable.map(({ id }) => id);
+  const unknown = names.find((name) => !ids.some((id) => id === name));
+  if (unknown !== undefined)
+    throw new CommandError(`${unknown} has no certificate to renew${formatSuggestion(unknown, ids)}`);
+  const chosen = renewable.filter(({ id }) => names.length === 0 || names.includes(id));
+  for (const { id, roles, organisation, public_key } of chosen)
+    certify(directory, authority, { id, roles, organisation, publicKey: next ?? public_key }, days);
+  const untilMs = directory.now() + days * DAY_MS;
+  if (names.length === 0) changePolicy(directory, authority, { not_after_ms: untilMs });
+  signNextRoster(directory);
+  return { renewed: chosen.map(({ id }) => id), until: new Date(untilMs).toISOString() };
+}
+
+export function certifyParty(id: string, { dir: directory, roles, days, ...given }: IssueOptions) {
+  return directory.withLock(() => {
+    if (listUnrevoked(directory).some((certificate) => certificate.id === id))
+      throw new CommandError(`${id} already has a certificate; revoke it first: secagg fleet roster --revoke ${id}`);
+    const authority = directory.authority();
+    const { organisation = authority.fleet } = given;
+    const key = given.publicKey ? { publicKey: given.publicKey, secretKey: undefined } : directory.partyKey(id);
+    const subject = { id, roles, publicKey: key.publicKey, organisation };
+    const { serial, path } = certify(directory, authority, subject, days, key.secretKey);
+    return { id, serial, folder: path };
+  });
+}

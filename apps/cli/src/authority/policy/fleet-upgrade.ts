@@ -1,0 +1,42 @@
+/** Checks that the nodes support the new terms, and then signs and publishes them. */
+import { clusterName, coordinatorUrl, onlyCluster } from '../directory/fleet-lookup';
+import { CommandError, UsageError, addWarnings } from '../../output';
+import { OWNERS_HINT } from './owners/options';
+import { chooseUpgradeOptions, describeOldNodes, fetchRunningPlan, warnAboutSharedFile } from './owners/upgrade';
+import { signAndPublish } from '../publishing/publish';
+import { withCoordinator } from '../../services';
+import { applyPolicyOptions } from './next-policy';
+
+type UpgradeOptions = Parameters<typeof applyPolicyOptions>[0] & {
+  readonly coordinator?: string;
+  readonly force?: true;
+};
+
+export async function upgradeFleet({ coordinator, force, ...options }: UpgradeOptions) {
+  const { dir: directory, owners, readers, cluster = clusterName(onlyCluster(directory), directory) } = options;
+  const changesRounds = Boolean(owners ?? options.input ?? options.periods);
+  if (!changesRounds && !readers)
+    throw new UsageError(
+      'pass --owners one|several or --readers members|anyone; or pass --input requests, or --input signals if any router sends precomputed signals',
+    );
+  if (!Object.hasOwn(directory.record().clusters, cluster))
+    throw new UsageError(`${directory.path} has no cluster named ${cluster}; see secagg fleet show`);
+  const url = coordinatorUrl(coordinator, directory);
+  const { hash } = directory.record().clusters[cluster];
+  // Signed pairs and signed reads came with the same release.
+  const needsPairs = owners !== undefined || readers === 'members';
+  const oldNodes =
+    (changesRounds || needsPairs) &&
+    (await withCoordinator(url, { directory }, (client) => describeOldNodes(client, needsPairs)));
+  if (oldNodes && !force && !options.dryRun)
+    throw new CommandError(`${oldNodes}; upgrade, start or revoke them, or pass --force`);
+  const plan =
+    owners && (await withCoordinator(url, { directory }, (client) => fetchRunningPlan(client, directory, hash)));
+  const warnings = [...(oldNodes ? [oldNodes] : []), ...(owners ? warnAboutSharedFile(directory, owners) : [])];
+  const sign = (): object => {
+    const implied = owners && plan && chooseUpgradeOptions(directory, hash, owners, plan);
+    const hint = !owners && !directory.record().owners && { recommendation: OWNERS_HINT };
+    return addWarnings({ ...applyPolicyOptions({ ...implied, ...options, cluster }), ...hint }, warnings);
+  };
+  return options.dryRun ? sign() : signAndPublish(directory, coordinator, sign);
+}

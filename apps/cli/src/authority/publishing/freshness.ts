@@ -1,0 +1,53 @@
+/** Publishes the online key's freshness statements, and its revocation. */
+import { pause } from '@secagg/client';
+import { getErrorMessage } from '@secagg/host';
+import { freshnessKeyMessage } from '@secagg/schema';
+import { HOUR_MS, signNextRoster } from '../signing/documents';
+import { published, publishTo, signAndPublish } from './publish';
+import { readDelegation, renewStatement } from '../signing/online-key';
+import { type FleetDirectory } from '../directory/fleet-directory';
+import { type CommandOutput } from '../../output';
+
+/** Renewal attempts per statement lifetime, so that some can fail without harm. */
+const RENEWALS = 4;
+
+interface RenewalOptions {
+  readonly dir: FleetDirectory;
+  readonly key?: string;
+  readonly hours?: number;
+  readonly every?: number | true;
+  readonly tokenFile?: string;
+}
+
+export async function renewAndPublish(
+  urls: readonly string[],
+  { dir: directory, key, hours, every, tokenFile: token }: RenewalOptions,
+  output: CommandOutput,
+) {
+  const once = async () => {
+    const { lifetimeMs, statement } = await directory.withLock(() => renewStatement(directory, key, hours));
+    const outcomes = await publishTo(urls, { freshness: directory.freshness() }, token);
+    return { lifetimeMs, done: { ...statement, published: urls.length > 0 ? outcomes : undefined } };
+  };
+  if (every === undefined) return published((await once()).done);
+  for (;;) {
+    let lifetimeMs = HOUR_MS;
+    try {
+      const renewal = await once();
+      ({ lifetimeMs } = renewal);
+      output.print(renewal.done);
+    } catch (error) {
+      output.err(getErrorMessage(error));
+    }
+    await pause(every === true ? lifetimeMs / RENEWALS : every * HOUR_MS);
+  }
+}
+
+export function revokeOnlineKey(directory: FleetDirectory, coordinator?: string) {
+  const { serial } = freshnessKeyMessage.decode(readDelegation(directory).body);
+  return signAndPublish(directory, coordinator, () => {
+    directory.revoke([serial]);
+    signNextRoster(directory);
+    return { revoked: serial };
+  });
+}
