@@ -1,75 +1,9 @@
 /** The `evidence` commands, which let anyone verify evidence of misbehaviour. */
-import {
-  authorityKeysOf,
-  hex,
-  type Misbehaviour,
-  verifyEvidence,
-  verifyFleet,
-  verifyReceiptEvidence,
-} from '@secagg/protocol';
-import { decodeCanonical, SecaggError } from '@secagg/schema';
 import { command, group } from '../command';
-import { authorityOption, clusterName, readTrustedKey, urlArgument } from '../authority/directory/fleet-lookup';
-import { CommandResult, UsageError } from '../output';
-import { serviceUrl } from '../parse';
-import { isUrl, readProof, splitUrl } from '../verification/proof-source';
-import { withCoordinator, withProofServer, tokenFile, type Credentials } from '../services';
-import { type Verdict, runVerification } from '../verification/verdict';
-
-/** Describes each kind of misbehaviour that a party's own signatures can prove. */
-const descriptions: Record<Misbehaviour['kind'], string> = {
-  'two-seats': 'took two seats in one epoch',
-  'two-epochs': 'signed two lists of keys for one epoch',
-  'two-reports': 'reported twice in one round',
-  'two-votes': 'voted twice in one round',
-  'two-answers': 'sent two different answers to one decision',
-  'wrong-answer': 'sent a wrong answer, which a threshold of other members contradict',
-  'two-contributions': 'signed two contributions to one round',
-  'two-announcements': 'announced two configurations of one round',
-  'two-proposals': 'proposed twice in one round',
-  'two-receipts': 'gave receipts for two contributions of one router',
-  'invalid-input': 'sent a contribution with a false proof of validity',
-  'wrong-check': 'confirmed a false proof of validity, or disputed a correct one',
-  'two-hand-overs': 'was handed over to two different keys and is therefore compromised',
-};
-
-function describeMisbehaviour({ kind, party, serial, cluster, round, epoch }: Omit<Misbehaviour, 'publicKey'>): string {
-  if (kind === 'two-hand-overs') return `a key of the fleet's authority, which ${descriptions[kind]}: ${kind}`;
-  const where = cluster === undefined ? `epoch ${epoch}` : `round ${round} of cluster ${clusterName(cluster)}`;
-  return `${party} (certificate ${serial}) ${descriptions[kind]}: ${kind}, ${where}`;
-}
-
-/** Verifies evidence of misbehaviour, and throws if it is invalid. */
-function misbehaviourVerdict(authorityKey: Uint8Array, bytes: Uint8Array): Verdict {
-  const { publicKey, ...proven } = verifyEvidence(authorityKey, bytes);
-  return {
-    text: `PROVED against ${describeMisbehaviour(proven)}`,
-    json: { ...proven, against: proven.party, public_key: hex(publicKey) },
-  };
-}
-
-/** Verifies evidence that a coordinator did not honour a receipt, and throws if it is invalid. */
-function receiptVerdict(authorityKey: Uint8Array, bytes: Uint8Array): Verdict {
-  const { fleet, cluster, round, router, coordinator, how, decidedBy } = verifyReceiptEvidence(authorityKey, bytes);
-  const what =
-    how === 'absent' ? 'the contribution is missing from the list' : 'a different contribution replaces it in the list';
-  return {
-    text: [
-      `PROVED against ${coordinator}: it acknowledged a contribution of ${router} to round ${round} of cluster ${clusterName(cluster)} (fleet ${fleet}),`,
-      `  but ${what} on which the committee decided the round (${decidedBy.join(', ')})`,
-    ].join('\n'),
-    json: {
-      kind: 'receipt-not-honoured',
-      against: coordinator,
-      fleet,
-      cluster,
-      round,
-      router,
-      how,
-      decided_by: decidedBy,
-    },
-  };
-}
+import { authorityOption, readTrustedKey, urlArgument } from '../authority/directory/fleet-lookup';
+import { tokenFile } from '../services';
+import { runVerification } from '../verification/verdict';
+import { listEvidence, checkEvidence } from '../verification/evidence';
 
 export const evidenceCommand = () =>
   group(
@@ -79,7 +13,7 @@ export const evidenceCommand = () =>
       .argument(...urlArgument)
       .option(...authorityOption)
       .addOption(tokenFile())
-      .action((url, { authority, ...credentials }) => list(url, credentials, readTrustedKey(authority))),
+      .action((url, { authority, ...credentials }) => listEvidence(url, credentials, readTrustedKey(authority))),
     command(
       'check',
       "verify evidence using only the authority's key; exits with status 0 if it is valid, and 1 otherwise",
@@ -88,49 +22,6 @@ export const evidenceCommand = () =>
       .option(...authorityOption)
       .addOption(tokenFile())
       .action((where, { authority, tokenFile: token }) =>
-        runVerification(['proved', 'NOT PROVED'], async () => {
-          const key = readTrustedKey(authority);
-          const isServed = where !== undefined && isUrl(where);
-          const bytes = isServed ? await fetchEvidence(serviceUrl(where), token) : readProof(where);
-          return selectVerifier(bytes)(key, bytes);
-        }),
+        runVerification(['proved', 'NOT PROVED'], () => checkEvidence(where, authority, token)),
       ),
   );
-
-const list = (url: string | undefined, credentials: Credentials, authorityKey: Uint8Array): Promise<CommandResult> =>
-  withCoordinator(url, credentials, async (client) => {
-    const evidence: (Omit<Misbehaviour, 'publicKey'> & { id: string; at: string; excluded: boolean })[] = [];
-    const listed = await client.evidenceList();
-    // A former authority key is trusted only for evidence against itself.
-    const accusesAuthority = ({ kind }: (typeof listed)[number]) => kind === 'two-hand-overs';
-    const former = listed.some(accusesAuthority)
-      ? authorityKeysOf(verifyFleet(authorityKey, await client.fleet()))
-      : [];
-    for (const entry of listed) {
-      const { id, at, excluded } = entry;
-      const keys = accusesAuthority(entry) ? former : authorityKey;
-      const { publicKey: _publicKey, ...proven } = verifyEvidence(keys, await client.evidence(id));
-      evidence.push({ id, at, excluded, ...proven });
-    }
-    const lines = evidence.map(
-      (entry) => `${entry.id}  ${entry.at}  ${describeMisbehaviour(entry)}${entry.excluded ? '  (excluded)' : ''}`,
-    );
-    return new CommandResult({ evidence }, lines.join('\n'));
-  });
-
-/** Selects the verifier for the evidence. Throws `invalid` if its kind is unknown. */
-function selectVerifier(bytes: Uint8Array): typeof receiptVerdict {
-  const value = decodeCanonical(bytes);
-  const kind: unknown = typeof value === 'object' && value !== null && 'kind' in value ? value.kind : undefined;
-  if (kind === 'receipt-not-honoured') return receiptVerdict;
-  if (typeof kind === 'string' && Object.hasOwn(descriptions, kind)) return misbehaviourVerdict;
-  const kinds = ['receipt-not-honoured', ...Object.keys(descriptions)];
-  throw new SecaggError('invalid', `unknown kind of evidence; expected one of ${kinds.join(', ')}`);
-}
-
-/** Fetches the raw evidence. Coordinators and nodes serve it in the same way. */
-async function fetchEvidence(where: string, token: string | undefined): Promise<Uint8Array> {
-  const { url, match } = splitUrl(where, /\/v1\/evidence\/.+$/);
-  if (!match) throw new UsageError('invalid evidence URL: expected .../v1/evidence/...');
-  return withProofServer(url, token, (node) => node.evidenceAt(match[0]));
-}

@@ -1,15 +1,26 @@
 /** Reads packs of priors and formats them for gateways. */
+import { writeFileSync } from 'node:fs';
 import { type PriorsPack, priorsPackSchema, type TaskMapping, toLitellm, toSemanticRouter } from '@secagg/client';
 import { taskSchema } from '@secagg/schema';
 import { z } from 'zod';
-import { readJson } from '../files';
-import { CommandError } from '../output';
+import { readJson, replaceFile } from '../files';
+import { CommandError, type CommandOutput } from '../output';
 import { withRouterNode } from '../services';
+import { serviceUrl } from '../parse';
+import { isUrl } from '../verification/proof-source';
 
 export const FORMATS = ['json', 'litellm-adaptive', 'semantic-router'] as const;
 
+interface ExportOptions {
+  readonly format: (typeof FORMATS)[number];
+  readonly map?: string;
+  readonly includeOwn?: true;
+  readonly out?: string;
+  readonly tokenFile?: string;
+}
+
 /** Fetches a node's priors, and adds the decision proofs that the node still has for their rounds. */
-export async function fetchPack(url: string, kind: PriorsPack['kind'], token: string | undefined): Promise<PriorsPack> {
+async function fetchPack(url: string, kind: PriorsPack['kind'], token: string | undefined): Promise<PriorsPack> {
   return withRouterNode(url, token, async (node) => {
     const found = await node.priors({ kind });
     if (!found) throw new CommandError('the node has no priors');
@@ -32,7 +43,7 @@ export function readPack(path: string): PriorsPack {
 
 const mappingSchema = z.record(taskSchema, z.string().min(1));
 
-export function readMapping(path: string | undefined): TaskMapping {
+function readMapping(path: string | undefined): TaskMapping {
   if (path === undefined) return {};
   const mapping = mappingSchema.safeParse(readJson(path));
   if (!mapping.success)
@@ -41,7 +52,7 @@ export function readMapping(path: string | undefined): TaskMapping {
 }
 
 /** Formats a pack. `left` lists the omitted priors, grouped by reason. */
-export function formatPack(
+function formatPack(
   pack: PriorsPack,
   format: (typeof FORMATS)[number],
   mapping: TaskMapping,
@@ -81,4 +92,31 @@ function provenance({ kind, fleet, cluster, made_at, expires_at, rounds }: Prior
       : []),
     `made ${made_at}, expires ${expires_at ?? 'now: there is no evidence'}`,
   ];
+}
+
+export async function exportPriors(
+  where: string,
+  { format, map, includeOwn, out, tokenFile: token }: ExportOptions,
+  output: CommandOutput,
+) {
+  const kind = includeOwn ? 'private' : 'published';
+  const pack = isUrl(where) ? await fetchPack(serviceUrl(where), kind, token) : readPack(where);
+  if (pack.kind === 'private' && kind === 'published')
+    throw new CommandError(
+      `${where} is private because it includes its gateway's own requests; pass --include-own to export it`,
+    );
+  // A node flags stale priors in each response, but a file's expiry has to be checked here.
+  const { expires_at: expires } = pack;
+  if (!isUrl(where) && expires !== null && Date.parse(expires) < Date.now())
+    throw new CommandError(`the pack has expired (${expires}); export a new one from the router-node`);
+  for (const { code, detail } of pack.problems) output.err(`secagg: ${code}: ${detail}`);
+  const { text, left } = formatPack(pack, format, readMapping(map));
+  if (format === 'litellm-adaptive')
+    output.err('secagg: no release of LiteLLM reads evaluation_priors yet; deploy/litellm routes without a file');
+  for (const [why, tasks] of left) output.err(`secagg: left out ${tasks}: ${why}`);
+  const summary = { file: out, kind: pack.kind, rounds: pack.rounds.length, expires };
+  if (out === undefined) return output.isReadable && format === 'json' ? summary : output.out(text);
+  if (pack.kind === 'private') writeFileSync(out, `${text}\n`, { mode: 0o600, flag: 'wx' });
+  else replaceFile(out, new TextEncoder().encode(`${text}\n`));
+  return output.isReadable ? summary : undefined;
 }

@@ -1,4 +1,6 @@
 /** Verifies a pack of priors against its rounds' decisions and transcripts. */
+import { readdirSync } from 'node:fs';
+import { join } from 'node:path';
 import {
   type CataloguedRound,
   differenceOf,
@@ -6,17 +8,37 @@ import {
   missingRounds,
   type PriorsPack,
   type RoundSource,
+  checkPack,
 } from '@secagg/client';
 import { SecaggError } from '@secagg/schema';
-import { type AuditedRound, publishedResult, roundEvidence, verifyDecisionProof } from '@secagg/protocol';
+import {
+  type AuditedRound,
+  publishedResult,
+  roundEvidence,
+  verifyDecisionProof,
+  auditFiles,
+  auditTranscript,
+} from '@secagg/protocol';
 import { recomputePriors } from '@secagg/priors/internal';
-import { clusterName } from '../authority/directory/fleet-lookup';
+import { clusterName, readTrustedKey } from '../authority/directory/fleet-lookup';
 import { type Verdict } from '../verification/verdict';
+import { readTree } from '../files';
+import { withCoordinator } from '../services';
+import { readPack } from './pack-export';
 
-export const createRoundError = (round: number, what: string): SecaggError =>
+interface VerifyOptions {
+  readonly authority?: string;
+  readonly tokenFile?: string;
+  readonly coordinator?: string;
+  readonly transcripts?: string;
+  readonly roundsOnly?: true;
+  readonly anyOptions?: true;
+}
+
+const createRoundError = (round: number, what: string): SecaggError =>
   new SecaggError('invalid', `round ${round}: ${what}`, { round });
 
-export function checkDecision(key: Uint8Array, pack: PriorsPack, round: RoundSource): void {
+function checkDecision(key: Uint8Array, pack: PriorsPack, round: RoundSource): void {
   if (round.decision === undefined) throw createRoundError(round.round, 'the pack contains no decision for this round');
   const decided = verifyDecisionProof(key, new Uint8Array(Buffer.from(round.decision, 'base64')));
   const { body } = decided.decision;
@@ -37,12 +59,12 @@ export function checkDecision(key: Uint8Array, pack: PriorsPack, round: RoundSou
     );
 }
 
-export const createUncheckedError = (why: string): SecaggError =>
+const createUncheckedError = (why: string): SecaggError =>
   new SecaggError('invalid', `the numbers were not checked: ${why}`);
 
-export type Audit = (round: number) => Promise<AuditedRound>;
+type Audit = (round: number) => Promise<AuditedRound>;
 
-export async function recompute(pack: PriorsPack, audit: Audit): Promise<void> {
+async function recompute(pack: PriorsPack, audit: Audit): Promise<void> {
   if (pack.priors.some(({ from }) => from === undefined))
     throw createUncheckedError(
       'the pack was made by an older version that computes priors differently; export it again, or pass ' +
@@ -68,7 +90,7 @@ export async function recompute(pack: PriorsPack, audit: Audit): Promise<void> {
     });
 }
 
-export function buildVerdict(pack: PriorsPack, isRoundsOnly: boolean, latest: LatestRound | undefined): Verdict {
+function buildVerdict(pack: PriorsPack, isRoundsOnly: boolean, latest: LatestRound | undefined): Verdict {
   const { kind, fleet, cluster, rounds, priors, options, made_at, expires_at } = pack;
   const [first, last] = [Math.min(...rounds.map(({ round }) => round)), Math.max(...rounds.map(({ round }) => round))];
   const missing = missingRounds(rounds, Math.max(last, latest?.round ?? 0));
@@ -108,4 +130,50 @@ function formatRanges(numbers: readonly number[]): string {
     else found.push([number, number]);
   }
   return found.map(([from, to]) => (from === to ? `${from}` : `${from} to ${to}`)).join(', ');
+}
+
+/** Returns a function that loads and audits a round's transcript from the selected source. */
+function createAuditor(
+  key: Uint8Array,
+  { kind, cluster }: PriorsPack,
+  { coordinator, transcripts, ...credentials }: VerifyOptions,
+): Audit {
+  if (kind === 'private')
+    throw createUncheckedError(
+      "private priors include the gateway's own requests and cannot be recomputed; pass --rounds-only",
+    );
+  if (coordinator !== undefined)
+    return (round) =>
+      withCoordinator(coordinator, credentials, async (client) =>
+        auditTranscript(key, await client.transcript(cluster, round)),
+      );
+  if (transcripts === undefined)
+    throw createUncheckedError(
+      'signatures cover only the rounds; pass --coordinator or --transcripts to recompute the priors, or ' +
+        '--rounds-only',
+    );
+  const found = new Map<number, AuditedRound>();
+  for (const name of readdirSync(transcripts)) {
+    const { audited } = auditFiles(readTree(join(transcripts, name)), key);
+    if (audited.round.config.cluster === cluster) found.set(audited.round.config.round, audited);
+  }
+  return async (round) => {
+    const audited = found.get(round);
+    if (!audited) throw createRoundError(round, 'its transcript is not in the directory');
+    return audited;
+  };
+}
+
+export async function verifyPack(file: string, options: VerifyOptions): Promise<Verdict> {
+  const pack = readPack(file);
+  const key = readTrustedKey(options.authority);
+  checkPack(pack, Date.now(), options.anyOptions);
+  for (const round of pack.rounds) checkDecision(key, pack, round);
+  if (!options.roundsOnly) await recompute(pack, createAuditor(key, pack, options));
+  const { coordinator } = options;
+  const latest =
+    coordinator === undefined
+      ? undefined
+      : await withCoordinator(coordinator, options, (client) => client.latestRound(pack.cluster));
+  return buildVerdict(pack, options.roundsOnly ?? false, latest);
 }

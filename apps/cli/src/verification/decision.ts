@@ -1,0 +1,89 @@
+/** Verifies a round's decision proof, and optionally saves it or delivers it to a node. */
+import { parseServiceUrl } from '@secagg/client';
+import { type DecidedRound, verifyDecisionProof } from '@secagg/protocol';
+import { SecaggError, type ClusterHash } from '@secagg/schema';
+import { replaceFile } from '../files';
+import { clusterName, onlyCluster, readTrustedKey } from '../authority/directory/fleet-lookup';
+import { UsageError } from '../output';
+import { serviceUrl } from '../parse';
+import { isUrl, readProof, parseRoundUrl } from './proof-source';
+import { withProofServer, withRouterNode } from '../services';
+import { type Verdict } from './verdict';
+
+interface DecisionOptions {
+  readonly authority?: string;
+  readonly cluster?: ClusterHash;
+  readonly round?: number;
+  readonly out?: string;
+  readonly send?: string;
+  readonly tokenFile?: string;
+}
+
+function locateProof(url: string, options: Parameters<typeof parseRoundUrl>[1]) {
+  const location = parseRoundUrl(serviceUrl(url), options);
+  return { ...location, cluster: location.cluster ?? onlyCluster() };
+}
+
+/** Fetches a decision proof. Coordinators and nodes serve it at the same path. */
+async function fetchProof(
+  { url, cluster, round }: ReturnType<typeof locateProof>,
+  token?: string,
+): Promise<Uint8Array> {
+  if (round === undefined) throw new UsageError('--round <n> is required with this URL');
+  const bytes = await withProofServer(url, token, (node) => node.decision(cluster, round));
+  if (bytes) return bytes;
+  throw new SecaggError('not_found', `${parseServiceUrl(url).shown} has no decision on round ${round}`, { round });
+}
+
+/** @param outcome the outcome reported by the node that received the proof, or null if its observations are spent */
+function buildVerdict(
+  { fleet, cluster, round, decision: { body }, decidedBy, verified }: DecidedRound,
+  outcome?: string | null,
+): Verdict {
+  const groups = body.kind === 'ready' ? body.groups : [];
+  const contributions = groups.reduce((sum, { size }) => sum + size, 0);
+  const what =
+    body.kind === 'abort'
+      ? `aborted, ${body.reason}`
+      : `to be opened, ${contributions} contributions in ${groups.length} ${groups.length === 1 ? 'group' : 'groups'}`;
+  const lines = [
+    `VERIFIED round ${round} of cluster ${clusterName(cluster)} (fleet ${fleet}): ${what}`,
+    `  decided by  ${decidedBy.join(', ')}, of ${verified.epoch.size} members`,
+  ];
+  if (outcome !== undefined)
+    lines.push(
+      '  sent        to the router-node: ' +
+        `${outcome ?? 'its observations are spent; see the published round for details'}`,
+    );
+  return {
+    text: lines.join('\n'),
+    json: {
+      fleet,
+      cluster,
+      round,
+      decision: body.kind,
+      ...(body.kind === 'abort' ? { reason: body.reason } : { contributions, groups: groups.length }),
+      committee: verified.epoch.body.members.map(({ id }) => id),
+      decided_by: decidedBy,
+      outcome,
+    },
+  };
+}
+
+/** @param where a file or a URL; defaults to standard input */
+export async function verifyDecision(
+  where: string | undefined,
+  { authority, out, send, tokenFile: token, ...options }: DecisionOptions,
+): Promise<Verdict> {
+  const key = readTrustedKey(authority);
+  const served = where !== undefined && isUrl(where) ? locateProof(where, options) : undefined;
+  const wanted = served ?? options;
+  const bytes = served ? await fetchProof(served, token) : readProof(where);
+  const decided = verifyDecisionProof(key, bytes);
+  const { cluster, round } = decided;
+  if ((wanted.cluster ?? cluster) !== cluster || (wanted.round ?? round) !== round)
+    throw new SecaggError('wrong_config', 'the decision is for a different round', { round });
+  if (out !== undefined) replaceFile(out, bytes);
+  const shown = send === undefined ? undefined : await withRouterNode(send, token, (node) => node.sendDecision(bytes));
+  return buildVerdict(decided, shown?.outcome);
+}
