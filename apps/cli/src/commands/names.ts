@@ -2,21 +2,13 @@
  * The `names` command, which shows whether a node's pending observations match the catalogue and previews the effect of
  * aliases.
  */
-import { type Aliases, type NameReport } from '@secagg/client';
+import { type Aliases } from '@secagg/client';
 import { command } from '../command';
 import { readJson } from '../files';
 import { CommandResult } from '../output';
 import { serviceUrl } from '../parse';
 import { withRouterNode, tokenFile } from '../services';
-
-const VERDICT_LABELS: Readonly<Record<NameReport['keys'][number]['verdict'], string>> = {
-  listed: 'in the catalogue',
-  unknown_model: 'the model is not in the catalogue',
-  unknown_task: 'the task is not in the catalogue',
-  unknown_pair: 'the catalogue has the model and the task, but not as a pair',
-  no_catalogue: 'no catalogue is known yet',
-  no_key: 'invalid name: a task must not contain ":"',
-};
+import { formatReport } from '../status/name-report';
 
 export const namesCommand = () =>
   command('names', "show which of a router-node's waiting requests match the catalogue, and why the others do not")
@@ -34,31 +26,3 @@ export const namesCommand = () =>
         return new CommandResult(report, [...formatReport(report), ...notes.map((note) => `note: ${note}`)].join('\n'));
       });
     });
-
-/** The maximum number of catalogue names to print. `--json` includes all of them. */
-const MAX_NAMES = 50;
-
-function formatNames(what: string, names: readonly string[] = []): string[] {
-  const more = names.length > MAX_NAMES ? `, and ${names.length - MAX_NAMES} more` : '';
-  return names.length === 0 ? [] : [`${what} in the catalogue: ${names.slice(0, MAX_NAMES).join(', ')}${more}`];
-}
-
-function formatReport({ catalogue, listed, unlisted, keys, models, tasks }: NameReport): string[] {
-  const known = {
-    announced: 'from the last round',
-    planned: "from the coordinator's plan (no round has been announced yet)",
-  };
-  return [
-    `catalogue: ${catalogue === null ? 'not known yet' : known[catalogue]}`,
-    `waiting observations: ${listed} in the catalogue, ${unlisted} not`,
-    ...keys.map(({ key, waiting, counts_as: name, verdict, nearest }) =>
-      [
-        `${String(waiting).padStart(9)}  ${key}`,
-        ...(name === key ? [] : [`counts as ${name}`]),
-        VERDICT_LABELS[verdict],
-        ...(nearest === undefined ? [] : [`do you mean ${nearest}?`]),
-      ].join(', '),
-    ),
-    ...(unlisted > 0 ? [...formatNames('models', models), ...formatNames('tasks', tasks)] : []),
-  ];
-}

@@ -2,36 +2,11 @@
  * The `privacy` commands, which calculate costs and noise (docs/design/protocol.md, "Privacy cost and ledger"). Inputs
  * without a meaningful result are rejected with an error code.
  */
-import {
-  type Budget,
-  costOfRound,
-  DAY_MS,
-  DpNoiseError,
-  epsilonToRho,
-  evenUnits,
-  fitSchedule,
-  planNoise,
-  privacyOfSum,
-  rhoToBudgetUnits,
-  rhoToEpsilon,
-  unitsToRho,
-} from '@secagg/dp-noise';
-import { type OptionsOf } from '@secagg/host';
-import { protectionStatement, scheduleAdvice } from '@secagg/protocol';
-import { DEFAULT_ROUND_PLAN, DEFAULT_WITHHOLD_BELOW, defaultFields, requestNorm } from '@secagg/schema';
-import {
-  getChangedRequestFactor,
-  getDenominator,
-  MEASURES,
-  type MeasureSpec,
-  toRecord,
-  buildSignedFields,
-  createSignedLayout,
-} from '@secagg/schema/internal';
+import { DpNoiseError, epsilonToRho, privacyOfSum, rhoToEpsilon } from '@secagg/dp-noise';
 import { command, group } from '../command';
-import { CommandResult, UsageError, type CommandOutput } from '../output';
+import { CommandResult, type CommandOutput } from '../output';
 import { count, delta, number, oneOf, positive, positiveCount, list } from '../parse';
-import { HONEST_BY_DEFAULT } from '../authority/policy/colluders';
+import { planPrivacy } from '../privacy/plan';
 
 const deltaOption = ['--delta <d>', 'delta, the probability that the epsilon bound fails', number] as const;
 
@@ -66,7 +41,7 @@ export const privacyCommand = () =>
           return { epsilon: rhoToEpsilon(rho, options.delta), rho, tau, delta: options.delta };
         }),
       ),
-    planOptions().action((options, output) => runCalculation(output, () => plan(options))),
+    planOptions().action((options, output) => runCalculation(output, () => planPrivacy(options))),
   );
 
 /** In a pipe, prints the result or the error as one JSON object. The exit status distinguishes the two. */
@@ -145,185 +120,3 @@ const planOptions = () =>
     )
     .option('--measures <names>', 'with --input, the measures to publish (default: all four)', list)
     .option('--scores <n>', 'scored requests per model–task pair in a round (default: all requests)', positiveCount);
-type PlanOptions = OptionsOf<typeof planOptions>;
-
-function chooseFields(options: PlanOptions): ReturnType<typeof defaultFields> {
-  const { input, measures, latencyBound: latencyBoundSeconds, fleetFields, cost, quality = false } = options;
-  if (input && (fleetFields || !cost || quality))
-    throw new UsageError('--input replaces --fleet-fields, --no-cost and --quality; use --measures');
-  if (input) return buildSignedFields(createSignedLayout({ input, measures, latencyBoundSeconds }));
-  if (measures) throw new UsageError('--measures requires --input');
-  return defaultFields({
-    latencyBoundSeconds,
-    ...(fleetFields ? { ...DEFAULT_ROUND_PLAN.fields, latencySamples: true } : { cost, quality }),
-  });
-}
-
-function plan(options: PlanOptions) {
-  const { keys, requests, groups, delta: atDelta, requestsPerRequester } = options;
-  const assumedColluders = options.assumedColluders + (options.separateCommittee ? 0 : options.threshold - 1);
-  const minParticipants = options.minParticipants ?? assumedColluders + HONEST_BY_DEFAULT;
-  const routers = options.routers ?? minParticipants;
-  if (assumedColluders >= minParticipants)
-    throw new UsageError(
-      `a group of ${minParticipants} with ${assumedColluders} assumed colluders has no honest router; ` +
-        'adjust --min-participants, --assumed-colluders, --threshold or --separate-committee',
-    );
-  if (routers < minParticipants)
-    throw new UsageError(
-      `--routers (${routers}) is below the minimum group size (${minParticipants}), so every round would abort`,
-    );
-  const { scores = requests } = options;
-  if (scores > requests) throw new UsageError(`--scores (${scores}) must not exceed --requests (${requests})`);
-  const fields = chooseFields(options);
-  const sensitivity = requestNorm({ fields });
-  const dimension = keys * fields.length;
-  const honestQuorum = minParticipants - assumedColluders;
-  const rounds = countRounds(options);
-  const share = honestQuorum / (routers - assumedColluders);
-  const units =
-    options.epsilon === undefined
-      ? evenUnits(
-          rhoToBudgetUnits(epsilonToRho(requireBudgetEpsilon(options), atDelta)),
-          (rounds as PlannedCount).count,
-          share,
-        )
-      : rhoToBudgetUnits(epsilonToRho(options.epsilon, atDelta));
-  const { shareVariance, worstCase } = planNoise({ units, sensitivity, honestQuorum, dimension });
-  const actual = costOfRound({ shareVariance, sensitivity, dimension }, [routers], assumedColluders);
-  const epsilon = (rho: number) => rhoToEpsilon(rho, atDelta);
-  const charged = unitsToRho(worstCase.units);
-  const spent = unitsToRho(actual.units);
-  const variance = shareVariance.numerator / shareVariance.denominator;
-  return {
-    epsilon: epsilon(charged),
-    changed_request_epsilon: epsilon(getChangedRequestFactor(fields, keys) * charged),
-    compares:
-      '`epsilon` and the budget compare a request with its absence; `changed_request_epsilon` compares any two ' +
-      'values of a request, such as a good and a bad answer, and also applies to a request that displaces another ' +
-      'at a limit',
-    rho: charged,
-    tau: worstCase.tau,
-    delta: atDelta,
-    unit: 'request',
-    routers,
-    min_participants: minParticipants,
-    assumed_colluders: assumedColluders,
-    honest_quorum: honestQuorum,
-    epsilon_with_all_participants: epsilon(spent),
-    rho_with_all_participants: spent,
-    /** The cost for all of one requester's requests at one router, if the maximum number is included. */
-    epsilon_per_requester: epsilon(requestsPerRequester ** 2 * charged),
-    ...summariseBudget(options, rounds, { chargeUnits: worstCase.units, costUnits: actual.units }),
-    noise_per_router: Math.sqrt(variance),
-    sensitivity,
-    dimension,
-    ...(options.input === 'requests' && {
-      histograms: 'the errors of latency and cost depend on their distribution, so each result states them',
-    }),
-    ...errorsPerKey(fields, Math.sqrt(groups * routers * variance), requests, scores),
-  };
-}
-
-/**
- * Computes the standard errors, which are the same for every model–task pair because all coordinates have the same
- * noise. Errors of means are given at the ends of their range, where the count's noise matters most. In the middle of
- * the range, they are up to 1.4 times smaller.
- */
-function errorsPerKey(fields: ReturnType<typeof defaultFields>, noise: number, requests: number, scores: number) {
-  const findField = (name: string) => fields.find((entry) => entry.name === name);
-  const meanError = ({ name }: MeasureSpec) => {
-    const [field, denominator] = [findField(name), findField(getDenominator(name, fields))];
-    if (!field || !denominator) return undefined;
-    const slope = Math.max(field.centre_units, field.bound_units - field.centre_units) / denominator.scale;
-    return (noise * Math.sqrt(1 + slope ** 2)) / field.scale / (name === 'quality' ? scores : requests);
-  };
-  const count = findField('samples');
-  const samples = count ? noise / count.scale : 0;
-  return {
-    requests_per_key: requests,
-    standard_errors: {
-      total_samples: samples,
-      ...toRecord(MEASURES, (measure) => [measure.mean, meanError(measure)]),
-    },
-    withheld_below_requests: DEFAULT_WITHHOLD_BELOW * samples,
-  };
-}
-
-interface PlannedCount {
-  /** The number of rounds that the budget must cover. */
-  readonly count: number;
-  /** The interval between rounds. Absent if only the total number was given. */
-  readonly everyMs?: number;
-}
-
-const requireBudgetEpsilon = ({ budgetEpsilon }: PlanOptions): number => {
-  if (budgetEpsilon === undefined)
-    throw new UsageError('pass --epsilon (per round), --budget-epsilon (for all rounds), or both');
-  return budgetEpsilon;
-};
-
-/** Returns the rounds that the budget must cover, or undefined if no budget was given. */
-function countRounds(options: PlanOptions): PlannedCount | undefined {
-  const { budgetEpsilon, roundsPerDay, rounds, budgetDays, epsilon, budgetProtects } = options;
-  if (budgetEpsilon === undefined && roundsPerDay === undefined && rounds === undefined) return undefined;
-  if (epsilon === undefined && budgetProtects === 'event')
-    throw new UsageError('--budget-protects event requires --epsilon, because the budget is not divided among rounds');
-  if ((roundsPerDay === undefined) === (rounds === undefined))
-    throw new UsageError('--budget-epsilon requires exactly one of --rounds-per-day and --rounds');
-  // A window of D days covers today and the previous D days.
-  if (rounds !== undefined) return { count: rounds };
-  const perDay = roundsPerDay as number;
-  return { count: Math.ceil(perDay * (budgetDays + 1)), everyMs: DAY_MS / perDay };
-}
-
-interface RoundUnits {
-  readonly chargeUnits: number;
-  readonly costUnits: number;
-}
-
-/**
- * Returns the per-request and total costs of the planned rounds, the privacy guarantee, and a warning if the budget
- * does not cover the rounds.
- */
-function summariseBudget(options: PlanOptions, rounds: PlannedCount | undefined, round: RoundUnits) {
-  const { budgetEpsilon, budgetDays, budgetProtects: protects, delta: atDelta } = options;
-  const epsilon = (units: number): number => rhoToEpsilon(unitsToRho(units), atDelta);
-  const window: Budget['window'] = options.rounds === undefined ? { days: budgetDays } : 'lifetime';
-  const rho = budgetEpsilon === undefined ? undefined : epsilonToRho(budgetEpsilon, atDelta);
-  const sum = rho === undefined ? Number.MAX_SAFE_INTEGER : rhoToBudgetUnits(rho);
-  // Model the budget of a policy whose maximum round cost is that of this round.
-  const budget: Budget = { units: protects === 'event' ? Math.min(sum, round.chargeUnits) : sum, window, protects };
-  const warning =
-    rho === undefined || rounds === undefined ? undefined : getBudgetWarning(options, budget, rounds, round);
-  return {
-    protects,
-    protected: protectionStatement(budget, 'request'),
-    /** The maximum cost for a single request, which is included in only one round. */
-    request_epsilon: epsilon(round.chargeUnits),
-    budget: rounds && {
-      epsilon: rho === undefined ? null : rhoToEpsilon(rho, atDelta),
-      rho: rho ?? null,
-      rounds: rounds.count,
-      epsilon_after_all_rounds: epsilon(round.costUnits * rounds.count),
-    },
-    warnings: warning === undefined ? [] : [warning],
-  };
-}
-
-function getBudgetWarning(
-  { delta: atDelta }: PlanOptions,
-  budget: Budget,
-  { count: wanted, everyMs }: PlannedCount,
-  round: RoundUnits,
-): string | undefined {
-  if (everyMs !== undefined)
-    return scheduleAdvice({ budget, unit: 'request', delta: atDelta, ...round, everyMs })?.text;
-  const { possible } = fitSchedule(budget, { ...round, everyMs: DAY_MS });
-  if (possible >= wanted) return undefined;
-  const even = rhoToEpsilon(unitsToRho(evenUnits(budget.units, wanted, round.costUnits / round.chargeUnits)), atDelta);
-  return (
-    `the budget covers ${possible} of ${wanted} rounds; all of them fit at epsilon ` +
-    `${Math.floor(1000 * even) / 1000} each`
-  );
-}

@@ -2,25 +2,14 @@
 import { DEFAULT_LIMITS, GOALS, MAX_TOLERANCE } from '@secagg/comparison';
 import { KEY_VARIABLE } from '@secagg/gateway-client';
 import { command } from '../command';
-import { type ComparisonOptions, describeComparisons, parseTraffic, setUpComparisons } from '../compare/node-set-up';
+import { describeComparisons, parseTraffic } from '../compare/node-set-up';
 import { dollars, modelList, parseGatewayUrl, shareUpTo } from '../compare/options';
-import {
-  describeCeiling,
-  getConfigPath,
-  isNodeRunning,
-  NEW_NODE_SETTINGS,
-  readLocalSetUp,
-  readNodeSettings,
-  STANDALONE_DIRECTORY,
-  STANDALONE_PARTY,
-  writeNodeSettings,
-} from '../node/node-directory';
-import { partyKey } from '../node/party-key';
-import { ignoreSecretsInGit, makeDirectory, withFileLock } from '../files';
-import { CommandError } from '../output';
+import { describeCeiling, getConfigPath, readLocalSetUp, STANDALONE_DIRECTORY } from '../node/node-directory';
+import { makeDirectory, withFileLock } from '../files';
 import { listenPort, oneOf, parseText } from '../parse';
 import { runNode } from '../programs';
 import { getServiceUrl } from '../service-set-up';
+import { setUpStandalone } from '../joining/standalone';
 
 export const startCommand = () =>
   command('start', 'set up a node that needs no fleet, unless the directory already has one, and run it')
@@ -37,7 +26,7 @@ export const startCommand = () =>
     .action(async ({ dir: directory, port, json: _json, ...comparisons }, output) => {
       const config = getConfigPath(directory);
       makeDirectory(directory);
-      const { isNew, isTokenNew } = await withFileLock(directory, () => setUp(directory, port, comparisons));
+      const { isNew, isTokenNew } = await withFileLock(directory, () => setUpStandalone(directory, port, comparisons));
       if (isNew) output.err(`Wrote ${config}. The node learns only from your gateway until you run \`secagg join\`.`);
       output.err(`Spending ceiling: ${describeCeiling(config)}.`);
       const local = readLocalSetUp(directory);
@@ -45,26 +34,3 @@ export const startCommand = () =>
       const hasPage = local.port && local.socketPath === undefined;
       return runNode(config, hasPage ? `See the results at ${getServiceUrl(local)}/dashboard/\n` : '');
     });
-
-async function setUp(
-  directory: string,
-  port: number | undefined,
-  comparisons: ComparisonOptions,
-): Promise<{ isNew: boolean; isTokenNew: boolean }> {
-  const before = readNodeSettings(directory);
-  // Other commands find a running node by the port in its configuration.
-  if (before && port !== undefined && port !== Number(before.port) && isNodeRunning(readLocalSetUp(directory)))
-    throw new CommandError(
-      `the node in ${directory} is already running; stop it to change its port, or pass --dir to set up another node`,
-    );
-  if (before && Object.keys(comparisons).length > 0 && isNodeRunning(readLocalSetUp(directory)))
-    throw new CommandError(`the node in ${directory} is already running; stop it to change its comparisons`);
-  const changes = { ...setUpComparisons(directory, comparisons, before ?? {}), ...(port !== undefined && { port }) };
-  if (!before) {
-    ignoreSecretsInGit(directory);
-    await partyKey(directory, STANDALONE_PARTY);
-  }
-  const settings = before ?? { id: STANDALONE_PARTY, standalone: true, ...NEW_NODE_SETTINGS };
-  if (!before || Object.keys(changes).length > 0) writeNodeSettings(directory, { ...settings, ...changes });
-  return { isNew: !before, isTokenNew: 'tokenFile' in changes };
-}

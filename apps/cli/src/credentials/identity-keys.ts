@@ -1,0 +1,115 @@
+/** Creates and seals a party's signing keys, and rotates the store key that seals them. */
+import { existsSync } from 'node:fs';
+import {
+  type AtRest,
+  generateIdentityKey,
+  identityPublicKey,
+  openIdentityKey,
+  sealedIdentityLength,
+  sealIdentityKey,
+  wipe,
+} from '@secagg/crypto';
+import {
+  nextIdentityFile,
+  previousStoreKeyFile,
+  readKeyFile,
+  readStoreKey,
+  replaceKeyFile,
+  systemRandom,
+  wipeStoreKey,
+  writeNextIdentity,
+} from '@secagg/host';
+import { hex, sameBytes } from '@secagg/protocol';
+import { type PartyId, partyId } from '@secagg/schema';
+import { readSecret, writeSecret } from '../files';
+import { CommandError, UsageError } from '../output';
+
+interface Sealing {
+  readonly id: string;
+  readonly storeKey: string;
+}
+
+function create(file: string, options: Partial<Sealing>, write: (key: Uint8Array) => void): object {
+  const { publicKey, secretKey } = generateIdentityKey(systemRandom);
+  const sealing = parseSealingOptions(options);
+  write(sealing ? seal(secretKey, sealing) : secretKey);
+  wipe(secretKey);
+  return { file, public_key: hex(publicKey), sealed: sealing !== undefined };
+}
+
+function parseSealingOptions({ id, storeKey }: Partial<Sealing>): Sealing | undefined {
+  if (id === undefined && storeKey === undefined) return undefined;
+  if (id === undefined || storeKey === undefined) throw new UsageError('--store-key and --id must be used together');
+  return { id, storeKey };
+}
+
+/** Seals a key file in place and returns its public key. */
+function sealFile(file: string, options: Sealing): Uint8Array {
+  const isSealed = readKeyFile('<file>', file).length === sealedIdentityLength;
+  const secretKey = isSealed ? open(file, options) : readSecret(file);
+  replaceKeyFile(file, seal(secretKey, options));
+  const publicKey = identityPublicKey(secretKey);
+  wipe(secretKey);
+  return publicKey;
+}
+
+const seal = (secretKey: Uint8Array, sealing: Sealing): Uint8Array =>
+  withStoreKey(sealing, (key, id) => sealIdentityKey(key, secretKey, id));
+
+function open(file: string, sealing: Sealing): Uint8Array {
+  const sealed = readKeyFile('<file>', file);
+  if (sealed.length !== sealedIdentityLength) throw new CommandError(`${file} is not sealed`);
+  return withStoreKey(sealing, (key, id) => openIdentityKey(key, sealed, id));
+}
+
+function withStoreKey<T>({ id, storeKey: file }: Sealing, act: (key: AtRest, id: PartyId) => T): T {
+  const party = partyId.safeParse(id);
+  if (!party.success) throw new UsageError(`${id} is not a valid party id; use only a-z 0-9 . _ -`);
+  const storeKey = readStoreKey('--store-key', file);
+  try {
+    return act(storeKey.sealing, party.data);
+  } finally {
+    wipeStoreKey(storeKey);
+  }
+}
+
+export function createIdentity(file: string, options: Partial<Sealing>) {
+  return create(file, options, (key) => writeSecret(file, key));
+}
+
+export function createNextIdentity(file: string, options: Partial<Sealing>) {
+  const next = nextIdentityFile(file);
+  if (!existsSync(file)) throw new CommandError(`${file} is missing`);
+  if (existsSync(next)) throw new CommandError(`${next} already exists`);
+  return create(next, options, (key) => writeNextIdentity(file, key));
+}
+
+/** Also seals the next key, if there is one. */
+export function sealIdentity(file: string, options: Sealing) {
+  const next = nextIdentityFile(file);
+  if (existsSync(next)) sealFile(next, options);
+  return { file, public_key: hex(sealFile(file, options)), sealed: true };
+}
+
+export function rotateStoreKey(file: string) {
+  const previous = previousStoreKeyFile(file);
+  const present = readStoreKey('<file>', file);
+  // If both files contain the same key, an earlier rotation was interrupted and can be resumed.
+  if (present.previous && !sameBytes(present.bytes, present.previous.bytes))
+    throw new CommandError(
+      `${previous} already exists; start the service that uses ${file}, and delete the previous key when ` +
+        'its log tells you to',
+    );
+  replaceKeyFile(previous, present.bytes, file);
+  replaceKeyFile(file, systemRandom(32));
+  wipeStoreKey(present);
+  return { file, previous };
+}
+
+export function showIdentity(file: string, options: Partial<Sealing>) {
+  const sealing = parseSealingOptions(options);
+  const secretKey = sealing ? open(file, sealing) : readSecret(file);
+  const shown = { public_key: hex(identityPublicKey(secretKey)), sealed: sealing !== undefined };
+  wipe(secretKey);
+  return shown;
+}

@@ -1,0 +1,31 @@
+/** Reads the committee's active epoch, and starts the next one. */
+import { type CoordinatorClient, pause } from '@secagg/client';
+import { epochMessage } from '@secagg/schema';
+import { findOperatorDirectory } from '../authority/directory/fleet-lookup';
+import { CommandError } from '../output';
+import { signRequest } from '../authority/signing/operator';
+
+export async function fetchCurrentEpoch(client: CoordinatorClient) {
+  const certificate = await client.currentEpoch();
+  if (!certificate) return undefined;
+  const { epoch, members, threshold, sealing_suite, not_after_ms } = epochMessage.decode(certificate.body);
+  return {
+    epoch: epoch as number,
+    members: members.map(({ id }) => id),
+    threshold,
+    sealing_suite,
+    not_after: new Date(not_after_ms).toISOString(),
+  };
+}
+
+export async function startEpoch(client: CoordinatorClient, operator: string | undefined, waitS: number) {
+  const before = (await fetchCurrentEpoch(client))?.epoch ?? 0;
+  await client.startEpoch(await signRequest(findOperatorDirectory(operator), { action: 'start-epoch' }));
+  for (const deadline = Date.now() + waitS * 1000; Date.now() < deadline; await pause(250)) {
+    const now = await fetchCurrentEpoch(client);
+    if (now && now.epoch > before) return now;
+  }
+  throw new CommandError(
+    `the epoch was started, but not all members signed within ${waitS} s; check that the candidates are ` + 'running',
+  );
+}

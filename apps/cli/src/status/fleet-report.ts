@@ -1,0 +1,61 @@
+/** Reports the status of a fleet or a parent of cohorts. */
+import { type Overview, type ParentCohorts } from '@secagg/client';
+import { formatContacts, formatMinute, listInvited } from '../authority/membership/contacts';
+import { getDefaultFleet } from '../authority/directory/fleet-lookup';
+import { CommandResult } from '../output';
+import { formatCluster, listFleetProblems, needsAttention } from '../problems';
+import { describeReaders } from '../authority/policy/signed-terms/readers';
+import { buildReport, formatProblems, formatRegressions } from './report';
+
+export function reportFleet(overview: Overview): CommandResult {
+  const invited = listInvited(overview.contacts && getDefaultFleet().findRecord(), overview);
+  const json = { ...overview, ...(invited.length > 0 && { invited }) };
+  return buildReport(!needsAttention(overview.due), json, (state) => formatFleet(overview, invited, state));
+}
+
+export const reportParent = (cohorts: ParentCohorts['cohorts']): CommandResult =>
+  buildReport(
+    cohorts.every(({ problem }) => problem === null),
+    { cohorts },
+    (state) => [
+      `parent of ${cohorts.length} cohorts: ${state}`,
+      '',
+      ...cohorts.map(({ fleet, round, taken_at: taken, problem }) => {
+        const latestRound = taken === null ? 'no round yet' : `round ${round}, received ${formatMinute(taken)}`;
+        return `cohort     ${fleet}  ${latestRound}${problem === null ? '' : `; left out: ${problem}`}`;
+      }),
+    ],
+  );
+
+function formatFleet(overview: Overview, invited: readonly string[], state: string): string[] {
+  const { fleet, documents, routers, committee, epoch, clusters } = overview;
+  const { seats, to_decide: toDecide, to_open: toOpen } = committee;
+  return [
+    `fleet ${fleet}: ${state}`,
+    '',
+    `documents  policy ${documents.policy}, roster ${documents.roster}, until ${formatMinute(documents.ends)}`,
+    `readers    ${describeReaders(overview)}`,
+    `routers    ${routers} on the roster`,
+    ...formatContacts(overview),
+    ...(invited.length > 0 ? [`invited    ${invited.join(', ')} (not admitted yet)`] : []),
+    `committee  ${epoch?.members.length ?? 0} of ${seats} seats; ${toDecide} decide a round, ${toOpen} open a sum`,
+    `epoch      ${epoch ? `${epoch.epoch}, until ${formatMinute(epoch.not_after)}` : 'none'}`,
+    ...clusters.flatMap((cluster) => [
+      `cluster    ${formatCluster(cluster.cluster)}  ${formatRound(cluster)}${formatBudget(cluster)}`,
+      ...formatRegressions(cluster.regressions),
+    ]),
+    ...formatProblems(listFleetProblems(overview)),
+  ];
+}
+
+type ClusterOverview = Overview['clusters'][number];
+
+function formatRound({ latest, next }: ClusterOverview): string {
+  const after = next === null ? '' : `, next ${formatMinute(next)}`;
+  return latest
+    ? `round ${latest.round} ${latest.phase}, ${latest.contributions} contributions${after}`
+    : `no round yet${after}`;
+}
+
+const formatBudget = ({ budget_left: left }: ClusterOverview): string =>
+  left === null ? '' : `; ${Math.round(left * 100)}% of the budget left`;

@@ -1,0 +1,63 @@
+/** Reports the status of a node. */
+import { parseServiceUrl, RouterNodeClient, type RouterNodeStatus } from '@secagg/client';
+import {
+  describeEligibility,
+  describeSpending,
+  formatCandidateLines,
+  listEntryNotes,
+  recommendationsSchema,
+} from '@secagg/comparison';
+import { SecaggError } from '@secagg/schema';
+import { isStandaloneStopped } from '../node/node-directory';
+import { CommandResult } from '../output';
+import { listNodeProblems, needsAttention } from '../problems';
+import { getServiceUrl, readOwnToken, type SetUp } from '../service-set-up';
+import { withClient } from '../services';
+import { buildReport, formatProblems, formatRegressions } from './report';
+
+export async function fetchLocalNodeReport(setUp: SetUp, token?: string): Promise<CommandResult> {
+  if (isStandaloneStopped(setUp)) throw new SecaggError('unavailable', 'the node is not running; run secagg start');
+  return fetchNodeReport(getServiceUrl(setUp), token ?? readOwnToken(setUp));
+}
+
+export async function fetchNodeReport(url: string, token?: string): Promise<CommandResult> {
+  const status = await withClient(new RouterNodeClient({ url, token }), (node) => node.status());
+  const { id, standalone, scores } = status;
+  const problems = listNodeProblems(status);
+  const { shown, socketPath } = parseServiceUrl(url);
+  return buildReport(!needsAttention(problems), status, (state) => [
+    `node ${id}: ${state}`,
+    '',
+    ...formatRequests(status.requests),
+    ...formatComparisons(status.comparisons),
+    ...(status.shared_comparisons ? [status.shared_comparisons.summary, ''] : []),
+    `fleet      ${standalone ? 'none' : (status.fleet ?? 'not contacted yet')}`,
+    ...formatRegressions(status.regressions),
+    ...(standalone || scores?.routed_requests || scores?.received
+      ? [`last day   ${scores?.routed_requests ?? 0} requests routed, ${scores?.received ?? 0} scores received`]
+      : []),
+    socketPath === undefined ? `page       ${shown}/dashboard/` : `socket     ${socketPath}`,
+    ...formatProblems(problems),
+  ]);
+}
+
+const formatRequests = (requests: RouterNodeStatus['requests']): string[] =>
+  requests ? [requests.summary, ...requests.not_counted.map(({ detail }) => `- ${detail}`), ''] : [];
+
+function formatComparisons(comparisons: unknown): string[] {
+  const report = recommendationsSchema.safeParse(comparisons).data;
+  if (!report) return [];
+  const entries = report.recommendations.flatMap((entry) => [
+    entry.summary,
+    ...formatCandidateLines(entry),
+    ...listEntryNotes(entry),
+    '',
+  ]);
+  return [
+    ...(entries.length > 0 ? entries : [report.summary]),
+    describeSpending(report),
+    ...describeEligibility(report),
+    ...report.caveats,
+    '',
+  ];
+}

@@ -1,0 +1,48 @@
+/** Finds the service to check, and fetches the report for its kind. */
+import { ParentClient } from '@secagg/client';
+import { SecaggError } from '@secagg/schema';
+import { readLocalSetUp } from '../node/node-directory';
+import { coordinatorUrl, getDefaultFleet } from '../authority/directory/fleet-lookup';
+import { CommandResult, ExitWithStatus, type Output } from '../output';
+import { isNode } from '../service-set-up';
+import { readToken, withClient, withCoordinator } from '../services';
+import { fetchLocalNodeReport, fetchNodeReport } from './node-report';
+import { reportFleet, reportParent } from './fleet-report';
+
+const CONFIG_IGNORED =
+  'SECAGG_CONFIG is ignored because the fleet directory has precedence; ' +
+  'to check the configured service, pass its URL or run secagg doctor';
+
+/** Tries each kind of service in turn. */
+const fetchReport = (url: string, file?: string, token?: string): Promise<CommandResult> =>
+  withCoordinator(url, { tokenFile: file }, (client) => client.overview())
+    .then(reportFleet)
+    .catch(
+      ifNotFound(() => withClient(new ParentClient({ url, token }), (client) => client.cohorts()).then(reportParent)),
+    )
+    .catch(ifNotFound(() => fetchNodeReport(url, token)));
+
+const ifNotFound = (next: () => Promise<CommandResult>) => (error: unknown) => {
+  if (!(error instanceof SecaggError) || error.code !== 'not_found') throw error;
+  return next();
+};
+
+export async function fetchStatus(
+  url: string | undefined,
+  file: string | undefined,
+  output: Output,
+): Promise<CommandResult> {
+  const token = file === undefined ? undefined : readToken(file);
+  const hasFleet = url !== undefined || getDefaultFleet().findRecord() !== undefined;
+  const local = hasFleet ? undefined : readLocalSetUp();
+  const report =
+    local && isNode(local) ? fetchLocalNodeReport(local, token) : fetchReport(coordinatorUrl(url), file, token);
+  const ignoresConfig = url === undefined && hasFleet && Boolean(process.env.SECAGG_CONFIG);
+  const result = await report.catch((error: unknown) => {
+    // A failure must remain a single line, because scripts parse it.
+    if (ignoresConfig && error instanceof Error) error.message += ` (${CONFIG_IGNORED})`;
+    throw new ExitWithStatus(1, error);
+  });
+  if (ignoresConfig) output.err(`warning: ${CONFIG_IGNORED}`);
+  return result;
+}
