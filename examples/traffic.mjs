@@ -1,10 +1,14 @@
 // Stands in for your gateways: reports invented requests, with scores and costs, to the nodes of a trial fleet.
-// Usage: node traffic.mjs [PORT or URL ...]. The default is ROUTER_NODE_URL, or else port 8500.
+// Usage: node traffic.mjs [--models NAMES] [PORT or URL ...]
+// The default is ROUTER_NODE_URL, or else the six nodes of `secagg fleet up --local`.
 // Set ROUTER_NODE_TOKEN if the nodes have a token.
 import { setTimeout as sleep } from 'node:timers/promises';
+import { parseArgs } from 'node:util';
 
-const { ROUTER_NODE_URL = '8500', ROUTER_NODE_TOKEN: token } = process.env;
-const nodes = process.argv.length > 2 ? process.argv.slice(2) : [ROUTER_NODE_URL];
+const { ROUTER_NODE_URL, ROUTER_NODE_TOKEN: token } = process.env;
+const { values, positionals } = parseArgs({ options: { models: { type: 'string' } }, allowPositionals: true });
+const defaultNodes = ROUTER_NODE_URL ? [ROUTER_NODE_URL] : ['8500', '8501', '8502', '8503', '8504', '8505'];
+const nodes = positionals.length > 0 ? positionals : defaultNodes;
 const headers = { 'content-type': 'application/json', ...(token && { authorization: `Bearer ${token}` }) };
 
 const REQUESTS_PER_MODEL = 800;
@@ -15,6 +19,14 @@ const MODELS = [
   { model: 'large', successRate: 0.98, quality: 0.8, latencyS: 4.5, usdPerMillionTokens: 6 },
   { model: 'reasoning', successRate: 0.95, quality: 0.9, latencyS: 40, usdPerMillionTokens: 30 },
 ];
+/** Other names reuse these means in turn. */
+const models =
+  values.models
+    ?.split(',')
+    .map((model, index) => ({
+      ...(MODELS.find((known) => known.model === model) ?? MODELS[index % MODELS.length]),
+      model,
+    })) ?? MODELS;
 
 /** Draws from a log-normal distribution, which has a long tail like real latencies. */
 function drawLogNormal(mean, sigma) {
@@ -26,7 +38,7 @@ function inventRequest({ model, successRate, quality, latencyS, usdPerMillionTok
   const tokens = Math.ceil(drawLogNormal(1000, 0.5));
   return {
     model,
-    task: 'writing',
+    task: 'general',
     success: Math.random() < successRate,
     quality: quality + 0.2 * (Math.random() - 0.5),
     latency_s: drawLogNormal(latencyS, 0.6),
@@ -50,7 +62,7 @@ async function report(url, requests) {
 
 for (const node of nodes) {
   const url = /^\d+$/.test(node) ? `http://127.0.0.1:${node}` : node.replace(/\/$/, '');
-  const requests = MODELS.flatMap((model) => Array.from({ length: REQUESTS_PER_MODEL }, () => inventRequest(model)));
+  const requests = models.flatMap((model) => Array.from({ length: REQUESTS_PER_MODEL }, () => inventRequest(model)));
   try {
     const response = await report(url, requests);
     const reply = await response.text();

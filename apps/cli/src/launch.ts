@@ -5,7 +5,7 @@
 import { fork } from 'node:child_process';
 import { once } from 'node:events';
 import { existsSync } from 'node:fs';
-import { locateProgram, runNode, runProgram, SET_UP_FOR_PARENT } from './programs';
+import { locateProgram, type ProgramName, runNode, runProgram, SERVE_FOR_PARENT, SET_UP_FOR_PARENT } from './programs';
 
 const SERVICES = ['coordinator', 'router-node', 'parent'] as const;
 
@@ -15,6 +15,7 @@ export async function launch(args: readonly string[]): Promise<void> {
   if (service && options.every((option) => option === '--json') && existsSync(locateProgram(service)))
     return runProgram(service, options);
   if (name === 'start' || (name === 'join' && options.includes('--start'))) return setUpAndRunNode(args);
+  if (name === SERVE_FOR_PARENT) return serveForParent(options[0] as ProgramName);
   if (name === SET_UP_FOR_PARENT) exitWithParent();
   const { run } = await import('./run');
   return run(name === SET_UP_FOR_PARENT ? options : args);
@@ -36,6 +37,13 @@ async function setUpAndRunNode(args: readonly string[]): Promise<void> {
   if (signal) process.kill(process.pid, signal);
   else if (status === 0 && node) await runNode(...node);
   else process.exitCode = status;
+}
+
+/** Runs a service for as long as the parent lives, and notifies the parent once the service is listening. */
+function serveForParent(service: ProgramName): Promise<void> {
+  exitWithParent();
+  process.once(`${service}:listening`, () => process.send?.('listening'));
+  return runProgram(service);
 }
 
 /** Makes a signal that terminates the parent also stop the command. */

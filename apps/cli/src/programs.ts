@@ -16,6 +16,9 @@ export type ProgramName = keyof typeof programs;
 /** The first argument of the child process that sets a node up for its parent. See launch.ts. */
 export const SET_UP_FOR_PARENT = '--set-up-for-parent';
 
+/** The first argument of a child process that runs a service of a local fleet. */
+export const SERVE_FOR_PARENT = '--serve-for-parent';
+
 /** `exitCodes.inUse`, which is not imported because a service would retain the whole library in memory. */
 const IN_USE = 75;
 

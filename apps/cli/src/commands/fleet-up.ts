@@ -5,7 +5,7 @@ import { shellQuote } from '@secagg/host';
 import { describeMissingPeriods } from '@secagg/protocol/internal';
 import { type ClusterPolicy } from '@secagg/schema';
 import { type Command } from 'commander';
-import { command } from '../command';
+import { command, type CommandOutput } from '../command';
 import { listOpenInvitations, locateInvitations } from '../authority/membership/invitations';
 import { coordinatorUrl } from '../authority/directory/fleet-lookup';
 import { CommandError, type Output } from '../output';
@@ -14,8 +14,12 @@ import { formatPeriod } from '../authority/policy/signed-terms/describe';
 import { initFleet } from '../authority/init/init-fleet';
 import { addInitOptions, type InitOptions, listGivenOptions, LOCAL_DEFAULTS } from '../authority/init/init-options';
 import { checkAuthority, createEventOutput, maintainForever } from '../authority/maintainer/loop';
+import { addLocalDefaults, isLocalFleet, planLayout } from '../local-fleet/options';
+import { checkCanStart } from '../local-fleet/preflight';
+import { runLocalFleet } from '../local-fleet/run-fleet';
+import { formatLocalFleet } from '../local-fleet/summary';
 
-const COMMON_OPTIONS = ['owners', 'nodes', 'tasks', 'dev', 'dir', 'input'];
+const COMMON_OPTIONS = ['local', 'owners', 'nodes', 'tasks', 'dev', 'dir', 'input'];
 /** The common options whose help in `fleet init` does not fit this command. */
 const OWN_HELP: Readonly<Record<string, string | undefined>> = {
   coordinator: `URL at which nodes reach the coordinator (default: ${LOCAL_DEFAULTS.coordinator})`,
@@ -29,32 +33,35 @@ export function fleetUpCommand(): Command {
   const lastValues = new Map<string, () => unknown>();
   const up = addInitOptions(
     command('up', 'create a fleet unless the directory has one, and run its coordinator and `fleet maintain`'),
-  ).action(async (name, options, terminal) => {
-    const { dir: directory } = options;
-    const output = createEventOutput(terminal, options.json);
-    if (options.dryRun) return initFleet(name, options, true);
-    if (directory.isInitialised()) checkSameOptions(name, options, lastValues, output);
-    else {
-      const { warnings = [], readers, disk, recommendation } = await initFleet(name, options, true);
-      for (const line of [...warnings, recommendation]) if (line) output.err(line);
-      if (readers && !directory.policy().readers) output.err(readers);
-      if (disk) output.out(disk);
-    }
-    checkAuthority(directory);
-    const { shown } = parseServiceUrl(coordinatorUrl(undefined, directory));
-    output.err(
-      "this machine holds the authority's key, so an attacker who controls it controls the fleet; in production, run " +
-        'secagg fleet maintain apart from the coordinator',
-    );
-    const localUrl = await runCoordinator(resolve(directory.at('parties', 'coordinator', 'coordinator.json')));
-    output.out(`fleet ${name} is up at ${shown}`);
-    announceSchedule(directory.policy().clusters[0], output);
-    if (listOpenInvitations(directory.record()).some(({ state }) => state === 'preapproved')) {
-      const file = shellQuote(`@${locateInvitations(directory, 'NAME')}`);
-      output.out(`start each node with: SECAGG_ID=NAME secagg join ${shellQuote(shown)} ${file} --start`);
-    }
-    return maintainForever(directory, localUrl, output);
-  });
+  )
+    .option('--local', 'also run the nodes, for a trial; implies --dev, and by default --owners one and six nodes')
+    .action(async (name, options, terminal) => {
+      const { dir: directory } = options;
+      const output = createEventOutput(terminal, options.json);
+      if (options.dryRun) return initFleet(name, options.local ? addLocalDefaults(options) : options, true);
+      if (options.local || isLocalFleet(directory)) return startLocalFleet(name, options, terminal);
+      if (directory.isInitialised()) checkSameOptions(name, options, lastValues, output);
+      else {
+        const { warnings = [], readers, disk, recommendation } = await initFleet(name, options, true);
+        for (const line of [...warnings, recommendation]) if (line) output.err(line);
+        if (readers && !directory.policy().readers) output.err(readers);
+        if (disk) output.out(disk);
+      }
+      checkAuthority(directory);
+      const { shown } = parseServiceUrl(coordinatorUrl(undefined, directory));
+      output.err(
+        "this machine holds the authority's key, so an attacker who controls it controls the fleet; in production, run " +
+          'secagg fleet maintain apart from the coordinator',
+      );
+      const localUrl = await runCoordinator(resolve(directory.at('parties', 'coordinator', 'coordinator.json')));
+      output.out(`fleet ${name} is up at ${shown}`);
+      announceSchedule(directory.policy().clusters[0], output);
+      if (listOpenInvitations(directory.record()).some(({ state }) => state === 'preapproved')) {
+        const file = shellQuote(`@${locateInvitations(directory, 'NAME')}`);
+        output.out(`start each node with: SECAGG_ID=NAME secagg join ${shellQuote(shown)} ${file} --start`);
+      }
+      return maintainForever(directory, localUrl, output);
+    });
   for (const option of up.options) {
     up.on(`option:${option.name()}`, (text: string) =>
       lastValues.set(`--${option.name()}`, () => option.parseArg?.<unknown>(text, undefined)),
@@ -64,6 +71,36 @@ export function fleetUpCommand(): Command {
     else if (!COMMON_OPTIONS.includes(option.name())) option.hideHelp();
   }
   return up.addHelpText('after', '\nThis command also accepts every other option of `secagg fleet init --help`.');
+}
+
+async function startLocalFleet(
+  name: string,
+  { local: _local, ...given }: InitOptions,
+  terminal: CommandOutput,
+): Promise<void> {
+  const { dir: directory, json } = given;
+  const output = createEventOutput(terminal, json);
+  const options = addLocalDefaults(given);
+  const exists = directory.isInitialised();
+  if (exists && !isLocalFleet(directory))
+    throw new CommandError(
+      `the fleet in ${directory.path} was not created with --local; pass another --dir for a trial`,
+    );
+  if (exists)
+    checkSameOptions(name, Object.keys(listGivenOptions(given)).length > 0 ? options : given, new Map(), output);
+  const layout = planLayout(exists ? directory.record().init_options : listGivenOptions(options));
+  await checkCanStart(directory, layout);
+  const { warnings = [] } = exists ? {} : await initFleet(name, options, true);
+  checkAuthority(directory);
+  for (const warning of warnings) output.err(warning);
+  output.err(
+    "use this fleet only for trials: this machine holds every key, and a round can reveal one router's totals",
+  );
+  output.out(`starting a coordinator and ${layout.nodes.length} nodes`);
+  await runLocalFleet(directory, layout, output, async () =>
+    terminal.out(await formatLocalFleet(directory, layout, { json, isReadable: terminal.isReadable })),
+  );
+  output.out(`fleet ${name} has stopped; repeat the command to resume it`);
 }
 
 function announceSchedule(policy: ClusterPolicy, output: Output): void {

@@ -12,7 +12,6 @@ import {
   readLogins,
   systemRandom,
 } from '@secagg/host';
-import { signedMessage } from '@secagg/schema';
 import { command, group } from '../command';
 import { makeDirectory, readText, replaceFile, withFileLock } from '../files';
 import {
@@ -23,7 +22,7 @@ import {
 } from '../authority/directory/fleet-lookup';
 import { CommandError } from '../output';
 import { oneOf } from '../parse';
-import { signRequest } from '../authority/signing/operator';
+import { createLoginLink } from '../authority/signing/login-link';
 
 const TOKEN_BYTES = 32;
 const fileOption = ['--file <file>', "the coordinator's loginsFile (SECAGG_LOGINS_FILE)"] as const;
@@ -68,10 +67,7 @@ export const loginCommand = () =>
         const { shown, socketPath } = parseServiceUrl(coordinatorUrl(url));
         if (socketPath !== undefined)
           throw new CommandError('a browser cannot connect to a Unix socket; pass the http or https URL');
-        const signed = await signRequest(findOperatorDirectory(operator), { action: 'log-in' });
-        // Browsers do not send the URL fragment, so no server or proxy can log it.
-        const login = Buffer.from(signedMessage.encode(signed)).toString('base64url');
-        return { link: `${shown}/dashboard/#login=${login}` };
+        return { link: await createLoginLink(shown, findOperatorDirectory(operator)) };
       }),
   );
 

@@ -15,6 +15,7 @@ import { CommandError } from '../output';
 import { delta, positive, positiveCount } from '../parse';
 import { tokenFile, withCoordinator } from '../services';
 import { signRequest } from '../authority/signing/operator';
+import { followRound, startWhenReady } from '../rounds/follow-round';
 import { type ResultSource } from '../rounds/verified-results';
 import { resolveRound, waitForRound, waitForFinalStatus } from '../rounds/waiting';
 import { checkResultFormat, showResult } from '../rounds/show-result';
@@ -37,7 +38,13 @@ export const roundCommand = () =>
       .option('--epsilon <e>', 'target privacy cost of the round', positive)
       .option('--delta <d>', 'delta for --epsilon', delta, 1e-6)
       .option('--force', 'start even if another round in the cluster is still accepting contributions')
-      .action(async (url, { cluster = onlyCluster(), operator, force, epsilon, ...options }) => {
+      .option('--wait', 'wait for the round to finish, and print its verified result as `round result` does')
+      .action(async (url, { cluster = onlyCluster(), operator, force, epsilon, wait, ...options }, output) => {
+        // Read the key first, so that no budget is spent on a result that the command cannot verify.
+        const key = wait && readAuthorityKey(authorityFile(undefined));
+        const { isReadable } = output;
+        const warn = (text: string): void => output.err(text);
+        const report = isReadable ? warn : () => undefined;
         const overrides = {
           duration_ms: options.durationMs,
           send_delay_ms: options.sendDelayMs,
@@ -47,10 +54,18 @@ export const roundCommand = () =>
           rho_units: epsilon === undefined ? undefined : rhoToBudgetUnits(epsilonToRho(epsilon, options.delta)),
         };
         const start = { action: 'start-round' as const, cluster, overrides, ...(force ? { force } : {}) };
-        const opened = await withCoordinator(url, { operator }, async (client) =>
-          client.startRound(cluster, await signRequest(findOperatorDirectory(operator), start)),
-        );
+        const announce = () =>
+          withCoordinator(url, { operator }, async (client) =>
+            client.startRound(cluster, await signRequest(findOperatorDirectory(operator), start)),
+          );
+        const opened = await (wait ? startWhenReady(announce, report) : announce());
         const { round, deadline_ms, epoch, layout } = roundConfigMessage.decode(opened.announcement.body);
+        if (key)
+          return withCoordinator(url, { operator }, async (client) => {
+            await followRound(client, cluster, round, report);
+            const findKey: ResultSource['findKey'] = (transcript) => findSigningAuthority(transcript, key);
+            return showResult({ client, cluster, findKey, warn }, round, { isReadable });
+          });
         return {
           cluster,
           round,

@@ -51,6 +51,8 @@ const RETRY_INTERVAL_MS = 2000;
 interface JoinOptions extends SignalDeclarations, SharingOptions {
   readonly dir?: string;
   readonly port?: number;
+  /** Overrides the settings that joining would choose. */
+  readonly settings?: NodeSettings;
   readonly maxDrawnEpsilon?: number;
   readonly assumeSpentRho?: number;
   readonly unit?: 'example';
@@ -180,6 +182,7 @@ const join = (url: string, token: InvitationToken, options: JoinOptions) =>
       ...unit,
       ...measures,
       ...chooseRowLimit(policy, before),
+      ...options.settings,
       ...optIn?.save(),
       ...(isLifetime && { budgetWindowDays: 0 }),
     };

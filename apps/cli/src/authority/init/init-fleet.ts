@@ -65,6 +65,7 @@ export async function initFleet(name: string, given: InitOptions, isMaintained: 
   });
   if ('models' in content) checkPlanFits(next.terms.clusters[0], content);
   checkMaxParticipants(options, next.terms.clusters[0].min_participants_per_group);
+  const plan = { ...content, ...(options.local && planLocalRounds(options, next.terms)) };
   // With --rounds, the policy's limit per round applies, and it never exceeds the budget.
   const cost = { epsilon: (options.rounds === undefined ? options.epsilon : (options.budgetEpsilon ?? 8)) ?? 1, decay };
   const capacity = 'models' in content ? estimateFirstCapacity(next.terms, content, nodes) : undefined;
@@ -81,9 +82,17 @@ export async function initFleet(name: string, given: InitOptions, isMaintained: 
     directory.create(authority, isMaintained ? listGivenOptions(stated) : undefined);
     const saved = { ...savePolicy(directory, next), ...summary };
     if (url === undefined) return saved;
-    const coordinator = addCoordinator(directory, authority, next.terms, url, content, cost, capacity);
+    const coordinator = addCoordinator(directory, authority, next.terms, url, plan, cost, capacity);
     return { ...saved, coordinator, ...(isMaintained && inviteNodes(directory, next.terms, nodes)) };
   });
+}
+
+/** A local fleet's round starts on request, and closes as soon as every node has contributed. */
+function planLocalRounds({ nodes = [], everyS }: InitOptions, { clusters: [cluster] }: PolicyTerms): object {
+  const minimum = cluster.min_participants_per_group;
+  if (nodes.length < minimum)
+    throw new UsageError(`a round needs ${minimum} routers, got ${nodes.length}; name more in --nodes`);
+  return { maxParticipants: nodes.length, ...(everyS === undefined && { trigger: { kind: 'manual' } }) };
 }
 
 function estimateFirstCapacity(

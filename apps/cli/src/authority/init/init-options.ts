@@ -68,7 +68,7 @@ export const addInitOptions = (base: Command) =>
     ),
     'first',
   );
-export type InitOptions = OptionsOf<typeof addInitOptions>;
+export type InitOptions = OptionsOf<typeof addInitOptions> & { readonly local?: true };
 
 /** Returns the options that define the fleet, by flag. */
 export function listGivenOptions({ dir: _dir, json: _json, ...options }: InitOptions): Record<string, string> {

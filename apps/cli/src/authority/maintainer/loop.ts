@@ -37,11 +37,21 @@ export async function maintainForever(
   directory: FleetDirectory,
   coordinator: string | undefined,
   output: Output,
-): Promise<never> {
+): Promise<void> {
   output.err(EXPIRY_WARNING);
+  return maintainUntil(directory, coordinator, output);
+}
+
+/** Repeats the pass until the signal aborts. */
+export async function maintainUntil(
+  directory: FleetDirectory,
+  coordinator: string | undefined,
+  output: Output,
+  signal?: AbortSignal,
+): Promise<void> {
   let previous = new Set<string>();
   let hasFailed = false;
-  for (;;) {
+  while (!signal?.aborted) {
     const warnings = new Set<string>();
     try {
       await withCoordinator(coordinatorUrl(coordinator, directory), { directory }, (client) =>
@@ -50,6 +60,7 @@ export async function maintainForever(
       if (hasFailed) output.out('resumed maintenance');
       hasFailed = false;
     } catch (error) {
+      if (signal?.aborted) return;
       hasFailed = true;
       warnings.add(
         `maintenance failed, retrying every ${POLL_INTERVAL_MS / 1000} s: ${describeFailure(error).message}`,
@@ -57,6 +68,6 @@ export async function maintainForever(
     }
     for (const warning of warnings) if (!previous.has(warning)) output.err(warning);
     previous = warnings;
-    await pause(POLL_INTERVAL_MS);
+    await pause(POLL_INTERVAL_MS, signal);
   }
 }

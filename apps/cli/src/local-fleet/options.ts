@@ -1,0 +1,44 @@
+/** What `--local` implies, and which nodes and ports a local fleet has. */
+import { partyId } from '@secagg/schema';
+import { type FleetDirectory } from '../authority/directory/fleet-directory';
+import { type InitOptions, LOCAL_DEFAULTS } from '../authority/init/init-options';
+import { NEW_NODE_SETTINGS } from '../node/node-directory';
+import { UsageError } from '../output';
+
+const DEFAULT_NODES = Array.from({ length: 6 }, (_, index) => partyId.parse(`router-${index}`));
+const MAX_PORT = 65_535;
+
+export interface LocalParty {
+  readonly id: string;
+  readonly port: number;
+}
+
+export interface LocalLayout {
+  readonly coordinator: LocalParty;
+  readonly nodes: readonly LocalParty[];
+}
+
+export const formatLocalUrl = ({ port }: LocalParty): string => `http://127.0.0.1:${port}`;
+
+export function addLocalDefaults(options: InitOptions): InitOptions {
+  if (options.periods) throw new UsageError('--local and --periods are mutually exclusive');
+  return { owners: 'one', nodes: DEFAULT_NODES, ...options, dev: true, local: true };
+}
+
+export const isLocalFleet = (directory: FleetDirectory): boolean =>
+  directory.isInitialised() && directory.record().init_options?.['--local'] !== undefined;
+
+/** @param flags the options that define the fleet, as `listGivenOptions` returns them */
+export function planLayout(flags: Readonly<Record<string, string | undefined>> = {}): LocalLayout {
+  const { protocol, hostname, port, origin, href } = new URL(flags['--coordinator'] ?? LOCAL_DEFAULTS.coordinator);
+  if (protocol !== 'http:' || !['127.0.0.1', 'localhost'].includes(hostname) || !Number(port) || href !== `${origin}/`)
+    throw new UsageError('with --local, --coordinator must have the form http://127.0.0.1:PORT');
+  const ids = new Set(['--nodes', '--candidates'].flatMap((flag) => JSON.parse(flags[flag] ?? '[]') as string[]));
+  const firstPort = origin === LOCAL_DEFAULTS.coordinator ? NEW_NODE_SETTINGS.port : Number(port) + 1;
+  if (firstPort + ids.size - 1 > MAX_PORT)
+    throw new UsageError(`the nodes need ${ids.size} ports after ${port}; pass a lower port in --coordinator`);
+  return {
+    coordinator: { id: 'coordinator', port: Number(port) },
+    nodes: [...ids].map((id, index) => ({ id, port: firstPort + index })),
+  };
+}

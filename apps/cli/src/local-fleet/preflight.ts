@@ -1,0 +1,34 @@
+/** The checks that run before a local fleet writes a file or starts a process. */
+import { once } from 'node:events';
+import { existsSync } from 'node:fs';
+import { createServer } from 'node:net';
+import { exitCodes, HostFault } from '@secagg/host';
+import { type FleetDirectory } from '../authority/directory/fleet-directory';
+import { isLocked } from '../files';
+import { type LocalLayout } from './options';
+
+/** @throws HostFault if the fleet is already running, or one of its ports is in use */
+export async function checkCanStart(directory: FleetDirectory, { coordinator, nodes }: LocalLayout): Promise<void> {
+  const lock = directory.at('nodes', '.lock');
+  if (existsSync(lock) && isLocked(lock))
+    throw new HostFault(exitCodes.inUse, `the fleet in ${directory.path} is already running; use it, or stop it first`);
+  const alternative = directory.isInitialised() ? 'create another fleet with --dir and' : 'select other ports with';
+  for (const { id, port } of [coordinator, ...nodes])
+    if (await isPortInUse(port))
+      throw new HostFault(
+        exitCodes.inUse,
+        `port ${port} for ${id} is in use; free it, or ${alternative} --coordinator http://127.0.0.1:PORT`,
+      );
+}
+
+async function isPortInUse(port: number): Promise<boolean> {
+  const server = createServer((socket) => socket.destroy());
+  try {
+    await once(server.listen(port, '127.0.0.1'), 'listening');
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code === 'EADDRINUSE') return true;
+    throw error;
+  }
+  await once(server.close(), 'close');
+  return false;
+}

@@ -1,0 +1,78 @@
+/** Runs a fleet's coordinator, nodes and maintainer on this machine (docs/design/adr/0147). */
+import { resolve as resolvePath } from 'node:path';
+import { type FleetDirectory } from '../authority/directory/fleet-directory';
+import { maintainUntil } from '../authority/maintainer/loop';
+import { runPass } from '../authority/maintainer/pass';
+import { locateInvitations } from '../authority/membership/invitations';
+import { makeDirectory, withFileLock } from '../files';
+import { readInvitationFile } from '../invitation-format/invitation-file';
+import { joinOnce } from '../joining/join';
+import { getConfigPath, readNodeSettings } from '../node/node-directory';
+import { CommandError, type Output } from '../output';
+import { withCoordinator } from '../services';
+import { formatLocalUrl, type LocalLayout, type LocalParty } from './options';
+import { Supervisor } from './supervisor';
+
+/** A node's send time depends on this limit and never on its traffic, so a lower limit shortens every round. */
+const ROWS_PER_LOCAL_NODE = 10_000;
+const STOP_SIGNALS = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const;
+
+/**
+ * Resolves after a signal has stopped the fleet.
+ * @param onStarted called once every service is listening
+ */
+export async function runLocalFleet(
+  directory: FleetDirectory,
+  layout: LocalLayout,
+  output: Output,
+  onStarted: () => Promise<void>,
+): Promise<void> {
+  for (const name of ['nodes', 'logs']) makeDirectory(directory.at(name));
+  await withFileLock(directory.at('nodes'), async () => {
+    const stopping = new AbortController();
+    let supervisor: Supervisor | undefined;
+    try {
+      await new Promise<void>((resolve, reject) => {
+        // The listeners stay, because npx forwards a second copy of Ctrl-C.
+        for (const signal of STOP_SIGNALS) process.on(signal, () => resolve());
+        supervisor = new Supervisor(directory.at('logs'), (text) => output.err(text), reject);
+        startServices(directory, layout, supervisor)
+          .then(onStarted)
+          .then(() => maintainUntil(directory, formatLocalUrl(layout.coordinator), output, stopping.signal))
+          .catch(reject);
+      });
+    } finally {
+      stopping.abort();
+      await supervisor?.stop();
+    }
+  });
+}
+
+async function startServices(
+  directory: FleetDirectory,
+  { coordinator, nodes }: LocalLayout,
+  supervisor: Supervisor,
+): Promise<void> {
+  const url = formatLocalUrl(coordinator);
+  const config = resolvePath(directory.at('parties', 'coordinator', 'coordinator.json'));
+  await supervisor.start(coordinator.id, 'coordinator', config);
+  for (const node of nodes) await joinIfNew(directory, url, node);
+  // Admit the nodes first, so that they need not poll for their certificates. The next pass repeats any warning.
+  await withCoordinator(url, { directory }, (client) =>
+    runPass(directory, client, { event: () => undefined, warn: () => undefined }),
+  );
+  await Promise.all(
+    nodes.map(({ id }) => supervisor.start(id, 'router-node', getConfigPath(directory.at('nodes', id)))),
+  );
+}
+
+async function joinIfNew(directory: FleetDirectory, url: string, { id, port }: LocalParty): Promise<void> {
+  const dir = directory.at('nodes', id);
+  // Joining writes the settings last, so an interrupted attempt is repeated.
+  if (readNodeSettings(dir)) return;
+  const file = locateInvitations(directory, id);
+  const token = readInvitationFile(file).get(id);
+  if (!token)
+    throw new CommandError(`${file} has no invitation for ${id}; run secagg routers invite ${id} --preapprove`);
+  await joinOnce(url, { token }, { dir, port, settings: { maxRequestsPerRound: ROWS_PER_LOCAL_NODE } });
+}

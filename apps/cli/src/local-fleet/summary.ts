@@ -1,0 +1,58 @@
+/** Describes a running local fleet, and the commands to try next. */
+import { dirname, join, relative } from 'node:path';
+import { shellQuote } from '@secagg/host';
+import { type FleetDirectory } from '../authority/directory/fleet-directory';
+import { findOperatorDirectory } from '../authority/directory/fleet-lookup';
+import { LOCAL_DEFAULTS } from '../authority/init/init-options';
+import { createLoginLink } from '../authority/signing/login-link';
+import { alignColumns } from '../output';
+import { locateProgram } from '../programs';
+import { formatLocalUrl, type LocalLayout } from './options';
+
+/** The defaults of examples/traffic.mjs. */
+const EXAMPLE = { models: 'large,reasoning,small', nodes: 6 };
+
+/** Only a terminal gets a login link, because the link is a secret and a pipe may lead to a log. */
+export async function formatLocalFleet(
+  directory: FleetDirectory,
+  layout: LocalLayout,
+  { json, isReadable }: { readonly json?: true; readonly isReadable: boolean },
+): Promise<string> {
+  const coordinator = formatLocalUrl(layout.coordinator);
+  const event = `fleet ${directory.record().fleet} is up at ${coordinator}`;
+  const nodes = layout.nodes.map((node) => ({ id: node.id, url: formatLocalUrl(node) }));
+  const logs = directory.at('logs');
+  const cli = `${directory.path === 'fleet' ? '' : `SECAGG_FLEET_DIR=${shellQuote(directory.path)} `}npx secagg`;
+  const next = [...suggestTraffic(directory, layout), `${cli} round start --wait`];
+  const dashboard = isReadable
+    ? await createLoginLink(coordinator, findOperatorDirectory('operator', directory))
+    : `${coordinator}/dashboard/`;
+  if (json) return JSON.stringify({ event, coordinator, nodes, dashboard, logs, next });
+  const indent = (line: string): string => `  ${line}`;
+  return [
+    event,
+    ...alignColumns([...nodes.map(({ id, url }) => [id, url]), ['logs', logs]]).map(indent),
+    '',
+    `Dashboard (a login link works once, for a minute; \`${cli} login link\` prints a new one):`,
+    indent(dashboard),
+    '',
+    'Next, in another terminal in this directory:',
+    ...next.map(indent),
+    '',
+    'Press Ctrl-C to stop the fleet.',
+  ].join('\n');
+}
+
+function suggestTraffic(directory: FleetDirectory, { coordinator, nodes }: LocalLayout): string[] {
+  const { layout } = directory.policy().clusters[0];
+  if (layout?.input !== 'requests' || !layout.pairs) return [];
+  const script = relative('.', join(dirname(locateProgram('router-node')), '../../../examples/traffic.mjs'));
+  const models = [...layout.pairs.models].sort().join();
+  const hasDefaultPorts = formatLocalUrl(coordinator) === LOCAL_DEFAULTS.coordinator && nodes.length === EXAMPLE.nodes;
+  const words = [
+    script,
+    ...(models === EXAMPLE.models ? [] : ['--models', models]),
+    ...(hasDefaultPorts ? [] : nodes.map(({ port }) => String(port))),
+  ];
+  return [`node ${words.map((word) => shellQuote(word)).join(' ')}`];
+}

@@ -1,0 +1,75 @@
+/** Runs a local fleet's services as child processes, which exit if this process dies (see ../launch.ts). */
+import { type ChildProcess, fork } from 'node:child_process';
+import { once } from 'node:events';
+import { closeSync, openSync } from 'node:fs';
+import { join } from 'node:path';
+import { pause } from '@secagg/client';
+import { CommandError } from '../output';
+import { type ProgramName, SERVE_FOR_PARENT } from '../programs';
+
+const RESTART_DELAY_MS = 1000;
+
+export class Supervisor {
+  private readonly children = new Set<ChildProcess>();
+  private isStopping = false;
+
+  /** @param onFailure called if a service cannot restart */
+  constructor(
+    private readonly logDirectory: string,
+    private readonly warn: (text: string) => void,
+    private readonly onFailure: (error: unknown) => void,
+  ) {}
+
+  /**
+   * Resolves once the service is listening. From then on, the service is restarted whenever it exits.
+   * @throws CommandError if the service exits before it listens
+   */
+  async start(id: string, program: ProgramName, config: string): Promise<void> {
+    if (this.isStopping) throw new CommandError('the fleet is stopping');
+    const logFile = join(this.logDirectory, `${id}.log`);
+    const child = spawnService(program, config, logFile);
+    this.children.add(child);
+    await new Promise<void>((resolve, reject) => {
+      let hasListened = false;
+      child.on('error', reject).on('message', (message) => {
+        if (message !== 'listening') return;
+        hasListened = true;
+        resolve();
+      });
+      child.once('close', (status, signal) => {
+        this.children.delete(child);
+        const event = `${id} ${signal ? `was killed by ${signal}` : `exited with status ${status}`}`;
+        if (!hasListened) reject(new CommandError(`${event} during startup, so the fleet has stopped; see ${logFile}`));
+        else if (!this.isStopping) {
+          this.warn(`${event}, and is restarting; see ${logFile}`);
+          pause(RESTART_DELAY_MS)
+            .then(() => this.start(id, program, config))
+            .catch(this.onFailure);
+        }
+      });
+    });
+  }
+
+  /** Resolves once every service has exited. Each service limits the duration of its own shutdown. */
+  async stop(): Promise<void> {
+    this.isStopping = true;
+    for (const child of this.children) child.kill('SIGTERM');
+    await Promise.all([...this.children].map((child) => once(child, 'close')));
+  }
+}
+
+function spawnService(program: ProgramName, config: string, logFile: string): ChildProcess {
+  // A variable such as SECAGG_PORT would override the configuration of every service.
+  const inherited = Object.entries(process.env).filter(([name]) => !/^SECAGG_(?!LOG_LEVEL$)/.test(name));
+  const log = openSync(logFile, 'a', 0o600);
+  try {
+    return fork(process.argv[1], [SERVE_FOR_PARENT, program], {
+      env: { ...Object.fromEntries(inherited), SECAGG_CONFIG: config },
+      stdio: ['ignore', log, log, 'ipc'],
+      // Ctrl-C must reach only the supervisor, which could otherwise mistake an exit for a crash.
+      detached: process.platform !== 'win32',
+    });
+  } finally {
+    closeSync(log);
+  }
+}

@@ -1,0 +1,51 @@
+/** The waiting that `round start --wait` does before and after the announcement. */
+import { type CoordinatorClient, pause } from '@secagg/client';
+import { type ClusterHash, SecaggError, voteBodyMessage } from '@secagg/schema';
+import { CommandError } from '../output';
+
+const POLL_INTERVAL_MS = 500;
+const COMMITTEE_WAIT_S = 60;
+
+type Progress = (text: string) => void;
+
+/** Retries while the committee is forming. No other error is retried, because the round may have started. */
+export async function startWhenReady<Round>(start: () => Promise<Round>, report: Progress): Promise<Round> {
+  const endMs = performance.now() + COMMITTEE_WAIT_S * 1000;
+  for (let attempt = 0; ; attempt++) {
+    try {
+      return await start();
+    } catch (error) {
+      const isForming = error instanceof SecaggError && error.code === 'committee_unavailable';
+      if (!isForming || performance.now() > endMs) throw error;
+      if (attempt === 0) report(`waiting up to ${COMMITTEE_WAIT_S} s for the committee to form`);
+      await pause(POLL_INTERVAL_MS);
+    }
+  }
+}
+
+/**
+ * Reports each change of a round until it is published.
+ * @throws CommandError if the round finishes without a result
+ */
+export async function followRound(
+  client: CoordinatorClient,
+  cluster: ClusterHash,
+  round: number,
+  report: Progress,
+): Promise<void> {
+  for (let previous = ''; ; await pause(POLL_INTERVAL_MS)) {
+    const status = await client.roundStatus(cluster, round);
+    if (!status) continue;
+    const { phase, contributions, decision } = status;
+    if (phase === 'published') return;
+    const count = `${contributions} ${contributions === 1 ? 'contribution' : 'contributions'}`;
+    if (phase === 'aborted' || phase === 'undecided') {
+      const vote = decision && voteBodyMessage.decode(decision.body);
+      const reason = vote?.kind === 'abort' ? ` (${vote.reason})` : '';
+      throw new CommandError(`round ${round} is ${phase}${reason} with ${count}; run secagg status to find the cause`);
+    }
+    const line = `round ${round}: ${phase}, ${count}`;
+    if (line !== previous) report(line);
+    previous = line;
+  }
+}
