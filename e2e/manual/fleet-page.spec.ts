@@ -1,12 +1,13 @@
 /** Runs the fleet commands of the README and guide from the package. The tests share one fleet and run in order. */
-import { type ChildProcess, execFile, execFileSync, spawn } from 'node:child_process';
-import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { type ChildProcess, execFile, execFileSync, spawn, spawnSync } from 'node:child_process';
+import { existsSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { type CoordinatorClient, type PublishedSignal, RouterNodeClient } from '@secagg/client';
-import { freePort } from '@secagg/test-support/ports';
+import { findFreePorts } from '@secagg/test-support/ports';
 import { eventually } from '@secagg/test-support/wait';
 import { readGuideBlocks, readGuideCommands } from '@secagg/testbed/guide';
+import { Terminal } from '@secagg/testbed/terminal';
 import { MOCK_KEY, startMockGateway } from '@secagg/test-support/mock-gateway';
 import { FleetDirectory } from '../../apps/cli/src/authority/directory/fleet-directory';
 import { withCoordinator } from '../../apps/cli/src/services';
@@ -14,8 +15,11 @@ import { withCoordinator } from '../../apps/cli/src/services';
 const root = resolve(__dirname, '../..');
 const MODELS = ['small', 'large', 'reasoning'];
 const firstRound = readGuideCommands('README', 'Start a fleet');
+/** readme-shells.spec.ts warns if zsh is missing. */
+const SHELL = spawnSync('zsh', ['--version']).error ? ['bash', '--norc'] : ['zsh', '-f'];
 
 let folder: string;
+let fleet: Terminal | undefined;
 /** Maps the documented ports to free ones. */
 const ports = new Map<string, number>();
 const running: ChildProcess[] = [];
@@ -25,9 +29,14 @@ beforeAll(async () => {
     if (!existsSync(join(root, 'dist', part, 'main.js'))) throw new Error('build the CLI and the apps first');
   folder = mkdtempSync(join(tmpdir(), 'secagg-fleet-page-'));
   execFileSync(process.execPath, ['tools/build/packages/src/install.mjs', folder, 'secagg'], { cwd: root });
-  for (const port of [8400, 8500, 8501, 8502, 8503, 8504, 8505, 8506]) ports.set(String(port), await freePort());
+  const documented = [8400, 8500, 8501, 8502, 8503, 8504, 8505, 8506];
+  const first = await findFreePorts(documented.length);
+  for (const [index, port] of documented.entries()) ports.set(String(port), first + index);
+  // The members' pages refer to a node in the working directory.
+  symlinkSync('fleet/nodes/router-0', join(folder, 'router-0'));
 });
 afterAll(async () => {
+  await fleet?.close();
   // Kill each process group, to include child processes.
   for (const { pid, exitCode } of running) if (pid !== undefined && exitCode === null) process.kill(-pid, 'SIGKILL');
   rmSync(folder, { recursive: true, force: true });
@@ -35,20 +44,24 @@ afterAll(async () => {
 
 /** Adapts a command to use free ports, and to skip the startup time of npx. */
 function adaptCommand(command: string): string {
-  const explicit = command.replace('fleet up demo', '$& --coordinator http://127.0.0.1:8400');
+  const explicit = command
+    .replace('fleet up trial', '$& --coordinator http://127.0.0.1:8400')
+    .replace('traffic.mjs', '$& 8500 8501 8502 8503 8504 8505');
   const free = explicit.replace(/\b8[45]\d\d\b/g, (port) => String(ports.get(port)));
-  const nodePorts = [0, 1, 2, 3, 4, 5].map((n) => ports.get(`850${n}`)).join(' ');
-  const looped = free.replace('850$n', () => `$(set -- ${nodePorts}; shift $n; echo $1)`);
-  return looped.replace(/\bnpx secagg /, `node ${folder}/node_modules/secagg/dist/tools/cli/main.js `);
+  return free.replace(/\bnpx secagg /, `node ${folder}/node_modules/secagg/dist/tools/cli/main.js `);
+}
+
+/** Types a command into an interactive shell, which then exits with the command's status. */
+function paste(command: string, shell: readonly string[] = SHELL): Terminal {
+  const terminal = new Terminal([...shell, '-i'], { cwd: folder, env: { HOME: folder } });
+  terminal.type(`${adaptCommand(command)}; exit\n`);
+  return terminal;
 }
 
 async function run(command: string): Promise<string> {
-  // Each command has its own shell, which does not know the previous background job.
-  const line = adaptCommand(command).replaceAll('$!', String(running.at(-1)?.pid));
-  if (/ &$/m.test(line)) {
-    const script = line.endsWith('\ndone')
-      ? `${line}; wait`
-      : `exec ${line.slice(0, -2).replace(/^(\w+=\S+) /, 'env $1 ')}`;
+  const line = adaptCommand(command);
+  if (line.endsWith(' &')) {
+    const script = `exec ${line.slice(0, -2).replace(/^(\w+=\S+) /, 'env $1 ')}`;
     const child = spawn('sh', ['-c', script], {
       cwd: folder,
       detached: true,
@@ -60,8 +73,6 @@ async function run(command: string): Promise<string> {
       stream?.on('data', (chunk: Buffer) => {
         log += chunk.toString();
       });
-    // The README's services log to files, and its own commands must wait for them, as in a user's script.
-    if (command.includes('.log &')) return '';
     await eventually(`${command}\n`, () => log.includes('listening') || child.exitCode !== null, 180_000);
     if (child.exitCode !== null) throw new Error(`${command} exited:\n${log}`);
     return log;
@@ -96,9 +107,15 @@ it("repeats the guide's command for LiteLLM in the README", () => {
 });
 
 it("ends the README's first start with a table of all four measures", async () => {
-  const table = await runAll(firstRound);
+  fleet = paste(firstRound[0]);
+  await fleet.waitFor(/#login=[^]*Ctrl-C/);
+  expect(fleet.text).toContain(`  ${adaptCommand(firstRound[1])}\n  ${firstRound[2]}\n`);
+  const second = paste(firstRound.slice(1).join(' && '));
+  await second.exited;
+  const table = second.text;
+  expect(table).toMatch(/round 1: collecting[^]*Round 1, verified/);
   expect(table).toMatch(/^model:task +requests +success % +quality +median s +p95 s +mean latency s +USD\/1M tokens$/m);
-  const row = /^\w+:writing( +[\d.]+ ±[\d.]+){3}( +[\d.]+ \([\d.]+–[\d.]+\)){2}( +[\d.]+ ±[\d.]+){2}$/gm;
+  const row = /^\w+:general( +[\d.]+ ±[\d.]+){3}( +[\d.]+ \([\d.]+–[\d.]+\)){2}( +[\d.]+ ±[\d.]+){2}$/gm;
   expect(table.match(row)).toHaveLength(MODELS.length);
 }, 600_000);
 
@@ -107,7 +124,7 @@ it('publishes the means of the example traffic', async () => {
   const { participants = [], signal } = JSON.parse(output) as PublishedSignal;
   // A node on a busy machine may miss the round. The tolerances exceed six standard errors.
   expect(participants.length).toBeGreaterThanOrEqual(5);
-  const entry = signal.reward_signals['large:writing'];
+  const entry = signal.reward_signals['large:general'];
   expect(Math.abs(entry.total_samples - 800 * participants.length)).toBeLessThan(250);
   expect(entry.success_rate).toBeCloseTo(0.98, 1);
   expect(entry.quality_score).toBeCloseTo(0.8, 1);
@@ -117,7 +134,7 @@ it('publishes the means of the example traffic', async () => {
 
 it('pools rounds, and exports them for a spreadsheet', async () => {
   const output = await runAll(readGuideCommands('reward-signals', 'Read several rounds'));
-  expect(output).toMatch(/^\d+,[^,]+,[56],"large","writing",\d{4},/m);
+  expect(output).toMatch(/^\d+,[^,]+,[56],"large","general",\d{4},/m);
 });
 
 it("runs a member's checks", async () => {
@@ -130,13 +147,13 @@ it("runs a member's checks", async () => {
   expect(JSON.parse(report)).toMatchObject({ regressions: [] });
 });
 
-it("prints the guide's lines for a gateway when a node joins", () => {
+it("prints the guide's lines for a gateway when a node joins", async () => {
   const lines = [
     ...readGuideCommands('connect-a-gateway', 'LiteLLM'),
     ...readGuideBlocks('connect-a-gateway', 'LiteLLM', 'yaml'),
     ...readGuideCommands('connect-a-gateway', 'OpenTelemetry'),
   ];
-  const printed = readFileSync(join(folder, 'router-0.log'), 'utf8');
+  const printed = await run('npx secagg join http://127.0.0.1:8400 @fleet/invitations.txt --dir router-0');
   for (const line of lines) expect(printed).toContain(adaptCommand(line.replace('npx ', '')));
 });
 
@@ -199,11 +216,11 @@ it('adds a router and maintains the fleet', async () => {
   expect(readFileSync(join(folder, 'fleet/authority-1.pub'), 'utf8')).toBe(former);
   // The latest round was announced under the former authority key.
   expect(JSON.parse(await run('npx secagg round result'))).toEqual(JSON.parse(result));
-  // Restart the coordinator, whose startup files are still signed by the former authority key.
-  running[0].kill('SIGTERM');
-  await eventually('the coordinator has stopped', () => running[0].exitCode !== null);
-  expect(running[0].exitCode).toBe(0);
-  await run(firstRound[0].replace('>fleet.log ', ''));
+  // Restart the fleet, whose startup files are still signed by the former authority key.
+  fleet?.interrupt();
+  expect(await fleet?.exited).toBe(0);
+  fleet = paste(firstRound[0], ['bash', '--norc']);
+  await fleet.waitFor(/is up/);
   // Parties that were set up with the former key must be able to form a new committee.
   await eventually('an epoch under the new authority', () =>
     run(epoch).then(
@@ -245,7 +262,9 @@ async function clustersHaveNames(): Promise<void> {
   expect(await router.status()).toMatchObject({ cluster: hash, cluster_name: 'default' });
   await router.close();
   expect(await run('npx secagg status || true')).toMatch(/^cluster {4}default {2}round \d published/m);
-  const logs = ['fleet.log', 'router-0.log'].map((name) => readFileSync(join(folder, name), 'utf8')).join('');
+  const logs = ['coordinator.log', 'router-0.log']
+    .map((name) => readFileSync(join(folder, 'fleet/logs', name), 'utf8'))
+    .join('');
   expect(logs).toContain('"cluster":"default"');
   expect(logs).not.toContain(hash);
   await expect(run('npx secagg round status --round 99')).rejects.toThrow('cluster default has no round 99');
@@ -264,6 +283,8 @@ async function plansAreChecked(): Promise<void> {
   expect(await catalogued()).toHaveLength(MODELS.length + 1);
 
   writeFileSync(configuration(), plans({ watch: { models: ['by-hand', 'small'], judge: 'large' } }));
-  running.at(-1)?.kill('SIGHUP');
+  const processes = execFileSync('ps', ['-A', '-ww', '-o', 'pid=,args='], { encoding: 'utf8' }).split('\n');
+  const [coordinator] = processes.filter((line) => line.includes(folder) && line.endsWith(' coordinator'));
+  process.kill(Number.parseInt(coordinator), 'SIGHUP');
   await eventually('the file is read again', async () => (await catalogued()).join().includes('by-hand'));
 }

@@ -220,7 +220,7 @@ it.each([
 it('runs as the README describes and leaves a working fleet', async () => {
   const readme = readFileSync(join(workspace, 'README.md'), 'utf8');
   const command = 'npm run demo';
-  expect(readme).toContain(`\n${command} `);
+  expect(readme).toContain(`\n${command}\n`);
   const out = join(folder, 'kept.json');
   const { status, stdout: output } = await shell(`${command} -- --keep --out ${out}`);
   const { running } = JSON.parse(readFileSync(out, 'utf8')) as { running: { pid: number; role: string }[] };

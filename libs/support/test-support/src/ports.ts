@@ -21,15 +21,22 @@ export function getPort(server: Server): number {
 const [LOWEST, HIGHEST] = [10_000, 32_000];
 
 /** Finds a port that is currently free, for a service that starts later or must restart on the same port. */
-export async function freePort(): Promise<number> {
+export const freePort = (): Promise<number> => findFreePorts(1);
+
+/** Finds consecutive ports that are currently free, and returns the first. */
+export async function findFreePorts(count: number): Promise<number> {
   for (;;) {
-    const port = randomInt(LOWEST, HIGHEST);
-    const server = createServer();
-    const isFree = await new Promise<boolean>((resolve) =>
-      server.once('error', () => resolve(false)).listen(port, '127.0.0.1', () => resolve(true)),
-    );
-    if (!isFree) continue;
-    await new Promise((closed) => server.close(closed));
-    return port;
+    const first = randomInt(LOWEST, HIGHEST);
+    const results = await Promise.all(Array.from({ length: count }, (_, index) => isPortFree(first + index)));
+    if (results.every(Boolean)) return first;
   }
+}
+
+async function isPortFree(port: number): Promise<boolean> {
+  const server = createServer();
+  const isFree = await new Promise<boolean>((resolve) =>
+    server.once('error', () => resolve(false)).listen(port, '127.0.0.1', () => resolve(true)),
+  );
+  if (isFree) await new Promise((closed) => server.close(closed));
+  return isFree;
 }

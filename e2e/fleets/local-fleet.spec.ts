@@ -1,0 +1,124 @@
+/** Starts, breaks and resumes one local fleet. The tests run in order. */
+import { type ChildProcess, execFile, execFileSync } from 'node:child_process';
+import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { createServer } from 'node:net';
+import { tmpdir } from 'node:os';
+import { join, resolve } from 'node:path';
+import { findFreePorts } from '@secagg/test-support/ports';
+import { eventually } from '@secagg/test-support/wait';
+
+const CLI = resolve(__dirname, '../../dist/tools/cli/main.js');
+const WAIT_MS = 180_000;
+const cwd = mkdtempSync(join(tmpdir(), 'secagg-local-'));
+
+interface Run {
+  readonly child: ChildProcess;
+  readonly result: Promise<{ status: number | null; out: string; err: string }>;
+  waitFor(text: string): Promise<unknown>;
+}
+
+const runs: Run[] = [];
+let port: number;
+let up: string;
+let fleet: Run;
+
+function run(command: string): Run {
+  const child = execFile(process.execPath, [CLI, ...command.split(' ')], { cwd });
+  const output = { out: '', err: '' };
+  child.stdout?.on('data', (text: string) => (output.out += text));
+  child.stderr?.on('data', (text: string) => (output.err += text));
+  const started: Run = {
+    child,
+    result: new Promise((done) => child.once('close', (status) => done({ status, ...output }))),
+    waitFor: async (text) => {
+      await eventually(text, () => (output.out + output.err).includes(text) || child.exitCode !== null, WAIT_MS);
+      expect(output.out + output.err).toContain(text);
+    },
+  };
+  runs.push(started);
+  return started;
+}
+
+const listProcesses = (): string[][] =>
+  execFileSync('ps', ['-A', '-ww', '-o', 'pid=,ppid=,stat=,args='], { encoding: 'utf8' })
+    .trim()
+    .split('\n')
+    .map((line) => line.trim().split(/\s+/))
+    .filter(([, , state]) => !state.startsWith('Z'));
+const listServices = (): string[][] => listProcesses().filter(([, parent]) => Number(parent) === fleet.child.pid);
+const isAnyRunning = (services: string[][]): boolean =>
+  listProcesses().some(([pid]) => services.some(([known]) => known === pid));
+const failure = (status: number, text: string): object => ({ status, err: expect.stringContaining(text) });
+
+jest.setTimeout(2 * WAIT_MS);
+beforeAll(async () => {
+  port = await findFreePorts(4);
+  up = `fleet up trial --local --owners several --nodes a,b,c --models m --coordinator http://127.0.0.1:${port} --json`;
+});
+afterAll(async () => {
+  for (const { child } of runs) child.kill();
+  await Promise.all(runs.map(({ result }) => result));
+  rmSync(cwd, { recursive: true });
+});
+
+it('rejects a fleet that was created for production', async () => {
+  await run('fleet init acme --owners one --nodes a,b,c --models m --dir production').result;
+  expect(await run('fleet up acme --local --dir production').result).toMatchObject(
+    failure(1, 'not created with --local'),
+  );
+});
+
+it('names a busy port before it writes anything', async () => {
+  const server = createServer().listen(port + 2, '127.0.0.1');
+  expect(await run(up).result.finally(() => server.close())).toMatchObject(failure(75, `port ${port + 2} for b`));
+  expect(existsSync(join(cwd, 'fleet'))).toBe(false);
+});
+
+it('leaves no process if killed during the first start', async () => {
+  fleet = run(up);
+  await eventually('a node is joining', () => existsSync(join(cwd, 'fleet/nodes/a')), WAIT_MS);
+  const services = listServices();
+  fleet.child.kill('SIGKILL');
+  expect(services).not.toEqual([]);
+  await eventually('the services have exited', () => !isAnyRunning(services), WAIT_MS);
+});
+
+it('resumes, and rejects a second copy', async () => {
+  fleet = run(up);
+  await fleet.waitFor(`{"id":"c","url":"http://127.0.0.1:${port + 3}"}`);
+  expect(await run(up).result).toMatchObject(failure(75, 'already running'));
+});
+
+it.each([1, 2])('prints only the JSON of round %i to a pipe', async (round) => {
+  const { out, err } = await run('round start --wait').result;
+  expect(err).toBe('');
+  expect(JSON.parse(out)).toMatchObject({ signal: { aggregation_round: round, participant_count: 3 } });
+});
+
+it('restarts a node that dies', async () => {
+  const [pid] = listServices().filter((words) => words.includes('router-node'))[0];
+  process.kill(Number(pid), 'SIGKILL');
+  await fleet.waitFor('was killed by SIGKILL, and is restarting');
+  await eventually('the node has restarted', () => listServices().length === 4, WAIT_MS);
+});
+
+it('fails if the round aborts', async () => {
+  const { result } = run('round start --wait --duration-ms 5000 --min-participants 4 --max-participants 4');
+  expect(await result).toMatchObject({ ...failure(1, 'round 3 is aborted ('), out: '' });
+});
+
+it('stops every service before it exits on SIGTERM', async () => {
+  const services = listServices();
+  fleet.child.kill();
+  const { status, out, err } = await fleet.result;
+  expect(status).toBe(0);
+  expect(isAnyRunning(services)).toBe(false);
+  for (const line of (out + err).trim().split('\n')) expect(() => JSON.parse(line) as unknown).not.toThrow();
+  expect(out).not.toContain('#login');
+});
+
+it('stops and names the log if a node cannot start', async () => {
+  writeFileSync(join(cwd, 'fleet/nodes/b/store.key'), 'corrupted');
+  expect(await run('fleet up trial').result).toMatchObject(failure(1, 'the fleet has stopped; see fleet/logs/b.log'));
+  expect(readFileSync(join(cwd, 'fleet/logs/b.log'), 'utf8')).toContain('store.key');
+});

@@ -1,0 +1,33 @@
+/** Pastes every command of the README into interactive shells, in which stand-ins record the arguments. */
+import { spawnSync } from 'node:child_process';
+import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join, resolve } from 'node:path';
+import { Terminal } from '@secagg/testbed/terminal';
+
+const readme = readFileSync(resolve(__dirname, '../../README.md'), 'utf8');
+const commands = [
+  ...readme.matchAll(/^((?:\w+=\S+ )*(?:npm|npx|node) (?:.*\\\n)*.*)$/gm),
+  ...readme.matchAll(/`((?:npm|npx|node) [^`]+)`/g),
+].map(([, command]) => command);
+const hasZsh = !spawnSync('zsh', ['--version']).error;
+if (!hasZsh) console.warn("zsh is not installed, so the README's commands are not tested in it");
+
+async function recordCalls(shell: readonly string[]): Promise<string[]> {
+  const cwd = mkdtempSync(join(tmpdir(), 'secagg-shell-'));
+  const terminal = new Terminal(shell, { cwd, env: { HOME: cwd } });
+  try {
+    const standIns = ['npm', 'npx', 'node'].map((name) => `${name}() { echo ${name} "$@" >>calls; }`);
+    terminal.type([...standIns, ...commands, 'exit\n'].join('\n'));
+    await terminal.exited;
+    return readFileSync(join(cwd, 'calls'), 'utf8').trimEnd().split('\n');
+  } finally {
+    rmSync(cwd, { recursive: true });
+  }
+}
+
+(hasZsh ? it : it.skip)('passes the same arguments in bash and zsh', async () => {
+  const calls = await recordCalls(['bash', '--norc', '-i']);
+  expect(calls).toHaveLength(commands.length);
+  expect(await recordCalls(['zsh', '-f', '-i'])).toEqual(calls);
+});
