@@ -101,7 +101,7 @@ jest.setTimeout(1_200_000);
       clusters: { trigger?: object; fields: { latencySamples: boolean } }[];
     };
     delete config.clusters[0].trigger;
-    // The last release cannot read this field (docs/reference/fleet.md, "Upgrades").
+    // The last release cannot read this field (docs/reference/upgrading.md).
     config.clusters[0].fields.latencySamples = false;
     writeFileSync(String(fleet.coordinator), JSON.stringify(config));
     await services.start('coordinator', String(fleet.coordinator));

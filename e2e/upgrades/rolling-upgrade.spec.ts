@@ -1,5 +1,5 @@
 /**
- * Upgrades a running fleet from the last release in the order given in docs/reference/fleet.md: first the
+ * Upgrades a running fleet from the last release in the order given in docs/reference/upgrading.md: first the
  * coordinator, then each node. Every round during the upgrade must produce the exact sum.
  */
 import { bundled } from '@secagg/testbed/bundles';
