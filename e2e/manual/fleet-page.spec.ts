@@ -103,7 +103,7 @@ const fetchReadinessReasons = async (port: string): Promise<string[]> => {
 
 it("repeats the guide's command for LiteLLM in the README", () => {
   const [start] = readGuideBlocks('find-a-cheaper-model', 'Compare live traffic', 'sh');
-  expect(readGuideBlocks('README', 'Find a cheaper model with LiteLLM', 'sh')).toEqual([start]);
+  expect(readGuideBlocks('README', 'Comparisons and routing', 'sh')).toEqual([start]);
 });
 
 it("ends the README's first start with a table of all four measures", async () => {
