@@ -183,6 +183,19 @@ describe.each(kinds)('the store on %s', (name, place, open) => {
     expect(await store.transcripts.readOutline('a/1')).toEqual(body);
   });
 
+  it("shares one copy of an earlier release's transcript between downloads", async () => {
+    const body = bytes(2 * sliceBytes + 1);
+    await opened.db.insertInto('transcripts').values({ round_key: 'a/1', finished_at_ms: 1, body }).execute();
+    const downloads = await Promise.all([1, 2].map(async () => (await store.transcripts.open('a/1'))!));
+    const [first, second] = await Promise.all(downloads.map(({ chunks }) => all(chunks)));
+    expect(Buffer.compare(Buffer.concat(first), body)).toBe(0);
+    expect(second[0] === first[0]).toBe(true);
+    expect(downloads[0].sharedBuffer).toHaveLength(body.length);
+    expect(downloads[1].sharedBuffer).toBe(downloads[0].sharedBuffer);
+    await store.pruneTranscripts(2);
+    expect(await store.transcripts.open('a/1')).toBeUndefined();
+  });
+
   it('prefers and retains the latest non-empty signal', async () => {
     const finish = (round: number, signal: string, isEmpty: boolean) =>
       store.finishRound(

@@ -41,7 +41,16 @@ export async function insertTranscript(
   if (rows.length > 0) await flush();
 }
 
+/** A transcript that an earlier release stored as one value. The first download that is admitted loads it. */
+interface SingleValue {
+  readonly length: number;
+  body?: Promise<Bytes>;
+}
+
 export class TranscriptStore {
+  /** Concurrent downloads share one copy, because a few of them would otherwise fill the response buffer with slices. */
+  private readonly singleValues = new Map<string, WeakRef<SingleValue>>();
+
   /** @param sliceBytes The number of bytes per query for a transcript that an earlier release stored as one value. */
   constructor(
     private readonly db: Kysely<Tables>,
@@ -76,18 +85,12 @@ export class TranscriptStore {
   async read(roundKey: string): Promise<Bytes | undefined> {
     const download = await this.open(roundKey);
     if (!download) return undefined;
-    const body = new Uint8Array(download.length);
-    let length = 0;
     try {
-      for await (const chunk of download.chunks) {
-        body.set(chunk, length);
-        length += chunk.length;
-      }
+      return await collect(download);
     } catch (error) {
       if (error instanceof SecaggError && error.code === 'not_found') return undefined;
       throw error;
     }
-    return body;
   }
 
   /** Like {@link read}, but the ciphertexts are empty unless an earlier release stored the transcript. */
@@ -103,15 +106,39 @@ export class TranscriptStore {
     const row = this.db.selectFrom('transcripts').where('round_key', '=', roundKey);
     const found = await this.ask(() => row.select(sql<number>`length(body)`.as('length')).executeTakeFirst());
     if (!found?.length) return undefined;
-    return createDownload(found.length, this.sliceBytes, async (from) => {
+    const { length } = found;
+    const slices = createDownload(length, this.sliceBytes, async (from) => {
       const query = row.select(sql<Bytes>`substr(body, ${sql.lit(from + 1)}, ${sql.lit(this.sliceBytes)})`.as('slice'));
       return (await this.ask(() => query.execute())).map(({ slice }) => slice);
     });
+    const value = this.singleValues.get(roundKey)?.deref() ?? { length };
+    this.singleValues.set(roundKey, new WeakRef(value));
+    return { length, bufferBytes: length, sharedBuffer: value, chunks: loadOnce(value, slices) };
   }
 
   private selectParts(roundKey: string) {
     return this.db.selectFrom('transcript_parts').where('round_key', '=', roundKey);
   }
+}
+
+async function* loadOnce(value: SingleValue, slices: Download): AsyncIterable<Bytes> {
+  value.body ??= collect(slices).catch((error: unknown) => {
+    value.body = undefined;
+    throw error;
+  });
+  yield await value.body;
+}
+
+async function collect({ length, chunks }: Download): Promise<Bytes> {
+  let body: Bytes | undefined;
+  let offset = 0;
+  for await (const chunk of chunks) {
+    if (chunk.length === length) return new Uint8Array(chunk.buffer, chunk.byteOffset, length);
+    body ??= new Uint8Array(length);
+    body.set(chunk, offset);
+    offset += chunk.length;
+  }
+  return body ?? new Uint8Array(0);
 }
 
 function createDownload(length: number, pageBytes: number, readPage: (from: number) => Promise<Bytes[]>): Download {

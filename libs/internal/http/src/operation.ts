@@ -41,6 +41,8 @@ export interface Download {
   readonly length: number;
   /** The maximum number of bytes in memory at a time, which counts against `limits.replyBytes`. */
   readonly bufferBytes: number;
+  /** Identifies a buffer that several downloads use. Its length counts once, instead of each one's `bufferBytes`. */
+  readonly sharedBuffer?: { readonly length: number };
   /** If the iteration throws, the connection is closed, so the client sees an incomplete response. */
   readonly chunks: AsyncIterable<Uint8Array>;
 }

@@ -272,10 +272,10 @@ describe('a download', () => {
     }
   }
 
-  async function request(pages: number, chunks = readPages(pages)) {
+  async function request(pages: number, chunks = readPages(pages), sharedBuffer?: { length: number }) {
     const response = pool.request({ method: 'GET', path: '/poll' });
     await until(() => waiting.length === 1);
-    waiting.pop()?.(downloadReply({ length: pages * page.length, bufferBytes: page.length, chunks }));
+    waiting.pop()?.(downloadReply({ length: pages * page.length, bufferBytes: page.length, sharedBuffer, chunks }));
     return response;
   }
 
@@ -305,6 +305,15 @@ describe('a download', () => {
     (await request(1000)).body.on('error', () => undefined);
     await until(() => isClosed);
     expect(pagesRead).toBeLessThan(100);
+  });
+
+  it('counts a shared buffer once', async () => {
+    await start({ replyBytes: page.length });
+    const sharedBuffer = { length: page.length };
+    const send = () => request(1000, readPages(1000), sharedBuffer);
+    const responses = [await send(), await send()];
+    for (const { body } of responses) body.on('error', () => undefined).destroy();
+    expect(responses.map(({ statusCode }) => statusCode)).toEqual([200, 200]);
   });
 
   it("allows the time that a client needs for the socket's buffer", async () => {

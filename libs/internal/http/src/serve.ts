@@ -131,7 +131,9 @@ async function serve(operation: Operation, shared: Shared, request: Request, res
   try {
     let reply = await answer(operation, shared, request, gone, held);
     try {
-      leaves = shared.admission.beginReply(reply.download ? { length: reply.download.bufferBytes } : reply.body);
+      const { download, body } = reply;
+      const buffer = download ? (download.sharedBuffer ?? { length: download.bufferBytes }) : body;
+      leaves = shared.admission.beginReply(buffer);
     } catch (error) {
       reply = rejectRequest(shared, error, operation, request);
     }
