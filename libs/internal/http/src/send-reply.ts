@@ -77,11 +77,16 @@ const waitForClient = (
 ): Promise<void> =>
   new Promise((resolve) => {
     const allowedMs = Math.min(bodyGraceMs + (1000 * unreadBytes) / bodyBytesPerSecond, MAX_TIMER_MS);
-    // A response without a socket is queued behind an earlier one on the same connection, so do not time it out.
-    const timer = response.socket ? setTimeout(() => response.destroy(), allowedMs) : undefined;
+    let timer: NodeJS.Timeout | undefined;
+    const startTimer = () => {
+      timer = setTimeout(() => response.destroy(), allowedMs);
+    };
+    // A response without a socket is queued behind an earlier one on the same connection, so its time starts later.
+    if (response.socket) startTimer();
+    else response.once('socket', startTimer);
     const over = () => {
       clearTimeout(timer);
-      response.off(event, over).off('close', over);
+      response.off(event, over).off('close', over).off('socket', startTimer);
       resolve();
     };
     response.once(event, over).once('close', over);

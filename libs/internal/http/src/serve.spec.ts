@@ -1,6 +1,7 @@
 /** Tests the HTTP layer with slow operations: which requests are rejected, and that all capacity is released. */
+import { once } from 'node:events';
 import { createServer, type Server } from 'node:http';
-import { connect } from 'node:net';
+import { connect, type Socket } from 'node:net';
 import { setTimeout as pause } from 'node:timers/promises';
 import { type ProblemCode, SecaggError } from '@secagg/schema';
 import { listen, getPort } from '@secagg/test-support/ports';
@@ -314,6 +315,22 @@ describe('a download', () => {
     const responses = [await send(), await send()];
     for (const { body } of responses) body.on('error', () => undefined).destroy();
     expect(responses.map(({ statusCode }) => statusCode)).toEqual([200, 200]);
+  });
+
+  it('releases its buffer if a pipelining client disconnects', async () => {
+    await start({ replyBytes: page.length });
+    const client = connect(getPort(server), '127.0.0.1');
+    const [accepted] = (await once(server, 'connection')) as [Socket];
+    client.write('GET /poll HTTP/1.1\r\nhost: x\r\n\r\n'.repeat(2));
+    await until(() => waiting.length === 2);
+    const [first, second] = waiting.splice(0);
+    second(downloadReply({ length: 3 * page.length, bufferBytes: page.length, chunks: readPages(3) }));
+    client.destroy();
+    await once(accepted, 'close');
+    first(noContent);
+    const { statusCode, body } = await request(1);
+    await body.arrayBuffer();
+    expect(statusCode).toBe(200);
   });
 
   it("allows the time that a client needs for the socket's buffer", async () => {

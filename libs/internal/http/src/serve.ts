@@ -11,6 +11,7 @@ import { type Admission, type WorkQueue } from './admission';
 import { type Limits } from './limits';
 import { type Call, type Operation, type Reply } from './operation';
 import { MAX_WAIT_MS, parseParameters, parseQuery, extractQuery } from './parameters';
+import { closeWithConnection } from './pipelining';
 import { asSecaggError, problemReply } from './problem';
 import { acceptedType, bodyStream, discardRest, readBody } from './request-body';
 import { sendReply } from './send-reply';
@@ -69,12 +70,14 @@ export function createListener(operations: readonly Operation[], shared: Shared)
   });
   // Use a bare router, because an Express application changes each request's prototype, which retains 11 KB per request
   // until a full garbage collection.
-  return (request, response) =>
+  return (request, response) => {
+    closeWithConnection(response);
     router(request as Request, response as Response, (failure: unknown) => {
       if (failure) response.destroy();
       // The router skips all handlers for a URL without a path, such as x://y.
       else void sendReply(response as Response, rejectRequest(shared, noPath()), shared);
     });
+  };
 }
 
 const noPath = (): SecaggError => new SecaggError('malformed', 'the URL has no path');
