@@ -1,13 +1,14 @@
 // Stands in for your gateways: reports invented requests, with scores and costs, to the nodes of a trial fleet.
-// Usage: node traffic.mjs [--models NAMES] [PORT or URL ...]
-// The default is ROUTER_NODE_URL, or else the six nodes of `secagg fleet up --local`.
+// Usage: node traffic.mjs [--local] [--models NAMES] [PORT or URL ...]
+// By default, it reports the task `writing` to ROUTER_NODE_URL, or else to port 8500.
+// With --local, it reports the task `general`, by default to the six nodes of `secagg fleet up --local`.
 // Set ROUTER_NODE_TOKEN if the nodes have a token.
 import { setTimeout as sleep } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
 
-const { ROUTER_NODE_URL, ROUTER_NODE_TOKEN: token } = process.env;
-const { values, positionals } = parseArgs({ options: { models: { type: 'string' } }, allowPositionals: true });
-const defaultNodes = ROUTER_NODE_URL ? [ROUTER_NODE_URL] : ['8500', '8501', '8502', '8503', '8504', '8505'];
+const { ROUTER_NODE_URL = '8500', ROUTER_NODE_TOKEN: token } = process.env;
+const { values, positionals } = parseArgs({ options: { local: { type: 'boolean' }, models: { type: 'string' } }, allowPositionals: true });
+const defaultNodes = values.local ? ['8500', '8501', '8502', '8503', '8504', '8505'] : [ROUTER_NODE_URL];
 const nodes = positionals.length > 0 ? positionals : defaultNodes;
 const headers = { 'content-type': 'application/json', ...(token && { authorization: `Bearer ${token}` }) };
 
@@ -38,7 +39,7 @@ function inventRequest({ model, successRate, quality, latencyS, usdPerMillionTok
   const tokens = Math.ceil(drawLogNormal(1000, 0.5));
   return {
     model,
-    task: 'general',
+    task: values.local ? 'general' : 'writing',
     success: Math.random() < successRate,
     quality: quality + 0.2 * (Math.random() - 0.5),
     latency_s: drawLogNormal(latencyS, 0.6),

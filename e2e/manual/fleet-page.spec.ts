@@ -46,7 +46,7 @@ afterAll(async () => {
 function adaptCommand(command: string): string {
   const explicit = command
     .replace('fleet up trial', '$& --coordinator http://127.0.0.1:8400')
-    .replace('traffic.mjs', '$& 8500 8501 8502 8503 8504 8505');
+    .replace('traffic.mjs --local', '$& 8500 8501 8502 8503 8504 8505');
   const free = explicit.replace(/\b8[45]\d\d\b/g, (port) => String(ports.get(port)));
   return free.replace(/\bnpx secagg /, `node ${folder}/node_modules/secagg/dist/tools/cli/main.js `);
 }

@@ -3,7 +3,6 @@ import { Command as Commander } from 'commander';
 import { type Command, CommandResult } from './output';
 import { formatSummary } from './terminal/summary';
 
-export { type CommandOutput } from './output';
 
 export class PrintingCommand extends Commander {
   /** See `Output.columns`. */

@@ -51,6 +51,7 @@ function suggestTraffic(directory: FleetDirectory, { coordinator, nodes }: Local
   const hasDefaultPorts = formatLocalUrl(coordinator) === LOCAL_DEFAULTS.coordinator && nodes.length === EXAMPLE.nodes;
   const words = [
     script,
+    '--local',
     ...(models === EXAMPLE.models ? [] : ['--models', models]),
     ...(hasDefaultPorts ? [] : nodes.map(({ port }) => String(port))),
   ];
