@@ -17,6 +17,7 @@ export const SCALE = Number(process.env.BENCH_STORE_DIVISOR ?? 1);
 /** The defaults of `maxRememberedRequests` and `maxRequestsPerRound`. */
 const DEFAULT_LIMITS = { ids: 500_000, rows: 50_000 };
 const FILL_BATCH = 10_000;
+const FILL_SETTINGS = { limits: { requestTimeoutMs: 600_000 } };
 const PERIOD_MS = 6 * 3_600_000;
 const RAM_DISK = '/dev/shm';
 const MIN_RAM_DISK_BYTES = 2e9;
@@ -60,7 +61,8 @@ export class BusyNode extends BenchFleet {
     const remove = (): void => rmSync(dataDir, { recursive: true, force: true });
     const removeHandlers = cleanUpOnExit(remove);
     try {
-      await this.start({ dataDir });
+      // The release can need longer than the default timeout for such a batch.
+      await this.start({ dataDir, ...FILL_SETTINGS });
       await this.send(DEFAULT_LIMITS.ids / FILL_BATCH, Math.ceil(FILL_BATCH / SCALE));
       await this.service.stop();
       cpSync(dataDir, this.dataDir(this.id), { recursive: true });
