@@ -86,7 +86,7 @@ async function bundle(app: keyof typeof directories, kind: string, plugins: read
 }
 
 /** Wraps a bundle for load-bundle.cjs. The result is ASCII, which Node.js reads without decoding. */
-function toFunction(code: string): string {
+export function toFunction(code: string): string {
   const escape = (character: string) => `\\u${character.charCodeAt(0).toString(16).padStart(4, '0')}`;
   const body = code.replace(/^#!/, '//').replace(/[\u0080-\uffff]/g, escape);
   return `(function (require, module, exports, __filename, __dirname) {${body}\n})`;

@@ -1,7 +1,7 @@
 /** The benchmarks of a node with a full store: its use of the disk, and its CPU time and memory relative to 0.6.0. */
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
-import { extractRelease } from '@secagg/testbed/last-release';
+import { extractArchive } from '@secagg/testbed/release-archive';
 import { type Bench } from '../bench';
 import { type Benchmark, shareRun } from '../benchmark';
 import { BusyNode, SCALE } from './busy-node';
@@ -35,7 +35,7 @@ function measureRecommended(bench: Bench, workload: Workload): Promise<Cost> {
 /** Both nodes have the default limits, because the release cannot join a fleet with signed pairs. */
 async function compareWithRelease(bench: Bench, workload: Workload): Promise<{ cpu: number; memory: number }> {
   const { scripts } = bench;
-  const routerNode = extractRelease('5bcfcde0', join(scripts.bench, '../../../..'))('router-node');
+  const routerNode = extractArchive('5bcfcde0', join(scripts.bench, '../../../..'))('router-node');
   try {
     return await new BusyNode(scripts, workload, 'current').use((current) =>
       new BusyNode({ ...scripts, routerNode }, workload, 'release').use(async (release) => {
