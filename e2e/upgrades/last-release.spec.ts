@@ -73,7 +73,7 @@ describe.each(releases)('a program written against $release', ({ release, before
 
 const ids = ['router-0', 'router-1', 'router-2'];
 const plan = { minParticipantsPerGroup: 2, maxParticipants: 3, privacy: { rho: 'unsafe-none' } };
-const environment = { SECAGG_UNSAFE_NO_NOISE: 'true', SECAGG_PREPARE_MS: '2500' };
+const environment = { SECAGG_UNSAFE_NO_NOISE: 'true', SECAGG_PREPARE_MS: '3500' };
 
 const server = TestPostgres.start();
 if (!server) console.error('PostgreSQL is not installed, so its data from earlier releases is NOT tested');

@@ -4,9 +4,9 @@ const { default: Sequencer } = require('@jest/test-sequencer');
 const LONGEST = [
   /[\\/](npm-scripts|node-versions|images)\.spec\.ts$/,
   /\.slow\.spec\.ts$/,
-  /[\\/](one-package|last-release|crash-test|crash|power-loss|gateways|simulator|dashboard|kubernetes)\.spec\.ts$/,
+  /[\\/](one-package|crash-test|crash|power-loss|gateways|simulator|dashboard|kubernetes)\.spec\.ts$/,
   /(litellm[\w-]*|signal-regressions|gap371-routers|fleet-page)\.spec\.ts$/,
-  /[\\/](hook-proxy|hook-package|ai-sdk-7|closed-loop-periods|busy-week|command-lines)\.spec\.ts$/,
+  /[\\/](hook-proxy|hook-package|ai-sdk-7|closed-loop-periods|busy-week|command-lines|outcome-table)\.spec\.ts$/,
   /on-postgres\.spec\.ts$/,
 ];
 
