@@ -1,3 +1,4 @@
+import { statSync } from 'node:fs';
 import { join } from 'node:path';
 import { Database } from '@secagg/journal/sqlite';
 import { useTestFolder } from '../../../test/support/test-directory';
@@ -9,6 +10,14 @@ const open = (last = Infinity) =>
     join(directory(), 'router.db'),
     routerMigrations.filter(({ number }) => number <= last),
   );
+
+it('frees the write-ahead log after it rebuilds the tables', () => {
+  open(18).close();
+  const migrated = open();
+  const { size } = statSync(join(directory(), 'router.db-wal'));
+  migrated.close();
+  expect(size).toBe(0);
+});
 
 it('fails to migrate a database that has pre-release observations', () => {
   const old = open(6);

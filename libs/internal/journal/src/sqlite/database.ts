@@ -257,6 +257,8 @@ export class Database {
       for (const { number, sql } of migrations) if (number > current) this.db.exec(sql);
       this.db.exec(`PRAGMA user_version = ${latest}`);
     });
+    // A migration can rewrite whole tables, and the log would otherwise retain that size until the database closes.
+    if (current > 0) this.checkpoint();
   }
 }
 
