@@ -21,13 +21,17 @@ export class NameLog {
   private readonly index: NameIndex;
   private lastLegacyRow: number | undefined;
 
-  /** @param expectedRequests determines the size of the index, and is not a limit */
+  /**
+   * @param expectedRequests determines the size of the index, and is not a limit
+   * @param minObservation the lowest id to index. After an upgrade or a lowered limit, older names may not fit in memory.
+   */
   constructor(
     private readonly database: Database,
     expectedRequests = 0,
+    minObservation = 0,
   ) {
     this.index = new NameIndex(Math.min(Math.max(2 * expectedRequests, MIN_BUCKETS), MAX_BUCKETS));
-    this.rebuildIndex();
+    this.rebuildIndex(minObservation);
   }
 
   /** Whether some names are stored in the format of earlier releases. */
@@ -83,16 +87,17 @@ export class NameLog {
     if (firstRow > (this.lastLegacyRow ?? 0)) this.lastLegacyRow = undefined;
   }
 
-  private rebuildIndex(): void {
+  private rebuildIndex(minObservation: number): void {
     for (let last = 0; ;) {
       const rows = this.select(`id > ? ORDER BY id LIMIT ${ROWS_PER_READ}`, last);
       if (rows.length === 0) return;
-      for (const [id, , names] of rows) {
+      for (const [id, observation, names] of rows) {
+        last = id;
+        if (observation < minObservation) continue;
         for (const name of names.split(',')) {
           this.index.add(name, id);
           if (!name.startsWith(MARK)) this.lastLegacyRow = id;
         }
-        last = id;
       }
     }
   }

@@ -4,6 +4,7 @@ import { idsOfLitellm, idsOfPlain, scoredRequest } from '@secagg/gateway-formats
 import { Database } from '@secagg/journal/sqlite';
 import { useTestFolder } from '../../../test/support/test-directory';
 import { RowAdder } from '../../worker/observations/row-adder';
+import { NameIndex } from './name-index';
 import { observationMigrations, OBSERVATIONS_FILE } from './observation-migrations';
 import { type ObservationTables, openObservationTables } from './observation-tables';
 import { requesterHash } from './row-seal';
@@ -79,6 +80,15 @@ describe('when more than maxRememberedRequests arrive', () => {
   it('remembers exactly the latest requests, also after a restart', () => {
     withTables((tables) => report(tables, 0, 110), 100);
     expect(withTables((tables) => report(tables, 9, 2), 100)).toEqual(['accepted', 'duplicate']);
+  });
+
+  it('loads only the remembered names into memory at startup', () => {
+    withTables((tables) => report(tables, 0, 500));
+    const add = jest.spyOn(NameIndex.prototype, 'add');
+    withTables(() => undefined, 100);
+    const rows = new Set(add.mock.calls.map(([, row]) => row));
+    add.mockRestore();
+    expect(rows.size).toBe(100);
   });
 
   it('deletes the older names without waiting for the periodic cleanup', () => {

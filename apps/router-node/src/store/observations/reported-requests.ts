@@ -21,7 +21,7 @@ export class ReportedRequests {
   private mayHaveWaitingScores = false;
   private readonly log: NameLog;
   /** The names of observations with lower ids are forgotten, even if their rows still exist. */
-  private oldestId = 0;
+  private oldestId: number;
   private deletedBeforeId = 0;
 
   constructor(
@@ -33,7 +33,8 @@ export class ReportedRequests {
     private readonly features: WorkerFeatures,
     private readonly maxRemembered?: number,
   ) {
-    this.log = new NameLog(database, maxRemembered);
+    this.oldestId = this.getOldestId(observations.nextId);
+    this.log = new NameLog(database, maxRemembered, this.oldestId);
     this.recount();
   }
 
@@ -42,7 +43,7 @@ export class ReportedRequests {
    * boundary is exact, because otherwise the one request that triggers a deletion would affect many others.
    */
   forgetOldest(nextObservationId: number, batchSize: number): void {
-    this.oldestId = Math.max(0, nextObservationId - (this.maxRemembered ?? Infinity));
+    this.oldestId = this.getOldestId(nextObservationId);
     if (this.oldestId < this.deletedBeforeId + MIN_DELETED_REQUESTS) return;
     const limit = CHUNK + DELETED_ROWS_PER_REPORT * batchSize;
     this.observations.unsampled.dropSomeBefore(this.oldestId, limit);
@@ -135,6 +136,10 @@ export class ReportedRequests {
   /** Looks up names with one statement. */
   known(names: readonly string[]): Reports {
     return new Reports(this.log, this.hash, this.oldestId, names, (duplicate) => this.absorb(duplicate));
+  }
+
+  private getOldestId(nextObservationId: number): number {
+    return Math.max(0, nextObservationId - (this.maxRemembered ?? Infinity));
   }
 
   private join(observation: number, quality: number): 'accepted' | 'taken' {
