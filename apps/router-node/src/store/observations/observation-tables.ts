@@ -13,7 +13,7 @@ import { LocalSignalTable } from './local-signal';
 import { LocalVectorTable } from './local-vector';
 import { migrateSomeNames } from './name-migration';
 import { observationMigrations, OBSERVATIONS_FILE } from './observation-migrations';
-import { ObservationTable } from './observations';
+import { ObservationTable, type PairName } from './observations';
 import { PairBuckets } from './pair-buckets';
 import { PeriodTable } from './periods';
 import { type RankingIds } from './ranking-ids';
@@ -189,7 +189,7 @@ const ALL = 1_000_000;
 
 /** Incrementally renames waiting observations after the aliases change. Renames by earlier rules are not undone. */
 class Renaming {
-  private left: string[] | undefined;
+  private names: Map<string, PairName> | undefined;
   private until = 0;
   private readonly aliases: Aliases;
 
@@ -212,16 +212,10 @@ class Renaming {
     return this.database.transaction(() => {
       const text = JSON.stringify(this.rules);
       if (this.database.get('SELECT aliases FROM state')?.[0] === text) return true;
-      this.left ??= this.begin(text);
-      const next = this.left.at(-1);
-      if (!next) {
-        this.database.run('UPDATE state SET aliases = ?, renaming_by = NULL, renaming_until = NULL', text);
-        return true;
-      }
-      const name = splitSignalKey(aliasedKey(this.aliases, next));
-      if (this.observations.renameSome(next, this.until, name, (old, id) => this.requests.move(old, id)))
-        this.left.pop();
-      return false;
+      this.names ??= this.begin(text);
+      const isDone = this.observations.renameSome(this.names, this.until, (old, id) => this.requests.move(old, id));
+      if (isDone) this.database.run('UPDATE state SET aliases = ?, renaming_by = NULL, renaming_until = NULL', text);
+      return isDone;
     });
   }
 
@@ -229,7 +223,7 @@ class Renaming {
    * Starts renaming, or resumes after a restart. No row may be renamed twice, because a new name may match another
    * rule.
    */
-  private begin(text: string): string[] {
+  private begin(text: string): Map<string, PairName> {
     const begun = this.database.get('SELECT renaming_until FROM state WHERE renaming_by = ?', text)?.[0];
     if (begun === undefined) {
       this.observations.served.rename(this.aliases);
@@ -239,7 +233,8 @@ class Renaming {
     }
     this.until = this.database.get('SELECT renaming_until FROM state')?.[0] as number;
     const waiting = this.observations.waitingByKey(ALL).map(([key]) => key);
-    return waiting.filter((key) => this.getNewKey(key) !== key);
+    const changed = waiting.filter((key) => this.getNewKey(key) !== key);
+    return new Map(changed.map((key) => [key, splitSignalKey(this.getNewKey(key))]));
   }
 
   /** An alias must not turn a comparison into a request, or a request into a comparison. */

@@ -283,24 +283,26 @@ export class ObservationTable {
   }
 
   /**
-   * Renames some of the waiting observations of one key. Each renamed row receives a new id and retains its draw.
+   * Renames some of the waiting observations. Each renamed row receives a new id and retains its draw.
+   * @param names the new name of each key. One scan covers all keys, because no index starts with the key.
    * @param until the highest id to rename
    * @param move called with the old and the new id of each row
    * @returns whether none remain
    */
-  renameSome(key: string, until: number, name: PairName, move: (from: number, to: number) => void): boolean {
+  renameSome(names: ReadonlyMap<string, PairName>, until: number, move: (from: number, to: number) => void): boolean {
     const rows = this.database.rows<
-      Omit<ObservationRow, 'key' | 'body'> & { id: number; body: SqlValue; receivedAtMs: number }
+      Omit<ObservationRow, 'body'> & { id: number; body: SqlValue; receivedAtMs: number }
     >(
-      `SELECT id, body, requester, caller, served_key AS servedKey, key_is_answer AS keyIsAnswer, received_at_ms AS receivedAtMs, draw
-       FROM observation INDEXED BY observation_waiting WHERE key = ? AND taken_by IS NULL AND id <= ? ORDER BY id LIMIT ?`,
-      key,
+      `SELECT id, key, body, requester, caller, served_key AS servedKey, key_is_answer AS keyIsAnswer, received_at_ms AS receivedAtMs, draw
+       FROM observation INDEXED BY observation_waiting
+       WHERE key IN (SELECT value FROM json_each(?)) AND taken_by IS NULL AND id <= ? ORDER BY id LIMIT ?`,
+      JSON.stringify([...names.keys()]),
       until,
       CHUNK,
     );
     this.delete(rows.map(({ id }) => id));
-    for (const { id, body, receivedAtMs, draw, ...columns } of rows) {
-      const renamed = { ...this.rowOf({ ...this.open(id, body), ...name }, draw), ...columns };
+    for (const { id, key, body, receivedAtMs, draw, ...columns } of rows) {
+      const renamed = { ...this.rowOf({ ...this.open(id, body), ...names.get(key) }, draw), ...columns };
       move(id, this.add([renamed], receivedAtMs));
     }
     return rows.length < CHUNK;

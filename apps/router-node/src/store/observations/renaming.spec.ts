@@ -40,7 +40,7 @@ it('renames waiting observations incrementally and leaves claimed ones unchanged
   claim(store, 'c/1', ['vendor/m:t'], first);
   add('m', 1);
   add('other', 1);
-  expect(rename({ 'vendor/*': '*' })).toBeGreaterThan(2);
+  expect(rename({ 'vendor/*': '*' })).toBeGreaterThan(1);
   expect(waiting()).toEqual({ 'm:t': 2500, 'other:t': 1 });
   expect(store.observations.counts()).toEqual({ waiting: 2501, taken: 1 });
   expect(read('m:t').slice(0, 3)).toEqual([
@@ -48,6 +48,21 @@ it('renames waiting observations incrementally and leaves claimed ones unchanged
     ['m', 1],
     ['m', 2],
   ]);
+});
+
+it('renames many pairs in as few steps as one pair', () => {
+  add('single/m', 50);
+  for (let i = 0; i < 50; i++) add(`vendor/m${i}`, 1);
+  expect(rename({ 'vendor/*': 'n' })).toBe(rename({ 'single/*': '*' }));
+  expect(waiting()).toEqual({ 'm:t': 50, 'n:t': 50 });
+});
+
+it('does not chain renames of served models', () => {
+  const row = store.observations.rowOf({ model: 'label', task: 't', success: true, latency_s: 1 });
+  const rows = ['b:t', 'a/b:t', 'other:t', 'a/b:t'].map((servedKey) => ({ ...row, servedKey }));
+  store.observations.add(rows, 1000);
+  rename({ 'a/*': '*', b: 'c' });
+  expect(store.observations.waiting.listDraws().map(({ key }) => key)).toEqual(['c:t', 'b:t', 'other:t', 'b:t']);
 });
 
 it('applies the same rules only once, even across a restart', () => {
@@ -74,7 +89,7 @@ it.each([
   add('gpt-4o-mini', plain);
   store.own.addByCaller('openai/gpt-4o-mini:t', new Map([['', statisticsOf({ success: true, latency_s: 1 })]]), 1000);
   const first = store.renaming(rules);
-  for (let steps = 0; steps < 2; steps++) first.step();
+  first.step();
   // A new observation arrives in the meantime, already renamed.
   add('gpt-4o-mini', 1);
   store.close();

@@ -58,20 +58,19 @@ export class ServedKeys {
     );
   }
 
-  /** Renames in one statement, because the new name of one key may be the old name of another. */
+  /**
+   * Renames in the caller's transaction. It first collects all ids in one scan, because no index starts with the keys,
+   * and because the new name of one key may be the old name of another.
+   */
   rename(aliases: Aliases): void {
-    const changes = this.countWaiting()
-      .filter(({ key, servedKey, keyIsAnswer }) => key !== servedKey || keyIsAnswer === 1)
-      .map((count) => [count.key, count.servedKey, renameServedKey(aliases, count), count.keyIsAnswer])
-      .filter(([, before, after]) => before !== after);
-    if (changes.length === 0) return;
-    this.database.run(
-      `WITH change AS MATERIALIZED (
-         SELECT value ->> 0 AS label, value ->> 1 AS old_key, value ->> 2 AS new_key, value ->> 3 AS is_answer FROM json_each(?)
-       )
-       UPDATE observation SET served_key = new_key FROM change
-       WHERE ${IS_WAITING} AND key = label AND served_key = old_key AND key_is_answer = is_answer`,
-      JSON.stringify(changes),
+    const groups = this.database.rows<ServedCount & { ids: string }>(
+      `SELECT key, served_key AS servedKey, key_is_answer AS keyIsAnswer, count(*) AS waiting, json_group_array(id) AS ids
+       FROM observation WHERE ${IS_WAITING} AND (key <> served_key OR key_is_answer = 1) GROUP BY 1, 2, 3`,
     );
+    const sql = 'UPDATE observation SET served_key = ? WHERE id IN (SELECT value FROM json_each(?))';
+    for (const group of groups) {
+      const renamed = renameServedKey(aliases, group);
+      if (renamed !== group.servedKey) this.database.run(sql, renamed, group.ids);
+    }
   }
 }
