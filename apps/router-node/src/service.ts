@@ -90,6 +90,8 @@ async function openNode(context: ServiceContext<Config>, options: WorkerOptions)
   const parts = wire(node, stores, files, { ...context, withoutFeatures: options.withoutFeatures });
   const { metrics, direct, vectors, face, monitors, loops, checkReadiness } = parts;
   await start(metrics, direct, { stop: () => vectors.close() }, face, monitors, loops);
+  // V8 otherwise lets the garbage of large batches grow to several times the live heap before it collects it.
+  if (context.ownsProcess) setFlagsFromString('--heap-growing-percent=50');
   // Comparisons allocate enough on the main thread for V8 to enlarge its young generation by about 25 MB.
   if (context.ownsProcess && config.compareTraffic) setFlagsFromString('--semi-space-growth-factor=1');
   const address = face.address();

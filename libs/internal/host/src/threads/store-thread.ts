@@ -62,8 +62,13 @@ export async function startStoreThread<S extends Store>(
   host: ThreadHost,
   transfers: Transfers<S>,
 ): Promise<S> {
-  // An application's Node.js options and preloaded modules are not meant for this thread, and some prevent its start.
-  const worker = new Worker(program, { workerData: options, ...(host.ownsProcess ? {} : { execArgv: [], env: {} }) });
+  const worker = new Worker(program, {
+    workerData: options,
+    // A busy thread would grow its young generation to V8's limit, which is at least twice as large.
+    resourceLimits: { maxYoungGenerationSizeMb: 24 },
+    // An application's Node.js options and preloaded modules are not meant for this thread, and some prevent its start.
+    ...(host.ownsProcess ? {} : { execArgv: [], env: {} }),
+  });
   const exited = new Promise((resolve) => worker.once('exit', resolve));
   const waiting = new Map<number, { resolve: (value: unknown) => void; reject: (error: unknown) => void }>();
   let calls = OPEN;

@@ -120,7 +120,8 @@ function createRequireFunction(scheduler: Scheduler, simulated: Modules, root: s
     'node:net': real('node:net'),
     'node:zlib': createUnusedStub('node:zlib'),
     'node:perf_hooks': createUnusedStub('node:perf_hooks'),
-    'node:v8': createUnusedStub('node:v8'),
+    // A simulated service must not tune the simulator's own heap.
+    'node:v8': { setFlagsFromString: () => undefined },
     'node:child_process': createUnusedStub('node:child_process'),
     // Metrics of the real process do not belong to any simulated service.
     'prom-client': { ...(real('prom-client') as object), collectDefaultMetrics: () => undefined },
