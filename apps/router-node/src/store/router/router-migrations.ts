@@ -128,11 +128,13 @@ export const routerMigrations: readonly Migration[] = [
   `
       -- A search in a WITHOUT ROWID table reads the whole of every row that it compares, so large rows need ordinary tables.
       -- Large columns come last, because SQLite reads through all the columns that precede the selected one.
+      -- OR FAIL and the separate DELETE avoid a statement journal, which would hold a copy of the table in memory.
       CREATE TABLE rebuilt (
         cluster TEXT NOT NULL, round INTEGER NOT NULL, round_time_ms INTEGER NOT NULL, of_use INTEGER NOT NULL, bytes INTEGER NOT NULL,
         body TEXT NOT NULL, sums BLOB, PRIMARY KEY (cluster, round)
       );
-      INSERT INTO rebuilt SELECT * FROM round_history;
+      INSERT OR FAIL INTO rebuilt SELECT * FROM round_history;
+      DELETE FROM round_history;
       DROP TABLE round_history;
       ALTER TABLE rebuilt RENAME TO round_history;
       CREATE INDEX round_history_by_age ON round_history (cluster, round_time_ms, round, of_use, bytes);
@@ -141,14 +143,16 @@ export const routerMigrations: readonly Migration[] = [
         cluster TEXT NOT NULL PRIMARY KEY, round INTEGER NOT NULL, round_time_ms INTEGER NOT NULL DEFAULT 0,
         of_use INTEGER NOT NULL DEFAULT 1, body TEXT NOT NULL
       );
-      INSERT INTO rebuilt SELECT cluster, round, round_time_ms, of_use, body FROM aggregate;
+      INSERT OR FAIL INTO rebuilt SELECT cluster, round, round_time_ms, of_use, body FROM aggregate;
+      DELETE FROM aggregate;
       DROP TABLE aggregate;
       ALTER TABLE rebuilt RENAME TO aggregate;
 
       CREATE TABLE rebuilt (
         digest BLOB NOT NULL PRIMARY KEY, body BLOB NOT NULL
       );
-      INSERT INTO rebuilt SELECT * FROM fleet_document;
+      INSERT OR FAIL INTO rebuilt SELECT * FROM fleet_document;
+      DELETE FROM fleet_document;
       DROP TABLE fleet_document;
       ALTER TABLE rebuilt RENAME TO fleet_document;
 
@@ -156,7 +160,8 @@ export const routerMigrations: readonly Migration[] = [
         round_key TEXT NOT NULL PRIMARY KEY, at_ms INTEGER NOT NULL, policy BLOB NOT NULL, roster BLOB NOT NULL,
         decision BLOB NOT NULL, epoch_certificate BLOB NOT NULL, announcement BLOB NOT NULL
       );
-      INSERT INTO rebuilt SELECT round_key, at_ms, policy, roster, decision, epoch_certificate, announcement FROM decided_round;
+      INSERT OR FAIL INTO rebuilt SELECT round_key, at_ms, policy, roster, decision, epoch_certificate, announcement FROM decided_round;
+      DELETE FROM decided_round;
       DROP TABLE decided_round;
       ALTER TABLE rebuilt RENAME TO decided_round;
       CREATE INDEX decided_round_by_age ON decided_round (at_ms DESC, round_key, policy, roster);
@@ -164,7 +169,8 @@ export const routerMigrations: readonly Migration[] = [
       CREATE TABLE rebuilt (
         round_key TEXT NOT NULL PRIMARY KEY, receipt BLOB NOT NULL, at_ms INTEGER NOT NULL, message BLOB
       );
-      INSERT INTO rebuilt SELECT * FROM evidence;
+      INSERT OR FAIL INTO rebuilt SELECT * FROM evidence;
+      DELETE FROM evidence;
       DROP TABLE evidence;
       ALTER TABLE rebuilt RENAME TO evidence;
       CREATE INDEX evidence_by_age ON evidence (at_ms DESC, round_key);
@@ -173,7 +179,8 @@ export const routerMigrations: readonly Migration[] = [
         kind TEXT NOT NULL, party TEXT NOT NULL, public_key BLOB NOT NULL, serial INTEGER NOT NULL, cluster TEXT, round INTEGER,
         at_ms INTEGER NOT NULL, message BLOB NOT NULL, PRIMARY KEY (kind, party, public_key)
       );
-      INSERT INTO rebuilt SELECT kind, party, public_key, serial, cluster, round, at_ms, message FROM misbehaviour;
+      INSERT OR FAIL INTO rebuilt SELECT kind, party, public_key, serial, cluster, round, at_ms, message FROM misbehaviour;
+      DELETE FROM misbehaviour;
       DROP TABLE misbehaviour;
       ALTER TABLE rebuilt RENAME TO misbehaviour;
       CREATE INDEX misbehaviour_by_age ON misbehaviour (at_ms DESC, kind, party, public_key);
