@@ -7,7 +7,10 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
 
 const { ROUTER_NODE_URL = '8500', ROUTER_NODE_TOKEN: token } = process.env;
-const { values, positionals } = parseArgs({ options: { local: { type: 'boolean' }, models: { type: 'string' } }, allowPositionals: true });
+const { values, positionals } = parseArgs({
+  options: { local: { type: 'boolean' }, models: { type: 'string' } },
+  allowPositionals: true,
+});
 const defaultNodes = values.local ? ['8500', '8501', '8502', '8503', '8504', '8505'] : [ROUTER_NODE_URL];
 const nodes = positionals.length > 0 ? positionals : defaultNodes;
 const headers = { 'content-type': 'application/json', ...(token && { authorization: `Bearer ${token}` }) };
@@ -22,12 +25,10 @@ const MODELS = [
 ];
 /** Other names reuse these means in turn. */
 const models =
-  values.models
-    ?.split(',')
-    .map((model, index) => ({
-      ...(MODELS.find((known) => known.model === model) ?? MODELS[index % MODELS.length]),
-      model,
-    })) ?? MODELS;
+  values.models?.split(',').map((model, index) => ({
+    ...(MODELS.find((known) => known.model === model) ?? MODELS[index % MODELS.length]),
+    model,
+  })) ?? MODELS;
 
 /** Draws from a log-normal distribution, which has a long tail like real latencies. */
 function drawLogNormal(mean, sigma) {

@@ -3,7 +3,6 @@ import { Command as Commander } from 'commander';
 import { type Command, CommandResult } from './output';
 import { formatSummary } from './terminal/summary';
 
-
 export class PrintingCommand extends Commander {
   /** See `Output.columns`. */
   columns?: number;

@@ -2,7 +2,7 @@
 import { type Overview, type ParentCohorts } from '@secagg/client';
 import { formatContacts, formatMinute, listInvited } from '../authority/membership/contacts';
 import { getDefaultFleet } from '../authority/directory/fleet-lookup';
-import { CommandResult } from '../output';
+import { type CommandResult } from '../output';
 import { formatCluster, listFleetProblems, needsAttention } from '../problems';
 import { describeReaders } from '../authority/policy/signed-terms/readers';
 import { buildReport, formatProblems, formatRegressions } from './report';

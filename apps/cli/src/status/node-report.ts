@@ -9,7 +9,7 @@ import {
 } from '@secagg/comparison';
 import { SecaggError } from '@secagg/schema';
 import { isStandaloneStopped } from '../node/node-directory';
-import { CommandResult } from '../output';
+import { type CommandResult } from '../output';
 import { listNodeProblems, needsAttention } from '../problems';
 import { getServiceUrl, readOwnToken, type SetUp } from '../service-set-up';
 import { withClient } from '../services';

@@ -3,7 +3,7 @@ import { ParentClient } from '@secagg/client';
 import { SecaggError } from '@secagg/schema';
 import { readLocalSetUp } from '../node/node-directory';
 import { coordinatorUrl, getDefaultFleet } from '../authority/directory/fleet-lookup';
-import { CommandResult, ExitWithStatus, type Output } from '../output';
+import { type CommandResult, ExitWithStatus, type Output } from '../output';
 import { isNode } from '../service-set-up';
 import { readToken, withClient, withCoordinator } from '../services';
 import { fetchLocalNodeReport, fetchNodeReport } from './node-report';

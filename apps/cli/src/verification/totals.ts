@@ -1,5 +1,5 @@
 /** Recomputes a parent's totals from the proofs of its cohorts' rounds. */
-import { ParentClient } from '@secagg/client';
+import { type ParentClient } from '@secagg/client';
 import { checkTotal, openTotal } from '@secagg/protocol';
 import { SecaggError, type Total } from '@secagg/schema';
 import { type Verdict } from './verdict';
