@@ -1,76 +1,13 @@
 /** Tests the round store and the journal on both databases. See postgres-store.spec.ts for the replica features. */
-import { randomBytes } from 'node:crypto';
-import { mkdtempSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
 import { type ClusterRecord } from '@secagg/protocol';
 import { type Bytes, type PartyId } from '@secagg/schema';
 import { whenUnlocked } from '@secagg/journal/sqlite';
 import { lockedBy } from '@secagg/test-support/lock';
-import { TestPostgres } from '@secagg/testbed/postgres';
-import { type Kysely } from 'kysely';
 import Database from 'libsql';
-import { kyselyOn as kyselyOnServer, openPool } from '../src/replicas/connect';
-import { PostgresLog } from '../src/replicas/postgres-log';
-import { ReplicaStore } from '../src/replicas/replica-store';
-import { type JournalEntry, type JournalLog, type Turn, type UsedNonce } from '../src/store/journal-log';
-import { migrate, migrations, postgresTypes } from '../src/store/migrations';
-import { RoundStore } from '../src/store/round-store';
-import { openSqlite, sqliteLog } from '../src/store/sqlite';
-import { type Tables } from '../src/store/tables';
-import { PAGE_BYTES } from '../src/store/transcript-parts';
-import { createPublishedRound } from './support/published-round';
-
-interface Opened {
-  readonly db: Kysely<Tables>;
-  readonly store: RoundStore;
-  readonly log: JournalLog;
-  close(): Promise<void>;
-}
-
-const server = TestPostgres.start();
-if (!server) console.error('PostgreSQL is not installed: skipping the store tests on it');
-afterAll(() => server?.stop());
-
-const path = () => join(mkdtempSync(join(tmpdir(), 'secagg-store-')), 'coordinator.db');
-/** The transcripts of earlier releases are read in slices of this many bytes. */
-const sliceBytes = 1000;
-const onFile = async (file: string): Promise<Opened> => {
-  const { db, database, close } = await openSqlite(file);
-  const store = new RoundStore(db, { ask: whenUnlocked, byteOrder: 'BINARY', sliceBytes });
-  return { db, store, log: sqliteLog({ db, database }, () => 1000), close };
-};
-const onServer = async (url: string): Promise<Opened> => {
-  const pool = openPool(url, 4);
-  await migrate(kyselyOnServer(pool), postgresTypes, migrations);
-  const store = new ReplicaStore(kyselyOnServer(pool), 'one', () => undefined, sliceBytes);
-  return { db: kyselyOnServer(pool), store, log: new PostgresLog(pool), close: () => pool.end() };
-};
-type Kind = readonly [name: string, place: () => string, open: (place: string) => Promise<Opened>];
-const kinds: Kind[] = [
-  ['the embedded database', path, onFile],
-  ...(server ? [['PostgreSQL', () => server.createDatabase(), onServer] as Kind] : []),
-];
-
-const bytes = (length: number): Bytes => new Uint8Array(randomBytes(length));
-const all = async <T>(items: AsyncIterable<T>): Promise<T[]> => {
-  const list: T[] = [];
-  for await (const item of items) list.push(item);
-  return list;
-};
-const entry = (id: number, type: string, roundKey?: string, body = bytes(3)): JournalEntry => ({
-  id,
-  type,
-  ...(roundKey === undefined ? {} : { roundKey }),
-  body,
-});
-const contribution = (id: number, key: string, router: string) => ({
-  ...entry(id, 'contribution-accepted', key, new Uint8Array(0)),
-  contribution: { router: router as PartyId, bytes: bytes(100) },
-});
-const append = (log: JournalLog, entries: readonly JournalEntry[]) => log.turn(0, (turn) => turn.append(entries));
-const replay = (log: JournalLog) => log.everything((entries) => all(entries));
-const published = createPublishedRound();
+import { type JournalLog, type Turn, type UsedNonce } from '../src/store/journal-log';
+import { type RoundStore } from '../src/store/round-store';
+import { openSqlite } from '../src/store/sqlite';
+import { type Opened, all, append, bytes, contribution, entry, kinds, onFile, path, replay } from './support/stores';
 
 describe.each(kinds)('the store on %s', (name, place, open) => {
   let at: string;
@@ -108,92 +45,6 @@ describe.each(kinds)('the store on %s', (name, place, open) => {
     expect(await store.latestSignal('a')).toBe('ten');
     expect(await store.latestSignal('b')).toBeUndefined();
     expect(await store.finishedRound('a/7')).toBeUndefined();
-  });
-
-  it('returns a transcript until it is pruned, and retains its signal', async () => {
-    const record = { key: 'a/1', cluster: 'a', round: 1, phase: 'published' as const, contributions: 2 };
-    const transcript = bytes(100_001);
-    await store.finishRound({ ...record, finishedAtMs: 1000 }, { transcript, signal: '{"round":1}' });
-    await reopen();
-    expect(await store.transcripts.read('a/1')).toEqual(transcript);
-    expect(await store.finishedRound('a/1')).toEqual({ ...record, finishedAtMs: 1000 });
-    expect(await store.pruneTranscripts(1000)).toBe(0);
-    expect(await store.pruneTranscripts(1001)).toBe(1);
-    expect(await store.transcripts.read('a/1')).toBeUndefined();
-    expect(await store.latestSignal('a')).toBe('{"round":1}');
-  });
-
-  describe('with a transcript of several pages', () => {
-    const { record, outline, contributions, expected } = published;
-    const { key } = record;
-    const readParts = () => opened.db.selectFrom('transcript_parts').selectAll().execute();
-    const isExpected = (actual: Bytes = bytes(0)) => Buffer.compare(actual, expected) === 0;
-    const openDownload = async () => (await store.transcripts.open(key))!;
-    beforeEach(() => opened.db.insertInto('contributions').values(contributions).execute());
-
-    it('streams the canonical encoding from one row per ciphertext', async () => {
-      await store.finishRound(record, outline);
-      await opened.db.deleteFrom('contributions').execute();
-      const { length, bufferBytes, chunks } = await openDownload();
-      const pages = await all(chunks);
-      expect(isExpected(Buffer.concat(pages))).toBe(true);
-      expect(length).toBe(expected.length);
-      expect(Math.max(...pages.map((page) => page.length))).toBeLessThanOrEqual(bufferBytes);
-      expect(bufferBytes).toBeLessThan(length);
-      expect((await readParts()).filter(({ ciphertext }) => ciphertext)).toHaveLength(contributions.length);
-    });
-
-    it('reads the outline without the ciphertexts', async () => {
-      await store.finishRound(record, outline);
-      expect(Buffer.compare((await store.transcripts.readOutline(key))!, outline.transcript)).toBe(0);
-    });
-
-    it('splits framing that is longer than a page', async () => {
-      await store.finishRound(record, { transcript: expected });
-      expect(await readParts()).toHaveLength(Math.ceil(expected.length / PAGE_BYTES));
-      expect(isExpected(await store.transcripts.read(key))).toBe(true);
-    });
-
-    it('stores one copy if two replicas finish the round', async () => {
-      await Promise.all([1, 2].map((finishedAtMs) => store.finishRound({ ...record, finishedAtMs }, outline)));
-      expect(isExpected(await store.transcripts.read(key))).toBe(true);
-    });
-
-    it('stores nothing if a contribution is missing', async () => {
-      await opened.db.deleteFrom('contributions').where('router', '=', outline.gaps!.at(-2)!.router).execute();
-      await expect(store.finishRound(record, outline)).rejects.toThrow();
-      expect(await store.finishedRound(key)).toBeUndefined();
-      expect(await readParts()).toHaveLength(0);
-    });
-
-    it('fails a download whose transcript is pruned', async () => {
-      await store.finishRound(record, outline);
-      const chunks = (await openDownload()).chunks[Symbol.asyncIterator]();
-      await chunks.next();
-      expect(await store.pruneTranscripts(record.finishedAtMs + 1)).toBe(1);
-      await expect(chunks.next()).rejects.toMatchObject({ code: 'not_found' });
-      expect(await readParts()).toHaveLength(0);
-    });
-  });
-
-  it('reads a transcript that an earlier release stored as one value', async () => {
-    const body = bytes(2 * sliceBytes + 1);
-    await opened.db.insertInto('transcripts').values({ round_key: 'a/1', finished_at_ms: 1, body }).execute();
-    expect(await store.transcripts.read('a/1')).toEqual(body);
-    expect(await store.transcripts.readOutline('a/1')).toEqual(body);
-  });
-
-  it("shares one copy of an earlier release's transcript between downloads", async () => {
-    const body = bytes(2 * sliceBytes + 1);
-    await opened.db.insertInto('transcripts').values({ round_key: 'a/1', finished_at_ms: 1, body }).execute();
-    const downloads = await Promise.all([1, 2].map(async () => (await store.transcripts.open('a/1'))!));
-    const [first, second] = await Promise.all(downloads.map(({ chunks }) => all(chunks)));
-    expect(Buffer.compare(Buffer.concat(first), body)).toBe(0);
-    expect(second[0] === first[0]).toBe(true);
-    expect(downloads[0].sharedBuffer).toHaveLength(body.length);
-    expect(downloads[1].sharedBuffer).toBe(downloads[0].sharedBuffer);
-    await store.pruneTranscripts(2);
-    expect(await store.transcripts.open('a/1')).toBeUndefined();
   });
 
   it('prefers and retains the latest non-empty signal', async () => {
