@@ -36,7 +36,7 @@ spec:
             - { name: SECAGG_ID, valueFrom: { fieldRef: { fieldPath: metadata.name } } }
             - { name: SECAGG_HOST, value: 127.0.0.1 }
             - { name: SECAGG_DATA_DIR, value: /var/lib/secagg/node/data }
-          resources: { requests: { cpu: 100m, memory: 256Mi }, limits: { memory: 1Gi } }
+          resources: { requests: { cpu: 100m, memory: 320Mi }, limits: { memory: 1Gi } }
           securityContext:
             runAsNonRoot: true
             readOnlyRootFilesystem: true

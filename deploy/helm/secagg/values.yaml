@@ -85,7 +85,7 @@ node:
   maxCostRatio: 2
   fleetAdvice: verify
   storage: { size: 5Gi, className: '' }
-  resources: { requests: { cpu: 100m, memory: 256Mi }, limits: { memory: 1Gi } }
+  resources: { requests: { cpu: 100m, memory: 320Mi }, limits: { memory: 1Gi } }
   # Additional volumes and mounts for every node. A node's own entries in `nodes` are appended to these.
   extraVolumes: []
   extraVolumeMounts: []
