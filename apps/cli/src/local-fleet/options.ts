@@ -7,6 +7,8 @@ import { UsageError } from '../output';
 
 const DEFAULT_NODES = Array.from({ length: 6 }, (_, index) => partyId.parse(`router-${index}`));
 const MAX_PORT = 65_535;
+/** A node's send time depends on this limit and never on its traffic, so a lower limit shortens every round. */
+export const ROWS_PER_LOCAL_NODE = 10_000;
 
 export interface LocalParty {
   readonly id: string;

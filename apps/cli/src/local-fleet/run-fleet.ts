@@ -10,11 +10,9 @@ import { joinOnce } from '../joining/join';
 import { getConfigPath, readNodeSettings } from '../node/node-directory';
 import { CommandError, type Output } from '../output';
 import { withCoordinator } from '../services';
-import { formatLocalUrl, type LocalLayout, type LocalParty } from './options';
+import { formatLocalUrl, type LocalLayout, type LocalParty, ROWS_PER_LOCAL_NODE } from './options';
 import { Supervisor } from './supervisor';
 
-/** A node's send time depends on this limit and never on its traffic, so a lower limit shortens every round. */
-const ROWS_PER_LOCAL_NODE = 10_000;
 const STOP_SIGNALS = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const;
 
 /**

@@ -7,7 +7,7 @@ import { LOCAL_DEFAULTS } from '../authority/init/init-options';
 import { createLoginLink } from '../authority/signing/login-link';
 import { alignColumns } from '../output';
 import { locateProgram } from '../programs';
-import { formatLocalUrl, type LocalLayout } from './options';
+import { formatLocalUrl, type LocalLayout, ROWS_PER_LOCAL_NODE } from './options';
 
 /** The defaults of examples/traffic.mjs. */
 const EXAMPLE = { models: 'large,reasoning,small', nodes: 6 };
@@ -32,6 +32,7 @@ export async function formatLocalFleet(
   return [
     event,
     ...alignColumns([...nodes.map(({ id, url }) => [id, url]), ['logs', logs]]).map(indent),
+    `By default, a local node counts up to ${ROWS_PER_LOCAL_NODE.toLocaleString('en-US')} requests per round.`,
     '',
     `Dashboard (a login link works once, for a minute; \`${cli} login link\` prints a new one):`,
     indent(dashboard),
