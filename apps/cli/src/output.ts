@@ -34,8 +34,8 @@ const INVITATION = /secagg[12]-[\w-]{32,}/g;
 /** Wraps an output to replace control characters, and invitations in errors. */
 export const sanitiseOutput = ({ out, err, columns }: Output): Output => ({
   columns,
-  out: (text) => out(text.replace(CONTROL_CHARACTERS, '\ufffd')),
-  err: (text) => err(text.replace(CONTROL_CHARACTERS, '\ufffd').replace(INVITATION, '[invitation]')),
+  out: (text) => void out(text.replace(CONTROL_CHARACTERS, '\ufffd')),
+  err: (text) => void err(text.replace(CONTROL_CHARACTERS, '\ufffd').replace(INVITATION, '[invitation]')),
 });
 
 /**

@@ -115,7 +115,11 @@ export async function exportPriors(
     output.err('secagg: no release of LiteLLM reads evaluation_priors yet; deploy/litellm routes without a file');
   for (const [why, tasks] of left) output.err(`secagg: left out ${tasks}: ${why}`);
   const summary = { file: out, kind: pack.kind, rounds: pack.rounds.length, expires };
-  if (out === undefined) return output.isReadable && format === 'json' ? summary : output.out(text);
+  if (out === undefined) {
+    if (output.isReadable && format === 'json') return summary;
+    output.out(text);
+    return undefined;
+  }
   if (pack.kind === 'private') writeFileSync(out, `${text}\n`, { mode: 0o600, flag: 'wx' });
   else replaceFile(out, new TextEncoder().encode(`${text}\n`));
   return output.isReadable ? summary : undefined;
