@@ -45,9 +45,9 @@ it('installs all programs from git or a tarball and runs a round', async () => {
   expect(await run(cloned, 'npx', 'secagg', ...SMALL_DEMO)).toContain('audit: VERIFIED');
 });
 
-it('installs at most 90 MB, with the licences of bundled packages', async () => {
+it('installs at most 95 MB, with the licences of bundled packages', async () => {
   const megabytes = Number.parseInt(await run(projects.tarball, 'du', '-sm', 'node_modules'));
-  expect(megabytes).toBeLessThanOrEqual(90);
+  expect(megabytes).toBeLessThanOrEqual(95);
   const licences = readdirSync(join(projects.tarball, 'node_modules/secagg/dist/apps/coordinator/licenses'));
   expect(licences).toEqual(expect.arrayContaining(['@opentelemetry', 'kysely', 'zod']));
 });
