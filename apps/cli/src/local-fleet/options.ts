@@ -1,4 +1,4 @@
-/** What `--local` implies, and which nodes and ports a local fleet has. */
+/** Derives the options, nodes and ports of a local fleet. */
 import { partyId } from '@secagg/schema';
 import { type FleetDirectory } from '../authority/directory/fleet-directory';
 import { type InitOptions, LOCAL_DEFAULTS } from '../authority/init/init-options';
