@@ -17,7 +17,8 @@ it.each([
   ['interval', 18, ['result_overdue']],
   ['manual', 18, []],
 ])('judges a two-minute %s round that is %i minutes late', (kind, minutes, reasons) => {
-  const planned = { plan: { cluster, durationMs: 2 * MINUTE_MS }, trigger: { kind } } as TriggeredCluster;
+  const plan = { cluster, durationMs: 2 * MINUTE_MS, keys: [], fields: [], maxParticipants: 2 };
+  const planned = { plan, trigger: { kind } } as unknown as TriggeredCluster;
   const found = checkOverdue(
     coordinator.state,
     planned,
