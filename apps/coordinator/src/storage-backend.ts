@@ -95,7 +95,7 @@ export async function openJournal(
     await validateFleet(verifyFleet(authorityKey, documents));
     await turn.append([encodeEntry({ type: 'fleet-updated', documents }, 1)]);
   });
-  logRecovery(logger, await recoverFromBackup(log, role));
+  logRecovery(logger, await recoverFromBackup(log, role).catch(rethrowRecoveryError));
   const journal = new CoordinatorJournal(
     { ...options, role },
     await log.everything((entries, snapshot) => replayJournal(role, entries, snapshot)),
@@ -144,6 +144,14 @@ const recoverFromBackup = (log: JournalLog, role: JournalOptions['role']): Promi
     await turn.settle();
     return events;
   });
+
+/**
+ * Prevents automatic restarts if the numbers used since the backup are unknown. An old backup only gets older, and a
+ * clock that is behind would eventually pass the backup's time and then skip too few numbers.
+ */
+function rethrowRecoveryError(error: unknown): never {
+  throw error instanceof SecaggError && error.details.restored ? new ConfigError(error.message) : error;
+}
 
 function logRecovery(logger: Logger, events: readonly CoordinatorEvent[]): void {
   for (const event of events) {

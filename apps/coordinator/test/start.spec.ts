@@ -8,8 +8,9 @@ import pg from 'pg';
 import { pino } from 'pino';
 import { configSchema } from '../src/config';
 import { checkStart } from '../src/key-files';
-import { toPermanentFault } from '../src/replicas/connect';
+import { kyselyOn, openPool, toPermanentFault } from '../src/replicas/connect';
 import { startCoordinator } from '../src/service';
+import { openSqlite } from '../src/store/sqlite';
 import { CoordinatorFleet } from './support/fleet';
 import { checkConfig, CoordinatorProcess } from './support/process';
 
@@ -251,6 +252,27 @@ it.each(['ECONNREFUSED', 'ECONNRESET', 'ENOTFOUND', '57P03', '53300', '08006', '
 
 const server = TestPostgres.start();
 if (!server) console.error('PostgreSQL is not installed: skipping the startup tests on it');
+
+describe.each(server ? ['SQLite', 'PostgreSQL'] : ['SQLite'])('after a restore on %s', (database) => {
+  it.each([
+    ['is too old', -13],
+    ['is behind the backup', 1],
+  ])('exits with 78 and reports "%s"', async (problem, days) => {
+    const fleet = create();
+    const databaseUrl = database === 'PostgreSQL' ? server?.createDatabase() : undefined;
+    expect(await startedHere(fleet, { databaseUrl })).toBe('it has started');
+    const db = databaseUrl
+      ? kyselyOn(openPool(databaseUrl, 1))
+      : (await openSqlite(join(fleet.folder, 'data/coordinator.db'))).db;
+    await db
+      .insertInto('backup_mark')
+      .values({ id: 1, made_at_ms: Date.now() + days * 86_400_000 })
+      .execute();
+    await db.destroy();
+    expect(await startedHere(fleet, { databaseUrl })).toMatch(new RegExp(`^exit 78: .*${problem}.*--assume-rounds`));
+  });
+});
+
 (server ? describe : describe.skip)('on PostgreSQL', () => {
   const { createDatabase, stop } = {
     createDatabase: () => (server as TestPostgres).createDatabase(),
